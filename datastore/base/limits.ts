@@ -321,6 +321,13 @@ export const limits = {
   join_retry_ms: 1_000,
   /** How long the alarm NO-MAJORITY lasts after a request to join that no majority has answered. */
   refused_join_ms: 30_000,
+  /** How long a peer's configuration waits for a majority to confirm it. */
+  unconfirmed_configuration_ms: 10_000,
+  /** How long an alarm about a peer lasts after its cause was last seen. */
+  peer_alarm_ms: 60_000,
+  /** How long a peer gets no link after its update has failed: the first time, and at most. */
+  blocked_peer_ms: 60_000,
+  blocked_peer_max_ms: 3_600_000,
   /**
    * A donor whose disk is not verified checks at this interval whether it may respond to an empty replica,
    * and responds anyway after the longer time.

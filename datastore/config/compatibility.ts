@@ -3,7 +3,7 @@
  * command line for etcd starts EdgeStore, too. Those that would promise something that EdgeStore does not do
  * are rejected.
  */
-import { clientSecurity, peerSecurity } from './option.ts';
+import { clientSecurity } from './option.ts';
 import type { Option } from './option.ts';
 import { boolean, duration, integer, oneOf, text } from './value-types.ts';
 import type { ValueType } from './value-types.ts';
@@ -98,13 +98,6 @@ export const ignoredOptions: readonly Option[] = [
   ignored('enable-log-rotation', boolean, 'false', 'Rotate log files with a tool such as logrotate.'),
   ignored('log-rotation-config-json', text, '', 'Rotate log files with a tool such as logrotate.'),
   ignored('discovery-fallback', text, 'exit', NO_DISCOVERY),
-  ignored(
-    'peer-skip-client-san-verification',
-    boolean,
-    'false',
-    'The address of a peer is not compared with its certificate.',
-    peerSecurity('skip-client-san-verification'),
-  ),
   ignored('enable-distributed-tracing', boolean, 'false', NO_TRACING),
   ignored('distributed-tracing-address', text, 'localhost:4317', NO_TRACING),
   ignored('distributed-tracing-service-name', text, 'etcd', NO_TRACING),

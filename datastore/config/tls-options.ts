@@ -170,6 +170,13 @@ export const tlsOptions = {
       help: 'List of allowed host names: reject peer certificates that are not valid for any of them.',
       file: peerSecurity('allowed-hostname'),
     },
+    peerSkipClientSanVerification: {
+      name: 'peer-skip-client-san-verification',
+      type: boolean,
+      default: 'false',
+      help: 'Accept a peer whose certificate names neither the member nor the host of its peer URL.',
+      file: peerSecurity('skip-client-san-verification'),
+    },
     peerAutoTls: {
       name: 'peer-auto-tls',
       type: boolean,

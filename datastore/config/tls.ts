@@ -25,7 +25,18 @@ export interface TlsFiles {
   readonly allowedHostnames?: readonly string[];
   /** The certificate is created if there is none. The other side cannot verify it. */
   readonly selfSigned?: { readonly hosts: readonly string[]; readonly validityYears: number };
+  /** The certificate of a peer need not name the member. */
+  readonly skipNameCheck?: true;
 }
+
+/**
+ * Whether a peer may show a certificate that names no member. That is usual with separate client
+ * certificates, and safe with a list of allowed names.
+ */
+export const acceptsUnnamedCertificates = (files: Partial<TlsFiles> = {}): boolean =>
+  files.skipNameCheck === true ||
+  files.outgoing !== undefined ||
+  (files.allowedCommonNames?.length ?? 0) + (files.allowedHostnames?.length ?? 0) > 0;
 
 /** The options of one side, without `peer-`. */
 interface SideOptions {
@@ -86,7 +97,8 @@ export function tlsSettings(
       `${remote.url} needs --admin-token-file or --trusted-ca-file: without them, the admin API permits ` +
         'only connections from 127.0.0.1',
     );
-  return { clientTls, peerTls: withOutgoing(peerTls, values) };
+  const skips = peerTls !== undefined && values.peerSkipClientSanVerification;
+  return { clientTls, peerTls: withOutgoing(skips ? { ...peerTls, skipNameCheck: true } : peerTls, values) };
 }
 
 function withOutgoing(files: TlsFiles | undefined, values: OptionValues): TlsFiles | undefined {

@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
 import { logId } from '../replica/types.ts';
 import { closeReason, closeReasons } from './close-codes.ts';
-import { commonVersion, isCertificateOfAnother, keepsNewerLink, rejectionOf } from './admission-rules.ts';
+import { commonVersion, isWrongCertificate, keepsNewerLink, rejectionOf } from './admission-rules.ts';
 import type { Hello } from './hello.ts';
 
 const hello = (slot: number, change: Partial<Hello> = {}): Hello => ({
@@ -25,15 +25,16 @@ test('a certificate of one member is not accepted for another', () => {
   const members = ['a', 'b'].map((name) => ({ name, urls: [`https://${name}.example:2380`] }));
   const [a] = members;
   const certificate = (...names: string[]) => ({ names: (name: string) => names.includes(name) });
-  const isRejected = (...names: string[]) => isCertificateOfAnother(certificate(...names), a!, members);
+  const isRejected = (...names: string[]) => isWrongCertificate(certificate(...names), a!, members, true);
   expect(isRejected('a')).toBe(false);
   expect(isRejected('a.example')).toBe(false);
   expect(isRejected('a.example', 'b.example')).toBe(false);
   expect(isRejected('b')).toBe(true);
   expect(isRejected('b.example')).toBe(true);
-  // Earlier versions accepted every certificate of the authority.
   expect(isRejected('nobody')).toBe(false);
-  expect(isCertificateOfAnother(null, a!, members)).toBe(false);
+  expect(isWrongCertificate(certificate('nobody'), a!, members, false)).toBe(true);
+  expect(isWrongCertificate(certificate('a.example'), a!, members, false)).toBe(false);
+  expect(isWrongCertificate(null, a!, members, false)).toBe(false);
 });
 
 describe('the rules of admission', () => {

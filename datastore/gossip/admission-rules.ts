@@ -52,17 +52,19 @@ export const isCertificateOf = (certificate: PeerCertificate, { name, urls }: Na
   urls.some((url) => certificate.names(new URL(url).hostname.replace(/^\[|\]$/g, '')));
 
 /**
- * Whether a replica that claims to be `claimed` has shown the certificate of another member. A certificate
- * that names no member at all is accepted.
+ * Whether a replica that claims to be `claimed` has shown a certificate that is not this member's.
+ * @param acceptsUnnamed a certificate is only wrong if it names another member
  */
-export const isCertificateOfAnother = (
+export const isWrongCertificate = (
   certificate: PeerCertificate | null,
   claimed: NamedMember,
   members: Iterable<NamedMember>,
+  acceptsUnnamed: boolean,
 ): boolean =>
   certificate !== null &&
   !isCertificateOf(certificate, claimed) &&
-  [...members].some((member) => member.name !== claimed.name && isCertificateOf(certificate, member));
+  (!acceptsUnnamed ||
+    [...members].some((member) => member.name !== claimed.name && isCertificateOf(certificate, member)));
 
 /** The highest protocol version that both support, or null. */
 export function commonVersion(a: Hello, b: Hello): number | null {

@@ -13,7 +13,7 @@ import type { Logger } from '../host/log.ts';
 import { limits } from '../base/limits.ts';
 import type { LogId } from '../replica/types.ts';
 import { logName } from '../replica/types.ts';
-import { commonVersion, isCertificateOfAnother, keepsNewerLink, rejectionOf } from './admission-rules.ts';
+import { commonVersion, isWrongCertificate, keepsNewerLink, rejectionOf } from './admission-rules.ts';
 import { closeReasons } from './close-codes.ts';
 import type { CloseReason } from './close-codes.ts';
 import type { Hello } from './hello.ts';
@@ -25,6 +25,7 @@ import { MEMBERSHIP_VERSION } from './wire.ts';
 export interface AdmissionEnvironment {
   readonly clock: Clock;
   readonly log: Logger;
+  readonly acceptsUnnamedCertificates: boolean;
   /** The hello that this replica would send now. */
   ownHello(): Hello;
   peer(name: string): Peer | null;
@@ -80,7 +81,9 @@ export class Admission {
     if (reason !== null) return this.#reject(session, reason);
     if (this.#clones.has(theirs.log)) return this.#reject(session, closeReasons.duplicateIdentity);
     const peer = this.#env.peer(theirs.name) as Peer;
-    if (isCertificateOfAnother(session.certificate, peer, this.#env.peers()))
+    if (
+      isWrongCertificate(session.certificate, peer, this.#env.peers(), this.#env.acceptsUnnamedCertificates)
+    )
       return this.#reject(session, closeReasons.wrongCertificate);
     const old = peer.link?.session ?? null;
     const oldHello = old?.hello ?? null;

@@ -59,7 +59,12 @@ export const closeReasons = {
     'error',
   ),
   /** A member, or a thief of its certificate, claims to be another one. */
-  wrongCertificate: reason(4020, 'certificate belongs to another member', 'slowly', 'error'),
+  wrongCertificate: reason(
+    4020,
+    'certificate names neither the member nor the host of its peer URL',
+    'slowly',
+    'error',
+  ),
   /** Sent by a faulty replica, or not foreseen by this version. */
   failed: reason(4021, 'message caused an error', 'slowly', 'error'),
   /** The response to anti-entropy does not fit into memory. */

@@ -120,7 +120,7 @@ export class Gossip {
       admitted: (session, peer) => this.#admitted(session, peer),
       message: (session, message) => this.#receive(session, message),
       config: (session, bytes) => {
-        if (receiveConfiguration(options.membership, options.self.clusterId, session, bytes))
+        if (receiveConfiguration(options, this.#peers, session, bytes))
           this.#handshakes.configurationReceived(session);
       },
       join: (session, request) => answerJoin(options.membership, this.#peers, session, request),

@@ -41,6 +41,7 @@ export class Handshakes {
     this.#admission = new Admission({
       clock,
       log,
+      acceptsUnnamedCertificates: options.acceptsUnnamedCertificates ?? false,
       ownHello: () => events.ownHello(),
       peer: (name) => peers.get(name) ?? null,
       peers: () => peers.values(),

@@ -90,6 +90,11 @@ export class Intake {
       this.#malformed(peer, session, error);
       return null;
     }
+    if (outcome.unproven === true) {
+      this.#env.alarm({ type: 'unprovenReport', peer: peer.name });
+      // If the records exist, the response has them.
+      peer.link?.pull.request();
+    }
     return this.#handle(peer, session, outcome);
   }
 

@@ -3,9 +3,10 @@
  */
 import { MalformedError } from '../base/bytes.ts';
 import { decodeJoinRequest } from '../membership/codec.ts';
-import { isCertificateOfAnother } from './admission-rules.ts';
+import { isCertificateOf, isWrongCertificate } from './admission-rules.ts';
 import type { NamedMember } from './admission-rules.ts';
 import { closeReasons } from './close-codes.ts';
+import type { GossipOptions } from './options.ts';
 import type { Session } from './session.ts';
 import type { MembershipPort } from './types.ts';
 
@@ -30,13 +31,23 @@ export function receiveOrClose(session: Session, receive: () => void): boolean {
  * @returns whether it was taken into account
  */
 export function receiveConfiguration(
-  membership: MembershipPort | undefined,
-  clusterId: string,
+  {
+    membership,
+    self,
+    acceptsUnnamedCertificates,
+  }: Pick<GossipOptions, 'membership' | 'self' | 'acceptsUnnamedCertificates'>,
+  peers: ReadonlyMap<string, NamedMember>,
   session: Session,
   bytes: Uint8Array,
 ): boolean {
-  if (membership === undefined || session.hello?.clusterId !== clusterId) return false;
-  return receiveOrClose(session, () => membership.receiveConfiguration(bytes));
+  if (membership === undefined || session.hello?.clusterId !== self.clusterId) return false;
+  // The certificate of a peer that was dialled has been compared with its URL.
+  const { certificate, dialled } = session;
+  const needsName =
+    certificate !== null && !dialled && session.state !== 'accepted' && !acceptsUnnamedCertificates;
+  if (needsName && ![...peers.values()].some((peer) => isCertificateOf(certificate, peer))) return false;
+  const sender = { id: session.hello.memberId, admitted: session.state === 'accepted' };
+  return receiveOrClose(session, () => membership.receiveConfiguration(bytes, sender));
 }
 
 export function receiveAgreementMessage(
@@ -65,7 +76,8 @@ export function answerJoin(
       joiner = peers.get(name) ?? { name, urls: peerURLs };
     };
     if (!receiveOrClose(session, read)) return;
-    if (isCertificateOfAnother(session.certificate, joiner, peers.values()))
+    // A joiner may have moved to a host that the configuration does not name yet.
+    if (isWrongCertificate(session.certificate, joiner, peers.values(), true))
       return session.close(closeReasons.wrongCertificate);
   }
   const answer = async (): Promise<Uint8Array> => membership.answerJoin(request);

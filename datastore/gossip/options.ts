@@ -33,6 +33,8 @@ export interface GossipOptions {
   readonly persistReadiness?: (how: ReadyReason) => Promise<void>;
   /** Warn about peers that have not proven that they are members. */
   readonly expectProof?: boolean;
+  /** Admit a peer whose certificate names no member. */
+  readonly acceptsUnnamedCertificates?: boolean;
   /** Absent: the members are those in `peers`, and never change. */
   readonly membership?: MembershipPort;
   /**

@@ -6,6 +6,7 @@ import { CounterAheadError, StaleDiskError } from '../replica/replica.ts';
 import type { Replica } from '../replica/replica.ts';
 import type { LogId } from '../replica/types.ts';
 import { readDigests, readVector, writeDigests, writeVector } from '../replica/log/vector.ts';
+import type { Vector } from '../replica/log/vector.ts';
 import type { OutboxFrame, WithheldWrites } from '../replica/commit/outbox.ts';
 import type { FrameOutcome, ReplicaPort, ResponseSource } from './types.ts';
 
@@ -16,6 +17,8 @@ export class ReplicaAdapter implements ReplicaPort {
   readonly #replica: Replica;
   /** Deferred frames, which are tried again, are decoded only once. */
   readonly #decoded = new WeakMap<Uint8Array, Frame>();
+  /** Logs of the peers that have reported, in this run, that they hold no more of this replica's log. */
+  readonly #verifiedBy = new Set<LogId>();
 
   constructor(replica: Replica) {
     this.#replica = replica;
@@ -50,18 +53,22 @@ export class ReplicaAdapter implements ReplicaPort {
   }
 
   receiveFrame(bytes: Uint8Array, from: LogId): FrameOutcome {
-    const frame = this.#decoded.get(bytes) ?? decodeFrame(bytes);
-    if (frame.sender !== from) throw new MalformedError('frame names another sender');
+    const received = this.#decoded.get(bytes) ?? decodeFrame(bytes);
+    if (received.sender !== from) throw new MalformedError('frame names another sender');
     const own = this.#replica.log;
+    if (this.#needsProof(from) && this.#exceedsOwnLog(received.dependencies))
+      return { result: 'gap', acks: [], unproven: true };
+    const frame = this.#withoutUnprovenReports(received);
     const acks = frame.reports.map((report): [LogId, number] => [
       report.log,
       report.held.get(own)?.clock ?? 0,
     ]);
     if (this.#isStale(frame)) return { result: 'stale', acks: [] };
+    if (frame.reports.some(({ log }) => log === from)) this.#verifiedBy.add(from);
     try {
       const result = this.#replica.sync.applyFrame(frame);
       if (result === 'waiting') this.#decoded.set(bytes, frame);
-      return { result, acks };
+      return frame === received ? { result, acks } : { result, acks, unproven: true };
     } catch (error) {
       if (error instanceof StaleDiskError) return { result: 'stale', acks: [] };
       if (error instanceof CounterAheadError) return { result: 'ahead', acks: [] };
@@ -70,14 +77,35 @@ export class ReplicaAdapter implements ReplicaPort {
   }
 
   /**
+   * While the disk is being verified, a peer's word is enough: the replica must not serve old data until a
+   * long response has arrived. Afterwards, the peer must send a record that is missing (protocol rule 25).
+   */
+  #needsProof(sender: LogId): boolean {
+    return !this.#replica.writesSuspended && this.#verifiedBy.has(sender);
+  }
+
+  #exceedsOwnLog(held: Vector): boolean {
+    const { log, logs } = this.#replica;
+    return (held.get(log)?.clock ?? 0) > (logs.docs.get(log)?.clock ?? 0);
+  }
+
+  /** The rest of the frame counts: an honest peer passes on the reports of others. */
+  #withoutUnprovenReports(frame: Frame): Frame {
+    if (frame.reports.length === 0 || this.#replica.writesSuspended) return frame;
+    const reports = frame.reports.filter(
+      ({ log, held }) => !this.#exceedsOwnLog(held) || (log === frame.sender && !this.#needsProof(log)),
+    );
+    return reports.length === frame.reports.length ? frame : { ...frame, reports };
+  }
+
+  /**
    * Whether the reports show that this data directory is an old copy: a member holds more of the current log
    * than it does, or this replica itself, with an earlier log, once held more than it does now.
    */
   #isStale({ reports }: Frame): boolean {
     const own = this.#replica.log;
-    const clock = this.#replica.logs.docs.get(own)?.clock ?? 0;
     for (const report of reports) {
-      if ((report.held.get(own)?.clock ?? 0) > clock) return true;
+      if (this.#exceedsOwnLog(report.held)) return true;
       if (
         (report.log === own || this.#replica.logs.formerOwn.has(report.log)) &&
         !this.#replica.durable.covers(report.held)
@@ -121,7 +149,7 @@ export class ReplicaAdapter implements ReplicaPort {
       for (let i = 0; i < pieces.length; i++) {
         const piece = pieces[i]!;
         pieces[i] = NOTHING;
-        const frame = this.#decoded.get(piece) ?? decodeFrame(piece);
+        const frame = this.#withoutUnprovenReports(this.#decoded.get(piece) ?? decodeFrame(piece));
         if (i >= earlier && frame.sender !== from) throw new MalformedError('response names another sender');
         if (this.#isStale(frame)) throw new StaleDiskError(own);
         for (const { log, held } of frame.reports) acks.push([log, held.get(own)?.clock ?? 0]);

@@ -1,4 +1,5 @@
 /** What gossip needs from the replica and the membership, and what it reports to them. */
+import type { ConfigurationSender } from '../membership/unconfirmed-configurations.ts';
 import type { OutboxFrame, WithheldWrites } from '../replica/commit/outbox.ts';
 import type { LogId } from '../replica/types.ts';
 import type { CloseReason } from './close-codes.ts';
@@ -42,6 +43,8 @@ export interface FrameOutcome {
   readonly result: 'applied' | 'known' | 'gap' | 'waiting' | 'stale' | 'ahead' | 'full';
   /** From the reports in it: up to which clock the owner of each log durably holds this replica's log. */
   readonly acks: readonly (readonly [LogId, number])[];
+  /** It says that a member holds more of this replica's log than exists, but has no record to prove it. */
+  readonly unproven?: true;
 }
 
 /** The pieces of an anti-entropy response. They are made as they are fetched. */
@@ -140,8 +143,8 @@ export interface MembershipPort {
   readonly diskUnverified: boolean;
   /** The newest configuration known here; its number is `ReplicaPort.configNumber`. */
   readonly encodedConfiguration: Uint8Array;
-  /** Adopts a configuration if it is newer than the known one. @throws MalformedError */
-  receiveConfiguration(bytes: Uint8Array): void;
+  /** Takes a peer's configuration, which may be newer than the known one. @throws MalformedError */
+  receiveConfiguration(bytes: Uint8Array, sender: ConfigurationSender): void;
   /** Takes a member's message about the next configuration. @throws MalformedError */
   receiveAgreementMessage(from: bigint, bytes: Uint8Array): void;
   /** Answers a replica that asks to join the cluster. Rejects only with MalformedError. */
@@ -174,6 +177,8 @@ export type GossipAlarm =
    * do.
    */
   | { readonly type: 'counterAhead'; readonly peer: string }
+  /** See `FrameOutcome.unproven`. */
+  | { readonly type: 'unprovenReport'; readonly peer: string }
   /** The peer holds more of this replica's log than its disk does: it needs a new incarnation. */
   | { readonly type: 'staleDisk'; readonly log: LogId; readonly peer: string };
 

@@ -21,6 +21,8 @@ import { decodeConfiguration, encodeConfiguration } from '../membership/codec.ts
 import type { JoinResponse } from '../membership/codec.ts';
 import { isRemoved, joining, voters } from '../membership/configuration.ts';
 import type { ConfiguredMember } from '../membership/configuration.ts';
+import { UnconfirmedConfigurations } from '../membership/unconfirmed-configurations.ts';
+import type { ConfigurationSender } from '../membership/unconfirmed-configurations.ts';
 import { covers } from '../replica/log/vector.ts';
 import type { Vector } from '../replica/log/vector.ts';
 import { incarnationOf } from '../replica/types.ts';
@@ -51,11 +53,15 @@ export interface MembershipControllerOptions {
   readonly evictAfterMs: number;
   /** How long nothing has been heard of the member in a slot, by any way (protocol rule 20). */
   readonly awayMs: (slot: number) => number;
+  /** The log that a member writes; null: it has no link. */
+  readonly connectedLog: (id: bigint) => LogId | null;
+  readonly isBlocked: (slot: number) => boolean;
   /** Greets all peers again, to tell them which log this replica writes. */
   readonly reconnect: () => void;
 }
 
 export class MembershipController implements MembershipPort, Service {
+  readonly unconfirmed: UnconfirmedConfigurations;
   readonly #options: MembershipControllerOptions;
   readonly #store: Store;
   #timer: Timer | null = null;
@@ -76,6 +82,15 @@ export class MembershipController implements MembershipPort, Service {
   constructor(options: MembershipControllerOptions) {
     this.#options = options;
     this.#store = options.store;
+    const { membership, replica } = options.store;
+    this.unconfirmed = new UnconfirmedConfigurations({
+      clock: options.clock,
+      log: options.log,
+      membership,
+      mayObject: () => membership.ready && membership.number > 0 && !this.diskUnverified,
+      runningLog: (id) => (id === membership.self ? replica.log : options.connectedLog(id)),
+      adopt: (bytes) => this.#adopt(bytes),
+    });
   }
 
   run(): void {
@@ -112,7 +127,8 @@ export class MembershipController implements MembershipPort, Service {
     this.#store.forcedRemovals.seen(memberId, configNumber);
   }
 
-  receiveConfiguration(bytes: Uint8Array): void {
+  /** @param sender absent: it is the answer to this replica's request to join */
+  receiveConfiguration(bytes: Uint8Array, sender?: ConfigurationSender): void {
     const theirs = decodeConfiguration(bytes);
     const judgement = this.#store.forcedRemovals.judge(theirs, this.#store.membership.self);
     if (judgement === 'ignore') return;
@@ -121,6 +137,11 @@ export class MembershipController implements MembershipPort, Service {
         JOIN_ONLY_THESE,
         ...theirs.members.flatMap(({ peerURLs }) => peerURLs),
       ]);
+    if (sender === undefined) this.#adopt(bytes);
+    else this.unconfirmed.receive(bytes, sender);
+  }
+
+  #adopt(bytes: Uint8Array): void {
     if (this.#store.membership.receiveConfiguration(bytes)) this.#checkOwnMember();
   }
 
@@ -140,6 +161,7 @@ export class MembershipController implements MembershipPort, Service {
     if (member === undefined || member.name !== theirs.name || member.standing === 'evicted')
       return closeReasons.notMember;
     if (member.slot !== theirs.slot) return closeReasons.slotClash;
+    if (this.#options.isBlocked(member.slot)) return closeReasons.failed;
     if (member.log === null || member.log === theirs.log) return null;
     // The peer's disk is not verified yet, so for now it writes to the log of a new incarnation.
     if (theirs.continuedLog === member.log && theirs.state === 'ready') return null;
@@ -202,6 +224,7 @@ export class MembershipController implements MembershipPort, Service {
 
   #check(): void {
     this.#options.verification.updateVote();
+    this.unconfirmed.check();
     this.#evictAbsent();
     const continued = this.continuedLog();
     if (continued === null) return;

@@ -3,6 +3,7 @@ import { limits } from '../base/limits.ts';
 import { ServiceGroup } from '../base/service.ts';
 import type { Service } from '../base/service.ts';
 import type { Settings } from '../config/settings.ts';
+import { acceptsUnnamedCertificates } from '../config/tls.ts';
 import type { SeedAddress } from '../discovery/discovery.ts';
 import { Gossip } from '../gossip/gossip.ts';
 import type { MemberState } from '../gossip/member-state.ts';
@@ -15,10 +16,11 @@ import { Frontier } from '../replica/gc/frontier.ts';
 import type { LogDoc } from '../replica/log/log-doc.ts';
 import type { Store } from '../store/store.ts';
 import type { ReplicationFigures } from '../telemetry/peers.ts';
-import { AheadPeers } from './ahead-peers.ts';
+import type { BlockedPeers } from './blocked-peers.ts';
 import { DiskVerification } from './disk-verification.ts';
 import { requestAdmission } from './join-cluster.ts';
 import { MembershipController } from './membership-controller.ts';
+import { describeCounterAhead, describeUnprovenReport, PeerAlarm } from './peer-alarm.ts';
 import { Salvage } from './salvage.ts';
 import { StrangerSearch } from './stranger-search.ts';
 
@@ -32,11 +34,13 @@ export type ReplicationSettings = Pick<Settings, 'dataDir' | 'joining' | 'listen
       | 'evictAfterMs'
       | 'flushTimeoutMs'
       | 'peerInsecure'
+      | 'peerTls'
       | 'peersExposed'
     >
   > & {
     /** Addresses where members may be found, besides those in the configuration. Never rejects. */
     readonly seeds?: () => Promise<readonly SeedAddress[]>;
+    readonly blockedPeers?: BlockedPeers;
     /** Called after each report of a peer. */
     readonly onAck?: () => void;
     /** Called with samples of the time from a commit at a peer until it is durable here. */
@@ -55,7 +59,8 @@ export class Replication implements Service {
   readonly #salvage: Salvage;
   readonly #controller: MembershipController;
   readonly #frontier: Frontier;
-  readonly #aheadPeers: AheadPeers;
+  readonly #counterAhead: PeerAlarm;
+  readonly #unprovenReport: PeerAlarm;
   readonly #initialState: MemberState;
   readonly #services = new ServiceGroup();
   readonly #connected = Promise.withResolvers<void>();
@@ -92,10 +97,13 @@ export class Replication implements Service {
       seeds: settings.seeds ?? (() => Promise.resolve([])),
       evictAfterMs: settings.evictAfterMs ?? 0,
       awayMs: (slot) => this.awayMs(slot),
+      connectedLog: (id) => this.gossip.connectedLog(id),
+      isBlocked: (slot) => settings.blockedPeers?.has(slot) ?? false,
       reconnect,
     });
     this.gossip = this.#createGossip();
-    this.#aheadPeers = new AheadPeers(clock, log);
+    this.#counterAhead = new PeerAlarm(clock, describeCounterAhead);
+    this.#unprovenReport = new PeerAlarm(clock, describeUnprovenReport);
     store.replica.counterLimit.peerClocks = () => this.gossip.peerClocks();
     this.#frontier = new Frontier(clock, {
       get log() {
@@ -177,9 +185,9 @@ export class Replication implements Service {
     };
   }
 
-  /** A sentence about what an administrator must mend; null: nothing. */
-  get problem(): string | null {
-    return this.#aheadPeers.problem;
+  /** Sentences about what an administrator must mend. */
+  problems(): string[] {
+    return this.#describedAlarms().map(([, problem]) => problem);
   }
 
   /** Names of the conditions that need an administrator's attention. */
@@ -187,7 +195,7 @@ export class Replication implements Service {
     return [
       ...this.#alarms,
       ...this.#controller.alarms(),
-      ...(this.problem === null ? [] : ['counterAhead']),
+      ...this.#describedAlarms().map(([name]) => name),
       ...(this.#salvage.failed ? ['unsalvagedWrites'] : []),
       ...this.gossip.linkAlarms(),
       ...(this.#settings.peerInsecure === true && this.#settings.peersExposed === true
@@ -288,6 +296,7 @@ export class Replication implements Service {
       onMemberLog: (slot, log) => this.#controller.learnMemberLog(slot, log),
       onPeerReport: (hello) => this.#verification.confirm(hello),
       membership: this.#controller,
+      acceptsUnnamedCertificates: acceptsUnnamedCertificates(settings.peerTls),
       expectProof: settings.peersExposed ?? false,
       onAck: () => settings.onAck?.(),
       onConverged: (seconds) => settings.onConverged?.(seconds),
@@ -296,10 +305,31 @@ export class Replication implements Service {
     });
   }
 
-  #onAlarm(alarm: GossipAlarm): void {
-    if (alarm.type === 'counterAhead') return this.#aheadPeers.seen(alarm.peer);
-    this.#alarms.add(alarm.type);
-    if (alarm.type === 'staleDisk') this.#controller.onStaleDisk(alarm.peer);
+  #describedAlarms(): (readonly [name: string, problem: string])[] {
+    const blocked = this.#store.membership.configuration.members
+      .filter(({ slot }) => this.#settings.blockedPeers?.has(slot))
+      .map(({ name }) => name);
+    return Object.entries({
+      counterAhead: this.#counterAhead.problem,
+      unprovenReport: this.#unprovenReport.problem,
+      unconfirmedMembers: this.#controller.unconfirmed.problem,
+      blockedPeer:
+        blocked.length === 0
+          ? null
+          : `an update from ${blocked.join(', ')} could not be applied, so the link is closed for a while. ` +
+            'The log has the error. If it happens again, remove the member and report the bug',
+    }).flatMap(([name, problem]) => (problem === null ? [] : [[name, problem] as const]));
+  }
+
+  #onAlarm({ type, peer }: GossipAlarm): void {
+    if (type === 'counterAhead') {
+      if (this.#counterAhead.raise(peer))
+        this.#log.error('writes of a peer wait: its revision counter is too far ahead', { peer });
+    } else if (type === 'unprovenReport') {
+      if (this.#unprovenReport.raise(peer))
+        this.#log.warn('ignored a report of records that this replica has not written', { peer });
+    } else this.#alarms.add(type);
+    if (type === 'staleDisk') this.#controller.onStaleDisk(peer);
   }
 }
 

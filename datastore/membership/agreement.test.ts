@@ -8,7 +8,7 @@ import { SimClock } from '../testing/sim-clock.ts';
 import type { MachineClock } from '../testing/sim-clock.ts';
 import { SimRandom } from '../testing/sim-random.ts';
 import { Agreement } from './agreement.ts';
-import type { Vote } from './agreement.ts';
+import type { Vote } from './agreement-messages.ts';
 import { encodeConfiguration } from './codec.ts';
 import { adding, bindLog, evicting, firstConfiguration, removing, updating } from './configuration.ts';
 import type { Configuration } from './configuration.ts';

@@ -286,3 +286,22 @@ export function withoutRetired(
 ): Configuration {
   return { ...configuration, removed: configuration.removed.filter((r) => !retired(r.log)) };
 }
+
+/** Whether `to` can be the result of one change: each of them concerns one member at most. */
+export function isOneStep(from: Configuration, to: Configuration): boolean {
+  if (to.number !== from.number + 1) return false;
+  const describe = (configuration: Configuration, id: bigint): string =>
+    configuration.members
+      .filter((member) => member.id === id)
+      .map(({ name, slot, standing, peerURLs, log }) =>
+        // Until the first decision, each replica has its own view of logs and URLs.
+        JSON.stringify(
+          from.number === 0
+            ? [name, standing]
+            : [name, standing, slot, peerURLs, log, log !== null && isRemoved(configuration, log)],
+        ),
+      )
+      .join();
+  const ids = new Set([...from.members, ...to.members].map(({ id }) => id));
+  return [...ids].filter((id) => describe(from, id) !== describe(to, id)).length <= 1;
+}

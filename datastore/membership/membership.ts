@@ -9,7 +9,7 @@ import { limits } from '../base/limits.ts';
 import { incarnationOf, logName } from '../replica/types.ts';
 import type { LogId } from '../replica/types.ts';
 import { Agreement } from './agreement.ts';
-import type { Vote } from './agreement.ts';
+import type { Vote } from './agreement-messages.ts';
 import { decodeConfiguration, decodeJoinRequest, encodeConfiguration, encodeJoinResponse } from './codec.ts';
 import {
   bindLog,
@@ -71,7 +71,7 @@ export class Membership {
   /** This replica's member id. */
   readonly self: bigint;
   readonly #ports: MembershipPorts;
-  readonly #agreement: Agreement;
+  readonly agreement: Agreement;
   readonly #view: LogOwnership;
   readonly #listeners: ((configuration: Configuration) => void)[] = [];
   #links: MembershipLinks = noLinks;
@@ -94,7 +94,7 @@ export class Membership {
     this.#configuration = state.configuration;
     this.#vote = state.vote;
     this.#ports = ports;
-    this.#agreement = new Agreement({
+    this.agreement = new Agreement({
       clock: ports.clock,
       random: ports.random,
       self: state.id,
@@ -168,7 +168,7 @@ export class Membership {
   stop(): void {
     this.#stopped = true;
     this.#timer?.cancel();
-    this.#agreement.stop();
+    this.agreement.stop();
   }
 
   /** Makes the present state durable. */
@@ -202,7 +202,7 @@ export class Membership {
 
   /** Takes a member's message about the next configuration. @throws MalformedError */
   receiveAgreementMessage(from: bigint, bytes: Uint8Array): void {
-    this.#agreement.receive(from, bytes);
+    this.agreement.receive(from, bytes);
   }
 
   /**
@@ -215,7 +215,7 @@ export class Membership {
     withinMs: number = limits.membership_change_ms,
     lostDisk: bigint | null = null,
   ): Promise<Configuration> {
-    return this.#agreement.propose(
+    return this.agreement.propose(
       (from) => {
         const made = change(from);
         if (made === null) return null;
@@ -334,7 +334,7 @@ export class Membership {
   #set(configuration: Configuration): void {
     this.#configuration = configuration;
     this.#encoded = null;
-    this.#agreement.configurationChanged();
+    this.agreement.configurationChanged();
     for (const listener of this.#listeners) listener(configuration);
   }
 

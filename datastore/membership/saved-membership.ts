@@ -1,6 +1,6 @@
 import { MalformedError, Reader, Writer } from '../base/bytes.ts';
-import { readBallot, writeBallot } from './agreement.ts';
-import type { Vote } from './agreement.ts';
+import { readBallot, writeBallot } from './agreement-messages.ts';
+import type { Vote } from './agreement-messages.ts';
 import { decodeConfiguration, encodeConfiguration } from './codec.ts';
 import type { Configuration } from './configuration.ts';
 

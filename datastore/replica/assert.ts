@@ -1,3 +1,5 @@
+import type { LogId } from './types.ts';
+
 /**
  * A bug in the program. Assertions stay on in production: a replica whose state is wrong must stop before its
  * peers receive that state.
@@ -26,17 +28,21 @@ export class ForgottenDeletionError extends InvariantError {
  * the state in memory is wrong. The journal does not contain the update: the replica can recover from it.
  */
 export class PeerUpdateError extends InvariantError {
-  constructor(cause: unknown) {
+  /** The log of the peer; null: not known. */
+  readonly sender: LogId | null;
+
+  constructor(cause: unknown, sender: LogId | null) {
     super(`a validated update can be applied (${String(cause)})`);
     this.name = 'PeerUpdateError';
+    this.sender = sender;
     this.cause = cause;
     if (cause instanceof Error) this.stack = `${this.name}: ${cause.stack}`;
   }
 }
 
 /** The reason to stop the replica after `error` was thrown while an update of a peer was applied. */
-export const failureOfUpdate = (error: unknown): InvariantError =>
-  error instanceof ForgottenDeletionError ? error : new PeerUpdateError(error);
+export const failureOfUpdate = (error: unknown, sender: LogId | null): InvariantError =>
+  error instanceof ForgottenDeletionError ? error : new PeerUpdateError(error, sender);
 
 /** @param what the condition that should hold, in words */
 export function assert(holds: boolean, what: string): asserts holds {

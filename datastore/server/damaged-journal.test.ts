@@ -11,6 +11,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { WebSocket } from 'ws';
 import * as Y from 'yjs';
+import { closeReasons } from '../gossip/close-codes.ts';
 import { decodeMessage, encodeMessage } from '../gossip/wire.ts';
 import { silent } from '../host/log.ts';
 import { createHost } from '../host/node-host.ts';
@@ -263,6 +264,12 @@ test('an update of a member that fails halfway ends no process, and loses or lea
   await until(async () => first.exitCode ?? put(a, 'after', '2'), 'it serves again');
   expect(first.exitCode).toBeNull();
   expect(readFileSync(logFile, 'utf8')).toContain('an update of a peer could not be applied');
+  // The member cannot do it again at once.
+  const again = await dial(a);
+  again.socket.send(
+    encodeMessage({ type: 'hello', hello: { ...hello, configNumber: again.hello.configNumber } }),
+  );
+  expect((await once(again.socket, 'close'))[0]).toBe(closeReasons.failed.code);
   expect(await get(a, 'before')).toBe('1');
   await until(
     async () => ((await externalBytes()) < emptyBytes + 45e6 ? true : null),

@@ -48,6 +48,6 @@ export const problemsOf = ({
   ...openMembers({ auth, replication }).map(
     (name) => `authentication is enabled, but the version of ${name} checks no permissions: update it`,
   ),
-  ...(replication.problem === null ? [] : [replication.problem]),
+  ...replication.problems(),
   ...(quarantine.problem === null ? [] : [quarantine.problem]),
 ];

@@ -1,18 +1,20 @@
 /** `edgestore serve`: runs one replica as a process, with its log and signals. */
 import type { StartConfiguration } from '../config/config.ts';
-import type { Settings } from '../config/settings.ts';
 import { EDGESTORE_VERSION, ETCD_API_LEVEL } from '../config/version.ts';
 import type { Timer } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
 import { nodeClock } from '../host/node-clock.ts';
 import { nodeDisk } from '../host/node-disk.ts';
 import { jsonLog } from '../host/node-log.ts';
+import { BlockedPeers } from '../lifecycle/blocked-peers.ts';
 import { StaleDataError } from '../lifecycle/errors.ts';
 import { finishQuarantine, quarantineDataDir } from '../lifecycle/quarantine.ts';
 import { limits } from '../base/limits.ts';
 import { ForgottenDeletionError, PeerUpdateError } from '../replica/assert.ts';
+import { slotOf } from '../replica/types.ts';
 import { openLogSink } from './logging.ts';
 import { startReplica } from './server.ts';
+import type { RunSettings } from './server.ts';
 import { startProblem } from './start-problem.ts';
 
 /**
@@ -53,12 +55,21 @@ export async function serveReplica(
   try {
     const quarantined = await finishQuarantine(nodeDisk, settings.dataDir);
     let joining = settings.joining || quarantined;
+    const blockedPeers = new BlockedPeers(nodeClock);
     // A function of its own, so that no variable holds an error, and with it the store, during the next run.
     const runOnce = async (): Promise<'stopped' | 'again'> => {
-      const error = await runReplica({ ...settings, joining }, log, stopping.signal, (fn) => (reload = fn));
+      const error = await runReplica(
+        { ...settings, joining, blockedPeers },
+        log,
+        stopping.signal,
+        (fn) => (reload = fn),
+      );
       if (error === null) return 'stopped';
       if (error instanceof PeerUpdateError) {
+        const slot = error.sender === null ? undefined : slotOf(error.sender);
         log.error('an update of a peer could not be applied; loading the data directory again', {
+          slot,
+          blockedMs: slot === undefined ? undefined : blockedPeers.block(slot),
           error,
           stack: error.stack,
         });
@@ -92,7 +103,7 @@ export async function serveReplica(
  * @param onReload is given the function that reloads the certificates
  */
 async function runReplica(
-  settings: Settings,
+  settings: RunSettings,
   log: Logger,
   shutdown: AbortSignal,
   onReload: (fn: () => Promise<void>) => void,

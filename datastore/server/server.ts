@@ -15,6 +15,7 @@ import { refuseEtcdDirectory } from '../lifecycle/etcd-directory.ts';
 import { identify, memberIdFor } from '../lifecycle/identity.ts';
 import { QuarantineKeeper } from '../lifecycle/quarantine-keeper.ts';
 import { recoverFromPeers, withoutRecovery } from '../lifecycle/recover-from-peers.ts';
+import type { BlockedPeers } from '../lifecycle/blocked-peers.ts';
 import { Replication } from '../lifecycle/replication.ts';
 import { ServingState } from '../lifecycle/serving.ts';
 import { WriteAcks } from '../lifecycle/write-acks.ts';
@@ -46,13 +47,16 @@ export interface RunningReplica {
   stop(): Promise<void>;
 }
 
+/** The settings, and what the process remembers of earlier runs of the replica. */
+export type RunSettings = Settings & { readonly blockedPeers?: BlockedPeers };
+
 /**
  * Resolves when the replica listens on all URLs. Rejects if it cannot start; then everything that had started
  * has been stopped.
  * @param onFatal called if the replica must end later, because its disk fails or the cluster rejects it
  */
 export async function startReplica(
-  settings: Settings,
+  settings: RunSettings,
   log: Logger,
   onFatal: (error: unknown) => void,
 ): Promise<RunningReplica> {
@@ -68,7 +72,7 @@ export async function startReplica(
 
 async function start(
   services: ServiceGroup,
-  settings: Settings,
+  settings: RunSettings,
   log: Logger,
   onFatal: (error: unknown) => void,
 ): Promise<RunningReplica> {

@@ -69,7 +69,7 @@ export class PeerSync {
       revisions = state.applyUpdates(updates);
     } catch (error) {
       // Documents cannot be rolled back, and the journal does not contain the frame.
-      this.#parts.failed(failureOfUpdate(error));
+      this.#parts.failed(failureOfUpdate(error, frame.sender));
       return 'known';
     }
     void this.#parts.submit({ kind: 'commit', updates, revisions });
@@ -243,6 +243,10 @@ export class PeerSync {
     if (removed.has(frame.sender)) return 'waiting';
     for (const report of frame.reports) this.learnReport(report);
     if (this.#extendsRemovedLog(frame)) return 'waiting';
+    // A peer that holds more of this replica's log would have sent it (protocol rule 25).
+    const own = state.ownLog;
+    const exceeds = (frame.dependencies.get(own.log)?.clock ?? 0) > own.clock;
+    if (exceeds && !frame.updates.some(({ log }) => log === own.log)) return 'waiting';
     const updates = logs.admit(frame, state.ownLog, true);
     if (!Array.isArray(updates)) return updates;
     const { newest } = logs.retired;

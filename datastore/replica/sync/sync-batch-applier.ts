@@ -182,20 +182,20 @@ export class SyncBatchApplier {
       try {
         revisions = this.#state.applyUpdates(admitted.updates);
       } catch (error) {
-        this.#ports.failed(failureOfUpdate(error));
+        this.#ports.failed(failureOfUpdate(error, frame.sender));
         return 'known';
       }
       await this.#ports.submit({ kind: 'commit', updates: admitted.updates, revisions });
       return 'applied';
     }
-    if (!(await this.#stageAndApply(admitted))) return 'waiting';
+    if (!(await this.#stageAndApply(admitted, frame.sender))) return 'waiting';
     const repair = prepareRepair(frame);
-    if (repair !== null) await this.#stageAndApply(repair);
+    if (repair !== null) await this.#stageAndApply(repair, frame.sender);
     return 'applied';
   }
 
   /** @returns whether the batch was applied */
-  async #stageAndApply(batch: AdmittedBatch): Promise<boolean> {
+  async #stageAndApply(batch: AdmittedBatch, sender: LogId): Promise<boolean> {
     const pause = timeSlices(this.#ports.clock);
     for (const check of batch.checks) for (const _ of check) await pause();
     await this.#stage(batch.updates);
@@ -206,7 +206,7 @@ export class SyncBatchApplier {
       // If the owner has written more since, leave the log to the next repair.
       if (!this.#replacementsAreCurrent(batch)) return false;
       if (batch.isStillAdmitted?.() === false) return false;
-      await this.#apply(batch);
+      await this.#apply(batch, sender);
     } finally {
       this.#resumeWrites();
     }
@@ -276,14 +276,14 @@ export class SyncBatchApplier {
   }
 
   /** Resolves when the batch is applied, which is before it is durable. */
-  #apply(batch: SyncBatch): Promise<void> {
+  #apply(batch: SyncBatch, sender: LogId | null = null): Promise<void> {
     this.#ports.batchStarted();
-    const applied = this.#change.run(this.#steps(batch));
+    const applied = this.#change.run(this.#steps(batch, sender));
     this.#resumeWrites();
     return applied;
   }
 
-  *#steps(batch: SyncBatch): Generator<void, void> {
+  *#steps(batch: SyncBatch, sender: LogId | null): Generator<void, void> {
     const { retired, replaced } = batch;
     let revisions: number[];
     try {
@@ -292,7 +292,7 @@ export class SyncBatchApplier {
       );
     } catch (error) {
       // The journal contains no end of the batch, so after recovery none of it has been applied.
-      throw failureOfUpdate(error);
+      throw failureOfUpdate(error, sender);
     }
     this.#ports.batchEnded();
     void this.#ports.submit({ kind: 'batchEnd', revisions, retired, replaced });

@@ -11,7 +11,7 @@ import { emptyStats } from '../../../gossip/types.ts';
 import { encodeMessage, WIRE_VERSION, WIRE_VERSION_MIN } from '../../../gossip/wire.ts';
 import type { Message } from '../../../gossip/wire.ts';
 import type { Clock, Link } from '../../../host/host.ts';
-import { decodeAgreementMessage, encodeAgreementMessage } from '../../../membership/agreement.ts';
+import { decodeAgreementMessage, encodeAgreementMessage } from '../../../membership/agreement-messages.ts';
 import {
   decodeConfiguration,
   decodeJoinRequest,

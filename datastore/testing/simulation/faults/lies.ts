@@ -46,7 +46,8 @@ const LIES = {
   'false sender': () => pushed(FORGED_LOG, { updates: [forgedUpdate(1)] }),
   'counter at its end': (liar) => pushed(liar, { updates: [forgedUpdate(limits.lamport_max - 2)] }),
   'false dependency': (liar) => pushed(liar, { dependencies: new Map([[FORGED_LOG, FAR]]) }),
-  // The victim takes its disk for an old copy, joins again, and salvages its writes.
+  'false dependency on the victim': (liar, victim) =>
+    pushed(liar, { dependencies: new Map([[victim, FAR]]) }),
   'false report': (liar, victim) => {
     const held = new Map([[victim, FAR]]);
     return pushed(liar, {
@@ -61,8 +62,12 @@ export const lies = Object.keys(LIES) as Lie[];
 /** Puts a false message on the link from one member to another. */
 export function tellLie(cluster: SimCluster, lie: Lie, liar: SimNode, victim: SimNode): void {
   if (liar === victim || !liar.serving || !victim.serving) return;
-  // As for the loss of a disk, enough members must remain to admit the victim again.
-  if (lie === 'false report' && (!cluster.steady || cluster.nodes.length < 3)) return;
+  // In a member's first report these are believed. Then enough members must remain to admit the victim again.
+  if (
+    (lie === 'false report' || lie === 'false dependency on the victim') &&
+    (!cluster.steady || cluster.nodes.length < 3)
+  )
+    return;
   const logOf = (node: SimNode): LogId => node.process!.store!.replica.log;
   cluster.counters.add(`fault lie: ${lie}`);
   cluster.trace.add(liar.name, `lies to ${victim.name}: ${lie}`);

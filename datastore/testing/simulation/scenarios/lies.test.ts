@@ -1,10 +1,18 @@
 /** Strangers and lying members at the peer port (protocol rule 25). */
-import { test } from '@jest/globals';
+import { expect, test } from '@jest/globals';
+import { limits } from '../../../base/limits.ts';
+import { encodeMessage } from '../../../gossip/wire.ts';
+import type { Message } from '../../../gossip/wire.ts';
+import { encodeAgreementMessage } from '../../../membership/agreement-messages.ts';
+import { encodeConfiguration } from '../../../membership/codec.ts';
+import { evicting, joining } from '../../../membership/configuration.ts';
+import type { Configuration, ConfigurationChange } from '../../../membership/configuration.ts';
 import { assert } from '../../../replica/assert.ts';
+import { memberId } from '../cluster/node-settings.ts';
 import { intrude, tellLie } from '../faults/lies.ts';
 import type { Lie } from '../faults/lies.ts';
 import { knownDefect } from './known-defect.ts';
-import { ScriptedCluster } from './scripted-cluster.ts';
+import { ScriptedCluster, storeOf } from './scripted-cluster.ts';
 
 knownDefect('a stranger is told nothing', {
   options: { peerSecret: true },
@@ -57,5 +65,99 @@ knownDefect('a damaged frame only closes the link', {
   failure: /frames are well formed/,
 });
 
-test('a replica that a false report sends into quarantine loses nothing', async () =>
-  surviving('false report')(await ScriptedCluster.start()));
+const alarmsAt = (cluster: ScriptedCluster, index: number) =>
+  cluster.node(index).process!.replication!.alarms();
+
+test.each<Lie>(['false report', 'false dependency on the victim'])(
+  'a %s raises an alarm, and no disk is quarantined',
+  async (lie) => {
+    const cluster = await ScriptedCluster.start();
+    await surviving(lie)(cluster);
+    expect(cluster.counters.sum('event data directory quarantined')).toBe(0);
+    expect(alarmsAt(cluster, 0)).toEqual(['unprovenReport']);
+    await cluster.advance(limits.peer_alarm_ms);
+    expect(alarmsAt(cluster, 0)).toEqual([]);
+  },
+);
+
+const onlyTheLiar = (from: Configuration): Configuration => ({
+  ...from,
+  number: from.number + 1,
+  members: from.members.slice(2),
+});
+
+const FORGERIES: Record<string, ConfigurationChange> = {
+  'removes the others': onlyTheLiar,
+  'removes them by force': (from) => ({ ...onlyTheLiar(from), number: limits.forced_decision_numbers }),
+  'evicts another member': evicting(memberId(0)),
+  'removes the log of another member': (from) => ({
+    ...from,
+    number: 2,
+    removed: [{ log: from.members[0]!.log!, number: 2 }],
+  }),
+  'adds a voter': joining({ id: 9n, name: 'x', slot: 9, incarnation: 1, peerURLs: [], earlier: [] }),
+};
+
+/** The third member sends these messages to the others, who must go on as before. */
+async function expectRejected(cluster: ScriptedCluster, ...messages: Message[]): Promise<void> {
+  await cluster.synchronize();
+  for (const message of messages) {
+    for (const victim of ['r0', 'r1']) cluster.net.inject('r2', victim, encodeMessage(message));
+    await cluster.advance(500);
+  }
+  await cluster.advance(15_000);
+  expect(cluster.serving.map((node) => storeOf(node).membership.number)).toEqual([1, 1, 1]);
+  expect(alarmsAt(cluster, 0)).toEqual(['unconfirmedMembers']);
+  // The forged configuration does not take effect when the majority breaks up later.
+  cluster.net.cut('r0', 'r1');
+  await cluster.advance(30_000);
+  await cluster.synchronize();
+  expect(cluster.store(0).membership.number).toBe(1);
+}
+
+test.each(Object.keys(FORGERIES))('a majority rejects a forged configuration that %s', async (name) => {
+  const cluster = await ScriptedCluster.start();
+  const bytes = encodeConfiguration(FORGERIES[name]!(cluster.store(2).membership.configuration)!);
+  await expectRejected(cluster, { type: 'config', bytes });
+});
+
+test('nobody votes for a configuration that removes several members at once', async () => {
+  const cluster = await ScriptedCluster.start();
+  const value = encodeConfiguration(onlyTheLiar(cluster.store(2).membership.configuration));
+  const ballot = { round: 1, proposer: memberId(2) };
+  const bytes = encodeAgreementMessage({ kind: 'accept', number: 2, ballot, value });
+  await expectRejected(cluster, { type: 'agree', bytes }, { type: 'config', bytes: value });
+});
+
+test('a true configuration is adopted although only one voter has heard of it', async () => {
+  const cluster = await ScriptedCluster.start();
+  await cluster.synchronize();
+  const value = encodeConfiguration(evicting(memberId(0))(cluster.store(2).membership.configuration)!);
+  const ballot = { round: 1, proposer: memberId(2) };
+  const bytes = encodeAgreementMessage({ kind: 'accept', number: 2, ballot, value });
+  cluster.net.inject('r2', 'r1', encodeMessage({ type: 'agree', bytes }));
+  cluster.net.inject('r2', 'r0', encodeMessage({ type: 'config', bytes: value }));
+  cluster.net.partition(['r0', 'r1'], ['r2']);
+  await cluster.advance(3_000);
+  expect(cluster.store(1).membership.number).toBe(2);
+});
+
+test('a majority survives a mistaken force-remove, and the alarms lead back to one cluster', async () => {
+  const cluster = await ScriptedCluster.start();
+  await cluster.synchronize();
+  cluster.net.partition(['r0', 'r1'], ['r2']);
+  await cluster.answer(cluster.store(2).cluster.forceRemove([memberId(0), memberId(1)]));
+  await cluster.write(2, 'minority', 'value');
+  await cluster.write(0, 'majority', 'value');
+  await cluster.advance(20_000);
+  cluster.net.partition(['r0', 'r1', 'r2']);
+  await cluster.advance(120_000);
+  expect(cluster.node(0).process!.replication!.problems().join()).toContain('force-remove 102');
+  await cluster.answer(cluster.store(0).cluster.forceRemove([memberId(2)]));
+  await cluster.advance(120_000);
+  expect(cluster.store(0).raisedAlarms).toContain('SPLIT-CLUSTER');
+  await cluster.answer(cluster.store(0).cluster.forceRemove([memberId(2)]));
+  await cluster.advance(120_000);
+  await cluster.synchronize();
+  for (const key of ['minority', 'majority']) cluster.expectEverywhere(key, 'value');
+});
