@@ -226,6 +226,9 @@ test('of two members, one alone admits the other again after the loss of its dis
     reason: expect.stringMatching(/run: edgestore member force-remove 2$/),
   });
   expect(unverified.problem).toContain('no majority of the members has agreed to admit r1');
+  // The advice to remove it by force must end if others admit it.
+  unverified.receiveConfiguration(encodeConfiguration({ ...unverified.configuration, number: 9 }));
+  expect(unverified.problem).toBeNull();
 
   // Of three members, two must agree.
   const third = { ...member(2), log: logId(2, 7), standing: 'voting' as const };

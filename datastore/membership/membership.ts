@@ -334,6 +334,8 @@ export class Membership {
   #set(configuration: Configuration): void {
     this.#configuration = configuration;
     this.#encoded = null;
+    // The joiner may be a member now. If not, it asks again.
+    this.#refusedJoin = null;
     this.agreement.configurationChanged();
     for (const listener of this.#listeners) listener(configuration);
   }

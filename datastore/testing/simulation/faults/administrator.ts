@@ -18,6 +18,8 @@ export function followNoMajorityAlarm(cluster: SimCluster): void {
     const nodeOf = (id: bigint) => cluster.nodes.find(({ slot }) => memberId(slot) === id);
     const left = voting.filter(({ id, log }) => log === null || nodeOf(id)?.disk.logs.has(log) === true);
     if (left.some(({ id }) => ids.includes(id))) continue;
+    // Others may have admitted it a moment ago. Removing it then would split the cluster.
+    if (ids.some((id) => (nodeOf(id)?.process?.store?.membership.number ?? 0) > membership.number)) continue;
     // If a majority can vote by now, it admits the replica without help. The one that asks does not count.
     const able = left.filter(({ id }) => nodeOf(id)?.process?.store?.membership.mayNotVote === false);
     if (able.length * 2 > voting.length - 1) continue;
