@@ -52,3 +52,16 @@ test('on a full disk only salvaged data is removed before its time', async () =>
   state.full = true;
   expect(await names()).toEqual(['data/aside-1 100 false']);
 });
+
+test('the list of writes that could not be merged stays, with a warning, until it is deleted', async () => {
+  const { disk, clock, keeper, names } = await make();
+  for (const dir of ['aside-1', 'aside-2']) disk.poke(`data/${dir}/offered`, new Uint8Array());
+  disk.poke('data/aside-1/unmerged.jsonl', new Uint8Array(10));
+  await names();
+  await clock.run(8 * DAY_MS);
+  await names();
+  expect(await names()).toEqual(['data/aside-1 10 false']);
+  expect(keeper.problem).toContain('unmerged.jsonl');
+  await disk.remove('data/aside-1/unmerged.jsonl');
+  expect(await names()).toEqual([]);
+});

@@ -7,7 +7,7 @@ import { limits } from '../base/limits.ts';
 import type { Service } from '../base/service.ts';
 import type { Clock, Disk, Timer } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
-import { createMarker, isKeptFile, isSalvaged, quarantinedDirs } from './quarantine.ts';
+import { createMarker, isKeptFile, isSalvaged, quarantinedDirs, UNMERGED_FILE } from './quarantine.ts';
 
 export interface QuarantinedDir {
   readonly path: string;
@@ -55,7 +55,7 @@ export class QuarantineKeeper implements Service {
     return left.length === 0
       ? null
       : `writes in ${left.map(({ path }) => path).join(', ')} have not been salvaged: see the log ` +
-          'for the reason';
+          `for the reason, and ${UNMERGED_FILE} there, if it exists`;
   }
 
   run(): void {
@@ -97,9 +97,11 @@ export class QuarantineKeeper implements Service {
       const noted = names.flatMap((name) => SINCE.exec(name)?.[1] ?? [])[0];
       const sinceMs = noted === undefined ? Math.floor(clock.wallMs()) : Number(noted);
       if (noted === undefined) await createMarker(disk, path, `since-${sinceMs}`);
-      const salvaged = isSalvaged(names);
+      const salvaged = isSalvaged(names) && !names.includes(UNMERGED_FILE);
       // What could not be read was not salvaged either, and stays for a person to look at.
-      const removable = salvaged ? data.filter((name) => !name.endsWith('.damaged')) : [];
+      const removable = isSalvaged(names)
+        ? data.filter((name) => !name.endsWith('.damaged') && name !== UNMERGED_FILE)
+        : [];
       if (removable.length > 0 && (clock.wallMs() - sinceMs >= retentionMs || isDiskFull())) {
         for (const name of removable) await disk.remove(join(path, name));
         log.info('removed the data of a quarantined directory', { path, bytes });

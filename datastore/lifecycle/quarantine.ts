@@ -22,6 +22,8 @@ export const JOIN_ONLY_THESE = 'only';
 const MEMBERS_BYTES_MAX = 1_048_576;
 /** Marks a directory of which everything has been salvaged (salvage.ts). */
 export const SALVAGED_MARKER = 'offered';
+/** Lists the writes of a directory that could not be salvaged. It stays until a person deletes it. */
+export const UNMERGED_FILE = 'unmerged.jsonl';
 /** These files belong to the data directory and not to its contents. */
 const STAYS = /^(lock|reserve|aside-\d+)$/;
 

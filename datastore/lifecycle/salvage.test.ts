@@ -2,6 +2,7 @@
 import { expect, test } from '@jest/globals';
 import { silent } from '../host/log.ts';
 import type { Host } from '../host/host.ts';
+import { deleteRecord, putRecord } from '../lease/record.ts';
 import { encodeConfiguration } from '../membership/codec.ts';
 import { evicting, joining, removing } from '../membership/configuration.ts';
 import type { ConfigurationChange } from '../membership/configuration.ts';
@@ -272,6 +273,25 @@ test('if the log of a quarantined disk has been retired, keys created there are 
   expect(['created', 'changed', 'deleted'].map((key) => cluster.get(key))).toEqual(['2', 'old', null]);
   const unseen = cluster.stores[2]!.conflicts.entries.filter(({ rule }) => rule === 'unseen');
   expect(unseen.map(({ key }) => key).sort()).toEqual(['changed', 'deleted']);
+  const listed = Buffer.from((cluster.host(2).disk as MemoryDisk).peek('data/aside-1/unmerged.jsonl'));
+  expect(listed.toString().trim().split('\n').sort()).toEqual(
+    ['changed', 'deleted'].map((key) => JSON.stringify({ key: btoa(key), value: btoa('new') })),
+  );
+});
+
+test('the keys of a lease that has ended while its keeper was evicted are listed as lost', async () => {
+  const cluster = new TestCluster();
+  await cluster.start();
+  await cluster.write(2, putRecord(7n, { keeper: 2, epoch: 0, ttl: 3_600 }), {
+    ...put('lock', '1'),
+    lease: 7n,
+  });
+  await cluster.exchange(3, 0, 1, 2);
+  await cluster.write(0, put('lock', null), deleteRecord(7n));
+  await cluster.evict();
+  await cluster.returnWithOldDisk();
+  expect([cluster.get('lock'), cluster.stores[2]!.leases.exists(7n)]).toEqual([null, false]);
+  expect(cluster.stores[2]!.conflicts.entries.map(({ key }) => key)).toEqual(['lock']);
 });
 
 test('a retirement that arrives during the salvage does not make it drop writes', async () => {

@@ -9,7 +9,7 @@
  *
  * Deletions that they had forgotten before are made again (salvaged-keys.ts). If a log has been retired at a
  * lower clock than the directory holds, then nothing in the directory is merged, whichever log it is in: keys
- * created there are created again, and all other writes are listed in the conflict log.
+ * created there are created again, and all other writes are listed in the conflict log and in a file.
  */
 import { join } from 'node:path';
 import { limits } from '../base/limits.ts';
@@ -27,14 +27,16 @@ import { logName, Space } from '../replica/types.ts';
 import type { Write } from '../replica/types.ts';
 import { StateMachine } from '../store/state-machine.ts';
 import type { Store } from '../store/store.ts';
-import { createMarker, quarantinedDirs, SALVAGED_MARKER } from './quarantine.ts';
+import { createMarker, quarantinedDirs, SALVAGED_MARKER, UNMERGED_FILE } from './quarantine.ts';
 import { OldKeys } from './salvaged-keys.ts';
+import type { OldWrite } from './salvaged-keys.ts';
 
 /** A directory that cannot be read is tried this often, then the replica serves without it. */
 const ATTEMPTS = 20;
 const RETRY_MS = 1_000;
 /** How many keys are deleted in one transaction. */
 const KEYS_PER_WRITE = 500;
+const LIST_CHUNK_BYTES = 262_144;
 
 export interface SalvageOptions {
   readonly host: Host;
@@ -256,22 +258,50 @@ export class Salvage {
 
   async #repeatCreations(keys: OldKeys, dir: string): Promise<void> {
     const { store, log } = this.#options;
-    let repeated = 0;
+    const unmerged: OldWrite[] = [];
     const writes = await keys.unseen(() => this.#pause());
-    for (const { key, value, lease, stamp, isCreation } of writes) {
+    for (const write of writes) {
+      const { key, value, lease, stamp, isCreation } = write;
       const isRepeated = await this.#commit(() =>
         value === null || !isCreation || this.#exists(key) || (lease !== 0n && !store.leases.exists(lease))
           ? []
           : [{ space: Space.client, key, value: new Uint8Array(value), lease }],
       );
-      if (isRepeated) repeated++;
-      else store.conflicts.addUnsalvaged(key, value, stamp);
+      if (isRepeated) continue;
+      store.conflicts.addUnsalvaged(key, value, stamp);
+      unmerged.push(write);
+      await this.#pause();
     }
+    if (unmerged.length > 0) await this.#listUnmerged(dir, unmerged);
     log.warn('created keys again that only a quarantined directory had; see the conflict log for the rest', {
       dir,
       found: writes.length,
-      repeated,
+      repeated: writes.length - unmerged.length,
     });
+  }
+
+  /** The conflict log is short, and lost at a restart. Keys and values are in Base64, as for the gateway. */
+  async #listUnmerged(dir: string, writes: readonly OldWrite[]): Promise<void> {
+    const { disk } = this.#options.host;
+    const path = join(dir, UNMERGED_FILE);
+    if (await disk.exists(path)) await disk.remove(path);
+    const file = await disk.open(path, 'create');
+    try {
+      let offset = 0;
+      let lines = '';
+      for (const [index, write] of writes.entries()) {
+        const key = Buffer.from(write.key, 'latin1').toString('base64');
+        const value = write.value === null ? null : Buffer.from(write.value).toString('base64');
+        lines += `${JSON.stringify({ key, value })}\n`;
+        if (lines.length < LIST_CHUNK_BYTES && index < writes.length - 1) continue;
+        await file.writeDurable([Buffer.from(lines)], offset);
+        offset += lines.length;
+        lines = '';
+      }
+    } finally {
+      await file.close();
+    }
+    await disk.syncDir(dir);
   }
 
   #slicedUntilMs = 0;
