@@ -325,6 +325,8 @@ export const limits = {
   unconfirmed_configuration_ms: 10_000,
   /** How long an alarm about a peer lasts after its cause was last seen. */
   peer_alarm_ms: 60_000,
+  /** How long writes wait for the proof of a report; at most once in `peer_alarm_ms`. */
+  proof_wait_ms: 3_000,
   /** How long a peer gets no link after its update has failed: the first time, and at most. */
   blocked_peer_ms: 60_000,
   blocked_peer_max_ms: 3_600_000,

@@ -45,7 +45,10 @@ export function receiveConfiguration(
   const { certificate, dialled } = session;
   const needsName =
     certificate !== null && !dialled && session.state !== 'accepted' && !acceptsUnnamedCertificates;
-  if (needsName && ![...peers.values()].some((peer) => isCertificateOf(certificate, peer))) return false;
+  if (needsName && ![...peers.values()].some((peer) => isCertificateOf(certificate, peer))) {
+    session.close(closeReasons.wrongCertificate);
+    return false;
+  }
   const sender = { id: session.hello.memberId, admitted: session.state === 'accepted' };
   return receiveOrClose(session, () => membership.receiveConfiguration(bytes, sender));
 }

@@ -56,9 +56,10 @@ export class ReplicaAdapter implements ReplicaPort {
     const received = this.#decoded.get(bytes) ?? decodeFrame(bytes);
     if (received.sender !== from) throw new MalformedError('frame names another sender');
     const own = this.#replica.log;
-    if (this.#needsProof(from) && this.#exceedsOwnLog(received.dependencies))
-      return { result: 'gap', acks: [], unproven: true };
     const frame = this.#withoutUnprovenReports(received);
+    const dependsOnUnproven = this.#needsProof(from) && this.#exceedsOwnLog(frame.dependencies);
+    if (dependsOnUnproven || frame !== received) this.#replica.sync.waitForProof();
+    if (dependsOnUnproven) return { result: 'gap', acks: [], unproven: true };
     const acks = frame.reports.map((report): [LogId, number] => [
       report.log,
       report.held.get(own)?.clock ?? 0,

@@ -131,7 +131,8 @@ export class MembershipController implements MembershipPort, Service {
   receiveConfiguration(bytes: Uint8Array, sender?: ConfigurationSender): void {
     const theirs = decodeConfiguration(bytes);
     const judgement = this.#store.forcedRemovals.judge(theirs, this.#store.membership.self);
-    if (judgement === 'ignore') return;
+    // A member of this part cannot speak for the other one.
+    if (judgement === 'ignore' || (judgement === 'rejoin' && sender?.admitted === true)) return;
     if (judgement === 'rejoin')
       return this.#endStale('an administrator has decided to keep the other part of the split cluster', [
         JOIN_ONLY_THESE,

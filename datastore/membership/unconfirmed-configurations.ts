@@ -55,15 +55,22 @@ export class UnconfirmedConfigurations {
 
   /** What has happened, and how to mend it; null: nothing has been rejected lately. */
   get problem(): string | null {
-    const { clock, membership } = this.#ports;
+    const { clock, membership, runningLog } = this.#ports;
     if (this.#rejected === null) return null;
     const { sender, configuration, atMs } = this.#rejected;
     if (configuration.number <= membership.configuration.number) return null;
     if (clock.monotonicMs() - atMs > limits.peer_alarm_ms) return null;
     const name = membership.configuration.members.find(({ id }) => id === sender)?.name ?? 'a peer';
+    // A member that has adopted the configuration belongs to the other part, too.
+    const others = membership.configuration.members
+      .map(({ id }) => id)
+      .filter(
+        (id) => id === sender || (runningLog(id) === null && configuration.members.some((m) => m.id === id)),
+      )
+      .map((id) => id.toString(16));
     return (
       `${name} has sent a list of members that the majority has not agreed to. It has removed members by ` +
-      `force, or it is faulty. To keep the majority, run "${FORCE_REMOVE} ${sender.toString(16)}" here. ` +
+      `force, or it is faulty. To keep the majority, run "${FORCE_REMOVE} ${others.join(' ')}" here. ` +
       'To keep the other part, stop the replicas that it has removed'
     );
   }
@@ -117,6 +124,7 @@ export class UnconfirmedConfigurations {
     if (unaware.length * 2 <= all.length) return true;
     // An administrator may have removed an absent member by force, although a majority was left.
     return (
+      next.number - membership.configuration.number <= limits.forced_decision_numbers * 10 &&
       unaware.length * 2 > voters(next).length &&
       unaware.every((member) => staysIn(next, member, runningLog(member.id)!))
     );

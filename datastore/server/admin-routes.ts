@@ -30,6 +30,7 @@ import { logName } from '../replica/types.ts';
 import type { AdminAccess, AdminListener } from './admin-access.ts';
 import { snapshotHandler } from './admin-snapshot.ts';
 import { alarmsOf, problemsOf } from './replica-parts.ts';
+import { forceRemove } from '../lifecycle/force-remove.ts';
 import type { ReplicaParts } from './replica-parts.ts';
 
 /** The longest wait that a request may ask for. */
@@ -141,7 +142,7 @@ function restrictedRoutes(parts: ReplicaParts): Map<string, HttpHandler> {
           return sendJson(response, 400, { error: 'id must be the hexadecimal id of a member' });
         respond(
           response,
-          store.cluster.forceRemove(ids).then(() => membersBody(parts)),
+          forceRemove(store, replication, ids).then(() => membersBody(parts)),
         );
       },
     ],

@@ -40,6 +40,8 @@ export class PeerSync {
   readonly #repairedLogs: LogId[] = [];
   /** Repairs that have begun. Frames wait until they are done. */
   #repairs = 0;
+  #proofWait: Promise<void> | null = null;
+  #proofWaitedMs = -Infinity;
 
   constructor(parts: PeerSyncParts) {
     this.#parts = parts;
@@ -100,10 +102,26 @@ export class PeerSync {
 
   /**
    * Resolves when the sync batch or large transaction in progress is complete; null if there is none. A write
-   * that does not wait for it forces the replica to finish it at once.
+   * that does not wait for it forces the replica to finish it at once. Also covers `waitForProof`.
    */
   pendingBatch(): Promise<void> | null {
-    return this.#parts.batches.pending;
+    return this.#parts.batches.pending ?? this.#proofWait;
+  }
+
+  /**
+   * Lets writes wait for a moment, because a peer says that it holds more of this replica's log. If that is
+   * true, new records would take the places of the missing ones, and nothing could prove it any more.
+   */
+  waitForProof(): void {
+    const { clock } = this.#parts;
+    if (clock.monotonicMs() - this.#proofWaitedMs < limits.peer_alarm_ms) return;
+    this.#proofWaitedMs = clock.monotonicMs();
+    this.#proofWait = new Promise((resolve) =>
+      clock.after(limits.proof_wait_ms, () => {
+        this.#proofWait = null;
+        resolve();
+      }),
+    );
   }
 
   learnReport(report: Report): void {

@@ -3,6 +3,7 @@ import { expect, test } from '@jest/globals';
 import { limits } from '../../../base/limits.ts';
 import { encodeMessage } from '../../../gossip/wire.ts';
 import type { Message } from '../../../gossip/wire.ts';
+import { forceRemove } from '../../../lifecycle/force-remove.ts';
 import { encodeAgreementMessage } from '../../../membership/agreement-messages.ts';
 import { encodeConfiguration } from '../../../membership/codec.ts';
 import { evicting, joining } from '../../../membership/configuration.ts';
@@ -95,6 +96,7 @@ const FORGERIES: Record<string, ConfigurationChange> = {
     number: 2,
     removed: [{ log: from.members[0]!.log!, number: 2 }],
   }),
+  'uses up the numbers': (from) => ({ ...from, number: Number.MAX_SAFE_INTEGER - 1 }),
   'adds a voter': joining({ id: 9n, name: 'x', slot: 9, incarnation: 1, peerURLs: [], earlier: [] }),
 };
 
@@ -160,4 +162,49 @@ test('a majority survives a mistaken force-remove, and the alarms lead back to o
   await cluster.advance(120_000);
   await cluster.synchronize();
   for (const key of ['minority', 'majority']) cluster.expectEverywhere(key, 'value');
+});
+
+test('the alarm names all members of the part that has removed the majority', async () => {
+  const cluster = await ScriptedCluster.start({ replicas: 5 });
+  cluster.net.partition(['r0', 'r1', 'r2'], ['r3', 'r4']);
+  await cluster.advance(20_000);
+  await cluster.answer(cluster.store(3).cluster.forceRemove([0, 1, 2].map(memberId)));
+  await cluster.advance(1_000);
+  cluster.net.partition(['r0', 'r1', 'r2', 'r3', 'r4']);
+  await cluster.advance(60_000);
+  expect(cluster.node(0).process!.replication!.problems().join()).toContain('force-remove 103 104"');
+});
+
+test('force-remove of a running member does not split the cluster', async () => {
+  const cluster = await ScriptedCluster.start();
+  await cluster.synchronize();
+  await cluster.answer(forceRemove(cluster.store(0), cluster.node(0).process!.replication!, [memberId(2)]));
+  await cluster.advance(3_000);
+  expect(cluster.serving.map((node) => storeOf(node).membership.configuration.members.length)).toEqual([
+    2, 2,
+  ]);
+});
+
+test('a member cannot claim that the other part of a split cluster is to be kept', async () => {
+  const cluster = await ScriptedCluster.start();
+  const forged = { ...onlyTheLiar(cluster.store(0).membership.configuration), number: 2_000_000 };
+  cluster.node(2).kill('process');
+  await cluster.advance(20_000);
+  await cluster.answer(cluster.store(0).cluster.forceRemove([memberId(2)]));
+  cluster.net.inject('r1', 'r0', encodeMessage({ type: 'config', bytes: encodeConfiguration(forged) }));
+  await cluster.advance(1_000);
+  expect(cluster.counters.sum('event data directory quarantined')).toBe(0);
+});
+
+test('writes wait for the proof of a report, but not again and again', async () => {
+  const cluster = await ScriptedCluster.start();
+  await cluster.synchronize();
+  const waited: boolean[] = [];
+  for (const key of ['first', 'second']) {
+    const startMs = cluster.clock.monotonicMs();
+    tellLie(cluster, 'false report', cluster.node(1), cluster.node(0));
+    await cluster.write(0, key, '');
+    waited.push(cluster.clock.monotonicMs() - startMs >= limits.proof_wait_ms);
+  }
+  expect(waited).toEqual([true, false]);
 });
