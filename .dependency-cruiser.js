@@ -29,6 +29,7 @@ export const layers = {
   ],
   'datastore/replica': [
     ['types\\.ts', 'assert\\.ts'],
+    ['update-errors\\.ts'],
     ['log'],
     ['gc'],
     ['commit'],

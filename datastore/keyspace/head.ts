@@ -1,4 +1,5 @@
-import { assert, ForgottenDeletionError } from '../replica/assert.ts';
+import { assert } from '../replica/assert.ts';
+import { ForgottenDeletionError } from '../replica/update-errors.ts';
 import type { LogRecord, RecordWrite } from '../replica/types.ts';
 import { compareStamps, inContext } from '../replica/types.ts';
 import { lastWriterConflict } from './conflict.ts';

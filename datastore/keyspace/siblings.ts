@@ -1,6 +1,7 @@
 import type { DecodedHead } from '../merge/resolve/resolve.ts';
 import type { Merger, EncodedHead, MergeResult } from '../merge/merger.ts';
-import { assert, ForgottenDeletionError } from '../replica/assert.ts';
+import { assert } from '../replica/assert.ts';
+import { ForgottenDeletionError } from '../replica/update-errors.ts';
 import { mergeMetadataOf } from '../replica/log/record.ts';
 import type { Key, LogRecord, RecordWrite, Stamp } from '../replica/types.ts';
 import { compareStamps, inContext, Space } from '../replica/types.ts';

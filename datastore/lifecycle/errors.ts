@@ -1,6 +1,6 @@
 /** Errors of the membership that end the process. */
 import type { Membership } from '../membership/membership.ts';
-import { ForgottenDeletionError } from '../replica/assert.ts';
+import { ForgottenDeletionError } from '../replica/update-errors.ts';
 
 /**
  * The cluster no longer accepts the data directory. The program quarantines it and joins again with an empty

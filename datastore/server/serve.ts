@@ -10,7 +10,7 @@ import { BlockedPeers } from '../lifecycle/blocked-peers.ts';
 import { StaleDataError } from '../lifecycle/errors.ts';
 import { finishQuarantine, quarantineDataDir } from '../lifecycle/quarantine.ts';
 import { limits } from '../base/limits.ts';
-import { ForgottenDeletionError, PeerUpdateError } from '../replica/assert.ts';
+import { ForgottenDeletionError, PeerUpdateError } from '../replica/update-errors.ts';
 import { slotOf } from '../replica/types.ts';
 import { openLogSink } from './logging.ts';
 import { startReplica } from './server.ts';

@@ -4,7 +4,8 @@
  */
 import type { Clock } from '../../host/host.ts';
 import { limits } from '../../base/limits.ts';
-import { assert, failureOfUpdate } from '../assert.ts';
+import { assert } from '../assert.ts';
+import { failureOfUpdate } from '../update-errors.ts';
 import type { DurableState } from '../commit/durable-state.ts';
 import type { JournalEntry } from '../commit/journal-entry.ts';
 import type { ReplicaState } from '../commit/replica-state.ts';

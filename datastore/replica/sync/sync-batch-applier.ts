@@ -18,7 +18,7 @@
  */
 import type { Clock } from '../../host/host.ts';
 import { limits } from '../../base/limits.ts';
-import { failureOfUpdate } from '../assert.ts';
+import { failureOfUpdate } from '../update-errors.ts';
 import type { ReplicaState } from '../commit/replica-state.ts';
 import type { JournalEntry } from '../commit/journal-entry.ts';
 import type { SlicedChange } from '../commit/sliced-change.ts';

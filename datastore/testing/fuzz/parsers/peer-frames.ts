@@ -10,7 +10,7 @@ import { memoryAuth } from '../../../auth/testing/memory-auth.ts';
 import { MalformedError } from '../../../base/bytes.ts';
 import type { Stamp } from '../../../base/stamp.ts';
 import { ReplicaAdapter } from '../../../gossip/replica-port.ts';
-import { ForgottenDeletionError } from '../../../replica/assert.ts';
+import { ForgottenDeletionError } from '../../../replica/update-errors.ts';
 import { decodeFrame, encodeFrame, FrameKind } from '../../../replica/log/frame.ts';
 import type { Frame } from '../../../replica/log/frame.ts';
 import { contentOf } from '../../../replica/log/items.ts';

@@ -6,7 +6,7 @@ import type { Disk, Host } from '../../../host/host.ts';
 import type { Conflict } from '../../../keyspace/conflict.ts';
 import { RemovedError, StaleDataError } from '../../../lifecycle/errors.ts';
 import type { Configuration } from '../../../membership/configuration.ts';
-import { ForgottenDeletionError } from '../../../replica/assert.ts';
+import { ForgottenDeletionError } from '../../../replica/update-errors.ts';
 import { slotOf } from '../../../replica/types.ts';
 import type { LogId } from '../../../replica/types.ts';
 import type { Store } from '../../../store/store.ts';

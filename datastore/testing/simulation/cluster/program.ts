@@ -11,7 +11,7 @@ import { Replication } from '../../../lifecycle/replication.ts';
 import { ServingState } from '../../../lifecycle/serving.ts';
 import { WriteAcks } from '../../../lifecycle/write-acks.ts';
 import { Merger } from '../../../merge/merger.ts';
-import { ForgottenDeletionError } from '../../../replica/assert.ts';
+import { ForgottenDeletionError } from '../../../replica/update-errors.ts';
 import { StaleDiskError } from '../../../replica/replica.ts';
 import { openStore } from '../../../store/open-store.ts';
 
