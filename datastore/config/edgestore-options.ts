@@ -4,6 +4,7 @@
  */
 import { limits } from '../base/limits.ts';
 import { grouped } from './option.ts';
+import { peerBandwidths } from './peer-bandwidth.ts';
 import {
   boolean,
   dnsServers,
@@ -112,6 +113,16 @@ export const edgestoreOptions = {
       type: keyPrefixes,
       default: '',
       help: 'List of key prefixes that are not replicated: each replica has its own values for these keys.',
+    },
+    peerBandwidths: {
+      name: 'peer-bandwidth',
+      type: peerBandwidths,
+      default: '',
+      help: `
+        Bytes per second that the link to a peer may carry in each direction, for metered or very slow links:
+        16k for all peers, or a list like paris-*=16k,ship=2k for members with these names. Such a link is
+        compressed, and heartbeats wait up to ${limits.metered_delay_ms / 1_000} s to be sent together. One
+        side of a link is enough. Default: no limit.`,
     },
     linearizableReads: {
       name: 'linearizable-reads',

@@ -15,7 +15,7 @@ export interface ValueType<T> {
   parse(text: string, option: string): T;
 }
 
-function invalid(text: string, option: string, reason: string): ConfigError {
+export function invalid(text: string, option: string, reason: string): ConfigError {
   return new ConfigError(`invalid value "${text}" for flag --${option}: ${reason}`);
 }
 

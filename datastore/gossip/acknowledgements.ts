@@ -3,6 +3,7 @@
  * to a clock. Replication lag, write acks and the number of records that only this replica holds follow from
  * it.
  */
+import { limits } from '../base/limits.ts';
 import type { Clock } from '../host/host.ts';
 import type { WithheldWrites } from '../replica/commit/outbox.ts';
 import type { LogId } from '../replica/types.ts';
@@ -99,9 +100,13 @@ export class Acknowledgements {
   }
 
   /** Brings the figures of a peer that depend on the time up to date. */
-  updateStats({ stats, ackedClock }: Peer): void {
+  updateStats({ stats, ackedClock, link }: Peer): void {
     const beyond = this.#unacked.beyond(ackedClock, this.#clock.monotonicMs());
-    stats.lagMs = beyond.ageMs;
+    // On a metered link, a heartbeat waits by design, and then its acknowledgement does.
+    stats.lagMs = Math.max(
+      0,
+      beyond.ageMs - (link?.session.metered == null ? 0 : 2 * limits.metered_delay_ms),
+    );
     stats.unackedRecords = beyond.records;
     stats.unackedBytes = beyond.bytes;
   }

@@ -9,27 +9,29 @@
  */
 import type { Clock, Random, Timer } from '../host/host.ts';
 import { limits } from '../base/limits.ts';
+import type { ActiveLink } from './peer.ts';
 import type { Pull, PullQueue } from './pull.ts';
 
 export class AntiEntropy implements PullQueue {
   readonly #clock: Clock;
   readonly #random: Random;
-  readonly #pulls: () => readonly Pull[];
+  readonly #links: () => readonly ActiveLink[];
   readonly #queue: Pull[] = [];
   #current: Pull | null = null;
   #stall: Timer | null = null;
   #background: Timer | null = null;
 
-  /** @param pulls the pulls of the peers that have a link */
-  constructor(clock: Clock, random: Random, pulls: () => readonly Pull[]) {
+  constructor(clock: Clock, random: Random, links: () => readonly ActiveLink[]) {
     this.#clock = clock;
     this.#random = random;
-    this.#pulls = pulls;
+    this.#links = links;
   }
 
   run(): void {
     this.#background = this.#clock.after(limits.anti_entropy_ms * (0.5 + this.#random.float()), () => {
-      const pulls = this.#pulls();
+      const links = this.#links();
+      const logs = links.map(({ session }) => session.hello!.log);
+      const pulls = links.map(({ pull }) => pull).filter((pull) => pull.isDue(logs));
       pulls[Math.floor(this.#random.float() * pulls.length)]?.request();
       this.run();
     });

@@ -14,6 +14,7 @@ import { limits } from '../base/limits.ts';
 import { MalformedError } from '../base/bytes.ts';
 import type { PushBatch } from './push-batcher.ts';
 import { closeReasons } from './close-codes.ts';
+import { delayOfFrames } from './metered/heartbeats.ts';
 import type { Session } from './session.ts';
 import type { ResponseSource, PeerStats, ReplicaPort } from './types.ts';
 import { encodeMessage, MADE_VERSION, PULSE_VERSION } from './wire.ts';
@@ -191,10 +192,11 @@ export class Donor {
   }
 
   #send(batch: PushBatch): void {
-    this.#stats.framesSent += batch.frames;
-    if (batch.made !== null && (this.#session.hello?.versionMax ?? 0) >= MADE_VERSION)
+    this.#stats.framesSent += batch.frames.length;
+    const delayMs = this.#session.metered === null || batch.ackWanted ? 0 : delayOfFrames(batch.frames);
+    if (delayMs === 0 && batch.made !== null && (this.#session.hello?.versionMax ?? 0) >= MADE_VERSION)
       this.#session.sendEncoded(batch.made);
-    this.#session.sendEncoded(batch.message);
+    this.#session.sendEncoded(batch.message, delayMs);
   }
 
   #overflow(): void {

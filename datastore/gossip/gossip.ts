@@ -6,6 +6,7 @@
 import type { Network } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
 import { limits } from '../base/limits.ts';
+import { bandwidthOf } from '../config/peer-bandwidth.ts';
 import type { OutboxFrame, WithheldWrites } from '../replica/commit/outbox.ts';
 import type { LogId } from '../replica/types.ts';
 import { Acknowledgements } from './acknowledgements.ts';
@@ -94,7 +95,7 @@ export class Gossip {
       acked: (of, upTo) => this.#acks.acknowledge(of, upTo),
       alarm: (alarm) => options.alarm?.(alarm),
     });
-    this.#antiEntropy = new AntiEntropy(clock, random, () => links().map(({ pull }) => pull));
+    this.#antiEntropy = new AntiEntropy(clock, random, links);
     this.#bootstrap = new Bootstrap(
       options.state,
       members,
@@ -351,7 +352,7 @@ export class Gossip {
   }
 
   #admitted(session: Session, peer: Peer): void {
-    const { log, replica, onMemberLog } = this.#options;
+    const { log, replica, onMemberLog, peerBandwidths } = this.#options;
     const hello = session.hello as Hello;
     const link = this.#links.create(session, peer);
     this.#acks.linked(peer, session);
@@ -366,14 +367,14 @@ export class Gossip {
       dialled: session.dialled,
       log: hello.log,
     });
-    warnAboutLink(log, peer, this.#options.expectProof);
+    warnAboutLink(this.#options, peer);
     this.#bootstrap.learnState(peer.name, hello.state);
     this.#readBarrier.add(session, peer.stats);
     link.reports.send(replica.report());
     // The state may have changed after the hello was sent, when this link did not yet get broadcasts.
     session.send({ type: 'status', state: this.#bootstrap.state });
     link.pull.request();
-    session.accept(peer.stats, () => this.#peers.size);
+    session.accept(peer.stats, () => this.#peers.size, bandwidthOf(peerBandwidths, peer.name));
   }
 
   #closed(session: Session, reason: CloseReason | null, here: boolean): void {

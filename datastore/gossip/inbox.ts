@@ -58,6 +58,8 @@ export class Inbox {
         return this.#readBarrier.respond(session);
       case 'clock':
         return this.#readBarrier.receive(session, message.clock);
+      case 'bandwidth':
+        return session.meter(message.bytesPerS);
       case 'drain':
         peer.draining = message.draining;
         // What it has acknowledged counts again, perhaps for writes that wait.

@@ -1,9 +1,12 @@
 /** What an operator should know about the links to peers, as alarms and log messages. */
+import { bandwidthOf } from '../config/peer-bandwidth.ts';
 import type { Logger } from '../host/log.ts';
 import { isCertificateOf } from './admission-rules.ts';
 import type { CloseReason } from './close-codes.ts';
+import type { GossipOptions } from './options.ts';
 import type { Peer } from './peer.ts';
 import type { Session } from './session.ts';
+import { METERED_VERSION } from './wire.ts';
 
 /** False if the peer's certificate does not say which member it belongs to. */
 function hasOwnCertificate(peer: Peer): boolean {
@@ -23,8 +26,13 @@ export function linkAlarms(linked: readonly Peer[], expectProof?: boolean): stri
 }
 
 /** Logs the reasons of these alarms when a peer has connected. */
-export function warnAboutLink(log: Logger, peer: Peer, expectProof?: boolean): void {
+export function warnAboutLink({ log, expectProof, peerBandwidths }: GossipOptions, peer: Peer): void {
   const fields = { peer: peer.name };
+  if (
+    bandwidthOf(peerBandwidths, peer.name) !== null &&
+    peer.link!.session.hello!.versionMax < METERED_VERSION
+  )
+    log.warn('--peer-bandwidth has no effect on this link until the peer is updated', fields);
   if (isUnproven(peer, expectProof))
     log.warn(
       'peer has not proven that it is a member: set --peer-secret-file on it, or use mutual TLS',

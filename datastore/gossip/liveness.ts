@@ -22,6 +22,8 @@ interface MemberBeat {
 }
 
 export class Liveness {
+  /** How long beats may wait on their way here, once this replica has had a metered link. */
+  delayMs = 0;
   readonly #clock: Clock;
   readonly #ownSlot: number;
   #startedMs: number;
@@ -79,11 +81,11 @@ export class Liveness {
     }
   }
 
-  /** How long nothing has been heard of the member in `slot`. A restart of this replica resets the time. */
+  /** How long nothing has been heard of the member in `slot`, beyond `delayMs`. A restart resets the time. */
   awayMs(slot: number): number {
     if (slot === this.#ownSlot) return 0;
     const now = Math.min(this.#clock.monotonicMs(), this.#countedMs + limits.relay_ms);
-    return Math.max(0, now - (this.#members.get(slot)?.advancedMs ?? this.#startedMs));
+    return Math.max(0, now - (this.#members.get(slot)?.advancedMs ?? this.#startedMs) - this.delayMs);
   }
 
   /** The highest beat known of each member, by slot. */

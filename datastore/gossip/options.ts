@@ -1,3 +1,4 @@
+import type { PeerBandwidth } from '../config/peer-bandwidth.ts';
 import type { Clock, Network, Random } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
 import type { SeedAddress } from '../discovery/discovery.ts';
@@ -43,6 +44,8 @@ export interface GossipOptions {
   readonly ackWanted?: boolean;
   /** Which peers `Gossip.readBarrier` waits for: see `read-barrier.ts`. Default: none. */
   readonly linearizableReads?: LinearizableReads;
+  /** Which links are metered. Default: none, unless the peer says so. */
+  readonly peerBandwidths?: readonly PeerBandwidth[];
   /** The memory for one anti-entropy response. Default: no limit. */
   readonly responseBytesMax?: number;
   readonly alarm?: (alarm: GossipAlarm) => void;

@@ -1,6 +1,6 @@
 /**
  * Intervals that grow with the size of the cluster. A message takes about the same processor time however
- * little it carries, and every member sends to all others. Both are 0 in a small cluster.
+ * little it carries, and every member sends to all others. The delays are 0 in a small cluster.
  */
 import { limits } from '../base/limits.ts';
 
@@ -13,3 +13,19 @@ export const pushDelayMs = (members: number): number =>
 /** The interval of reports to peers that need them only to collect garbage. */
 export const backgroundReportMs = (members: number): number =>
   extraMembers(members) * limits.background_report_member_ms;
+
+/** When a link is pinged while it is silent and while it is not, and the silence after which it is closed. */
+export function pingTimes(
+  peers: number,
+  metered: boolean,
+): { pingMs: number; clockMs: number; silenceMs: number } {
+  if (metered)
+    return {
+      pingMs: limits.ping_metered_ms,
+      clockMs: limits.ping_clock_metered_ms,
+      silenceMs: limits.silence_many_ms,
+    };
+  return peers > limits.ping_few_peers
+    ? { pingMs: limits.ping_many_ms, clockMs: limits.ping_clock_many_ms, silenceMs: limits.silence_many_ms }
+    : { pingMs: limits.ping_ms, clockMs: limits.ping_clock_ms, silenceMs: limits.silence_ms };
+}

@@ -7,6 +7,7 @@ import type { Clock, Timer } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
 import { limits } from '../base/limits.ts';
 import { MalformedError } from '../base/bytes.ts';
+import type { LogId } from '../replica/types.ts';
 import { closeReasons } from './close-codes.ts';
 import { ResponsePieces } from './response-pieces.ts';
 import type { UnfinishedResponse } from './response-pieces.ts';
@@ -91,10 +92,21 @@ export class Pull {
   }
 
   /**
-   * When the last chunk arrived or the request was sent; monotonic. While a response is being applied: now.
+   * When the request was sent or some of the response last arrived; monotonic. While it is applied: now.
    */
   get progressMs(): number {
-    return this.#applying ? this.#clock.monotonicMs() : this.#progressMs;
+    return this.#applying ? this.#clock.monotonicMs() : Math.max(this.#progressMs, this.#session.partMs);
+  }
+
+  /**
+   * Whether a request in the background is worth its bytes.
+   * @param linked the logs of all members that have a link; they push their writes themselves
+   */
+  isDue(linked: readonly LogId[]): boolean {
+    if (this.#session.metered === null) return true;
+    if (this.#clock.monotonicMs() - this.#startedMs >= limits.anti_entropy_metered_ms) return true;
+    const { log } = this.#session.hello!;
+    return this.#replica.lacksReported(log, new Set(linked.filter((other) => other !== log)));
   }
 
   /**

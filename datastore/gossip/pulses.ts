@@ -30,6 +30,11 @@ interface Sample {
   readonly numbers: ReadonlyMap<LogId, number>;
 }
 
+function send({ session }: ActiveLink, pulse: Uint8Array): void {
+  if (session.metered === null) session.sendEncoded(pulse);
+  else session.metered.setPulse(pulse);
+}
+
 export class Pulses {
   readonly #env: PulsesEnvironment;
   /** Which reports were known here, at each pulse since the last one that is older than `#overdueMs`. */
@@ -62,18 +67,18 @@ export class Pulses {
     for (const [member, beat] of pulse.beats) liveness.learn(member, beat);
     liveness.heard(slot);
     membership?.receiveAbsentMembers(slot, pulse.absent);
-    if (liveness.isBehind(pulse.beats)) link.session.sendEncoded(this.#encode());
+    if (liveness.isBehind(pulse.beats)) send(link, this.#encode());
     const now = clock.monotonicMs();
     if (now - (this.#relayedMs.get(link) ?? -Infinity) < limits.relay_ms) return;
     const lacking = this.#lacking(pulse.reports, link.session.hello!.log);
     if (lacking.size === 0 || !namesPresentLog(link.session, replica)) return;
     this.#relayedMs.set(link, now);
-    link.reports.send(replica.report(lacking));
+    link.reports.send(replica.report(lacking), limits.metered_delay_ms);
   }
 
   /** A report that a peer lacks after this time will not reach it directly. */
   get #overdueMs(): number {
-    return limits.relay_ms + backgroundReportMs(this.#env.members());
+    return limits.relay_ms + backgroundReportMs(this.#env.members()) + 2 * this.#env.liveness.delayMs;
   }
 
   #pulse(): void {
@@ -85,14 +90,15 @@ export class Pulses {
     while (samples.length > 1 && samples[1]!.atMs <= now - this.#overdueMs) samples.shift();
     const links: ActiveLink[] = [];
     for (const link of this.#env.links()) {
-      const { hello, heardMs } = link.session;
+      const { hello, heardMs, metered } = link.session;
+      if (metered !== null) liveness.delayMs = limits.metered_delay_ms;
       if (hello!.versionMax >= PULSE_VERSION) links.push(link);
       else if (heardMs > this.#pulsedMs) liveness.countFor(hello!.slot);
     }
     this.#pulsedMs = now;
     if (links.length === 0) return;
     const message = this.#encode();
-    for (const link of this.#choose(links)) link.session.sendEncoded(message);
+    for (const link of this.#choose(links)) send(link, message);
   }
 
   #choose(links: ActiveLink[]): readonly ActiveLink[] {

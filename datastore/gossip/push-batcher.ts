@@ -11,7 +11,8 @@ const BATCHES_PER_MADE = 4;
 /** Frames that are sent together; encoded once for all peers. */
 export interface PushBatch {
   readonly message: Uint8Array;
-  readonly frames: number;
+  readonly frames: readonly Uint8Array[];
+  readonly ackWanted: boolean;
   /** A `made` message (wire.ts) with the time of the first frame; null most of the time. */
   readonly made: Uint8Array | null;
 }
@@ -83,7 +84,8 @@ export class PushBatcher {
     if (tell) this.#madeMs = this.#lastMs;
     this.#send({
       message: encodeMessage({ type: 'frames', ackWanted: this.ackWanted, frames }),
-      frames: frames.length,
+      frames,
+      ackWanted: this.ackWanted,
       made: tell ? encodeMessage({ type: 'made', ...first }) : null,
     });
   }

@@ -115,6 +115,7 @@ export class ReadBarrier {
     const now = clock.monotonicMs();
     const waitingFor = new Set<BarrierPeer>();
     for (const peer of this.#peers.values()) {
+      if (peer.session.metered !== null && this.#env.waitFor === 'nearby') continue;
       const near = this.#mayWaitFor(peer);
       // Peers that are too far away are asked now and then: a slow response may have been an exception.
       if (peer.asked !== null || (!near && now - peer.askedMs < limits.pulse_ms)) continue;

@@ -210,4 +210,13 @@ export class ReplicaAdapter implements ReplicaPort {
   reportNumbers(): ReadonlyMap<LogId, number> {
     return this.#replica.sync.reportNumbers();
   }
+
+  lacksReported(by: LogId, except: ReadonlySet<LogId>): boolean {
+    const report = this.#replica.stability.reportOf(by);
+    return (
+      report === undefined ||
+      report.newestRetirement > this.#replica.sync.report().newestRetirement ||
+      [...report.held].some(([log, { clock }]) => !except.has(log) && clock > this.clockOf(log))
+    );
+  }
 }

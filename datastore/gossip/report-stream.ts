@@ -4,7 +4,7 @@
  */
 import { MalformedError, Reader, Writer } from '../base/bytes.ts';
 import type { Session } from './session.ts';
-import { PULSE_VERSION } from './wire.ts';
+import { encodeMessage, PULSE_VERSION } from './wire.ts';
 
 /** Equal bytes between two changes that are sent all the same, since another change would take as many. */
 const GAP_BYTES = 2;
@@ -49,15 +49,17 @@ export class ReportStream {
     this.#session = session;
   }
 
-  send(report: Uint8Array): void {
-    const before = this.#sent;
-    this.#sent = report;
-    const changes =
-      before === null || this.#session.hello!.versionMax < PULSE_VERSION
-        ? null
-        : encodeChanges(before, report);
-    if (changes === null || changes.length >= report.length) this.#session.send({ type: 'report', report });
-    else this.#session.send({ type: 'reportChange', changes });
+  /** @param delayMs how long it may wait on a metered link */
+  send(report: Uint8Array, delayMs = 0): void {
+    this.#session.metered?.dropReport();
+    this.#session.sendEncoded(this.#encode(report), delayMs);
+  }
+
+  /** For a report that no client waits for. On a metered link it waits, and the next one replaces it. */
+  sendInBackground(report: Uint8Array): void {
+    const { metered } = this.#session;
+    if (metered === null) this.send(report);
+    else metered.setReport(() => this.#encode(report));
   }
 
   /** Takes a whole report. */
@@ -69,5 +71,16 @@ export class ReportStream {
   receiveChanges(changes: Uint8Array): Uint8Array {
     if (this.#received === null) throw new MalformedError('changes of a report that was never sent');
     return (this.#received = applyChanges(this.#received, changes));
+  }
+
+  #encode(report: Uint8Array): Uint8Array {
+    const before = this.#sent;
+    this.#sent = report;
+    const changes =
+      before === null || this.#session.hello!.versionMax < PULSE_VERSION
+        ? null
+        : encodeChanges(before, report);
+    const whole = changes === null || changes.length >= report.length;
+    return encodeMessage(whole ? { type: 'report', report } : { type: 'reportChange', changes });
   }
 }

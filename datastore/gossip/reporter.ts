@@ -52,6 +52,7 @@ export class Reporter {
     const wait = this.#sentMs + intervalMs - clock.monotonicMs();
     if (urgent || wait <= 0) this.#now();
     else this.#timer ??= clock.after(wait, () => this.#now());
+    if (urgent) for (const { session } of this.#env.links()) session.metered?.hurry();
   }
 
   /** Something other than a clock has changed, such as the configuration. That concerns all peers. */
@@ -68,15 +69,22 @@ export class Reporter {
   /**
    * Sends the report, changed or not. Peers with an earlier protocol version get those of all members with
    * it.
+   * @param mayWait on a metered link, unless the peer has requested it
    */
-  send(report: Uint8Array = this.#env.replica.report(NO_OTHERS), links = this.#env.links()): void {
+  send(
+    report: Uint8Array = this.#env.replica.report(NO_OTHERS),
+    links = this.#env.links(),
+    mayWait = false,
+  ): void {
     const { replica } = this.#env;
     let all: Uint8Array | null = null;
     for (const link of links) {
       if (!namesPresentLog(link.session, replica)) continue;
       const { log, versionMax } = link.session.hello!;
       this.#last.set(link, { report, clock: replica.clockOf(log) });
-      link.reports.send(versionMax >= PULSE_VERSION ? report : (all ??= replica.report()));
+      if (versionMax < PULSE_VERSION) link.reports.send((all ??= replica.report()));
+      else if (mayWait && !this.#hasRequested(link)) link.reports.sendInBackground(report);
+      else link.reports.send(report);
     }
   }
 
@@ -91,6 +99,7 @@ export class Reporter {
     this.#timer?.cancel();
     this.#timer = null;
     const backgroundMs = this.#forAll ? 0 : backgroundReportMs(members());
+    const mayWait = !this.#forAll;
     this.#forAll = false;
     const report = replica.report(NO_OTHERS);
     if (Buffer.compare(report, this.#sent) !== 0) {
@@ -101,22 +110,23 @@ export class Reporter {
     if (backgroundMs === 0) {
       this.#background?.cancel();
       this.#background = null;
-      return this.send(this.#sent, lacking);
+      return this.send(this.#sent, lacking, mayWait);
     }
     this.#background ??= clock.after(backgroundMs, () => {
       this.#forAll = true;
       this.#now();
     });
     const waiting = lacking.filter((link) => this.#waits(link));
-    this.send(this.#sent, waiting);
+    this.send(this.#sent, waiting, mayWait);
   }
 
   #waits(link: ActiveLink): boolean {
-    const { clock, replica } = this.#env;
-    const requestedMs = this.#requestedMs.get(link);
-    return (
-      this.#last.get(link)?.clock !== replica.clockOf(link.session.hello!.log) ||
-      (requestedMs !== undefined && clock.monotonicMs() - requestedMs < limits.report_request_ms)
-    );
+    const clock = this.#env.replica.clockOf(link.session.hello!.log);
+    return this.#last.get(link)?.clock !== clock || this.#hasRequested(link);
+  }
+
+  #hasRequested(link: ActiveLink): boolean {
+    const requestedMs = this.#requestedMs.get(link) ?? -Infinity;
+    return this.#env.clock.monotonicMs() - requestedMs < limits.report_request_ms;
   }
 }

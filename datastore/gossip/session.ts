@@ -14,17 +14,24 @@ import { limits } from '../base/limits.ts';
 import { closeReason, closeReasons } from './close-codes.ts';
 import type { CloseReason } from './close-codes.ts';
 import type { Hello } from './hello.ts';
-import { concatBytes } from '../base/bytes.ts';
+import { concatBytes, MalformedError } from '../base/bytes.ts';
 import { InvariantError } from '../replica/assert.ts';
+import { BundleCodec } from './metered/bundles.ts';
+import { MeteredSender } from './metered/sender.ts';
+import { pingTimes } from './pace.ts';
 import { Packing } from './packing.ts';
 import type { PeerStats } from './types.ts';
 import {
+  BUNDLE,
   decodeMessage,
+  decodeWithoutChecksum,
   encodeMessage,
   MalformedMessage,
   messageBytesMax,
+  METERED_VERSION,
   PACKED_VERSION,
   PART,
+  PRIORITY,
   WIRE_VERSION,
 } from './wire.ts';
 import type { Message } from './wire.ts';
@@ -48,6 +55,19 @@ export interface SessionEvents {
   closed(session: Session, reason: CloseReason | null, here: boolean): void;
 }
 
+/** A short message is its only part. */
+function partsOf(message: Uint8Array, partBytes: number): Uint8Array[] {
+  if (message.length <= partBytes * 2) return [message];
+  const parts: Uint8Array[] = [];
+  for (let at = 0; at < message.length; at += partBytes) {
+    const end = at + partBytes;
+    parts.push(
+      encodeMessage({ type: 'part', last: end >= message.length, bytes: message.subarray(at, end) }),
+    );
+  }
+  return parts;
+}
+
 export class Session {
   readonly remote: string;
   readonly dialled: boolean;
@@ -56,6 +76,10 @@ export class Session {
   openedMs = 0;
   /** The figures of the peer; null before it is accepted. */
   stats: PeerStats | null = null;
+  /** null unless the link is metered. */
+  metered: MeteredSender | null = null;
+  /** When a part of a long message last arrived; monotonic. */
+  partMs = -Infinity;
   readonly #link: Link;
   readonly #clock: Clock;
   readonly #events: SessionEvents;
@@ -72,6 +96,7 @@ export class Session {
   #parts: Uint8Array[] = [];
   #partBytes = 0;
   readonly #packing = new Packing();
+  readonly #bundles = new BundleCodec();
   /** How many peers this replica has. */
   #peers: () => number = () => 0;
   #gone = false;
@@ -131,7 +156,7 @@ export class Session {
   }
 
   get bufferedBytes(): number {
-    return this.#state === 'closed' ? 0 : this.#link.bufferedBytes;
+    return this.#state === 'closed' ? 0 : this.#link.bufferedBytes + (this.metered?.queuedBytes ?? 0);
   }
 
   /** When the last message arrived; monotonic. */
@@ -147,8 +172,9 @@ export class Session {
   /**
    * Accepts the peer. Call it when everything is ready for messages: some may have arrived already.
    * @param peers how many peers this replica has
+   * @param bytesPerS the peer's `--peer-bandwidth`
    */
-  accept(stats: PeerStats, peers: () => number): void {
+  accept(stats: PeerStats, peers: () => number, bytesPerS: number | null = null): void {
     if (this.#state !== 'hello') return;
     this.#state = 'accepted';
     this.stats = stats;
@@ -156,10 +182,23 @@ export class Session {
     this.openedMs = this.#clock.monotonicMs();
     this.#timer?.cancel();
     this.#link.allow(Infinity);
+    stats.bandwidth = 0;
+    if (bytesPerS !== null && this.hello!.versionMax >= METERED_VERSION) {
+      this.send({ type: 'bandwidth', bytesPerS });
+      this.meter(bytesPerS);
+    }
     this.#keepAlive();
     const early = this.#early;
     this.#early = [];
     for (const message of early) this.#pass(message);
+  }
+
+  /** Makes the link a metered one. If both sides name a bandwidth, the lower one counts. */
+  meter(bytesPerS: number): void {
+    if (this.#state !== 'accepted') return;
+    this.metered ??= new MeteredSender(this.#clock, Infinity, (bundle) => this.#transmit(bundle));
+    const lower = Math.min(this.metered.bytesPerS, Math.max(limits.bandwidth_bytes_min, bytesPerS));
+    this.stats!.bandwidth = this.metered.bytesPerS = lower;
   }
 
   /** Whether the peer accepts a message that carries this many bytes. */
@@ -171,21 +210,21 @@ export class Session {
     this.sendEncoded(encodeMessage(message));
   }
 
-  /** Sends the result of `encodeMessage`, which may go to several peers. */
-  sendEncoded(bytes: Uint8Array): void {
+  /**
+   * Sends the result of `encodeMessage`, which may go to several peers.
+   * @param delayMs how long it may wait on a metered link
+   */
+  sendEncoded(bytes: Uint8Array, delayMs = 0): void {
     if (this.#state === 'closed') return;
+    if (this.metered !== null && !PRIORITY.has(bytes[0]!)) {
+      for (const part of partsOf(bytes, limits.metered_part_bytes)) this.metered.add(part, delayMs);
+      return;
+    }
     // In a small cluster it would not be worth the time.
     const packs = this.#peers() >= limits.packing_peers && (this.hello?.versionMax ?? 0) >= PACKED_VERSION;
     const packed = packs ? this.#packing.pack(bytes) : null;
     if (packed !== null) bytes = encodeMessage(packed);
-    if (this.stats !== null) this.stats.bytesSent += bytes.length;
-    if (bytes.length <= limits.part_bytes * 2) return this.#link.send(bytes);
-    for (let at = 0; at < bytes.length; at += limits.part_bytes) {
-      const end = at + limits.part_bytes;
-      this.#link.send(
-        encodeMessage({ type: 'part', last: end >= bytes.length, bytes: bytes.subarray(at, end) }),
-      );
-    }
+    for (const part of partsOf(bytes, limits.part_bytes)) this.#transmit(part);
   }
 
   ping(): void {
@@ -195,14 +234,21 @@ export class Session {
 
   close(reason: CloseReason): void {
     if (this.#state === 'closed') return;
+    this.metered?.stop();
     this.#link.close(reason.code, reason.text);
     this.#ended(reason, true);
+  }
+
+  #transmit(message: Uint8Array): void {
+    if (this.stats !== null) this.stats.bytesSent += message.length;
+    this.#link.send(message);
   }
 
   #ended(reason: CloseReason | null, here: boolean): void {
     if (this.#state === 'closed') return;
     this.#state = 'closed';
     this.#timer?.cancel();
+    this.metered?.stop();
     this.#events.closed(this, reason, here);
   }
 
@@ -223,10 +269,10 @@ export class Session {
     }
   }
 
-  #decode(bytes: Uint8Array): void {
+  #decode(bytes: Uint8Array, decode = decodeMessage): void {
     let message: Message;
     try {
-      message = decodeMessage(bytes);
+      message = decode(bytes);
     } catch (error) {
       if (!(error instanceof MalformedMessage)) throw error;
       return this.close(closeReasons.malformed);
@@ -251,6 +297,8 @@ export class Session {
         const whole = this.#packing.unpack(message);
         return whole === null ? this.close(closeReasons.malformed) : this.#decode(whole);
       }
+      case 'bundle':
+        return this.#unbundle(message.bytes);
       case 'config':
         return this.#events.config(this, message.bytes);
       default:
@@ -260,12 +308,28 @@ export class Session {
     }
   }
 
+  #unbundle(bundle: Uint8Array): void {
+    let messages: Uint8Array[];
+    try {
+      messages = this.#bundles.decode(bundle);
+    } catch (error) {
+      if (!(error instanceof MalformedError)) throw error;
+      return this.close(closeReasons.malformed);
+    }
+    for (const message of messages) {
+      if (message[0] === BUNDLE) this.close(closeReasons.malformed);
+      if (this.#state === 'closed') return;
+      this.#decode(message, decodeWithoutChecksum);
+    }
+  }
+
   #part(bytes: Uint8Array, last: boolean): void {
     // No message that is needed before both sides have accepted each other is long.
     if (this.#state !== 'accepted') return this.close(closeReasons.unexpected);
     // Only the last part is short. Each part takes memory, however short it is.
     if (!last && bytes.length < Math.min(PART_BYTES_MIN, limits.part_bytes))
       return this.close(closeReasons.malformed);
+    this.partMs = this.#heardMs;
     this.#parts.push(bytes);
     this.#partBytes += bytes.length;
     if (this.#partBytes > messageBytesMax(WIRE_VERSION)) return this.close(closeReasons.malformed);
@@ -274,7 +338,7 @@ export class Session {
     this.#parts = [];
     this.#partBytes = 0;
     // Nested parts would be decoded recursively, to any depth that the peer chooses.
-    if (whole[0] === PART) return this.close(closeReasons.malformed);
+    if (whole[0] === PART || whole[0] === BUNDLE) return this.close(closeReasons.malformed);
     this.#decode(whole);
   }
 
@@ -293,17 +357,13 @@ export class Session {
 
   /** Pings the peer if the link is silent. Otherwise its messages show that it is alive. */
   #keepAlive(): void {
-    const many = this.#peers() > limits.ping_few_peers;
-    const intervalMs = many ? limits.ping_many_ms : limits.ping_ms;
-    const clockIntervalMs = many ? limits.ping_clock_many_ms : limits.ping_clock_ms;
+    const { pingMs, clockMs, silenceMs } = pingTimes(this.#peers(), this.metered !== null);
     // With many links, the frequent pings of the transport would be most of the work of an idle replica.
-    this.#link.setKeepalive?.(!many);
+    this.#link.setKeepalive?.(pingMs === limits.ping_ms);
     const now = this.#clock.monotonicMs();
-    if (now - this.#heardMs >= intervalMs / 2 || now - this.#pingedMs >= clockIntervalMs) this.ping();
-    this.#timer = this.#clock.after(intervalMs, () => {
-      const silentMs = this.#clock.monotonicMs() - this.#heardMs;
-      if (silentMs > (many ? limits.silence_many_ms : limits.silence_ms))
-        return this.close(closeReasons.silent);
+    if (now - this.#heardMs >= pingMs / 2 || now - this.#pingedMs >= clockMs) this.ping();
+    this.#timer = this.#clock.after(pingMs, () => {
+      if (this.#clock.monotonicMs() - this.#heardMs > silenceMs) return this.close(closeReasons.silent);
       this.#keepAlive();
     });
   }

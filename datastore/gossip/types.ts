@@ -135,6 +135,8 @@ export interface ReplicaPort {
   report(others?: ReadonlySet<LogId>): Uint8Array;
   /** How new the known report of each member is, by log: a number that grows with each report. */
   reportNumbers(): ReadonlyMap<LogId, number>;
+  /** Whether the member that writes `by` has reported something that is missing here, but for these logs. */
+  lacksReported(by: LogId, except: ReadonlySet<LogId>): boolean;
 }
 
 /** The membership as gossip sees it. Configurations and votes about them are opaque bytes here. */
@@ -208,6 +210,8 @@ export const emptyStats = (name: string) => ({
   framesGap: 0,
   /** Frames that arrived before a frame of another member that they depend on. */
   framesWaited: 0,
+  /** Bytes per second that the newest link may carry; 0: it is not metered. */
+  bandwidth: 0,
   bytesSent: 0,
   bytesReceived: 0,
   /** How often the queue was dropped because the peer did not keep up. */

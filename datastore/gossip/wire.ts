@@ -45,6 +45,11 @@
  *     21 drain   draining                          whether the sender is being drained: then its
  *                                                  acknowledgements do not count for --write-acks
  *
+ * From version 6 on:
+ *
+ *     22 bandwidth  bytes per second               the link is metered from now on (metered/sender.ts)
+ *     23 bundle     bytes                          messages without their checksums (metered/bundles.ts)
+ *
  * A long message is sent in parts, so that a slow link shows signs of life while it is under way.
  */
 import * as encoding from 'lib0/encoding';
@@ -57,7 +62,7 @@ import type { Hello } from './hello.ts';
 import { stateByNumber, stateNumber } from './member-state.ts';
 import type { MemberState } from './member-state.ts';
 
-export const WIRE_VERSION = 5;
+export const WIRE_VERSION = 6;
 export const WIRE_VERSION_MIN = 1;
 
 export type Message =
@@ -92,6 +97,8 @@ export type Message =
   /** `of`: the type of the message that it contains, as a number. */
   | { readonly type: 'packed'; readonly of: number; readonly bytes: Uint8Array }
   | { readonly type: 'drain'; readonly draining: boolean }
+  | { readonly type: 'bandwidth'; readonly bytesPerS: number }
+  | { readonly type: 'bundle'; readonly bytes: Uint8Array }
   | { readonly type: 'status'; readonly state: MemberState }
   | { readonly type: 'part'; readonly last: boolean; readonly bytes: Uint8Array }
   | { readonly type: MembershipType; readonly bytes: Uint8Array };
@@ -110,6 +117,8 @@ export const CLOCK_VERSION = 5;
 export const AUTH_VERSION = 5;
 /** The first protocol version with `packed` and `drain`. */
 export const PACKED_VERSION = 5;
+/** The first protocol version with `bandwidth` and `bundle`. */
+export const METERED_VERSION = 6;
 
 /** A message that cannot be decoded. The link is closed: later messages cannot be trusted either. */
 export class MalformedMessage extends Error {
@@ -141,11 +150,16 @@ const Type = {
   clock: 19,
   packed: 20,
   drain: 21,
+  bandwidth: 22,
+  bundle: 23,
 } as const;
 /** The first bytes of the messages that may be packed. */
 export const PACKABLE: ReadonlySet<number> = new Set([Type.frames, Type.report, Type.pulse]);
-/** The first byte of a part. */
+/** The first bytes of a part and of a bundle. */
 export const PART = Type.part;
+export const BUNDLE = Type.bundle;
+/** The first bytes of the messages that do not wait in the queue of a metered link. */
+export const PRIORITY: ReadonlySet<number> = new Set([Type.ping, Type.pong, Type.config, Type.agree]);
 const CRC_BYTES = 4;
 /** The most bytes that a length field takes. */
 const LENGTH_BYTES = 5;
@@ -208,6 +222,9 @@ function writeBody(to: encoding.Encoder, message: Message): void {
     case 'drain':
       encoding.writeUint8(to, message.draining ? 1 : 0);
       return;
+    case 'bandwidth':
+      encoding.writeVarUint(to, message.bytesPerS);
+      return;
     case 'status':
       encoding.writeVarUint(to, stateNumber(message.state));
       return;
@@ -215,6 +232,7 @@ function writeBody(to: encoding.Encoder, message: Message): void {
       encoding.writeVarUint(to, message.last ? 1 : 0);
       encoding.writeVarUint8Array(to, message.bytes);
       return;
+    case 'bundle':
     case 'pulse':
     case 'config':
     case 'agree':
@@ -239,6 +257,7 @@ function sizeOf(message: Message): number {
       return OVERHEAD_BYTES + message.changes.length;
     case 'part':
     case 'packed':
+    case 'bundle':
     case 'pulse':
     case 'config':
     case 'agree':
@@ -321,6 +340,10 @@ function readBody(type: number, from: decoding.Decoder): Message {
       return { type: 'packed', of: decoding.readUint8(from), bytes: decoding.readVarUint8Array(from) };
     case Type.drain:
       return { type: 'drain', draining: decoding.readUint8(from) !== 0 };
+    case Type.bandwidth:
+      return { type: 'bandwidth', bytesPerS: decoding.readVarUint(from) };
+    case Type.bundle:
+      return { type: 'bundle', bytes: decoding.readVarUint8Array(from) };
     case Type.status:
       return { type: 'status', state: stateByNumber(decoding.readVarUint(from)) };
     case Type.part: {
@@ -349,8 +372,15 @@ export function decodeMessage(message: Uint8Array): Message {
   if (length < 1) throw new MalformedMessage('too short');
   const crc = new DataView(bytes.buffer, bytes.byteOffset + length, CRC_BYTES).getUint32(0, true);
   if (crc32(bytes.subarray(0, length)) !== crc) throw new MalformedMessage('wrong checksum');
+  return decodeWithoutChecksum(withoutChecksum(bytes));
+}
+
+export const withoutChecksum = (message: Uint8Array): Uint8Array => message.subarray(0, -CRC_BYTES);
+
+/** @throws MalformedMessage */
+export function decodeWithoutChecksum(bytes: Uint8Array): Message {
   // A view of the body only, so that no length field can reach into the checksum or the memory behind it.
-  const from = decoding.createDecoder(bytes.subarray(1, length));
+  const from = decoding.createDecoder(bytes.subarray(1));
   let decoded: Message;
   try {
     decoded = readBody(bytes[0] as number, from);

@@ -29,6 +29,7 @@ export type ReplicationSettings = Pick<Settings, 'dataDir' | 'joining' | 'listen
     Pick<
       Settings,
       | 'linearizableReads'
+      | 'peerBandwidths'
       | 'writeAcks'
       | 'initialClusterToken'
       | 'evictAfterMs'
@@ -301,6 +302,7 @@ export class Replication implements Service {
       onAck: () => settings.onAck?.(),
       onConverged: (seconds) => settings.onConverged?.(seconds),
       linearizableReads: settings.linearizableReads ?? 'local',
+      peerBandwidths: settings.peerBandwidths ?? [],
       ackWanted: (settings.writeAcks ?? 1) > 1,
     });
   }

@@ -52,6 +52,7 @@ export function storeFigures(parts: ReplicaParts, api: ApiServer): StoreFigures 
     pendingEvents,
     eventsSent,
     ...store.kv.stats,
+    writtenBytes: store.written.byPrefix,
     conflicts: store.conflicts.counts,
     connections: api.stats.connections,
     calls: api.stats.calls,

@@ -7,13 +7,18 @@ import type { Write } from '../replica/types.ts';
 import type { Committer } from '../txn/types.ts';
 import type { CommitSystem } from './system.ts';
 import type { StoreOptions } from './types.ts';
+import type { WrittenBytes } from './written-bytes.ts';
 
 /** For writes while `Replica.writesSuspended`: if the disk is an old copy, peers hold more of its log. */
 export const errUnverifiedDisk = (): EtcdError =>
   errUnavailable('waiting for the other members to verify the disk of this replica');
 
 /** Commits the transactions of clients. */
-export function committer(replica: Replica, acknowledged: StoreOptions['acknowledged']): Committer {
+export function committer(
+  replica: Replica,
+  acknowledged: StoreOptions['acknowledged'],
+  written: WrittenBytes,
+): Committer {
   return {
     nextRevision: () => replica.nextRevision,
     write(writes, local) {
@@ -26,6 +31,7 @@ export function committer(replica: Replica, acknowledged: StoreOptions['acknowle
         durable = writes.length > 0 ? replica.commit(writes).durable : replica.flushed();
         if (local.length > 0) durable = replica.commitLocal(local).durable;
       }
+      written.add(writes);
       if (acknowledged === undefined || writes.length === 0) return durable;
       return durable.then(() => acknowledged(replica.durable.vector.get(replica.log)?.clock ?? 0));
     },

@@ -34,6 +34,7 @@ import { RevisionFloor } from './revision-floor.ts';
 import { revisionPolicy, watchRevisionCheck } from './revision-policy.ts';
 import type { StateMachine } from './state-machine.ts';
 import type { Identified, StoreOptions, StoreStats } from './types.ts';
+import { WrittenBytes } from './written-bytes.ts';
 
 /** Whether the disk has the cluster's data: see gossip/bootstrap.ts. */
 export type Readiness = 'empty' | 'ready';
@@ -67,6 +68,7 @@ export class Store implements Service {
   readonly localKeys: LocalKeysSetting;
   readonly counter: CounterGuard;
   readonly floor: RevisionFloor;
+  readonly written: WrittenBytes;
   readonly #host: Host;
   readonly #options: StoreOptions;
   readonly #log: Logger;
@@ -125,7 +127,9 @@ export class Store implements Service {
     const ports = leasePorts({ replica, keyspace, notes, quota, awayMs: options.awayMs });
     this.leases = new Lessor(host, ports, log);
     const isLocal = localKeys(options.localKeys);
-    this.kv = new Engine(keyspace, committer(replica, options.acknowledged), revisionPolicy(replica), {
+    this.written = new WrittenBytes(options.merging?.prefix);
+    const commits = committer(replica, options.acknowledged, this.written);
+    this.kv = new Engine(keyspace, commits, revisionPolicy(replica), {
       leaseExists: (id) => this.leases.exists(id),
       isLocal: (key) => !this.sequentialRevisions && isLocal(key),
       checkWritable: (bytes) => quota.check(bytes),

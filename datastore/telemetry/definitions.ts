@@ -129,7 +129,9 @@ export const metricDefinitions = {
     edgestore_peer_connected: ['gauge', '1 while the peer is connected.', PEER],
     edgestore_peer_away_seconds: [
       'gauge',
-      'Time since anything was heard of the peer, directly or through other replicas, in seconds.',
+      `
+        Time since anything was heard of the peer, directly or through other replicas, in seconds. At a
+        replica with a metered link, the first 8 s do not count.`,
       PEER,
     ],
     edgestore_peer_reconnects_total: ['counter', 'Connections to the peer after the first one.', PEER],
@@ -149,7 +151,9 @@ export const metricDefinitions = {
     ],
     edgestore_replication_lag_seconds: [
       'gauge',
-      'Age in seconds of the oldest local write that the peer has not reported as durable.',
+      `
+        Age in seconds of the oldest local write that the peer has not reported as durable. On a metered link,
+        the 16 s that a heartbeat and its acknowledgement may wait do not count.`,
       PEER,
     ],
     edgestore_replication_unacked_ops: [
@@ -184,6 +188,18 @@ export const metricDefinitions = {
       exponentialBuckets(0.001, 2, 22),
     ],
     edgestore_peer_buffered_bytes: ['gauge', 'Bytes that wait to be sent to the peer.', PEER],
+    edgestore_peer_bandwidth_bytes: [
+      'gauge',
+      'Bytes per second that a metered link to the peer may carry; 0 for other links.',
+      PEER,
+    ],
+    edgestore_written_bytes_total: [
+      'counter',
+      `
+        Bytes of keys and values that clients of this replica have written, and that are sent to every peer,
+        before compression. The prefix is that of a Kubernetes resource, like /registry/pods/, or 'other'.`,
+      ['prefix'],
+    ],
     edgestore_peer_overflows_total: [
       'counter',
       'Send queues dropped because the peer did not keep up. Anti-entropy transfers what the peer missed.',

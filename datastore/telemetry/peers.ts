@@ -16,6 +16,7 @@ const peerMetricValues: Partial<Record<MetricName, (peer: PeerStats) => number>>
   edgestore_replication_unacked_ops: (peer) => peer.unackedRecords,
   edgestore_replication_unacked_bytes: (peer) => peer.unackedBytes,
   edgestore_peer_buffered_bytes: (peer) => peer.bufferedBytes,
+  edgestore_peer_bandwidth_bytes: (peer) => peer.bandwidth,
   edgestore_peer_overflows_total: (peer) => peer.overflows,
   edgestore_deltas_sent_total: (peer) => peer.framesSent,
   edgestore_deltas_received_total: (peer) => peer.framesReceived,

@@ -11,6 +11,8 @@ export interface StoreFigures {
   readonly keys: number;
   readonly puts: number;
   readonly deletes: number;
+  /** By key prefix. */
+  readonly writtenBytes: Iterable<readonly [string, number]>;
   readonly revision: number;
   readonly compactRevision: number;
   readonly leases: number;
@@ -63,6 +65,9 @@ export function storeMetrics(metrics: MetricRegistry, figures: () => StoreFigure
     metrics.read(name as MetricName, () => value(figures()));
   metrics.readEach('edgestore_merge_conflicts_total', () =>
     Array.from(figures().conflicts, ({ kind, rule, count }) => [[kind, rule], count] as const),
+  );
+  metrics.readEach('edgestore_written_bytes_total', () =>
+    Array.from(figures().writtenBytes, ([prefix, bytes]) => [[prefix], bytes] as const),
   );
   metrics.readEach('edgestore_alarm', () => figures().alarms.map((type) => [[type], 1] as const));
 }

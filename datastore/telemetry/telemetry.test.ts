@@ -21,6 +21,7 @@ const figures = {
   totalBytes: 100,
   usedBytes: 50,
   quotaBytes: 1000,
+  writtenBytes: new Map([['/registry/pods/', 1]]),
   diskBytes: 70,
   keys: 5,
   revision: 9,

@@ -178,6 +178,12 @@ export class ToyReplica implements ReplicaPort, TestReplica {
     return this.#frame([], others);
   }
 
+  lacksReported(by: LogId, except: ReadonlySet<LogId>): boolean {
+    return (
+      this.#reports.get(by)?.some(([log, clock]) => !except.has(log) && clock > this.clockOf(log)) ?? true
+    );
+  }
+
   reportNumbers(): ReadonlyMap<LogId, number> {
     this.#reports.set(this.log, this.#clocks());
     return new Map(

@@ -120,3 +120,10 @@ export function inspectUpdate({ log, fromClock, toClock, lamport, update }: LogU
   }
   return highest;
 }
+
+/** The records in a valid update. */
+export const recordsIn = (update: Uint8Array): StoredRecord[] =>
+  Y.decodeUpdate(update).structs.flatMap((struct) => {
+    const bytes = contentOf(struct);
+    return bytes === null ? [] : [decodeRecord(bytes)];
+  });

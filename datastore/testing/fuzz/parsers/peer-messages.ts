@@ -3,12 +3,13 @@ import { MalformedError, Reader } from '../../../base/bytes.ts';
 import { limits } from '../../../base/limits.ts';
 import type { Hello } from '../../../gossip/hello.ts';
 import { receiveOrClose } from '../../../gossip/membership-messages.ts';
+import { BundleCodec } from '../../../gossip/metered/bundles.ts';
 import { provenNetwork } from '../../../gossip/proven-network.ts';
 import { decodePulse, encodePulse } from '../../../gossip/pulse.ts';
 import { ReportStream, encodeChanges } from '../../../gossip/report-stream.ts';
 import { Session } from '../../../gossip/session.ts';
 import { emptyStats } from '../../../gossip/types.ts';
-import { encodeMessage, WIRE_VERSION, WIRE_VERSION_MIN } from '../../../gossip/wire.ts';
+import { encodeMessage, WIRE_VERSION, WIRE_VERSION_MIN, withoutChecksum } from '../../../gossip/wire.ts';
 import type { Message } from '../../../gossip/wire.ts';
 import type { Clock, Link } from '../../../host/host.ts';
 import { decodeAgreementMessage, encodeAgreementMessage } from '../../../membership/agreement-messages.ts';
@@ -123,6 +124,7 @@ async function validMessages(): Promise<Message[]> {
     { type: 'nudge' },
     { type: 'status', state: 'ready' },
     { type: 'part', last: true, bytes: encodeMessage({ type: 'nudge' }) },
+    { type: 'bandwidth', bytesPerS: 2_000 },
     { type: 'config', bytes: view },
     { type: 'agree', bytes: encodeAgreementMessage(promise) },
     { type: 'join', bytes: encodeJoinRequest({ ...join, earlier: [logId(3, 2)], id: 3n }) },
@@ -171,7 +173,10 @@ export const peerMessages: Parser = {
         let end = 'open';
         const session: Session = new Session(link, false, helloOf(0), stillClock, {
           hello: () => session.accept(emptyStats('r1'), () => 1),
-          message: (_session, message) => void receiveOrClose(session, () => decodeContent(message, reports)),
+          message(_session, message) {
+            if (message.type === 'bandwidth') session.meter(message.bytesPerS);
+            else receiveOrClose(session, () => decodeContent(message, reports));
+          },
           config: (_session, bytes) => void receiveOrClose(session, () => decodeConfiguration(bytes)),
           join: (_session, bytes) => void receiveOrClose(session, () => decodeJoinRequest(bytes)),
           failed: (_session, error) => void (unexpected = error),
@@ -180,8 +185,14 @@ export const peerMessages: Parser = {
         const reports = new ReportStream(session);
         session.start();
         if (!random.chance(0.05)) link.onMessage(new Uint8Array(changed(random, hello, 0.2)));
-        for (let count = 1 + random.below(3); count > 0; count--)
-          link.onMessage(new Uint8Array(withContent(random)));
+        const bundles = random.chance(0.1) ? new BundleCodec() : null;
+        for (let count = 1 + random.below(3); count > 0; count--) {
+          const message = withContent(random);
+          const bytes = bundles?.encode([message, random.pick(encoded)].map(withoutChecksum));
+          const sent =
+            bytes === undefined ? message : changed(random, encodeMessage({ type: 'bundle', bytes }), 0.3);
+          link.onMessage(new Uint8Array(sent));
+        }
         if (unexpected !== null && !(unexpected instanceof MalformedError)) throw unexpected;
         return end;
       },

@@ -46,6 +46,7 @@ export function settingsOf(config: NodeConfig, options: SimOptions, joining: boo
     evictAfterMs: options.evictAfterMs,
     localKeys: options.localKeys,
     quotaBytes: options.quotaBytes,
+    peerBandwidths: options.peerBandwidths,
   };
   return settings as Settings;
 }

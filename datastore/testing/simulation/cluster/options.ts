@@ -1,4 +1,5 @@
 /** The program's options that vary between seeds. Most seeds run with the defaults. */
+import type { PeerBandwidth } from '../../../config/peer-bandwidth.ts';
 import type { SimRandom } from '../../sim-random.ts';
 
 export interface SimOptions {
@@ -16,6 +17,8 @@ export interface SimOptions {
   readonly grpc: boolean;
   /** Whether time passes within a turn of the event loop, and the limits are those of small-limits.ts. */
   readonly smallLimits: boolean;
+  /** --peer-bandwidth */
+  readonly peerBandwidths: readonly PeerBandwidth[];
 }
 
 export const defaultOptions: SimOptions = {
@@ -26,6 +29,7 @@ export const defaultOptions: SimOptions = {
   peerSecret: false,
   grpc: false,
   smallLimits: false,
+  peerBandwidths: [],
 };
 
 export function drawOptions(random: SimRandom): SimOptions {
@@ -37,5 +41,8 @@ export function drawOptions(random: SimRandom): SimOptions {
     peerSecret: random.chance(0.05),
     grpc: random.chance(0.25),
     smallLimits: random.chance(0.35),
+    peerBandwidths: random.chance(0.15)
+      ? [{ name: random.pick(['*', 'r0', 'r1']), bytesPerS: random.pick([20_000, 1_000_000]) }]
+      : [],
   };
 }

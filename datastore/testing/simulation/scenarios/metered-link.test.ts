@@ -1,0 +1,130 @@
+/** Links with `--peer-bandwidth` (protocol rule 26). */
+import { expect, test } from '@jest/globals';
+import { limits } from '../../../base/limits.ts';
+import { leaseObject } from '../../lease-object.ts';
+import type { LeaseFields } from '../../lease-object.ts';
+import { putRequest } from '../clients/requests.ts';
+import { ScriptedCluster } from './scripted-cluster.ts';
+import type { ScriptOptions } from './scripted-cluster.ts';
+
+/** For a message to cross a simulated link and reach the disk. */
+const TRANSIT_MS = 500;
+
+/** The links of r0 are metered, although only the other replicas have a flag that names their peer. */
+async function start(options: ScriptOptions = {}, bytesPerS = 10_000): Promise<ScriptedCluster> {
+  const peerBandwidths = [{ name: 'r0', bytesPerS }];
+  const cluster = await ScriptedCluster.start({ replicas: 2, peerBandwidths, ...options });
+  await cluster.advance(20_000);
+  return cluster;
+}
+
+async function put(cluster: ScriptedCluster, index: number, key: string, value: Uint8Array): Promise<void> {
+  await cluster.answer(cluster.node(index).process!.endpoint.kv.put(putRequest(key, value, 0n)));
+}
+
+/** @returns how long it takes until r1 shows what r0 has written */
+async function arrivalMs(cluster: ScriptedCluster, key: string, value: Uint8Array): Promise<number> {
+  const startMs = cluster.clock.monotonicMs();
+  await put(cluster, 0, key, value);
+  await cluster.everywhere('lacks the write', ({ keyspace }) => {
+    const found = keyspace.get(key);
+    return found !== null && Buffer.compare(found.value, value) === 0;
+  });
+  return cluster.clock.monotonicMs() - startMs;
+}
+
+const renewal = (cluster: ScriptedCluster, lease: Omit<LeaseFields, 'renewedMs'>) =>
+  [`/registry/leases/${lease.name}`, leaseObject({ ...lease, renewedMs: cluster.clock.wallMs() })] as const;
+
+const peersOf = (cluster: ScriptedCluster, index: number) =>
+  cluster.node(index).process!.replication!.peers();
+
+async function trafficOfSixNodes(cluster: ScriptedCluster) {
+  const before = { ...cluster.net.stats };
+  for (let beat = 0; beat < 120; beat++) {
+    await put(cluster, beat % 2, ...renewal(cluster, { name: `node-${beat % 6}`, durationS: 40 }));
+    await cluster.advance(10_000 / 6);
+  }
+  const { bytes, messages } = cluster.net.stats;
+  return { bytes: bytes - before.bytes, messages: messages - before.messages };
+}
+
+test('heartbeats need a fraction of the messages and bytes of an ordinary link', async () => {
+  const ordinary = await trafficOfSixNodes(await start({ peerBandwidths: [] }));
+  const metered = await trafficOfSixNodes(await start());
+  expect(metered.messages).toBeLessThan(ordinary.messages / 10);
+  expect(metered.bytes).toBeLessThan(ordinary.bytes / 4);
+});
+
+test('a heartbeat waits for at most a third of its duration, and other writes do not wait', async () => {
+  const cluster = await start();
+  const delay = (lease: Omit<LeaseFields, 'renewedMs'>) => arrivalMs(cluster, ...renewal(cluster, lease));
+  expect(await arrivalMs(cluster, 'pod', Buffer.from('new'))).toBeLessThan(TRANSIT_MS);
+  const node = await delay({ name: 'node', durationS: 40 });
+  expect(node).toBeGreaterThan(limits.metered_delay_ms - 2 * TRANSIT_MS);
+  expect(node).toBeLessThan(limits.metered_delay_ms + TRANSIT_MS);
+  expect(await delay({ name: 'leader', durationS: 6, acquiredMs: 1 })).toBeLessThan(2_000 + TRANSIT_MS);
+  const acquiredMs = cluster.clock.wallMs();
+  expect(await delay({ name: 'leader', durationS: 15, acquiredMs })).toBeLessThan(TRANSIT_MS);
+});
+
+test('members look neither away nor behind, and the shortest lease survives', async () => {
+  const cluster = await start({ replicas: 3, evictAfterMs: 5_000 });
+  const { leases } = cluster.store(0);
+  const { id } = await cluster.answer(leases.grant(0n, limits.lease_ttl_min_s));
+  await cluster.write(0, 'leased', 'value', id);
+  for (let second = 0; second < 60; second++) {
+    await cluster.answer(leases.keepAlive(id));
+    await put(cluster, 0, ...renewal(cluster, { name: 'node', durationS: 40 }));
+    await cluster.advance(1_000);
+    cluster.expectEverywhere('leased', 'value');
+    for (const peer of [...peersOf(cluster, 0), ...peersOf(cluster, 1)]) {
+      expect(peer.awayMs).toBeLessThan(limits.auth_disconnected_ms);
+      expect(peer.lagMs).toBeLessThan(1_000);
+    }
+  }
+});
+
+test('both directions keep to the bandwidth, and members are heard while writes queue up', async () => {
+  const bytesPerS = 2_000;
+  const cluster = await start({}, bytesPerS);
+  const sent = () => [0, 1].map((index) => peersOf(cluster, index)[0]!.bytesSent);
+  const [before, startMs] = [sent(), cluster.clock.monotonicMs()];
+  for (const index of [0, 1]) await put(cluster, index, `large ${index}`, cluster.random.bytes(100_000));
+  await cluster.advance(40_000);
+  const allowed =
+    (bytesPerS * (cluster.clock.monotonicMs() - startMs)) / 1_000 + 2 * limits.metered_part_bytes;
+  for (const [index, bytes] of sent().entries()) {
+    expect(bytes - before[index]!).toBeLessThan(allowed);
+    expect(bytes - before[index]!).toBeGreaterThan(allowed * 0.8);
+    expect(peersOf(cluster, index)[0]).toMatchObject({ bandwidth: bytesPerS, awayMs: 0 });
+    expect(peersOf(cluster, index)[0]!.lagMs).toBeGreaterThan(20_000);
+  }
+  await cluster.everywhere('lacks a write', ({ keyspace }) =>
+    [0, 1].every((index) => keyspace.get(`large ${index}`) !== null),
+  );
+});
+
+test('--write-acks does not wait for the next bundle', async () => {
+  const cluster = await start({ writeAcks: 2 });
+  const heartbeat = renewal(cluster, { name: 'node', durationS: 40 });
+  expect(await arrivalMs(cluster, ...heartbeat)).toBeLessThan(TRANSIT_MS);
+});
+
+test('writes of a member without a link arrive through a metered one', async () => {
+  const cluster = await start({ replicas: 3 });
+  cluster.net.setMissing('r0', 'r1', true);
+  await cluster.advance(70_000);
+  expect(await arrivalMs(cluster, 'key', Buffer.from('value'))).toBeLessThan(30_000);
+});
+
+test('heartbeats that wait when the link breaks arrive on the next one', async () => {
+  const cluster = await start();
+  const [key, value] = renewal(cluster, { name: 'node', durationS: 40 });
+  await put(cluster, 0, key, value);
+  cluster.net.cut('r0', 'r1');
+  await cluster.advance(90_000);
+  expect(peersOf(cluster, 1)[0]!.connected).toBe(false);
+  cluster.net.heal('r0', 'r1');
+  await cluster.everywhere('lacks the heartbeat', ({ keyspace }) => keyspace.get(key) !== null);
+});
