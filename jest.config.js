@@ -1,6 +1,6 @@
 /** Jest runs the sources as they are: ES modules, types stripped by Node itself. */
 export default {
-  testEnvironment: 'node',
+  testEnvironment: '<rootDir>/hack/jest-fast-globals.js',
   testMatch: ['<rootDir>/(datastore|operator|crds|hack|charts)/**/*.test.ts'],
   extensionsToTreatAsEsm: ['.ts'],
   transform: { '\\.ts$': '<rootDir>/hack/jest-strip-types.js' },
