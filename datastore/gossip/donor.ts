@@ -6,7 +6,8 @@
  * A pushed frame is of use only to a peer that has all earlier ones. So pushing begins with the response to a
  * vector: frames written in the meantime are held back and follow it. For a peer that does not keep up, the
  * queue is dropped, so that this replica does not run out of memory; when the link has drained, a nudge makes
- * the peer send its vector again. A vector that arrives while frames are pushed is answered in between.
+ * the peer send its vector again. A vector that arrives while frames are pushed is answered in between;
+ * on a metered link, the response replaces the frames that are still queued.
  */
 import type { Clock, Timer } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
@@ -52,6 +53,8 @@ export class Donor {
   #pushing = false;
   #held: PushBatch[] = [];
   #heldBytes = 0;
+  /** The messages with frames that were passed to a metered link. */
+  readonly #pushed = new WeakSet<Uint8Array>();
   #overflowed = false;
   /** The response under way; a newer request replaces it. */
   #response: PendingResponse | null = null;
@@ -111,6 +114,11 @@ export class Donor {
     this.#events.beforeResponse();
     if (request.full) this.#stats.fullSyncs++;
     this.#abandon();
+    if (this.#session.metered !== null && !request.full) {
+      // The response contains them, too. With a long queue, each request would double it.
+      this.#session.metered.drop((message) => this.#pushed.has(message));
+      this.#pushing = false;
+    }
     try {
       // From here on this replica's frames are held back, whether the response includes them or not.
       const mismatch = !request.full && this.#replica.contentsDiffer(request.vector, request.digest);
@@ -196,6 +204,7 @@ export class Donor {
     const delayMs = this.#session.metered === null || batch.ackWanted ? 0 : delayOfFrames(batch.frames);
     if (delayMs === 0 && batch.made !== null && (this.#session.hello?.versionMax ?? 0) >= MADE_VERSION)
       this.#session.sendEncoded(batch.made);
+    if (this.#session.metered !== null) this.#pushed.add(batch.message);
     this.#session.sendEncoded(batch.message, delayMs);
   }
 

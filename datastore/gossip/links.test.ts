@@ -9,7 +9,8 @@ import { GossipCluster } from '../testing/gossip-cluster.ts';
 import { toys } from '../testing/toy-replica.ts';
 import type { ToyReplica } from '../testing/toy-replica.ts';
 import { closeReasons } from './close-codes.ts';
-import { decodeMessage, encodeMessage } from './wire.ts';
+import { BundleCodec } from './metered/bundles.ts';
+import { decodeMessage, encodeMessage, withoutChecksum } from './wire.ts';
 import type { Hello } from './hello.ts';
 
 const hello = (change: Partial<Hello> = {}): Hello => ({
@@ -158,6 +159,21 @@ describe('the handshake', () => {
         frames: [new TextEncoder().encode(JSON.stringify({ sender: 5, records: [], reports: [] }))],
       }),
     );
+    await cluster.clock.run(100);
+    expect(closed).toEqual([closeReasons.malformed.code]);
+  });
+
+  const ping = encodeMessage({ type: 'ping', nonce: 1, wallMs: 1 });
+  test.each([
+    ['a ping', [ping]],
+    ['a ping in a part', [encodeMessage({ type: 'part', last: true, bytes: ping })]],
+    ['the same request twice', [1, 2].map(() => encodeMessage({ type: 'clockRequest' }))],
+  ])('a bundle that would multiply the responses closes the link: %s', async (_what, messages) => {
+    const { cluster, link, closed } = await byHand();
+    link.send(encodeMessage({ type: 'hello', hello: hello() }));
+    await cluster.clock.run(100);
+    const bytes = new BundleCodec().encode(messages.map(withoutChecksum));
+    link.send(encodeMessage({ type: 'bundle', bytes }));
     await cluster.clock.run(100);
     expect(closed).toEqual([closeReasons.malformed.code]);
   });

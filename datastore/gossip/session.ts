@@ -16,10 +16,11 @@ import type { CloseReason } from './close-codes.ts';
 import type { Hello } from './hello.ts';
 import { concatBytes, MalformedError } from '../base/bytes.ts';
 import { InvariantError } from '../replica/assert.ts';
-import { BundleCodec } from './metered/bundles.ts';
+import { BundleCodec, mayBeBundled } from './metered/bundles.ts';
 import { MeteredSender } from './metered/sender.ts';
 import { pingTimes } from './pace.ts';
 import { Packing } from './packing.ts';
+import { partsOf } from './parts.ts';
 import type { PeerStats } from './types.ts';
 import {
   BUNDLE,
@@ -55,19 +56,6 @@ export interface SessionEvents {
   closed(session: Session, reason: CloseReason | null, here: boolean): void;
 }
 
-/** A short message is its only part. */
-function partsOf(message: Uint8Array, partBytes: number): Uint8Array[] {
-  if (message.length <= partBytes * 2) return [message];
-  const parts: Uint8Array[] = [];
-  for (let at = 0; at < message.length; at += partBytes) {
-    const end = at + partBytes;
-    parts.push(
-      encodeMessage({ type: 'part', last: end >= message.length, bytes: message.subarray(at, end) }),
-    );
-  }
-  return parts;
-}
-
 export class Session {
   readonly remote: string;
   readonly dialled: boolean;
@@ -97,6 +85,8 @@ export class Session {
   #partBytes = 0;
   readonly #packing = new Packing();
   readonly #bundles = new BundleCodec();
+  /** While a bundle is being received: the first bytes of its messages so far. */
+  #bundled: Set<number> | null = null;
   /** How many peers this replica has. */
   #peers: () => number = () => 0;
   #gone = false;
@@ -216,10 +206,7 @@ export class Session {
    */
   sendEncoded(bytes: Uint8Array, delayMs = 0): void {
     if (this.#state === 'closed') return;
-    if (this.metered !== null && !PRIORITY.has(bytes[0]!)) {
-      for (const part of partsOf(bytes, limits.metered_part_bytes)) this.metered.add(part, delayMs);
-      return;
-    }
+    if (this.metered !== null && !PRIORITY.has(bytes[0]!)) return this.metered.add(bytes, delayMs);
     // In a small cluster it would not be worth the time.
     const packs = this.#peers() >= limits.packing_peers && (this.hello?.versionMax ?? 0) >= PACKED_VERSION;
     const packed = packs ? this.#packing.pack(bytes) : null;
@@ -270,6 +257,9 @@ export class Session {
   }
 
   #decode(bytes: Uint8Array, decode = decodeMessage): void {
+    if (this.#bundled !== null && !mayBeBundled(bytes[0]!, this.#bundled))
+      return this.close(closeReasons.malformed);
+    this.#bundled?.add(bytes[0]!);
     let message: Message;
     try {
       message = decode(bytes);
@@ -316,11 +306,10 @@ export class Session {
       if (!(error instanceof MalformedError)) throw error;
       return this.close(closeReasons.malformed);
     }
-    for (const message of messages) {
-      if (message[0] === BUNDLE) this.close(closeReasons.malformed);
-      if (this.#state === 'closed') return;
-      this.#decode(message, decodeWithoutChecksum);
-    }
+    this.#bundled = new Set();
+    for (const message of messages)
+      if (this.#state !== 'closed') this.#decode(message, decodeWithoutChecksum);
+    this.#bundled = null;
   }
 
   #part(bytes: Uint8Array, last: boolean): void {

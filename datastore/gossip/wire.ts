@@ -49,8 +49,6 @@
  *
  *     22 bandwidth  bytes per second               the link is metered from now on (metered/sender.ts)
  *     23 bundle     bytes                          messages without their checksums (metered/bundles.ts)
- *
- * A long message is sent in parts, so that a slow link shows signs of life while it is under way.
  */
 import * as encoding from 'lib0/encoding';
 import * as decoding from 'lib0/decoding';
@@ -155,11 +153,14 @@ const Type = {
 } as const;
 /** The first bytes of the messages that may be packed. */
 export const PACKABLE: ReadonlySet<number> = new Set([Type.frames, Type.report, Type.pulse]);
-/** The first bytes of a part and of a bundle. */
+/** The first bytes of a part, a packed message and a bundle. */
 export const PART = Type.part;
+export const PACKED = Type.packed;
 export const BUNDLE = Type.bundle;
 /** The first bytes of the messages that do not wait in the queue of a metered link. */
 export const PRIORITY: ReadonlySet<number> = new Set([Type.ping, Type.pong, Type.config, Type.agree]);
+/** The first bytes of the messages that the peer responds to. Only one of each is under way at a time. */
+export const REQUESTS: ReadonlySet<number> = new Set([Type.vector, Type.clockRequest]);
 const CRC_BYTES = 4;
 /** The most bytes that a length field takes. */
 const LENGTH_BYTES = 5;

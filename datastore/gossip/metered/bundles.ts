@@ -5,9 +5,21 @@
 import { deflateRawSync, inflateRawSync } from 'node:zlib';
 import { concatBytes, MalformedError, Reader, Writer } from '../../base/bytes.ts';
 import { limits } from '../../base/limits.ts';
+import { BUNDLE, PACKED, PRIORITY, REQUESTS } from '../wire.ts';
 
 /** Deflate cannot refer to anything further back. */
 const WINDOW_BYTES = 32_768;
+
+/**
+ * A few bytes of a bundle can hold hundreds of messages. They must not cause as many responses, nor be
+ * inflated once more.
+ * @param type the first byte of a message
+ * @param earlier those of the messages before it in the bundle
+ */
+export function mayBeBundled(type: number, earlier: ReadonlySet<number>): boolean {
+  if (REQUESTS.has(type)) return !earlier.has(type);
+  return type !== BUNDLE && type !== PACKED && !PRIORITY.has(type);
+}
 
 /** One direction of a link. The receiver must decode all bundles, in the order in which they were encoded. */
 export class BundleCodec {

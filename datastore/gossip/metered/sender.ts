@@ -5,6 +5,7 @@
  */
 import { limits } from '../../base/limits.ts';
 import type { Clock, Timer } from '../../host/host.ts';
+import { partsOf } from '../parts.ts';
 import { encodeMessage, withoutChecksum } from '../wire.ts';
 import { BundleCodec } from './bundles.ts';
 
@@ -24,6 +25,8 @@ export class MeteredSender {
   /** The next message is the last one of `#head`, or else the first one of `#tail`. */
   #head: Uint8Array[] = [];
   #tail: Uint8Array[] = [];
+  /** The rest of the message that has begun to leave; the next part is the last one. */
+  #parts: Uint8Array[] = [];
   #queuedBytes = 0;
   #pulse: Uint8Array | null = null;
   #report: (() => Uint8Array) | null = null;
@@ -41,6 +44,11 @@ export class MeteredSender {
 
   get queuedBytes(): number {
     return this.#queuedBytes;
+  }
+
+  /** Whether the queue waits although the bandwidth may permit to send it. */
+  get isHoldingBack(): boolean {
+    return this.#queuedBytes > 0 && this.#dueMs > this.#clock.monotonicMs();
   }
 
   /** @param delayMs how long it may wait for other messages */
@@ -65,17 +73,28 @@ export class MeteredSender {
     this.#report = null;
   }
 
-  /** Sends what waits, as soon as the bandwidth permits. */
-  hurry(): void {
-    if (this.#dueMs < Infinity) this.#sendWithin(0);
+  /** Removes messages from the queue. One that has begun to leave is completed. */
+  drop(isObsolete: (message: Uint8Array) => boolean): void {
+    const messages = [...this.#head.reverse(), ...this.#tail];
+    this.#head = [];
+    this.#tail = [];
+    for (const message of messages)
+      if (isObsolete(message)) this.#queuedBytes -= message.length;
+      else this.#tail.push(message);
   }
 
-  /** Sends one last bundle, and nothing afterwards. The peer fetches the rest of the queue on its next link. */
+  /** Sends what waits within this time, if the bandwidth permits. */
+  hurry(withinMs = 0): void {
+    if (this.#dueMs < Infinity) this.#sendWithin(withinMs);
+  }
+
+  /** Sends one last bundle, and nothing afterwards. The peer fetches the rest on its next link. */
   stop(): void {
     if (this.#dueMs < Infinity) this.#sendBundle();
     this.#timer?.cancel();
     this.#head = [];
     this.#tail = [];
+    this.#parts = [];
     this.#queuedBytes = 0;
     this.#dueMs = Infinity;
     this.#stopped = true;
@@ -86,11 +105,16 @@ export class MeteredSender {
     this.#queuedBytes += message.length;
   }
 
-  #dequeue(): Uint8Array {
-    if (this.#head.length === 0) [this.#head, this.#tail] = [this.#tail.reverse(), this.#head];
-    const message = this.#head.pop()!;
-    this.#queuedBytes -= message.length;
-    return message;
+  #nextPart(): Uint8Array {
+    if (this.#parts.length === 0) {
+      if (this.#head.length === 0) [this.#head, this.#tail] = [this.#tail.reverse(), this.#head];
+      const message = this.#head.pop()!;
+      this.#parts = partsOf(message, limits.metered_part_bytes).reverse();
+      this.#queuedBytes += this.#parts.reduce((sum, { length }) => sum + length, -message.length);
+    }
+    const part = this.#parts.pop()!;
+    this.#queuedBytes -= part.length;
+    return part;
   }
 
   #sendWithin(delayMs: number): void {
@@ -109,7 +133,7 @@ export class MeteredSender {
     this.#pulse = this.#report = null;
     let room = Math.min(limits.bundle_bytes, Math.max(limits.metered_part_bytes, this.#bytesIn(BUNDLE_MS)));
     while (room > 0 && this.#queuedBytes > 0 && messages.length < limits.bundle_messages) {
-      messages.push(this.#dequeue());
+      messages.push(this.#nextPart());
       room -= messages.at(-1)!.length;
     }
     const bundle = encodeMessage({

@@ -1,0 +1,20 @@
+/** Metered links (protocol rule 26) together with neighbours, anti-entropy, leases and large clusters. */
+import { afterEach, expect, test } from '@jest/globals';
+import { limits } from '../../../base/limits.ts';
+import { arrivalMs, peersOf, put, renewal, start, TRANSIT_MS } from './metered-cluster.ts';
+import type { ScriptedCluster } from './scripted-cluster.ts';
+
+const usualLimits = { ...limits };
+afterEach(() => void Object.assign(limits, usualLimits));
+
+const receivedByR0 = (cluster: ScriptedCluster, figure: 'pulls' | 'bytesReceived'): number =>
+  peersOf(cluster, 0).reduce((sum, peer) => sum + peer[figure], 0);
+
+test('anti-entropy in the background does not repeat the writes that are queued', async () => {
+  Object.assign(limits, { anti_entropy_metered_ms: 21_000 });
+  const cluster = await start({}, 8_000);
+  const before = receivedByR0(cluster, 'bytesReceived');
+  for (let n = 0; n < 40; n++) await put(cluster, 1, `key ${n}`, cluster.random.bytes(5_000));
+  await cluster.advance(60_000);
+  expect(receivedByR0(cluster, 'bytesReceived') - before).toBeLessThan(1.2 * 40 * 5_000);
+});
