@@ -1,6 +1,6 @@
 /** How long frames may wait on a metered link: only heartbeats may (protocol rule 26). */
 import { limits } from '../../base/limits.ts';
-import { parseKey } from '../../lease/record.ts';
+import { decodeRecord, parseKey } from '../../lease/record.ts';
 import { MalformedObject } from '../../merge/codec/errors.ts';
 import { WireReader } from '../../merge/codec/wire.ts';
 import { detectKind } from '../../merge/detect-kind.ts';
@@ -42,7 +42,7 @@ export function heartbeatDelayMs(value: Uint8Array): number {
   }
 }
 
-/** @param frames of this replica */
+/** @throws if a frame is malformed */
 export function delayOfFrames(frames: readonly Uint8Array[]): number {
   // They fill a bundle, so it is not worth the time to look into them.
   if (frames.reduce((sum, { length }) => sum + length, 0) >= limits.bundle_bytes) return 0;
@@ -50,9 +50,10 @@ export function delayOfFrames(frames: readonly Uint8Array[]): number {
   for (const { update } of frames.flatMap((frame) => decodeFrame(frame).updates))
     for (const record of recordsIn(update))
       for (const { space, key, valueOffset, valueLength } of record.writes) {
-        // Each apiserver grants a lease every 10 s, for a local key. Writes of other keys send it along.
-        if (space === Space.system && parseKey(key) !== null) continue;
         const value = record.bytes.subarray(valueOffset, valueOffset + Math.max(0, valueLength));
+        // Each apiserver grants a lease every 10 s, for a local key. Writes of other keys send it along.
+        // A new keeper must be known at once: the old one would let the lease expire.
+        if (space === Space.system && parseKey(key) !== null && decodeRecord(value).epoch <= 1) continue;
         delayMs = Math.min(delayMs, heartbeatDelayMs(value));
       }
   return delayMs;

@@ -18,3 +18,17 @@ test('anti-entropy in the background does not repeat the writes that are queued'
   await cluster.advance(60_000);
   expect(receivedByR0(cluster, 'bytesReceived') - before).toBeLessThan(1.2 * 40 * 5_000);
 });
+
+test('a lease survives when its client moves to the other side', async () => {
+  const cluster = await start();
+  const { id } = await cluster.answer(cluster.store(0).leases.grant(0n, 3));
+  await cluster.write(1, 'empties the queue', '');
+  const revision = await cluster.write(0, 'leased', 'value', id);
+  await cluster.advance(TRANSIT_MS);
+  for (let step = 0; step < 24; step++) {
+    await cluster.answer(cluster.store(1).leases.keepAlive(id));
+    await cluster.advance(500);
+  }
+  // After an expiry, the new keeper would have written the key again.
+  expect(cluster.store(0).keyspace.get('leased')?.modRevision).toBe(revision);
+});
