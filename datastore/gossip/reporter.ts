@@ -94,11 +94,12 @@ export class Reporter {
     this.#background?.cancel();
   }
 
-  #now(): void {
+  /** @param isBackground it is time for the peers that do not wait for the report */
+  #now(isBackground = false): void {
     const { clock, replica, members, links } = this.#env;
     this.#timer?.cancel();
     this.#timer = null;
-    const backgroundMs = this.#forAll ? 0 : backgroundReportMs(members());
+    const backgroundMs = this.#forAll || isBackground ? 0 : backgroundReportMs(members());
     const mayWait = !this.#forAll;
     this.#forAll = false;
     const report = replica.report(NO_OTHERS);
@@ -112,10 +113,7 @@ export class Reporter {
       this.#background = null;
       return this.send(this.#sent, lacking, mayWait);
     }
-    this.#background ??= clock.after(backgroundMs, () => {
-      this.#forAll = true;
-      this.#now();
-    });
+    this.#background ??= clock.after(backgroundMs, () => this.#now(true));
     const waiting = lacking.filter((link) => this.#waits(link));
     this.send(this.#sent, waiting, mayWait);
   }

@@ -19,6 +19,17 @@ test('anti-entropy in the background does not repeat the writes that are queued'
   expect(receivedByR0(cluster, 'bytesReceived') - before).toBeLessThan(1.2 * 40 * 5_000);
 });
 
+test('in a large cluster, too, reports wait for the next bundle', async () => {
+  Object.assign(limits, { small_cluster_members: 1 });
+  const cluster = await start();
+  const { messages } = cluster.net.stats;
+  for (let second = 0; second < 40; second++) {
+    await put(cluster, 0, ...renewal(cluster, { name: 'node', durationS: 40 }));
+    await cluster.advance(1_000);
+  }
+  expect(cluster.net.stats.messages - messages).toBeLessThan(15);
+});
+
 test('a lease survives when its client moves to the other side', async () => {
   const cluster = await start();
   const { id } = await cluster.answer(cluster.store(0).leases.grant(0n, 3));
