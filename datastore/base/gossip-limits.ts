@@ -78,6 +78,10 @@ export const gossipLimits = {
   /** Interval of pings on a silent link, and on others. */
   ping_metered_ms: 20_000,
   ping_clock_metered_ms: 600_000,
+  /** `frame_wait_ms` of a metered link: the other frame may be a heartbeat that waits. */
+  frame_wait_metered_ms: 9_000,
+  /** `pull_stall_ms` of a metered link: at the lowest bandwidth, one bundle can take 13 s. */
+  pull_stall_metered_ms: 15_000,
   /** Interval of anti-entropy while the peer reports nothing that is missing. */
   anti_entropy_metered_ms: 600_000,
 

@@ -31,6 +31,7 @@ const relations: readonly (readonly [boolean, string])[] = [
     limits.metered_delay_ms + limits.pulse_ms < Math.min(limits.lease_takeover_grace_ms, limits.opinion_ms),
     'a member behind a metered link must not count as away at a replica that has no such link',
   ],
+  [limits.metered_delay_ms < limits.frame_wait_metered_ms, 'a frame must outwait the heartbeats it needs'],
   [limits.metered_part_bytes * 4 <= limits.bundle_bytes, 'a bundle must not exceed twice its nominal size'],
   [limits.answer_buffer_bytes < limits.peer_buffer_bytes, 'a response must not fill the queue to a peer'],
   [limits.dial_backoff_min_ms < limits.dial_backoff_max_ms, 'the backoff must be able to grow'],

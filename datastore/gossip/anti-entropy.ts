@@ -5,7 +5,8 @@
  *
  * One pull runs at a time. Otherwise a replica that was away would fetch the same gigabyte from every peer;
  * when the second peer's turn comes, nothing is missing any more. If a peer makes no progress, the next pull
- * starts; its response still counts when it comes.
+ * starts; its response still counts when it comes. A pull over a metered link may take hours, so pulls over
+ * other links do not wait for it.
  */
 import type { Clock, Random, Timer } from '../host/host.ts';
 import { limits } from '../base/limits.ts';
@@ -17,8 +18,8 @@ export class AntiEntropy implements PullQueue {
   readonly #random: Random;
   readonly #links: () => readonly ActiveLink[];
   readonly #queue: Pull[] = [];
-  #current: Pull | null = null;
-  #stall: Timer | null = null;
+  /** The pulls that others wait for, each with the timer that checks its progress. */
+  readonly #running = new Map<Pull, Timer>();
   #background: Timer | null = null;
 
   constructor(clock: Clock, random: Random, links: () => readonly ActiveLink[]) {
@@ -31,44 +32,50 @@ export class AntiEntropy implements PullQueue {
     this.#background = this.#clock.after(limits.anti_entropy_ms * (0.5 + this.#random.float()), () => {
       const links = this.#links();
       const logs = links.map(({ session }) => session.hello!.log);
-      const pulls = links.map(({ pull }) => pull).filter((pull) => pull.isDue(logs));
-      pulls[Math.floor(this.#random.float() * pulls.length)]?.request();
+      const due = links.filter(({ pull, deferred }) => pull.isDue(logs, deferred.occupied));
+      due[Math.floor(this.#random.float() * due.length)]?.pull.request();
       this.run();
     });
   }
 
   stop(): void {
     this.#background?.cancel();
-    this.#stall?.cancel();
+    for (const timer of this.#running.values()) timer.cancel();
     this.#queue.length = 0;
   }
 
   enqueue(pull: Pull): void {
     this.#queue.push(pull);
-    if (this.#current === null) this.#next();
+    this.#next();
   }
 
   finished(pull: Pull): void {
     const index = this.#queue.indexOf(pull);
     if (index >= 0) this.#queue.splice(index, 1);
-    if (this.#current === pull) this.#next();
+    this.#running.get(pull)?.cancel();
+    this.#running.delete(pull);
+    this.#next();
   }
 
   #next(): void {
-    this.#stall?.cancel();
-    this.#stall = null;
-    const pull = this.#queue.shift() ?? null;
-    this.#current = pull;
-    if (pull === null) return;
+    const running = [...this.#running.keys()];
+    if (running.some(({ isMetered }) => !isMetered)) return;
+    const index = this.#queue.findIndex(({ mayBeMetered }) => running.length === 0 || !mayBeMetered);
+    if (index < 0) return;
+    const pull = this.#queue.splice(index, 1)[0]!;
     this.#watch(pull);
     pull.start();
+    this.#next();
   }
 
   #watch(pull: Pull): void {
-    this.#stall = this.#clock.after(limits.pull_stall_ms, () => {
-      if (this.#current !== pull) return;
-      if (this.#clock.monotonicMs() - pull.progressMs >= limits.pull_stall_ms) this.#next();
+    const timer = this.#clock.after(limits.pull_stall_ms, () => {
+      const stallMs = pull.isMetered ? limits.pull_stall_metered_ms : limits.pull_stall_ms;
+      if (this.#clock.monotonicMs() - pull.progressMs >= stallMs) this.#running.delete(pull);
       else this.#watch(pull);
+      // Meanwhile it may also have become known which links are metered.
+      this.#next();
     });
+    this.#running.set(pull, timer);
   }
 }

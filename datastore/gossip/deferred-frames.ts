@@ -12,15 +12,17 @@ export class DeferredFrames {
   /** Tries a frame again. Returns whether it is done: applied, or of no use. */
   readonly #retry: (frame: Uint8Array) => boolean;
   readonly #giveUp: () => void;
+  readonly #waitMs: () => number;
   #frames: Uint8Array[] = [];
   #bytes = 0;
   #timer: Timer | null = null;
 
   /** @param giveUp called when frames have waited for too long or are too many: request what is missing */
-  constructor(clock: Clock, retry: (frame: Uint8Array) => boolean, giveUp: () => void) {
+  constructor(clock: Clock, retry: (frame: Uint8Array) => boolean, giveUp: () => void, waitMs: () => number) {
     this.#clock = clock;
     this.#retry = retry;
     this.#giveUp = giveUp;
+    this.#waitMs = waitMs;
   }
 
   /** True if frames are waiting. Later frames of the same peer must wait behind them. */
@@ -35,7 +37,7 @@ export class DeferredFrames {
       this.clear();
       return this.#giveUp();
     }
-    this.#timer ??= this.#clock.after(limits.frame_wait_ms, () => {
+    this.#timer ??= this.#clock.after(this.#waitMs(), () => {
       this.#timer = null;
       this.#giveUp();
     });
@@ -50,7 +52,7 @@ export class DeferredFrames {
     this.#timer?.cancel();
     this.#timer = null;
     if (this.#frames.length > 0) {
-      this.#timer = this.#clock.after(limits.frame_wait_ms, () => {
+      this.#timer = this.#clock.after(this.#waitMs(), () => {
         this.#timer = null;
         this.#giveUp();
       });

@@ -354,7 +354,7 @@ export class Gossip {
   #admitted(session: Session, peer: Peer): void {
     const { log, replica, onMemberLog, peerBandwidths } = this.#options;
     const hello = session.hello as Hello;
-    const link = this.#links.create(session, peer);
+    const link = this.#links.create(session, peer, () => this.#peers.links.length === this.#peers.size);
     this.#acks.linked(peer, session);
     peer.stats.state = hello.state;
     // While a member writes to a temporary log, its slot stays with the old one until the members agree to

@@ -6,6 +6,7 @@ import type { Logger } from '../host/log.ts';
 import { MalformedError } from '../base/bytes.ts';
 import type { LogId } from '../replica/types.ts';
 import { closeReasons } from './close-codes.ts';
+import { delayOfFrames } from './metered/heartbeats.ts';
 import type { ActiveLink, Peer } from './peer.ts';
 import type { ResponsePieces } from './response-pieces.ts';
 import type { Session } from './session.ts';
@@ -40,6 +41,8 @@ export class Intake {
       this.#env.reportRequested(peer.link!);
       return this.#env.durable(true);
     }
+    // The frames may be deferred. Their acknowledgement must not wait for the next bundle then.
+    if (ackWanted && session.metered !== null) this.#env.reportRequested(peer.link!);
     const waiting = peer.link!.deferred;
     let applied = false;
     peer.stats.framesReceived += frames.length;
@@ -54,6 +57,20 @@ export class Intake {
       waiting.add(frame);
     }
     if (applied) this.#applied(ackWanted);
+    if (session.state !== 'closed') this.#releaseHeartbeats(peer, frames, ackWanted);
+  }
+
+  /**
+   * Frames of a peer may depend on heartbeats that this replica holds back on a metered link to a third
+   * member. That member defers the frames until it has them, so they may wait no longer than the frames.
+   */
+  #releaseHeartbeats(author: Peer, frames: readonly Uint8Array[], ackWanted: boolean): void {
+    let delayMs = ackWanted ? 0 : null;
+    for (const peer of this.#env.peers()) {
+      const metered = peer.link?.session.metered;
+      if (peer !== author && metered?.isHoldingBack === true)
+        metered.hurry((delayMs ??= delayOfFrames(frames)));
+    }
   }
 
   /**
@@ -76,7 +93,8 @@ export class Intake {
       return null;
     }
     const result = this.#handle(peer, session, outcome);
-    if (result === 'applied') this.#applied(false);
+    // A response does not say whether a client waits for it, and a bundle would come too late for one.
+    if (result === 'applied') this.#applied(session.metered !== null);
     return result;
   }
 

@@ -49,7 +49,8 @@ export class LinkFactory {
     this.#bootstrap = bootstrap;
   }
 
-  create(session: Session, peer: Peer): ActiveLink {
+  /** @param allLinked whether every peer has a link, on which it pushes its frames */
+  create(session: Session, peer: Peer, allLinked: () => boolean): ActiveLink {
     const { clock, replica } = this.#options;
     const log = this.#options.log.with({ peer: peer.name });
     const mismatch = (): void => this.#digestsDiffer(peer);
@@ -81,6 +82,7 @@ export class LinkFactory {
       clock,
       (frame) => this.#intake.receiveFrame(peer, session, frame) !== 'waiting',
       () => pull.request(),
+      () => (session.metered !== null && allLinked() ? limits.frame_wait_metered_ms : limits.frame_wait_ms),
     );
     return { session, donor, pull, reports: new ReportStream(session), deferred };
   }

@@ -98,15 +98,25 @@ export class Pull {
     return this.#applying ? this.#clock.monotonicMs() : Math.max(this.#progressMs, this.#session.partMs);
   }
 
+  get isMetered(): boolean {
+    return this.#session.metered !== null;
+  }
+
+  /** A peer announces that a new link is metered before it answers the first ping. */
+  get mayBeMetered(): boolean {
+    return this.isMetered || this.#session.answeredMs === -Infinity;
+  }
+
   /**
    * Whether a request in the background is worth its bytes.
    * @param linked the logs of all members that have a link; they push their writes themselves
+   * @param hasDeferred frames of this peer have arrived and wait for others
    */
-  isDue(linked: readonly LogId[]): boolean {
-    if (this.#session.metered === null) return true;
+  isDue(linked: readonly LogId[], hasDeferred: boolean): boolean {
+    if (!this.isMetered) return true;
     if (this.#clock.monotonicMs() - this.#startedMs >= limits.anti_entropy_metered_ms) return true;
     const { log } = this.#session.hello!;
-    return this.#replica.lacksReported(log, new Set(linked.filter((other) => other !== log)));
+    return this.#replica.lacksReported(log, new Set(linked.filter((other) => hasDeferred || other !== log)));
   }
 
   /**
