@@ -1,4 +1,4 @@
-/** Counts what clients write for other replicas to receive, to show what the traffic on a link consists of. */
+/** Counts what clients write for other replicas, to show what the traffic on a link consists of. */
 import type { Write } from '../replica/types.ts';
 
 /** Everything beyond this many prefixes counts as `OTHER`, as do keys that are not Kubernetes objects. */
