@@ -1,38 +1,64 @@
 /**
- * Collects the garbage that a burst of requests leaves (docs/decisions/0005-returning-memory.md).
+ * Returns the memory that a burst of requests leaves, also if the replica is never idle afterwards
+ * (docs/decisions/0005-returning-memory.md).
  *
  * Large values become garbage minutes after they were written, when they are compacted. V8 cannot know that.
- * It waits until the heap has doubled, which takes long under a light load.
+ * It waits until the heap has doubled, which takes long under a light load. And what V8 has freed, glibc
+ * keeps.
  */
-import { measureMemory } from 'node:vm';
-
 const MIB = 2 ** 20;
 /** Growth that counts as a burst. */
 const BURST_BYTES = 32 * MIB;
 /** Kubernetes compacts a revision within ten minutes. */
 const AFTER_BURST_MS = 15 * 60_000;
-/** A collection takes as long as the heap is large, so large heaps are collected less often. */
-const INTERVAL_MIN_MS = 30_000;
+/** Both take as long as the heap is large, so they are rarer with a large heap. */
+const COLLECT_INTERVAL_MIN_MS = 30_000;
+const TRIM_INTERVAL_MIN_MS = 10_000;
 const INTERVAL_MS_PER_MIB = 250;
 
-/** To measure memory, V8 begins a collection within 20 s. Unlike `gc()`, it marks in small steps. */
-const collectSoon = (): void => void measureMemory().catch(() => undefined);
+export interface MemoryActions {
+  /** Has V8 collect garbage. */
+  readonly collect: () => void;
+  /** Has the C library return its free pages. */
+  readonly trim: () => void;
+}
 
 export class BurstMemory {
-  readonly #collect: () => void;
-  /** The least memory that was in use: ever, and since the last burst. */
-  #lowestBytes = Infinity;
-  #recentBytes = Infinity;
-  #burstMs = -Infinity;
-  #collectedMs = -Infinity;
+  readonly #used: Burst;
+  readonly #unused: Burst;
 
-  constructor(collect = collectSoon) {
-    this.#collect = collect;
+  constructor({ collect, trim }: MemoryActions) {
+    this.#used = new Burst(collect, COLLECT_INTERVAL_MIN_MS);
+    this.#unused = new Burst(trim, TRIM_INTERVAL_MIN_MS);
   }
 
   /** Call it every few seconds. */
-  observe(nowMs: number, { heapUsed, external }: Pick<NodeJS.MemoryUsage, 'heapUsed' | 'external'>): void {
-    const bytes = heapUsed + external;
+  observe(nowMs: number, usage: Omit<NodeJS.MemoryUsage, 'arrayBuffers'>): void {
+    const { rss, heapTotal, heapUsed, external } = usage;
+    const intervalMs = (heapUsed / MIB) * INTERVAL_MS_PER_MIB;
+    this.#used.observe(nowMs, heapUsed + external, intervalMs);
+    // glibc's free memory is the part of the resident memory that V8 does not account for. That also shows
+    // buffers which came and went between two calls.
+    this.#unused.observe(nowMs, rss - heapTotal - external, intervalMs);
+  }
+}
+
+/** Repeats an action after an amount of memory has grown, until it is back or has proven to be needed. */
+class Burst {
+  readonly #action: () => void;
+  readonly #intervalMinMs: number;
+  /** The lowest amount: ever, and since the last burst. */
+  #lowestBytes = Infinity;
+  #recentBytes = Infinity;
+  #burstMs = -Infinity;
+  #actedMs = -Infinity;
+
+  constructor(action: () => void, intervalMinMs: number) {
+    this.#action = action;
+    this.#intervalMinMs = intervalMinMs;
+  }
+
+  observe(nowMs: number, bytes: number, intervalMs: number): void {
     this.#lowestBytes = Math.min(this.#lowestBytes, bytes);
     this.#recentBytes = Math.min(this.#recentBytes, bytes);
     if (bytes - this.#recentBytes >= BURST_BYTES) {
@@ -40,8 +66,8 @@ export class BurstMemory {
       this.#burstMs = nowMs;
     }
     if (bytes - this.#lowestBytes < BURST_BYTES || nowMs - this.#burstMs > AFTER_BURST_MS) return;
-    if (nowMs - this.#collectedMs < Math.max(INTERVAL_MIN_MS, (heapUsed / MIB) * INTERVAL_MS_PER_MIB)) return;
-    this.#collectedMs = nowMs;
-    this.#collect();
+    if (nowMs - this.#actedMs < Math.max(this.#intervalMinMs, intervalMs)) return;
+    this.#actedMs = nowMs;
+    this.#action();
   }
 }

@@ -56,3 +56,18 @@ test('an idle process collects the garbage of its last load, and only then', () 
   expect(busy).toBeGreaterThan(first * 0.9);
   expect(idle).toBeLessThan(first / 2);
 });
+
+(process.platform === 'linux' ? test : test.skip)('a process that is never idle returns freed memory', () => {
+  const [before = 0, after = 0] = numbers(`
+    let [look, used] = [null, 0];
+    process.cpuUsage = () => ({ user: (used += 2e6), system: 0 });
+    new IdleMemory({ ...nodeClock, after: (ms, fn) => (look = fn) });
+    look();
+    let all = Array.from({ length: 2_000 }, () => Buffer.alloc(50_000, 1));
+    all = all.slice(-10);
+    gc(); await sleep(100); gc();
+    const before = resident();
+    look();
+    console.log(before, resident(), all.length);`);
+  expect(before - after).toBeGreaterThan(50);
+});

@@ -1,5 +1,5 @@
 /**
- * Returns unused memory to the system while the replica has little to do.
+ * Returns unused memory to the system while the replica has little to do, and after bursts (burst-memory.ts).
  *
  * V8 collects garbage when the heap has grown, so an idle process would keep all garbage that the last load
  * has left. And glibc keeps freed memory for later use: a single value in use at the end of its heap holds
@@ -7,6 +7,7 @@
  */
 import { DatabaseSync } from 'node:sqlite';
 import { setFlagsFromString } from 'node:v8';
+import { measureMemory } from 'node:vm';
 import type { RunningService } from '../base/service.ts';
 import { BurstMemory } from './burst-memory.ts';
 import type { Clock, Timer } from './host.ts';
@@ -20,7 +21,7 @@ const FREED_BYTES = 4 * 2 ** 20;
 
 export class IdleMemory implements RunningService {
   readonly #clock: Clock;
-  readonly #bursts = new BurstMemory();
+  readonly #bursts = new BurstMemory({ collect: collectSoon, trim: returnFreedMemory });
   #timer: Timer;
   #cpu = process.cpuUsage();
   #quietPeriods = 0;
@@ -60,6 +61,11 @@ export class IdleMemory implements RunningService {
     returnFreedMemory();
     this.#highBytes = bytes;
   }
+}
+
+/** To measure memory, V8 begins a collection within 20 s. Unlike `gc()`, it marks in small steps. */
+function collectSoon(): void {
+  measureMemory().catch(() => undefined);
 }
 
 /**
