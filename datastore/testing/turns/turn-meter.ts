@@ -41,7 +41,8 @@ export class TurnMeter {
       let gcMs = 0;
       for (const { startTime, duration } of this.#collections)
         if (startTime >= from && startTime < to) gcMs += duration;
-      longest = Math.max(longest, ms - gcMs);
+      // Collections are reported in wall time, which on a busy machine includes waiting for a processor.
+      longest = Math.max(longest, ms * Math.max(0, 1 - gcMs / (to - from)));
       longestWithGc = Math.max(longestWithGc, ms);
     }
     return { ms: longest, withGcMs: longestWithGc };
