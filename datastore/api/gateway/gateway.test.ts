@@ -235,7 +235,7 @@ test('JsonSplitter: objects split anywhere, with brackets and quotes in strings'
       ...splitter.push(Buffer.from(wire.slice(0, at))),
       ...splitter.push(Buffer.from(wire.slice(at))),
     ];
-    expect(got.map((text) => text.trim())).toEqual(texts);
+    expect(got).toEqual(texts);
     expect(splitter.incomplete).toBe(false);
   }
 });
@@ -265,7 +265,28 @@ test.each([
   expect(new JsonSplitter(1_000_000).push(Buffer.from('{"a":[1,2]}'.repeat(20_000)))).toHaveLength(20_000);
 });
 
+test.each([
+  ['strings', `{"unknown":[1111111111111111111,${'""'.repeat(300_000)}]}`],
+  ['numbers', `{"unknown":[${' 1111111111111111'.repeat(30_000)}]}`],
+  ['digits', `{"limit":${'9'.repeat(300_000)}}`],
+])('JsonSplitter: a request with %s without end or commas is refused before it is parsed', (_, text) => {
+  expect(() => new JsonSplitter(1_000_000).push(Buffer.from(text))).toThrow('outside of strings');
+});
+
+test('JsonSplitter: long integers are put in quotes, wherever the chunks end', () => {
+  const wire = ' {"a":1234567890123456789} {"\\"":[-1234567890123456789 ,1]}';
+  for (let at = 0; at <= wire.length; at++) {
+    const splitter = new JsonSplitter(1_000);
+    expect([wire.slice(0, at), wire.slice(at)].flatMap((part) => splitter.push(Buffer.from(part)))).toEqual([
+      '{"a":"1234567890123456789"}',
+      '{"\\"":["-1234567890123456789" ,1]}',
+    ]);
+  }
+});
+
 describe('requests from JSON', () => {
+  const convert = (schema: Parameters<typeof requestBytes>[0], text: string): Buffer =>
+    requestBytes(schema, new JsonSplitter(1_000).push(Buffer.from(text))[0]!);
   const grant = methodDescriptor('etcdserverpb.Lease/LeaseGrant').input;
 
   test.each([
@@ -273,22 +294,22 @@ describe('requests from JSON', () => {
     ['{"ID":"7587869134178284801","TTL":"60"}', 7587869134178284801n],
     ['{"ID":-9223372036854775808,"TTL":6e1}', -9223372036854775808n],
   ])('64-bit integers are exact: %s', (text, id) => {
-    expect(LeaseGrantRequest.decode(requestBytes(grant, text))).toMatchObject({ ID: id, TTL: 60n });
+    expect(LeaseGrantRequest.decode(convert(grant, text))).toMatchObject({ ID: id, TTL: 60n });
   });
 
   test('a 64-bit integer out of range is refused', () => {
-    expect(() => requestBytes(grant, '{"ID":9223372036854775808}')).toThrow('ID');
+    expect(() => convert(grant, '{"ID":9223372036854775808}')).toThrow('ID');
   });
 
   test('unknown fields are ignored, as in etcd', () => {
     const range = methodDescriptor('etcdserverpb.KV/Range').input;
-    const request = RangeRequest.decode(requestBytes(range, '{"key":"YQ","bogus":{"x":[1]},"limit":null}'));
+    const request = RangeRequest.decode(convert(range, '{"key":"YQ","bogus":{"x":[1]},"limit":null}'));
     expect(request.key.toString()).toBe('a');
   });
 
   test('unknown names of an enum are ignored, as in etcd', () => {
     const txn = methodDescriptor('etcdserverpb.KV/Txn').input;
-    const request = TxnRequest.decode(requestBytes(txn, '{"compare":[{"result":"X","target":"MOD"}]}'));
+    const request = TxnRequest.decode(convert(txn, '{"compare":[{"result":"X","target":"MOD"}]}'));
     expect(request.compare).toMatchObject([{ result: 0, target: 2 }]);
   });
 
@@ -297,7 +318,7 @@ describe('requests from JSON', () => {
     const long = '12345678901234567890';
     const unknown = `"a":"\\\\","b":"\\"${long}","c":[1.${long},1e-${long}]`;
     const text = `{${unknown},"key":"${long}","limit":9007199254740993}`;
-    const request = RangeRequest.decode(requestBytes(range, text));
+    const request = RangeRequest.decode(convert(range, text));
     expect(request.key).toEqual(Buffer.from(long, 'base64'));
     expect(request.limit).toBe(9007199254740993n);
   });

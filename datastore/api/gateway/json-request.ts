@@ -17,26 +17,19 @@ const depthMax = 200;
 /** Used by one call of `requestBytes` at a time. */
 const w = new ProtobufWriter();
 
-/** Converts a request to protobuf. Throws `EtcdError` if it is malformed or has invalid values. */
+/**
+ * Converts a request to protobuf. Throws `EtcdError` if it is malformed or has invalid values.
+ * @param text from `JsonSplitter`, which bounds the time to parse it and keeps long integers exact
+ */
 export function requestBytes(schema: DescMessage, text: string): Buffer {
   w.reset();
   if (text.trim() !== '') writeMessage(schema, parse(text), 1);
   return w.finish();
 }
 
-/** A number of 16 digits or more may not be exact in JavaScript. It follows one of these characters. */
-const longNumber = /[:,[\s]-?\d{16}/;
-/** Strings, so that no number is found in them, and integers of 16 digits or more. */
-const stringsAndLongIntegers = /"[^"\\]*(?:\\.[^"\\]*)*"|(?<![\d.eE+-])-?\d{16,}(?![\d.eE])/g;
-
-/** Integers that JavaScript would round become text, which protojson accepts as well. */
 function parse(text: string): unknown {
-  // A reviver for JSON.parse would see them, too, but takes ten times as long.
-  const exact = longNumber.test(text)
-    ? text.replace(stringsAndLongIntegers, (found) => (found[0] === '"' ? found : `"${found}"`))
-    : text;
   try {
-    return JSON.parse(exact);
+    return JSON.parse(text);
   } catch {
     throw errJson('unexpected EOF or malformed JSON');
   }

@@ -7,8 +7,19 @@ import { Code, EtcdError } from '../../base/errors.ts';
  */
 const VALUES_MAX = 20_000;
 
+/** Its bytes that are not in strings. They take much longer to parse than the others. */
+const STRUCTURE_BYTES_MAX = 262_144;
+/** An integer of so many digits may not be exact in JavaScript. */
+const LONG_DIGITS = 16;
+
+const SPACE = 0x20;
+const WHITE_SPACE = [SPACE, 0x09, 0x0a, 0x0d];
 const QUOTE = 0x22;
 const COMMA = 0x2c;
+const MINUS = 0x2d;
+const ZERO = 0x30;
+const NINE = 0x39;
+const COLON = 0x3a;
 const BACKSLASH = 0x5c;
 const OPEN_BRACKET = 0x5b;
 const CLOSE_BRACKET = 0x5d;
@@ -24,8 +35,14 @@ export class JsonSplitter {
   #depth = 0;
   /** Of the object that is not complete yet. */
   #values = 0;
+  #structureBytes = 0;
+  /** Where its long integers begin and end. */
+  #longIntegers: number[] = [];
+  /** Where the integer at hand begins; -1 if there is none. */
+  #integerFrom = -1;
+  /** The last byte was one that a value can follow. */
+  #beforeValue = false;
   #inString = false;
-  #escaped = false;
 
   constructor(bytesMax: number) {
     this.#bytesMax = bytesMax;
@@ -36,32 +53,81 @@ export class JsonSplitter {
     return this.#buffer.length;
   }
 
-  /** Returns the objects that `chunk` completes. Throws `EtcdError`. */
+  /**
+   * Returns the objects that `chunk` completes. Integers that JavaScript would round are put in quotes, which
+   * protojson accepts as well. Throws `EtcdError`.
+   */
   push(chunk: Buffer): string[] {
     this.#append(chunk);
     const buffer = this.#buffer;
     const objects: string[] = [];
     let start = 0;
-    for (; this.#scanned < this.#end; this.#scanned++) {
+    for (this.#skipString(); this.#scanned < this.#end; this.#skipString()) {
       const byte = buffer[this.#scanned]!;
-      if (this.#inString) {
-        if (this.#escaped) this.#escaped = false;
-        else if (byte === BACKSLASH) this.#escaped = true;
-        else if (byte === QUOTE) this.#inString = false;
-      } else if (byte === QUOTE) this.#inString = true;
+      // White space between objects is dropped.
+      if (this.#structureBytes === 0 && WHITE_SPACE.includes(byte)) {
+        start = ++this.#scanned;
+        continue;
+      }
+      if (++this.#structureBytes > STRUCTURE_BYTES_MAX)
+        throw new EtcdError(Code.INVALID_ARGUMENT, 'request has too many bytes outside of strings');
+      this.#findIntegers(byte);
+      this.#scanned++;
+      if (byte === QUOTE) this.#inString = true;
       else if (byte === OPEN_BRACE || byte === OPEN_BRACKET) {
         this.#depth++;
         this.#countValue();
       } else if (byte === COMMA) this.#countValue();
       else if ((byte === CLOSE_BRACE || byte === CLOSE_BRACKET) && --this.#depth === 0) {
-        objects.push(buffer.toString('utf8', start, this.#scanned + 1));
-        start = this.#scanned + 1;
-        this.#values = 0;
+        objects.push(this.#takeObject(start));
+        start = this.#scanned;
       }
       if (this.#depth < 0) throw new EtcdError(Code.INVALID_ARGUMENT, 'malformed JSON');
     }
     if (start > 0) this.#keepFrom(start);
     return objects;
+  }
+
+  /** Within a string, moves on until it or the received bytes end. */
+  #skipString(): void {
+    if (!this.#inString) return;
+    const buffer = this.#buffer;
+    const end = this.#end;
+    let at = this.#scanned;
+    // After a backslash at the end of a chunk, `at` is beyond the end.
+    for (let byte; at < end; at += byte === BACKSLASH ? 2 : 1) {
+      byte = buffer[at];
+      if (byte !== QUOTE) continue;
+      this.#inString = false;
+      at++;
+      break;
+    }
+    this.#scanned = at;
+  }
+
+  #findIntegers(byte: number): void {
+    const isDigit = byte >= ZERO && byte <= NINE;
+    const isSeparator = byte <= SPACE || byte === COMMA;
+    if (this.#integerFrom < 0) {
+      if (this.#beforeValue && (isDigit || byte === MINUS)) this.#integerFrom = this.#scanned;
+    } else if (!isDigit) {
+      const isComplete = isSeparator || byte === CLOSE_BRACE || byte === CLOSE_BRACKET;
+      if (isComplete && this.#scanned - this.#integerFrom >= LONG_DIGITS)
+        this.#longIntegers.push(this.#integerFrom, this.#scanned);
+      this.#integerFrom = -1;
+    }
+    this.#beforeValue = isSeparator || byte === COLON || byte === OPEN_BRACKET;
+  }
+
+  #takeObject(start: number): string {
+    let text = '';
+    for (const at of this.#longIntegers) {
+      text += `${this.#buffer.toString('utf8', start, at)}"`;
+      start = at;
+    }
+    this.#longIntegers = [];
+    this.#values = this.#structureBytes = 0;
+    return text + this.#buffer.toString('utf8', start, this.#scanned);
   }
 
   #countValue(): void {
@@ -71,7 +137,7 @@ export class JsonSplitter {
 
   /** The last object is not complete. */
   get incomplete(): boolean {
-    return this.#buffer.toString('latin1', 0, this.#end).trim() !== '';
+    return this.#end > 0;
   }
 
   #append(chunk: Buffer): void {
@@ -89,6 +155,9 @@ export class JsonSplitter {
   /** Drops the bytes before a position. What is left is a part of the last chunk. */
   #keepFrom(start: number): void {
     this.#buffer = Buffer.from(this.#buffer.subarray(start, this.#end));
-    this.#end = this.#scanned = this.#buffer.length;
+    this.#end -= start;
+    this.#scanned -= start;
+    this.#longIntegers = this.#longIntegers.map((at) => at - start);
+    if (this.#integerFrom >= 0) this.#integerFrom -= start;
   }
 }
