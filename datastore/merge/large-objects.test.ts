@@ -2,11 +2,16 @@ import { describe, expect, jest, test } from '@jest/globals';
 import type { Stamp } from '../base/stamp.ts';
 import { logId } from '../base/stamp.ts';
 import { MalformedObject } from './codec/errors.ts';
+import { jsonToCbor } from './codec/cbor.ts';
+import { decode, encode } from './codec/codec.ts';
+import { limits } from './codec/limits.ts';
 import { readStruct } from './codec/protobuf.ts';
+import { ValueBudget } from './codec/value-budget.ts';
 import { decodeJsonVersionPair } from './diff/pair-json.ts';
 import { Merger } from './merger.ts';
 import type { EncodedHead, MergeResult } from './merger.ts';
 import { builtinKinds } from './schema/schema.ts';
+import type { TreeNode } from './tree.ts';
 
 const merger = new Merger();
 const neverStable = (): boolean => false;
@@ -22,9 +27,9 @@ const UID = '11111111-1111-1111-1111-111111111111';
 const sortedKeys = (count: number): string[] =>
   Array.from({ length: count }, (_, i) => i.toString(16).padStart(6, '0'));
 
-function configMap(keys: readonly string[], value: string): Uint8Array {
+function configMap(keys: readonly string[], value: string, more: readonly Buffer[] = []): Uint8Array {
   const data = keys.map((key) => field(2, Buffer.concat([field(1, key), field(2, value)])));
-  const metadata = field(1, Buffer.concat([field(1, 'big'), field(3, 'default'), field(5, UID)]));
+  const metadata = field(1, Buffer.concat([field(1, 'big'), field(3, 'default'), field(5, UID), ...more]));
   const typeMeta = field(1, Buffer.concat([field(1, 'v1'), field(2, 'ConfigMap')]));
   const raw = field(2, Buffer.concat([metadata, ...data]));
   return new Uint8Array(Buffer.concat([Buffer.from('k8s\0'), typeMeta, raw, field(3, ''), field(4, '')]));
@@ -52,7 +57,7 @@ const merge = (...heads: EncodedHead[]): MergeResult =>
   );
 
 /** How many times more processor time `run` takes for 16 times the size. Linear: 16, quadratic: 256. */
-function growth(run: (size: number) => void, size = 500): number {
+function growth(run: (size: number) => void, size = 250): number {
   const cost = (n: number): number => {
     let least = Infinity;
     for (let i = 0; i < 2; i++) {
@@ -114,7 +119,7 @@ describe('the time to merge grows with the size of the objects, not with its squ
       const heads = [head(2, 1, object('b'), first), head(2, 2, object('c'), first)];
       merge(...heads);
     };
-    expect(growth(run, 150)).toBeLessThan(90);
+    expect(growth(run, 50)).toBeLessThan(90);
   });
 
   test('concurrent updates below a long name', () => {
@@ -131,7 +136,7 @@ describe('the time to merge grows with the size of the objects, not with its squ
     const { schema } = { schema: builtinKinds().struct('v1', 'ConfigMap')! };
     const run = (size: number): void => {
       const content = Buffer.concat(Array.from({ length: size }, () => field(99, 'x'.repeat(20))));
-      const { entries } = readStruct(content, schema);
+      const { entries } = readStruct(content, schema, new ValueBudget(Infinity));
       expect(entries.size).toBe(1);
     };
     expect(growth(run, 2_000)).toBeLessThan(90);
@@ -139,7 +144,7 @@ describe('the time to merge grows with the size of the objects, not with its squ
 });
 
 test('an update with too many changes to list counts as a change of every field', () => {
-  const keys = sortedKeys(20_000);
+  const keys = sortedKeys(3_000).map((key) => key.padEnd(100, 'k'));
   const first = head(1, 1, configMap(keys, 'a'), null);
   const all = head(2, 1, configMap(keys, 'b'), first);
   expect(all.mergeMetadata!.length).toBeLessThan(100);
@@ -201,11 +206,87 @@ test('fields below long names merge one by one, and keep their dots', () => {
   expect(dots!.of(`spec/${outer}/${inner}/a`)).toEqual(ours.stamp);
 });
 
-test('a merge can have more conflicts than a function can have arguments', () => {
-  const fields = sortedKeys(130_000).map((key) => `"${key}":#`);
-  // Beside the spec, which would count as replaced.
-  const object = (value: string) => customResource(`{},${fields.join().replaceAll('#', value)}`);
-  const first = head(1, 1, object('1'), null);
-  const { decisions } = merge(head(2, 1, object('2'), first), head(2, 2, object('3'), first));
-  expect(decisions.length).toBe(fields.length);
-}, 120_000);
+describe('an object with more values than are decoded', () => {
+  const keys = sortedKeys(limits.values_max + 1);
+  const map = (value: number, names = keys): string => `{${names.map((key) => `"${key}":${value}`).join()}}`;
+  const list = (value: number): string => `[${keys.map(() => value).join()}]`;
+  const label = (name: string): Buffer => field(11, Buffer.concat([field(1, name), field(2, 'x')]));
+  const same = (a: Uint8Array | null, b: Uint8Array): boolean => a !== null && Buffer.compare(a, b) === 0;
+  const rules = ({ decisions }: MergeResult): string[] =>
+    decisions.map(({ rule, path }) => `${rule} ${path}`);
+  /** The last version has the highest stamp. */
+  const mergeUpdates = (base: Uint8Array, ...versions: Uint8Array[]): MergeResult => {
+    const first = head(1, 1, base, null);
+    return merge(...versions.map((value, i) => head(2, i + 1, value, first)));
+  };
+  const valuesOf = (node: TreeNode): number =>
+    [...(node.kind === 'fields' ? node.entries.values() : node.kind === 'list' ? node.items : [])]
+      .map(valuesOf)
+      .reduce((a, b) => a + b, 1);
+
+  test.each([
+    ['JSON', () => customResource(`{"a":${map(1)},"b":${list(1)},"c":1}`)],
+    ['CBOR', () => jsonToCbor(customResource(`{"a":${map(1)},"b":${list(1)},"c":1}`))!],
+    ['protobuf', () => configMap(keys, 'a')],
+  ])('is decoded without its large fields, and encoded as it was: %s', (_, value) => {
+    const object = decode(value())!;
+    expect(valuesOf(object.tree)).toBeLessThan(20);
+    expect(same(encode(object), value())).toBe(true);
+  });
+
+  test('merges by field, and nothing is lost, if its large fields are lists without keys', () => {
+    const object = (a: number, b: number, c: number) =>
+      customResource(`{"a":${list(a)},"b":${list(b)},"c":{"x":${b},"y":${c}}}`);
+    const merged = mergeUpdates(object(0, 0, 0), object(1, 0, 1), object(0, 2, 0));
+    expect(same(merged.value, object(1, 2, 1))).toBe(true);
+    expect(rules(merged)).toEqual([]);
+  });
+
+  test('keeps a change in a large map beside a later change of another field', () => {
+    const more = [...keys.slice(0, 10), `${keys[9]}a`, ...keys.slice(10)];
+    const merged = mergeUpdates(
+      configMap(keys, 'a', [label('a')]),
+      configMap(more, 'a'),
+      configMap(keys, 'a', [label('a'), label('b')]),
+    );
+    expect(same(merged.value, configMap(more, 'a', [label('b')]))).toBe(true);
+  });
+
+  test('takes a large map from the later of two changes, with one conflict', () => {
+    const object = (...more: string[]) => customResource(`{"a":${map(0, [...keys, ...more])}}`);
+    const merged = mergeUpdates(object(), object('y'), object('z'));
+    expect(same(merged.value, object('z'))).toBe(true);
+    expect(rules(merged)).toEqual(['large spec/a']);
+  });
+
+  test('lists the loss of a removal from a large map, of which there is no dot', () => {
+    const object = (names: string[]) => customResource(`{"a":${map(0, names)}}`);
+    const all = [...keys, 'y'];
+    const merged = mergeUpdates(object(all), object([...all, 'z']), object(keys));
+    expect(same(merged.value, object([...all, 'z']))).toBe(true);
+    expect(merged.decisions).toMatchObject([{ rule: 'large', loser: { log: logId(2, 1) } }]);
+  });
+
+  test('keeps a new key of a merged large map when the map is small again', () => {
+    // The map is folded only as long as the list is there.
+    const object = (rest: string, names: string[]) => customResource(`{"a":${map(0, names)},"b":${rest}}`);
+    const some = keys.slice(0, 2_000);
+    const first = head(1, 1, object(list(0), some), null);
+    const added = head(2, 1, object(list(0), [...some, 'z']), first);
+    const { dots } = merge(added, head(2, 2, object(list(1), some), first));
+    expect(dots!.of('spec/a/z')).toEqual(added.stamp);
+  });
+
+  test('is deleted by a deletion that did not know a later update', () => {
+    const first = head(1, 1, configMap(keys, 'a'), null);
+    const stamp = { lamport: 2, log: first.stamp.log };
+    const context = new Map([[stamp.log, stamp.lamport]]);
+    const deletion = { stamp, context: () => context, value: null, mergeMetadata: null };
+    expect(merge(deletion, head(3, 2, configMap(keys, 'b'), first)).value).toBeNull();
+  });
+
+  test('is not merged if its finalizers are not decoded', () => {
+    const finalizers = keys.map((key) => field(14, key));
+    expect(decode(configMap([], 'a', finalizers))).toBeNull();
+  });
+});

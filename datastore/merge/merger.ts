@@ -24,7 +24,7 @@ import { FastDiff } from './diff/fast-path.ts';
 import { schemaTable } from './schema/schema.ts';
 
 /** Part of the hash of the merge tables. Raise it whenever the same heads may merge to different bytes. */
-const RULES_VERSION = 4;
+const RULES_VERSION = 5;
 /** Raise it whenever the paths in merge metadata get another meaning. Older metadata is ignored then. */
 const PATHS_VERSION = 2;
 

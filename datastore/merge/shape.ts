@@ -4,7 +4,7 @@
  * in the same way.
  */
 import type { ListType, Schema, StructType } from './schema/types.ts';
-import { ANY, elementKey, entrySchema, oneOfFields } from './tree.ts';
+import { ANY, elementKey, entrySchema, isFolded, oneOfFields } from './tree.ts';
 import type { FieldsNode, ListNode, TreeNode } from './tree.ts';
 import { ANY_ELEMENT, rulesBelow } from './policy/compiled-policy.ts';
 import type { PathRules } from './policy/compiled-policy.ts';
@@ -65,6 +65,16 @@ function shapeOfContent(
 export function hasFields(schema: Schema, rules: PathRules | undefined): boolean {
   if (schema.kind === 'scalar' || schema.kind === 'list' || isValueByRule(rules)) return false;
   return schema.kind === 'any' || !schema.atomic || rules?.method !== undefined;
+}
+
+/** Whether a node is folded although it has parts that would merge separately. Dots cannot describe it. */
+export function hasFoldedParts(
+  node: TreeNode | undefined,
+  schema: Schema,
+  rules: PathRules | undefined,
+): boolean {
+  if (!isFolded(node) || isValueByRule(rules)) return false;
+  return node.folded === 'list' ? listTypeOf(schema, rules?.method) !== undefined : hasFields(schema, rules);
 }
 
 /** How the elements of a list are identified; undefined if the list is one value. */

@@ -24,7 +24,21 @@ export type LeafNode =
   | { readonly kind: 'bool'; readonly value: boolean }
   | { readonly kind: 'number'; readonly text: string }
   | { readonly kind: 'string'; readonly value: string }
-  | { readonly kind: 'bytes'; readonly value: Uint8Array };
+  | { readonly kind: 'bytes'; readonly value: Uint8Array; readonly folded?: FoldedNode['folded'] };
+
+/**
+ * A field of a large object that was not decoded (codec/value-budget.ts): its text in JSON, or all its
+ * occurrences with their tags in protobuf.
+ */
+export interface FoldedNode {
+  readonly kind: 'bytes';
+  readonly value: Uint8Array;
+  /** What it would decode to. */
+  readonly folded: 'fields' | 'list';
+}
+
+export const isFolded = (node: TreeNode | undefined): node is FoldedNode =>
+  node?.kind === 'bytes' && node.folded !== undefined;
 
 /** A struct or a map, as the schema says. An empty one is different from an absent one (`emptyDir: {}`). */
 export interface FieldsNode {
@@ -78,7 +92,7 @@ export function equal(a: TreeNode, b: TreeNode): boolean {
     case 'string':
       return b.kind === 'string' && a.value === b.value;
     case 'bytes':
-      return b.kind === 'bytes' && Buffer.compare(a.value, b.value) === 0;
+      return b.kind === 'bytes' && a.folded === b.folded && Buffer.compare(a.value, b.value) === 0;
     case 'list':
       return (
         b.kind === 'list' &&

@@ -45,10 +45,27 @@ function endOfText(data: Uint8Array, from: number, end: number): number {
   throw new NeedsFullDecode();
 }
 
-/** @param depth of the object or list that holds the value */
-function endOfValue(data: Uint8Array, from: number, end: number, depth: number): number {
+/** A value of this size is measured only once, however deeply it is nested. */
+export const LONG_VALUE_BYTES = 16_384;
+
+/** Where a value is. */
+export interface JsonSpan {
+  readonly data: Uint8Array;
+  readonly from: number;
+  readonly to: number;
+  /** The ends of the long objects and lists in `data` that have been seen, by their starts. */
+  readonly ends: Map<number, number>;
+}
+
+/** The starts of the open objects and lists. Used by one call of `endOfValue` at a time. */
+const starts = new Int32Array(DEPTH_MAX);
+
+/** The end of the value at which a cursor is. */
+function endOfValue({ data, from, depth, ends }: JsonCursor, end: number): number {
   // With a space before it, an object would not be recognized as one.
   if (data[from]! <= SPACE) throw new NeedsFullDecode();
+  const known = ends.size === 0 ? undefined : ends.get(from);
+  if (known !== undefined) return known;
   let inside = 0;
   for (let at = from; at < end; at++) {
     const byte = data[at]!;
@@ -56,18 +73,22 @@ function endOfValue(data: Uint8Array, from: number, end: number, depth: number):
       at = endOfText(data, at, end) - 1;
       if (inside === 0) return at + 1;
     } else if ((byte | BRACE_BIT) === OPEN_BRACE) {
-      if (depth + ++inside > DEPTH_MAX) throw new NeedsFullDecode();
+      if (depth + inside >= DEPTH_MAX) throw new NeedsFullDecode();
+      starts[inside++] = at;
     } else if ((byte | BRACE_BIT) === CLOSE_BRACE) {
       if (inside === 0) return at;
-      if (--inside === 0) return at + 1;
+      const start = starts[--inside]!;
+      if (at + 1 - start >= LONG_VALUE_BYTES) ends.set(start, at + 1);
+      if (inside === 0) return at + 1;
     } else if (byte === COMMA && inside === 0) return at;
   }
   throw new NeedsFullDecode();
 }
 
 /** Reads an object or a list, value by value. */
-abstract class JsonCursor {
+abstract class JsonCursor implements JsonSpan {
   readonly data: Uint8Array;
+  readonly ends: Map<number, number>;
   /** Of the current value. */
   from: number;
   to: number;
@@ -76,13 +97,10 @@ abstract class JsonCursor {
   protected readonly end: number;
   #first = true;
 
-  /**
-   * @param from position of the opening bracket
-   * @param to position after the closing bracket
-   * @param depth of this object or list; 1 for the outermost
-   */
-  constructor(data: Uint8Array, from: number, to: number, depth: number) {
+  /** @param depth of this object or list; 1 for the outermost */
+  constructor({ data, from, to, ends }: JsonSpan, depth: number) {
     this.data = data;
+    this.ends = ends;
     this.from = from;
     this.to = from + 1;
     this.end = to - 1;
@@ -105,7 +123,7 @@ abstract class JsonCursor {
 
   /** Finds the end of the value. */
   measure(): void {
-    this.to = endOfValue(this.data, this.from, this.end + 1, this.depth);
+    this.to = endOfValue(this, this.end + 1);
     if (this.to === this.from) throw new NeedsFullDecode();
   }
 

@@ -9,13 +9,30 @@ export const DEPTH_MAX = 128;
 const NUMBER = /-?(?:0|[1-9][0-9]*)(?:\.[0-9]+)?(?:[eE][+-]?[0-9]+)?/y;
 const ESCAPE_OR_CONTROL = /[\u0000-\u001f\\]/;
 const SPACE = /[ \t\n\r]*/y;
+/** In a longer text, skipped values are measured but not checked, which takes several times as long. */
+const CHECKED_LENGTH_MAX = 65_536;
+const LOOP_LENGTH_MAX = 16;
+const QUOTE = 0x22;
+const BACKSLASH = 0x5c;
+const COMMA = 0x2c;
+/** `{` and `[` differ only in this bit, as do `}` and `]`. */
+const BRACE_BIT = 0x20;
+const OPEN_BRACE = 0x7b;
+const CLOSE_BRACE = 0x7d;
 
 /**
  * The position of the closing quote of a string.
  * @param from position of the opening quote
  */
-export function endOfText(text: string, from: number): number {
-  let end = text.indexOf('"', from + 1);
+function endOfText(text: string, from: number): number {
+  // For a short text a loop is faster than a call of native code.
+  let at = from + 1;
+  for (const stop = Math.min(from + LOOP_LENGTH_MAX, text.length); at < stop; at++) {
+    const code = text.charCodeAt(at);
+    if (code === QUOTE) return at;
+    if (code === BACKSLASH) at++;
+  }
+  let end = text.indexOf('"', at);
   while (end > 0 && isEscaped(text, end)) end = text.indexOf('"', end + 1);
   if (end < 0) throw new MalformedObject('truncated');
   return end;
@@ -24,8 +41,25 @@ export function endOfText(text: string, from: number): number {
 /** Whether there is an odd number of backslashes before a position. */
 function isEscaped(text: string, position: number): boolean {
   let from = position;
-  while (text.charCodeAt(from - 1) === 0x5c) from--;
+  while (text.charCodeAt(from - 1) === BACKSLASH) from--;
   return (position - from) % 2 === 1;
+}
+
+/** Looks only for the end of a value, and does not check it. */
+export function endOfValue(text: string, from: number): number {
+  let depth = 0;
+  for (let at = from; at < text.length; at++) {
+    const code = text.charCodeAt(at);
+    if (code === QUOTE) {
+      at = endOfText(text, at);
+      if (depth === 0) return at + 1;
+    } else if ((code | BRACE_BIT) === OPEN_BRACE) depth++;
+    else if ((code | BRACE_BIT) === CLOSE_BRACE) {
+      if (depth === 0) return at;
+      if (--depth === 0) return at + 1;
+    } else if (depth === 0 && (code === COMMA || code <= 0x20)) return at;
+  }
+  throw new MalformedObject('truncated');
 }
 
 /** Reads a text value by value. The caller decides how to read each one. */
@@ -39,14 +73,21 @@ export class JsonReader {
     this.position = position;
   }
 
+  /** Another reader at the same place. */
+  copy(): JsonReader {
+    const copy = new JsonReader(this.text, this.position);
+    copy.depth = this.depth;
+    return copy;
+  }
+
   /** The first character of the next value: `{`, `[`, `"`, `t`, `f`, `n`, or that of a number. */
   peek(): string {
     this.space();
     return this.text[this.position] ?? '';
   }
 
-  /** Reads an object. `each` must read the value of the key. */
-  object(each: (key: string) => void): void {
+  /** Reads an object. `each` must read the value of the key. After 'stop', the reader is of no further use. */
+  object(each: (key: string) => 'stop' | void): void {
     this.enter('{');
     if (this.peek() === '}') return this.leave();
     for (;;) {
@@ -54,7 +95,7 @@ export class JsonReader {
       const key = this.string();
       this.space();
       this.take(':');
-      each(key);
+      if (each(key) === 'stop') return;
       if (this.peek() === '}') return this.leave();
       this.take(',');
     }
@@ -102,7 +143,9 @@ export class JsonReader {
   skip(): string {
     this.space();
     const from = this.position;
-    this.value();
+    if (this.text.length <= CHECKED_LENGTH_MAX) this.value();
+    else this.position = endOfValue(this.text, from);
+    if (this.position === from) throw new MalformedObject(`no value at position ${from}`);
     return this.text.slice(from, this.position);
   }
 

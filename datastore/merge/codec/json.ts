@@ -10,6 +10,7 @@ import {
   bool,
   bytes,
   entrySchema,
+  isFolded,
   list,
   NULL,
   number,
@@ -24,6 +25,8 @@ import { apiGroupOf } from './api-group.ts';
 import type { DecodedObject } from './types.ts';
 import { MalformedObject } from './errors.ts';
 import { compareUtf8, fromUtf8 } from './utf8.ts';
+import { limits } from './limits.ts';
+import { readWithinBudget, ValueBudget } from './value-budget.ts';
 
 /** Throws MalformedObject. */
 export function decodeJson(value: Uint8Array): DecodedObject {
@@ -31,12 +34,19 @@ export function decodeJson(value: Uint8Array): DecodedObject {
   if (text === undefined) throw new MalformedObject('not UTF-8');
   const { apiVersion, kind } = typeMeta(text);
   const schema = builtinKinds().struct(apiVersion, kind) ?? customResourceSchema();
-  const reader = new JsonReader(text);
-  const tree = readObject(reader, schema);
+  let end = 0;
+  const tree = readWithinBudget((budget) => {
+    const reader = new JsonReader(text);
+    const object = readObject(reader, schema, budget);
+    end = reader.position;
+    return object;
+  });
+  if (textAt(tree, 'apiVersion') !== apiVersion || textAt(tree, 'kind') !== kind)
+    throw new MalformedObject('apiVersion or kind occurs twice');
   const entries = new Map(tree.entries);
   entries.delete('apiVersion');
   entries.delete('kind');
-  const tail = text.slice(reader.position);
+  const tail = text.slice(end);
   if (tail.trim() !== '') throw new MalformedObject('text after the object');
   return {
     format: 'json',
@@ -53,26 +63,30 @@ export function decodeJson(value: Uint8Array): DecodedObject {
 function typeMeta(text: string): { readonly apiVersion: string; readonly kind: string } {
   const reader = new JsonReader(text);
   const found = new Map<string, string>();
+  const budget = new ValueBudget(limits.values_max);
   reader.object((key) => {
+    budget.spend();
     const isText = reader.peek() === '"';
     if (isText && (key === 'apiVersion' || key === 'kind')) found.set(key, reader.string());
     else reader.skip();
+    return found.size === 2 ? 'stop' : undefined;
   });
   const [apiVersion, kind] = [found.get('apiVersion'), found.get('kind')];
   if (!apiVersion || !kind) throw new MalformedObject('apiVersion or kind is missing');
   return { apiVersion, kind };
 }
 
-function read(reader: JsonReader, schema: Schema): TreeNode {
+function read(reader: JsonReader, schema: Schema, budget: ValueBudget): TreeNode {
+  budget.spend();
   if (schema.kind === 'scalar' && (schema.type === 'raw' || schema.type === 'opaque')) {
     const text = reader.skip();
     return text === 'null' ? NULL : bytes(Buffer.from(text));
   }
   switch (reader.peek()) {
     case '{':
-      return readObject(reader, schema);
+      return readObject(reader, schema, budget);
     case '[':
-      return readList(reader, schema.kind === 'list' ? schema.items : ANY);
+      return readList(reader, schema.kind === 'list' ? schema.items : ANY, budget);
     case '"':
       return readText(reader.string(), schema);
     case 't':
@@ -87,22 +101,41 @@ function read(reader: JsonReader, schema: Schema): TreeNode {
 }
 
 /** Decodes the value between two positions of a text. Throws MalformedObject if there is anything else. */
-export function readJson(text: string, from: number, to: number, schema: Schema): TreeNode {
+export function readJson(
+  text: string,
+  from: number,
+  to: number,
+  schema: Schema,
+  budget: ValueBudget,
+): TreeNode {
   const reader = new JsonReader(text, from);
-  const tree = read(reader, schema);
+  const tree = read(reader, schema, budget);
   if (reader.position !== to) throw new MalformedObject(`more than one value at position ${from}`);
   return tree;
 }
 
-function readObject(reader: JsonReader, schema: Schema): FieldsNode {
+function readObject(reader: JsonReader, schema: Schema, budget: ValueBudget): FieldsNode {
   const entries = new Map<string, TreeNode>();
-  reader.object((key) => void entries.set(key, read(reader, entrySchema(schema, key))));
+  const readField = budget.folds ? readOrFold : read;
+  reader.object((key) => void entries.set(key, readField(reader, entrySchema(schema, key), budget)));
   return { kind: 'fields', entries };
 }
 
-function readList(reader: JsonReader, items: Schema): TreeNode {
+function readOrFold(reader: JsonReader, schema: Schema, budget: ValueBudget): TreeNode {
+  const first = reader.peek();
+  if (first !== '{' && first !== '[') return read(reader, schema, budget);
+  budget.spend();
+  let node: TreeNode = NULL;
+  const attempt = reader.copy();
+  if (!budget.tryField(() => (node = read(attempt, schema, budget))))
+    return { kind: 'bytes', value: Buffer.from(reader.skip()), folded: first === '{' ? 'fields' : 'list' };
+  reader.position = attempt.position;
+  return node;
+}
+
+function readList(reader: JsonReader, items: Schema, budget: ValueBudget): TreeNode {
   const nodes: TreeNode[] = [];
-  reader.array(() => void nodes.push(read(reader, items)));
+  reader.array(() => void nodes.push(read(reader, items, budget)));
   return list(nodes);
 }
 
@@ -137,7 +170,7 @@ function write(out: string[], schema: Schema, tree: TreeNode, sorted: boolean): 
     case 'string':
       return void out.push(quote(tree.value));
     case 'bytes':
-      return void out.push(writeBytes(schema, Buffer.from(tree.value)));
+      return void out.push(writeBytes(schema, Buffer.from(tree.value), isFolded(tree)));
     case 'fields':
       return writeObject(out, schema, tree.entries, sorted, []);
     case 'list': {
@@ -152,9 +185,9 @@ function write(out: string[], schema: Schema, tree: TreeNode, sorted: boolean): 
   }
 }
 
-function writeBytes(schema: Schema, content: Buffer): string {
+function writeBytes(schema: Schema, content: Buffer, folded: boolean): string {
   const verbatim = schema.kind === 'scalar' && (schema.type === 'raw' || schema.type === 'opaque');
-  return verbatim ? content.toString() : `"${content.toString('base64')}"`;
+  return verbatim || folded ? content.toString() : `"${content.toString('base64')}"`;
 }
 
 function writeObject(

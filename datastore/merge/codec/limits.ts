@@ -1,6 +1,8 @@
 export const limits = {
   /** Larger values stay opaque. A request to kube-apiserver can have 3 MiB, one to etcd 1.5 MiB. */
   value_bytes_max: 3 * 1024 * 1024,
+  /** Values that are decoded of one object (value-budget.ts). Part of the merge rules. */
+  values_max: 4_096,
   /**
    * Size of the merge metadata of one write, and of the changes that it lists. An update with more changes
    * counts as a change of every field.

@@ -10,6 +10,7 @@ import {
   bool,
   bytes,
   entrySchema,
+  isFolded,
   isUnknownKey,
   number,
   string,
@@ -26,6 +27,8 @@ import { readLeafMessage, writeLeafMessage } from './leaves.ts';
 import { layoutOf, type ProtobufLayout } from './protobuf-layout.ts';
 import type { DecodedObject } from './types.ts';
 import { compareUtf8, fromUtf8 } from './utf8.ts';
+import { readWithinBudget } from './value-budget.ts';
+import type { ValueBudget } from './value-budget.ts';
 import {
   BYTES,
   WireReader,
@@ -51,7 +54,7 @@ export function decodeProtobuf(value: Uint8Array): DecodedObject {
   const { typeMeta, raw, tail } = readUnknown(value.subarray(MAGIC.length));
   const schema = builtinKinds().struct(typeMeta.apiVersion, typeMeta.kind);
   if (schema === undefined) throw new MalformedObject(`unknown kind ${typeMeta.apiVersion} ${typeMeta.kind}`);
-  const tree = readStruct(raw, schema);
+  const tree = readWithinBudget((budget) => readStruct(raw, schema, budget));
   return {
     format: 'protobuf',
     ...typeMeta,
@@ -89,7 +92,7 @@ function readUnknown(content: Uint8Array): UnknownMessage {
       // Both are written empty. Any other content encoding or type is not protobuf.
       if (reader.number <= 4 && (reader.wireType !== BYTES || field.length !== 2))
         throw new MalformedObject('unsupported content encoding or type');
-      tail.push(field);
+      if (tail.push(field) > limits.values_max) throw new MalformedObject('too many unknown fields');
     }
   }
   if (typeMeta === undefined) throw new MalformedObject('no typeMeta');
@@ -98,9 +101,11 @@ function readUnknown(content: Uint8Array): UnknownMessage {
 
 function readTypeMeta(content: Uint8Array): TypeMeta {
   const found = ['', '', ''];
+  let count = 0;
   const reader = new WireReader(content);
   while (reader.next()) {
     if (reader.number > 2) throw new MalformedObject('unknown field in typeMeta');
+    if (++count > 2) throw new MalformedObject('a field of typeMeta occurs twice');
     found[reader.number] = readText(reader.bytes());
   }
   return { apiVersion: found[1]!, kind: found[2]! };
@@ -116,10 +121,15 @@ function readText(content: Uint8Array): string {
  * Throws MalformedObject.
  * @param content all fields of a struct, or some of them
  */
-export function readStruct(content: Uint8Array, schema: StructType, depth = 1): FieldsNode {
+export function readStruct(
+  content: Uint8Array,
+  schema: StructType,
+  budget: ValueBudget,
+  depth = 1,
+): FieldsNode {
   if (depth > limits.protobuf_depth_max) throw new MalformedObject('nested too deeply');
   const entries = new Map<string, TreeNode>();
-  readLevel(content, layoutOf(schema), entries, depth);
+  readLevel(content, layoutOf(schema), entries, budget, depth);
   return { kind: 'fields', entries };
 }
 
@@ -127,6 +137,7 @@ function readLevel(
   content: Uint8Array,
   layout: ProtobufLayout,
   entries: Map<string, TreeNode>,
+  budget: ValueBudget,
   depth: number,
 ): void {
   const seen = new Set<number>();
@@ -134,17 +145,19 @@ function readLevel(
   const unknown = new Map<string, Uint8Array[]>();
   const reader = new WireReader(content);
   while (reader.next()) {
+    budget.spend();
     const { number: fieldNumber } = reader;
     const field = layout.fields.get(fieldNumber);
     if (field !== undefined) {
-      readField(reader, field, entries, depth);
+      if (budget.folds && field.type.kind !== 'scalar') readOrFold(reader, field, entries, budget, depth);
+      else readField(reader, field, entries, budget, depth);
       continue;
     }
     const embedded = layout.embedded.get(fieldNumber);
     if (embedded !== undefined) {
       if (seen.has(fieldNumber)) throw new MalformedObject(`field ${fieldNumber} occurs twice`);
       seen.add(fieldNumber);
-      readLevel(reader.bytes(), embedded, entries, depth);
+      readLevel(reader.bytes(), embedded, entries, budget, depth);
       continue;
     }
     const key = unknownKey(fieldNumber, layout.inline);
@@ -157,10 +170,31 @@ function readLevel(
     entries.set(key, bytes(more.length === 0 ? first! : Buffer.concat([first!, ...more])));
 }
 
+function readOrFold(
+  reader: WireReader,
+  field: SchemaField,
+  entries: Map<string, TreeNode>,
+  budget: ValueBudget,
+  depth: number,
+): void {
+  const { name, type } = field;
+  // Kubernetes writes all occurrences of a field together.
+  if (entries.has(name)) throw new MalformedObject(`${name} occurs twice`);
+  const value = reader.skipAll();
+  const fits = budget.tryField(() => {
+    for (const occurrences = new WireReader(value); occurrences.next();) {
+      budget.spend();
+      readField(occurrences, field, entries, budget, depth);
+    }
+  });
+  if (!fits) entries.set(name, { kind: 'bytes', value, folded: type.kind === 'list' ? 'list' : 'fields' });
+}
+
 function readField(
   reader: WireReader,
   field: SchemaField,
   entries: Map<string, TreeNode>,
+  budget: ValueBudget,
   depth: number,
 ): void {
   const { name, type } = field;
@@ -169,34 +203,44 @@ function readField(
     const items = earlier?.kind === 'list' ? (earlier.items as TreeNode[]) : [];
     if (earlier === undefined) entries.set(name, { kind: 'list', items });
     if (type.items.kind === 'scalar' && isInteger(type.items))
-      for (const item of reader.integers()) items.push(number(item));
-    else items.push(readValue(reader, type.items, depth));
+      for (const item of reader.integers()) {
+        budget.spend();
+        items.push(number(item));
+      }
+    else items.push(readValue(reader, type.items, budget, depth));
   } else if (type.kind === 'map') {
     const map =
       earlier?.kind === 'fields' ? (earlier.entries as Map<string, TreeNode>) : new Map<string, TreeNode>();
     if (earlier === undefined) entries.set(name, { kind: 'fields', entries: map });
-    readEntry(reader.bytes(), type.values, map, depth);
+    readEntry(reader.bytes(), type.values, map, budget, depth);
   } else {
     // Protobuf would take the last scalar, or join the messages. Kubernetes never writes a field twice.
     if (earlier !== undefined) throw new MalformedObject(`${name} occurs twice`);
-    entries.set(name, readValue(reader, type, depth));
+    entries.set(name, readValue(reader, type, budget, depth));
   }
 }
 
-function readEntry(content: Uint8Array, values: Schema, map: Map<string, TreeNode>, depth: number): void {
+function readEntry(
+  content: Uint8Array,
+  values: Schema,
+  map: Map<string, TreeNode>,
+  budget: ValueBudget,
+  depth: number,
+): void {
   let key = '';
   let value: TreeNode | undefined;
   const reader = new WireReader(content);
-  while (reader.next()) {
+  for (let count = 1; reader.next(); count++) {
+    if (count > 2) throw new MalformedObject('too many fields in a map entry');
     if (reader.number === 1) key = readText(reader.bytes());
-    else if (reader.number === 2) value = readValue(reader, values, depth);
+    else if (reader.number === 2) value = readValue(reader, values, budget, depth);
     else throw new MalformedObject('unknown field in a map entry');
   }
-  map.set(key, value ?? zeroValue(values));
+  map.set(key, value ?? zeroValue(values, budget));
 }
 
-function zeroValue(schema: Schema): TreeNode {
-  if (schema.kind === 'struct') return readStruct(NO_BYTES, schema);
+function zeroValue(schema: Schema, budget: ValueBudget): TreeNode {
+  if (schema.kind === 'struct') return readStruct(NO_BYTES, schema, budget);
   if (schema.kind !== 'scalar') throw new MalformedObject('a map of lists');
   return schema.type === 'string'
     ? string('')
@@ -209,8 +253,8 @@ function isInteger(type: ScalarType): boolean {
   return type.type === 'int32' || type.type === 'int64';
 }
 
-function readValue(reader: WireReader, schema: Schema, depth: number): TreeNode {
-  if (schema.kind === 'struct') return readStruct(reader.bytes(), schema, depth + 1);
+function readValue(reader: WireReader, schema: Schema, budget: ValueBudget, depth: number): TreeNode {
+  if (schema.kind === 'struct') return readStruct(reader.bytes(), schema, budget, depth + 1);
   if (schema.kind !== 'scalar') throw new MalformedObject('a list of lists');
   switch (schema.type) {
     case 'string': {
@@ -300,7 +344,8 @@ function unknownFields(
 
 function writeField(field: SchemaField, node: TreeNode): void {
   const { type, number: fieldNumber } = field;
-  if (type.kind === 'list') {
+  if (isFolded(node)) writeRaw(out, node.value);
+  else if (type.kind === 'list') {
     if (node.kind === 'list')
       for (let i = node.items.length - 1; i >= 0; i--) writeValue(fieldNumber, type.items, node.items[i]!);
   } else if (type.kind === 'map') {

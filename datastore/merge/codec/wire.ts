@@ -89,16 +89,31 @@ export class WireReader {
   }
 
   /** The integers of a repeated field: all of them if it is packed, else only this one. */
-  integers(): string[] {
-    if (this.wireType !== BYTES) return [this.integer()];
+  *integers(): Generator<string> {
+    if (this.wireType !== BYTES) return yield this.integer();
     const packed = new WireReader(this.bytes());
-    const found: string[] = [];
-    while (packed.#at < packed.#data.length) found.push(packed.#integer());
-    return found;
+    while (packed.#at < packed.#data.length) yield packed.#integer();
   }
 
   /** Skips the field; its bytes with the tag. */
   skip(): Uint8Array {
+    this.#skipValue();
+    return this.#data.subarray(this.#start, this.#at);
+  }
+
+  /** Skips the field and its occurrences that follow at once; their bytes with the tags. */
+  skipAll(): Uint8Array {
+    const tag = this.number * 8 + this.wireType;
+    let end;
+    do {
+      this.#skipValue();
+      end = this.#at;
+    } while (end < this.#data.length && this.#small() === tag);
+    this.#at = end;
+    return this.#data.subarray(this.#start, end);
+  }
+
+  #skipValue(): void {
     if (this.wireType === VARINT) this.#skipVarint();
     else if (this.wireType === FIXED64) this.#advance(8);
     else if (this.wireType === FIXED32) this.#advance(4);
@@ -106,7 +121,6 @@ export class WireReader {
       this.#expect(BYTES);
       this.#advance(this.#small());
     }
-    return this.#data.subarray(this.#start, this.#at);
   }
 
   #skipVarint(): void {

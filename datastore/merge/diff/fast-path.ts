@@ -92,8 +92,8 @@ export class FastDiff {
     return withChanges(dotsBefore(), (changes) =>
       new JsonDiff(changes).objects(
         '',
-        { data: before, from: 0, to: endOfJsonObject(before) },
-        { data: after, from: 0, to: endOfJsonObject(after) },
+        { data: before, from: 0, to: endOfJsonObject(before), ends: new Map() },
+        { data: after, from: 0, to: endOfJsonObject(after), ends: new Map() },
         schema,
         policy.root,
         1,

@@ -7,10 +7,19 @@
  * are not checked: one that is malformed in one version is so in the other.
  */
 import { MalformedObject, NeedsFullDecode } from '../codec/errors.ts';
-import { isPlainText, JsonItems, JsonMembers, OPEN_BRACE, OPEN_BRACKET } from '../codec/json-bytes.ts';
+import {
+  isPlainText,
+  JsonItems,
+  JsonMembers,
+  LONG_VALUE_BYTES,
+  OPEN_BRACE,
+  OPEN_BRACKET,
+} from '../codec/json-bytes.ts';
+import type { JsonSpan } from '../codec/json-bytes.ts';
 import { readJson } from '../codec/json.ts';
 import { sameBytes } from '../codec/same-bytes.ts';
 import { fromUtf8 } from '../codec/utf8.ts';
+import { budgetOfDiff } from '../codec/value-budget.ts';
 import type { ChangeRecorder } from './tree.ts';
 import { childPath, elementPath } from '../dots.ts';
 import { ANY_ELEMENT, rulesBelow } from '../policy/compiled-policy.ts';
@@ -23,17 +32,9 @@ import { FieldGroups } from './field-groups.ts';
 
 const METADATA = 'metadata';
 const IDENTITY: ReadonlySet<string> = new Set(['apiVersion', 'kind', METADATA]);
-/** How often a text may be searched through. Small ones are never limited. */
-const SEARCHES_MAX = 8;
-const SEARCHED_BYTES_MIN = 1_048_576;
+/** Bytes of short objects that may be searched through for the ends of their values. */
+const SEARCHED_BYTES_MAX = 2 * 1_048_576;
 const NO_BYTES = new Uint8Array(0);
-
-/** Where a value is. */
-interface JsonSpan {
-  readonly data: Uint8Array;
-  readonly from: number;
-  readonly to: number;
-}
 
 interface ChangedItem {
   /** The texts of its keys, each in quotes; '' for a missing one. */
@@ -44,23 +45,27 @@ interface ChangedItem {
 
 export class JsonDiff {
   readonly #changes: ChangeRecorder;
+  readonly #budget = budgetOfDiff();
 
-  /** Bytes that may still be searched for the ends of values; -1 before the first object. */
-  #bytesLeft = -1;
+  #searchedBytes = 0;
 
   constructor(changes: ChangeRecorder) {
     this.#changes = changes;
   }
 
+  #read({ data, from, to }: JsonSpan, schema: Schema): TreeNode {
+    const text = textOf(data, from, to);
+    return readJson(text, 0, text.length, schema, this.#budget);
+  }
+
   /**
-   * The end of a value is searched at every level around it. In deeply nested objects that takes longer than
+   * The end of a short value is searched at every level around it. In deeply nested objects that takes longer than
    * decoding them.
    */
   #search(a: JsonSpan, b: JsonSpan): void {
-    const bytes = a.to - a.from + b.to - b.from;
-    if (this.#bytesLeft < 0) this.#bytesLeft = Math.max(SEARCHED_BYTES_MIN, SEARCHES_MAX * bytes);
-    this.#bytesLeft -= bytes;
-    if (this.#bytesLeft < 0) throw new NeedsFullDecode();
+    if (a.to - a.from < LONG_VALUE_BYTES) this.#searchedBytes += a.to - a.from;
+    if (b.to - b.from < LONG_VALUE_BYTES) this.#searchedBytes += b.to - b.from;
+    if (this.#searchedBytes > SEARCHED_BYTES_MAX) throw new NeedsFullDecode();
   }
 
   /**
@@ -80,6 +85,7 @@ export class JsonDiff {
     let groups: FieldGroups | null = null;
     forEachMember(a, b, depth, (x, y, same) => {
       if (same && independent) return;
+      this.#budget.spend();
       const name = nameOf((x ?? y)!);
       // Only whether it is the same object still matters.
       if (this.#changes.tooMany && !(path === '' || (path === METADATA && name === 'uid'))) return;
@@ -119,7 +125,7 @@ export class JsonDiff {
     const type = entrySchema(schema, name);
     if (x !== null && y !== null)
       return this.#value(childPath(path, name), x, y, type, rulesBelow(rules, name), x.depth);
-    const node = read((x ?? y)!, type);
+    const node = this.#read((x ?? y)!, type);
     if (y === null) this.#changes.removed(childPath(path, name));
     else this.#changes.compare(path, EMPTY, fields([[name, node]]), schema, rules);
   }
@@ -139,7 +145,7 @@ export class JsonDiff {
       const list = listTypeOf(schema, rules?.method);
       if (list !== undefined) {
         if (list.list !== 'map' || !this.#keyedLists(path, x, y, list, rules, depth + 1))
-          this.#changes.compare(path, read(x, schema), read(y, schema), schema, rules);
+          this.#changes.compare(path, this.#read(x, schema), this.#read(y, schema), schema, rules);
         return;
       }
     }
@@ -158,10 +164,11 @@ export class JsonDiff {
     rules: PathRules | undefined,
     depth: number,
   ): boolean {
-    const [x, y] = [new JsonItems(a.data, a.from, a.to, depth), new JsonItems(b.data, b.from, b.to, depth)];
+    const [x, y] = [new JsonItems(a, depth), new JsonItems(b, depth)];
     const seen = new Set<string>();
     const changed: ChangedItem[] = [];
     for (x.next(), y.next(); !x.done && !y.done; x.next(), y.next()) {
+      this.#budget.spend();
       x.measure();
       const same = y.skipSameAs(x);
       if (!same) y.measure();
@@ -193,17 +200,19 @@ export class JsonDiff {
    */
   #differ(x: JsonSpan | null, y: JsonSpan | null, schema: Schema, depth: number): boolean {
     if (x === null || y === null) {
-      read((x ?? y)!, schema);
+      this.#read((x ?? y)!, schema);
       return true;
     }
     const verbatim = isVerbatim(schema);
     if (!verbatim && isPlainText(x.data, x.from, x.to) && isPlainText(y.data, y.from, y.to))
       return !sameBytes(x.data, x.from, x.to, y.data, y.from, y.to);
-    if (verbatim || !isObject(x) || !isObject(y)) return !equal(read(x, schema), read(y, schema));
+    if (verbatim || !isObject(x) || !isObject(y)) return !equal(this.#read(x, schema), this.#read(y, schema));
     let differ = false;
     this.#search(x, y);
     forEachMember(x, y, depth + 1, (p, q, same) => {
-      if (!same && this.#differ(p, q, entrySchema(schema, nameOf((p ?? q)!)), depth + 1)) differ = true;
+      if (same) return;
+      this.#budget.spend();
+      if (this.#differ(p, q, entrySchema(schema, nameOf((p ?? q)!)), depth + 1)) differ = true;
     });
     return differ;
   }
@@ -219,7 +228,7 @@ function forEachMember(
   depth: number,
   visit: (x: JsonMembers | null, y: JsonMembers | null, same: boolean) => void,
 ): void {
-  const [x, y] = [new JsonMembers(a.data, a.from, a.to, depth), new JsonMembers(b.data, b.from, b.to, depth)];
+  const [x, y] = [new JsonMembers(a, depth), new JsonMembers(b, depth)];
   x.next();
   y.next();
   while (!x.done || !y.done) {
@@ -239,7 +248,7 @@ const isList = ({ data, from }: JsonSpan): boolean => data[from] === OPEN_BRACKE
 /** Whether the value is its text, whatever that means in JSON. */
 const isVerbatim = (schema: Schema): boolean =>
   schema.kind === 'scalar' && (schema.type === 'raw' || schema.type === 'opaque');
-const spanOf = ({ data, from, to }: JsonSpan): JsonSpan => ({ data, from, to });
+const spanOf = ({ data, from, to, ends }: JsonSpan): JsonSpan => ({ data, from, to, ends });
 
 function textOf(data: Uint8Array, from: number, to: number): string {
   const text = fromUtf8(from === to ? NO_BYTES : data.subarray(from, to));
@@ -249,16 +258,11 @@ function textOf(data: Uint8Array, from: number, to: number): string {
 
 const nameOf = ({ data, nameFrom, nameTo }: JsonMembers): string => textOf(data, nameFrom, nameTo);
 
-function read({ data, from, to }: JsonSpan, schema: Schema): TreeNode {
-  const text = textOf(data, from, to);
-  return readJson(text, 0, text.length, schema);
-}
-
 /** The keys of an item; null if it has none, or if one is not plain text. */
 function keysOf(item: JsonSpan, { keys }: ListType, depth: number): readonly string[] | null {
   if (!isObject(item)) return null;
   const texts = keys.map(() => '');
-  const members = new JsonMembers(item.data, item.from, item.to, depth);
+  const members = new JsonMembers(item, depth);
   let found = false;
   for (members.next(); !members.done; members.next()) {
     members.measure();

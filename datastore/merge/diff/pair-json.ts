@@ -10,10 +10,12 @@ import { entrySchema, textAt } from '../tree.ts';
 import type { FieldsNode, TreeNode } from '../tree.ts';
 import { MalformedObject } from '../codec/errors.ts';
 import { apiGroupOf } from '../codec/api-group.ts';
-import { DEPTH_MAX, endOfText, JsonReader } from '../codec/json-reader.ts';
+import { DEPTH_MAX, endOfValue, JsonReader } from '../codec/json-reader.ts';
 import { readJson } from '../codec/json.ts';
 import type { DecodedObject } from '../codec/types.ts';
 import { fromUtf8 } from '../codec/utf8.ts';
+import { budgetOfDiff } from '../codec/value-budget.ts';
+import type { ValueBudget } from '../codec/value-budget.ts';
 
 /** Both objects are incomplete: they can only be compared with each other. */
 export interface VersionPair {
@@ -25,11 +27,6 @@ export interface VersionPair {
 export type RootRulesOf = (object: Pick<DecodedObject, 'group' | 'kind' | 'schema'>) => PathRules;
 
 const QUOTE = 0x22;
-const COMMA = 0x2c;
-/** `{` and `[` differ only in this bit, as do `}` and `]`. */
-const BRACE_BIT = 0x20;
-const OPEN_BRACE = 0x7b;
-const CLOSE_BRACE = 0x7d;
 
 /** Where a value is in its text. */
 interface TextSpan {
@@ -45,8 +42,9 @@ export function decodeJsonVersionPair(
 ): VersionPair | null {
   const [a, b] = [fromUtf8(before), fromUtf8(after)];
   if (a === undefined || b === undefined) throw new MalformedObject('not UTF-8');
-  const spansOfA = spansOf(a, 0, undefined, '');
-  const spansOfB = spansOf(b, 0, spansOfA, a);
+  const budget = budgetOfDiff();
+  const spansOfA = spansOf(a, 0, undefined, '', budget);
+  const spansOfB = spansOf(b, 0, spansOfA, a, budget);
   const [apiVersion, kind] = [stringAt(a, spansOfA, 'apiVersion'), stringAt(a, spansOfA, 'kind')];
   if (
     apiVersion === '' ||
@@ -61,6 +59,7 @@ export function decodeJsonVersionPair(
   const [first, second] = decodeDifferences(a, spansOfA, b, spansOfB, schema, rules, {
     charactersLeft: SEARCHES_MAX * (a.length + b.length),
     depth: 1,
+    budget,
   });
   const object = (tree: FieldsNode): DecodedObject => ({
     format: 'json',
@@ -89,6 +88,7 @@ interface Search {
   charactersLeft: number;
   /** Of the objects at hand. */
   depth: number;
+  readonly budget: ValueBudget;
 }
 
 function decodeDifferences(
@@ -101,6 +101,7 @@ function decodeDifferences(
   search: Search,
 ): [FieldsNode, FieldsNode] {
   if (search.depth > DEPTH_MAX) throw new MalformedObject('nested too deeply');
+  const { budget } = search;
   const canOmit = canOmitEntries(schema, rules);
   const first = new Map<string, TreeNode>();
   const second = new Map<string, TreeNode>();
@@ -113,19 +114,27 @@ function decodeDifferences(
       if (isObject(a, x) && isObject(b, y) && search.charactersLeft > 0 && canOmitEntries(type, entryRules)) {
         search.charactersLeft -= x.to - x.from + y.to - y.from;
         search.depth++;
-        const inner = spansOf(a, x.from, undefined, '');
-        const [s, t] = decodeDifferences(a, inner, b, spansOf(b, y.from, inner, a), type, entryRules, search);
+        const inner = spansOf(a, x.from, undefined, '', budget);
+        const [s, t] = decodeDifferences(
+          a,
+          inner,
+          b,
+          spansOf(b, y.from, inner, a, budget),
+          type,
+          entryRules,
+          search,
+        );
         search.depth--;
         first.set(key, s);
         second.set(key, t);
         continue;
       }
     }
-    first.set(key, readJson(a, x.from, x.to, type));
-    if (y !== undefined) second.set(key, readJson(b, y.from, y.to, type));
+    first.set(key, readJson(a, x.from, x.to, type, budget));
+    if (y !== undefined) second.set(key, readJson(b, y.from, y.to, type, budget));
   }
   for (const [key, y] of spansOfB)
-    if (!spansOfA.has(key)) second.set(key, readJson(b, y.from, y.to, entrySchema(schema, key)));
+    if (!spansOfA.has(key)) second.set(key, readJson(b, y.from, y.to, entrySchema(schema, key), budget));
   return [
     { kind: 'fields', entries: first },
     { kind: 'fields', entries: second },
@@ -154,10 +163,12 @@ function spansOf(
   at: number,
   known: ReadonlyMap<string, TextSpan> | undefined,
   other: string,
+  budget: ValueBudget,
 ): Map<string, TextSpan> {
   const found = new Map<string, TextSpan>();
   const reader = new JsonReader(text, at);
   reader.object((key) => {
+    budget.spend();
     reader.peek();
     const from = reader.position;
     const same = known?.get(key);
@@ -173,20 +184,3 @@ function spansOf(
 }
 
 const isValueEnd = (text: string, at: number): boolean => text[at] === ',' || text[at] === '}';
-
-/** Looks only for the end of a value, and does not check it. */
-function endOfValue(text: string, from: number): number {
-  let depth = 0;
-  for (let at = from; at < text.length; at++) {
-    const code = text.charCodeAt(at);
-    if (code === QUOTE) {
-      at = endOfText(text, at);
-      if (depth === 0) return at + 1;
-    } else if ((code | BRACE_BIT) === OPEN_BRACE) depth++;
-    else if ((code | BRACE_BIT) === CLOSE_BRACE) {
-      if (depth === 0) return at;
-      if (--depth === 0) return at + 1;
-    } else if (depth === 0 && (code === COMMA || code <= 0x20)) return at;
-  }
-  throw new MalformedObject('truncated');
-}

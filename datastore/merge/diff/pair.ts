@@ -11,6 +11,9 @@ import { MalformedObject } from '../codec/errors.ts';
 import { decodeJsonVersionPair } from './pair-json.ts';
 import type { RootRulesOf, VersionPair } from './pair-json.ts';
 
+/** Finding the equal values of longer texts may take more time than decoding them, which has a budget. */
+const SEARCHED_BYTES_MAX = 131_072;
+
 /**
  * @returns null unless both are objects. Bytes that are the same in both are not checked and may be malformed
  */
@@ -19,16 +22,17 @@ export function decodeVersionPair(
   after: Uint8Array,
   rootRulesOf: RootRulesOf,
 ): VersionPair | null {
-  if (Math.max(before.length, after.length) > limits.value_bytes_max) return null;
+  const longer = Math.max(before.length, after.length);
+  if (longer > limits.value_bytes_max) return null;
   try {
-    return (
-      (isJson(before) && isJson(after) ? decodeJsonVersionPair(before, after, rootRulesOf) : null) ??
-      decodeBoth(before, after)
-    );
+    const isShortJson = isJson(before) && isJson(after) && longer <= SEARCHED_BYTES_MAX;
+    const pair = isShortJson ? decodeJsonVersionPair(before, after, rootRulesOf) : null;
+    if (pair !== null) return pair;
   } catch (error) {
-    if (error instanceof MalformedObject) return null;
-    throw error;
+    // There may only be too many values. If they are malformed, decoding fails, too.
+    if (!(error instanceof MalformedObject)) throw error;
   }
+  return decodeBoth(before, after);
 }
 
 function decodeBoth(before: Uint8Array, after: Uint8Array): VersionPair | null {

@@ -11,6 +11,8 @@ import { limits } from '../codec/limits.ts';
 import { readStruct } from '../codec/protobuf.ts';
 import { sameBytes } from '../codec/same-bytes.ts';
 import { fromUtf8 } from '../codec/utf8.ts';
+import { budgetOfDiff } from '../codec/value-budget.ts';
+import type { ValueBudget } from '../codec/value-budget.ts';
 import type { ChangeRecorder } from './tree.ts';
 import { childPath, elementPath } from '../dots.ts';
 import type { FieldPlan, KeyedListPlan, StructPlan } from './protobuf-plan.ts';
@@ -19,8 +21,6 @@ import type { TreeNode } from '../tree.ts';
 import { FieldGroups } from './field-groups.ts';
 
 const NO_MORE_FIELDS = Number.MAX_SAFE_INTEGER;
-/** Beyond that there are more changes than are listed in any case. */
-const CHANGED_KEYS_MAX = limits.changes_bytes_max / limits.change_overhead_bytes;
 /** Of the elements of one list type. */
 const CACHED_NAMES_MAX = 200;
 
@@ -69,11 +69,12 @@ class MessageCursor {
    * occurrence.
    */
   occurrences(): number[] {
-    const found: number[] = [];
-    for (this.#at = this.from; this.#at < this.to;) {
-      const tag = this.#varint();
-      this.#skip(tag % 8);
-      found.push(this.content, this.#at);
+    const found = new Array<number>(2 * this.count).fill(0);
+    this.#at = this.from;
+    for (let i = 0; i < found.length; i += 2) {
+      this.#skip(this.#varint() % 8);
+      found[i] = this.content;
+      found[i + 1] = this.#at;
     }
     return found;
   }
@@ -97,6 +98,7 @@ class MessageCursor {
   /** A tag or a length, which are small. */
   #varint(): number {
     const { data } = this;
+    if (data[this.#at]! < 0x80) return data[this.#at++]!;
     let value = 0;
     let scale = 1;
     for (let i = 0; i < 7; i++) {
@@ -120,6 +122,7 @@ const sameField = (a: MessageCursor, b: MessageCursor): boolean =>
 
 export class ProtobufDiff {
   readonly #changes: ChangeRecorder;
+  readonly #budget = budgetOfDiff();
 
   constructor(changes: ChangeRecorder) {
     this.#changes = changes;
@@ -142,8 +145,8 @@ export class ProtobufDiff {
       if (plan.isWholeKind) throw new NeedsFullDecode();
       this.#changes.compare(
         path,
-        readStruct(a.subarray(aFrom, aTo), plan.schema),
-        readStruct(b.subarray(bFrom, bTo), plan.schema),
+        readStruct(a.subarray(aFrom, aTo), plan.schema, this.#budget),
+        readStruct(b.subarray(bFrom, bTo), plan.schema, this.#budget),
         plan.schema,
         plan.rules,
       );
@@ -154,6 +157,7 @@ export class ProtobufDiff {
     y.next();
     let groups: FieldGroups | null = null;
     while (x.number !== NO_MORE_FIELDS || y.number !== NO_MORE_FIELDS) {
+      this.#budget.spend();
       const [existed, exists] = [x.number <= y.number, y.number <= x.number];
       const field = plan.field(Math.min(x.number, y.number));
       if (field !== null) {
@@ -201,14 +205,14 @@ export class ProtobufDiff {
       return;
     this.#changes.compare(
       path,
-      x === null ? EMPTY : readStruct(x.bytes(), plan.schema),
-      readStruct(y.bytes(), plan.schema),
+      x === null ? EMPTY : readStruct(x.bytes(), plan.schema, this.#budget),
+      readStruct(y.bytes(), plan.schema, this.#budget),
       plan.schema,
       plan.rules,
     );
   }
 
-  /** Compares two maps. The equal entries at their start are not decoded. */
+  /** Compares two maps. The equal entries at their start and end are not decoded. */
   #maps(path: string, x: MessageCursor, y: MessageCursor, field: FieldPlan, plan: StructPlan): void {
     const [xs, ys] = [x.occurrences(), y.occurrences()];
     if (
@@ -224,10 +228,19 @@ export class ProtobufDiff {
       sameBytes(x.data, xs[first]!, xs[first + 1]!, y.data, ys[first]!, ys[first + 1]!)
     )
       first += 2;
+    let last = 0;
+    while (
+      first + last < Math.min(xs.length, ys.length) &&
+      sameBytes(x.data, xs.at(-last - 2)!, xs.at(-last - 1)!, y.data, ys.at(-last - 2)!, ys.at(-last - 1)!)
+    )
+      last += 2;
     const decodeRest = (cursor: MessageCursor, entries: readonly number[]): TreeNode => {
       // From the end of the last equal entry, so that the tag of the next one is included.
       const from = first === 0 ? cursor.from : entries[first - 1]!;
-      return readStruct(cursor.data.subarray(from, cursor.to), plan.schema).entries.get(field.name) ?? EMPTY;
+      const to = entries.at(-last - 1) ?? from;
+      return (
+        readStruct(cursor.data.subarray(from, to), plan.schema, this.#budget).entries.get(field.name) ?? EMPTY
+      );
     };
     this.#changes.compare(path, decodeRest(x, xs), decodeRest(y, ys), field.schema, field.rules);
   }
@@ -245,9 +258,12 @@ export class ProtobufDiff {
   ): boolean {
     if (xs.length !== ys.length) return false;
     const changed: string[] = [];
+    const isLarge = xs.length / 2 > limits.values_max;
     let previous: Uint8Array | null = null;
     for (let i = 0; i < xs.length; i += 2) {
-      if (changed.length > CHANGED_KEYS_MAX) break;
+      // The order of so many keys is checked only where they differ.
+      if (isLarge && sameBytes(a, xs[i]!, xs[i + 1]!, b, ys[i]!, ys[i + 1]!)) continue;
+      if (isLarge) this.#budget.spend();
       const key = entryKeyOf(a, xs[i]!, xs[i + 1]!);
       if (key === null || (previous !== null && Buffer.compare(previous, key) >= 0)) return false;
       previous = key;
@@ -274,6 +290,7 @@ export class ProtobufDiff {
     const keys = new Set<string>();
     const changed = new Map<string, number>();
     for (let i = 0; i < xs.length; i += 2) {
+      this.#budget.spend();
       const key = keyOf(x.data, xs[i]!, xs[i + 1]!, keyNumbers);
       if (key === '' || keys.has(key)) return false;
       keys.add(key);
@@ -282,7 +299,7 @@ export class ProtobufDiff {
       changed.set(key, i);
     }
     for (const [key, i] of changed) {
-      const element = elementPath(path, elementName(plan, key, x.data, xs[i]!, xs[i + 1]!));
+      const element = elementPath(path, elementName(plan, key, x.data, xs[i]!, xs[i + 1]!, this.#budget));
       if (struct === null) this.#changes.changed(element);
       else this.messages(element, x.data, xs[i]!, xs[i + 1]!, y.data, ys[i]!, ys[i + 1]!, struct, depth + 1);
     }
@@ -313,11 +330,15 @@ function elementName(
   data: Uint8Array,
   from: number,
   to: number,
+  budget: ValueBudget,
 ): string {
   let name = names.get(key);
   if (name === undefined) {
     if (names.size >= CACHED_NAMES_MAX) names.clear();
-    names.set(key, (name = elementKey(list, readStruct(keyFields(data, from, to, keyNumbers), items))!));
+    names.set(
+      key,
+      (name = elementKey(list, readStruct(keyFields(data, from, to, keyNumbers), items, budget))!),
+    );
   }
   return name;
 }

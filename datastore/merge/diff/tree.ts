@@ -12,7 +12,7 @@ import { PathTree } from '../path-tree.ts';
 import { rulesBelow } from '../policy/compiled-policy.ts';
 import type { CompiledKindPolicy, PathRules } from '../policy/compiled-policy.ts';
 import type { Schema } from '../schema/types.ts';
-import { elementsOf, partsOf, shapeOf } from '../shape.ts';
+import { elementsOf, hasFoldedParts, partsOf, shapeOf } from '../shape.ts';
 import type { MergeShape, ShapePart } from '../shape.ts';
 import { entrySchema, equal, nodeAt } from '../tree.ts';
 import type { FieldsNode, ListNode, TreeNode } from '../tree.ts';
@@ -48,7 +48,8 @@ export class ChangeRecorder {
   #tree: PathTree | null = null;
   #bytes = 0;
   /**
-   * There are more changes than are listed: every field counts as changed, and no further one is recorded.
+   * There are more changes than are listed, or some in a folded field: every field counts as changed, and no
+   * further one is recorded.
    */
   tooMany = false;
 
@@ -86,7 +87,9 @@ export class ChangeRecorder {
     if (before === after || this.tooMany) return;
     const shape = shapeOf([before, after], schema, rules);
     if (shape.kind === 'value') {
-      if (!equal(before, after)) this.changed(path);
+      if (equal(before, after)) return;
+      if (hasFoldedParts(before, schema, rules) || hasFoldedParts(after, schema, rules)) this.tooMany = true;
+      else this.changed(path);
       return;
     }
     const oldParts = divide(before, shape, path, schema, rules);
@@ -100,6 +103,7 @@ export class ChangeRecorder {
   }
 
   #addedTree({ path, node, schema, rules }: Omit<ShapePart, 'isGroup'>): void {
+    if (hasFoldedParts(node, schema, rules)) this.tooMany = true;
     if (this.tooMany) return;
     const shape = shapeOf([node], schema, rules);
     if (shape.kind !== 'elements') this.added(path);

@@ -14,6 +14,7 @@ export const commonDecisions = {
   uid: 'Two objects were created under one name: one of them won.',
   field: 'Both changed the same field: the later change won.',
   unit: 'Both changed fields that form one value together: the later change won.',
+  large: 'A field of a large object merged as one value: changes that the other write made in it are lost.',
   removed: 'One removed a struct or list element in which the other made a change: it is removed.',
   'created-twice': 'Both created the same list element: one of them won.',
   controller: 'Two controllers claimed the object: the later claim won.',

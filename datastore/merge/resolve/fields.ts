@@ -11,9 +11,9 @@ import type { Decision, DecisionRule } from './decision.ts';
 import type { PathRules } from '../policy/compiled-policy.ts';
 import type { ValueMethod } from '../policy/rules.ts';
 import type { Schema } from '../schema/types.ts';
-import { contentKey, elementsOf, partsOf, shapeOf } from '../shape.ts';
+import { contentKey, elementsOf, hasFoldedParts, partsOf, shapeOf } from '../shape.ts';
 import type { ShapePart } from '../shape.ts';
-import { EMPTY, equal } from '../tree.ts';
+import { EMPTY, equal, isFolded } from '../tree.ts';
 import type { FieldsNode, ListNode, TreeNode } from '../tree.ts';
 import { DotIndex, ShortPaths } from './short-paths.ts';
 
@@ -55,10 +55,17 @@ interface FieldCandidate {
   readonly node: TreeNode;
 }
 
+interface Loser {
+  readonly head: number;
+  readonly node: TreeNode | undefined;
+}
+
 /** Its paths are short ones (short-paths.ts). */
 class FieldMerger {
   readonly decisions: Decision[] = [];
   readonly #dots = new Map<string, Stamp>();
+  /** The latest change in folded fields. Their parts have no dots of their own, so it must be the default. */
+  #foldedDot: Stamp | null = null;
   readonly #paths = new ShortPaths();
   readonly #heads: readonly (Pick<FieldHead, 'stamp' | 'context'> & { readonly dots: DotIndex })[];
 
@@ -80,10 +87,11 @@ class FieldMerger {
       if (counted === undefined) counts.set(name, (counted = { dot, count: 0 }));
       if (++counted.count > mostFrequent.count) mostFrequent = counted;
     }
+    const defaultDot = this.#foldedDot ?? mostFrequent.dot;
     const exceptions = new Map<string, Stamp>();
     let expandedBytes = 0;
     for (const [short, dot] of this.#dots) {
-      if (sameStamp(dot, mostFrequent.dot)) continue;
+      if (sameStamp(dot, defaultDot)) continue;
       const path = this.#paths.expand(short);
       if (path.length > short.length) {
         // That is already more than the metadata of the next write can list.
@@ -92,7 +100,7 @@ class FieldMerger {
       }
       exceptions.set(path, dot);
     }
-    return new Dots(created, mostFrequent.dot, exceptions);
+    return new Dots(created, defaultDot, exceptions);
   }
 
   fields(path: string, nodes: NodesByHead, schema: Schema, rules: PathRules | undefined): FieldsNode {
@@ -128,6 +136,7 @@ class FieldMerger {
     const { schema, rules, isGroup } = first;
     const path = this.#paths.shorten(first.path);
     const nodes = parts.map((part) => part?.node);
+    if (nodes.some((node) => hasFoldedParts(node, schema, rules))) return this.#folded(path, nodes);
     const shape = shapeOf(
       nodes.filter((node) => node !== undefined),
       schema,
@@ -193,7 +202,7 @@ class FieldMerger {
     nodes.forEach((node, i) => {
       if (node === undefined || candidates.some(({ head }) => head === i)) return;
       const dot = this.#heads[i]!.dots.highestWithin(path);
-      if (!inContext(context, dot)) this.#decide('removed', path, winner.head, { head: i, dot, node });
+      if (!inContext(context, dot)) this.#decide('removed', path, winner.head, { head: i, node });
     });
   }
 
@@ -206,7 +215,7 @@ class FieldMerger {
       const remover = this.#heads.findIndex(
         (other, j) => nodes[j] === undefined && !inContext(other.context, newest),
       );
-      if (remover >= 0) this.#decide('removed', path, remover, { head: i, dot: newest, node });
+      if (remover >= 0) this.#decide('removed', path, remover, { head: i, node });
     });
   }
 
@@ -239,6 +248,25 @@ class FieldMerger {
     return winner.node;
   }
 
+  /**
+   * Takes the version with the latest change. The dots do not tell whether another head has removed a part,
+   * so every other version is reported.
+   */
+  #folded(path: string, nodes: NodesByHead): TreeNode | undefined {
+    const [winner] = this.#candidates(nodes, (i) => this.#heads[i]!.dots.highestWithin(path));
+    const winnerHead = winner?.head ?? nodes.indexOf(undefined);
+    nodes.forEach((node, head) => {
+      const isSame =
+        node === undefined || winner === undefined ? node === winner?.node : equal(node, winner.node);
+      if (!isSame) this.#decide('large', path, winnerHead, { head, node });
+    });
+    if (winner === undefined) return undefined;
+    this.#dots.set(path, winner.dot);
+    if (this.#foldedDot === null || compareStamps(winner.dot, this.#foldedDot) > 0)
+      this.#foldedDot = winner.dot;
+    return winner.node;
+  }
+
   /** The nodes that no other head has replaced or removed, the highest dot first. */
   #candidates(nodes: NodesByHead, dotOf: (head: number) => Stamp): FieldCandidate[] {
     const heads = this.#heads;
@@ -263,14 +291,14 @@ class FieldMerger {
     return kept.sort((a, b) => compareStamps(b.dot, a.dot) || a.head - b.head);
   }
 
-  #decide(rule: DecisionRule, path: string, winner: number, loser: FieldCandidate): void {
+  #decide(rule: DecisionRule, path: string, winner: number, loser: Loser): void {
     const fullPath = this.#paths.expand(path);
     this.decisions.push({
       rule,
       path: fullPath.length > REPORTED_PATH_LENGTH_MAX ? path : fullPath,
       winner: this.#heads[winner]!.stamp,
       loser: this.#heads[loser.head]!.stamp,
-      lost: contentKey(loser.node),
+      ...(loser.node === undefined || isFolded(loser.node) ? {} : { lost: contentKey(loser.node) }),
     });
   }
 }

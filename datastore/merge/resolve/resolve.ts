@@ -214,7 +214,6 @@ function mergeObject(
   const tree = withNewGeneration(withOneController(merged, objectHeads), objectHeads);
   if ((kindPolicy.checks ?? []).some((name) => checks[name]?.(tree) !== undefined))
     return mergeWhole('invalid');
-  // There may be more than a call can have arguments.
   for (const decision of merged.decisions) decisions.push(decision);
   const unchanged = objectHeads.find(({ object }) => equal(object.tree, tree));
   return unchanged === undefined

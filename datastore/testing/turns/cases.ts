@@ -4,6 +4,8 @@ import { LockRequest } from '../../api/generated/v3lockpb/v3lock.ts';
 import { nodeClock } from '../../host/node-clock.ts';
 import { concurrentUpdate } from './concurrent-update.ts';
 import type { Lab } from './lab.ts';
+import { largeObjects } from './large-objects.ts';
+import type { LargeObject } from './large-objects.ts';
 import { soon } from './turn-meter.ts';
 
 /** @param what the request, if the case has several */
@@ -73,6 +75,22 @@ const watchers = (name: string, areRanges: boolean): Case => ({
       await caughtUp();
     }, 'a change of many other keys');
     await measure(async () => call.end(), 'the end of the stream');
+  },
+});
+
+const merges = (name: string, object: LargeObject): Case => ({
+  name: `merge of concurrent updates: ${name}`,
+  async run(lab, measure) {
+    // The first ones compile the code. 4,000 fields of a map still merge one by one. The last object is as
+    // large as a request may be by default.
+    for (const [i, fields] of [4_000, 4_000, 4_000, 30_000, 140_000].entries()) {
+      const report: Measure = i < 2 ? async (run) => void (await run()) : measure;
+      const versions = [object(fields, 1), object(fields, 2), object(fields, 3)] as const;
+      const frame = await concurrentUpdate(lab, `/registry/foos/${i}`, versions, (put) =>
+        report(put, `${fields} fields, the update`),
+      );
+      await report(async () => lab.store.replica.sync.applyFrame(frame), `${fields} fields, the merge`);
+    }
   },
 });
 
@@ -150,16 +168,7 @@ export const cases: readonly Case[] = [
       await measure(() => Promise.all(Array.from({ length: 10 }, read)));
     },
   },
-  {
-    name: 'merge of concurrent updates',
-    async run(lab, measure) {
-      // The first one compiles the code. The last one is as large as a request may be by default.
-      for (const fields of [2_000, 1_000, 30_000, 150_000]) {
-        const frame = await concurrentUpdate(lab, fields);
-        await measure(async () => lab.store.replica.sync.applyFrame(frame), `${fields} fields`);
-      }
-    },
-  },
+  ...Object.entries(largeObjects).map(([name, object]) => merges(name, object)),
   {
     name: 'put of a large value',
     async run(lab, measure) {

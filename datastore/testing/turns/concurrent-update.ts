@@ -7,16 +7,17 @@ import { RecordWriter } from '../../replica/log/record.ts';
 import { logId, Space } from '../../replica/types.ts';
 import type { Lab } from './lab.ts';
 
-function customResource(fields: number, value: number): Buffer {
-  const spec = Array.from({ length: fields }, (_, i) => `"f${i.toString(36).padStart(4, '0')}":${value}`);
-  return Buffer.from(
-    `{"apiVersion":"a.example/v1","kind":"Foo","metadata":{"name":"x","uid":"1"},"spec":{${spec.join()}}}\n`,
-  );
-}
-
-/** Creates an object and changes all its fields. @returns the frame of a peer that has changed them, too */
-export async function concurrentUpdate(lab: Lab, fields: number): Promise<Frame> {
-  const key = `/registry/example.com/foos/${fields}`;
+/**
+ * Creates an object and updates it.
+ * @param update writes the second version
+ * @returns the frame of a peer that has written the third one meanwhile
+ */
+export async function concurrentUpdate(
+  lab: Lab,
+  key: string,
+  [first, second, value]: readonly [Buffer, Buffer, Buffer],
+  update: (put: () => Promise<void>) => Promise<void>,
+): Promise<Frame> {
   const { replica } = lab.store;
   // A replica that is alone writes no merge metadata.
   replica.stability.setMembers(
@@ -26,14 +27,13 @@ export async function concurrentUpdate(lab: Lab, fields: number): Promise<Frame>
     ],
     replica.stability.configNumber,
   );
-  await lab.put(key, customResource(fields, 1));
+  await lab.put(key, first);
   const { record, write } = lab.store.keyspace.state.keys.get(key)!;
   const base = encodedHead(record!, write!);
-  await lab.put(key, customResource(fields, 2));
+  await update(() => lab.put(key, second));
 
-  const value = customResource(fields, 3);
   const mergeMetadata = new Merger().metadataForWrite(base, value, () => false)!;
-  const stamp = { log: logId(1, fields), lamport: base.stamp.lamport + 1 };
+  const stamp = { log: logId(1, base.stamp.lamport % 2 ** 30), lamport: base.stamp.lamport + 1 };
   const theirs = new RecordWriter().encode(stamp, 0, base.context(), [
     { space: Space.client, key, value, lease: 0n, mergeMetadata },
   ]);
