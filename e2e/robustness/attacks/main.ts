@@ -4,8 +4,8 @@
  *   node e2e/robustness/attacks/main.ts [--seconds 1800] [--each 20] [--only NAME[,NAME]] [--report FILE]
  *
  * Each attack takes --each seconds, and the next round has other replicas as targets. No health check may
- * fail, no acknowledged write may be lost, no replica may end, and afterwards memory must be about what it
- * was before.
+ * fail, no acknowledged write may be lost, no replica may end, and afterwards the heap and resident memory
+ * must be about what they were before.
  */
 import { randomBytes } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
@@ -36,6 +36,8 @@ const names = values.only?.split(',') ?? Object.keys(attacks);
 const MIB = 1_048_576;
 /** What memory may grow by: compiled code, caches, and the objects that the writers have created. */
 const GROWTH_BYTES_MAX = 96 * MIB;
+/** The same for resident memory, which also has room for garbage, and free parts of pages that are in use. */
+const RESIDENT_GROWTH_BYTES_MAX = 128 * MIB;
 const SETTLE_MS = 120_000;
 const started = Date.now();
 const seconds = (): number => (Date.now() - started) / 1_000;
@@ -153,7 +155,11 @@ async function settled(): Promise<Memory[]> {
         .then(({ header }) => rpc.compact(Number(header?.revision)))
         .catch(() => {});
     const after = await memory(8);
-    const isBack = after.every(({ heapBytes }, i) => heapBytes < before[i]!.heapBytes + GROWTH_BYTES_MAX);
+    const isBack = after.every(
+      ({ heapBytes, residentBytes }, i) =>
+        heapBytes < before[i]!.heapBytes + GROWTH_BYTES_MAX &&
+        residentBytes < before[i]!.residentBytes + RESIDENT_GROWTH_BYTES_MAX,
+    );
     // A report shows where memory ends, not when it has passed the bound.
     if ((isBack && values.report === undefined) || Date.now() - from > SETTLE_MS) {
       note(`memory after ${((Date.now() - from) / 1_000).toFixed(0)} s: ${show(after)}`);
