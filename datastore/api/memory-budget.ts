@@ -4,6 +4,7 @@
  */
 import { errClientMemory } from '../base/errors.ts';
 import { limits } from '../base/limits.ts';
+import type { Clock } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
 
 export class MemoryBudget {
@@ -11,8 +12,15 @@ export class MemoryBudget {
   readonly #log: Pick<Logger, 'warn'>;
   #usedBytes = 0;
   #reported = false;
+  readonly #clock: Pick<Clock, 'after' | 'soon'>;
+  readonly #backlogs = new Set<Backlog>();
+  /** The part of `#usedBytes` that is in backlogs. */
+  #unreadBytes = 0;
+  #isTimerSet = false;
+  #onRelief: (() => void)[] = [];
 
-  constructor(limitBytes: number, log: Pick<Logger, 'warn'>) {
+  constructor(limitBytes: number, log: Pick<Logger, 'warn'>, clock: Pick<Clock, 'after' | 'soon'>) {
+    this.#clock = clock;
     this.#limitBytes = limitBytes;
     this.#log = log;
   }
@@ -49,6 +57,87 @@ export class MemoryBudget {
         limitBytes: this.#limitBytes,
       });
     } else if (this.#usedBytes < this.#limitBytes / 2) this.#reported = false;
+  }
+
+  /**
+   * Unread responses alone exceed the limit. Streams send nothing more, because one event for thousands of
+   * streams would take gigabytes.
+   */
+  get congested(): boolean {
+    return this.#unreadBytes > this.#limitBytes;
+  }
+
+  /** Calls `fn` in a later turn, after the congestion has ended. */
+  onRelief(fn: () => void): void {
+    if (this.congested) this.#onRelief.push(fn);
+    else this.#clock.soon(fn);
+  }
+
+  /** @param disconnect called if the client keeps others waiting */
+  openBacklog(disconnect: () => void): Backlog {
+    const backlog: Backlog = new Backlog(
+      (bytes) => this.#addUnread(bytes),
+      disconnect,
+      () => this.#backlogs.delete(backlog),
+    );
+    this.#backlogs.add(backlog);
+    return backlog;
+  }
+
+  #addUnread(bytes: number): void {
+    this.#unreadBytes += bytes;
+    this.add(bytes);
+    if (this.congested) this.#watchBacklogs();
+    else if (this.#onRelief.length > 0) for (const fn of this.#onRelief.splice(0)) this.#clock.soon(fn);
+  }
+
+  #watchBacklogs(): void {
+    if (this.#isTimerSet) return;
+    this.#isTimerSet = true;
+    for (const backlog of this.#backlogs) backlog.isOverdue = backlog.bytes > 0;
+    this.#clock.after(limits.unread_ms, () => {
+      const overdue = this.congested ? [...this.#backlogs].filter(({ isOverdue }) => isOverdue) : [];
+      if (overdue.length > 0)
+        this.#log.warn('unread responses have used up the memory for clients, disconnecting slow clients', {
+          clients: overdue.length,
+          unreadBytes: this.#unreadBytes,
+        });
+      for (const backlog of overdue) backlog.disconnect();
+      this.#isTimerSet = false;
+      if (this.congested) this.#watchBacklogs();
+    });
+  }
+}
+
+/** The responses that one client has not read yet. */
+export class Backlog {
+  bytes = 0;
+  /** The backlog has not been empty since the budget last looked at it. */
+  isOverdue = false;
+  readonly disconnect: () => void;
+  readonly #count: (bytes: number) => void;
+  readonly #forget: () => void;
+  #ended = false;
+
+  constructor(count: (bytes: number) => void, disconnect: () => void, forget: () => void) {
+    this.#count = count;
+    this.disconnect = disconnect;
+    this.#forget = forget;
+  }
+
+  /** @param bytes negative: they have been read */
+  add(bytes: number): void {
+    if (this.#ended) return;
+    this.bytes += bytes;
+    if (this.bytes === 0) this.isOverdue = false;
+    this.#count(bytes);
+  }
+
+  /** The client is gone. */
+  end(): void {
+    this.add(-this.bytes);
+    this.#ended = true;
+    this.#forget();
   }
 }
 

@@ -100,7 +100,7 @@ export class ApiServer {
     this.#options = options;
     const { backend, clock, log, versions, requestBytesMax, observer = unobserved } = options;
     const slices = new TimeSlices(clock);
-    const memory = new MemoryBudget(options.memoryBytes ?? limits.client_memory_bytes, log);
+    const memory = new MemoryBudget(options.memoryBytes ?? limits.client_memory_bytes, log, clock);
     this.#memory = memory;
     const context = serviceContext(backend, versions, requestBytesMax, slices, memory);
     const { messageBytesMax } = context;

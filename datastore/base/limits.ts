@@ -40,6 +40,11 @@ export const limits = {
    * and above twice as much all requests.
    */
   client_memory_bytes: 256 * 1_048_576,
+  /** While unread responses alone exceed it, clients that do not catch up within this time are disconnected. */
+  unread_ms: 5_000,
+  /** A chunk of RangeStream ends before it exceeds these. */
+  range_chunk_keys: 16_384,
+  range_chunk_bytes: 4 * 1_048_576,
   /** Backups (Maintenance.Snapshot) that are sent at the same time. */
   backups: 4,
   /** A backup keeps deleted values in memory, so it ends if the client reads nothing for this long. */

@@ -59,6 +59,7 @@ function serve() {
       };
     },
   };
+  const memory = new MemoryBudget(limits.client_memory_bytes, silent, nodeClock);
   gateway({
     methods: [method],
     clock: nodeClock,
@@ -67,13 +68,13 @@ function serve() {
     refusal: () => null,
     messageBytesMax: 1_000_000,
     slices: new TimeSlices(nodeClock),
-    memory: new MemoryBudget(limits.client_memory_bytes, silent),
+    memory,
   })(
     request as unknown as HttpRequest,
     response as unknown as HttpResponse,
     new URL('http://localhost/v3/watch'),
   );
-  return { request, response, served };
+  return { request, response, served, memory };
 }
 
 test('no more of the body is read while requests wait for their turn', async () => {
@@ -110,4 +111,17 @@ test('a client that has read everything is not waited for', () => {
   expect(served.call!.bufferedBytes).toBeGreaterThan(100_000);
   response.emit('drain');
   expect(served.call!.bufferedBytes).toBe(0);
+});
+
+test('unread messages of a stream and waiting requests count as memory until the client is gone', async () => {
+  const { request, response, served, memory } = serve();
+  response.full = true;
+  request.emit('data', Buffer.from('{}'.repeat(11)));
+  await until(() => served.requests === 11 && !request.paused);
+  const unreadBytes = memory.usedBytes;
+  expect(unreadBytes).toBeGreaterThan(1_100_000);
+  request.emit('data', Buffer.from(`{"unknown":"${'x'.repeat(500_000)}"}`));
+  expect(memory.usedBytes).toBeGreaterThan(unreadBytes + 500_000);
+  response.emit('close');
+  expect(memory.usedBytes).toBe(0);
 });

@@ -8,7 +8,7 @@ import { type GrpcFrame, type GrpcResponse, type LargeFrame, framePrefixBytes } 
 import { type GrpcStatus, cancelledStatus, okStatus, statusOf } from '../grpc/status.ts';
 import type { ClientInfo, Method, StreamCall } from '../grpc/types.ts';
 import type { HttpResponse } from '../http/types.ts';
-import type { MemoryBudget } from '../memory-budget.ts';
+import type { Backlog, MemoryBudget } from '../memory-budget.ts';
 import type { Headers } from '../http2/hpack.ts';
 import { MessageText, responseText } from './json-response.ts';
 
@@ -42,6 +42,8 @@ export interface GatewayCallOptions {
   readonly schema: DescMessage;
   readonly slices: TimeSlices;
   readonly memory: MemoryBudget;
+  /** Closes the client's connection. */
+  readonly disconnect: () => void;
   /** Runs `fn` in a later turn of the event loop. */
   readonly soon: (fn: () => void) => void;
   /** Called exactly once. */
@@ -61,7 +63,7 @@ export class GatewayCall implements StreamCall {
   #headersSent = false;
   #onEnded: (() => void)[] = [];
   /** Characters written since the response's buffer was full, until it has drained. */
-  #waiting = 0;
+  readonly #backlog: Backlog;
   #onDrain: (() => void)[] = [];
 
   constructor(options: GatewayCallOptions) {
@@ -69,7 +71,9 @@ export class GatewayCall implements StreamCall {
     this.method = options.method;
     this.metadata = options.metadata;
     this.client = options.client;
+    this.#backlog = options.memory.openBacklog(options.disconnect);
     options.response.once('close', () => {
+      this.#backlog.end();
       this.#closed = true;
       this.#settle(cancelledStatus);
     });
@@ -85,7 +89,7 @@ export class GatewayCall implements StreamCall {
   }
 
   get bufferedBytes(): number {
-    return this.#waiting;
+    return this.#backlog.bytes;
   }
 
   /** Sends the response of a unary call. */
@@ -95,7 +99,7 @@ export class GatewayCall implements StreamCall {
     this.#settle(okStatus);
     if (Buffer.isBuffer(frame)) {
       const text = this.#toJson(frame);
-      this.#hold(text.length);
+      this.#backlog.add(text.length);
       this.#options.response.end(text);
     } else {
       this.#hold(frame.heldBytes);
@@ -134,12 +138,12 @@ export class GatewayCall implements StreamCall {
   }
 
   onDrain(fn: () => void): void {
-    if (this.#waiting === 0) this.#options.soon(fn);
+    if (this.#backlog.bytes === 0) this.#options.soon(fn);
     else this.#onDrain.push(fn);
   }
 
   #drained(): void {
-    this.#waiting = 0;
+    this.#backlog.add(-this.#backlog.bytes);
     for (const fn of this.#onDrain.splice(0)) fn();
   }
 
@@ -178,8 +182,8 @@ export class GatewayCall implements StreamCall {
     const line = `${json}\n`;
     const { response } = this.#options;
     if (response.write(line)) return;
-    if (this.#waiting === 0) response.once('drain', () => this.#drained());
-    this.#waiting += line.length;
+    if (this.#backlog.bytes === 0) response.once('drain', () => this.#drained());
+    this.#backlog.add(line.length);
   }
 
   #setHeaders(): void {

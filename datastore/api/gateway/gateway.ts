@@ -62,6 +62,7 @@ function serveCall(
     schema: descriptor.output,
     slices,
     memory,
+    disconnect: () => request.socket.destroy(),
     soon: (fn) => clock.soon(fn),
     onEnded: ({ code }) => observer.handled(method, code, (clock.monotonicMs() - startMs) / 1_000),
     onUnexpected: (error) => logUnexpected(log, method, error),
@@ -97,6 +98,7 @@ function serveCall(
   };
   /** What follows the first request of a chunk is handled in later turns, in order. */
   let waiting: string[] = [];
+  let waitingBytes = 0;
   let next = 0;
   let endWaits = false;
   /** @returns whether the next waiting request can be handled */
@@ -110,7 +112,7 @@ function serveCall(
       return true;
     }
     waiting = [];
-    next = 0;
+    next = waitingBytes = 0;
     countHeldBytes(call.ended ? 0 : splitter.heldBytes);
     request.resume();
     if (endWaits) attempt(end);
@@ -121,13 +123,16 @@ function serveCall(
       const requests = splitter.push(chunk);
       const isIdle = waiting.length === 0;
       const first = isIdle && call.bufferedBytes <= limits.watch_buffer_bytes ? requests.shift() : undefined;
-      for (const json of requests) waiting.push(json);
+      for (const json of requests) {
+        waiting.push(json);
+        waitingBytes += waitingRequestBytes + json.length;
+      }
       if (isIdle && waiting.length > 0) {
         // A request of two characters takes much more memory while it waits.
         request.pause();
         slices.add(handleNext);
       }
-      countHeldBytes(splitter.heldBytes + waitingRequestBytes * (waiting.length - next));
+      countHeldBytes(splitter.heldBytes + waitingBytes);
       if (heldBytes > smallRequestBytes && memory.full) throw errClientMemory();
       if (first !== undefined) receive(first);
     }),
@@ -161,7 +166,7 @@ const errRequestTimeout = () =>
   new EtcdError(Code.DEADLINE_EXCEEDED, 'the request was not complete within 5 minutes');
 /** Requests up to this size are served even if the memory budget is used up. */
 const smallRequestBytes = 65_536;
-/** Memory that a waiting request takes, at least. */
+/** Memory that a waiting request takes beside its text. */
 const waitingRequestBytes = 32;
 
 function openStream(method: Method & { type: 'bidi_stream' }, call: GatewayCall): Receiver {

@@ -101,10 +101,11 @@ export class GrpcServer {
     const { clock, log, concurrentStreamsMax, keepaliveMinMs } = this.#options;
     const client = clientInfoOf(socket);
     let sheddable: { cancel(): void } | undefined;
-    const connection = new Http2Connection(socket, {
+    const backlog = this.#options.memory.openBacklog(() => connection.destroy());
+    const connection: Http2Connection = new Http2Connection(socket, {
       concurrentStreamsMax,
       pingMinMs: keepaliveMinMs,
-      memory: this.#options.memory,
+      memory: backlog,
       nowMs: () => clock.monotonicMs(),
       after: (delayMs, fn) => clock.after(delayMs, fn),
       soon: (fn) => clock.soon(fn),
@@ -113,6 +114,7 @@ export class GrpcServer {
         return this.#open(stream, headers, client, socket);
       },
       onClose: (error) => {
+        backlog.end();
         keepalive.cancel();
         age.cancel();
         sheddable?.cancel();

@@ -2,6 +2,7 @@
  * The Election service (etcd: v3election, and Election in client/v3/concurrency). Holds within one replica
  * only.
  */
+import { limits } from '../../base/limits.ts';
 import { errElectionNoLeader, errElectionNotLeader, errMissingLeaderKey } from '../../base/errors.ts';
 import type { KeyValue } from '../../keyspace/types.ts';
 import { type ServiceContext, headerOf } from '../context.ts';
@@ -17,6 +18,7 @@ import {
   ResignResponse,
 } from '../generated/v3electionpb/v3election.ts';
 import type { Method, RpcCall, StreamCall } from '../grpc/types.ts';
+import { onRoom } from './backpressure.ts';
 import { putRequest } from './internal-requests.ts';
 import {
   enqueue,
@@ -134,6 +136,8 @@ async function resign(
 async function observe(context: ServiceContext, prefix: string, call: StreamCall): Promise<void> {
   const send = (revision: number, kv: KeyValue) =>
     call.send(encodeFrame(LeaderResponse, leaderResponse(context, revision, kv)));
+  const isFull = (): boolean => call.bufferedBytes > limits.watch_buffer_bytes || context.memory.congested;
+  const room = (): Promise<void> => new Promise((resolve) => onRoom(call, context.memory, resolve));
   while (!call.ended) {
     const first = await context.kv.read(oldestRequest(prefix));
     let leader = first.kvs[0];
@@ -147,12 +151,20 @@ async function observe(context: ServiceContext, prefix: string, call: StreamCall
       });
       if (leader === undefined) return;
     }
+    const { key } = leader;
+    if (isFull()) await room();
     send(seen, leader);
-    await watchUntil(context, call, { start: leader.key }, seen + 1, ({ type, kv, revision }) => {
-      if (type === 'delete') return true;
-      send(revision, kv);
-      return false;
-    });
+    // A client that does not read gets the changes from history later, as a watcher does.
+    for (let isLeader = true; isLeader && !call.ended;) {
+      if (isFull()) await room();
+      await watchUntil(context, call, { start: key }, seen + 1, ({ type, kv, revision }) => {
+        isLeader = type !== 'delete';
+        if (!isLeader || isFull()) return true;
+        send(revision, kv);
+        seen = revision;
+        return false;
+      });
+    }
   }
 }
 

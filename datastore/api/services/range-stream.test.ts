@@ -65,3 +65,11 @@ test('the chunks add up to the range', async () => {
   await expect(read({ min_mod_revision: 3n })).rejects.toMatchObject({ code: Code.UNIMPLEMENTED });
   await expect(read({ key: Buffer.alloc(0) })).rejects.toMatchObject({ code: Code.INVALID_ARGUMENT });
 });
+
+test('large values after many small ones do not make one huge chunk', async () => {
+  h = await Harness.start();
+  const large = Buffer.alloc(1_000_000);
+  for (let i = 10; i < 30; i++)
+    await h.backend.kv.put(putRequest(`k${i}`, i < 20 ? Buffer.alloc(1) : large, 0n));
+  expect((await streamed(h, {})).map(({ kvs }) => kvs.length)).toEqual([10, 4, 4, 2]);
+});

@@ -5,12 +5,16 @@
  *
  * If the range is sorted by something other than the key, etcd sorts each chunk separately and continues
  * after its last key, so from the second chunk on it omits keys or repeats them. Here the whole range is
- * sorted, as by Range. The first chunk is the same as etcd's.
+ * sorted, as by Range. The first chunk is the same as etcd's, unless it would exceed 4 MiB.
  */
+import { limits } from '../../base/limits.ts';
+import type { KeyValue } from '../../keyspace/types.ts';
 import type { RangeRequest, Recheck } from '../../txn/types.ts';
 import type { ServiceContext } from '../context.ts';
+import { valueLengthOf } from '../../keyspace/version.ts';
 import { encodeRangeChunk } from '../codec/kv-responses.ts';
 import type { StreamCall } from '../grpc/types.ts';
+import { onRoom } from './backpressure.ts';
 
 /** etcd: initialStreamChunkLimit. */
 const firstChunkKeys = 10;
@@ -21,8 +25,17 @@ function nextChunkKeys(chunkKeys: number, bytes: number, requestBytesMax: number
   return bytes > requestBytesMax * 2 ? Math.max(1, Math.floor(chunkKeys / 2)) : chunkKeys;
 }
 
+/** After many small values, the next chunk would have as many large ones. */
+function withinLimits(kvs: readonly KeyValue[], keysOnly: boolean): readonly KeyValue[] {
+  let bytes = 0;
+  const end = kvs.findIndex(
+    (kv) => (bytes += kv.key.length + (keysOnly ? 0 : valueLengthOf(kv))) > limits.range_chunk_bytes,
+  );
+  return end < 0 ? kvs : kvs.slice(0, Math.max(1, end));
+}
+
 export async function streamRange(
-  { kv, header, requestBytesMax, slices }: ServiceContext,
+  { kv, header, requestBytesMax, slices, memory }: ServiceContext,
   request: RangeRequest,
   call: StreamCall,
   recheck: Recheck,
@@ -32,9 +45,14 @@ export async function streamRange(
   const { revision, more, count, kvs, keysOnly } = await kv.read(request, recheck);
   let sent = 0;
   let chunkKeys = firstChunkKeys;
+  const later = (): false => {
+    onRoom(call, memory, () => slices.add(next));
+    return false;
+  };
   const next = (): boolean => {
     if (call.ended) return false;
-    const chunk = kvs.slice(sent, sent + chunkKeys);
+    if (memory.congested) return later();
+    const chunk = withinLimits(kvs.slice(sent, sent + chunkKeys), keysOnly);
     sent += chunk.length;
     const last = sent < kvs.length ? null : { revision, more, count };
     const frame = encodeRangeChunk(header, chunk, keysOnly, last);
@@ -43,9 +61,8 @@ export async function streamRange(
       call.end();
       return false;
     }
-    chunkKeys = nextChunkKeys(chunkKeys, frame.length, requestBytesMax);
-    call.onDrain(() => slices.add(next));
-    return false;
+    chunkKeys = Math.min(nextChunkKeys(chunkKeys, frame.length, requestBytesMax), limits.range_chunk_keys);
+    return later();
   };
   next();
 }

