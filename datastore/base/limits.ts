@@ -31,6 +31,9 @@ export const limits = {
    * every transaction that it is in.
    */
   txn_nested_ops: 16_384,
+  /** Protobuf fields in a request of KV or Watch, and in any other. Each occurrence takes time to decode. */
+  request_fields: 131_072,
+  other_request_fields: 4_096,
   /** A larger response is encoded part by part, as the client takes it; */
   response_bytes_at_once: 1_048_576,
   /** … and this is the size when a quarter of `client_memory_bytes` is in use. */
@@ -40,7 +43,7 @@ export const limits = {
    * and above twice as much all requests.
    */
   client_memory_bytes: 256 * 1_048_576,
-  /** While unread responses alone exceed it, clients that do not catch up within this time are disconnected. */
+  /** While unread responses alone exceed it, clients that do not catch up in this time are disconnected. */
   unread_ms: 5_000,
   /** A chunk of RangeStream ends before it exceeds these. */
   range_chunk_keys: 16_384,

@@ -3,6 +3,7 @@
  * ±(2^53 − 1): an absurdly high revision then gets etcd's error for a future revision.
  */
 import { Code, EtcdError } from '../../base/errors.ts';
+import { limits } from '../../base/limits.ts';
 
 /** Deepest nesting of messages. */
 const depthMax = 200;
@@ -23,6 +24,9 @@ export const errUnknownField = (message: string, number: number) =>
     `etcdserver: field ${number} of ${message} is not supported by this server`,
   );
 
+export const errTooManyFields = () =>
+  new EtcdError(Code.INVALID_ARGUMENT, 'etcdserver: request has too many fields');
+
 /** Faster than `toString('latin1')`, but missing in the types of Node. */
 interface Latin1Slice {
   latin1Slice(start: number, end: number): string;
@@ -36,6 +40,7 @@ export class RequestReader {
   /** Compares and operations of a transaction, each counted once for every transaction that it is in. */
   operations = 0;
   #depth = 0;
+  #fields = 0;
 
   constructor(bytes: Buffer) {
     this.bytes = bytes;
@@ -45,9 +50,15 @@ export class RequestReader {
   /** The tag of the next field (number × 8 + wire type); 0 at the end of the message. */
   tag(): number {
     if (this.pos >= this.end) return 0;
+    this.countField();
     const tag = this.uint32();
     if (tag < 8) throw errMalformed();
     return tag;
+  }
+
+  /** `tag` calls it. Items of a packed list have no tag. */
+  countField(): void {
+    if (++this.#fields > limits.request_fields) throw errTooManyFields();
   }
 
   /** A varint below 2^32. */
@@ -145,8 +156,10 @@ export class RequestReader {
   }
 
   #negative(start: number): number {
-    const exact = this.#exact(start);
-    return exact < BigInt(-Number.MAX_SAFE_INTEGER) ? -Number.MAX_SAFE_INTEGER : Number(exact);
+    // Two's complement. A bigint would take ten times as long.
+    let complement = 0;
+    for (let i = start + 8; i >= start; i--) complement = complement * 128 + (~this.bytes[i]! & 127);
+    return -Math.min(complement + 1, Number.MAX_SAFE_INTEGER);
   }
 
   #exact(start: number): bigint {

@@ -58,7 +58,7 @@ function readCreate(r: RequestReader): WatchCreate {
     else if (tag === 0x28) filter(r.int64());
     else if (tag === 0x2a) {
       const outer = r.enter();
-      while (r.pos < r.end) filter(r.int64());
+      for (; r.pos < r.end; r.countField()) filter(r.int64());
       r.leave(outer);
     } else if (tag === 0x30) prevKv = r.bool();
     else if (tag === 0x38) watchId = r.int64Big();

@@ -1,6 +1,8 @@
 /** Defines methods whose messages use the generated codecs: all except those of KV and Watch. */
+import { BinaryReader } from '@bufbuild/protobuf/wire';
 import { EtcdError } from '../../base/errors.ts';
-import { errMalformed, errUnknownField } from '../codec/request-reader.ts';
+import { limits } from '../../base/limits.ts';
+import { errMalformed, errTooManyFields, errUnknownField } from '../codec/request-reader.ts';
 import { type GrpcFrame, frameOf } from '../codec/grpc-frame.ts';
 import type { RpcCall, Method, Receiver, StreamCall } from '../grpc/types.ts';
 
@@ -10,21 +12,38 @@ export interface MessageCodec<T> {
   decode(bytes: Uint8Array): T;
 }
 
+/** Generated codecs also take a reader. */
+interface RequestCodec<T> {
+  readonly decode: (input: BinaryReader | Uint8Array) => T;
+}
+
 export function encodeFrame<T>(codec: MessageCodec<T>, message: T): GrpcFrame {
   return frameOf(codec.encode(message).finish());
 }
 
 /** Decodes a request, which may have unknown fields. @throws EtcdError if it is malformed */
-export function parseRequest<T>(codec: MessageCodec<T>, bytes: Uint8Array): T {
+export function parseRequest<T>(codec: RequestCodec<T>, bytes: Uint8Array): T {
   try {
-    return codec.decode(bytes);
+    return codec.decode(bytes.length > limits.other_request_fields ? countingReader(bytes) : bytes);
   } catch (error) {
     throw error instanceof EtcdError ? error : errMalformed();
   }
 }
 
+function countingReader(bytes: Uint8Array): BinaryReader {
+  const reader = new BinaryReader(bytes);
+  const uint32 = reader.uint32.bind(reader);
+  // It is called for the tag of each field, and for its length.
+  let left = 2 * limits.other_request_fields;
+  reader.uint32 = () => {
+    if (--left < 0) throw errTooManyFields();
+    return uint32();
+  };
+  return reader;
+}
+
 /** Decodes a request. Throws if it has unknown fields. @param name of the message, for the error */
-export function decodeRequest<T>(codec: MessageCodec<T>, name: string, bytes: Uint8Array): T {
+export function decodeRequest<T>(codec: RequestCodec<T>, name: string, bytes: Uint8Array): T {
   const message = parseRequest(codec, bytes);
   refuseUnknown(name, message);
   return message;
@@ -47,7 +66,7 @@ export function toSafeInteger(value: bigint): number {
 export function unary<Q, A>(
   service: string,
   name: string,
-  request: MessageCodec<Q>,
+  request: RequestCodec<Q>,
   response: MessageCodec<A>,
   handle: (request: Q, call: RpcCall) => A | Promise<A>,
 ): Method {
@@ -67,7 +86,7 @@ export function unary<Q, A>(
 export function serverStream<Q>(
   service: string,
   name: string,
-  request: MessageCodec<Q>,
+  request: RequestCodec<Q>,
   handle: (request: Q, call: StreamCall) => void,
 ): Method {
   return {
@@ -81,7 +100,7 @@ export function serverStream<Q>(
 export function bidiStream<Q>(
   service: string,
   name: string,
-  request: MessageCodec<Q>,
+  request: RequestCodec<Q>,
   open: (call: StreamCall) => { message(request: Q): void; end(): void },
 ): Method {
   return {
