@@ -11,6 +11,8 @@ import { decodeJsonVersionPair } from './diff/pair-json.ts';
 import { Merger } from './merger.ts';
 import type { EncodedHead, MergeResult } from './merger.ts';
 import { builtinKinds } from './schema/schema.ts';
+import { testdata } from './testing/corpus.ts';
+import { isFolded } from './tree.ts';
 import type { TreeNode } from './tree.ts';
 
 const merger = new Merger();
@@ -232,6 +234,27 @@ describe('an object with more values than are decoded', () => {
     const object = decode(value())!;
     expect(valuesOf(object.tree)).toBeLessThan(20);
     expect(same(encode(object), value())).toBe(true);
+  });
+
+  test('is encoded as it was, whatever its kind', () => {
+    const before = limits.values_max;
+    let folded = 0;
+    try {
+      Object.assign(limits, { values_max: 256 });
+      for (const { name, protobuf, json } of testdata())
+        for (const value of [protobuf, json]) {
+          const object = decode(value);
+          const second = [...(object?.tree.entries.values() ?? [])].flatMap((node) =>
+            node.kind === 'fields' ? [...node.entries.values()] : [node],
+          );
+          if (!second.some(isFolded)) continue;
+          folded++;
+          expect([name, same(encode(object!), value)]).toEqual([name, true]);
+        }
+    } finally {
+      Object.assign(limits, { values_max: before });
+    }
+    expect(folded).toBeGreaterThan(10);
   });
 
   test('merges by field, and nothing is lost, if its large fields are lists without keys', () => {

@@ -113,7 +113,7 @@ test('a client that has read everything is not waited for', () => {
   expect(served.call!.bufferedBytes).toBe(0);
 });
 
-test('unread messages of a stream and waiting requests count as memory until the client is gone', async () => {
+test('unread messages and waiting requests count as memory until the client is gone', async () => {
   const { request, response, served, memory } = serve();
   response.full = true;
   request.emit('data', Buffer.from('{}'.repeat(11)));

@@ -86,7 +86,7 @@ export class JsonReader {
     return this.text[this.position] ?? '';
   }
 
-  /** Reads an object. `each` must read the value of the key. After 'stop', the reader is of no further use. */
+  /** Reads an object. `each` must read the value of the key. It may 'stop' the reader for good. */
   object(each: (key: string) => 'stop' | void): void {
     this.enter('{');
     if (this.peek() === '}') return this.leave();

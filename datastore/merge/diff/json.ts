@@ -59,8 +59,8 @@ export class JsonDiff {
   }
 
   /**
-   * The end of a short value is searched at every level around it. In deeply nested objects that takes longer than
-   * decoding them.
+   * The end of a short value is searched at every level around it. In deeply nested objects that takes
+   * longer than decoding them.
    */
   #search(a: JsonSpan, b: JsonSpan): void {
     if (a.to - a.from < LONG_VALUE_BYTES) this.#searchedBytes += a.to - a.from;
