@@ -96,7 +96,7 @@ export class MemoryBudget {
     this.#isTimerSet = true;
     for (const backlog of this.#backlogs) backlog.isOverdue = backlog.bytes > 0;
     this.#clock.after(limits.unread_ms, () => {
-      const overdue = this.congested ? [...this.#backlogs].filter(({ isOverdue }) => isOverdue) : [];
+      const overdue = this.congested ? this.#largestOverdue() : [];
       if (overdue.length > 0)
         this.#log.warn('unread responses have used up the memory for clients, disconnecting slow clients', {
           clients: overdue.length,
@@ -106,6 +106,22 @@ export class MemoryBudget {
       this.#isTimerSet = false;
       if (this.congested) this.#watchBacklogs();
     });
+  }
+
+  /**
+   * As few as leave half of the limit free. The backlog of a busy client on a slow link is never empty
+   * either, but it is small.
+   */
+  #largestOverdue(): Backlog[] {
+    let excess = this.#unreadBytes - this.#limitBytes / 2;
+    const overdue = [...this.#backlogs].filter(({ isOverdue }) => isOverdue);
+    const largest: Backlog[] = [];
+    for (const backlog of overdue.sort((a, b) => b.bytes - a.bytes)) {
+      if (excess <= 0) break;
+      excess -= backlog.bytes;
+      largest.push(backlog);
+    }
+    return largest;
   }
 }
 

@@ -109,3 +109,13 @@ test('when too much is unread, the clients that have not caught up for a while a
   for (const backlog of [stalled, reading, idle]) backlog!.end();
   expect(memory.usedBytes).toBe(0);
 });
+
+test('a slow client with few unread responses stays connected if others cause the congestion', () => {
+  const timers: (() => void)[] = [];
+  const after = (_ms: number, fn: () => void) => (timers.push(fn), { cancel() {} });
+  const memory = new MemoryBudget(1_000, silent, { after, soon: (fn) => fn() });
+  const closed: number[] = [];
+  for (const bytes of [10, 400, 300, 350]) memory.openBacklog(() => closed.push(bytes)).add(bytes);
+  timers.shift()!();
+  expect(closed).toEqual([400, 350]);
+});

@@ -43,7 +43,7 @@ export const limits = {
    * and above twice as much all requests.
    */
   client_memory_bytes: 256 * 1_048_576,
-  /** While unread responses alone exceed it, clients that do not catch up in this time are disconnected. */
+  /** While unread responses alone exceed it, clients have this long to catch up (api/memory-budget.ts). */
   unread_ms: 5_000,
   /** A chunk of RangeStream ends before it exceeds these. */
   range_chunk_keys: 16_384,
