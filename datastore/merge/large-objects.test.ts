@@ -6,7 +6,7 @@ import { jsonToCbor } from './codec/cbor.ts';
 import { decode, encode } from './codec/codec.ts';
 import { limits } from './codec/limits.ts';
 import { readStruct } from './codec/protobuf.ts';
-import { ValueBudget } from './codec/value-budget.ts';
+import { readWithinBudget, ValueBudget } from './codec/value-budget.ts';
 import { decodeJsonVersionPair } from './diff/pair-json.ts';
 import { Merger } from './merger.ts';
 import type { EncodedHead, MergeResult } from './merger.ts';
@@ -50,6 +50,11 @@ function head(lamport: number, slot: number, value: Uint8Array, before: EncodedH
   if (before !== null && before.stamp.log !== stamp.log) context.set(before.stamp.log, before.stamp.lamport);
   const mergeMetadata = merger.metadataForWrite(before, value, neverStable);
   return { stamp, context: () => context, value, mergeMetadata };
+}
+
+function deletionOf({ stamp: { lamport, log } }: EncodedHead): EncodedHead {
+  const context = new Map([[log, lamport + 1]]);
+  return { stamp: { lamport: lamport + 1, log }, context: () => context, value: null, mergeMetadata: null };
 }
 
 const merge = (...heads: EncodedHead[]): MergeResult =>
@@ -145,7 +150,7 @@ describe('the time to merge grows with the size of the objects, not with its squ
   });
 });
 
-test('an update with too many changes to list counts as a change of every field', () => {
+test('an update with too many changes lists the unchanged fields instead', () => {
   const keys = sortedKeys(3_000).map((key) => key.padEnd(100, 'k'));
   const first = head(1, 1, configMap(keys, 'a'), null);
   const all = head(2, 1, configMap(keys, 'b'), first);
@@ -302,10 +307,88 @@ describe('an object with more values than are decoded', () => {
 
   test('is deleted by a deletion that did not know a later update', () => {
     const first = head(1, 1, configMap(keys, 'a'), null);
-    const stamp = { lamport: 2, log: first.stamp.log };
-    const context = new Map([[stamp.log, stamp.lamport]]);
-    const deletion = { stamp, context: () => context, value: null, mergeMetadata: null };
-    expect(merge(deletion, head(3, 2, configMap(keys, 'b'), first)).value).toBeNull();
+    expect(merge(deletionOf(first), head(3, 2, configMap(keys, 'b'), first)).value).toBeNull();
+  });
+
+  describe('after a change of a folded field', () => {
+    // The comparison of the bytes gives up, because the keys are not sorted.
+    const object = (value: number, metadata: string) =>
+      new Uint8Array(
+        Buffer.from(
+          `{"apiVersion":"example.com/v1","kind":"Foo","metadata":{${metadata}"name":"x","uid":"1"},` +
+            `"spec":{"a":${map(value, [...keys, ...keys.map((key) => `z${key}`)].reverse())}}}\n`,
+        ),
+      );
+
+    test('is deleted although it still has a finalizer that the deletion knew', () => {
+      const first = head(1, 1, object(0, '"finalizers":["f"],'), null);
+      const update = head(3, 2, object(1, '"finalizers":["f"],'), first);
+      expect(merge(deletionOf(first), update).value).toBeNull();
+    });
+
+    test('does not get a label back that was removed meanwhile', () => {
+      const labels = '"labels":{"a":"1"},';
+      const merged = mergeUpdates(object(0, labels), object(0, ''), object(1, labels));
+      expect(same(merged.value, object(1, ''))).toBe(true);
+    });
+
+    test('keeps a finalizer that was added meanwhile', () => {
+      const finalizer = '"finalizers":["f"],';
+      const merged = mergeUpdates(object(0, ''), object(0, finalizer), object(1, ''));
+      expect(same(merged.value, object(1, finalizer))).toBe(true);
+    });
+
+    test('has the dot of the write in all parts of that field', () => {
+      const first = head(1, 1, object(0, ''), null);
+      const { dots } = merger.decode(head(2, 1, object(1, ''), first));
+      expect(dots!.of('spec/a/000000').lamport).toBe(2);
+    });
+  });
+
+  test('is deleted although an update of thousands of fields has kept a finalizer that the deletion knew', () => {
+    const long = sortedKeys(3_000).map((key) => key.padEnd(100, 'k'));
+    const first = head(1, 1, configMap(long, 'a', [field(14, 'f')]), null);
+    const update = head(3, 2, configMap(long, 'b', [field(14, 'f')]), first);
+    expect(merge(deletionOf(first), update).value).toBeNull();
+  });
+
+  test('keeps its finalizer from overruling a deletion if long paths change in a short text', () => {
+    const object = (value: number) =>
+      new Uint8Array(
+        Buffer.from(
+          `{"apiVersion":"example.com/v1","kind":"Foo","metadata":{"finalizers":["f"],"name":"x","uid":"1"},` +
+            `"spec":{"${'n'.repeat(1_000)}":${map(value, keys.slice(0, 300))}}}\n`,
+        ),
+      );
+    const first = head(1, 1, object(0), null);
+    expect(merge(deletionOf(first), head(3, 2, object(1), first)).value).toBeNull();
+  });
+
+  test('keeps a removal from a large map beside a later change of another field', () => {
+    const all = [...keys, 'y'];
+    const merged = mergeUpdates(configMap(all, 'a'), configMap(keys, 'a'), configMap(all, 'a', [label('b')]));
+    expect(same(merged.value, configMap(keys, 'a', [label('b')]))).toBe(true);
+  });
+
+  test('does not lose a new element of a set without a conflict', () => {
+    const role = (labels: string, ...rules: string[]) =>
+      new Uint8Array(
+        Buffer.from(
+          `{"apiVersion":"rbac.authorization.k8s.io/v1","kind":"ClusterRole",` +
+            `"metadata":{"labels":{${labels}},"name":"x","uid":"1"},"rules":[${rules.join()}]}\n`,
+        ),
+      );
+    const [small, large] = ['{"verbs":["get"]}', `{"verbs":${JSON.stringify(keys)}}`];
+    const merged = mergeUpdates(role('', small), role('', small, large), role('"a":"b"', small));
+    expect(Buffer.from(merged.value!).includes(large)).toBe(true);
+  });
+
+  test('has no folded fields in the elements of a list in protobuf', () => {
+    const rule = field(2, Buffer.concat(keys.map((key) => field(1, key))));
+    const role = builtinKinds().struct('rbac.authorization.k8s.io/v1', 'ClusterRole')!;
+    expect(isFolded(readWithinBudget((budget) => readStruct(rule, role, budget)).entries.get('rules'))).toBe(
+      true,
+    );
   });
 
   test('is not merged if its finalizers are not decoded', () => {

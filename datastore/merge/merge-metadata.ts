@@ -61,7 +61,7 @@ const PATH_PREFIXES = [
 export const OWN_DOT: Stamp = { lamport: Number.MAX_SAFE_INTEGER, log: -1 };
 
 /** Of a write that counts as a change of every field. */
-export const replacedObjectDots = (created: Stamp): Dots => new Dots(created, OWN_DOT, NONE);
+const replacedObjectDots = (created: Stamp): Dots => new Dots(created, OWN_DOT, NONE);
 
 /** An object that was deleted. */
 export interface KnownDeletion {

@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import type { Context, Stamp } from '../base/stamp.ts';
 import { comparable, decode, encode } from './codec/codec.ts';
 import type { DecodedObject } from './codec/codec.ts';
-import { decodeVersionPair } from './diff/pair.ts';
+import { decodeBoth, decodeVersionPair } from './diff/pair.ts';
 import { diffObjects, newObjectDots } from './diff/tree.ts';
 import { Dots, sameStamp, STABLE_DOT } from './dots.ts';
 import { DELETED, MERGED, resolveHeads } from './resolve/resolve.ts';
@@ -186,7 +186,13 @@ export class Merger {
       );
     const pair = decodeVersionPair(old, value, (object) => this.#policy.forObject(object).root);
     if (pair === null) return decode(value) === null ? null : encodeMetadata(newObjectDots, this.#tables);
-    return this.#metadataOfChange(pair.before, dots, pair.after, isStable);
+    const changed = this.#dotsOfChange(pair.before, dots, pair.after, isStable);
+    // The unchanged fields are listed instead of the changed ones, so none may be left out.
+    const whole = pair.isIncomplete && changed.defaultDot === OWN_DOT ? decodeBoth(old, value) : null;
+    return encodeMetadata(
+      whole === null ? changed : this.#dotsOfChange(whole.before, dots, whole.after, isStable),
+      this.#tables,
+    );
   }
 
   /** The dots of a head that is about to be replaced. */
@@ -204,23 +210,21 @@ export class Merger {
   ): Uint8Array | null {
     const after = decode(value);
     if (after === null) return null;
-    const metadata =
+    const dots =
       before.object === null || before.dots === null
-        ? encodeMetadata(newObjectDots, this.#tables)
-        : this.#metadataOfChange(before.object, before.dots, after, isStable);
-    return this.#withDeletions(before.heads, metadata, isStable);
+        ? newObjectDots
+        : this.#dotsOfChange(before.object, before.dots, after, isStable);
+    return this.#withDeletions(before.heads, encodeMetadata(dots, this.#tables), isStable);
   }
 
-  #metadataOfChange(
+  #dotsOfChange(
     before: DecodedObject,
     dots: Dots,
     after: DecodedObject,
     isStable: (stamp: Stamp) => boolean,
-  ): Uint8Array {
-    const policy = this.#policy.forObject(after);
-    if (after.uid !== before.uid || after.kind !== before.kind)
-      return encodeMetadata(newObjectDots, this.#tables);
-    return encodeMetadata(diffObjects(before, dots, after, policy, isStable), this.#tables);
+  ): Dots {
+    if (after.uid !== before.uid || after.kind !== before.kind) return newObjectDots;
+    return diffObjects(before, dots, after, this.#policy.forObject(after), isStable);
   }
 
   /** The merge metadata of a merge record, whose dots are all stable. Null if it needs none. */

@@ -250,3 +250,15 @@ export function elementsOf(
     ]),
   );
 }
+
+/** The parts of a node that is not one value. */
+export const divide = (
+  node: TreeNode,
+  shape: Exclude<MergeShape, { readonly kind: 'value' }>,
+  path: string,
+  schema: Schema,
+  rules: PathRules | undefined,
+): Map<string, ShapePart> =>
+  shape.kind === 'fields'
+    ? partsOf(node as FieldsNode, path, schema, rules)
+    : elementsOf(node as ListNode, path, shape.list, rules);

@@ -127,7 +127,7 @@ function readOrFold(reader: JsonReader, schema: Schema, budget: ValueBudget): Tr
   budget.spend();
   let node: TreeNode = NULL;
   const attempt = reader.copy();
-  if (!budget.tryField(() => (node = read(attempt, schema, budget))))
+  if (!budget.tryField(first === '{', () => (node = read(attempt, schema, budget))))
     return { kind: 'bytes', value: Buffer.from(reader.skip()), folded: first === '{' ? 'fields' : 'list' };
   reader.position = attempt.position;
   return node;

@@ -5,7 +5,7 @@ export const limits = {
   values_max: 4_096,
   /**
    * Size of the merge metadata of one write, and of the changes that it lists. An update with more changes
-   * counts as a change of every field.
+   * lists the unchanged fields instead (diff/unchanged-fields.ts).
    */
   changes_bytes_max: 262_144,
   /** Memory that one listed change needs beside its path. */

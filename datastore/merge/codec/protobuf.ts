@@ -181,7 +181,7 @@ function readOrFold(
   // Kubernetes writes all occurrences of a field together.
   if (entries.has(name)) throw new MalformedObject(`${name} occurs twice`);
   const value = reader.skipAll();
-  const fits = budget.tryField(() => {
+  const fits = budget.tryField(type.kind === 'struct', () => {
     for (const occurrences = new WireReader(value); occurrences.next();) {
       budget.spend();
       readField(occurrences, field, entries, budget, depth);

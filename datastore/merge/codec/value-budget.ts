@@ -40,12 +40,14 @@ export class ValueBudget {
 
   /**
    * Reads a field with half of the values that are left, so that some remain for the fields after it.
+   * @param hasNamedFields false for a list. Its elements are never folded in part, because the elements of
+   *   a set are identified by their content
    * @returns false if that is not enough: the field is to be folded
    */
-  tryField(read: () => void): boolean {
-    const reserved = this.#reserved;
+  tryField(hasNamedFields: boolean, read: () => void): boolean {
+    const [reserved, levels] = [this.#reserved, this.#levels];
     this.#reserved = Math.floor((this.#left + reserved) / 2);
-    this.#levels--;
+    this.#levels = hasNamedFields ? levels - 1 : 0;
     try {
       read();
       return true;
@@ -54,7 +56,7 @@ export class ValueBudget {
       throw error;
     } finally {
       this.#reserved = reserved;
-      this.#levels++;
+      this.#levels = levels;
     }
   }
 }

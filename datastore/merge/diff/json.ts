@@ -31,7 +31,6 @@ import type { TreeNode } from '../tree.ts';
 import { FieldGroups } from './field-groups.ts';
 
 const METADATA = 'metadata';
-const IDENTITY: ReadonlySet<string> = new Set(['apiVersion', 'kind', METADATA]);
 /** Bytes of short objects that may be searched through for the ends of their values. */
 const SEARCHED_BYTES_MAX = 2 * 1_048_576;
 const NO_BYTES = new Uint8Array(0);
@@ -87,9 +86,7 @@ export class JsonDiff {
       if (same && independent) return;
       this.#budget.spend();
       const name = nameOf((x ?? y)!);
-      // Only whether it is the same object still matters.
-      if (this.#changes.tooMany && !(path === '' || (path === METADATA && name === 'uid'))) return;
-      if (this.#changes.tooMany && path === '' && !IDENTITY.has(name)) return;
+      if (this.#changes.tooMany) throw new NeedsFullDecode();
       const group = independent ? undefined : fieldGroupOf(name, schema, rules);
       if (group !== undefined) {
         // A field can have the name of a group.

@@ -17,10 +17,11 @@ import { fromUtf8 } from '../codec/utf8.ts';
 import { budgetOfDiff } from '../codec/value-budget.ts';
 import type { ValueBudget } from '../codec/value-budget.ts';
 
-/** Both objects are incomplete: they can only be compared with each other. */
 export interface VersionPair {
   readonly before: DecodedObject;
   readonly after: DecodedObject;
+  /** Equal values are left out of both, so they can only be compared with each other. */
+  readonly isIncomplete?: true;
 }
 
 /** The policy's rules for an object, from its root. */
@@ -71,7 +72,7 @@ export function decodeJsonVersionPair(
     envelope: { tail: new Uint8Array() },
     uid: textAt(tree, 'metadata', 'uid'),
   });
-  return { before: object(first), after: object(second) };
+  return { before: object(first), after: object(second), isIncomplete: true };
 }
 
 function stringAt(text: string, spans: ReadonlyMap<string, TextSpan>, key: string): string {

@@ -35,7 +35,7 @@ export function decodeVersionPair(
   return decodeBoth(before, after);
 }
 
-function decodeBoth(before: Uint8Array, after: Uint8Array): VersionPair | null {
+export function decodeBoth(before: Uint8Array, after: Uint8Array): VersionPair | null {
   const [a, b] = [decode(before), decode(after)];
   return a === null || b === null ? null : { before: a, after: b };
 }

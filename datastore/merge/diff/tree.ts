@@ -7,15 +7,16 @@ import type { Stamp } from '../../base/stamp.ts';
 import type { DecodedObject } from '../codec/types.ts';
 import { limits } from '../codec/limits.ts';
 import { childPath, Dots, sameStamp, SCANNED_PATHS_MAX, STABLE_DOT } from '../dots.ts';
-import { OWN_DOT, replacedObjectDots } from '../merge-metadata.ts';
+import { OWN_DOT } from '../merge-metadata.ts';
 import { PathTree } from '../path-tree.ts';
 import { rulesBelow } from '../policy/compiled-policy.ts';
 import type { CompiledKindPolicy, PathRules } from '../policy/compiled-policy.ts';
 import type { Schema } from '../schema/types.ts';
-import { elementsOf, hasFoldedParts, partsOf, shapeOf } from '../shape.ts';
-import type { MergeShape, ShapePart } from '../shape.ts';
+import { divide, hasFoldedParts, shapeOf } from '../shape.ts';
+import type { ShapePart } from '../shape.ts';
 import { entrySchema, equal, nodeAt } from '../tree.ts';
-import type { FieldsNode, ListNode, TreeNode } from '../tree.ts';
+import type { TreeNode } from '../tree.ts';
+import { listUnchangedFields } from './unchanged-fields.ts';
 
 /** Of an object that the write creates. */
 export const newObjectDots = new Dots(OWN_DOT, OWN_DOT, new Map());
@@ -35,10 +36,19 @@ export function diffObjects(
     const dot = current(old);
     if (!sameStamp(dot, defaultDot)) exceptions.set(path, dot);
   }
-  const changes = new ChangeRecorder(exceptions);
+  const changes = new ChangeRecorder(new Map(exceptions));
   if (policy.merge === 'field') changes.compare('', before.tree, after.tree, after.schema, policy.root);
   else changes.compareFinalizers(before, after, policy.root);
-  return changes.dots(dots.created, defaultDot);
+  return (
+    changes.dots(dots.created, defaultDot) ??
+    listUnchangedFields(
+      before.tree,
+      new Dots(dots.created, defaultDot, exceptions),
+      after.tree,
+      after.schema,
+      policy.root,
+    )
+  );
 }
 
 /** Updates the dots of an object with the changes of one write. */
@@ -47,19 +57,16 @@ export class ChangeRecorder {
   /** The paths in `#dots`, once there are many. */
   #tree: PathTree | null = null;
   #bytes = 0;
-  /**
-   * There are more changes than are listed, or some in a folded field: every field counts as changed, and no
-   * further one is recorded.
-   */
+  /** There are more changes than are listed, or some in a folded field: no further one is recorded. */
   tooMany = false;
 
   constructor(dots: Map<string, Stamp>) {
     this.#dots = dots;
   }
 
-  /** The dots of the object after the write. */
-  dots(created: Stamp, defaultDot: Stamp): Dots {
-    return this.tooMany ? replacedObjectDots(created) : new Dots(created, defaultDot, this.#dots);
+  /** The dots of the object after the write; undefined if there are too many changes. */
+  dots(created: Stamp, defaultDot: Stamp): Dots | undefined {
+    return this.tooMany ? undefined : new Dots(created, defaultDot, this.#dots);
   }
 
   /** For kinds that merge whole: their finalizers are the only fields that need dots. */
@@ -151,14 +158,3 @@ export class ChangeRecorder {
     return !this.tooMany;
   }
 }
-
-const divide = (
-  node: TreeNode,
-  shape: Exclude<MergeShape, { readonly kind: 'value' }>,
-  path: string,
-  schema: Schema,
-  rules: PathRules | undefined,
-): Map<string, ShapePart> =>
-  shape.kind === 'fields'
-    ? partsOf(node as FieldsNode, path, schema, rules)
-    : elementsOf(node as ListNode, path, shape.list, rules);

@@ -249,11 +249,16 @@ class FieldMerger {
   }
 
   /**
-   * Takes the version with the latest change. The dots do not tell whether another head has removed a part,
-   * so every other version is reported.
+   * Takes the version with the latest change. Removing a part leaves no dot, so of the versions whose authors
+   * knew that change the smallest wins, and every other version is reported.
    */
   #folded(path: string, nodes: NodesByHead): TreeNode | undefined {
-    const [winner] = this.#candidates(nodes, (i) => this.#heads[i]!.dots.highestWithin(path));
+    const candidates = this.#candidates(nodes, (i) => this.#heads[i]!.dots.highestWithin(path));
+    const dot = candidates[0]?.dot ?? STABLE_DOT;
+    const sizeOf = ({ node }: FieldCandidate): number => (isFolded(node) ? node.value.length : 0);
+    const [winner] = candidates
+      .filter(({ head }, i) => i === 0 || inContext(this.#heads[head]!.context, dot))
+      .sort((a, b) => sizeOf(a) - sizeOf(b));
     const winnerHead = winner?.head ?? nodes.indexOf(undefined);
     nodes.forEach((node, head) => {
       const isSame =
@@ -261,9 +266,8 @@ class FieldMerger {
       if (!isSame) this.#decide('large', path, winnerHead, { head, node });
     });
     if (winner === undefined) return undefined;
-    this.#dots.set(path, winner.dot);
-    if (this.#foldedDot === null || compareStamps(winner.dot, this.#foldedDot) > 0)
-      this.#foldedDot = winner.dot;
+    this.#dots.set(path, dot);
+    if (this.#foldedDot === null || compareStamps(dot, this.#foldedDot) > 0) this.#foldedDot = dot;
     return winner.node;
   }
 
