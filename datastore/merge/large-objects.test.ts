@@ -345,7 +345,7 @@ describe('an object with more values than are decoded', () => {
     });
   });
 
-  test('is deleted although an update of thousands of fields has kept a finalizer that the deletion knew', () => {
+  test('is deleted although an update of thousands of fields has kept a known finalizer', () => {
     const long = sortedKeys(3_000).map((key) => key.padEnd(100, 'k'));
     const first = head(1, 1, configMap(long, 'a', [field(14, 'f')]), null);
     const update = head(3, 2, configMap(long, 'b', [field(14, 'f')]), first);
@@ -356,7 +356,7 @@ describe('an object with more values than are decoded', () => {
     const object = (value: number) =>
       new Uint8Array(
         Buffer.from(
-          `{"apiVersion":"example.com/v1","kind":"Foo","metadata":{"finalizers":["f"],"name":"x","uid":"1"},` +
+          `{"apiVersion":"example.com/v1","kind":"Foo","metadata":{"finalizers":["f"],"uid":"1"},` +
             `"spec":{"${'n'.repeat(1_000)}":${map(value, keys.slice(0, 300))}}}\n`,
         ),
       );
