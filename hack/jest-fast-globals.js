@@ -6,8 +6,8 @@ import { runInContext } from 'node:vm';
 import { TestEnvironment } from 'jest-environment-node';
 
 const NAMES = `
-  Array ArrayBuffer BigInt Buffer DataView Error Float64Array Int32Array JSON Map Math Number Object Promise Set
-  String Symbol Uint8Array Uint16Array Uint32Array WeakMap`;
+  Array ArrayBuffer BigInt Buffer DataView Error Float64Array Int32Array JSON Map Math Number Object Promise
+  Set String Symbol Uint8Array Uint16Array Uint32Array WeakMap`;
 
 export default class FastGlobals extends TestEnvironment {
   async setup() {
