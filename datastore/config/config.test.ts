@@ -302,14 +302,13 @@ describe('settings', () => {
     ],
     [
       ['--discovery-peers=unix:///a'],
-      '--discovery-peers: unix:///a: replicas reach each other over TCP only',
+      '--discovery-peers: unix:///a: a unix socket has no name to look up',
     ],
     [['--federation-peers=a.example:2380'], 'invalid value "a.example:2380" for flag --federation-peers'],
     [
       ['--dns-servers=dns.example'],
       'invalid value "dns.example" for flag --dns-servers: must be an IP address',
     ],
-    [['--listen-peer-urls=unix://a:1'], 'unix://a:1: replicas reach each other over TCP only'],
     [['--auth-token=none'], 'must be simple, jwt with its options, or empty'],
     [['--auth-token=jwt,pub-key'], 'the options of jwt are pub-key, priv-key, sign-method, ttl'],
     [['--auth-token=jwt,ttl=5'], 'ttl must be a duration'],

@@ -13,7 +13,6 @@ import {
   duration,
   integer,
   list,
-  listenPeerUrls,
   listenUrls,
   logLevel,
   nonEmptyListenUrls,
@@ -59,7 +58,7 @@ export const etcdOptions = {
     },
     listenPeerUrls: {
       name: 'listen-peer-urls',
-      type: listenPeerUrls,
+      type: listenUrls,
       default: DEFAULT_PEER_URL,
       help: 'List of URLs to listen on for peer traffic.',
     },

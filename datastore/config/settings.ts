@@ -12,7 +12,6 @@ import type { OptionValues } from './options.ts';
 import { tlsSettings } from './tls.ts';
 import type { TlsFiles } from './tls.ts';
 import { isLoopback, parseAddress } from './urls.ts';
-import { checkTcp } from './value-types.ts';
 
 /** The members that bootstrap the cluster, and this replica's place among them. */
 interface InitialClusterSettings {
@@ -76,7 +75,6 @@ export function settingsFrom(given: ReadonlyMap<string, string>): Settings {
     values.initialCluster || advertisePeerUrls.map((url) => `${name}=${url}`).join(','),
     values.initialClusterToken,
   );
-  checkTcp(members.flatMap(({ peerUrls }) => peerUrls));
   if (values.orderedWrites && values.linearizableReads === 'local')
     throw new ConfigError('--ordered-writes has no effect with --linearizable-reads=local');
   const dataDir = values.dataDir || `${name}.edgestore`;
@@ -118,7 +116,10 @@ function exposesPeers(
   peerTls: TlsFiles | undefined,
   { peerSecretFile, peerInsecure }: OptionValues,
 ): boolean {
-  const remote = urls.filter((url) => !isLoopback(parseAddress(url).host));
+  const remote = urls.filter((url) => {
+    const { host, path } = parseAddress(url);
+    return path === '' && !isLoopback(host);
+  });
   const mutualTls = peerTls !== undefined && (peerTls.clientCertAuth || peerTls.trustedCaFile !== '');
   const unproven = remote.find((url) => !mutualTls || !url.startsWith('https:'));
   if (unproven !== undefined && peerSecretFile === '' && !peerInsecure)

@@ -124,17 +124,6 @@ export const nonEmptyListenUrls = refined(listenUrls, (addresses, option) => {
   return addresses;
 });
 
-export const listenPeerUrls = refined(listenUrls, (addresses) => {
-  checkTcp(addresses.map(({ url }) => url));
-  return addresses;
-});
-
-/** @throws ConfigError if a URL of a replica is a unix socket */
-export function checkTcp(peerUrls: readonly string[]): void {
-  const socket = peerUrls.find((url) => url.startsWith('unix'));
-  if (socket !== undefined) throw new ConfigError(`${socket}: replicas reach each other over TCP only`);
-}
-
 /** URLs that this replica tells others of. @param form what the error says that they must be */
 export const advertisedUrls = (form: string): ValueType<readonly string[]> =>
   refined(urls, (addresses, option, value) => {
@@ -146,10 +135,11 @@ export const advertisedUrls = (form: string): ValueType<readonly string[]> =>
     return addresses.map(({ url }) => url);
   });
 
-/** URLs of other replicas. */
+/** URLs whose host names stand for other replicas. */
 export const remotePeerUrls = refined(urls, (addresses, option): readonly string[] => {
   try {
-    checkTcp(addresses.map(({ url }) => url));
+    const socket = addresses.find(({ path }) => path !== '');
+    if (socket !== undefined) throw new ConfigError(`${socket.url}: a unix socket has no name to look up`);
     checkHosts(addresses);
   } catch (error) {
     throw new ConfigError(`--${option}: ${(error as Error).message}`);

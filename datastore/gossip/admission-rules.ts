@@ -2,6 +2,7 @@
  * The rules by which a member accepts another's hello. Both sides apply the same rules to each other's hello,
  * so both reject, and each knows the reason. Only pure functions: `admission.ts` does what takes time.
  */
+import { parsePeerUrl } from '../base/peer-url.ts';
 import { timingSafeEqual } from 'node:crypto';
 import type { PeerCertificate } from '../host/host.ts';
 import { slotOf } from '../replica/types.ts';
@@ -49,7 +50,7 @@ export type NamedMember = Pick<PeerAddress, 'name' | 'urls'>;
 /** Whether a certificate is the member's own: it names the member, or the host of one of its peer URLs. */
 export const isCertificateOf = (certificate: PeerCertificate, { name, urls }: NamedMember): boolean =>
   certificate.names(name) ||
-  urls.some((url) => certificate.names(new URL(url).hostname.replace(/^\[|\]$/g, '')));
+  urls.some((url) => certificate.names(parsePeerUrl(url).host));
 
 /**
  * Whether a replica that claims to be `claimed` has shown a certificate that is not this member's.

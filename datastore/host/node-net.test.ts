@@ -2,7 +2,9 @@ import { createConnection } from 'node:net';
 import type { AddressInfo } from 'node:net';
 import { createServer } from 'node:net';
 import { once } from 'node:events';
+import { mkdtemp, rm } from 'node:fs/promises';
 import { get } from 'node:http';
+import { tmpdir } from 'node:os';
 import { afterEach, describe, expect, test } from '@jest/globals';
 import { limits } from '../base/limits.ts';
 import { authority, member, renewed, stranger } from '../testing/certificates.ts';
@@ -70,6 +72,23 @@ describe('links', () => {
     accepted.send(Buffer.from('back'));
     expect(text(await back)).toBe('back');
     expect(accepted.remote).toMatch(/^127\.0\.0\.1:\d+$/);
+  });
+
+  test.each(['unix', 'unixs'])('connect through a socket file (%s)', async (scheme) => {
+    const dir = await mkdtemp(`${tmpdir()}/peer-`);
+    stops.push(() => rm(dir, { recursive: true }));
+    const url = `${scheme}://${dir}/socket:1`;
+    const network = secure({ ...member, ca: authority, requireClientCert: true });
+    const { promise: accepted, resolve } = Promise.withResolvers<Link>();
+    const listener = await network.listen(url, resolve);
+    stops.push(() => listener.close());
+    const dialled = await network.dial(`${url}/?proof=1`);
+    dialled.send(Buffer.from('hello'));
+    expect(text(await received(await accepted))).toBe('hello');
+    expect(await accepted).toMatchObject({ path: '/?proof=1', proven: scheme === 'unixs' });
+    const distrusting = secure({ ...member }).dial(url);
+    if (scheme === 'unixs') await expect(distrusting).rejects.toThrow(/certificate/);
+    else await distrusting;
   });
 
   // The kernel rejects a broadcast address already during connect(), as it does any address when the

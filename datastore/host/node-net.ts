@@ -2,14 +2,18 @@ import { createServer } from 'node:http';
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import { createServer as createTlsServer } from 'node:https';
 import type { Server as TlsServer } from 'node:https';
-import { isIPv6 } from 'node:net';
-import type { AddressInfo, LookupFunction, Socket } from 'node:net';
-import { checkServerIdentity, TLSSocket } from 'node:tls';
+import { connect, isIPv6 } from 'node:net';
+import type { AddressInfo, ListenOptions, LookupFunction, Socket } from 'node:net';
+import { checkServerIdentity, connect as connectTls, TLSSocket } from 'node:tls';
+import type { ConnectionOptions } from 'node:tls';
 import { WebSocket, WebSocketServer } from 'ws';
+import type { ClientOptions } from 'ws';
 import { limits } from '../base/limits.ts';
+import { parsePeerUrl } from '../base/peer-url.ts';
 import type { Clock, Link, Network, PeerCertificate, Resolver } from './host.ts';
 import { NodeLink } from './node-link.ts';
 import { nodeResolver } from './node-resolver.ts';
+import { removeSocket } from './socket-file.ts';
 import { UnprovenSockets } from './unproven-sockets.ts';
 
 /** The TLS settings of peer connections, for both roles. Certificates and keys are PEM texts. */
@@ -67,8 +71,8 @@ const ATTEMPT_MS = 1_500;
 const TURNS_MAX = 1_024;
 
 /**
- * Links over WebSockets, with TLS for https URLs. Messages are not compressed: permessage-deflate needs
- * twelve times the CPU.
+ * Links over WebSockets, with TLS for https and unixs URLs. Messages are not compressed: permessage-deflate
+ * needs twelve times the CPU.
  */
 export function nodeNetwork(options: NodeNetworkOptions): NodeNetwork {
   let tls = options.tls ?? {};
@@ -93,14 +97,18 @@ export function nodeNetwork(options: NodeNetworkOptions): NodeNetwork {
 
   return {
     async dial(url, address) {
-      const { socketUrl, secure, host } = parsePeerUrl(url);
-      const to = address === undefined ? await addresses(host) : [address];
+      const { secure, host, port, socketPath, target } = parsePeerUrl(url);
+      const authority = `${isIPv6(host) ? `[${host}]` : host}:${port}`;
+      const route =
+        socketPath === null
+          ? reaching(address === undefined ? await addresses(host) : [address])
+          : throughFile(socketPath, secure);
       return new Promise((resolve, reject) => {
-        const socket = new WebSocket(socketUrl, {
+        const socket = new WebSocket(`${secure ? 'wss' : 'ws'}://${authority}${target}`, {
           perMessageDeflate: false,
           maxPayload,
           handshakeTimeout: options.dialTimeoutMs ?? 5_000,
-          ...reaching(to),
+          ...route,
           ...(secure ? { ...material(tls), ...tls.outgoing, generateMask } : {}),
         });
         // The listener stays: an error without one would end the process.
@@ -112,13 +120,12 @@ export function nodeNetwork(options: NodeNetworkOptions): NodeNetwork {
             socket.terminate();
             return reject(new Error("the peer's certificate is not accepted"));
           }
-          const { host: remote, pathname, search } = new URL(socketUrl);
           const certificate = certificateOf(connection, tls);
           resolve(
             new NodeLink(socket, {
               socket: connection,
-              remote,
-              path: pathname + search,
+              remote: socketPath ?? authority,
+              path: target,
               certificate,
               keepalive,
             }),
@@ -128,7 +135,7 @@ export function nodeNetwork(options: NodeNetworkOptions): NodeNetwork {
     },
 
     async listen(url, onLink) {
-      const { host, port, secure } = parsePeerUrl(url);
+      const { host, port, secure, socketPath } = parsePeerUrl(url);
       const server = secure ? createTlsServer(serverMaterial(tls), refuse) : createServer(refuse);
       if (secure) {
         secured.add(server as TlsServer);
@@ -141,7 +148,8 @@ export function nodeNetwork(options: NodeNetworkOptions): NodeNetwork {
         });
       }
       const unproven = new UnprovenSockets(options.clock);
-      server.on('connection', (socket: Socket) => unproven.add(socket));
+      // The permissions of a socket file keep strangers out, and its connections have no addresses.
+      if (socketPath === null) server.on('connection', (socket: Socket) => unproven.add(socket));
       const sockets = new WebSocketServer({
         noServer: true,
         perMessageDeflate: false,
@@ -152,7 +160,7 @@ export function nodeNetwork(options: NodeNetworkOptions): NodeNetwork {
         sockets.handleUpgrade(request, socket, head, (webSocket) => {
           const link = new NodeLink(webSocket, {
             socket,
-            remote: `${socket.remoteAddress}:${socket.remotePort}`,
+            remote: socketPath ?? `${socket.remoteAddress}:${socket.remotePort}`,
             path: request.url ?? '/',
             certificate: certificateOf(socket, tls),
             keepalive,
@@ -161,11 +169,10 @@ export function nodeNetwork(options: NodeNetworkOptions): NodeNetwork {
           onLink(link);
         });
       });
-      await listening(server, port, host);
-      const bound = new URL(url);
-      bound.port = String((server.address() as AddressInfo).port);
+      if (socketPath !== null) await removeSocket(socketPath);
+      await listening(server, socketPath === null ? { port, host } : { path: socketPath });
       return {
-        url: bound.origin,
+        url: socketPath === null ? withPort(url, (server.address() as AddressInfo).port) : url,
         async close() {
           secured.delete(server as TlsServer);
           const closed = new Promise<void>((resolve) => server.close(() => resolve()));
@@ -204,19 +211,11 @@ function reaching(addresses: readonly string[]): {
   };
 }
 
-/** Splits a peer URL: http or https, with a host and a port. */
-function parsePeerUrl(url: string): { socketUrl: string; host: string; port: number; secure: boolean } {
-  const { protocol, hostname, port, host, pathname, search } = new URL(url);
-  if (protocol !== 'http:' && protocol !== 'https:')
-    throw new Error(`peer URL ${url}: http or https expected`);
-  const secure = protocol === 'https:';
-  return {
-    socketUrl: `${secure ? 'wss' : 'ws'}://${host}${pathname}${search}`,
-    host: hostname.replace(/^\[|\]$/g, ''),
-    port: port === '' ? (secure ? 443 : 80) : Number(port),
-    secure,
-  };
-}
+/** Options for a WebSocket that connect it to a socket file. */
+const throughFile = (path: string, secure: boolean): ClientOptions => ({
+  createConnection: ((options: ConnectionOptions) =>
+    secure ? connectTls({ ...options, path }) : connect(path)) as typeof connect,
+});
 
 /** The other side's certificate, which has been verified; null unless both sides must have one. */
 function certificateOf(socket: Socket, { requireClientCert }: TlsMaterial): PeerCertificate | null {
@@ -257,10 +256,16 @@ function refuse(_request: IncomingMessage, response: ServerResponse): void {
     .end('this port accepts only EdgeStore peers (WebSocket)\n');
 }
 
-function listening(server: Server | TlsServer, port: number, host: string): Promise<void> {
+function withPort(url: string, port: number): string {
+  const bound = new URL(url);
+  bound.port = String(port);
+  return bound.origin;
+}
+
+function listening(server: Server | TlsServer, address: ListenOptions): Promise<void> {
   return new Promise((resolve, reject) => {
     server.once('error', reject);
-    server.listen(port, host, () => {
+    server.listen(address, () => {
       server.off('error', reject);
       resolve();
     });

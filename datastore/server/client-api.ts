@@ -1,9 +1,10 @@
 /** Creates the server for the client URLs. */
-import { lstat, readFile, rm } from 'node:fs/promises';
+import { readFile } from 'node:fs/promises';
 import type { Backend } from '../api/backend.ts';
 import { ConnectionShedder } from '../api/grpc/connection-shedder.ts';
 import { ApiServer } from '../api/server.ts';
 import { EDGESTORE_VERSION, ETCD_API_LEVEL } from '../config/version.ts';
+import { removeSocket } from '../host/socket-file.ts';
 import type { Telemetry } from '../telemetry/telemetry.ts';
 import { LinearizableKv } from '../txn/linearizable-kv.ts';
 import { AdminAccess, readAdminToken } from './admin-access.ts';
@@ -71,10 +72,4 @@ export function backendOf(
     maintenance: store.maintenance,
     serving,
   };
-}
-
-/** Removes a socket file that a dead process has left. Any other file stays, and listening there fails. */
-async function removeSocket(path: string): Promise<void> {
-  const found = await lstat(path).catch(() => undefined);
-  if (found?.isSocket() === true) await rm(path, { force: true });
 }
