@@ -69,6 +69,11 @@ const SLACK_BYTES = 65_536;
 const ATTEMPT_MS = 1_500;
 /** The number of host names whose attempts are counted. */
 const TURNS_MAX = 1_024;
+/** The HTTP status for a client certificate that is not accepted, as in nginx. */
+const BAD_CERTIFICATE = 495;
+/** Begins with the text of etcd, for which runbooks search. */
+const REJECTED =
+  "remote error: tls: bad certificate: the peer does not accept this replica's certificate; its log says why";
 
 /**
  * Links over WebSockets, with TLS for https and unixs URLs. Messages are not compressed: permessage-deflate
@@ -113,6 +118,10 @@ export function nodeNetwork(options: NodeNetworkOptions): NodeNetwork {
         });
         // The listener stays: an error without one would end the process.
         socket.on('error', reject);
+        socket.once('unexpected-response', (_request, { statusCode }) => {
+          reject(new Error(statusCode === BAD_CERTIFICATE ? REJECTED : `unexpected HTTP status ${statusCode}`));
+          socket.terminate();
+        });
         let connection: Socket;
         socket.once('upgrade', (response) => (connection = response.socket));
         socket.once('open', () => {
@@ -137,6 +146,8 @@ export function nodeNetwork(options: NodeNetworkOptions): NodeNetwork {
     async listen(url, onLink) {
       const { host, port, secure, socketPath } = parsePeerUrl(url);
       const server = secure ? createTlsServer(serverMaterial(tls), refuse) : createServer(refuse);
+      /** Connections whose certificate is valid but not accepted. */
+      const rejected = new WeakSet<Socket>();
       if (secure) {
         secured.add(server as TlsServer);
         // Before Node's own listener closes the socket, which then has no address.
@@ -144,7 +155,7 @@ export function nodeNetwork(options: NodeNetworkOptions): NodeNetwork {
           tls.onFailure?.(error, socket),
         );
         server.on('secureConnection', (socket: TLSSocket) => {
-          if (tls.accepts?.(socket) === false) socket.destroy();
+          if (tls.accepts?.(socket) === false) rejected.add(socket);
         });
       }
       const unproven = new UnprovenSockets(options.clock);
@@ -157,6 +168,7 @@ export function nodeNetwork(options: NodeNetworkOptions): NodeNetwork {
         clientTracking: true,
       });
       server.on('upgrade', (request: IncomingMessage, socket: Socket, head: Buffer) => {
+        if (rejected.has(socket)) return rejectCertificate(socket);
         sockets.handleUpgrade(request, socket, head, (webSocket) => {
           const link = new NodeLink(webSocket, {
             socket,
@@ -247,6 +259,12 @@ const serverMaterial = (tls: TlsMaterial) => ({
  */
 function generateMask(mask: Buffer): void {
   mask.fill(0);
+}
+
+/** Node cannot send a TLS alert after the handshake, so the reason is given as the answer to the upgrade. */
+function rejectCertificate(socket: Socket): void {
+  socket.on('error', () => {});
+  socket.end(`HTTP/1.1 ${BAD_CERTIFICATE} Bad Certificate\r\nconnection: close\r\n\r\n`, () => socket.destroy());
 }
 
 /** Answers an ordinary HTTP request on the peer port. */

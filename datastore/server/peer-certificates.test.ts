@@ -153,7 +153,7 @@ test('a peer whose common name is not allowed gets no link, whichever side dials
     // With --peer-client-cert-file, that certificate counts.
     await (await network('stranger', [], 'member')).dial(listener.url);
     await expect((await network('member', [], 'stranger')).dial(listener.url)).rejects.toThrow();
-    await expect(stranger.dial(listener.url)).rejects.toThrow();
+    await expect(stranger.dial(listener.url)).rejects.toThrow('remote error: tls: bad certificate');
     await expect(strict.dial(other.url)).rejects.toThrow('certificate is not accepted');
   } finally {
     await listener.close();
