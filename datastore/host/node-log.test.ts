@@ -18,11 +18,12 @@ function capture(level?: Level): { log: JsonLog; lines: Record<string, unknown>[
   };
 }
 
-test('a line is a JSON object that begins with level, ts and msg', () => {
+test('a line is a JSON object that begins with level, ts, caller and msg', () => {
   const { log, raw } = capture();
   log.info('ready to serve', { port: 2379 });
-  expect(raw).toEqual([
-    '{"level":"info","ts":"2023-11-14T22:13:20.000Z","msg":"ready to serve","port":2379}\n',
+  expect(raw.map((line) => line.replace(/\.ts:\d+/, '.ts:N'))).toEqual([
+    '{"level":"info","ts":"2023-11-14T22:13:20.000Z","caller":"host/node-log.test.ts:N",' +
+      '"msg":"ready to serve","port":2379}\n',
   ]);
 });
 

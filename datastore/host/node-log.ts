@@ -1,3 +1,4 @@
+import { getCallSites } from 'node:util';
 import type { Clock } from './host.ts';
 import type { LogFields, Level, Logger } from './log.ts';
 
@@ -17,9 +18,9 @@ export interface JsonLog extends Logger {
 }
 
 /**
- * Logs one JSON object per line, with the keys of etcd's logger (zap): `level`, `ts`, `msg`, then the fields.
- * So tools that collect etcd's logs can read them. A field with one of these names gets a trailing
- * underscore.
+ * Logs one JSON object per line, with the keys of etcd's logger (zap): `level`, `ts`, `caller`, `msg`, then
+ * the fields. So tools that collect etcd's logs can read them. A field with one of these names gets a
+ * trailing underscore.
  */
 export function jsonLog(options: JsonLogOptions): JsonLog {
   const write = options.write ?? ((line: string) => void process.stderr.write(line));
@@ -28,7 +29,8 @@ export function jsonLog(options: JsonLogOptions): JsonLog {
   const make = (bound: LogFields): JsonLog => {
     const log = (level: Level, message: string, fields?: LogFields): void => {
       if (rank[level] < filter.rank) return;
-      write(formatLine(level, options.clock.wallMs(), message, { ...bound, ...fields }));
+      const ts = new Date(options.clock.wallMs()).toISOString();
+      write(formatLine({ level, ts, caller: caller(), msg: message }, { ...bound, ...fields }));
     };
     return {
       debug: (message, fields) => log('debug', message, fields),
@@ -44,14 +46,21 @@ export function jsonLog(options: JsonLogOptions): JsonLog {
   return make({});
 }
 
-function formatLine(level: Level, wallMs: number, message: string, fields: LogFields): string {
-  const line: Record<string, unknown> = { level, ts: new Date(wallMs).toISOString(), msg: message };
+/** Where the logger was called, as `folder/file:line`. */
+function caller(): string {
+  // The frames before it are this function, `log` and the method of the level.
+  const site = getCallSites(4)[3];
+  return site === undefined ? 'unknown' : `${site.scriptName.split('/').slice(-2).join('/')}:${site.lineNumber}`;
+}
+
+function formatLine(head: LogFields, fields: LogFields): string {
+  const line: Record<string, unknown> = { ...head };
   for (const [name, value] of Object.entries(fields)) line[name in line ? `${name}_` : name] = plain(value);
   try {
     return `${JSON.stringify(line, (_, value: unknown) => plain(value))}\n`;
   } catch (error) {
     // A field with a cycle must not end the process.
-    return `${JSON.stringify({ level, ts: line.ts, msg: message, unloggable: String(error) })}\n`;
+    return `${JSON.stringify({ ...head, unloggable: String(error) })}\n`;
   }
 }
 

@@ -6,12 +6,12 @@ export interface LogSink {
   close(): void;
 }
 
-/** Turns a JSON line into zap's console format, as etcd has it: time, level, message, fields. */
+/** Turns a JSON line into zap's console format, as etcd has it: time, level, caller, message, fields. */
 export function consoleLine(json: string): string {
   try {
-    const { level, ts, msg, ...fields } = JSON.parse(json) as Record<string, unknown>;
+    const { level, ts, caller, msg, ...fields } = JSON.parse(json) as Record<string, unknown>;
     const rest = Object.keys(fields).length === 0 ? '' : `\t${JSON.stringify(fields)}`;
-    return `${String(ts)}\t${String(level)}\t${String(msg)}${rest}\n`;
+    return `${String(ts)}\t${String(level)}\t${String(caller)}\t${String(msg)}${rest}\n`;
   } catch {
     return json;
   }

@@ -128,9 +128,10 @@ export function logMessages(): Map<string, string> {
       `<!-- Generated from the sources by npm run generate. Do not edit. -->
 # Log messages
 
-Replicas and the operator log to stderr, one JSON object per line, with the keys of etcd: \`level\`, \`ts\`
-and \`msg\`, then the fields of the message. \`msg\` is always one of the constant texts below; everything
-that varies is in the fields. \`--log-level\` sets the lowest level that is logged, by default \`info\`.
+Replicas and the operator log to stderr, one JSON object per line, with the keys of etcd: \`level\`, \`ts\`,
+\`caller\` and \`msg\`, then the fields of the message. \`caller\` is a file and a line; in a release, that is
+a compiled file. \`msg\` is always one of the constant texts below; everything that varies is in the fields.
+\`--log-level\` sets the lowest level that is logged, by default \`info\`.
 
 The component is the folder whose code logs the message.
 
