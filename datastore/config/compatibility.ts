@@ -35,12 +35,6 @@ export const ignoredOptions: readonly Option[] = [
     '10000',
     'The size of the journal determines when a snapshot is made.',
   ),
-  ignored(
-    'warning-unary-request-duration',
-    duration(),
-    '300ms',
-    'Slow requests are not logged. --metrics extensive has histograms of latency.',
-  ),
   ignored('wal-dir', text, '', 'The journal is in --data-dir.'),
   ignored('heartbeat-interval', integer(), '100', NO_RAFT),
   ignored('election-timeout', integer(), '1000', NO_RAFT),

@@ -245,5 +245,13 @@ export const etcdOptions = {
       default: 'json',
       help: 'Log format: json or console.',
     },
+    slowRequestMs: {
+      name: 'warning-unary-request-duration',
+      type: duration(),
+      default: '300ms',
+      help: `
+        Requests that take longer are logged as 'request stats', at most one a second. Streams, locks and
+        elections are not. 0 disables it.`,
+    },
   }),
 };

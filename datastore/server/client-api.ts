@@ -11,6 +11,7 @@ import { AdminAccess, readAdminToken } from './admin-access.ts';
 import { adminRoutes } from './admin-routes.ts';
 import { metricsHandler } from './replica-metrics.ts';
 import type { ReplicaParts } from './replica-parts.ts';
+import { loggingSlowRequests } from './slow-requests.ts';
 
 export function createClientApi(parts: ReplicaParts, telemetry: Telemetry): ApiServer {
   const { settings, host, log, auth } = parts;
@@ -34,7 +35,7 @@ export function createClientApi(parts: ReplicaParts, telemetry: Telemetry): ApiS
       cluster: ETCD_API_LEVEL.replace(/\d+$/, '0'),
       edgestore: EDGESTORE_VERSION,
     },
-    observer: telemetry.calls,
+    observer: loggingSlowRequests(telemetry.calls, settings.slowRequestMs, host.clock, log),
     metrics: metricsHandler(telemetry, log),
     clientAdmin: adminRoutes(parts, shedder, access, hasAdminUrls ? 'client-local' : 'client'),
     admin: adminRoutes(parts, shedder, access, 'admin'),

@@ -53,18 +53,19 @@ function serveCall(
 ): void {
   const startMs = clock.monotonicMs();
   observer.started(method);
+  // As in etcd, a certificate does not authenticate here: browsers add it to the requests of any page.
+  const client = { ...clientInfoOf(request.socket), commonName: null };
   const call = new GatewayCall({
     method,
     metadata: metadataOf(request),
-    // As in etcd, a certificate does not authenticate here: browsers add it to the requests of any page.
-    client: { ...clientInfoOf(request.socket), commonName: null },
+    client,
     response,
     schema: descriptor.output,
     slices,
     memory,
     disconnect: () => request.socket.destroy(),
     soon: (fn) => clock.soon(fn),
-    onEnded: ({ code }) => observer.handled(method, code, (clock.monotonicMs() - startMs) / 1_000),
+    onEnded: ({ code }) => observer.handled(method, code, (clock.monotonicMs() - startMs) / 1_000, client),
     onUnexpected: (error) => logUnexpected(log, method, error),
   });
   const refused = refusal(method);

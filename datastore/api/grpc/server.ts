@@ -83,7 +83,7 @@ export class GrpcServer {
       pending: (call) => void this.#pending.add(call),
       ended: (call, status, seconds) => {
         this.#pending.delete(call);
-        observer.handled(call.method, status.code, seconds);
+        observer.handled(call.method, status.code, seconds, call.client);
       },
       sent: (call, bytes) => observer.sent(call.method, bytes),
       received: (call, bytes) => observer.received(call.method, bytes),

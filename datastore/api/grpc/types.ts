@@ -64,7 +64,7 @@ export type Method = MethodSignature &
 /** Observes every call, for metrics. Called synchronously on the hot path: keep it short. */
 export interface CallObserver {
   started(method: MethodSignature): void;
-  handled(method: MethodSignature, code: Code, seconds: number): void;
+  handled(method: MethodSignature, code: Code, seconds: number, client?: ClientInfo): void;
   received(method: MethodSignature, bytes: number): void;
   sent(method: MethodSignature, bytes: number): void;
 }
