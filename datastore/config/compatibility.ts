@@ -119,6 +119,16 @@ export const ignoredOptions: readonly Option[] = [
   ),
 ];
 
+/** What etcd 3.7 logs about these options. A command line that has them will not start later versions. */
+export const deprecationNotices: ReadonlyMap<string, string> = new Map([
+  ['max-snapshots', '--max-snapshots is deprecated in 3.6 and will be decommissioned in 3.8'],
+  [
+    'v2-deprecation',
+    '--v2-deprecation is deprecated and scheduled for removal in v3.8. The default value is enforced, ' +
+      'ignoring user input',
+  ],
+]);
+
 /** The start fails if one of them is given, unless it has its default value. */
 export const unsupportedOptions: readonly Option[] = [
   unsupported('unsafe-no-fsync', boolean, 'false', 'Every acknowledged write is on stable storage.'),

@@ -348,7 +348,7 @@ describe('sources of options', () => {
       { ETCD_DATA_DIR: '/d', ETCD_PRE_VOTE: 'true' },
     );
     expect(s).toMatchObject({ name: 'a', dataDir: '/d' });
-    expect(withoutEffect).toEqual(['experimental-gone', 'heartbeat-interval', 'pre-vote']);
+    expect(withoutEffect).toEqual({ 'experimental-gone': null, 'heartbeat-interval': 10, 'pre-vote': 'true' });
   });
 
   test('a config file replaces flags and environment', () => {

@@ -3,6 +3,7 @@ import { ignoredOptions } from './compatibility.ts';
 import { ConfigError } from './errors.ts';
 import { environmentName } from './option.ts';
 import { fromEnvironment, fromFile, fromFlags } from './sources.ts';
+import type { GivenOptions } from './sources.ts';
 import { settingsFrom } from './settings.ts';
 import type { Settings } from './settings.ts';
 
@@ -10,8 +11,8 @@ export interface StartConfiguration {
   readonly settings: Settings;
   /** The options that were given, by name, as text. */
   readonly given: ReadonlyMap<string, string>;
-  /** Names of given options that have no effect. */
-  readonly withoutEffect: readonly string[];
+  /** Given options that have no effect, with their values; null for those that etcd has removed. */
+  readonly withoutEffect: Readonly<Record<string, string | number | null>>;
   /** To be logged once logging works. */
   readonly warnings: readonly string[];
   /** Path of the config file, if there is one. */
@@ -48,15 +49,24 @@ export function configure(
     for (const [name, value] of flags.values) given.values.set(name, value);
     for (const name of flags.ignored) given.ignored.add(name);
   }
-  const ignored = ignoredOptions.map(({ name }) => name).filter((name) => given.values.has(name));
   return {
     type: 'serve',
     settings: settingsFrom(given.values),
     given: given.values,
-    withoutEffect: [...ignored, ...given.ignored].sort(),
+    withoutEffect: withoutEffect(given),
     warnings: given.warnings,
     configFile,
   };
+}
+
+function withoutEffect({ values, ignored }: GivenOptions): StartConfiguration['withoutEffect'] {
+  const options: Record<string, string | number | null> = {};
+  for (const { name, type } of ignoredOptions) {
+    const text = values.get(name);
+    if (text !== undefined) options[name] = type.syntax === 'integer' ? Number(type.parse(text, name)) : text;
+  }
+  for (const name of ignored) options[name] = null;
+  return options;
 }
 
 function contents(path: string, readText: (path: string) => string): string {

@@ -1,4 +1,5 @@
 /** `edgestore serve`: runs one replica as a process, with its log and signals. */
+import { deprecationNotices } from '../config/compatibility.ts';
 import type { StartConfiguration } from '../config/config.ts';
 import { EDGESTORE_VERSION, ETCD_API_LEVEL } from '../config/version.ts';
 import type { Timer } from '../host/host.ts';
@@ -187,8 +188,10 @@ function logConfiguration(log: Logger, configuration: StartConfiguration): void 
   if (configFile !== undefined)
     log.info('using the config file; flags and environment variables are ignored', { path: configFile });
   for (const warning of warnings) log.warn('check the environment variables', { warning });
-  if (withoutEffect.length > 0)
+  if (Object.keys(withoutEffect).length > 0)
     log.info('some options have no effect in EdgeStore', { options: withoutEffect });
+  for (const [name, notice] of deprecationNotices)
+    if (name in withoutEffect) log.warn('etcd has deprecated an option', { notice });
 }
 
 const stackOf = (error: unknown): string | undefined => (error instanceof Error ? error.stack : undefined);

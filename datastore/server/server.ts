@@ -198,6 +198,8 @@ async function start(
         admin: settings.listenAdminUrls,
         certificates: clientCertificates,
       });
+      for (const { url, tls } of [...settings.listenClientUrls, ...settings.listenClientHttpUrls])
+        log.info('serving client traffic', { url, tls });
     },
     async drain() {
       serving.stop();
