@@ -4,6 +4,8 @@ import { ConfigError } from './errors.ts';
 import { parseAddress } from './urls.ts';
 import { limits } from '../base/limits.ts';
 
+export const DEFAULT_CLUSTER_TOKEN = 'etcd-cluster';
+
 /** A member that --initial-cluster lists. */
 export interface InitialMember {
   readonly name: string;

@@ -3,6 +3,7 @@
  * field of `Settings` that holds the value.
  */
 import { limits } from '../base/limits.ts';
+import { DEFAULT_CLUSTER_TOKEN } from './cluster.ts';
 import { grouped } from './option.ts';
 import { tlsOptions } from './tls-options.ts';
 import { userOptions } from './user-options.ts';
@@ -96,7 +97,7 @@ export const etcdOptions = {
     initialClusterToken: {
       name: 'initial-cluster-token',
       type: text,
-      default: 'etcd-cluster',
+      default: DEFAULT_CLUSTER_TOKEN,
       help: `
         Initial cluster token. It is part of the cluster ID, so that clusters with different tokens cannot
         connect to each other by mistake.`,

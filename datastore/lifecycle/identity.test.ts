@@ -11,6 +11,7 @@ import { logId } from '../replica/types.ts';
 import { MemoryDisk } from '../testing/memory-disk.ts';
 import { MemoryNames } from '../testing/memory-names.ts';
 import { MemoryNet } from '../testing/memory-net.ts';
+import { TOKEN_DIFFERS } from '../membership/join-requests.ts';
 import { SimClock } from '../testing/sim-clock.ts';
 import { SimRandom } from '../testing/sim-random.ts';
 
@@ -25,6 +26,7 @@ const member = (slot: number) => ({
 async function joinFixture(): Promise<{
   clock: SimClock;
   disk: MemoryDisk;
+  net: MemoryNet;
   asked: number[];
   answers: (JoinResult | null)[];
   start: () => ReturnType<ReturnType<typeof identify>>;
@@ -81,7 +83,7 @@ async function joinFixture(): Promise<{
     );
   };
   const identified = identifier(['r0', 'r1']);
-  return { clock, disk, asked, answers, identified, identifier, start: () => identified(null, null) };
+  return { clock, disk, net, asked, answers, identified, identifier, start: () => identified(null, null) };
 }
 
 test('a replica that dies before its identity is durable asks with the same incarnation again', async () => {
@@ -112,4 +114,17 @@ test('after a quarantine the replica asks the last known members, not the initia
     const { incarnation, membership } = await clock.wait(identifier(initial)(null, null), 60_000);
     expect([initial, asked, membership.configuration.members.length]).toEqual([initial, [incarnation], 2]);
   }
+});
+
+test('a member that does not know the cluster token is overruled by one that does', async () => {
+  const { clock, net, answers, identifier } = await joinFixture();
+  const refusal = { reason: TOKEN_DIFFERS, clusterId: 'c1', id: 0n, slot: 0, configuration: null };
+  const bytes = encodeJoinResponse({ ...refusal, result: 'refused' });
+  await net.machine('r2').listen('http://r2:2380', (link) => {
+    link.onMessage = () => link.send(encodeMessage({ type: 'joined', bytes }));
+  });
+  answers.push('retry', 'joined');
+  const start = identifier(['r0', 'r1', 'r2']);
+  expect((await clock.wait(start(null, null), 60_000)).membership.id).toBe(2n);
+  await expect(clock.wait(start(null, null), 60_000)).rejects.toThrow(TOKEN_DIFFERS);
 });

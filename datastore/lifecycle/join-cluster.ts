@@ -16,6 +16,7 @@ import type { Host } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
 import { decodeJoinResponse, encodeJoinRequest } from '../membership/codec.ts';
 import type { JoinResponse } from '../membership/codec.ts';
+import { TOKEN_DIFFERS } from '../membership/join-requests.ts';
 import { incarnationOf, slotOf } from '../replica/types.ts';
 import type { Store } from '../store/store.ts';
 import { createMarker } from './quarantine.ts';
@@ -74,8 +75,11 @@ export async function joinCluster(
     const responses = await Promise.all(
       (await addresses()).slice(0, REQUESTS_MAX).map((address) => send(host, address, request)),
     );
+    const answers = responses.filter((r): r is JoinResponse => !(r instanceof Error));
+    // A member that has joined without the cluster token does not know it, so the other members decide.
+    const informed = answers.filter(({ reason }) => reason !== TOKEN_DIFFERS);
     const withResult = (result: JoinResponse['result']): JoinResponse | undefined =>
-      responses.find((r): r is JoinResponse => !(r instanceof Error) && r.result === result);
+      (informed.length > 0 ? informed : answers).find((answer) => answer.result === result);
     const refused = withResult('refused');
     if (refused !== undefined) throw new ConfigError(`the cluster rejected this replica: ${refused.reason}`);
     const accepted = withResult('joined') ?? withResult('bootstrap');

@@ -134,7 +134,7 @@ export function mergeViews(a: Configuration, b: Configuration): Configuration {
 export const settleLogs: ConfigurationChange = (from) =>
   from.number > 0 || from.members.some((m) => m.log === null) ? null : { ...from, number: 1 };
 
-const sameUrls = (a: readonly string[], b: readonly string[]): boolean =>
+export const sameUrls = (a: readonly string[], b: readonly string[]): boolean =>
   a.length === b.length && [...a].sort().every((url, i) => url === [...b].sort()[i]);
 
 /** The lowest slot from `base` on that neither a member nor a removed log has. */

@@ -1,15 +1,16 @@
 import { errTimeout, EtcdError } from '../base/errors.ts';
+import { DEFAULT_CLUSTER_TOKEN } from '../config/cluster.ts';
 import { logId, logName } from '../replica/types.ts';
 import type { LogId } from '../replica/types.ts';
 import type { JoinRequest, JoinResponse, JoinResult } from './codec.ts';
-import { isLeftBehind, isRemoved, joining, memberFor, voters } from './configuration.ts';
+import { isLeftBehind, isRemoved, joining, memberFor, sameUrls, voters } from './configuration.ts';
 import type { Configuration, ConfigurationChange, ConfiguredMember } from './configuration.ts';
 
 export interface JoinEnvironment {
   readonly clusterId: string;
   /** This replica's member id. */
   readonly self: bigint;
-  /** The joiner must send the same cluster token. */
+  /** This replica's --initial-cluster-token. */
   readonly token: string;
   /** Whether this replica has the cluster's data, so that it may speak for the cluster. */
   readonly ready: boolean;
@@ -26,6 +27,8 @@ export interface JoinEnvironment {
 
 /** The command that removes members whose disks are lost, if no majority is left. */
 export const FORCE_REMOVE = 'edgestore member force-remove';
+
+export const TOKEN_DIFFERS = 'cluster token differs: check --initial-cluster-token';
 
 /** Decides about a replica that asks to join the cluster. */
 export async function decideJoin(env: JoinEnvironment, request: JoinRequest): Promise<JoinResponse> {
@@ -61,10 +64,20 @@ function respond(
   return { result, reason, clusterId, id: member?.id ?? 0n, slot: member?.slot ?? 0, configuration };
 }
 
+/**
+ * Whether the joiner means this cluster. The token only prevents mistakes. `etcdctl member add` does not
+ * print it, because etcd needs it only for a new cluster. So a listed member may come without it.
+ */
+function belongsHere({ token, clusterId, configuration }: JoinEnvironment, request: JoinRequest): boolean {
+  if (request.token === token || request.clusterId === clusterId) return true;
+  const member = memberFor(configuration, request);
+  if (member === undefined || !sameUrls(member.peerURLs, request.peerURLs)) return false;
+  return member.name === '' || request.token === DEFAULT_CLUSTER_TOKEN;
+}
+
 async function decide(env: JoinEnvironment, request: JoinRequest): Promise<JoinResponse> {
   const { configuration, clusterId } = env;
-  if (request.token !== env.token)
-    return respond(env, 'refused', 'cluster token differs: check --initial-cluster-token');
+  if (!belongsHere(env, request)) return respond(env, 'refused', TOKEN_DIFFERS);
   if (request.clusterId !== '' && request.clusterId !== clusterId)
     return respond(
       env,

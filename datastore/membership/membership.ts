@@ -41,7 +41,7 @@ export interface MembershipPorts {
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Logger;
-  /** The cluster token (`--initial-cluster-token`); a joiner must send the same one. */
+  /** The cluster token (`--initial-cluster-token`); see `belongsHere` in join-requests.ts. */
   readonly token: string;
   /** Keeps the encoded state in the journal. Resolves when it is durable. */
   persist(body: Uint8Array): Promise<void>;
