@@ -11,7 +11,7 @@ import { emptyStats } from './types.ts';
 import type { LinearizableReads } from './types.ts';
 import { ReadBarrier } from './read-barrier.ts';
 import type { Session } from './session.ts';
-import { PULSE_VERSION } from './wire.ts';
+import { CLOCK_VERSION, PULSE_VERSION } from './wire.ts';
 
 async function start(linearizableReads: LinearizableReads, delayMs = 1) {
   const cluster = new GossipCluster<SmallReplica>(smallReplicas, 1, 3, { delayMs });
@@ -93,7 +93,9 @@ test('a peer that crashes during a round ends it', async () => {
 
 test('only "reachable" waits for replicas that are far away, and "local" for none', async () => {
   const far = await start('nearby', 25);
-  for (let i = 0; i < 5; i++) await far.pass(far.m1);
+  let waitedMs = 0;
+  for (let i = 0; i < 30; i++) waitedMs += await far.pass(far.m1);
+  expect(waitedMs).toBeLessThan(1_100);
   const { messages } = far.cluster.net.stats;
   for (let i = 0; i < 100; i++) {
     expect(far.m1.gossip.readBarrier()).toBeNull();
@@ -113,6 +115,18 @@ test('only "reachable" waits for replicas that are far away, and "local" for non
   const local = await start('local');
   expect(local.m1.gossip.readBarrier()).toBeNull();
   await local.cluster.stop();
+});
+
+test('a nearby peer whose first responses are slow, because it is busy, is still waited for', () => {
+  const clock = new ManualClock();
+  const barrier = new ReadBarrier({ clock, replica: new ToyReplica(1), waitFor: 'nearby', flush: () => {} });
+  const session = { hello: { versionMax: CLOCK_VERSION, log: 2 }, send: () => {} } as unknown as Session;
+  barrier.add(session, emptyStats('busy'));
+  for (const tookMs of [...Array<number>(40).fill(20), 1, ...Array<number>(40).fill(20)]) {
+    expect(barrier.wait()).not.toBeNull();
+    clock.advance(tookMs);
+    barrier.receive(session, 0);
+  }
 });
 
 test('a peer with an earlier protocol version is not asked', () => {

@@ -16,8 +16,13 @@ import type { Session } from './session.ts';
 import type { LinearizableReads, PeerStats, ReplicaPort } from './types.ts';
 import { CLOCK_VERSION } from './wire.ts';
 
-/** Responses of a peer before its distance is known. */
-const RESPONSES_MIN = 5;
+/**
+ * A peer counts as far away once its responses, none of them fast, have taken this long together. A busy
+ * machine delays many responses in a row by some milliseconds, so a fixed small number would not do.
+ */
+const TRIAL_MS = 1_000;
+/** A single response counts for at most this time: the peer may have been stalled. */
+const TRIAL_RESPONSE_MS = 200;
 
 export interface ReadBarrierEnvironment {
   readonly clock: Clock;
@@ -36,8 +41,8 @@ interface BarrierPeer {
   asked: { clock: number | null } | null;
   /** When it was last asked; monotonic. */
   askedMs: number;
-  /** How often it has responded on this link, and the shortest time that it took. */
-  responses: number;
+  /** How long its responses on this link have taken together, and the shortest time that one took. */
+  triedMs: number;
   roundTripMs: number;
 }
 
@@ -74,7 +79,7 @@ export class ReadBarrier {
       stats,
       asked: null,
       askedMs: -Infinity,
-      responses: 0,
+      triedMs: 0,
       roundTripMs: Infinity,
     });
   }
@@ -99,8 +104,9 @@ export class ReadBarrier {
     const peer = this.#peers.get(session);
     if (peer === undefined || peer.asked === null) return;
     peer.asked.clock = clock;
-    peer.responses++;
-    peer.roundTripMs = Math.min(peer.roundTripMs, this.#env.clock.monotonicMs() - peer.askedMs);
+    const tookMs = this.#env.clock.monotonicMs() - peer.askedMs;
+    peer.triedMs += Math.min(tookMs, TRIAL_RESPONSE_MS);
+    peer.roundTripMs = Math.min(peer.roundTripMs, tookMs);
     this.#check(peer);
   }
 
@@ -130,9 +136,8 @@ export class ReadBarrier {
     return true;
   }
 
-  /** A single slow response of a busy machine does not show that it is far away. */
-  #mayWaitFor({ responses, roundTripMs }: BarrierPeer): boolean {
-    return this.#env.waitFor === 'reachable' || responses < RESPONSES_MIN || roundTripMs <= limits.nearby_ms;
+  #mayWaitFor({ triedMs, roundTripMs }: BarrierPeer): boolean {
+    return this.#env.waitFor === 'reachable' || triedMs < TRIAL_MS || roundTripMs <= limits.nearby_ms;
   }
 
   #check(peer: BarrierPeer): void {

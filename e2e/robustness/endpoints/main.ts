@@ -3,7 +3,9 @@
  * own writes, also with a lease that another replica has granted. While one replica is frozen, reads at the
  * others must go on, and see each other's writes.
  *
- *   node e2e/robustness/endpoints/main.ts [--writes 100]
+ *   node e2e/robustness/endpoints/main.ts [--writes 100] [--linearizable-reads nearby]
+ *
+ * With `--linearizable-reads local` it fails, and says how many reads miss a write without the waiting.
  */
 import { parseArgs } from 'node:util';
 import { writeResults } from '../../results.ts';
@@ -14,7 +16,7 @@ import { TempDir } from '../../support/temp.ts';
 /** Longer than reads wait for a frozen replica once (`read_barrier_ms`), even on a busy machine. */
 const READ_MS_MAX = 5_000;
 
-const { values } = parseArgs({ options: { writes: { type: 'string', default: '100' } } });
+const { values } = parseArgs({ options: { writes: { type: 'string', default: '100' }, 'linearizable-reads': { type: 'string' } } });
 const writes = Number(values.writes);
 const base64 = (text: string): string => Buffer.from(text).toString('base64');
 
@@ -62,7 +64,9 @@ async function expectNoneMissed(name: string, endpoints: readonly string[]): Pro
 }
 
 await using dir = TempDir.create('endpoints');
-await using cluster = await edgestoreCluster({ dir, members: 3 });
+const reads = values['linearizable-reads'];
+const flags = reads === undefined ? [] : [`--linearizable-reads=${reads}`];
+await using cluster = await edgestoreCluster({ dir, members: 3, flags });
 await cluster.start();
 await expectNoneMissed('a client that uses three replicas in turn sees its own writes', cluster.endpoints);
 const frozen = cluster.members[2]!.pid!;
