@@ -42,7 +42,7 @@ export function updateExpected(
   for (const result of results) {
     const before = updated[result.name];
     if (result.status === 'pass') updated[result.name] = { expect: 'pass' };
-    else if (before?.expect !== result.status) {
+    else if (before?.expect !== result.status || result.reason.startsWith('not run: ')) {
       const theirs = file.etcd?.[result.name];
       const skipped = theirs?.expect === 'skip' ? (theirs.reason ?? '') : result.reason;
       const failed = result.reason === '' ? SEE_CASES : `${UNEXPLAINED}: ${result.reason}`;

@@ -2,8 +2,8 @@
  * Writes docs/etcd-suite.md, which lists the results of etcd's own test suite with the reasons of all
  * failures.
  */
-import { SEE_CASES, readExpected } from './expected.ts';
-import type { Expectations } from './expected.ts';
+import { exceptionsOf } from './exceptions.ts';
+import { readExpected } from './expected.ts';
 import { packages } from './packages.ts';
 import type { TestPackage } from './packages.ts';
 import type { GoTestStatus } from './parse.ts';
@@ -27,11 +27,42 @@ export function suitePage(): string {
     'With `--report`, this command writes this page. Without `--tls`, the cases of `common` with TLS between',
     'members are left out, as in the short run of etcd itself.',
     '',
-    'Many tests start three members and expect consensus: one leader, learners, or equal revisions. Of the',
-    "others, those fail that need etcd's own data files, metrics or log lines, or peers on unix sockets.",
+    'The tests start a script with the name `etcd`, which runs `edgestore serve`. In two cases it does what a',
+    'user would do:',
     '',
+    '- EdgeStore refuses a directory that `etcdutl snapshot restore` has made, and names the command that',
+    '  converts it. The script runs that command first (TestRestoreCompactionRevBump).',
+    "- `etcd grpc-proxy` and `etcd gateway` are etcd's own programs, in front of EdgeStore (TestGateway,",
+    '  TestGrpcProxy…).',
+    '',
+    '## What does not pass',
+    '',
+    'EdgeStore has no Raft and no bbolt file, so tests of consensus (leaders, learners, quorums, equal revisions',
+    'at all members), MoveLeader, Downgrade and offline defragmentation cannot pass. They are listed apart from',
+    'those that do not pass for other reasons. Tests that are "not run" would only end at their time limit.',
+    '',
+    ...exceptionSections(),
     ...packages.map(packageSection),
   ].join('\n');
+}
+
+function exceptionSections(): string[] {
+  const all = packages.flatMap((tests) =>
+    exceptionsOf(readExpected(tests)).map((one) => ({ ...one, test: `${tests.name}: ${one.test}` })),
+  );
+  const design = 'consensus, MoveLeader, Downgrade, offline defragmentation';
+  return (
+    [
+      ['A single member: other reasons', true, false],
+      [`A single member: ${design}`, true, true],
+      ['Several members: other reasons', false, false],
+      [`Several members: ${design}`, false, true],
+    ] as const
+  ).flatMap(([title, single, byDesign]) => [
+    `### ${title}`,
+    '',
+    ...reasonTable(all.filter((one) => one.single === single && one.byDesign === byDesign)),
+  ]);
 }
 
 function packageSection(tests: TestPackage): string {
@@ -39,8 +70,14 @@ function packageSection(tests: TestPackage): string {
   const targets = (['etcd', 'edgestore'] as const).filter((target) => expected[target] !== undefined);
   const names = [...new Set(targets.flatMap((target) => Object.keys(expected[target] ?? {})))].sort();
   const top = names.filter((name) => !name.includes('/'));
+  /** Go says that a test has passed if all its cases were skipped. Here it counts as skipped. */
+  const statusOf = (target: TargetName, name: string): GoTestStatus | undefined => {
+    const cases = leaves(names.filter((other) => other.startsWith(`${name}/`)));
+    const skipped = cases.length > 0 && cases.every((one) => expected[target]?.[one]?.expect === 'skip');
+    return skipped ? 'skip' : expected[target]?.[name]?.expect;
+  };
   const count = (target: TargetName, status: GoTestStatus, of: readonly string[]): string =>
-    String(of.filter((name) => expected[target]?.[name]?.expect === status).length);
+    String(of.filter((name) => statusOf(target, name) === status).length);
   const totals = (['pass', 'skip', 'fail'] as const).map((status) => {
     const cells = targets.flatMap((target) => [
       count(target, status, top),
@@ -55,26 +92,23 @@ function packageSection(tests: TestPackage): string {
     `| --- |${' --- | --- |'.repeat(targets.length)}`,
     ...totals,
     '',
-    '### Failures',
+    '### Skipped by the suite',
     '',
-    ...section(
-      expected.edgestore,
-      'fail',
-      'None.',
-      names.filter((name) => expected.edgestore?.[name]?.reason !== SEE_CASES),
+    'The suite skips these tests for a release of etcd, too.',
+    '',
+    ...reasonTable(
+      leaves(names).flatMap((test) => {
+        const { expect, reason = '' } = expected.edgestore?.[test] ?? {};
+        return expect === 'skip' && !reason.startsWith('not run: ') ? [{ test, reason }] : [];
+      }),
     ),
-    '### Skipped',
-    '',
-    'The suite skips these tests for etcd, too, unless the reason says otherwise.',
-    '',
-    ...section(expected.edgestore ?? expected.etcd, 'skip', 'None.', leaves(names)),
     '### Every test',
     '',
     `| test | ${targets.map((target) => TITLES[target]).join(' | ')} |`,
     `| --- |${' --- |'.repeat(targets.length)}`,
     ...names.map(
       (name) =>
-        `| ${name} | ${targets.map((target) => expected[target]?.[name]?.expect ?? '–').join(' | ')} |`,
+        `| ${name} | ${targets.map((target) => statusOf(target, name) ?? '–').join(' | ')} |`,
     ),
     '',
   ].join('\n');
@@ -85,20 +119,12 @@ function leaves(names: readonly string[]): string[] {
   return names.filter((name) => !names.some((other) => other.startsWith(`${name}/`)));
 }
 
-function section(
-  expected: Expectations | undefined,
-  status: GoTestStatus,
-  none: string,
-  of: readonly string[],
-): string[] {
-  const rows = Object.entries(expected ?? {}).filter(
-    ([name, { expect }]) => expect === status && of.includes(name),
-  );
-  if (rows.length === 0) return [none, ''];
+function reasonTable(rows: readonly { test: string; reason: string }[]): string[] {
+  if (rows.length === 0) return ['None.', ''];
   return [
     '| test | reason |',
     '| --- | --- |',
-    ...rows.map(([name, { reason }]) => `| ${name} | ${(reason ?? '').replaceAll('|', '\\|')} |`),
+    ...rows.map(({ test, reason }) => `| ${test} | ${reason.replaceAll('|', '\\|')} |`),
     '',
   ];
 }

@@ -23,33 +23,51 @@ function quote(text: string): string {
   return `'${text.replaceAll("'", `'\\''`)}'`;
 }
 
+/**
+ * What a user of EdgeStore does where a test only starts `etcd`; docs/etcd-suite.md says so. etcd's proxies
+ * are the real ones, in front of EdgeStore. A directory that `etcdutl snapshot restore` has made is converted
+ * with the command that EdgeStore names when it refuses the directory.
+ */
+function stepsOfAUser({ command, args }: Launcher): string {
+  const edgestore = [command, ...args.filter((arg) => arg !== 'serve')].map(quote).join(' ');
+  return `case "$1" in grpc-proxy | gateway) exec ${quote(tool('etcd'))} "$@" ;; esac
+for arg; do case "$arg" in --data-dir=*) dir="\${arg#*=}" ;; esac; done
+if [ -f "$dir/member/snap/db" ]; then
+  mv "$dir" "$dir.etcd"
+  ${edgestore} snapshot restore "$dir.etcd/member/snap/db" --skip-hash-check --data-dir "$dir" || exit
+fi
+`;
+}
+
 /** Writes the wrapper. With `exec`, the PID is the one that the suite knows. */
 export function makeTarget(name: TargetName, dir: TempDir): SuiteTarget {
   const launcher: Launcher = name === 'etcd' ? etcdLauncher() : edgestoreLauncher();
   const binDir = dir.mkdir(`bin-${name}`);
   const pidFile = `${binDir}/pids`;
   const command = [launcher.command, ...launcher.args].map(quote).join(' ');
-  writeFileSync(`${binDir}/etcd`, `#!/bin/sh\necho $$ >>${quote(pidFile)}\nexec ${command} "$@"\n`);
+  const steps = name === 'etcd' ? '' : stepsOfAUser(launcher);
+  writeFileSync(`${binDir}/etcd`, `#!/bin/sh\necho $$ >>${quote(pidFile)}\n${steps}exec ${command} "$@"\n`);
   chmodSync(`${binDir}/etcd`, 0o755);
   for (const binary of ['etcdctl', 'etcdutl']) symlinkSync(tool(binary), `${binDir}/${binary}`);
   const target = {
     name,
     binDir,
-    killLeftovers: (): void => killLeftovers(pidFile, launcher.args[0] ?? launcher.command),
+    killLeftovers: (): void => killLeftovers(pidFile, [launcher.args[0] ?? launcher.command, tool('etcd')]),
   };
   // After an interruption, remaining servers would occupy the ports of the next run.
   process.on('exit', target.killLeftovers);
   return target;
 }
 
-function killLeftovers(pidFile: string, marker: string): void {
+function killLeftovers(pidFile: string, markers: readonly string[]): void {
   if (!existsSync(pidFile)) return;
   for (const pid of readFileSync(pidFile, 'utf8')
     .split('\n')
     .filter((line) => line !== '')) {
     try {
       // The PID may belong to another program by now.
-      if (readFileSync(`/proc/${pid}/cmdline`, 'utf8').includes(marker)) process.kill(Number(pid), 'SIGKILL');
+      const command = readFileSync(`/proc/${pid}/cmdline`, 'utf8');
+      if (markers.some((marker) => command.includes(marker))) process.kill(Number(pid), 'SIGKILL');
     } catch {
       // The process has ended.
     }
