@@ -39,7 +39,7 @@ test.each([
   }).finish();
   expect(bytes.equals(expected)).toBe(true);
   expect(readKeyValue(bytes)).toEqual({ ...given, value: Buffer.from(value) });
-  expect(readKey(bytes)).toBe(given.key);
+  expect(readKey(bytes).toString('latin1')).toBe(given.key);
 });
 
 test('it is reported if the chunks of a backup are not read any more', async () => {

@@ -2,7 +2,7 @@
  * The protobuf messages in etcd's database: mvccpb.KeyValue and leasepb.Lease. A writer needs their lengths
  * before their contents, and writes them in place.
  */
-import type { Buffer } from 'node:buffer';
+import { Buffer } from 'node:buffer';
 import { MalformedError, varuintLength } from '../base/bytes.ts';
 import type { KeyValue } from '../keyspace/types.ts';
 import { valueLengthOf } from '../keyspace/version.ts';
@@ -84,12 +84,11 @@ function writeInt64(into: Buffer, at: number, tag: number, value: bigint): numbe
   return at;
 }
 
-/** The key of an encoded KeyValue. Cheaper than `readKeyValue`. */
-export function readKey(bytes: Buffer): string {
+/** The key of an encoded KeyValue, as a view. Cheaper than `readKeyValue`. */
+export function readKey(bytes: Buffer): Buffer {
   // etcd writes the fields in order.
-  if (bytes[0] !== Field.key) return readKeyValue(bytes).key;
-  const length = new ProtobufReader(bytes, 1);
-  return length.text().toString('latin1');
+  if (bytes[0] !== Field.key) return Buffer.from(readKeyValue(bytes).key, 'latin1');
+  return new ProtobufReader(bytes, 1).text();
 }
 
 /** The value is a view of `bytes`. @throws MalformedError */
@@ -105,6 +104,8 @@ export function readKeyValue(bytes: Buffer): KeyValue {
   const reader = new ProtobufReader(bytes, 0);
   while (!reader.atEnd) {
     const tag = reader.number();
+    // `readKey` takes the first one.
+    if (tag === Field.key && kv.key !== '') throw new MalformedError('entry with two keys');
     if (tag === Field.key) kv.key = reader.text().toString('latin1');
     else if (tag === Field.create) kv.createRevision = reader.number();
     else if (tag === Field.mod) kv.modRevision = reader.number();

@@ -6,20 +6,23 @@ import { createHash } from 'node:crypto';
 import type { SavedAccounts } from '../auth/saved-accounts.ts';
 import { MalformedError } from '../base/bytes.ts';
 import { DatabaseReader } from '../bbolt/reader.ts';
+import type { StoredEntry } from '../bbolt/reader.ts';
 import { ConfigError } from '../config/errors.ts';
 import type { DiskFile } from '../host/host.ts';
-import { KeyMap } from '../keyspace/key-map.ts';
 import type { KeyValue } from '../keyspace/types.ts';
 import { Bucket, MetaKey } from './buckets.ts';
 import { readKey, readKeyValue, readLease } from './messages.ts';
 import type { BackupLease } from './messages.ts';
 import { readRevisionKey } from './revision-key.ts';
+import { EntrySet, findSuperseded, SLOTS_MAX } from './superseded.ts';
 import { readAccounts } from './users.ts';
 
 const HASH_BYTES = 32;
 /** The size of a database is a multiple of this, so a remainder shows that there is a hash. */
 const SECTOR_BYTES = 512;
 const PIECE_BYTES = 1_048_576;
+/** No entry of the bucket of keys is smaller. */
+const ENTRY_BYTES_MIN = 32;
 
 export interface BackupSummary {
   /** The revision of the last change. */
@@ -42,9 +45,8 @@ export class BackupReader {
   readonly #database: DatabaseReader;
   readonly #databaseBytes: number;
   readonly #hasHash: boolean;
-  /** For each entry of the bucket of keys, whether it is the present version of a key. */
-  #current = new Uint8Array(0);
-  #keys = 0;
+  /** Of the bucket of keys. */
+  #superseded = new EntrySet();
 
   private constructor(path: string, database: DatabaseReader, databaseBytes: number, hasHash: boolean) {
     this.#path = path;
@@ -82,7 +84,9 @@ export class BackupReader {
   /** Finds out which keys exist. Must be called before `keys`. @throws ConfigError */
   async summarize(): Promise<BackupSummary> {
     try {
-      let revision = await this.#findCurrent();
+      const slots = Math.min(SLOTS_MAX, Math.ceil(this.#databaseBytes / ENTRY_BYTES_MIN));
+      const { keys, lastChange } = await this.#findCurrent(slots);
+      let revision = lastChange;
       for (const name of [MetaKey.finishedCompaction, MetaKey.scheduledCompaction]) {
         const value = await this.#database.get(Bucket.meta, name);
         if (value !== null) revision = Math.max(revision, readRevisionKey(value).revision);
@@ -90,7 +94,7 @@ export class BackupReader {
       const version = await this.#database.get(Bucket.meta, MetaKey.storageVersion);
       return {
         revision,
-        keys: this.#keys,
+        keys,
         leases: await this.#count(Bucket.leases),
         users: await this.#count(Bucket.users),
         roles: await this.#count(Bucket.roles),
@@ -103,53 +107,65 @@ export class BackupReader {
     }
   }
 
-  /** All keys, in the order of their last changes. The values are views: copy what you keep. */
-  async *keys(): AsyncGenerator<KeyValue, void> {
+  /**
+   * All keys, a few at a time, in the order of their last changes. The values are views: copy what you keep.
+   * @throws ConfigError
+   */
+  async *keys(): AsyncGenerator<KeyValue[], void> {
     let index = 0;
-    for await (const entries of this.#database.entries(Bucket.keys))
-      for (const { value } of entries) if (this.#current[index++] === 1) yield readKeyValue(value);
+    try {
+      for await (const entries of this.#database.entries(Bucket.keys))
+        yield entries
+          .filter((entry) => this.#isCurrent(entry, index++))
+          .map(({ value }) => readKeyValue(value));
+    } catch (error) {
+      throw explained(this.#path, error);
+    }
   }
 
-  async *leases(): AsyncGenerator<BackupLease, void> {
-    for await (const entries of this.#database.entries(Bucket.leases))
-      for (const { value } of entries) yield readLease(value);
+  /** All leases, a few at a time. @throws ConfigError */
+  async *leases(): AsyncGenerator<BackupLease[], void> {
+    try {
+      for await (const entries of this.#database.entries(Bucket.leases))
+        yield entries.map(({ value }) => readLease(value));
+    } catch (error) {
+      throw explained(this.#path, error);
+    }
+  }
+
+  /** In ascending order. @throws ConfigError */
+  async leaseIds(): Promise<BigInt64Array> {
+    const ids = new BigInt64Array(await this.#count(Bucket.leases));
+    let count = 0;
+    for await (const leases of this.leases()) for (const { id } of leases) ids[count++] = id;
+    const twice = ids.sort().find((id, i) => id === ids[i + 1]);
+    if (twice !== undefined) throw explained(this.#path, new MalformedError(`lease ${twice} exists twice`));
+    return ids;
   }
 
   accounts(): Promise<SavedAccounts> {
     return readAccounts(this.#database);
   }
 
-  /** @returns the highest revision */
-  async #findCurrent(): Promise<number> {
-    /** The index of each key's latest entry. */
-    const latest = new KeyMap<number>();
-    let revision = 0;
+  async #findCurrent(slots: number): Promise<{ keys: number; lastChange: number }> {
+    this.#superseded = await findSuperseded(async (visit) => {
+      for await (const entries of this.#database.entries(Bucket.keys))
+        for (const { value } of entries) if (!visit(readKey(value))) return;
+    }, slots);
+    let keys = 0;
+    let lastChange = 0;
     let index = 0;
-    for await (const entries of this.#database.entries(Bucket.keys)) {
-      if (index + entries.length > this.#current.length) {
-        const larger = new Uint8Array(2 * (index + entries.length));
-        larger.set(this.#current);
-        this.#current = larger;
-      }
+    for await (const entries of this.#database.entries(Bucket.keys))
       for (const entry of entries) {
-        const at = readRevisionKey(entry.key);
-        revision = at.revision;
-        // An entry without a key only marks a revision (etcdutl snapshot restore --bump-revision).
-        const key = entry.value.length === 0 ? '' : readKey(entry.value);
-        if (key !== '') {
-          const before = latest.get(key);
-          if (before !== undefined) this.#current[before] = 0;
-          if (at.deletion) latest.delete(key);
-          else {
-            latest.set(key, index);
-            this.#current[index] = 1;
-          }
-        }
-        index++;
+        lastChange = readRevisionKey(entry.key).revision;
+        if (this.#isCurrent(entry, index++)) keys++;
       }
-    }
-    this.#keys = latest.size;
-    return revision;
+    return { keys, lastChange };
+  }
+
+  /** An entry without a key only marks a revision (etcdutl snapshot restore --bump-revision). */
+  #isCurrent({ key, value }: StoredEntry, index: number): boolean {
+    return !this.#superseded.has(index) && !readRevisionKey(key).deletion && readKey(value).length > 0;
   }
 
   async #count(bucket: string): Promise<number> {

@@ -15,7 +15,7 @@ const INITIAL = 0;
 export async function writeInitialSnapshot(
   { disk, random }: Pick<Host, 'disk' | 'random'>,
   dir: string,
-  chunks: Iterable<Uint8Array>,
+  chunks: AsyncIterable<Uint8Array>,
 ): Promise<number> {
   const path = snapshotPath(dir, INITIAL);
   const header = { salt: drawSalt(random), number: INITIAL, sequence: 1 };

@@ -31,7 +31,7 @@ export async function writeSnapshot(
   disk: Disk,
   dir: string,
   header: Omit<FileHeader, 'version'>,
-  chunks: Iterable<Uint8Array>,
+  chunks: Iterable<Uint8Array> | AsyncIterable<Uint8Array>,
   beforeChunk: () => Promise<void>,
 ): Promise<number> {
   const path = temporaryPath(snapshotPath(dir, header.number));
@@ -44,7 +44,7 @@ export async function writeSnapshot(
     let count = 0;
     let total = 0;
     let crc = header.salt;
-    for (const chunk of chunks) {
+    for await (const chunk of chunks) {
       await beforeChunk();
       crc = crc32(chunk, crc);
       const head = Buffer.alloc(CHUNK_HEADER_BYTES);

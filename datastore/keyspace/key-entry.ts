@@ -89,12 +89,6 @@ export class KeyEntry implements KeyHead, Indexed {
     return this.apply(record, write, modRevision, 0);
   }
 
-  /** Gives the latest version the numbers that it has in a backup. It must be the only one. */
-  renumber(modRevision: number, createRevision: number, version: number): void {
-    const { record, write } = this.latest!;
-    this.latest = new KeyVersion(record, write, modRevision, createRevision, version);
-  }
-
   /** The version before this one; null if the key did not exist. */
   before(version: KeyVersion): KeyVersion | null {
     const older = this.older;

@@ -5,7 +5,7 @@
  *
  *     u8 kind, then
  *     0 header    varuint format version (2; 1 has no siblings) · applied revision · compacted revision + 1
- *     1 keys      varuint n, n × { key · varuint stored writes · head · base }      ascending
+ *     1 keys      varuint n, n × { key · varuint stored writes · head · base }
  *                   head: u8 0: none; 1: stamp; 2: siblings, varuint n, n × stamp
  *                   base: u8 0: none; 1: the version of the key at the compacted revision
  *     2 history   varuint n, n × { key · version }      in order: the changes from the compacted revision on
@@ -16,7 +16,8 @@
  *     version     u8 flags (1 deletion, 2 inline, 4 lease) · varuint revision, create revision, version
  *                 · varuint log + 1, lamport, origin revision · [i64 lease] · [inline: varuint length, value]
  *
- * Integers are lib0's variable-length ones, below 2^53.
+ * A replica writes its keys in ascending order. The loader takes keys and system keys in any order, as a
+ * restore writes them. Integers are lib0's variable-length ones, below 2^53.
  */
 import * as decoding from 'lib0/decoding';
 import * as encoding from 'lib0/encoding';
@@ -27,6 +28,7 @@ import type { KeyEntry } from './key-entry.ts';
 import type { KeyHead } from './head.ts';
 import type { ChangeHistory } from './history.ts';
 import type { Keyspace } from './keyspace.ts';
+import type { SiblingIndex } from './siblings.ts';
 import { DetachedRecord, KeyVersion } from './version.ts';
 
 const FORMAT_VERSION = 2;
@@ -66,17 +68,34 @@ export function* encodeKeyspace(keyspace: Keyspace, find: FindRecord): IterableI
   keyspace.compactor.finish();
   const { index, history } = keyspace.state;
   const compacted = keyspace.compactedRevision;
+  yield encodeKeyspaceHeader(keyspace.appliedRevision, compacted);
+  yield* encodeKeys(index.values(), keyspace.siblings, compacted, find);
+  yield* chunks(HISTORY, versions(history), (out, version) => {
+    writeKey(out, version.key);
+    writeVersion(out, version, find);
+  });
+  yield* encodeSystemKeys(keyspace.system.heads);
+}
+
+export function encodeKeyspaceHeader(applied: number, compacted: number): Uint8Array {
   const header = encoding.createEncoder();
   encoding.writeUint8(header, HEADER);
   encoding.writeVarUint(header, FORMAT_VERSION);
-  encoding.writeVarUint(header, keyspace.appliedRevision);
+  encoding.writeVarUint(header, applied);
   encoding.writeVarUint(header, compacted + 1);
-  yield encoding.toUint8Array(header);
+  return encoding.toUint8Array(header);
+}
 
-  yield* chunks(KEYS, index.values(), (out, entry: KeyEntry) => {
+export function encodeKeys(
+  entries: Iterable<KeyEntry>,
+  siblings: SiblingIndex | null,
+  compacted: number,
+  find: FindRecord,
+): Iterable<Uint8Array> {
+  return chunks(KEYS, entries, (out, entry) => {
     writeKey(out, entry.key);
     encoding.writeVarUint(out, entry.storedWrites);
-    const heads = keyspace.siblings?.get(entry.key)?.heads;
+    const heads = siblings?.get(entry.key)?.heads;
     if (heads === undefined) writeHead(out, entry);
     else {
       encoding.writeUint8(out, 2);
@@ -90,11 +109,10 @@ export function* encodeKeyspace(keyspace: Keyspace, find: FindRecord): IterableI
       writeVersion(out, base, find);
     }
   });
-  yield* chunks(HISTORY, versions(history), (out, version) => {
-    writeKey(out, version.key);
-    writeVersion(out, version, find);
-  });
-  yield* chunks(SYSTEM, keyspace.system.heads, (out, [key, head]) => {
+}
+
+export function encodeSystemKeys(heads: Iterable<readonly [Key, KeyHead]>): Iterable<Uint8Array> {
+  return chunks(SYSTEM, heads, (out, [key, head]) => {
     writeKey(out, key);
     encoding.writeVarUint(out, head.storedWrites);
     writeHead(out, head);

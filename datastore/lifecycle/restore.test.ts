@@ -1,6 +1,11 @@
 import { expect, test } from '@jest/globals';
 import { createHash } from 'node:crypto';
 import { Backups } from '../backup/backup.ts';
+import { Bucket } from '../backup/buckets.ts';
+import { keyValueBytes, leaseBytes, writeKeyValue, writeLease } from '../backup/messages.ts';
+import { revisionKey } from '../backup/revision-key.ts';
+import { planDatabase } from '../bbolt/writer.ts';
+import type { BucketEntry } from '../bbolt/writer.ts';
 import type { Settings } from '../config/settings.ts';
 import { silent } from '../host/log.ts';
 import { StillClock } from '../journal/testing.ts';
@@ -60,6 +65,42 @@ async function makeBackup({ disk }: Fixture, first = 1): Promise<void> {
   await file.close();
   await replica.stop();
   machine.close();
+}
+
+/** Puts the file `in/backup` on the disk, with a history as etcd keeps it. A value of null is a deletion. */
+function makeEtcdSnapshot(
+  { disk }: Fixture,
+  changes: readonly (readonly [key: string, value: string | null, lease?: bigint])[],
+  leaseIds: readonly bigint[],
+): void {
+  const keys = changes.map(([key, value, lease = 0n], i): BucketEntry => {
+    const kv = {
+      key,
+      value: Buffer.from(value ?? ''),
+      lease,
+      createRevision: 2,
+      modRevision: i + 2,
+      version: 1,
+    };
+    return {
+      key: revisionKey(i + 2, 0, value === null),
+      valueBytes: keyValueBytes(kv),
+      writeValue: (into, at) => writeKeyValue(into, at, kv),
+    };
+  });
+  const leases = leaseIds.map((id, i): BucketEntry => ({
+    key: Buffer.from([i]),
+    valueBytes: leaseBytes({ id, ttl: 60 }),
+    writeValue: (into, at) => writeLease(into, at, { id, ttl: 60 }),
+  }));
+  const planning = planDatabase([
+    { name: Bucket.keys, entries: () => keys },
+    { name: Bucket.leases, entries: () => leases },
+  ]);
+  let step = planning.next();
+  while (step.done !== true) step = planning.next();
+  const bytes = Buffer.concat([...step.value.chunks()].filter((chunk) => chunk !== undefined));
+  disk.poke('in/backup', Buffer.concat([bytes, createHash('sha256').update(bytes).digest()]));
 }
 
 const restore = (host: Fixture, slot = 0) =>
@@ -147,6 +188,35 @@ test('a restored store has the keys and leases of the backup, and old revisions 
     '0000000000000001.snapshot',
   ]);
   await store.stop();
+});
+
+test('of a history only the last version of each key is restored, with its lease if that exists', async () => {
+  const host = fixture();
+  const changes = [
+    ['again', '1', 9n],
+    ['gone', '1'],
+    ['negative', '1', -3n],
+    ['again', null],
+    ['orphan', '1', 6n],
+    ['again', '2', 5n],
+    ['gone', null],
+  ] as const;
+  makeEtcdSnapshot(host, changes, [5n, 8n, -3n]);
+  expect(await restore(host)).toMatchObject({ revision: 8, keys: 3, leases: 3, keysWithoutLease: 1 });
+  const store = await start(host);
+  const { kvs } = store.keyspace.range({ range: { start: '\0', end: '\0' }, limit: 0, countOnly: false });
+  expect(kvs.map(({ key, lease, modRevision }) => [key, lease, modRevision])).toEqual([
+    ['again', 5n, 7],
+    ['negative', -3n, 4],
+    ['orphan', 0n, 6],
+  ]);
+  await store.stop();
+});
+
+test('a backup that has a lease twice is refused', async () => {
+  const host = fixture();
+  makeEtcdSnapshot(host, [], [5n, 8n, 5n]);
+  await expect(restore(host)).rejects.toThrow('lease 5 exists twice');
 });
 
 test('the revisions since the backup are not used again, even if the clock is wrong', async () => {

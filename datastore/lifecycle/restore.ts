@@ -1,26 +1,28 @@
 /**
  * Restores a backup into an empty data directory. The first start founds a new cluster with it.
  *
- * Keys and leases are written into a new state in memory, as clients would write them, and that state becomes
- * the first snapshot of the directory. Keys keep the revisions and version numbers of the backup, and count
- * as compacted: a client that goes on watching from an old revision is told so, and lists again.
+ * The backup is converted into the first snapshot of the directory as a stream. Keys keep the revisions and
+ * version numbers of the backup, and count as compacted: a client that goes on watching from an old revision
+ * is told so, and lists again.
  */
 import { limits } from '../base/limits.ts';
 import { restoreAccounts } from '../auth/saved-accounts.ts';
-import type { SavedAccounts } from '../auth/saved-accounts.ts';
 import { BackupReader } from '../backup/read.ts';
 import type { BackupSummary, Progress } from '../backup/read.ts';
 import { accountFacts } from '../backup/users.ts';
 import { ConfigError } from '../config/errors.ts';
 import type { Host } from '../host/host.ts';
 import { writeInitialSnapshot } from '../journal/initial-snapshot.ts';
-import type { Journal } from '../journal/types.ts';
+import { SystemSpace } from '../keyspace/system.ts';
+import type { KeyValue } from '../keyspace/types.ts';
 import { putRecord } from '../lease/record.ts';
 import { encodeSaved, unfounded } from '../membership/saved-membership.ts';
-import { encodeEntry } from '../replica/commit/journal-entry.ts';
-import { logId, Space } from '../replica/types.ts';
+import { CounterLimit } from '../replica/commit/counter-limit.ts';
+import { floorCounter } from '../replica/commit/revision-advancer.ts';
+import { Revisions } from '../replica/commit/revisions.ts';
+import { logId } from '../replica/types.ts';
 import type { Write } from '../replica/types.ts';
-import { StateMachine } from '../store/state-machine.ts';
+import { CONTENT_PASSES, ContentsChangedError, encodeInitialState } from '../store/initial-state.ts';
 
 export interface RestoreOptions {
   readonly file: string;
@@ -46,8 +48,6 @@ const MAY_EXIST = /^(lock([.-].*)?|lost\+found|\d{16}\.snapshot\.tmp)$/;
  * the clock is right, the new revisions are much higher.
  */
 const LATER_REVISIONS = 1_000_000_000;
-/** Writes that are made durable together. */
-const WRITES_PER_COMMIT = 512;
 
 export const holdsData = async (disk: Host['disk'], dataDir: string): Promise<boolean> =>
   (await disk.list(dataDir)).some((name) => !MAY_EXIST.test(name));
@@ -61,8 +61,9 @@ export const notEmpty = (dataDir: string): ConfigError =>
  */
 export async function restoreBackup(
   host: Pick<Host, 'clock' | 'disk' | 'random'>,
-  { file, dataDir, slot, skipHashCheck, progress }: RestoreOptions,
+  options: RestoreOptions,
 ): Promise<RestoredBackup> {
+  const { file, dataDir, skipHashCheck, progress } = options;
   const { disk } = host;
   const source = await disk.open(file, 'read');
   try {
@@ -73,19 +74,7 @@ export async function restoreBackup(
       const backup = await BackupReader.open(file, source, skipHashCheck, (done, all) =>
         progress('checking', done, all),
       );
-      const summary = await backup.summarize();
-      const state = new RestoredState(host, slot, summary.revision);
-      try {
-        const keysWithoutLease = await state.fill(backup, (done) =>
-          progress('restoring', done, summary.keys),
-        );
-        await state.addAccounts(await backup.accounts(), host.random);
-        const newRevision = await state.complete(host.random);
-        await writeInitialSnapshot(host, dataDir, state.encode());
-        return { ...summary, newRevision, keysWithoutLease };
-      } finally {
-        await state.close();
-      }
+      return await convert(host, backup, options);
     } finally {
       await lock.unlock();
     }
@@ -94,94 +83,63 @@ export async function restoreBackup(
   }
 }
 
-class RestoredState {
-  readonly #machine: StateMachine;
-  readonly #slot: number;
+async function convert(
+  host: Pick<Host, 'clock' | 'disk' | 'random'>,
+  backup: BackupReader,
+  { file, dataDir, slot, progress }: RestoreOptions,
+): Promise<RestoredBackup> {
+  const { clock, random } = host;
+  const summary = await backup.summarize();
+  const leaseIds = await backup.leaseIds();
+  const log = logId(slot, random.uint32());
+  // If authentication was enabled, it still is, with the same passwords.
+  const noFacts = accountFacts(new SystemSpace(() => {}), random);
+  const accounts = restoreAccounts(noFacts, random, await backup.accounts());
+  const clusterId = Buffer.from(random.bytes(8)).toString('hex').replace(/^0+/, '');
+  // Clients may know revisions that are higher than those in the backup.
+  const counter = floorCounter(summary.revision + LATER_REVISIONS, 0, new CounterLimit(clock));
+  const revision = Revisions.initial(slot, false).of(counter);
 
-  constructor({ clock, random }: Pick<Host, 'clock' | 'random'>, slot: number, revision: number) {
-    this.#slot = slot;
-    this.#machine = new StateMachine({ clock });
-    const { replica } = this.#machine;
-    const log = logId(slot, random.uint32());
-    this.#machine.applyEntry(encodeEntry({ kind: 'identity', log, striding: false }));
-    const later = revision + LATER_REVISIONS;
-    this.#machine.applyEntry(encodeEntry({ kind: 'advance', revision: later, begin: false }));
-    replica.start(nowhere);
-    // Clients may know revisions that are higher than those in the backup.
-    replica.revisionAdvancer.raiseFloor();
-  }
-
-  /** @returns the number of keys whose lease does not exist */
-  async fill(backup: BackupReader, progress: (keys: number) => void): Promise<number> {
-    const { keyspace } = this.#machine;
-    const leases = new Set<bigint>();
-    for await (const { id, ttl } of backup.leases()) {
-      const seconds = Math.min(Math.max(ttl, limits.lease_ttl_min_s), limits.lease_ttl_max_s);
-      await this.#write(putRecord(id, { keeper: this.#slot, epoch: 1, ttl: seconds }), leases.size);
-      leases.add(id);
+  let keysRead = 0;
+  let keysWithoutLease = 0;
+  async function* contents(): AsyncGenerator<readonly (Write | KeyValue)[], void> {
+    for await (const leases of backup.leases())
+      yield leases.map(({ id, ttl }) => {
+        const seconds = Math.min(Math.max(ttl, limits.lease_ttl_min_s), limits.lease_ttl_max_s);
+        return putRecord(id, { keeper: slot, epoch: 1, ttl: seconds });
+      });
+    keysWithoutLease = 0;
+    for await (const keys of backup.keys()) {
+      yield keys.map((kv) => {
+        if (kv.lease === 0n || includes(leaseIds, kv.lease)) return kv;
+        keysWithoutLease++;
+        return { ...kv, lease: 0n };
+      });
+      progress('restoring', (keysRead += keys.length), CONTENT_PASSES * summary.keys);
     }
-    let keys = 0;
-    let keysWithoutLease = 0;
-    for await (const { key, value, lease, modRevision, createRevision, version } of backup.keys()) {
-      const hasLease = lease === 0n || leases.has(lease);
-      if (!hasLease) keysWithoutLease++;
-      await this.#write({ space: Space.client, key, value, lease: hasLease ? lease : 0n }, keys);
-      keyspace.state.keys.get(key)!.renumber(modRevision, createRevision, version);
-      if (++keys % WRITES_PER_COMMIT === 0) progress(keys);
-    }
-    return keysWithoutLease;
+    yield accounts;
   }
 
-  /** Users and roles. If authentication was enabled, it still is, with the same passwords. */
-  async addAccounts(accounts: SavedAccounts, random: Host['random']): Promise<void> {
-    const writes = restoreAccounts(accountFacts(this.#machine.keyspace.system, random), random, accounts);
-    for (const [count, write] of writes.entries()) await this.#write(write, count);
+  const notes = [
+    ['membership', encodeSaved(unfounded(clusterId))],
+    ['readiness', new Uint8Array([1])],
+  ] as const;
+  try {
+    await writeInitialSnapshot(host, dataDir, encodeInitialState({ log, revision, contents, notes }));
+  } catch (error) {
+    if (!(error instanceof ContentsChangedError)) throw error;
+    throw new ConfigError(`${file} changed during the restore: restore a file that nothing writes to`);
   }
-
-  /** @returns the revision of the new store */
-  async complete(random: Host['random']): Promise<number> {
-    const { notes, replica } = this.#machine;
-    const clusterId = Buffer.from(random.bytes(8)).toString('hex').replace(/^0+/, '');
-    await notes.put('membership', encodeSaved(unfounded(clusterId)));
-    await notes.put('readiness', new Uint8Array([1]));
-    this.#forgetHistory();
-    await replica.compact(replica.currentRevision);
-    return replica.currentRevision;
-  }
-
-  encode(): Iterable<Uint8Array> {
-    return this.#machine.encodeSnapshot();
-  }
-
-  async close(): Promise<void> {
-    await this.#machine.replica.stop();
-    this.#machine.close();
-  }
-
-  /** @param count the number of writes before this one */
-  async #write(write: Write, count: number): Promise<void> {
-    const { replica } = this.#machine;
-    const writes = [write];
-    const isLarge = replica.isLarge(writes);
-    const { durable } = replica.commit(writes);
-    if (!isLarge && count % WRITES_PER_COMMIT !== 0) return;
-    await durable;
-    this.#forgetHistory();
-  }
-
-  /** The changes have the revisions of the restore, not those of the backup. */
-  #forgetHistory(): void {
-    const { history } = this.#machine.keyspace.state;
-    history.trim(history.end);
-  }
+  return { ...summary, newRevision: revision, keysWithoutLease };
 }
 
-/** The state is written as a whole at the end, so its journal is not needed. */
-const nowhere: Journal = {
-  append: () => Promise.resolve(),
-  low: false,
-  shortage: null,
-  stats: { diskBytes: 0, sinceSnapshotBytes: 0, entries: 0 },
-  snapshot: () => Promise.resolve(),
-  close: () => Promise.resolve(),
-};
+function includes(ascending: BigInt64Array, id: bigint): boolean {
+  let low = 0;
+  let high = ascending.length;
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (ascending[middle]! < id) low = middle + 1;
+    else high = middle;
+  }
+  return ascending[low] === id;
+}

@@ -14,6 +14,10 @@ interface NoteLog {
 export const noteNames = ['lease', 'readiness', 'membership', 'compaction', 'clock', 'forced'] as const;
 export type NoteName = (typeof noteNames)[number];
 
+/** A note as a chunk of a snapshot. */
+export const encodeNote = (name: string, body: Uint8Array): Uint8Array =>
+  new Writer(body.length + name.length + 16).utf8(name).bytes(body).take();
+
 export class Notes {
   readonly #replica: NoteLog;
   readonly #latest = new Map<string, Uint8Array>();
@@ -41,8 +45,7 @@ export class Notes {
   }
 
   *encode(): IterableIterator<Uint8Array> {
-    for (const [name, body] of this.#latest)
-      yield new Writer(body.length + name.length + 16).utf8(name).bytes(body).take();
+    for (const [name, body] of this.#latest) yield encodeNote(name, body);
   }
 
   load(chunk: Uint8Array): void {

@@ -18,9 +18,7 @@ import { incarnationOf } from '../replica/types.ts';
 import { MergeTables } from './merge-tables.ts';
 import { Notes } from './notes.ts';
 
-const REPLICA = 0;
-const KEYSPACE = 1;
-const NOTES = 2;
+export const SnapshotPart = { replica: 0, keyspace: 1, notes: 2 } as const;
 
 /** What a snapshot adds for each key besides its record. */
 const KEY_BYTES = 32;
@@ -75,13 +73,13 @@ export class StateMachine implements JournaledState {
     for await (const chunk of chunks) {
       const body = chunk.subarray(1);
       switch (chunk[0]) {
-        case REPLICA:
+        case SnapshotPart.replica:
           replica.chunk(body);
           break;
-        case KEYSPACE:
+        case SnapshotPart.keyspace:
           keyspace.chunk(body);
           break;
-        case NOTES:
+        case SnapshotPart.notes:
           this.notes.load(body);
           break;
         default:
@@ -108,14 +106,14 @@ export class StateMachine implements JournaledState {
   }
 
   *encodeSnapshot(): Iterable<Uint8Array> {
-    for (const chunk of this.replica.recovery.encodeSnapshot()) yield tagged(REPLICA, chunk);
+    for (const chunk of this.replica.recovery.encodeSnapshot()) yield tagged(SnapshotPart.replica, chunk);
     for (const chunk of encodeKeyspace(this.keyspace, (log, lamport) => this.replica.logs.find(log, lamport)))
-      yield tagged(KEYSPACE, chunk);
-    for (const chunk of this.notes.encode()) yield tagged(NOTES, chunk);
+      yield tagged(SnapshotPart.keyspace, chunk);
+    for (const chunk of this.notes.encode()) yield tagged(SnapshotPart.notes, chunk);
   }
 }
 
-function tagged(kind: number, chunk: Uint8Array): Uint8Array {
+export function tagged(kind: number, chunk: Uint8Array): Uint8Array {
   const out = new Uint8Array(chunk.length + 1);
   out[0] = kind;
   out.set(chunk, 1);

@@ -162,7 +162,7 @@ function workerJob(
           ...pick(container, ['name', 'image', 'imagePullPolicy', 'securityContext']),
           args: ['backup', ...parts.flatMap(({ args = [] }) => args)],
           env: parts.flatMap(({ env = [] }) => env),
-          // A restore builds the whole state in memory, as a replica does.
+          // A restore needs less than a replica, but its node must have room for the first replica.
           resources: isBackup ? { requests: { cpu: '50m', memory: '128Mi' } } : container?.['resources'],
           terminationMessagePolicy: 'FallbackToLogsOnError',
           volumeMounts: volumes.map(({ name, mountPath }) => ({ name, mountPath })),

@@ -71,7 +71,7 @@ export async function requestBackup(
   });
 }
 
-/** What the backup needed to reach its target, a restore needs too. But it needs the memory of a replica. */
+/** What the backup needed to reach its target, a restore needs too. But it has a replica's resources. */
 function restoreTemplate({ backup, bootstrap }: Partial<EdgeStore['spec']> = {}): object | undefined {
   if (backup?.podTemplate === undefined) return bootstrap?.podTemplate;
   const spec = { containers: [{ name: CONTAINER, resources: undefined }] };

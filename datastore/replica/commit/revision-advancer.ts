@@ -18,6 +18,13 @@ export interface RevisionAdvancerPorts {
   flushed(): Promise<void>;
 }
 
+/** The counter of the revision that `raiseFloor` begins with. */
+export function floorCounter(revision: number, highestCounter: number, limit: CounterLimit): number {
+  // While the store counts by 1, its revision may be higher than the counters.
+  const above = Math.max(highestCounter, Math.floor(revision / (limits.slots * 2))) + 1;
+  return Math.max(above, limit.incarnationStart);
+}
+
 export class RevisionAdvancer {
   readonly #ports: RevisionAdvancerPorts;
 
@@ -48,10 +55,7 @@ export class RevisionAdvancer {
   raiseFloor(): Commit {
     const { change, state, counterLimit } = this.#ports;
     change.finishNow();
-    // While the store counts by 1, its revision may be higher than the counters.
-    const { current } = state.revisions;
-    const above = Math.max(state.highestCounter, Math.floor(current / (limits.slots * 2))) + 1;
-    return this.#advanceTo(Math.max(above, counterLimit.incarnationStart), true);
+    return this.#advanceTo(floorCounter(state.revisions.current, state.highestCounter, counterLimit), true);
   }
 
   /**

@@ -24,7 +24,7 @@ import type { RevisionState } from './revisions.ts';
 import { logName, slotOf } from '../types.ts';
 import type { LogId } from '../types.ts';
 import { readLog, readVector, writeLog, writeVector } from '../log/vector.ts';
-import type { LogPosition } from '../log/vector.ts';
+import type { LogPosition, Vector } from '../log/vector.ts';
 
 const VERSION = 2;
 const VERSION_MIN = 1;
@@ -47,14 +47,25 @@ export interface SnapshotState {
   readonly batchParts: readonly LogUpdate[];
 }
 
-export function* encodeSnapshot({
-  identity,
-  formerOwn,
-  retired,
-  logs,
-  batchParts,
-}: SnapshotState): IterableIterator<Uint8Array> {
-  const docs = [...logs];
+export function* encodeSnapshot(state: SnapshotState): IterableIterator<Uint8Array> {
+  const docs = [...state.logs];
+  yield encodeHeader(state, new Map(docs.map((doc) => [doc.log, doc])));
+  for (const doc of docs) yield* encodePieces(doc.log, doc.updateSince(0).update);
+  for (const { log, fromClock, toClock, lamport, update } of state.batchParts) {
+    yield writeLog(new Writer().u8(BATCH_PART), log)
+      .varuint(fromClock)
+      .varuint(toClock)
+      .varuint(lamport)
+      .bytes(update)
+      .take();
+  }
+  yield encodeEnd(docs);
+}
+
+export function encodeHeader(
+  { identity, formerOwn, retired }: Pick<SnapshotState, 'identity' | 'formerOwn' | 'retired'>,
+  vector: Vector,
+): Uint8Array {
   const w = new Writer()
     .u8(HEADER)
     .u8(VERSION)
@@ -69,29 +80,26 @@ export function* encodeSnapshot({
       .varuint(identity.lamport);
   }
   writeRetirements(w.varuint(retired.newest).varuint(retired.clocks), retired);
-  writeVector(w, new Map(docs.map((doc) => [doc.log, doc])));
+  writeVector(w, vector);
   w.varuint(formerOwn.size);
   for (const log of formerOwn) writeLog(w, log);
-  yield w.take();
-  for (const doc of docs) {
-    const { update } = doc.updateSince(0);
-    for (let at = 0; at < update.length; at += PIECE_BYTES) {
-      yield writeLog(w.reset().u8(PIECE), doc.log)
-        .bytes(update.subarray(at, at + PIECE_BYTES))
-        .take();
-    }
-  }
-  for (const { log, fromClock, toClock, lamport, update } of batchParts) {
-    yield writeLog(w.reset().u8(BATCH_PART), log)
-      .varuint(fromClock)
-      .varuint(toClock)
-      .varuint(lamport)
-      .bytes(update)
+  return w.take();
+}
+
+/** @param update the state of a document, or its next bytes */
+export function* encodePieces(log: LogId, update: Uint8Array): Generator<Uint8Array, void> {
+  const w = new Writer();
+  for (let at = 0; at < update.length; at += PIECE_BYTES) {
+    yield writeLog(w.reset().u8(PIECE), log)
+      .bytes(update.subarray(at, at + PIECE_BYTES))
       .take();
   }
-  w.reset().u8(END).varuint(docs.length);
+}
+
+export function encodeEnd(docs: readonly Pick<LogDoc, 'log' | 'digest'>[]): Uint8Array {
+  const w = new Writer().u8(END).varuint(docs.length);
   for (const doc of docs) writeLog(w, doc.log).varuint(doc.digest);
-  yield w.take();
+  return w.take();
 }
 
 export interface LoadedRetirements {

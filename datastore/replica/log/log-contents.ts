@@ -4,7 +4,7 @@
  */
 import type * as Y from 'yjs';
 import { Garbage } from './garbage.ts';
-import { crcOf } from './record.ts';
+import { LogDigest } from './log-digest.ts';
 import type { StoredRecord } from './record.ts';
 import { Segment } from './segment.ts';
 import type { LogLayout } from './segment.ts';
@@ -24,9 +24,7 @@ export class LogContents {
   bytes = 0;
   /** Number of the next segment. */
   nextSegment = 0;
-  /** Two sums over the CRCs of all records, which do not depend on their order. */
-  #digestSum = 0;
-  #digestXor = 0;
+  readonly #digest = new LogDigest();
   readonly #groupSizes = new Map<number, number>();
   readonly #byArray = new Map<unknown, Segment>();
   readonly #layout: LogLayout;
@@ -38,7 +36,7 @@ export class LogContents {
 
   /** The content as one number. Equal contents have equal digests, whatever the order of arrival. */
   get digest(): number {
-    return (this.#digestXor >>> 0) * 0x20_0000 + (this.#digestSum & 0x1f_ffff);
+    return this.#digest.value;
   }
 
   segmentOf(array: unknown): Segment | undefined {
@@ -73,7 +71,7 @@ export class LogContents {
   addRecord(segment: Segment, record: StoredRecord): void {
     segment.add(record);
     if (record.log !== this.log) this.#addCopy(record);
-    this.#updateDigest(record.bytes, 1);
+    this.#digest.update(record.bytes, 1);
     this.records++;
     this.bytes += record.bytes.length;
   }
@@ -82,7 +80,7 @@ export class LogContents {
   recordRemoved(record: StoredRecord): void {
     record.container = null;
     if (record.log !== this.log) this.#removeCopy(record);
-    this.#updateDigest(record.bytes, -1);
+    this.#digest.update(record.bytes, -1);
     this.records--;
     this.bytes -= record.bytes.length;
   }
@@ -98,11 +96,5 @@ export class LogContents {
     if (copies?.get(record.lamport) !== record) return;
     copies.delete(record.lamport);
     if (copies.size === 0) this.copies.delete(record.log);
-  }
-
-  #updateDigest(bytes: Uint8Array, sign: 1 | -1): void {
-    const crc = crcOf(bytes);
-    this.#digestSum = (this.#digestSum + sign * (crc >>> 5)) | 0;
-    this.#digestXor ^= Math.imul(crc, 0x9e37_79b1);
   }
 }

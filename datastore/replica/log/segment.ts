@@ -29,6 +29,10 @@ export const defaultLayout: LogLayout = {
   pieceBytes: limits.piece_bytes,
 };
 
+/** Whether a segment of this size takes no more records. */
+export const isFull = (layout: LogLayout, records: number, bytes: number): boolean =>
+  records >= layout.segmentRecords || bytes >= layout.segmentBytes;
+
 /** Told of all changes in sealed segments; implemented by `Garbage`. */
 export interface SegmentObserver {
   /** The cost of the live records has changed by `difference`. */
@@ -77,7 +81,7 @@ export class Segment implements RecordContainer {
   }
 
   get full(): boolean {
-    return this.records.length >= this.#layout.segmentRecords || this.bytes >= this.#layout.segmentBytes;
+    return isFull(this.#layout, this.records.length, this.bytes);
   }
 
   /** True if all of these records can be appended before the segment is full. */

@@ -69,6 +69,7 @@ await steps.run('a snapshot of etcd restores into EdgeStore', async () => {
   });
   await etcd.start();
   await using(etcd, (client) => content.fill(client, keys));
+  await etcdctl(etcd.endpoints[0]!, 'put restored 1');
   const file = dir.join('etcd.snapshot');
   await mustRun(tool('etcdctl'), ['--endpoints', hostPort(etcd), 'snapshot', 'save', file]);
   const before = await all(etcd);
@@ -93,6 +94,18 @@ await steps.run('a snapshot of etcd restores into EdgeStore', async () => {
   const copied = await content.read(client, 0n);
   client.close();
   expectEqual(withoutRevisions(copied), withoutRevisions(before));
+  // A client that has read a key from the first replica can update it at the other one.
+  const read = await etcdctl(store.endpoints[0]!, 'get restored -w fields');
+  const revision = BigInt(/"ModRevision" : (\d+)/.exec(read)![1]!);
+  const compare = [
+    { key: Buffer.from('restored'), target: 2, target_union: { $case: 'mod_revision', value: revision } },
+  ];
+  const other = new EtcdClient(store.endpoints[1]!);
+  const answer = await other.call('txn', { compare }).finally(() => other.close());
+  expect(
+    JSON.stringify(answer).includes('"succeeded":true'),
+    `the compare has failed: ${JSON.stringify(answer)}`,
+  );
   return `${before.length} keys`;
 });
 

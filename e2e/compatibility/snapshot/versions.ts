@@ -1,6 +1,7 @@
 /**
  * Restores large snapshots of each version of etcd into EdgeStore, and EdgeStore's snapshot of that data into
- * the newest etcd. Compares all keys, values, leases and revisions, checks the users, and measures memory.
+ * the newest etcd. Compares all keys, values, leases and revisions, checks the users, and checks that
+ * neither restoring nor saving needs memory in proportion to the data.
  *
  *   node e2e/compatibility/snapshot/versions.ts [--only REGEXP] [--keys 1000000]
  */
@@ -11,6 +12,7 @@ import { parseEndpoint } from '../../../datastore/admin/client.ts';
 import { StoreClient } from '../../../datastore/admin/mirror/store-client.ts';
 import { credentialsFrom } from '../../../datastore/admin/target.ts';
 import { TxnRequest, TxnResponse } from '../../../datastore/api/generated/etcdserverpb/rpc.ts';
+import { flagsOf } from '../../../hack/image/executables.ts';
 import { inParallel } from '../../kubernetes/merge/pairs.ts';
 import { Steps, expect } from '../../operator/steps.ts';
 import { edgestoreCluster, edgestoreMain } from '../../support/edgestore.ts';
@@ -30,6 +32,9 @@ const steps = new Steps('compatibility/snapshot-versions', values.only);
 const TXN_KEYS = 100;
 const PAGE_KEYS = 50_000n;
 const READY_MS = 600_000;
+/** Resident memory of `snapshot restore`, and what `snapshot save` adds to that of the replica. */
+const RESTORE_MIB_MAX = 256;
+const SAVE_MIB_MAX = 128;
 /** Makes a Node program print its peak memory. */
 const PRINT_PEAK =
   'data:text/javascript,process.on("exit",()=>console.log("peak",process.resourceUsage().maxRSS))';
@@ -109,12 +114,16 @@ for (const [version, binary] of [
     await using store = await edgestoreCluster({ dir, readyTimeoutMs: READY_MS });
     const replica = store.members[0]!;
     const restore = ['snapshot', 'restore', theirs, '--data-dir', replica.dataDir];
-    const restored = await mustRun(process.execPath, ['--import', PRINT_PEAK, edgestoreMain(), ...restore]);
+    const nodeFlags = [...flagsOf('edgestore'), '--import', PRINT_PEAK];
+    const restored = await mustRun(process.execPath, [...nodeFlags, edgestoreMain(), ...restore]);
+    const restoring = mebibytes(restored, /peak (\d+)/);
+    expect(restoring <= RESTORE_MIB_MAX, `the restore needed ${restoring} MiB of memory`);
     await store.start();
     resetPeak(replica.pid!);
     const before = peakOf(replica.pid!);
     await etcdctl(replica.endpoint, `--user ${ROOT_USER} snapshot save ${ours}`);
     const during = peakOf(replica.pid!);
+    expect(during - before <= SAVE_MIB_MAX, `saving needed ${during - before} MiB of memory`);
     await check(replica.endpoint, expected);
     await store.stop();
 
@@ -126,7 +135,7 @@ for (const [version, binary] of [
     await check(target.endpoints[0]!, expected);
     return (
       `${expected}, a file of ${Math.round(statSync(theirs).size / 2 ** 20)} MiB; memory: restore ` +
-      `${mebibytes(restored, /peak (\d+)/)} MiB, replica ${before} MiB, while saving ${during} MiB`
+      `${restoring} MiB, replica ${before} MiB, while saving ${during} MiB`
     );
   });
 

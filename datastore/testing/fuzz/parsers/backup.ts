@@ -52,8 +52,9 @@ export const backup: Parser = {
         try {
           const reader = await BackupReader.open('f', await disk.open('d/f', 'read'), true, () => {});
           await reader.summarize();
-          for await (const { key } of reader.keys()) if (typeof key !== 'string') throw new Error('no key');
-          for await (const lease of reader.leases()) if (lease === null) throw new Error('no lease');
+          for await (const keys of reader.keys())
+            if (keys.some(({ key }) => typeof key !== 'string')) throw new Error('no key');
+          await reader.leaseIds();
           await reader.accounts();
           return 'accepted';
         } catch (error) {
