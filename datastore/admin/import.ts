@@ -14,6 +14,7 @@ import { checkUsersCanBeCopied, copyUsers, usersOf } from './mirror/users.ts';
 import { ProgressLine } from './progress.ts';
 import type { Print } from './progress.ts';
 import { adminTokenFlag, credentialsFrom, endpointFlags, requestAdmin, targetFrom } from './target.ts';
+import type { AdminTarget } from './target.ts';
 
 const flags = {
   from: { type: 'string', value: 'HOST:PORT', help: 'Client address of the store to copy.' },
@@ -97,6 +98,7 @@ export async function importKeys(
     line.show(() => `keys compared: ${compared}, written: ${written}`),
   );
   try {
+    await checkIsReplica(admin);
     if (values.users) await checkUsersCanBeCopied(source, target);
     else if ((await usersOf(source).catch(() => [])).length > 0)
       print(`${source.endpoint.address} has users, which are only copied with --users`);
@@ -113,6 +115,11 @@ export async function importKeys(
     print(
       `${keys} keys are equal at revision ${mirror.applied} of ${source.endpoint.address}. SHA-256: ${hash}`,
     );
+    if ((await source.revision()) > mirror.applied!)
+      print(
+        `${source.endpoint.address} has changed since, and those changes are not copied. If its clients ` +
+          'still write, stop them, and repeat the import with --resume',
+      );
     if (values.users) {
       const { users, roles, enabled, otherUsers } = await copyUsers(source, target);
       print(
@@ -163,6 +170,13 @@ async function copy(mirror: Mirror, stop: AbortSignal | null, print: Print): Pro
       await sleep(RETRY_MS);
     }
   }
+}
+
+/** With swapped addresses, or without --endpoint on the machine of etcd, --resume would delete etcd's keys. */
+async function checkIsReplica(admin: AdminTarget): Promise<void> {
+  await requestAdmin(admin, 'GET', '/admin/members').catch((error: Error) => {
+    throw new ConfigError(`${error.message}. --endpoint must be a replica of EdgeStore`);
+  });
 }
 
 async function checkEmpty(target: StoreClient, bounds: KeyBounds): Promise<void> {

@@ -1,6 +1,7 @@
 import { expect, test } from '@jest/globals';
+import { KeyValue } from '../../api/generated/mvccpb/kv.ts';
 import { WatchResponse } from '../../api/generated/etcdserverpb/rpc.ts';
-import type { WatchRequest } from '../../api/generated/etcdserverpb/rpc.ts';
+import type { RangeRequest, WatchRequest } from '../../api/generated/etcdserverpb/rpc.ts';
 import { withPrefix } from './keys.ts';
 import { Mirror } from './mirror.ts';
 import type { StoreClient } from './store-client.ts';
@@ -31,3 +32,48 @@ test('an import from a store in which nothing changes does not wait for a change
   // With a later start revision, etcd would not answer the progress requests.
   expect(starts).toEqual([5n]);
 });
+
+/** A store with at most the key `k`. @param past, present its lease at revision 5 and now; null: no key */
+function storeWith(past: bigint | null, present: bigint | null, ttl = 0n) {
+  const deleted: string[] = [];
+  const store = {
+    endpoint: { address: 'x:1', tls: false },
+    range: async ({ revision = 0n }: Partial<RangeRequest>) => {
+      const lease = revision === 0n ? present : past;
+      const kvs = lease === null ? [] : [KeyValue.fromPartial({ key: Buffer.from('k'), lease })];
+      return { kvs, more: false };
+    },
+    leaseTtl: async () => ttl,
+    delete: async (key: Buffer) => void deleted.push(key.toString()),
+  };
+  return Object.assign(store as unknown as StoreClient, { deleted });
+}
+
+function verify(source: StoreClient, target: StoreClient) {
+  const mirror = new Mirror(source, target, withPrefix(''));
+  mirror.applied = 5n;
+  return mirror.verify();
+}
+
+test('a key that expires at both stores during the comparison is no difference', async () => {
+  expect(await verify(storeWith(7n, null), storeWith(null, null))).toMatchObject({ keys: 1 });
+});
+
+test('a key whose lease ended before it was copied does not stay at the target for ever', async () => {
+  const target = storeWith(0n, 0n);
+  await verify(storeWith(7n, null), target);
+  expect(target.deleted).toEqual(['k']);
+});
+
+test('a key that the source keeps although its lease does not exist stays at the target', async () => {
+  const target = storeWith(0n, 0n);
+  await verify(storeWith(7n, 7n), target);
+  expect(target.deleted).toEqual([]);
+});
+
+test.each([null, 0n, 8n])(
+  'a key with a lease that still exists differs from one with lease %s',
+  async (lease) => {
+    await expect(verify(storeWith(7n, 7n, 60n), storeWith(lease, lease))).rejects.toThrow('1 keys differ');
+  },
+);

@@ -108,7 +108,10 @@ export class Mirror {
     }
   }
 
-  /** Compares all keys and values at revision `applied` of the source. @throws ConfigError if they differ */
+  /**
+   * Compares all keys, values and leases at revision `applied` of the source.
+   * @throws ConfigError if they differ
+   */
   async verify(): Promise<Verification> {
     const hash = createHash('sha256');
     const length = Buffer.alloc(8);
@@ -120,7 +123,7 @@ export class Mirror {
     for await (const [ours, theirs] of pairs(source, target)) {
       this.#onKeys(++keys, this.#written);
       const { key, value } = (ours ?? theirs)!;
-      if (ours === null || theirs === null || !theirs.value.equals(value)) {
+      if (ours === null || !(await this.#isCopied(ours, theirs))) {
         differing++;
         first ||= JSON.stringify(key.toString());
       }
@@ -135,6 +138,24 @@ export class Mirror {
           `target? Repeat the import with --resume`,
       );
     return { keys, hash: hash.digest('hex') };
+  }
+
+  /**
+   * Leases also end after revision `applied`. Such a key may have expired at the target, too. Or its lease
+   * ended before it could be copied, so that the key has none at the target: then it is deleted here.
+   */
+  async #isCopied(ours: KeyValue, theirs: KeyValue | null): Promise<boolean> {
+    if (theirs !== null) {
+      if (!theirs.value.equals(ours.value)) return false;
+      if (theirs.lease === ours.lease) return true;
+      if (theirs.lease !== 0n) return false;
+    }
+    if (ours.lease === 0n || (await this.#source.leaseTtl(ours.lease)) !== 0n) return false;
+    // A damaged etcd keeps keys whose lease does not exist.
+    const [present] = (await this.#source.range({ key: ours.key })).kvs;
+    if (present?.lease === ours.lease) return theirs !== null;
+    if (theirs !== null) await this.#target.delete(ours.key);
+    return true;
   }
 
   async #apply({ events }: WatchResponse): Promise<void> {

@@ -84,16 +84,16 @@ export class StoreClient {
     await this.call('Lease/LeaseGrant', LeaseGrantRequest, LeaseGrantResponse, request);
   }
 
-  /** The granted TTL in seconds; 0 if there is no such lease. */
+  /** The granted TTL in seconds; 0 if there is no such lease. An expired one exists until it is revoked. */
   async leaseTtl(id: bigint): Promise<bigint> {
     const request = LeaseTimeToLiveRequest.fromPartial({ ID: id });
-    const { TTL, grantedTTL } = await this.call(
+    const { grantedTTL } = await this.call(
       'Lease/LeaseTimeToLive',
       LeaseTimeToLiveRequest,
       LeaseTimeToLiveResponse,
       request,
     );
-    return TTL < 0n ? 0n : grantedTTL;
+    return grantedTTL;
   }
 
   /** @returns whether the lease exists */

@@ -197,6 +197,19 @@ await steps.run('import copies a running etcd, and follows it until clients have
   return importer.tail(1);
 });
 
+await steps.run('import does not take an etcd as its target', async () => {
+  await using dir = TempDir.create('snapshot');
+  await using etcd = await etcdCluster({ dir });
+  await using store = await edgestoreCluster({ dir });
+  await Promise.all([etcd.start(), store.start()]);
+  await etcdctl(etcd.endpoints[0]!, 'put precious 1');
+  // The two addresses are swapped.
+  const args = ['import', '--resume', '--from', hostPort(store), '--endpoint', hostPort(etcd)];
+  const { stderr } = await run(process.execPath, [edgestoreMain(), ...args]);
+  expect((await all(etcd)).length === 1, 'the keys of etcd were deleted');
+  expect(stderr.includes('--endpoint must be a replica of EdgeStore'), stderr);
+});
+
 await steps.run(
   'import copies users, and raises the revisions of all replicas, also of an absent one',
   async () => {
@@ -222,6 +235,7 @@ await steps.run(
     await etcdctl(store.endpoints[0]!, 'user add reader:another');
     await etcdctl(store.endpoints[0]!, 'user add stranger --no-password');
     const output = await edgestore(...args, ROOT_USER);
+    expect(!output.includes('has changed since'), output);
     expect(output.includes('keep their roles: ["stranger"]'), output);
     await store.members[2]!.start();
     for (const [i, endpoint] of store.endpoints.entries()) {
