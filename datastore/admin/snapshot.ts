@@ -11,6 +11,7 @@ import { nodeDisk } from '../host/node-disk.ts';
 import { isFlocked } from '../host/node-lock.ts';
 import { nodeRandom } from '../host/node-random.ts';
 import { restoreBackup } from '../lifecycle/restore.ts';
+import type { RestoreOptions } from '../lifecycle/restore.ts';
 import { streamMethod } from './client.ts';
 import type { ClientCredentials, Endpoint } from './client.ts';
 import { helpFlag, outputFlag, usage } from './flags.ts';
@@ -28,6 +29,13 @@ const flags = {
     help: `
       For restore: the slot of the replica that will use the directory. It is the number at the end of the
       replica's name, if there is one, as in store-2.`,
+  },
+  'bump-revision': {
+    type: 'string',
+    value: 'N',
+    help: `
+      For restore: raise the revision by N only, as etcdutl does, but by at least 1 unless etcdutl has raised
+      it. Use 0 only if nothing was written after the file: watches that were up to date then continue.`,
   },
   'skip-hash-check': {
     type: 'boolean',
@@ -98,7 +106,11 @@ export async function snapshot(
   const slot = Number(values.slot);
   if (!Number.isInteger(slot) || slot < 0 || slot >= limits.slots)
     throw new ConfigError(`--slot must be 0 to ${limits.slots - 1}, not ${values.slot}`);
-  await restore(file, dataDir, slot, values['skip-hash-check'], print);
+  const bump = values['bump-revision'];
+  if (bump !== undefined && !/^\d{1,13}$/.test(bump))
+    throw new ConfigError(`--bump-revision must be a number of at most 13 digits, not ${bump}`);
+  const bumpRevision = bump === undefined ? undefined : Number(bump);
+  await restore({ file, dataDir, slot, skipHashCheck: values['skip-hash-check'], bumpRevision }, print);
   return 0;
 }
 
@@ -172,21 +184,14 @@ async function status(path: string, skipHashCheck: boolean, output: string): Pro
 }
 
 async function restore(
-  file: string,
-  dataDir: string,
-  slot: number,
-  skipHashCheck: boolean,
-  print: Print,
-): Promise<void> {
+  options: Omit<RestoreOptions, 'progress'>, print: Print): Promise<void> {
+  const { file, dataDir } = options;
   if (await isFlocked(file))
     throw new ConfigError(`${file} is in use: stop etcd first, so that all its writes are in the file`);
   const line = new ProgressLine();
   const host = { clock: nodeClock, disk: nodeDisk, random: nodeRandom };
   const restored = await restoreBackup(host, {
-    file,
-    dataDir,
-    slot,
-    skipHashCheck,
+    ...options,
     progress: (step, done, all) => line.show(() => `${step}: ${percent(done, all)}`),
   }).finally(() => line.clear());
   const { keys, leases, revision, newRevision, keysWithoutLease, users, roles } = restored;

@@ -47,6 +47,7 @@ export class BackupReader {
   readonly #hasHash: boolean;
   /** Of the bucket of keys. */
   #superseded = new EntrySet();
+  #markedRevision = 0;
 
   private constructor(path: string, database: DatabaseReader, databaseBytes: number, hasHash: boolean) {
     this.#path = path;
@@ -143,6 +144,11 @@ export class BackupReader {
     return ids;
   }
 
+  /** The revision that etcdutl has raised the file to, at which no key changed; 0: none. After `summarize`. */
+  get markedRevision(): number {
+    return this.#markedRevision;
+  }
+
   accounts(): Promise<SavedAccounts> {
     return readAccounts(this.#database);
   }
@@ -159,6 +165,7 @@ export class BackupReader {
       for (const entry of entries) {
         lastChange = readRevisionKey(entry.key).revision;
         if (this.#isCurrent(entry, index++)) keys++;
+        else if (readKey(entry.value).length === 0) this.#markedRevision = lastChange;
       }
     return { keys, lastChange };
   }

@@ -103,8 +103,9 @@ function makeEtcdSnapshot(
   disk.poke('in/backup', Buffer.concat([bytes, createHash('sha256').update(bytes).digest()]));
 }
 
-const restore = (host: Fixture, slot = 0) =>
+const restore = (host: Fixture, slot = 0, bumpRevision?: number) =>
   restoreBackup(host, {
+    bumpRevision,
     file: 'in/backup',
     dataDir: 'data',
     slot,
@@ -210,6 +211,20 @@ test('of a history only the last version of each key is restored, with its lease
     ['negative', -3n, 4],
     ['orphan', 0n, 6],
   ]);
+  await store.stop();
+});
+
+test.each([
+  ['a change', 'b', 1_000, 1_003],
+  ['a change', 'b', 0, 4],
+  ["etcdutl's mark", '', 0, 3],
+])('--bump-revision: a backup that ends with %s (%j), raised by %d', async (_, key, bump, expected) => {
+  const host = fixture();
+  const changes = [['a', '1'], [key, '']] as const;
+  makeEtcdSnapshot(host, changes, []);
+  await restore(host, 0, bump);
+  const store = await start(host);
+  expect(store.keyspace).toMatchObject({ visibleRevision: expected, compactedRevision: expected });
   await store.stop();
 });
 

@@ -31,6 +31,8 @@ export interface RestoreOptions {
   readonly slot: number;
   /** Accept a file without a hash at its end. */
   readonly skipHashCheck: boolean;
+  /** How far the new revision is above the backup's. Absent: above all that clients can know. */
+  readonly bumpRevision?: number | undefined;
   readonly progress: (step: 'checking' | 'restoring', ...numbers: Parameters<Progress>) => void;
 }
 
@@ -86,7 +88,7 @@ export async function restoreBackup(
 async function convert(
   host: Pick<Host, 'clock' | 'disk' | 'random'>,
   backup: BackupReader,
-  { file, dataDir, slot, progress }: RestoreOptions,
+  { file, dataDir, slot, bumpRevision, progress }: RestoreOptions,
 ): Promise<RestoredBackup> {
   const { clock, random } = host;
   const summary = await backup.summarize();
@@ -98,7 +100,13 @@ async function convert(
   const clusterId = Buffer.from(random.bytes(8)).toString('hex').replace(/^0+/, '');
   // Clients may know revisions that are higher than those in the backup.
   const counter = floorCounter(summary.revision + LATER_REVISIONS, 0, new CounterLimit(clock));
-  const revision = Revisions.initial(slot, false).of(counter);
+  // A watch may begin at the compacted revision, but would not get a change that was made there. And 1 is
+  // the revision of a store that has not begun.
+  const lowest = Math.max(2, summary.revision + (backup.markedRevision === summary.revision ? 0 : 1));
+  const revision =
+    bumpRevision === undefined
+      ? Revisions.initial(slot, false).of(counter)
+      : Math.max(summary.revision + bumpRevision, lowest);
 
   let keysRead = 0;
   let keysWithoutLease = 0;

@@ -19,7 +19,6 @@ const SINGLE_MEMBER = [
   /_of_1_member_/,
   /^Test(BootstrapDefragFlag|CtlV3DefragOffline|BreakConsistentIndex|EtctlutlMigrate|V2Deprecation)/,
   /^Test(CtlV3ConsistentMemberList|CtlV3MemberAddAsLearner|CurlV3ClusterOperations|GrpcproxyAnd)/,
-  /^TestRestoreCompactionRevBump/,
 ];
 
 const BY_DESIGN = /^(not run: )?(consensus|MoveLeader|Downgrade|offline defragmentation): /;

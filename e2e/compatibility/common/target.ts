@@ -26,7 +26,7 @@ function quote(text: string): string {
 /**
  * What a user of EdgeStore does where a test only starts `etcd`; docs/etcd-suite.md says so. etcd's proxies
  * are the real ones, in front of EdgeStore. A directory that `etcdutl snapshot restore` has made is converted
- * with the command that EdgeStore names when it refuses the directory.
+ * with the command that EdgeStore names when it refuses the directory, at the revision that etcdutl has set.
  */
 function stepsOfAUser({ command, args }: Launcher): string {
   const edgestore = [command, ...args.filter((arg) => arg !== 'serve')].map(quote).join(' ');
@@ -34,7 +34,8 @@ function stepsOfAUser({ command, args }: Launcher): string {
 for arg; do case "$arg" in --data-dir=*) dir="\${arg#*=}" ;; esac; done
 if [ -f "$dir/member/snap/db" ]; then
   mv "$dir" "$dir.etcd"
-  ${edgestore} snapshot restore "$dir.etcd/member/snap/db" --skip-hash-check --data-dir "$dir" || exit
+  ${edgestore} snapshot restore "$dir.etcd/member/snap/db" --skip-hash-check --bump-revision 0 \\
+    --data-dir "$dir" || exit
 fi
 `;
 }
