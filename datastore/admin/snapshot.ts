@@ -183,8 +183,7 @@ async function status(path: string, skipHashCheck: boolean, output: string): Pro
   }
 }
 
-async function restore(
-  options: Omit<RestoreOptions, 'progress'>, print: Print): Promise<void> {
+async function restore(options: Omit<RestoreOptions, 'progress'>, print: Print): Promise<void> {
   const { file, dataDir } = options;
   if (await isFlocked(file))
     throw new ConfigError(`${file} is in use: stop etcd first, so that all its writes are in the file`);

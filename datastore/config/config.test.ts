@@ -300,10 +300,7 @@ describe('settings', () => {
       ['--discovery-srv=_peer._tcp.example.com', '--discovery-srv-name=a'],
       '--discovery-srv-name cannot be used when --discovery-srv names the records in full',
     ],
-    [
-      ['--discovery-peers=unix:///a'],
-      '--discovery-peers: unix:///a: a unix socket has no name to look up',
-    ],
+    [['--discovery-peers=unix:///a'], '--discovery-peers: unix:///a: a unix socket has no name to look up'],
     [['--federation-peers=a.example:2380'], 'invalid value "a.example:2380" for flag --federation-peers'],
     [
       ['--dns-servers=dns.example'],
@@ -348,7 +345,11 @@ describe('sources of options', () => {
       { ETCD_DATA_DIR: '/d', ETCD_PRE_VOTE: 'true' },
     );
     expect(s).toMatchObject({ name: 'a', dataDir: '/d' });
-    expect(withoutEffect).toEqual({ 'experimental-gone': null, 'heartbeat-interval': 10, 'pre-vote': 'true' });
+    expect(withoutEffect).toEqual({
+      'experimental-gone': null,
+      'heartbeat-interval': 10,
+      'pre-vote': 'true',
+    });
   });
 
   test('a config file replaces flags and environment', () => {

@@ -49,8 +49,7 @@ export type NamedMember = Pick<PeerAddress, 'name' | 'urls'>;
 
 /** Whether a certificate is the member's own: it names the member, or the host of one of its peer URLs. */
 export const isCertificateOf = (certificate: PeerCertificate, { name, urls }: NamedMember): boolean =>
-  certificate.names(name) ||
-  urls.some((url) => certificate.names(parsePeerUrl(url).host));
+  certificate.names(name) || urls.some((url) => certificate.names(parsePeerUrl(url).host));
 
 /**
  * Whether a replica that claims to be `claimed` has shown a certificate that is not this member's.

@@ -50,7 +50,9 @@ export function jsonLog(options: JsonLogOptions): JsonLog {
 function caller(): string {
   // The frames before it are this function, `log` and the method of the level.
   const site = getCallSites(4)[3];
-  return site === undefined ? 'unknown' : `${site.scriptName.split('/').slice(-2).join('/')}:${site.lineNumber}`;
+  return site === undefined
+    ? 'unknown'
+    : `${site.scriptName.split('/').slice(-2).join('/')}:${site.lineNumber}`;
 }
 
 function formatLine(head: LogFields, fields: LogFields): string {

@@ -212,7 +212,9 @@ describe('errors', () => {
     const listener = await plain().listen('http://127.0.0.1:0', () => {});
     await listener.close();
     await expect(plain().dial(listener.url)).rejects.toThrow('ECONNREFUSED');
-    await expect(async () => plain().dial('ftp://127.0.0.1:1')).rejects.toThrow('http, https, unix or unixs expected');
+    await expect(async () => plain().dial('ftp://127.0.0.1:1')).rejects.toThrow(
+      'http, https, unix or unixs expected',
+    );
   });
 
   test('a port that is in use', async () => {

@@ -119,7 +119,9 @@ export function nodeNetwork(options: NodeNetworkOptions): NodeNetwork {
         // The listener stays: an error without one would end the process.
         socket.on('error', reject);
         socket.once('unexpected-response', (_request, { statusCode }) => {
-          reject(new Error(statusCode === BAD_CERTIFICATE ? REJECTED : `unexpected HTTP status ${statusCode}`));
+          reject(
+            new Error(statusCode === BAD_CERTIFICATE ? REJECTED : `unexpected HTTP status ${statusCode}`),
+          );
           socket.terminate();
         });
         let connection: Socket;
@@ -264,7 +266,9 @@ function generateMask(mask: Buffer): void {
 /** Node cannot send a TLS alert after the handshake, so the reason is given as the answer to the upgrade. */
 function rejectCertificate(socket: Socket): void {
   socket.on('error', () => {});
-  socket.end(`HTTP/1.1 ${BAD_CERTIFICATE} Bad Certificate\r\nconnection: close\r\n\r\n`, () => socket.destroy());
+  socket.end(`HTTP/1.1 ${BAD_CERTIFICATE} Bad Certificate\r\nconnection: close\r\n\r\n`, () =>
+    socket.destroy(),
+  );
 }
 
 /** Answers an ordinary HTTP request on the peer port. */

@@ -220,7 +220,10 @@ test.each([
   ["etcdutl's mark", '', 0, 3],
 ])('--bump-revision: a backup that ends with %s (%j), raised by %d', async (_, key, bump, expected) => {
   const host = fixture();
-  const changes = [['a', '1'], [key, '']] as const;
+  const changes = [
+    ['a', '1'],
+    [key, ''],
+  ] as const;
   makeEtcdSnapshot(host, changes, []);
   await restore(host, 0, bump);
   const store = await start(host);

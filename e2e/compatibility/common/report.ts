@@ -108,8 +108,7 @@ function packageSection(tests: TestPackage): string {
     `| test | ${targets.map((target) => TITLES[target]).join(' | ')} |`,
     `| --- |${' --- |'.repeat(targets.length)}`,
     ...names.map(
-      (name) =>
-        `| ${name} | ${targets.map((target) => statusOf(target, name) ?? '–').join(' | ')} |`,
+      (name) => `| ${name} | ${targets.map((target) => statusOf(target, name) ?? '–').join(' | ')} |`,
     ),
     '',
   ].join('\n');

@@ -16,7 +16,9 @@ import { TempDir } from '../../support/temp.ts';
 /** Longer than reads wait for a frozen replica once (`read_barrier_ms`), even on a busy machine. */
 const READ_MS_MAX = 5_000;
 
-const { values } = parseArgs({ options: { writes: { type: 'string', default: '100' }, 'linearizable-reads': { type: 'string' } } });
+const { values } = parseArgs({
+  options: { writes: { type: 'string', default: '100' }, 'linearizable-reads': { type: 'string' } },
+});
 const writes = Number(values.writes);
 const base64 = (text: string): string => Buffer.from(text).toString('base64');
 
