@@ -69,9 +69,10 @@ export async function* encodeInitialState(state: InitialState): AsyncGenerator<U
   const vector = new Map([[log, { clock, lamport }]]);
   yield ofReplica(encodeHeader({ identity, formerOwn: new Set(), retired: new Retirements() }, vector));
   const encoder = new LogEncoder(log, defaultLayout, clock);
-  for await (const _ of batches(state, encoder)) yield* encodePieces(log, encoder.take()).map(ofReplica);
+  for await (const _ of batches(state, encoder))
+    for (const piece of encodePieces(log, encoder.take())) yield ofReplica(piece);
   checkUnchanged(encoder);
-  yield* encodePieces(log, encoder.end()).map(ofReplica);
+  for (const piece of encodePieces(log, encoder.end())) yield ofReplica(piece);
   yield ofReplica(encodeEnd([{ log, digest: digest.value }]));
 
   yield ofKeyspace(encodeKeyspaceHeader(revision, revision));
