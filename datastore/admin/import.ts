@@ -172,7 +172,7 @@ async function copy(mirror: Mirror, stop: AbortSignal | null, print: Print): Pro
   }
 }
 
-/** With swapped addresses, or without --endpoint on the machine of etcd, --resume would delete etcd's keys. */
+/** With swapped addresses, or without --endpoint on etcd's machine, --resume would delete etcd's keys. */
 async function checkIsReplica(admin: AdminTarget): Promise<void> {
   await requestAdmin(admin, 'GET', '/admin/members').catch((error: Error) => {
     throw new ConfigError(`${error.message}. --endpoint must be a replica of EdgeStore`);

@@ -1,6 +1,6 @@
 /**
- * Finds the entries of etcd's bucket `key` that a later entry of the same key supersedes. The bucket is in the
- * order of revisions, so that takes a table with the last entry of each key.
+ * Finds the entries of etcd's bucket `key` that a later entry of the same key supersedes. The bucket is in
+ * the order of revisions, so that takes a table with the last entry of each key.
  *
  * The table has a fixed size, and holds digests instead of keys. If it becomes full, the keys are divided
  * into two halves by their digests, and the bucket is read again for each half.

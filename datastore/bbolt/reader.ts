@@ -24,8 +24,8 @@ const DEPTH_MAX = 32;
 /** Page sizes of operating systems. If the first meta page is damaged, the second is at one of these. */
 const PAGE_SIZES = Array.from({ length: 15 }, (_, i) => 1_024 << i);
 /**
- * The file is read in blocks, of which the last few are kept: neighbouring pages are often used together. They
- * are small, because in an old database the next page may be anywhere.
+ * The file is read in blocks, of which the last few are kept: neighbouring pages are often used together.
+ * They are small, because in an old database the next page may be anywhere.
  */
 const BLOCK_BYTES = 131_072;
 const BLOCKS_MAX = 64;

@@ -191,7 +191,7 @@ test('a restored store has the keys and leases of the backup, and old revisions 
   await store.stop();
 });
 
-test('of a history only the last version of each key is restored, with its lease if that exists', async () => {
+test('only the last version of each key is restored, with its lease if that exists', async () => {
   const host = fixture();
   const changes = [
     ['again', '1', 9n],

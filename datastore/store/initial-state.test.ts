@@ -67,7 +67,7 @@ test.each([0, limits.segment_records + 1])(
   },
 );
 
-test('a restored write names the revision of the backup, so that all replicas accept it in a compare', async () => {
+test('a restored write names its revision in the backup, for compares at other replicas', async () => {
   const { keyspace } = await load(encode(() => [kv(40)]));
   expect(keyspace.state.keys.get(kv(40).key)?.record?.originRevision).toBe(kv(40).modRevision);
 });
