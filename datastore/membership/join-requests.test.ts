@@ -46,3 +46,8 @@ test('replicas that are not listed, or belong to another cluster, are refused', 
   expect(await resultOf(2, DEFAULT_CLUSTER_TOKEN, { clusterId: 'c2' })).toBe('refused');
   expect(await resultOf(1, 'another')).toBe('refused');
 });
+
+test('the cluster id, which every refusal tells, does not replace the token', async () => {
+  expect(await resultOf(3, 'guessed', { clusterId: 'c1' })).toBe('refused');
+  expect(await resultOf(1, 'guessed', { clusterId: 'c1', peerURLs: ['http://other:2380'] })).toBe('refused');
+});

@@ -65,14 +65,15 @@ function respond(
 }
 
 /**
- * Whether the joiner means this cluster. The token only prevents mistakes. `etcdctl member add` does not
- * print it, because etcd needs it only for a new cluster. So a listed member may come without it.
+ * Whether the joiner means this cluster. `etcdctl member add` does not print the token, because etcd needs it
+ * only for a new cluster. So a listed member may come without it, but only with its listed URLs: a refusal
+ * tells the cluster id and the names, so knowing them must not be enough to get a place with other URLs.
  */
 function belongsHere({ token, clusterId, configuration }: JoinEnvironment, request: JoinRequest): boolean {
-  if (request.token === token || request.clusterId === clusterId) return true;
+  if (request.token === token) return true;
   const member = memberFor(configuration, request);
   if (member === undefined || !sameUrls(member.peerURLs, request.peerURLs)) return false;
-  return member.name === '' || request.token === DEFAULT_CLUSTER_TOKEN;
+  return member.name === '' || request.token === DEFAULT_CLUSTER_TOKEN || request.clusterId === clusterId;
 }
 
 async function decide(env: JoinEnvironment, request: JoinRequest): Promise<JoinResponse> {
