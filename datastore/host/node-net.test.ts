@@ -217,6 +217,12 @@ describe('errors', () => {
     );
   });
 
+  test('a socket file whose name is a number is not taken for a TCP port', async () => {
+    const listener = await plain().listen('http://localhost:0', () => {});
+    stops.push(() => listener.close());
+    await expect(plain().dial(`unix://${new URL(listener.url).port}`)).rejects.toThrow('ENOENT');
+  });
+
   test('a port that is in use', async () => {
     const listener = await plain().listen('http://127.0.0.1:0', () => {});
     stops.push(() => listener.close());

@@ -228,7 +228,7 @@ function reaching(addresses: readonly string[]): {
 /** Options for a WebSocket that connect it to a socket file. */
 const throughFile = (path: string, secure: boolean): ClientOptions => ({
   createConnection: ((options: ConnectionOptions) =>
-    secure ? connectTls({ ...options, path }) : connect(path)) as typeof connect,
+    secure ? connectTls({ ...options, path }) : connect({ path })) as typeof connect,
 });
 
 /** The other side's certificate, which has been verified; null unless both sides must have one. */
