@@ -6,6 +6,9 @@ import { writeSnapshot } from './snapshot-file.ts';
 /** The number of the snapshot with which a data directory is created, before its first journal file. */
 const INITIAL = 0;
 
+/** The file that exists while the initial snapshot is written, and after a crash during that. */
+export const unfinishedInitialSnapshot = (dir: string): string => temporaryPath(snapshotPath(dir, INITIAL));
+
 /**
  * Gives an empty data directory a state. The file gets its name when it is complete and durable: after a
  * crash before that, the directory still counts as empty. The caller must hold the lock of the directory.

@@ -21,7 +21,7 @@ import { MemoryNames } from '../testing/memory-names.ts';
 import { MemoryNet } from '../testing/memory-net.ts';
 import { SimRandom } from '../testing/sim-random.ts';
 import { identify } from './identity.ts';
-import { restoreBackup } from './restore.ts';
+import { refuseUnfinishedRestore, restoreBackup } from './restore.ts';
 
 const clock = new StillClock();
 
@@ -246,7 +246,7 @@ test('the revisions since the backup are not used again, even if the clock is wr
   expect(newRevision).toBeGreaterThan(revision + 10 ** 9);
 });
 
-test('a restore that was interrupted leaves an empty directory, and can be repeated', async () => {
+test('a restore that was interrupted keeps a replica from starting, and can be repeated', async () => {
   const host = fixture();
   await makeBackup(host);
   const rename = host.disk.rename.bind(host.disk);
@@ -256,7 +256,9 @@ test('a restore that was interrupted leaves an empty directory, and can be repea
   await expect(restore(host)).rejects.toThrow('killed');
   Object.assign(host.disk, { rename, remove });
   expect(await host.disk.list('data')).toContain('0000000000000000.snapshot.tmp');
+  await expect(refuseUnfinishedRestore(host.disk, 'data')).rejects.toThrow('has not finished');
   await restore(host);
+  await refuseUnfinishedRestore(host.disk, 'data');
   await expect(restore(host)).rejects.toThrow('data is not empty');
   const store = await start(host);
   expect(store.keyspace.size).toBe(2);

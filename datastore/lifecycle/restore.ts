@@ -12,7 +12,7 @@ import type { BackupSummary, Progress } from '../backup/read.ts';
 import { accountFacts } from '../backup/users.ts';
 import { ConfigError } from '../config/errors.ts';
 import type { Host } from '../host/host.ts';
-import { writeInitialSnapshot } from '../journal/initial-snapshot.ts';
+import { unfinishedInitialSnapshot, writeInitialSnapshot } from '../journal/initial-snapshot.ts';
 import { SystemSpace } from '../keyspace/system.ts';
 import type { KeyValue } from '../keyspace/types.ts';
 import { putRecord } from '../lease/record.ts';
@@ -56,6 +56,19 @@ export const holdsData = async (disk: Host['disk'], dataDir: string): Promise<bo
 
 export const notEmpty = (dataDir: string): ConfigError =>
   new ConfigError(`${dataDir} is not empty: a backup can only be restored into a new directory`);
+
+/**
+ * Refuses a data directory in which a restore was killed: the replica would start an empty store there.
+ * @throws ConfigError
+ */
+export async function refuseUnfinishedRestore(disk: Host['disk'], dataDir: string): Promise<void> {
+  const unfinished = unfinishedInitialSnapshot(dataDir);
+  if (!(await disk.exists(unfinished)) || (await holdsData(disk, dataDir))) return;
+  throw new ConfigError(
+    `a restore into ${dataDir} has not finished. If it no longer runs, repeat it. To start without its data, ` +
+      `delete ${unfinished}`,
+  );
+}
 
 /**
  * After a failure or a crash the directory counts as empty, and the restore can be repeated.

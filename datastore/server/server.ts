@@ -17,6 +17,7 @@ import { QuarantineKeeper } from '../lifecycle/quarantine-keeper.ts';
 import { recoverFromPeers, withoutRecovery } from '../lifecycle/recover-from-peers.ts';
 import type { BlockedPeers } from '../lifecycle/blocked-peers.ts';
 import { Replication } from '../lifecycle/replication.ts';
+import { refuseUnfinishedRestore } from '../lifecycle/restore.ts';
 import { ServingState } from '../lifecycle/serving.ts';
 import { WriteAcks } from '../lifecycle/write-acks.ts';
 import { DamagedStoreError, openStore } from '../store/open-store.ts';
@@ -79,6 +80,7 @@ async function start(
   const telemetry = new Telemetry({ extensive: settings.extensiveMetrics, process: true });
   const ownHost = createHost({ dnsServers: settings.dnsServers });
   await refuseEtcdDirectory(ownHost.disk, settings.dataDir);
+  await refuseUnfinishedRestore(ownHost.disk, settings.dataDir);
   const host = await withPeerProof(ownHost, settings);
   const names = new Discovery(settings.discovery, host.names, log);
   const discovery = names.enabled ? names : null;
