@@ -144,7 +144,7 @@ export class BackupReader {
     return ids;
   }
 
-  /** The revision that etcdutl has raised the file to, at which no key changed; 0: none. After `summarize`. */
+  /** The revision that etcdutl has raised the file to, without a change; 0: none. After `summarize`. */
   get markedRevision(): number {
     return this.#markedRevision;
   }

@@ -65,8 +65,8 @@ export async function refuseUnfinishedRestore(disk: Host['disk'], dataDir: strin
   const unfinished = unfinishedInitialSnapshot(dataDir);
   if (!(await disk.exists(unfinished)) || (await holdsData(disk, dataDir))) return;
   throw new ConfigError(
-    `a restore into ${dataDir} has not finished. If it no longer runs, repeat it. To start without its data, ` +
-      `delete ${unfinished}`,
+    `a restore into ${dataDir} has not finished. If it no longer runs, repeat it. To start without ` +
+      `its data, delete ${unfinished}`,
   );
 }
 
