@@ -22,6 +22,7 @@ import { MemoryNet } from '../testing/memory-net.ts';
 import { SimRandom } from '../testing/sim-random.ts';
 import { identify } from './identity.ts';
 import { refuseUnfinishedRestore, restoreBackup } from './restore.ts';
+import { plainStoreOptions } from '../testing/store-options.ts';
 
 const clock = new StillClock();
 
@@ -137,11 +138,7 @@ function start(host: Fixture, more: Partial<Settings> = {}): Promise<Store> {
       dataDir: 'data',
       identify: identify(settings as Settings, host, silent),
       sequentialRevisions: true,
-      localKeys: [],
-      quotaBytes: -1,
-      txnOps: 128,
-      watchProgressMs: 60_000,
-      autoCompaction: { mode: 'off', retention: 0 },
+      ...plainStoreOptions,
     },
     silent,
     null,

@@ -21,6 +21,7 @@ import { SimClock } from '../testing/sim-clock.ts';
 import { SimRandom } from '../testing/sim-random.ts';
 import { quarantineDataDir } from './quarantine.ts';
 import { Salvage } from './salvage.ts';
+import { plainStoreOptions } from '../testing/store-options.ts';
 
 const members = [0, 1, 2].map((slot) => ({
   id: BigInt(slot + 1),
@@ -60,11 +61,7 @@ class TestCluster {
       self: members[slot]!,
       members,
       sequentialRevisions: false,
-      localKeys: [],
-      quotaBytes: -1,
-      txnOps: 128,
-      watchProgressMs: 60_000,
-      autoCompaction: { mode: 'off', retention: 0 },
+      ...plainStoreOptions,
       merging: defaultMergerOptions,
       // A deletion is collected once the rest of its segment is superseded.
       logLayout: { segmentRecords: 2, segmentBytes: 200, groupSegments: 2, pieceRecords: 2, pieceBytes: 200 },

@@ -12,6 +12,7 @@ import { MemoryNames } from '../testing/memory-names.ts';
 import { MemoryNet } from '../testing/memory-net.ts';
 import { SimClock } from '../testing/sim-clock.ts';
 import { SimRandom } from '../testing/sim-random.ts';
+import { plainStoreOptions } from '../testing/store-options.ts';
 
 const members = [0, 1].map((slot) => ({
   id: BigInt(slot + 1),
@@ -48,11 +49,7 @@ test('an old copy that no peer recognises is found by a forgotten deletion and q
           self: members[slot]!,
           members,
           sequentialRevisions: false,
-          localKeys: [],
-          quotaBytes: -1,
-          txnOps: 128,
-          watchProgressMs: 60_000,
-          autoCompaction: { mode: 'off', retention: 0 },
+          ...plainStoreOptions,
           logLayout: {
             segmentRecords: 2,
             segmentBytes: 200,

@@ -13,6 +13,7 @@ import { incarnationOf, logName } from '../replica/types.ts';
 import { openStore } from '../store/open-store.ts';
 import { initialCluster, replicaUrls } from '../testing/replica-urls.ts';
 import type { ReplicaUrls } from '../testing/replica-urls.ts';
+import { plainStoreOptions } from '../testing/store-options.ts';
 
 interface Running extends ReplicaUrls {
   readonly child: ChildProcess;
@@ -384,11 +385,7 @@ concurrently(
             incarnation: incarnationOf(recovered!),
           }),
         sequentialRevisions: false,
-        localKeys: [],
-        quotaBytes: -1,
-        txnOps: 128,
-        watchProgressMs: 60_000,
-        autoCompaction: { mode: 'off', retention: 0 },
+        ...plainStoreOptions,
       },
       silent,
       null,

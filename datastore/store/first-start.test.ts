@@ -6,6 +6,7 @@ import { MemoryNet } from '../testing/memory-net.ts';
 import { SimClock } from '../testing/sim-clock.ts';
 import { SimRandom } from '../testing/sim-random.ts';
 import { openStore } from './open-store.ts';
+import { plainStoreOptions } from '../testing/store-options.ts';
 
 test('a replica that was killed before its first write can start again', async () => {
   const clock = new SimClock();
@@ -29,11 +30,7 @@ test('a replica that was killed before its first write can start again', async (
           self: members[0]!,
           members,
           sequentialRevisions: false,
-          localKeys: [],
-          quotaBytes: -1,
-          txnOps: 128,
-          watchProgressMs: 60_000,
-          autoCompaction: { mode: 'off', retention: 0 },
+          ...plainStoreOptions,
         },
         silent,
         null,

@@ -8,6 +8,7 @@ import { SimRandom } from '../testing/sim-random.ts';
 import { ForeignRevisionError } from '../txn/engine.ts';
 import { openStore } from './open-store.ts';
 import type { Store } from './store.ts';
+import { plainStoreOptions } from '../testing/store-options.ts';
 
 async function open(): Promise<{ clock: SimClock; store: Store }> {
   const clock = new SimClock();
@@ -31,11 +32,7 @@ async function open(): Promise<{ clock: SimClock; store: Store }> {
         self: members[0]!,
         members,
         sequentialRevisions: false,
-        localKeys: [],
-        quotaBytes: -1,
-        txnOps: 128,
-        watchProgressMs: 60_000,
-        autoCompaction: { mode: 'off', retention: 0 },
+        ...plainStoreOptions,
       },
       silent,
       null,

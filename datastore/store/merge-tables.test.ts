@@ -9,6 +9,7 @@ import { SimClock } from '../testing/sim-clock.ts';
 import { SimRandom } from '../testing/sim-random.ts';
 import { openStore } from './open-store.ts';
 import type { Store } from './store.ts';
+import { plainStoreOptions } from '../testing/store-options.ts';
 
 test('after an upgrade with other merge rules, clients list again', async () => {
   const clock = new SimClock();
@@ -32,11 +33,7 @@ test('after an upgrade with other merge rules, clients list again', async () => 
           self: members[0]!,
           members,
           sequentialRevisions: false,
-          localKeys: [],
-          quotaBytes: -1,
-          txnOps: 128,
-          watchProgressMs: 60_000,
-          autoCompaction: { mode: 'off', retention: 0 },
+          ...plainStoreOptions,
           merging,
         },
         silent,

@@ -9,6 +9,7 @@ import { MemoryNet } from '../testing/memory-net.ts';
 import { SimClock } from '../testing/sim-clock.ts';
 import { SimRandom } from '../testing/sim-random.ts';
 import { openStore } from './open-store.ts';
+import { plainStoreOptions } from '../testing/store-options.ts';
 
 function machine() {
   const clock = new SimClock();
@@ -32,11 +33,7 @@ function machine() {
           self: members[0]!,
           members,
           sequentialRevisions: false,
-          localKeys: [],
-          quotaBytes: -1,
-          txnOps: 128,
-          watchProgressMs: 60_000,
-          autoCompaction: { mode: 'off', retention: 0 },
+          ...plainStoreOptions,
         },
         silent,
         null,

@@ -8,6 +8,7 @@ import { MemoryNet } from '../memory-net.ts';
 import { SimClock } from '../sim-clock.ts';
 import type { SimRandom } from '../sim-random.ts';
 import { merging } from '../simulation/checks/object-model.ts';
+import { plainStoreOptions } from '../store-options.ts';
 
 const memberOf = (slot: number) => ({
   // Not a number that a random request names.
@@ -33,11 +34,7 @@ export function openFuzzStore(
     self: all[slot]!,
     members: all,
     sequentialRevisions: members === 1,
-    localKeys: [],
-    quotaBytes: -1,
-    txnOps: 128,
-    watchProgressMs: 60_000,
-    autoCompaction: { mode: 'off' as const, retention: 0 },
+    ...plainStoreOptions,
     merging,
     logLayout: { segmentRecords: 8, segmentBytes: 4_096, groupSegments: 4, pieceRecords: 3, pieceBytes: 512 },
     journalSizes: { firstStepBytes: 65_536, stepBytes: 262_144, sliceBytes: 65_536, reserveFileBytes: 0 },
