@@ -152,7 +152,7 @@ test('a scrape has exactly the metrics of the table, besides those of the proces
 test('the log names the options that have no effect', async () => {
   const process = await ready(await serve('--heartbeat-interval=100', '--pre-vote'));
   expect(process.log().match(/some options have no effect in EdgeStore/g)).toHaveLength(1);
-  expect(process.log()).toContain('["heartbeat-interval","pre-vote"]');
+  expect(process.log()).toContain('{"heartbeat-interval":100,"pre-vote":"true"}');
 });
 
 test('an interrupted quarantine is finished before anything is read, even when joining', async () => {
