@@ -120,7 +120,8 @@ test('only "reachable" waits for replicas that are far away, and "local" for non
 test('a nearby peer whose first responses are slow, because it is busy, is still waited for', () => {
   const clock = new ManualClock();
   const barrier = new ReadBarrier({ clock, replica: new ToyReplica(1), waitFor: 'nearby', flush: () => {} });
-  const session = { hello: { versionMax: CLOCK_VERSION, log: 2 }, send: () => {} } as unknown as Session;
+  const hello = { versionMax: CLOCK_VERSION, log: 2 };
+  const session = { hello, metered: null, send: () => {} } as unknown as Session;
   barrier.add(session, emptyStats('busy'));
   for (const tookMs of [...Array<number>(40).fill(20), 1, ...Array<number>(40).fill(20)]) {
     expect(barrier.wait()).not.toBeNull();
