@@ -22,6 +22,9 @@ export interface CellsOptions {
   readonly names?: readonly string[];
   /** Additional flags for the replicas. */
   readonly storeFlags?: readonly string[];
+  readonly peerTls?: boolean;
+  /** One way; 0 by default. */
+  readonly peerDelayMs?: number;
   /** The options of each cell's control plane. */
   readonly plane: (cell: string) => Partial<ControlPlaneOptions>;
 }
@@ -36,8 +39,14 @@ export class Cells implements AsyncDisposable {
   }
 
   static async start(options: CellsOptions): Promise<Cells> {
-    const { dir, names = ['a', 'b'], storeFlags = [] } = options;
-    const store = await edgestoreCluster({ dir, members: names.length, peerDelayMs: 0, flags: storeFlags });
+    const { dir, names = ['a', 'b'], storeFlags = [], peerTls = false, peerDelayMs = 0 } = options;
+    const store = await edgestoreCluster({
+      dir,
+      members: names.length,
+      peerDelayMs,
+      peerTls,
+      flags: storeFlags,
+    });
     await store.start();
     const cells: Cell[] = [];
     for (const [i, name] of names.entries()) {
@@ -76,6 +85,11 @@ export class Cells implements AsyncDisposable {
       this.store,
       names.map((name) => this.cells.find((cell) => cell.name === name)!),
     );
+  }
+
+  /** The ports that the links between the replicas connect to. */
+  get peerPorts(): number[] {
+    return this.store.peerProxies.map(({ port }) => port);
   }
 
   cut(): void {

@@ -43,6 +43,8 @@ export interface ClusterOptions {
    * The one-way delay between two members. If it is given, there is a proxy in front of each peer address.
    */
   readonly peerDelayMs?: number;
+  /** Whether the links between members use TLS, with self-signed certificates. */
+  readonly peerTls?: boolean;
   /** Additional flags for every member. */
   readonly flags?: readonly string[];
   /** Additional flags for one member, by its number. */
@@ -125,8 +127,10 @@ export class Cluster implements AsyncDisposable {
             peerPorts.map((port) => TcpProxy.start(port, { delayMs: options.peerDelayMs ?? 0 })),
           );
     const url = (port: number | undefined): string => `http://${LOOPBACK}:${port}`;
-    const advertised = peerPorts.map((port, i) => url(proxies[i]?.port ?? port));
-    const initialCluster = advertised.map((peerUrl, i) => `n${i}=${peerUrl}`).join(',');
+    const peerUrl = (port: number | undefined): string =>
+      options.peerTls ? `https://${LOOPBACK}:${port}` : url(port);
+    const advertised = peerPorts.map((port, i) => peerUrl(proxies[i]?.port ?? port));
+    const initialCluster = advertised.map((address, i) => `n${i}=${address}`).join(',');
     const members = clientPorts.map((port, i) => {
       const name = `n${i}`;
       const dataDir = options.dir.join(`${launcher.kind}-${name}.data`);
@@ -144,7 +148,7 @@ export class Cluster implements AsyncDisposable {
           '--advertise-client-urls',
           url(port),
           '--listen-peer-urls',
-          url(peerPorts[i]),
+          peerUrl(peerPorts[i]),
           '--initial-advertise-peer-urls',
           advertised[i] ?? '',
           '--initial-cluster',
@@ -153,6 +157,7 @@ export class Cluster implements AsyncDisposable {
           `e2e-${clientPorts[0]}`,
           '--initial-cluster-state',
           'new',
+          ...(options.peerTls ? ['--peer-auto-tls'] : []),
           ...(options.flags ?? []),
           ...(options.memberFlags?.(i) ?? []),
         ],

@@ -7,7 +7,7 @@ export const DATA_DIR = '/var/lib/edgestore';
 export const CLIENT_URL = `https://127.0.0.1:${PORTS.client}`;
 
 /** Keys that describe a single apiserver. */
-const LOCAL_KEYS = [
+export const LOCAL_KEYS = [
   'masterleases/',
   'peerserverleases/',
   'services/endpoints/default/kubernetes',
