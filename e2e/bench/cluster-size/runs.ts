@@ -53,18 +53,17 @@ async function load(sites: Sites, follower: number, { operations }: LoadRun): Pr
 async function partition(sites: Sites, follower: number): Promise<Outcomes['partition']> {
   const { cutS, healS, endS, pauseMs } = PARTITION;
   const startMs = performance.now();
-  const second = (): number => Math.floor((performance.now() - startMs) / 1_000);
   const write = async (member: number): Promise<number[]> => {
     const acknowledged = new Array<number>(endS).fill(0);
     const rpc = new Rpc(sites.endpoints[member]!, {}, 1_000);
     const puts: Promise<unknown>[] = [];
     // A slow answer must not lower the rate.
-    for (; second() < endS; await sleep(pauseMs)) {
-      const sentS = second();
-      puts.push(rpc.put(`partition/${member}`, 'x').then(() => acknowledged[sentS]!++));
-      puts.at(-1)!.catch(() => {});
+    for (let atMs = 0; atMs < endS * 1_000; atMs += pauseMs) {
+      await sleep(Math.max(0, startMs + atMs - performance.now()));
+      const count = (): number => acknowledged[Math.floor(atMs / 1_000)]!++;
+      puts.push(rpc.put(`partition/${member}`, 'x').then(count, () => {}));
     }
-    await Promise.allSettled(puts);
+    await Promise.all(puts);
     rpc.close();
     return acknowledged;
   };
