@@ -3,16 +3,17 @@
  *
  *   npm run e2e -- [--only NAME[,NAME]] [--long] [--no-setup] [--list]
  *
- * Suites run in two lanes at the same time. The second lane has those that need little CPU time (see
- * suites.ts). Their output is printed after they have ended, between two suites of the first lane. A failed
- * suite does not stop the others. The programs and packages that suites need are built and installed first.
- * The exit code is 1 if anything failed. E2E_RESULTS can name a JSON file for all results.
+ * Suites run in two lanes at the same time, and after them those that need the machine for themselves (see
+ * suite.ts). The output of the second lane is printed between two suites of the first. A failed suite does
+ * not stop the others. The programs and packages that suites need are built and installed first. The exit
+ * code is 1 if anything failed. E2E_RESULTS can name a JSON file for all results.
  */
 import { spawn } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
 import { closeSync, existsSync, openSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
+import { writeProgram } from '../hack/build/program.ts';
 import { countLine, readResults, summary, writeResults } from './results.ts';
 import type { Result } from './results.ts';
 import { suites } from './suites.ts';
@@ -179,6 +180,12 @@ function choose(only: string | undefined, long: boolean): readonly Suite[] {
   return chosen;
 }
 
+/** The compiled program is what users run, and it starts in a third of the time of the sources. */
+function compileProgram(dir: TempDir): string {
+  writeProgram(ROOT, dir.join('program'));
+  return dir.join('program', 'edgestore.js');
+}
+
 const secondsSince = (from: number): string => ((Date.now() - from) / 1000).toFixed(0);
 
 async function main(): Promise<number> {
@@ -200,18 +207,16 @@ async function main(): Promise<number> {
   await using dir = TempDir.create('results');
   const outcomes = new Outcomes(chosen);
   const setupProblems = options['no-setup'] ? new Map<string, string>() : await prepare(chosen);
+  process.env['EDGESTORE_MAIN'] ??= compileProgram(dir);
   const setupSeconds = secondsSince(startedAt);
 
   /** Output of the second lane that has not been printed yet. */
   const pending: string[] = [];
   const printPending = (): void => pending.splice(0).forEach((text) => console.log(text));
-  const starts = new Map(chosen.map(({ name }) => [name, Promise.withResolvers<void>()]));
   const runLane = async (lane: readonly Suite[], quiet: boolean): Promise<string> => {
     const from = Date.now();
     for (const suite of lane) {
-      const { name, description, beside = '' } = suite;
-      await starts.get(beside)?.promise;
-      starts.get(name)?.resolve();
+      const { name, description } = suite;
       const file = dir.join(`${name.replaceAll('/', '-')}.json`);
       const output = quiet ? file.replace(/json$/, 'log') : undefined;
       const started = Date.now();
@@ -227,15 +232,16 @@ async function main(): Promise<number> {
     }
     return secondsSince(from);
   };
-  const second = chosen.filter(({ lowCpu }) => lowCpu);
-  const first = chosen.filter(({ lowCpu }) => !lowCpu);
+  const inLane = (wanted: Suite['lane']): Suite[] => chosen.filter(({ lane }) => lane === wanted);
+  const first = inLane('first');
   // If there is only the second lane, its output is printed at once.
-  const laneSeconds = await Promise.all([runLane(first, false), runLane(second, first.length > 0)]);
+  const laneSeconds = await Promise.all([runLane(first, false), runLane(inLane('second'), first.length > 0)]);
   printPending();
+  const aloneSeconds = await runLane(inLane('alone'), false);
   console.log(`\n${summary(outcomes.results, outcomes.wallSeconds)}`);
   console.log(
     `total ${secondsSince(startedAt)} s: setup ${setupSeconds} s, then two lanes of ` +
-      `${laneSeconds.join(' s and ')} s`,
+      `${laneSeconds.join(' s and ')} s, then ${aloneSeconds} s for suites that run alone`,
   );
   console.log(countLine(outcomes.results));
   return outcomes.results.some((result) => result.status === 'failed') ? 1 : 0;

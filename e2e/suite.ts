@@ -11,13 +11,11 @@ export interface Suite {
   readonly root: boolean;
   /** Whether it only runs with --long. */
   readonly long: boolean;
-  /** Whether it needs little CPU time. Then it runs in the second lane, at the same time as other suites. */
-  readonly lowCpu: boolean;
   /**
-   * Makes a suite of the second lane wait until this suite of the first lane has started. It is for suites
-   * with bursts of CPU usage, which would disturb those that measure latencies.
+   * The first and the second lane run at the same time; the second has suites that mostly wait. Suites that
+   * measure time or CPU usage, or that keep all processors busy, run alone after both.
    */
-  readonly beside?: string;
+  readonly lane: 'first' | 'second' | 'alone';
   readonly limitMinutes: number;
   /** The arguments for node, which runs in the root of the checkout. */
   readonly args: readonly string[];
@@ -38,6 +36,6 @@ export const suite = (
   debian: [],
   root: false,
   long: false,
-  lowCpu: false,
+  lane: 'first',
   ...more,
 });

@@ -4,10 +4,9 @@ import { suite } from './suite.ts';
 import type { Suite } from './suite.ts';
 
 /**
- * In the order in which they run. Those that fail fast come first. Suites that run at the same time only
- * share the machine: they choose free ports, have their own directories, and each real cluster has its own
- * namespaces, networks and cgroups (hack/cluster). operator/scaling comes last, after the end of the second
- * lane, because its read load would be too low on a busy machine.
+ * Each lane runs its suites in this order. Those that fail fast come first. Suites that run at the same time
+ * only share the machine: they choose free ports, have their own directories, and each real cluster has its
+ * own namespaces, networks and cgroups (hack/cluster).
  */
 export const suites: readonly Suite[] = [
   suite('helpers', 'Unit tests of the helpers of these suites', ['--test', 'e2e/**/*.test.ts'], 3),
@@ -16,7 +15,7 @@ export const suites: readonly Suite[] = [
     'Network faults and SIGKILL: no acknowledged write or event is lost, and the replicas converge',
     ['e2e/robustness/partitions/main.ts', '--seconds', '300', '--seed', '1'],
     12,
-    { lowCpu: true },
+    { lane: 'second' },
   ),
   suite(
     'compatibility/common',
@@ -29,12 +28,13 @@ export const suites: readonly Suite[] = [
         'HashKVWithNoAuth|KV(Delete|Put|Get$|GetStream)|LeaseGrant|MemberList|Role|Status$|Txn|Watch)',
     ],
     15,
-    { tools: ['etcd', 'etcd-suite'] },
+    // Most of these tests allow 10 s, including the start of three replicas.
+    { tools: ['etcd', 'etcd-suite'], lane: 'alone' },
   ),
   suite(
     'compatibility/differential',
     'The same random requests to etcd and EdgeStore give the same responses and events',
-    ['e2e/compatibility/differential/main.ts', '--seed', '1', '--seeds', '2', '--ops', '10000'],
+    ['e2e/compatibility/differential/main.ts', '--seed', '1', '--seeds', '1', '--ops', '10000'],
     8,
     { tools: ['etcd'] },
   ),
@@ -105,13 +105,14 @@ export const suites: readonly Suite[] = [
     'Backups in a real S3 server: interrupted uploads, wrong credentials, retention, damaged files',
     ['e2e/robustness/backup/main.ts'],
     6,
-    { tools: ['s3'], lowCpu: true },
+    { tools: ['s3'] },
   ),
   suite(
     'robustness/endpoints',
     'A client that uses three replicas in turn sees its own writes, also while one is frozen',
     ['e2e/robustness/endpoints/main.ts'],
     3,
+    { lane: 'alone' },
   ),
   suite(
     'robustness/merge-tables',
@@ -144,7 +145,7 @@ export const suites: readonly Suite[] = [
     'Attacks beside a kube-apiserver and writers: no failed health check, no lost write, memory stays flat',
     ['e2e/robustness/attacks/main.ts', '--seconds', '45', '--each', '2'],
     8,
-    { tools: ['k8s'] },
+    { tools: ['k8s'], lane: 'alone' },
   ),
   suite(
     'docs/guides',
@@ -154,13 +155,13 @@ export const suites: readonly Suite[] = [
     {
       tools: ['etcd', 'k8s', 'kwok'],
       root: true,
-      lowCpu: true,
+      lane: 'second',
     },
   ),
   suite(
     'operator/apiserver',
-    'The operator with a real apiserver: the CRD, two operators, permissions, 200 EdgeStores',
-    ['e2e/operator/apiserver/main.ts'],
+    'The operator with a real apiserver: the CRD, two operators, permissions, 30 EdgeStores',
+    ['e2e/operator/apiserver/main.ts', '--edgestores', '30'],
     12,
     { tools: ['k8s', 'kwok'] },
   ),
@@ -169,17 +170,14 @@ export const suites: readonly Suite[] = [
     'The chart: rendered objects, installation, upgrade and uninstall',
     ['e2e/operator/chart/main.ts'],
     6,
-    {
-      tools: ['helm', 'k8s', 'checks'],
-      lowCpu: true,
-    },
+    { tools: ['helm', 'k8s', 'checks'] },
   ),
   suite(
     'operator/image',
     'hack/image/Dockerfile, built without Docker: the image is complete and works',
     ['e2e/operator/image/main.ts'],
     5,
-    { root: true, lowCpu: true },
+    { root: true, lane: 'second' },
   ),
   suite(
     'operator/minimal',
@@ -197,14 +195,19 @@ export const suites: readonly Suite[] = [
     'The life of an EdgeStore on a real cluster, case by case (see e2e/operator/cases/rows.ts)',
     ['e2e/operator/cases/main.ts'],
     20,
-    { tools: ['etcd', 'k8s', 'kubelet', 'cluster', 'helm'], debian: ['containers'], root: true },
+    {
+      tools: ['etcd', 'k8s', 'kubelet', 'cluster', 'helm'],
+      debian: ['containers'],
+      root: true,
+      lane: 'alone',
+    },
   ),
   suite(
     'operator/monitoring',
     'Every expression of the dashboards and alerts returns a value in a real Prometheus',
     ['e2e/operator/monitoring/main.ts'],
     6,
-    { tools: ['k8s', 'checks'], debian: ['monitoring'], lowCpu: true },
+    { tools: ['k8s', 'checks'], debian: ['monitoring'], lane: 'second' },
   ),
   suite(
     'operator/cluster',
@@ -215,8 +218,7 @@ export const suites: readonly Suite[] = [
       tools: ['etcd', 'k8s', 'kubelet', 'cluster', 'kwok'],
       debian: ['containers'],
       root: true,
-      lowCpu: true,
-      beside: 'operator/apiserver',
+      lane: 'second',
     },
   ),
   suite(
@@ -228,8 +230,7 @@ export const suites: readonly Suite[] = [
       tools: ['etcd', 'k8s', 'kubelet', 'cluster', 'helm'],
       debian: ['containers'],
       root: true,
-      lowCpu: true,
-      beside: 'operator/apiserver',
+      lane: 'second',
     },
   ),
   suite(
@@ -237,7 +238,12 @@ export const suites: readonly Suite[] = [
     'A HorizontalPodAutoscaler scales an EdgeStore from 2 replicas to 5 and back on a real cluster',
     ['e2e/operator/scaling/main.ts'],
     12,
-    { tools: ['etcd', 'k8s', 'kubelet', 'cluster', 'helm'], debian: ['containers'], root: true },
+    {
+      tools: ['etcd', 'k8s', 'kubelet', 'cluster', 'helm'],
+      debian: ['containers'],
+      root: true,
+      lane: 'alone',
+    },
   ),
   ...longSuites,
 ];

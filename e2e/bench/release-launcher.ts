@@ -1,6 +1,6 @@
-import { cpSync, writeFileSync } from 'node:fs';
+import { cpSync } from 'node:fs';
 import { join } from 'node:path';
-import { buildProgram } from '../../hack/build/program.ts';
+import { writeProgram } from '../../hack/build/program.ts';
 import { flagsOf } from '../../hack/image/executables.ts';
 import { ROOT } from '../support/edgestore.ts';
 import type { Launcher } from '../support/member.ts';
@@ -8,8 +8,8 @@ import type { TempDir } from '../support/temp.ts';
 
 /** EdgeStore as in a release. */
 export function releaseLauncher(dir: TempDir): Launcher {
-  const app = dir.mkdir('app');
-  for (const [name, content] of buildProgram(ROOT).files) writeFileSync(join(app, name), content);
+  const app = dir.join('app');
+  writeProgram(ROOT, app);
   const node = dir.join('node');
   cpSync(process.execPath, node);
   return { kind: 'edgestore', command: node, args: [...flagsOf('edgestore'), join(app, 'edgestore.js')] };

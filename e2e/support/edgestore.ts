@@ -8,7 +8,10 @@ import type { ClusterOptions, Launcher } from './member.ts';
 /** The root of the checkout. */
 export const ROOT = fileURLToPath(new URL('../..', import.meta.url)).replace(/\/$/, '');
 
-/** The program's entry point. EDGESTORE_MAIN can name that of another checkout, to compare two versions. */
+/**
+ * The program's entry point. `npm run e2e` sets EDGESTORE_MAIN to the compiled program. It can also name the
+ * entry point of another checkout, to compare two versions.
+ */
 export function edgestoreMain(): string {
   return process.env['EDGESTORE_MAIN'] ?? `${ROOT}/datastore/main.ts`;
 }

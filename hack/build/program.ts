@@ -1,4 +1,6 @@
 /** The files of the programs, as they are in the image and in the archives. */
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { bundle } from './bundle.ts';
 import { noticesText, readPackages } from './packages.ts';
 import type { Package } from './packages.ts';
@@ -21,4 +23,9 @@ export function buildProgram(root: string): Program {
     ]),
     packages,
   };
+}
+
+export function writeProgram(root: string, directory: string): void {
+  mkdirSync(directory, { recursive: true });
+  for (const [name, content] of buildProgram(root).files) writeFileSync(join(directory, name), content);
 }
