@@ -28,6 +28,13 @@ export const longSuites: readonly Suite[] = [
     },
   ),
   suite(
+    'operator/apiserver-long',
+    'operator/apiserver with 200 EdgeStores',
+    ['e2e/operator/apiserver/main.ts'],
+    15,
+    { tools: ['k8s', 'kwok'], long: true },
+  ),
+  suite(
     'operator/federation',
     'Two federated EdgeStores with TLS on a real cluster',
     ['e2e/operator/federation/main.ts'],
@@ -87,6 +94,20 @@ export const longSuites: readonly Suite[] = [
     ['e2e/kubernetes/1.37/main.ts'],
     30,
     { tools: ['k8s', 'k8s-1.37', 'kwok'], long: true },
+  ),
+  suite(
+    'simulation',
+    'A thousand simulated clusters with random requests and faults',
+    [
+      '--disable-warning=ExperimentalWarning',
+      'datastore/testing/simulation/main.ts',
+      '--seeds',
+      '1000',
+      '--from',
+      '1',
+    ],
+    30,
+    { long: true },
   ),
   suite(
     'robustness/kill9-long',

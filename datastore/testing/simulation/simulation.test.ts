@@ -1,5 +1,5 @@
 /**
- * A few hundred short runs. `npm run simulate -- --seeds N` runs more of them, and
+ * A few short runs. `npm run simulate -- --seeds N` runs more of them, and
  * `npm run simulate -- --seed S --trace` shows what happens in one.
  */
 import { expect, test } from '@jest/globals';
@@ -7,9 +7,7 @@ import { Counters } from './counters.ts';
 import { report, runSeed } from './run.ts';
 
 const FIRST = 1;
-const SEEDS_MAX = 200;
-/** On a slow machine fewer seeds are run, so that the test does not take longer. */
-const BUDGET_MS = 40_000;
+const SEEDS = 25;
 
 test('a seed always gives the same run', async () => {
   const first = await runSeed(7);
@@ -20,11 +18,9 @@ test('a seed always gives the same run', async () => {
 
 test('clusters with random requests and faults pass all checks', async () => {
   const counters = new Counters();
-  const started = performance.now();
-  let seeds = 0;
-  for (; seeds < SEEDS_MAX && performance.now() - started < BUDGET_MS; seeds++) {
-    const result = await runSeed(FIRST + seeds, { counters });
+  for (let seed = FIRST; seed < FIRST + SEEDS; seed++) {
+    const result = await runSeed(seed, { counters });
     if (result.failure !== null) throw new Error(report(result));
   }
-  expect(counters.sum('check ')).toBeGreaterThan(seeds * 100);
-}, 120_000);
+  expect(counters.sum('check ')).toBeGreaterThan(SEEDS * 100);
+}, 180_000);
