@@ -36,8 +36,8 @@ const { values } = parseArgs({
 const MIN = 2;
 const MAX = 5;
 /**
- * With five replicas, the writers alone use 100m to 110m of each, TLS included. The request must be so much
- * higher that the autoscaler sees idle replicas.
+ * The request must be so far above what the writers alone use that the autoscaler sees idle replicas. With
+ * five replicas on a slow processor, 50 writes a second took up to 140m of each, so there are only 20.
  */
 const REQUEST_CORES = 0.2;
 const TARGET_PERCENT = 80;
@@ -88,7 +88,7 @@ const dashboards = values.report ? await DashboardRecorder.start(dir, store) : u
 // Like a kube-apiserver, it uses the Service of one replica, and must not be disturbed.
 const pinnedUrl = await store.clientUrl('elastic-0');
 const pinned = new Watcher(() => pinnedUrl, DATA);
-const traffic = new Traffic(store, { writers: 2, pauseMs: 200, roaming: 3 });
+const traffic = new Traffic(store, { writers: 2, pauseMs: 500, roaming: 3 });
 const drains = new DrainWatch(store);
 const readers = new Readers(url, [DATA, prefixEnd(DATA)]);
 const steady = new SteadyReader(url, `${DATA}000`, 50);
