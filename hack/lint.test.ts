@@ -4,6 +4,7 @@
  */
 import { beforeAll, expect, test } from '@jest/globals';
 import { execFileSync } from 'node:child_process';
+import { resolve } from 'node:path';
 
 const cases: readonly (readonly [file: string, code: string, rule: string | null])[] = [
   ['datastore/replica/types.ts', "import 'node:fs';", 'no-restricted-imports'],
@@ -32,13 +33,25 @@ const cases: readonly (readonly [file: string, code: string, rule: string | null
 ];
 
 const PROGRAM = `
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { ESLint } from 'eslint';
-const eslint = new ESLint();
+// The types of the whole project would take most of a minute to load, and no snippet needs them.
+const dir = mkdtempSync(join(tmpdir(), 'edgestore-lint-'));
+const project = join(dir, 'tsconfig.json');
+const files = ${JSON.stringify(cases.map(([file]) => resolve(file)))};
+const compilerOptions = { noResolve: true, types: [], lib: ['ES2024'] };
+writeFileSync(project, JSON.stringify({ files, compilerOptions }));
+// In a "single run", which CI=true would select, the parser reads the file instead of the snippet.
+const parserOptions = { projectService: false, project, disallowAutomaticSingleRunInference: true };
+const eslint = new ESLint({ overrideConfig: { languageOptions: { parserOptions } } });
 const found = [];
 for (const [file, code] of ${JSON.stringify(cases)}) {
   const [result] = await eslint.lintText(code, { filePath: file });
   found.push(result.messages.map((message) => message.ruleId));
 }
+rmSync(dir, { recursive: true });
 console.log(JSON.stringify(found));
 `;
 

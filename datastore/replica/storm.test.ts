@@ -7,6 +7,8 @@
  * SEED=n runs one schedule, STORMS=n runs n schedules, SHOW=1 prints what happened in them.
  */
 import { expect, test } from '@jest/globals';
+// For inner loops, where `expect` is too slow.
+import assert from 'node:assert/strict';
 import { loadSnapshot } from './testing.ts';
 import { LwwSink } from '../testing/lww-sink.ts';
 import { ManualClock } from '../testing/manual-clock.ts';
@@ -321,7 +323,7 @@ class RandomSchedule {
                 : (node.replica.logs.docs.get(log)?.lamport ??
                   node.replica.logs.retired.get(log)?.lamport ??
                   0);
-            expect(held).toBeGreaterThanOrEqual(lamport);
+            assert.ok(held >= lamport, 'a record is held without what its author had seen');
           }
         }
       }
@@ -458,7 +460,7 @@ class RandomSchedule {
         const { held } = issued.get(`${record.log}/${record.lamport}`)!;
         const context = record.context();
         for (const log of logs)
-          if (log !== record.log) expect(context.get(log) ?? 0).toBe(held.get(log) ?? 0);
+          if (log !== record.log) assert.equal(context.get(log) ?? 0, held.get(log) ?? 0);
         this.largestContext = Math.max(this.largestContext, context.size);
       }
     }

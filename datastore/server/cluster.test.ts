@@ -11,9 +11,12 @@ import { encodeConfiguration } from '../membership/codec.ts';
 import { evicting } from '../membership/configuration.ts';
 import { incarnationOf, logName } from '../replica/types.ts';
 import { openStore } from '../store/open-store.ts';
+import { compiledProgram } from '../testing/compiled-program.ts';
 import { initialCluster, replicaUrls } from '../testing/replica-urls.ts';
 import type { ReplicaUrls } from '../testing/replica-urls.ts';
 import { plainStoreOptions } from '../testing/store-options.ts';
+
+const program = compiledProgram();
 
 interface Running extends ReplicaUrls {
   readonly child: ChildProcess;
@@ -40,7 +43,7 @@ class Processes {
     const child = spawn(
       process.execPath,
       [
-        'datastore/main.ts',
+        program,
         '--name',
         at.name,
         '--data-dir',

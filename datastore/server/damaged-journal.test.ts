@@ -22,8 +22,11 @@ import { encodeFrame, FrameKind } from '../replica/log/frame.ts';
 import { LogDoc, ROOT } from '../replica/log/log-doc.ts';
 import { logId } from '../replica/types.ts';
 import type { LogId } from '../replica/types.ts';
+import { compiledProgram } from '../testing/compiled-program.ts';
 import { initialCluster, replicaUrls } from '../testing/replica-urls.ts';
 import type { ReplicaUrls } from '../testing/replica-urls.ts';
+
+const program = compiledProgram();
 
 let tempDir: string;
 let children: ChildProcess[];
@@ -54,7 +57,7 @@ async function until<T>(look: () => Promise<T | null>, what: string): Promise<T>
 }
 
 const argumentsOf = (at: ReplicaUrls, all: readonly ReplicaUrls[]): string[] => [
-  'datastore/main.ts',
+  program,
   '--name',
   at.name,
   '--data-dir',

@@ -17,7 +17,10 @@ import type { Server } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { metricDefinitions } from '../telemetry/definitions.ts';
+import { compiledProgram } from '../testing/compiled-program.ts';
 import { freePort } from '../testing/replica-urls.ts';
+
+const program = compiledProgram();
 
 let tempDir: string;
 let children: ChildProcess[];
@@ -61,7 +64,7 @@ async function serve(...more: string[]): Promise<Process> {
   const child = spawn(
     process.execPath,
     [
-      'datastore/main.ts',
+      program,
       '--data-dir',
       join(tempDir, 'data'),
       '--listen-client-urls',
