@@ -18,6 +18,7 @@ import { waitForPort } from '../../support/ports.ts';
 import { TempDir } from '../../support/temp.ts';
 import { memoryMiB } from '../footprint/memory.ts';
 import { releaseLauncher } from '../release-launcher.ts';
+import { printRow, sum } from '../rows.ts';
 
 const { values } = parseArgs({
   options: {
@@ -33,9 +34,7 @@ const START_MS = 600_000;
 const SETTLE_S = 30;
 const TICKS_PER_S = 100;
 
-const sum = (numbers: readonly number[]): number => numbers.reduce((a, b) => a + b, 0);
 const mean = (numbers: readonly number[]): number => sum(numbers) / numbers.length;
-const printRow = (...cells: readonly (string | number)[]): void => console.log(`| ${cells.join(' | ')} |`);
 
 /** A metric of each member, summed over its peers. */
 function metric(members: readonly EtcdLike[], name: string): Promise<number[]> {

@@ -3,8 +3,9 @@
  * replica, a control plane and three nodes, and they are 25 ms apart.
  * Needs `ss` (Debian package iproute2).
  *
- *   npm run bench:links -- [--seconds 120] [--nodes 3]
+ *   npm run bench:links -- [--seconds 120] [--nodes 3] [--profile]
  *
+ * --profile runs only the metered link, and prints what its bytes are spent on.
  * The exit code is 1 if a node has looked dead or a leader has changed.
  */
 import { readFileSync } from 'node:fs';
@@ -18,9 +19,15 @@ import { isReady } from '../../kubernetes/partition/workloads.ts';
 import { until } from '../../kubernetes/scenario.ts';
 import { run } from '../../support/process.ts';
 import { TempDir } from '../../support/temp.ts';
+import { printRow, sum } from '../rows.ts';
+import { bytesByPart } from './profile.ts';
 
 const { values } = parseArgs({
-  options: { seconds: { type: 'string', default: '120' }, nodes: { type: 'string', default: '3' } },
+  options: {
+    seconds: { type: 'string', default: '120' },
+    nodes: { type: 'string', default: '3' },
+    profile: { type: 'boolean', default: false },
+  },
 });
 const [seconds, nodes] = [Number(values.seconds), Number(values.nodes)];
 /** The kubelet's default. */
@@ -30,9 +37,6 @@ const SETTLE_S = 30;
 /** IPv4, and TCP with timestamps. */
 const HEADER_BYTES = 52;
 const DAY_S = 86_400;
-
-const sum = (numbers: readonly number[]): number => numbers.reduce((a, b) => a + b, 0);
-const printRow = (...cells: readonly string[]): void => console.log(`| ${cells.join(' | ')} |`);
 
 /** Counters of both replicas and both directions together. */
 async function count({ cells, peerPorts }: Cells) {
@@ -82,6 +86,11 @@ async function observe({ a: { api } }: Cells, signal: AbortSignal) {
 
 async function measure(name: string, flags: readonly string[]): Promise<void> {
   await using dir = TempDir.create('links');
+  const bundles = dir.mkdir('bundles');
+  if (values.profile) {
+    process.env['BUNDLES_DIR'] = bundles;
+    process.env['NODE_OPTIONS'] = `--import ${new URL('record-bundles.ts', import.meta.url).href}`;
+  }
   await using sites = await Cells.start({
     dir,
     peerTls: true,
@@ -97,6 +106,7 @@ async function measure(name: string, flags: readonly string[]): Promise<void> {
   });
   await sleep(SETTLE_S * 1_000);
   const before = await count(sites);
+  const fromMs = Date.now();
   const { heartbeats, problems } = await observe(sites, AbortSignal.timeout(seconds * 1_000));
   const after = await count(sites);
   const used = (what: keyof typeof before): number => after[what] - before[what];
@@ -110,6 +120,9 @@ async function measure(name: string, flags: readonly string[]): Promise<void> {
     ),
     (used('cpuMs') / seconds / 10 / 2).toFixed(2),
   );
+  if (values.profile)
+    for (const [part, bytes] of bytesByPart(bundles, fromMs, fromMs + seconds * 1_000))
+      console.log(`${(bytes / heartbeats).toFixed(1).padStart(6)} bytes for each heartbeat: ${part}`);
   for (const problem of problems) console.log(`PROBLEM: ${problem}`);
   if (problems.size > 0) process.exitCode = 1;
 }
@@ -125,5 +138,5 @@ const columns = [
 ];
 printRow('link', ...columns);
 printRow('---', ...columns.map(() => '--:'));
-await measure('ordinary', []);
+if (!values.profile) await measure('ordinary', []);
 await measure('metered', ['--peer-bandwidth=1M']);
