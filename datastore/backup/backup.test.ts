@@ -2,10 +2,15 @@ import { expect, test } from '@jest/globals';
 import { KeyValue as PbKeyValue } from '../api/generated/mvccpb/kv.ts';
 import { errTooManyRequests } from '../base/errors.ts';
 import { limits } from '../base/limits.ts';
+import { planDatabase } from '../bbolt/writer.ts';
+import { runAtOnce } from '../host/time-slices.ts';
 import { StillClock } from '../journal/testing.ts';
 import { Keyspace } from '../keyspace/keyspace.ts';
+import { del, put, TestRecord } from '../keyspace/testing/records.ts';
 import type { KeyValue } from '../keyspace/types.ts';
 import { Backups } from './backup.ts';
+import { Bucket } from './buckets.ts';
+import { collectContents } from './contents.ts';
 import { keyValueBytes, readKey, readKeyValue, writeKeyValue } from './messages.ts';
 
 const kv = (fields: Partial<KeyValue>): KeyValue => ({
@@ -53,6 +58,20 @@ test('it is reported if the chunks of a backup are not read any more', async () 
   await reader.next();
   clock.fire();
   expect(stalls).toBe(1);
+});
+
+test('a key whose lease has expired meanwhile is in the backup with a lease', () => {
+  const keyspace = new Keyspace({ clock: new StillClock() });
+  keyspace.sink.applyRecord(new TestRecord(1, 1, [put('k', 'v', 5n)]), 2);
+  keyspace.sink.durable(2);
+  const view = keyspace.compactor.openView();
+  keyspace.sink.applyRecord(new TestRecord(2, 1, [del('k')]), 3);
+  const buckets = runAtOnce(collectContents(keyspace, view));
+  const leases = buckets.find(({ name }) => name === Bucket.leases)!;
+  const plan = runAtOnce(planDatabase(buckets));
+  expect([...leases.entries()].map((entry) => entry?.key.at(-1))).toEqual([5]);
+  const bytes = Buffer.concat([...plan.chunks()].filter((chunk) => chunk !== undefined));
+  expect(bytes.length).toBe(plan.sizeBytes);
 });
 
 test('only a few backups are made at the same time', async () => {

@@ -1,7 +1,7 @@
 /**
  * Makes backups: files in the format of etcd's snapshots, without the SHA-256 at the end, which the API adds.
  * Clients are served meanwhile: the work is done in slices, and changes after the beginning are not in the
- * backup.
+ * backup. Nothing is written to the disk, and the memory that is needed does not grow with the keys.
  */
 import type { Buffer } from 'node:buffer';
 import { errTooManyRequests } from '../base/errors.ts';
@@ -42,13 +42,17 @@ export class Backups {
   async begin(onStalled: () => void = () => {}): Promise<Backup> {
     if (this.#active >= limits.backups) throw errTooManyRequests();
     this.#active++;
+    const { compactor } = this.#keyspace;
+    const view = compactor.openView();
+    const { revision } = view;
     let released = false;
     const release = (): void => {
       if (!released) this.#active--;
       released = true;
+      compactor.closeView(view);
     };
     try {
-      const { revision, buckets } = await this.#slices.run(collectContents(this.#keyspace));
+      const buckets = await this.#slices.run(collectContents(this.#keyspace, view));
       const plan = await this.#slices.run(planDatabase(withEmptyBuckets(buckets)));
       return { revision, sizeBytes: plan.sizeBytes, chunks: this.#chunksOf(plan, onStalled), release };
     } catch (error) {

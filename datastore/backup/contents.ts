@@ -12,37 +12,37 @@ import type { BucketContents, BucketEntry } from '../bbolt/writer.ts';
 import { ETCD_API_LEVEL } from '../config/version.ts';
 import type { Keyspace } from '../keyspace/keyspace.ts';
 import type { KeyValue } from '../keyspace/types.ts';
+import type { KeyspaceView } from '../keyspace/view.ts';
 import { decodeRecord, parseKey } from '../lease/record.ts';
 import { Bucket, MetaKey } from './buckets.ts';
 import { keyValueBytes, leaseBytes, writeKeyValue, writeLease } from './messages.ts';
 import type { BackupLease } from './messages.ts';
 import { revisionKey } from './revision-key.ts';
+import { RevisionOrder } from './revision-order.ts';
 import { accountsOf, userBuckets } from './users.ts';
 
 const ENTRIES_PER_STEP = 512;
 
 /**
- * Collects the contents of a backup of the visible revision. The keyspace may change meanwhile.
- * @returns the revision, and the buckets that are not empty
+ * Collects the contents of a backup. The keyspace may change meanwhile. Leases, users and roles have no
+ * history, so they are copied now; the keys are read from the view when they are written.
+ * @returns the buckets that are not empty
  */
 export function* collectContents(
   keyspace: Keyspace,
-): Generator<undefined, { readonly revision: number; readonly buckets: readonly BucketContents[] }> {
-  const revision = keyspace.visibleRevision;
-  const everything = { range: { start: '\0', end: '\0' }, limit: 0, countOnly: false };
-  const { kvs } = yield* keyspace.rangeInSteps(everything, revision);
-  const leases = yield* collectLeases(keyspace, kvs);
+  view: KeyspaceView,
+): Generator<undefined, readonly BucketContents[]> {
+  const { revision } = view;
   const users = userBuckets(accountsOf(keyspace.system));
-  const sorted = yield* sortInSteps(kvs, (a, b) => a.modRevision - b.modRevision);
-  return {
-    revision,
-    buckets: [
-      { name: Bucket.keys, entries: () => keyEntries(sorted, revision) },
-      { name: Bucket.leases, entries: () => leaseEntries(leases) },
-      { name: Bucket.meta, entries: () => metaEntries(revision) },
-      ...users,
-    ],
-  };
+  const leases = yield* collectLeases(keyspace);
+  // A batch that is not full is known to be the last one.
+  const order = new RevisionOrder(view, Math.min(limits.backup_batch_keys, keyspace.size + 1));
+  return [
+    { name: Bucket.keys, entries: () => keyEntries(order.list(), revision, leases) },
+    { name: Bucket.leases, entries: () => leaseEntries(leases) },
+    { name: Bucket.meta, entries: () => metaEntries(revision) },
+    ...users,
+  ];
 }
 
 /** All buckets that etcd expects. @param filled those that are not empty */
@@ -52,10 +52,7 @@ export function withEmptyBuckets(filled: readonly BucketContents[]): BucketConte
   return [...filled, ...empty.map((name) => ({ name, entries: () => [] }))];
 }
 
-function* collectLeases(
-  { system }: Keyspace,
-  kvs: readonly KeyValue[],
-): Generator<undefined, readonly BackupLease[]> {
+function* collectLeases({ system }: Keyspace): Generator<undefined, Map<bigint, BackupLease>> {
   const leases = new Map<bigint, BackupLease>();
   let count = 0;
   for (const [key, value] of system.entries()) {
@@ -64,19 +61,25 @@ function* collectLeases(
       leases.set(named.id, { id: named.id, ttl: Math.ceil(decodeRecord(value).ttl) });
     if (++count % ENTRIES_PER_STEP === 0) yield;
   }
-  for (const { lease: id } of kvs) {
-    // The lease has expired since, and its keys were deleted. After a restore, they must expire, too.
-    if (id !== 0n && !leases.has(id)) leases.set(id, { id, ttl: limits.lease_ttl_min_s });
-    if (++count % ENTRIES_PER_STEP === 0) yield;
-  }
-  const unsigned = (lease: BackupLease): bigint => BigInt.asUintN(64, lease.id);
-  return yield* sortInSteps([...leases.values()], (a, b) => (unsigned(a) < unsigned(b) ? -1 : 1));
+  return leases;
 }
 
-function* keyEntries(kvs: readonly KeyValue[], revision: number): Generator<BucketEntry, void> {
+/** @param leases those that are missing are added. The writer reads their bucket later: it goes by name */
+function* keyEntries(
+  kvs: Iterable<KeyValue | undefined>,
+  revision: number,
+  leases: Map<bigint, BackupLease>,
+): Generator<BucketEntry | undefined, void> {
   let last = 0;
   let write = 0;
   for (const kv of kvs) {
+    if (kv === undefined) {
+      yield;
+      continue;
+    }
+    const id = kv.lease;
+    // The lease has expired since, and its keys were deleted. After a restore, they must expire, too.
+    if (id !== 0n && !leases.has(id)) leases.set(id, { id, ttl: limits.lease_ttl_min_s });
     write = kv.modRevision === last ? write + 1 : 0;
     last = kv.modRevision;
     yield {
@@ -90,8 +93,10 @@ function* keyEntries(kvs: readonly KeyValue[], revision: number): Generator<Buck
   if (last < revision) yield { key: revisionKey(revision, 0, true), valueBytes: 0, writeValue: () => {} };
 }
 
-function* leaseEntries(leases: readonly BackupLease[]): Generator<BucketEntry, void> {
-  for (const lease of leases) {
+function* leaseEntries(leases: ReadonlyMap<bigint, BackupLease>): Generator<BucketEntry | undefined, void> {
+  const unsigned = (lease: BackupLease): bigint => BigInt.asUintN(64, lease.id);
+  const sorted = yield* sortInSteps([...leases.values()], (a, b) => (unsigned(a) < unsigned(b) ? -1 : 1));
+  for (const lease of sorted) {
     const key = Buffer.alloc(8);
     key.writeBigInt64BE(lease.id);
     const writeValue = (into: Buffer, at: number): void => writeLease(into, at, lease);

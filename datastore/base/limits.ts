@@ -50,6 +50,8 @@ export const limits = {
   range_chunk_bytes: 4 * 1_048_576,
   /** Backups (Maintenance.Snapshot) that are sent at the same time. */
   backups: 4,
+  /** Keys that a backup sorts at a time, in 10 MiB. If there are more, each batch takes two scans of all. */
+  backup_batch_keys: 524_288,
   /** A backup keeps deleted values in memory, so it ends if the client reads nothing for this long. */
   backup_stall_ms: 600_000,
 

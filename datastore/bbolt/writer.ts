@@ -29,9 +29,9 @@ export interface BucketContents {
   readonly name: string;
   /**
    * The entries in ascending order of their keys. Called twice, and must return the same keys and lengths
-   * each time.
+   * each time. `undefined` only ends a step.
    */
-  entries(): Iterable<BucketEntry>;
+  entries(): Iterable<BucketEntry | undefined>;
 }
 
 /** A database whose layout is known. */
@@ -82,10 +82,12 @@ function* writeBuckets(buckets: readonly BucketContents[], pages: PageOutput): G
     let count = 0;
     let bytes = 0;
     for (const entry of bucket.entries()) {
-      tree.add(entry);
-      count++;
-      bytes += entry.valueBytes;
-      if (count < ENTRIES_PER_STEP && bytes < BYTES_PER_STEP) continue;
+      if (entry !== undefined) {
+        tree.add(entry);
+        count++;
+        bytes += entry.valueBytes;
+        if (count < ENTRIES_PER_STEP && bytes < BYTES_PER_STEP) continue;
+      }
       yield;
       count = bytes = 0;
     }

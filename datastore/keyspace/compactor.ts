@@ -1,6 +1,7 @@
 import { limits } from '../base/limits.ts';
 import type { Clock } from '../host/host.ts';
 import type { KeyspaceState } from './state.ts';
+import { KeyspaceView } from './view.ts';
 
 interface CompactionWaiter {
   readonly revision: number;
@@ -31,6 +32,7 @@ export class Compactor {
   #waiters: CompactionWaiter[] = [];
   /** Revisions that are being read. What they need is not freed. */
   readonly #held = new Set<{ readonly revision: number }>();
+  readonly #views = new Set<KeyspaceView>();
 
   constructor(clock: Pick<Clock, 'soon' | 'monotonicMs'>, state: KeyspaceState) {
     this.#clock = clock;
@@ -53,6 +55,17 @@ export class Compactor {
       this.#held.delete(held);
       if (!this.#running && !this.#stopped && this.#done < this.#reachable) this.#schedule();
     };
+  }
+
+  /** The keys at the visible revision, until the view is closed. */
+  openView(): KeyspaceView {
+    const view = new KeyspaceView(this.#state);
+    this.#views.add(view);
+    return view;
+  }
+
+  closeView(view: KeyspaceView): void {
+    this.#views.delete(view);
   }
 
   /** Whether what a read at this revision needs is kept, even if the revision has been compacted. */
@@ -105,6 +118,7 @@ export class Compactor {
       for (; position < stop; position++) {
         const entry = state.keys.get(history.at(position).key);
         if (entry === undefined) continue;
+        if (this.#views.size > 0) for (const view of this.#views) view.keepBeforeCompaction(entry, target);
         state.bytes -= entry.compact(target);
         if (entry.empty) state.removeEntry(entry);
       }

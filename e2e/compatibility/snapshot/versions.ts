@@ -6,14 +6,12 @@
  *   node e2e/compatibility/snapshot/versions.ts [--only REGEXP] [--keys 1000000]
  */
 import { createHash } from 'node:crypto';
-import { readFileSync, statSync, writeFileSync } from 'node:fs';
+import { statSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import { parseEndpoint } from '../../../datastore/admin/client.ts';
 import { StoreClient } from '../../../datastore/admin/mirror/store-client.ts';
 import { credentialsFrom } from '../../../datastore/admin/target.ts';
-import { TxnRequest, TxnResponse } from '../../../datastore/api/generated/etcdserverpb/rpc.ts';
 import { flagsOf } from '../../../hack/image/executables.ts';
-import { inParallel } from '../../kubernetes/merge/pairs.ts';
 import { Steps, expect } from '../../operator/steps.ts';
 import { edgestoreCluster, edgestoreMain } from '../../support/edgestore.ts';
 import { etcdCluster, etcdLauncher } from '../../support/etcd.ts';
@@ -23,13 +21,13 @@ import { tool } from '../../tools/tools.ts';
 import { EtcdClient } from '../differential/client.ts';
 import { etcdctl, mustRun } from './commands.ts';
 import { Content } from './content.ts';
+import { mebibytes, peakOf, putMany, resetPeak } from './large-store.ts';
 import { ROOT_USER, addUsers, checkUsers } from './users.ts';
 
 const { values } = parseArgs({
   options: { only: { type: 'string' }, keys: { type: 'string', default: '1000000' } },
 });
 const steps = new Steps('compatibility/snapshot-versions', values.only);
-const TXN_KEYS = 100;
 const PAGE_KEYS = 50_000n;
 const READY_MS = 600_000;
 /** Resident memory of `snapshot restore`, and what `snapshot save` adds to that of the replica. */
@@ -44,15 +42,7 @@ const connect = (endpoint: string): StoreClient =>
 
 /** Many small keys, and a few of all sorts with their history. */
 async function fill(endpoint: string): Promise<void> {
-  const client = connect(endpoint);
-  const starts = Array.from({ length: Number(values.keys) / TXN_KEYS }, (_, i) => i * TXN_KEYS);
-  await inParallel(starts, (start) => {
-    const success = Array.from({ length: TXN_KEYS }, (_, i) => {
-      const value = { key: Buffer.from(`/many/${start + i}`), value: Buffer.alloc(100, `${start + i} `) };
-      return { request: { $case: 'request_put' as const, value } };
-    });
-    return client.call('KV/Txn', TxnRequest, TxnResponse, TxnRequest.fromPartial({ success }));
-  }).finally(() => client.close());
+  await putMany(endpoint, Number(values.keys));
   const other = new EtcdClient(endpoint);
   await new Content(1).fill(other, 200).finally(() => other.close());
   await addUsers(endpoint);
@@ -88,12 +78,6 @@ async function check(endpoint: string, expected: string): Promise<void> {
   expect(found === expected, `${found} instead of ${expected}`);
   await checkUsers(endpoint);
 }
-
-const mebibytes = (text: string, kibibytes: RegExp): number =>
-  Math.round(Number(kibibytes.exec(text)![1]) / 1024);
-const peakOf = (pid: number): number =>
-  mebibytes(readFileSync(`/proc/${pid}/status`, 'utf8'), /VmHWM:\s*(\d+)/);
-const resetPeak = (pid: number): void => writeFileSync(`/proc/${pid}/clear_refs`, '5');
 
 for (const [version, binary] of [
   ['3.4', 'etcd-3.4'],
