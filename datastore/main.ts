@@ -65,9 +65,14 @@ async function serve(args: readonly string[]): Promise<number> {
   if (command.type !== 'serve') return run([command.type]);
   // Loaded late: `version` and `help` need none of it.
   const { serveReplica } = await import('./server/serve.ts');
+  const { settings } = command;
+  const service =
+    settings.discoveryToken === ''
+      ? null
+      : (await import('./admin/discovery-client.ts')).discoveryClient(settings);
   // Node writes the compile cache only at an orderly exit, and a replica may be killed.
   flushCompileCache();
-  return serveReplica(command, (code) => process.exit(code));
+  return serveReplica(command, (code) => process.exit(code), service);
 }
 
 // Node writes warnings as plain text to stderr, where the log is. Those about experimental features are of no

@@ -21,6 +21,8 @@ export interface ClientCredentials {
   readonly caFile: string;
   readonly certFile: string;
   readonly keyFile: string;
+  /** The certificate of a gRPC server is not verified. */
+  readonly skipVerify?: boolean;
   /** Absent: the client has no user, or names it with its certificate. */
   readonly user?: { readonly name: string; readonly password: string };
 }
@@ -103,6 +105,7 @@ function channelCredentials(endpoint: Endpoint, files: ClientCredentials): Chann
     read(files.caFile) ?? null,
     read(files.keyFile) ?? null,
     read(files.certFile) ?? null,
+    files.skipVerify === true ? { rejectUnauthorized: false } : {},
   );
 }
 

@@ -3,9 +3,11 @@
  * command line for etcd starts EdgeStore, too. Those that would promise something that EdgeStore does not do
  * are rejected.
  */
+import { discoveryClient } from './discovery-options.ts';
+import { ConfigError } from './errors.ts';
 import { clientSecurity } from './option.ts';
 import type { Option } from './option.ts';
-import { boolean, duration, integer, oneOf, text } from './value-types.ts';
+import { boolean, duration, integer, oneOf, refined, text } from './value-types.ts';
 import type { ValueType } from './value-types.ts';
 
 /** The help says why the option has no effect, or what to use instead. */
@@ -24,8 +26,16 @@ const unsupported = entry('Options of etcd that are not supported');
 
 const NO_RAFT = 'EdgeStore does not use Raft.';
 const NO_BBOLT = 'EdgeStore does not use bbolt.';
-const NO_DISCOVERY = 'The discovery service is not supported.';
 const NO_TRACING = 'Tracing is not supported.';
+
+/** `not-yet` asks for a working v2 store. etcd refuses it since 3.6, and the error begins with its words. */
+const v2Stage = refined(text, (value, option) => {
+  if (value !== 'not-yet') return value;
+  throw new ConfigError(
+    `invalid value "${value}" for flag -${option}: invalid value "${value}". ` +
+      'There is no v2 store: remove the flag',
+  );
+});
 
 /** Accepted, and logged once at start. */
 export const ignoredOptions: readonly Option[] = [
@@ -87,11 +97,11 @@ export const ignoredOptions: readonly Option[] = [
   ignored('socket-reuse-address', boolean, 'false', 'Node always sets SO_REUSEADDR.'),
   ignored('enable-pprof', boolean, 'false', 'EdgeStore runs on Node: use node --inspect or --cpu-prof.'),
   ignored('feature-gates', text, '', 'None of the feature gates of etcd exists here.'),
-  ignored('v2-deprecation', text, 'write-only', 'There is no v2 store.'),
+  ignored('v2-deprecation', v2Stage, 'write-only', 'There is no v2 store.'),
   ignored('logger', text, 'zap', 'There is only one logger.'),
   ignored('enable-log-rotation', boolean, 'false', 'Rotate log files with a tool such as logrotate.'),
   ignored('log-rotation-config-json', text, '', 'Rotate log files with a tool such as logrotate.'),
-  ignored('discovery-fallback', text, 'exit', NO_DISCOVERY),
+  ignored('discovery-fallback', text, 'exit', 'There is no proxy mode to fall back to.'),
   ignored('enable-distributed-tracing', boolean, 'false', NO_TRACING),
   ignored('distributed-tracing-address', text, 'localhost:4317', NO_TRACING),
   ignored('distributed-tracing-service-name', text, 'etcd', NO_TRACING),
@@ -111,11 +121,14 @@ export const ignoredOptions: readonly Option[] = [
     'The server never connects to itself.',
     clientSecurity('client-key-file'),
   ),
-  ...['dial-timeout', 'request-timeout', 'keepalive-time', 'keepalive-timeout'].map((name) =>
-    ignored(`discovery-${name}`, duration(), '0s', NO_DISCOVERY),
-  ),
-  ...['insecure-transport', 'insecure-skip-tls-verify'].map((name) =>
-    ignored(`discovery-${name}`, boolean, 'false', NO_DISCOVERY),
+  ...['keepalive-time', 'keepalive-timeout'].map((name) =>
+    ignored(
+      `discovery-${name}`,
+      duration(),
+      '0s',
+      'The discovery service is polled, and each request has a timeout.',
+      discoveryClient(name),
+    ),
   ),
 ];
 
@@ -133,8 +146,13 @@ export const deprecationNotices: ReadonlyMap<string, string> = new Map([
 export const unsupportedOptions: readonly Option[] = [
   unsupported('unsafe-no-fsync', boolean, 'false', 'Every acknowledged write is on stable storage.'),
   unsupported('force-new-cluster', boolean, 'false', 'Replicas keep serving when other members are lost.'),
-  ...['', '-token', '-endpoints', '-cert', '-key', '-cacert', '-user', '-password', '-proxy'].map((suffix) =>
-    unsupported(`discovery${suffix}`, text, '', 'Use --initial-cluster or --discovery-srv.'),
+  ...['discovery', 'discovery-proxy'].map((name) =>
+    unsupported(
+      name,
+      text,
+      '',
+      'It belongs to version 2 of the discovery service. Use --discovery-endpoints.',
+    ),
   ),
 ];
 

@@ -289,12 +289,21 @@ describe('settings', () => {
     [['--discovery=http://example.com'], '--discovery is not supported'],
     [
       ['--discovery-srv=example.com', '--initial-cluster=default=http://localhost:2380'],
-      'multiple discovery or bootstrap flags are set. Choose one of "initial-cluster" or "discovery-srv"',
+      'multiple discovery or bootstrap flags are set. Choose one of "initial-cluster", ' +
+        '"discovery-endpoints" or "discovery-srv"',
     ],
     [
       ['--discovery-srv=http://example.com'],
       'invalid value "http://example.com" for flag --discovery-srv: must be a DNS name',
     ],
+    [['--discovery-token=t'], 'both --discovery-token and --discovery-endpoints must be set'],
+    [['--discovery-endpoints=a:1'], 'both --discovery-token and --discovery-endpoints must be set'],
+    [['--discovery-token=t', '--discovery-endpoints=a:1', '--discovery-srv=a'], 'multiple discovery'],
+    [
+      ['--discovery-token=t', '--discovery-endpoints=a:1', '--discovery-cert=c'],
+      '--discovery-key must be set',
+    ],
+    [['--v2-deprecation=not-yet'], 'There is no v2 store'],
     [['--discovery-srv-name=a'], '--discovery-srv-name needs --discovery-srv'],
     [
       ['--discovery-srv=_peer._tcp.example.com', '--discovery-srv-name=a'],

@@ -4,6 +4,7 @@
  */
 import { limits } from '../base/limits.ts';
 import { DEFAULT_CLUSTER_TOKEN } from './cluster.ts';
+import { discoveryOptions } from './discovery-options.ts';
 import { grouped } from './option.ts';
 import { tlsOptions } from './tls-options.ts';
 import { userOptions } from './user-options.ts';
@@ -126,6 +127,8 @@ export const etcdOptions = {
       help: 'Suffix of the SRV service names: _etcd-server-ssl-SUFFIX._tcp and _etcd-server-SUFFIX._tcp.',
     },
   }),
+
+  ...discoveryOptions,
 
   ...grouped('Compaction', {
     autoCompactionMode: {

@@ -15,7 +15,7 @@ export interface OptionEntry<T = unknown> {
   readonly default: string;
   /** May be written over several lines. */
   readonly help: string;
-  /** Where the config file has the value, if not under the option's name at the top level. */
+  /** Where the config file has the value, if not at the top level under this name. Dots nest sections. */
   readonly file?: { readonly section: string; readonly key: string };
 }
 
@@ -27,6 +27,7 @@ export interface Option extends OptionEntry {
 export const optionGroups = [
   'Member',
   'Clustering',
+  'Discovery service',
   'Replication',
   'Compaction',
   'Client security',

@@ -5,6 +5,7 @@
 import { limits } from '../base/limits.ts';
 import { clusterId, ordinalOf, ordinals, parseInitialCluster } from './cluster.ts';
 import type { InitialMember } from './cluster.ts';
+import { usesDiscoveryService } from './discovery-options.ts';
 import { ConfigError } from './errors.ts';
 import { parseDuration, parseInteger } from './go-syntax.ts';
 import { parseOptions } from './options.ts';
@@ -65,15 +66,18 @@ export function settingsFrom(given: ReadonlyMap<string, string>): Settings {
     throw new ConfigError('--advertise-client-urls is required when --listen-client-urls is set explicitly');
 
   const services = srvServices(values);
-  if (services.length > 0 && values.initialCluster !== '')
+  const registers = usesDiscoveryService(values);
+  if ([values.initialCluster !== '', registers, services.length > 0].filter(Boolean).length > 1)
     throw new ConfigError(
-      'multiple discovery or bootstrap flags are set. Choose one of "initial-cluster" or "discovery-srv"',
+      'multiple discovery or bootstrap flags are set. Choose one of "initial-cluster", ' +
+        '"discovery-endpoints" or "discovery-srv"',
     );
+  const initialClusterToken = registers ? values.discoveryToken : values.initialClusterToken;
   const discoveryUrls = [...new Set([...values.discoveryPeers, ...values.federationPeers])];
   const joining = values.initialClusterState === 'existing' || (founder !== '' && founder !== name);
   const members = parseInitialCluster(
     values.initialCluster || advertisePeerUrls.map((url) => `${name}=${url}`).join(','),
-    values.initialClusterToken,
+    initialClusterToken,
   );
   if (values.orderedWrites && values.linearizableReads === 'local')
     throw new ConfigError('--ordered-writes has no effect with --linearizable-reads=local');
@@ -84,6 +88,7 @@ export function settingsFrom(given: ReadonlyMap<string, string>): Settings {
   const sequentialRevisions =
     members.length === 1 &&
     !joining &&
+    !registers &&
     services.length === 0 &&
     discoveryUrls.length === 0 &&
     !values.stridedRevisions;
@@ -91,14 +96,15 @@ export function settingsFrom(given: ReadonlyMap<string, string>): Settings {
   return {
     ...values,
     ...initialCluster(members, { ...values, joining }),
+    initialClusterToken,
     dataDir,
     quotaBytes: values.quotaBytes || limits.quota_bytes,
     discovery: { urls: discoveryUrls, services, bootstrap: services.length > 0 && !joining },
     joining,
+    // Whether the number in a name is the slot depends on the other names, which a restart does not look up.
     slotGiven:
       requestedSlot !== null ||
-      (slotBase > 0 && (services.length === 0 || joining)) ||
-      ordinalOf(name) !== null,
+      (!registers && ((slotBase > 0 && (services.length === 0 || joining)) || ordinalOf(name) !== null)),
     sequentialRevisions,
     autoCompaction: autoCompaction(values, sequentialRevisions),
     clientTls,
@@ -111,10 +117,10 @@ export function settingsFrom(given: ReadonlyMap<string, string>): Settings {
  * Whether peers are, or can be, on other hosts. Then they must prove that they are members.
  * @throws ConfigError if they cannot
  */
-function exposesPeers(
+export function exposesPeers(
   urls: readonly string[],
   peerTls: TlsFiles | undefined,
-  { peerSecretFile, peerInsecure }: OptionValues,
+  { peerSecretFile, peerInsecure }: Pick<OptionValues, 'peerSecretFile' | 'peerInsecure'>,
 ): boolean {
   const remote = urls.filter((url) => {
     const { host, path } = parseAddress(url);

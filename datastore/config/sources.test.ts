@@ -122,6 +122,17 @@ peer-transport-security:
     expect([...ignored]).toEqual(['proxy']);
   });
 
+  test('sections in sections', () => {
+    const file =
+      'discovery-config: {token: t, client: {endpoints: [a, b], secure: {cacert: /ca}, auth: null}}';
+    expect(Object.fromEntries(fromFile(file).values)).toEqual({
+      'discovery-token': 't',
+      'discovery-endpoints': 'a,b',
+      'discovery-cacert': '/ca',
+    });
+    expect(() => fromFile('discovery-config: {client: {name: a}}')).toThrow('discovery-config.client.name');
+  });
+
   test("a list may end at the indentation of its key, as in etcd's sample file", () => {
     const text = 'cipher-suites: [\n  A,\n  B\n]\npeer-transport-security:\n  allowed-cn: [\n    c\n  ]\n';
     expect([...fromFile(text).values.values()]).toEqual(['A,B', 'c']);

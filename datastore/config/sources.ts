@@ -139,17 +139,19 @@ export function fromFile(text: string): GivenOptions {
     else throw unknown('config file: unknown key', path, '');
   };
   const sections = new Set(options.flatMap(({ file }) => file?.section ?? []));
-  for (const [key, value] of Object.entries(document)) {
-    if (!sections.has(key)) {
-      take(findOption(key), key, key, value);
-      continue;
+  const takeAll = (section: string, map: object): void => {
+    for (const [key, value] of Object.entries(map) as [string, unknown][]) {
+      const path = section === '' ? key : `${section}.${key}`;
+      if (sections.has(path)) {
+        if (typeof value !== 'object') throw new ConfigError(`config file: ${path} is not a map of options`);
+        takeAll(path, value ?? {});
+      } else if (section === '') take(findOption(key), path, key, value);
+      else {
+        const option = options.find(({ file }) => file?.section === section && file.key === key);
+        take(option, path, key, value);
+      }
     }
-    if (value === null) continue;
-    if (typeof value !== 'object') throw new ConfigError(`config file: ${key} is not a map of options`);
-    for (const [inner, innerValue] of Object.entries(value as object)) {
-      const option = options.find(({ file }) => file?.section === key && file.key === inner);
-      take(option, `${key}.${inner}`, inner, innerValue);
-    }
-  }
+  };
+  takeAll('', document);
   return result;
 }

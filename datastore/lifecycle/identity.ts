@@ -17,6 +17,8 @@ import type { SavedMembership } from '../membership/saved-membership.ts';
 import { incarnationOf, slotOf } from '../replica/types.ts';
 import type { LogId } from '../replica/types.ts';
 import type { Identified } from '../store/types.ts';
+import { withRegisteredCluster } from './discovery-service.ts';
+import type { DiscoveryService } from './discovery-service.ts';
 import { forgetRequestedIncarnation, joinCluster } from './join-cluster.ts';
 import { formerPeerURLs, requiredPeerURLs } from './quarantine.ts';
 
@@ -29,15 +31,17 @@ export function identify(
   host: Host,
   log: Logger,
   discovery: Discovery | null = null,
+  service: DiscoveryService | null = null,
 ): (saved: SavedMembership | null, recovered: LogId | null) => Promise<Identified> {
   return async (onDisk, recovered) => {
     const restored = onDisk !== null && isUnfounded(onDisk) ? onDisk : null;
     const saved = restored === null ? onDisk : null;
-    // A disk with a membership needs no initial cluster, and so no DNS.
-    const settings =
-      discovery !== null && given.discovery.bootstrap && saved === null
-        ? await withDiscoveredCluster(given, host, log, discovery)
-        : given;
+    // A disk with a membership needs no initial cluster, and so neither DNS nor the discovery service.
+    let settings = given;
+    if (discovery !== null && given.discovery.bootstrap && saved === null)
+      settings = await withDiscoveredCluster(given, host, log, discovery);
+    if (service !== null && onDisk === null && !(await rejoins(given, host)))
+      settings = await withRegisteredCluster(given, service, host.clock, log);
     if (recovered !== null) {
       await forgetRequestedIncarnation(host, settings.dataDir);
       if (restored === null) checkSlot(settings, slotOf(recovered));
@@ -66,6 +70,11 @@ export const memberIdFor =
   (token: string) =>
   (peerURLs: readonly string[]): bigint =>
     memberId([...peerURLs].sort(), token);
+
+/** Whether a quarantined directory names the members to ask. The discovery service may be gone by then. */
+async function rejoins({ joining, dataDir }: Settings, { disk }: Host): Promise<boolean> {
+  return joining && (await formerPeerURLs(disk, dataDir)).length > 0;
+}
 
 function checkSlot({ slotGiven, slot }: Settings, recorded: number): void {
   if (slotGiven && slot !== recorded)

@@ -8,6 +8,7 @@ import { nodeClock } from '../host/node-clock.ts';
 import { nodeDisk } from '../host/node-disk.ts';
 import { jsonLog } from '../host/node-log.ts';
 import { BlockedPeers } from '../lifecycle/blocked-peers.ts';
+import type { DiscoveryService } from '../lifecycle/discovery-service.ts';
 import { StaleDataError } from '../lifecycle/errors.ts';
 import { finishQuarantine, quarantineDataDir } from '../lifecycle/quarantine.ts';
 import { limits } from '../base/limits.ts';
@@ -27,6 +28,7 @@ import { startProblem } from './start-problem.ts';
 export async function serveReplica(
   configuration: StartConfiguration,
   exit: (code: number) => void,
+  discoveryService: DiscoveryService | null = null,
 ): Promise<number> {
   const { settings } = configuration;
   const sink = openLogSink(settings.logOutputs, settings.logFormat);
@@ -60,7 +62,7 @@ export async function serveReplica(
     // A function of its own, so that no variable holds an error, and with it the store, during the next run.
     const runOnce = async (): Promise<'stopped' | 'again'> => {
       const error = await runReplica(
-        { ...settings, joining, blockedPeers },
+        { ...settings, joining, blockedPeers, discoveryService },
         log,
         stopping.signal,
         (fn) => (reload = fn),

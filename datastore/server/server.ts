@@ -9,6 +9,7 @@ import { BcryptThread } from '../host/bcrypt.ts';
 import { IdleMemory } from '../host/idle-memory.ts';
 import { createHost } from '../host/node-host.ts';
 import { NodeWorkers } from '../host/workers.ts';
+import type { DiscoveryService } from '../lifecycle/discovery-service.ts';
 import { DrainController } from '../lifecycle/drain.ts';
 import { explainFatalError } from '../lifecycle/errors.ts';
 import { refuseEtcdDirectory } from '../lifecycle/etcd-directory.ts';
@@ -49,7 +50,10 @@ export interface RunningReplica {
 }
 
 /** The settings, and what the process remembers of earlier runs of the replica. */
-export type RunSettings = Settings & { readonly blockedPeers?: BlockedPeers };
+export type RunSettings = Settings & {
+  readonly blockedPeers?: BlockedPeers;
+  readonly discoveryService?: DiscoveryService | null;
+};
 
 /**
  * Resolves when the replica listens on all URLs. Rejects if it cannot start; then everything that had started
@@ -113,7 +117,7 @@ async function start(
     host,
     {
       dataDir: settings.dataDir,
-      identify: identify(settings, host, log, discovery),
+      identify: identify(settings, host, log, discovery, settings.discoveryService),
       token: settings.initialClusterToken,
       idOf: memberIdFor(settings.initialClusterToken),
       sequentialRevisions: settings.sequentialRevisions,
