@@ -29,13 +29,29 @@ export const packages: readonly TestPackage[] = [
       ],
       [/CorruptHash|Corruption/, "consensus: it edits a member's bbolt file, and the leader must notice"],
       [
-        /EtctlutlMigrate|BreakConsistentIndex|V2DeprecationSnapshot/,
-        "it opens etcd's bbolt file or its Raft snapshots in the data directory",
+        /EtctlutlMigrate/,
+        "it runs `etcdutl migrate` on etcd's bbolt file in the data directory, and there is no such file",
       ],
-      [/V2Deprecation/, "it waits for etcd's words about the mode of its v2 store, and there is no v2 store"],
+      [
+        /BreakConsistentIndex/,
+        "it replaces etcd's bbolt file, member/snap/db, with an older copy, and there is no such file",
+      ],
+      [
+        /V2DeprecationSnapshotMatches/,
+        "it compares the v2 store in Raft's snapshot files with that of etcd 3.6, " +
+          'and there is neither a v2 store nor Raft',
+      ],
+      [
+        /V2DeprecationSnapshotRecover/,
+        'it starts on the data directory of etcd 3.6 and expects the same members, but ' +
+          'EdgeStore refuses such a directory, and converting it founds a new cluster',
+      ],
+      [
+        /V2DeprecationEnforceDefaultValue/,
+        'it expects the log to say that the v2 store is "write-only" whatever the flag says, ' +
+          'which would be false, because there is no v2 store',
+      ],
       [/PeerLocalAddr/, "etcd's feature gate SetMemberLocalAddr does not exist"],
-      [/V3Discovery/, "etcd's discovery service is not supported; replicas use a list or DNS"],
-      [/^TestGrpcproxyAnd/, 'it tests the flags of `etcd grpc-proxy`, without any server'],
     ],
   },
 ];
