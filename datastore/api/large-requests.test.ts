@@ -195,30 +195,54 @@ test('the next requests of a stream wait while the client does not read its resp
   await until(() => responses === count);
 });
 
-test('above the memory budget, only small requests and health checks are served', async () => {
+test('above the memory budget, only clients that hold much of it are refused large requests', async () => {
   h = await Harness.start({ memoryBytes: 300_000 });
   await fill(40);
-  const socket = connect();
-  socket.write(Buffer.concat([preface, frameBytes(FrameType.SETTINGS, 0, 0, Buffer.alloc(0))]));
-  const half = Buffer.alloc(16_000);
-  half.writeUInt32BE(1_000_000, 1);
-  for (let stream = 1; stream < 14; stream += 2) {
-    socket.write(frameBytes(FrameType.HEADERS, Flag.END_HEADERS, stream, headers('/etcdserverpb.KV/Put')));
-    socket.write(frameBytes(FrameType.DATA, 0, stream, half));
-    for (let i = 0; i < 3; i++) socket.write(frameBytes(FrameType.DATA, 0, stream, Buffer.alloc(16_000)));
-  }
-  await until(() => h.server.memoryBytes > 300_000);
-  await expect(call(h.client(unlimited), range, everything)).rejects.toMatchObject({
+  const greedy = h.client(unlimited);
+  const raw = (bytes: Buffer) => bytes;
+  const watch = greedy.makeBidiStreamRequest('/etcdserverpb.Watch/Watch', raw, raw).on('error', () => {});
+  const request_union = { $case: 'create_request', value: { key: Buffer.alloc(100_000, 'k') } } as const;
+  watch.write(Buffer.from(pb.WatchRequest.encode(pb.WatchRequest.fromPartial({ request_union })).finish()));
+  await until(() => h.server.memoryBytes > 100_000 && h.backend.streams.size === 1);
+  const socket = holdIncompleteRequests(4);
+  await until(() => h.server.memoryBytes > 350_000);
+  await expect(call(greedy, range, everything)).rejects.toMatchObject({
     code: Code.RESOURCE_EXHAUSTED,
     details: expect.stringContaining('memory for client requests'),
   });
   const small = pb.RangeRequest.fromPartial({ key: Buffer.from('k000001') });
-  expect((await call(h.client(), range, small)).count).toBe(1n);
+  expect((await call(greedy, range, small)).count).toBe(1n);
   expect((await fetch(`http://127.0.0.1:${h.port}/health`)).status).toBe(200);
+  const other = h.client({ ...unlimited, 'grpc.use_local_subchannel_pool': 1 });
+  expect((await call(other, range, everything)).count).toBe(40n);
   socket.destroy();
+  watch.cancel();
   await until(() => h.server.memoryBytes === 0);
-  expect((await call(h.client(unlimited), range, everything)).count).toBe(40n);
+  expect((await call(greedy, range, everything)).count).toBe(40n);
 });
+
+test('a client that holds twice the memory budget with incomplete requests is disconnected', async () => {
+  h = await Harness.start({ memoryBytes: 300_000 });
+  const socket = holdIncompleteRequests(20).resume();
+  await until(() => socket.destroyed);
+  await until(() => h.server.memoryBytes === 0);
+});
+
+/** Opens all streams first, then sends 64,000 bytes of a larger request on each. */
+function holdIncompleteRequests(count: number): net.Socket {
+  const socket = connect();
+  socket.write(Buffer.concat([preface, frameBytes(FrameType.SETTINGS, 0, 0, Buffer.alloc(0))]));
+  const start = Buffer.alloc(16_000);
+  start.writeUInt32BE(1_000_000, 1);
+  const streams = Array.from({ length: count }, (_, i) => 2 * i + 1);
+  for (const stream of streams)
+    socket.write(frameBytes(FrameType.HEADERS, Flag.END_HEADERS, stream, headers('/etcdserverpb.KV/Put')));
+  for (const stream of streams) {
+    socket.write(frameBytes(FrameType.DATA, 0, stream, start));
+    for (let i = 0; i < 3; i++) socket.write(frameBytes(FrameType.DATA, 0, stream, Buffer.alloc(16_000)));
+  }
+  return socket;
+}
 
 test('half a header of HTTP/1.1 is not waited for without end', async () => {
   h = await Harness.start({ startMs: 100 });

@@ -1,27 +1,44 @@
 /**
- * Counts the memory that the requests and responses of all clients take: incomplete requests, and responses
- * that clients have not read yet.
+ * Counts the memory that clients hold: incomplete requests, watchers, and responses that they have not read.
+ *
+ * All clients share one budget. When it is used up, only the clients that hold more than their share are
+ * refused or wait. The others go on, and take the total beyond the budget; at twice the budget, the clients
+ * that hold the most are disconnected. No rule depends on time, so a slow link is no disadvantage, and
+ * connecting again is no advantage.
  */
 import { errClientMemory } from '../base/errors.ts';
 import { limits } from '../base/limits.ts';
 import type { Clock } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
 
+/** In multiples of the budget: the share of one host, which its connections divide equally; */
+const HOST_SHARE = 0.25;
+/** … the total above which clients that exceed their share are refused all requests, */
+const EXHAUSTED = 1.5;
+/** … and the total above which clients are disconnected, until it is down to `EXHAUSTED`. */
+const CEILING = 2;
+
+/** The clients at one address. Opening more connections must not give a client more memory. */
+interface ClientHost {
+  readonly name: string;
+  readonly clients: Set<ClientMemory>;
+  bytes: number;
+}
+
 export class MemoryBudget {
-  readonly #limitBytes: number;
+  readonly limitBytes: number;
   readonly #log: Pick<Logger, 'warn'>;
+  readonly #clock: Pick<Clock, 'soon'>;
+  readonly #hosts = new Map<string, ClientHost>();
+  /** Callbacks of the clients that wait until they are no longer congested. */
+  readonly #waiting = new Map<ClientMemory, (() => void)[]>();
   #usedBytes = 0;
   #reported = false;
-  readonly #clock: Pick<Clock, 'after' | 'soon'>;
-  readonly #backlogs = new Set<Backlog>();
-  /** The part of `#usedBytes` that is in backlogs. */
-  #unreadBytes = 0;
-  #isTimerSet = false;
-  #onRelief: (() => void)[] = [];
+  #willDisconnect = false;
 
-  constructor(limitBytes: number, log: Pick<Logger, 'warn'>, clock: Pick<Clock, 'after' | 'soon'>) {
+  constructor(limitBytes: number, log: Pick<Logger, 'warn'>, clock: Pick<Clock, 'soon'>) {
     this.#clock = clock;
-    this.#limitBytes = limitBytes;
+    this.limitBytes = limitBytes;
     this.#log = log;
   }
 
@@ -31,129 +48,167 @@ export class MemoryBudget {
 
   /** The largest response that is encoded at once. */
   get responseBytesAtOnce(): number {
-    return this.#usedBytes < this.#limitBytes / 4
+    return this.#usedBytes < this.limitBytes / 4
       ? limits.response_bytes_at_once
       : limits.response_bytes_when_short;
   }
 
-  /** Large requests are refused. */
-  get full(): boolean {
-    return this.#usedBytes > this.#limitBytes;
+  /**
+   * Begins to count for a connection, or for a call of the JSON gateway.
+   * @param hostName the same for all connections from one host
+   */
+  open(hostName: string, disconnect: () => void): ClientMemory {
+    const host = this.#hosts.get(hostName) ?? { name: hostName, clients: new Set(), bytes: 0 };
+    this.#hosts.set(hostName, host);
+    const client = new ClientMemory(this, host, disconnect);
+    host.clients.add(client);
+    return client;
   }
 
-  /** All requests are refused, except health checks. */
-  get exhausted(): boolean {
-    return this.#usedBytes > 2 * this.#limitBytes;
-  }
+  // ---- for ClientMemory
 
-  /** @param bytes negative: they are free again */
-  add(bytes: number): void {
+  count(client: ClientMemory, bytes: number): void {
+    client.host.bytes += bytes;
     this.#usedBytes += bytes;
-    if (this.full === this.#reported) return;
-    if (!this.#reported) {
-      this.#reported = true;
+    if (bytes < 0) this.#freed(client);
+    else if (this.#usedBytes > this.limitBytes) this.#exceeded();
+  }
+
+  wait(client: ClientMemory, fn: () => void): void {
+    if (!client.congested) this.#clock.soon(fn);
+    else if (this.#waiting.get(client)?.push(fn) === undefined) this.#waiting.set(client, [fn]);
+  }
+
+  forget(client: ClientMemory): void {
+    const { name, clients } = client.host;
+    clients.delete(client);
+    if (clients.size === 0) this.#hosts.delete(name);
+    this.#wake(client);
+  }
+
+  // ---- inside
+
+  #freed(client: ClientMemory): void {
+    if (this.#usedBytes < this.limitBytes / 2) this.#reported = false;
+    if (this.#waiting.size === 0) return;
+    if (this.#usedBytes <= this.limitBytes) for (const each of this.#waiting.keys()) this.#wake(each);
+    else if (!client.congested) this.#wake(client);
+  }
+
+  #wake(client: ClientMemory): void {
+    for (const fn of this.#waiting.get(client) ?? []) this.#clock.soon(fn);
+    this.#waiting.delete(client);
+  }
+
+  #exceeded(): void {
+    if (!this.#reported)
       this.#log.warn('memory for client requests is used up, refusing large requests', {
         usedBytes: this.#usedBytes,
-        limitBytes: this.#limitBytes,
+        limitBytes: this.limitBytes,
       });
-    } else if (this.#usedBytes < this.#limitBytes / 2) this.#reported = false;
+    this.#reported = true;
+    if (this.#usedBytes <= CEILING * this.limitBytes || this.#willDisconnect) return;
+    this.#willDisconnect = true;
+    // Not at once: the caller may be in the middle of a frame of one of these connections.
+    this.#clock.soon(() => {
+      this.#willDisconnect = false;
+      if (this.#usedBytes > CEILING * this.limitBytes) this.#disconnectLargest();
+    });
   }
 
-  /**
-   * Unread responses alone exceed the limit. Streams send nothing more, because one event for thousands of
-   * streams would take gigabytes.
-   */
+  /** By host first: a client with many small connections must not push out one with a single large one. */
+  #disconnectLargest(): void {
+    const order = [...this.#hosts.values()]
+      .sort((a, b) => b.bytes - a.bytes)
+      .flatMap(({ clients }) => [...clients].sort((a, b) => b.bytes - a.bytes));
+    const usedBytes = this.#usedBytes;
+    let clients = 0;
+    const largest = [...order.filter((c) => c.exceedsShare), ...order.filter((c) => !c.exceedsShare)];
+    for (const client of largest) {
+      if (this.#usedBytes <= EXHAUSTED * this.limitBytes) break;
+      if (client.bytes === 0) continue;
+      clients++;
+      client.end();
+      client.disconnect();
+    }
+    this.#log.warn('memory for client requests is exceeded, disconnecting the clients that hold the most', {
+      clients,
+      host: largest[0]!.host.name,
+      usedBytes,
+    });
+  }
+}
+
+/** The memory that one client holds. */
+export class ClientMemory {
+  readonly host: ClientHost;
+  readonly disconnect: () => void;
+  readonly #budget: MemoryBudget;
+  #bytes = 0;
+  #unreadBytes = 0;
+  #ended = false;
+
+  constructor(budget: MemoryBudget, host: ClientHost, disconnect: () => void) {
+    this.#budget = budget;
+    this.host = host;
+    this.disconnect = disconnect;
+  }
+
+  get bytes(): number {
+    return this.#bytes;
+  }
+
+  /** The part of `bytes` that is in responses which the client has not read. */
+  get unreadBytes(): number {
+    return this.#unreadBytes;
+  }
+
+  get exceedsShare(): boolean {
+    const shareBytes = HOST_SHARE * this.#budget.limitBytes;
+    return this.host.bytes > shareBytes && this.#bytes * this.host.clients.size > shareBytes;
+  }
+
+  /** This client's large requests are refused. */
+  get full(): boolean {
+    return this.#budget.usedBytes > this.#budget.limitBytes && this.exceedsShare;
+  }
+
+  /** All its requests are refused, except health checks. */
+  get exhausted(): boolean {
+    return this.#budget.usedBytes > EXHAUSTED * this.#budget.limitBytes && this.exceedsShare;
+  }
+
+  /** Its streams send nothing more, because one event for thousands of streams would take gigabytes. */
   get congested(): boolean {
-    return this.#unreadBytes > this.#limitBytes;
+    return this.#unreadBytes > 0 && this.full;
   }
 
   /** Calls `fn` in a later turn, after the congestion has ended. */
   onRelief(fn: () => void): void {
-    if (this.congested) this.#onRelief.push(fn);
-    else this.#clock.soon(fn);
+    this.#budget.wait(this, fn);
   }
 
-  /** @param disconnect called if the client keeps others waiting */
-  openBacklog(disconnect: () => void): Backlog {
-    const backlog: Backlog = new Backlog(
-      (bytes) => this.#addUnread(bytes),
-      disconnect,
-      () => this.#backlogs.delete(backlog),
-    );
-    this.#backlogs.add(backlog);
-    return backlog;
-  }
-
-  #addUnread(bytes: number): void {
-    this.#unreadBytes += bytes;
-    this.add(bytes);
-    if (this.congested) this.#watchBacklogs();
-    else if (this.#onRelief.length > 0) for (const fn of this.#onRelief.splice(0)) this.#clock.soon(fn);
-  }
-
-  #watchBacklogs(): void {
-    if (this.#isTimerSet) return;
-    this.#isTimerSet = true;
-    for (const backlog of this.#backlogs) backlog.isOverdue = backlog.bytes > 0;
-    this.#clock.after(limits.unread_ms, () => {
-      const overdue = this.congested ? this.#largestOverdue() : [];
-      if (overdue.length > 0)
-        this.#log.warn('unread responses have used up the memory for clients, disconnecting slow clients', {
-          clients: overdue.length,
-          unreadBytes: this.#unreadBytes,
-        });
-      for (const backlog of overdue) backlog.disconnect();
-      this.#isTimerSet = false;
-      if (this.congested) this.#watchBacklogs();
-    });
-  }
-
-  /**
-   * As few as leave half of the limit free. The backlog of a busy client on a slow link is never empty
-   * either, but it is small.
-   */
-  #largestOverdue(): Backlog[] {
-    let excess = this.#unreadBytes - this.#limitBytes / 2;
-    const overdue = [...this.#backlogs].filter(({ isOverdue }) => isOverdue);
-    const largest: Backlog[] = [];
-    for (const backlog of overdue.sort((a, b) => b.bytes - a.bytes)) {
-      if (excess <= 0) break;
-      excess -= backlog.bytes;
-      largest.push(backlog);
-    }
-    return largest;
-  }
-}
-
-/** The responses that one client has not read yet. */
-export class Backlog {
-  bytes = 0;
-  /** The backlog has not been empty since the budget last looked at it. */
-  isOverdue = false;
-  readonly disconnect: () => void;
-  readonly #count: (bytes: number) => void;
-  readonly #forget: () => void;
-  #ended = false;
-
-  constructor(count: (bytes: number) => void, disconnect: () => void, forget: () => void) {
-    this.#count = count;
-    this.disconnect = disconnect;
-    this.#forget = forget;
+  /** @param bytes negative: they are free again */
+  add(bytes: number): void {
+    if (this.#ended) return;
+    this.#bytes += bytes;
+    this.#budget.count(this, bytes);
   }
 
   /** @param bytes negative: they have been read */
-  add(bytes: number): void {
+  addUnread(bytes: number): void {
     if (this.#ended) return;
-    this.bytes += bytes;
-    if (this.bytes === 0) this.isOverdue = false;
-    this.#count(bytes);
+    this.#unreadBytes += bytes;
+    this.add(bytes);
   }
 
-  /** The client is gone. */
+  /** The client is gone. Nothing counts for it any more. */
   end(): void {
-    this.add(-this.bytes);
+    if (this.#ended) return;
+    this.#unreadBytes = 0;
+    this.add(-this.#bytes);
     this.#ended = true;
-    this.#forget();
+    this.#budget.forget(this);
   }
 }
 
@@ -164,10 +219,10 @@ const WAITING_ALWAYS = 128;
 
 /** Counts the messages of a stream that wait until earlier ones have been handled. */
 export class WaitingMessages {
-  readonly #memory: MemoryBudget;
+  readonly #memory: ClientMemory;
   #count = 0;
 
-  constructor(memory: MemoryBudget) {
+  constructor(memory: ClientMemory) {
     this.#memory = memory;
   }
 

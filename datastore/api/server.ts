@@ -10,7 +10,7 @@ import { TimeSlices } from '../host/time-slices.ts';
 import type { Backend } from './backend.ts';
 import { type Versions, serviceContext } from './context.ts';
 import { gateway } from './gateway/gateway.ts';
-import { MemoryBudget } from './memory-budget.ts';
+import { type ClientMemory, MemoryBudget } from './memory-budget.ts';
 import { healthHandler, probeHandlers } from './http/health.ts';
 import { router } from './http/router.ts';
 import type { WebAccess } from './http/web-access.ts';
@@ -122,10 +122,10 @@ export class ApiServer {
     );
     // etcd has the variables of the Go runtime and of Raft here. None of them exists in EdgeStore.
     get.set('/debug/vars', (_request, response) => sendJson(response, 200, {}));
-    const refusal = ({ service }: Method) =>
+    const refusal = ({ service }: Method, client: ClientMemory) =>
       alwaysServed.has(service)
         ? null
-        : (backend.serving.refusal() ?? (memory.exhausted ? errClientMemory() : null));
+        : (backend.serving.refusal() ?? (client.exhausted ? errClientMemory() : null));
     const json = options.gateway
       ? gateway({ methods, clock, log, observer, refusal, messageBytesMax, slices, memory })
       : null;

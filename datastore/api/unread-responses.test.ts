@@ -2,15 +2,12 @@
 import { afterEach, expect, jest, test } from '@jest/globals';
 import net from 'node:net';
 import { limits } from '../base/limits.ts';
-import { silent } from '../host/log.ts';
-import { nodeClock } from '../host/node-clock.ts';
 import { frameOf } from './codec/grpc-frame.ts';
 import * as pb from './generated/etcdserverpb/rpc.ts';
 import { LeaderRequest } from './generated/v3electionpb/v3election.ts';
 import { Flag, FrameType, preface } from './http2/constants.ts';
 import { uint32 } from './http2/frame-payloads.ts';
 import { encodeHeaders } from './http2/hpack.ts';
-import { MemoryBudget } from './memory-budget.ts';
 import { putRequest } from './services/internal-requests.ts';
 import { frameBytes, setting } from './testing/frames.ts';
 import { Harness, until } from './testing/harness.ts';
@@ -42,7 +39,7 @@ function open(port: number, path: string, request: Uint8Array, streams: number):
 
 const value = Buffer.alloc(100_000);
 
-test('watchers wait while too much is unread, and continue when it has been read', async () => {
+test('the watchers of a client that does not read wait, and those of other clients do not', async () => {
   const { port, backend, server } = (h = await Harness.start({ memoryBytes: 300_000 }));
   const request_union = { $case: 'create_request', value: { key: Buffer.from('k') } } as const;
   const request = pb.WatchRequest.encode(pb.WatchRequest.fromPartial({ request_union })).finish();
@@ -55,14 +52,15 @@ test('watchers wait while too much is unread, and continue when it has been read
   );
   idle.on('error', () => {});
   await until(() => backend.streams.size === 5);
-  const { output } = [...backend.streams][4]!;
+  const outputs = [...backend.streams].map(({ output }) => output);
   await backend.kv.put(putRequest('k', value, 0n));
   await until(() => server.memoryBytes > 300_000);
-  expect(output.bufferedBytes).toBeGreaterThan(limits.watch_buffer_bytes);
+  expect(outputs.map(({ bufferedBytes }) => bufferedBytes)).toEqual([...Array<number>(4).fill(Infinity), 0]);
   let bufferedAtDrain = -1;
-  output.onDrain(() => (bufferedAtDrain = output.bufferedBytes));
-  await new Promise<void>((resolve) => nodeClock.soon(resolve));
-  socket.destroy();
+  outputs[0]!.onDrain(() => (bufferedAtDrain = outputs[0]!.bufferedBytes));
+  socket.resume();
+  for (const stream of [0, 1, 3, 5, 7])
+    socket.write(frameBytes(FrameType.WINDOW_UPDATE, 0, stream, uint32(2 ** 30)));
   await until(() => bufferedAtDrain >= 0);
   expect(bufferedAtDrain).toBe(0);
   idle.cancel();
@@ -88,34 +86,4 @@ test('an observer of an election that does not read gets the values later', asyn
   await until(() => create.mock.calls.length > 0);
   // The first value has revision 2.
   expect(create.mock.calls).toMatchObject([[{ startRevision: 2 + sent + 1 }]]);
-});
-
-test('when too much is unread, the clients that have not caught up for a while are disconnected', () => {
-  const timers: (() => void)[] = [];
-  const after = (_ms: number, fn: () => void) => (timers.push(fn), { cancel() {} });
-  const memory = new MemoryBudget(1_000, silent, { after, soon: (fn) => fn() });
-  const closed: string[] = [];
-  const [stalled, reading, idle] = ['stalled', 'reading', 'idle'].map((name) =>
-    memory.openBacklog(() => closed.push(name)),
-  );
-  stalled!.add(900);
-  expect(timers).toHaveLength(0);
-  reading!.add(900);
-  stalled!.add(-1);
-  reading!.add(-900);
-  reading!.add(900);
-  timers.shift()!();
-  expect(closed).toEqual(['stalled']);
-  for (const backlog of [stalled, reading, idle]) backlog!.end();
-  expect(memory.usedBytes).toBe(0);
-});
-
-test('a slow client with few unread responses stays connected if others cause the congestion', () => {
-  const timers: (() => void)[] = [];
-  const after = (_ms: number, fn: () => void) => (timers.push(fn), { cancel() {} });
-  const memory = new MemoryBudget(1_000, silent, { after, soon: (fn) => fn() });
-  const closed: number[] = [];
-  for (const bytes of [10, 400, 300, 350]) memory.openBacklog(() => closed.push(bytes)).add(bytes);
-  timers.shift()!();
-  expect(closed).toEqual([400, 350]);
 });

@@ -39,12 +39,10 @@ export const limits = {
   /** … and this is the size when a quarter of `client_memory_bytes` is in use. */
   response_bytes_when_short: 262_144,
   /**
-   * Memory for the requests and responses in progress of all clients. Above it, large requests are refused,
-   * and above twice as much all requests.
+   * Memory for the requests and responses in progress of all clients. Above it, clients that hold more than
+   * their share are refused, and above twice as much they are disconnected (api/memory-budget.ts).
    */
   client_memory_bytes: 256 * 1_048_576,
-  /** While unread responses alone exceed it, clients have this long to catch up (api/memory-budget.ts). */
-  unread_ms: 5_000,
   /** A chunk of RangeStream ends before it exceeds these. */
   range_chunk_keys: 16_384,
   range_chunk_bytes: 4 * 1_048_576,

@@ -60,7 +60,7 @@ function checkOf(method: Method, context: ServiceContext): Check {
   };
 }
 
-function guard(method: Method, check: Check, { auth, memory }: ServiceContext): Method {
+function guard(method: Method, check: Check, { auth }: ServiceContext): Method {
   const isLongRunning = longRunningCalls.has(method.name);
   /** Calls `end` if the user loses the permission for a call that is running. */
   const follow = (request: Buffer, call: RpcCall, end: (error: unknown) => void): void => {
@@ -101,7 +101,7 @@ function guard(method: Method, check: Check, { auth, memory }: ServiceContext): 
   return {
     ...method,
     handle: (call: StreamCall): Receiver =>
-      inOrder(method.handle(call), check, call, new WaitingMessages(memory)),
+      inOrder(method.handle(call), check, call, new WaitingMessages(call.memory)),
   };
 }
 

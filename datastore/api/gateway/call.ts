@@ -8,7 +8,7 @@ import { type GrpcFrame, type GrpcResponse, type LargeFrame, framePrefixBytes } 
 import { type GrpcStatus, cancelledStatus, okStatus, statusOf } from '../grpc/status.ts';
 import type { ClientInfo, Method, StreamCall } from '../grpc/types.ts';
 import type { HttpResponse } from '../http/types.ts';
-import type { Backlog, MemoryBudget } from '../memory-budget.ts';
+import type { ClientMemory } from '../memory-budget.ts';
 import type { Headers } from '../http2/hpack.ts';
 import { MessageText, responseText } from './json-response.ts';
 
@@ -41,9 +41,8 @@ export interface GatewayCallOptions {
   /** Of the response. */
   readonly schema: DescMessage;
   readonly slices: TimeSlices;
-  readonly memory: MemoryBudget;
-  /** Closes the client's connection. */
-  readonly disconnect: () => void;
+  /** Of this call alone. Unread: characters written since the response's buffer was full, until it drains. */
+  readonly memory: ClientMemory;
   /** Runs `fn` in a later turn of the event loop. */
   readonly soon: (fn: () => void) => void;
   /** Called exactly once. */
@@ -56,14 +55,13 @@ export class GatewayCall implements StreamCall {
   readonly method: Method;
   readonly metadata: Headers;
   readonly client: ClientInfo;
+  readonly memory: ClientMemory;
   readonly #options: GatewayCallOptions;
   #ended = false;
   /** The client is gone, or has received everything. */
   #closed = false;
   #headersSent = false;
   #onEnded: (() => void)[] = [];
-  /** Characters written since the response's buffer was full, until it has drained. */
-  readonly #backlog: Backlog;
   #onDrain: (() => void)[] = [];
 
   constructor(options: GatewayCallOptions) {
@@ -71,9 +69,9 @@ export class GatewayCall implements StreamCall {
     this.method = options.method;
     this.metadata = options.metadata;
     this.client = options.client;
-    this.#backlog = options.memory.openBacklog(options.disconnect);
+    this.memory = options.memory;
     options.response.once('close', () => {
-      this.#backlog.end();
+      this.memory.end();
       this.#closed = true;
       this.#settle(cancelledStatus);
     });
@@ -89,7 +87,7 @@ export class GatewayCall implements StreamCall {
   }
 
   get bufferedBytes(): number {
-    return this.#backlog.bytes;
+    return this.memory.unreadBytes;
   }
 
   /** Sends the response of a unary call. */
@@ -99,20 +97,12 @@ export class GatewayCall implements StreamCall {
     this.#settle(okStatus);
     if (Buffer.isBuffer(frame)) {
       const text = this.#toJson(frame);
-      this.#backlog.add(text.length);
+      this.memory.addUnread(text.length);
       this.#options.response.end(text);
     } else {
-      this.#hold(frame.heldBytes);
+      this.memory.add(frame.heldBytes);
       this.#respondInParts(frame);
     }
-  }
-
-  /** Counts memory until the client has received the response or is gone. */
-  #hold(bytes: number): void {
-    const { response, memory } = this.#options;
-    if (this.#closed) return;
-    memory.add(bytes);
-    response.once('close', () => memory.add(-bytes));
   }
 
   /** Converts each part when the client has taken the one before. */
@@ -138,12 +128,12 @@ export class GatewayCall implements StreamCall {
   }
 
   onDrain(fn: () => void): void {
-    if (this.#backlog.bytes === 0) this.#options.soon(fn);
+    if (this.memory.unreadBytes === 0) this.#options.soon(fn);
     else this.#onDrain.push(fn);
   }
 
   #drained(): void {
-    this.#backlog.add(-this.#backlog.bytes);
+    this.memory.addUnread(-this.memory.unreadBytes);
     for (const fn of this.#onDrain.splice(0)) fn();
   }
 
@@ -182,8 +172,8 @@ export class GatewayCall implements StreamCall {
     const line = `${json}\n`;
     const { response } = this.#options;
     if (response.write(line)) return;
-    if (this.#backlog.bytes === 0) response.once('drain', () => this.#drained());
-    this.#backlog.add(line.length);
+    if (this.memory.unreadBytes === 0) response.once('drain', () => this.#drained());
+    this.memory.addUnread(line.length);
   }
 
   #setHeaders(): void {

@@ -5,8 +5,8 @@ import { limits } from '../../base/limits.ts';
 import type { Clock } from '../../host/host.ts';
 import type { Logger } from '../../host/log.ts';
 import type { TimeSlices } from '../../host/time-slices.ts';
-import type { MemoryBudget } from '../memory-budget.ts';
-import { clientInfoOf } from '../grpc/client-info.ts';
+import type { ClientMemory, MemoryBudget } from '../memory-budget.ts';
+import { clientInfoOf, hostOfClient } from '../grpc/client-info.ts';
 import { errMessageTooLarge } from '../grpc/deframer.ts';
 import { logUnexpected } from '../grpc/status.ts';
 import type { CallObserver, Method, Receiver } from '../grpc/types.ts';
@@ -23,7 +23,7 @@ export interface GatewayOptions {
   readonly log: Logger;
   readonly observer: CallObserver;
   /** Why calls of this method are refused at the moment; null if they are served. */
-  readonly refusal: (method: Method) => EtcdError | null;
+  readonly refusal: (method: Method, memory: ClientMemory) => EtcdError | null;
   /** Largest request in protobuf. */
   readonly messageBytesMax: number;
   /** Runs what takes long. */
@@ -45,7 +45,7 @@ export function gateway(options: GatewayOptions): HttpHandler {
 }
 
 function serveCall(
-  { clock, log, observer, refusal, messageBytesMax, slices, memory }: GatewayOptions,
+  { clock, log, observer, refusal, messageBytesMax, slices, memory: budget }: GatewayOptions,
   method: Method,
   descriptor: DescMethod,
   request: HttpRequest,
@@ -55,6 +55,7 @@ function serveCall(
   observer.started(method);
   // As in etcd, a certificate does not authenticate here: browsers add it to the requests of any page.
   const client = { ...clientInfoOf(request.socket), commonName: null };
+  const memory = budget.open(hostOfClient(client), () => request.socket.destroy());
   const call = new GatewayCall({
     method,
     metadata: metadataOf(request),
@@ -63,12 +64,11 @@ function serveCall(
     schema: descriptor.output,
     slices,
     memory,
-    disconnect: () => request.socket.destroy(),
     soon: (fn) => clock.soon(fn),
     onEnded: ({ code }) => observer.handled(method, code, (clock.monotonicMs() - startMs) / 1_000, client),
     onUnexpected: (error) => logUnexpected(log, method, error),
   });
-  const refused = refusal(method);
+  const refused = refusal(method, memory);
   if (refused !== null) return call.end(refused);
 
   /** Runs a step of the call unless it has ended; an error ends it. */

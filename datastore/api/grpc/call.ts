@@ -6,7 +6,7 @@ import type { TimeSlices } from '../../host/time-slices.ts';
 import type { GrpcFrame, GrpcResponse } from '../codec/grpc-frame.ts';
 import { type Headers, encodeHeaders } from '../http2/hpack.ts';
 import type { Http2Stream, StreamHandler } from '../http2/stream.ts';
-import type { MemoryBudget } from '../memory-budget.ts';
+import type { ClientMemory } from '../memory-budget.ts';
 import { CompressedMessage, Deframer, type RequestMessage } from './deframer.ts';
 import { sendLarge } from './large-response.ts';
 import {
@@ -24,7 +24,6 @@ export interface CallEnvironment {
   readonly messageBytesMax: number;
   /** Runs what takes long. */
   readonly slices: TimeSlices;
-  readonly memory: MemoryBudget;
   monotonicMs(): number;
   after(delayMs: number, fn: () => void): Timer;
   /** The call could not be answered at once. */
@@ -52,6 +51,7 @@ export class GrpcCall implements StreamCall, StreamHandler {
   readonly method: Method;
   readonly metadata: Headers;
   readonly client: ClientInfo;
+  readonly memory: ClientMemory;
   readonly #env: CallEnvironment;
   readonly #stream: Http2Stream;
   readonly #startMs: number;
@@ -73,12 +73,14 @@ export class GrpcCall implements StreamCall, StreamHandler {
     method: Method,
     metadata: Headers,
     client: ClientInfo,
+    memory: ClientMemory,
   ) {
     this.#env = env;
     this.#stream = stream;
     this.method = method;
     this.metadata = metadata;
     this.client = client;
+    this.memory = memory;
     this.#startMs = env.monotonicMs();
     this.#deframer = new Deframer(env.messageBytesMax, metadata['grpc-encoding'] === 'gzip');
   }
@@ -203,7 +205,7 @@ export class GrpcCall implements StreamCall, StreamHandler {
   #countHeldBytes(): void {
     const bytes = this.#status === null ? this.#deframer.heldBytes + (this.#postponed?.bytes ?? 0) : 0;
     if (bytes === this.#heldBytes) return;
-    const { memory } = this.#env;
+    const { memory } = this;
     memory.add(bytes - this.#heldBytes);
     this.#heldBytes = bytes;
     if (bytes > smallRequestBytes && memory.full) throw errClientMemory();
@@ -264,8 +266,7 @@ export class GrpcCall implements StreamCall, StreamHandler {
     this.#settle(okStatus);
     this.#stream.headers(responseHeaders, false);
     if (!Buffer.isBuffer(frame)) {
-      const { slices, memory } = this.#env;
-      sendLarge(this.#stream, frame, okTrailers, slices, memory, (error) =>
+      sendLarge(this.#stream, frame, okTrailers, this.#env.slices, this.memory, (error) =>
         this.#env.unexpected(this, error),
       );
       return;

@@ -6,7 +6,7 @@ import type { TimeSlices } from '../../host/time-slices.ts';
 import { type LargeFrame, prefixOf } from '../codec/grpc-frame.ts';
 import { ErrorCode } from '../http2/errors.ts';
 import type { Http2Stream } from '../http2/stream.ts';
-import type { MemoryBudget } from '../memory-budget.ts';
+import type { ClientMemory } from '../memory-budget.ts';
 
 /** Larger buffers are sent in parts. */
 const partBytes = 131_072;
@@ -18,7 +18,7 @@ export function sendLarge(
   frame: LargeFrame,
   trailers: Buffer,
   slices: TimeSlices,
-  memory: MemoryBudget,
+  memory: ClientMemory,
   onError: (error: unknown) => void,
 ): void {
   const parts = partsOf(frame);

@@ -11,9 +11,9 @@ import type { HttpRequest, HttpResponse } from '../http/types.ts';
 import { Http2Connection } from '../http2/connection.ts';
 import type { Headers } from '../http2/hpack.ts';
 import type { Http2Stream, StreamHandler } from '../http2/stream.ts';
-import type { MemoryBudget } from '../memory-budget.ts';
+import type { ClientMemory, MemoryBudget } from '../memory-budget.ts';
 import { type CallEnvironment, GrpcCall, trailersOnly } from './call.ts';
-import { clientInfoOf } from './client-info.ts';
+import { clientInfoOf, hostOfClient } from './client-info.ts';
 import { type ConnectionAgeOptions, limitConnectionAge } from './connection-age.ts';
 import type { ConnectionShedder } from './connection-shedder.ts';
 import { logUnexpected, parseTimeoutMs } from './status.ts';
@@ -40,7 +40,7 @@ export interface GrpcServerOptions extends ConnectionAgeOptions {
   /** Serves HTTP/2 requests that are not gRPC. */
   readonly onRequest: (request: HttpRequest, response: HttpResponse) => void;
   /** Why calls of this method are refused at the moment; null if they are served. */
-  readonly refusal: (method: Method) => EtcdError | null;
+  readonly refusal: (method: Method, memory: ClientMemory) => EtcdError | null;
 }
 
 const errConnectionTooOld = () => errUnavailable('the connection is older than --max-connection-age');
@@ -77,7 +77,6 @@ export class GrpcServer {
     this.#environment = {
       messageBytesMax: options.messageBytesMax,
       slices: options.slices,
-      memory: options.memory,
       monotonicMs: () => clock.monotonicMs(),
       after: (delayMs, fn) => clock.after(delayMs, fn),
       pending: (call) => void this.#pending.add(call),
@@ -101,20 +100,20 @@ export class GrpcServer {
     const { clock, log, concurrentStreamsMax, keepaliveMinMs } = this.#options;
     const client = clientInfoOf(socket);
     let sheddable: { cancel(): void } | undefined;
-    const backlog = this.#options.memory.openBacklog(() => connection.destroy());
+    const memory = this.#options.memory.open(hostOfClient(client), () => connection.destroy());
     const connection: Http2Connection = new Http2Connection(socket, {
       concurrentStreamsMax,
       pingMinMs: keepaliveMinMs,
-      memory: backlog,
+      memory,
       nowMs: () => clock.monotonicMs(),
       after: (delayMs, fn) => clock.after(delayMs, fn),
       soon: (fn) => clock.soon(fn),
       onRequest: (stream, headers) => {
         sheddable ??= this.#options.shedder?.add(headers[':authority'] ?? '', shed);
-        return this.#open(stream, headers, client, socket);
+        return this.#open(stream, headers, client, memory, socket);
       },
       onClose: (error) => {
-        backlog.end();
+        memory.end();
         keepalive.cancel();
         age.cancel();
         sheddable?.cancel();
@@ -195,7 +194,13 @@ export class GrpcServer {
     timer?.cancel();
   }
 
-  #open(stream: Http2Stream, headers: Headers, client: ClientInfo, socket: Duplex): StreamHandler {
+  #open(
+    stream: Http2Stream,
+    headers: Headers,
+    client: ClientInfo,
+    memory: ClientMemory,
+    socket: Duplex,
+  ): StreamHandler {
     if (headers['content-type']?.startsWith('application/grpc') !== true) {
       const { handler, request, response } = http2Request(stream, headers, socket);
       this.#options.onRequest(request, response);
@@ -225,10 +230,10 @@ export class GrpcServer {
     const timeoutMs = timeout === undefined ? null : parseTimeoutMs(timeout);
     if (timeout !== undefined && timeoutMs === null)
       return refuse(stream, 400, Code.INTERNAL, `malformed grpc-timeout: "${timeout}"`);
-    const refusal = this.#options.refusal(method);
+    const refusal = this.#options.refusal(method, memory);
     if (refusal !== null) return refuse(stream, 200, refusal.code, refusal.message);
     this.#options.observer.started(method);
-    const call = new GrpcCall(this.#environment, stream, method, headers, client);
+    const call = new GrpcCall(this.#environment, stream, method, headers, client, memory);
     call.start(timeoutMs);
     return call;
   }

@@ -2,6 +2,7 @@
 import type { Code } from '../../base/errors.ts';
 import type { GrpcFrame, GrpcResponse } from '../codec/grpc-frame.ts';
 import type { Headers } from '../http2/hpack.ts';
+import type { ClientMemory } from '../memory-budget.ts';
 
 export type MethodType = 'unary' | 'server_stream' | 'bidi_stream';
 
@@ -25,6 +26,8 @@ export interface RpcCall {
   /** Request metadata, names in lower case. */
   readonly metadata: Headers;
   readonly client: ClientInfo;
+  /** Counts what the call keeps in memory. */
+  readonly memory: ClientMemory;
   /** The call was answered, or it was cancelled, exceeded its deadline or was ended by the server. */
   readonly ended: boolean;
   /** Calls `fn` once when the call ends, or at once if it has ended already. */

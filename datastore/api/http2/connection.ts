@@ -42,7 +42,7 @@ export interface ConnectionOptions {
    */
   readonly pingMinMs: number;
   /** Counts the queued responses of all connections. */
-  readonly memory?: { add(bytes: number): void };
+  readonly memory?: { addUnread(bytes: number): void };
 }
 
 /** Open streams of one connection, whatever the options say: each costs memory even when it is idle. */

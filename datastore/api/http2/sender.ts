@@ -19,10 +19,10 @@ export class Sender implements StreamSender, PeerSettings {
   streamWindowBytes = defaultWindowBytes;
   /** Bytes queued in all streams. */
   queuedBytes = 0;
-  readonly #memory: { add(bytes: number): void } | undefined;
+  readonly #memory: { addUnread(bytes: number): void } | undefined;
 
-  /** @param memory counts the queued bytes of all connections */
-  constructor(writer: FrameWriter, guard: Guard, memory?: { add(bytes: number): void }) {
+  /** @param memory counts the queued bytes for the memory budget */
+  constructor(writer: FrameWriter, guard: Guard, memory?: { addUnread(bytes: number): void }) {
     this.#writer = writer;
     this.#guard = guard;
     this.#memory = memory;
@@ -30,7 +30,7 @@ export class Sender implements StreamSender, PeerSettings {
 
   queued(bytes: number): void {
     this.queuedBytes += bytes;
-    this.#memory?.add(bytes);
+    this.#memory?.addUnread(bytes);
   }
 
   sendHeaders(stream: Http2Stream, block: Buffer, end: boolean): void {

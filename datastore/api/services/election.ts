@@ -136,8 +136,8 @@ async function resign(
 async function observe(context: ServiceContext, prefix: string, call: StreamCall): Promise<void> {
   const send = (revision: number, kv: KeyValue) =>
     call.send(encodeFrame(LeaderResponse, leaderResponse(context, revision, kv)));
-  const isFull = (): boolean => call.bufferedBytes > limits.watch_buffer_bytes || context.memory.congested;
-  const room = (): Promise<void> => new Promise((resolve) => onRoom(call, context.memory, resolve));
+  const isFull = (): boolean => call.bufferedBytes > limits.watch_buffer_bytes || call.memory.congested;
+  const room = (): Promise<void> => new Promise((resolve) => onRoom(call, resolve));
   while (!call.ended) {
     const first = await context.kv.read(oldestRequest(prefix));
     let leader = first.kvs[0];

@@ -47,9 +47,9 @@ export function kvService(context: ServiceContext): Method[] {
   const inSlices = (
     frame: LargeFrame | Generator<undefined, LargeFrame>,
   ): LargeFrame | Promise<LargeFrame> => ('next' in frame ? slices.run(frame) : frame);
-  const respond = (result: RangeResult): GrpcResponse | Promise<GrpcResponse> => {
+  const respond = (result: RangeResult, call: RpcCall): GrpcResponse | Promise<GrpcResponse> => {
     if (!isLarge(result.kvs, result.keysOnly, memory.responseBytesAtOnce)) return encodeRange(header, result);
-    if (memory.full) throw errClientMemory();
+    if (call.memory.full) throw errClientMemory();
     return inSlices(encodeLargeRange(header, result));
   };
   const recheck =
@@ -64,7 +64,7 @@ export function kvService(context: ServiceContext): Method[] {
       type: 'unary',
       handle: (bytes, call) => {
         const result = kv.read(decodeRange(bytes), recheck(call, bytes));
-        return result instanceof Promise ? result.then(respond) : respond(result);
+        return result instanceof Promise ? result.then((read) => respond(read, call)) : respond(result, call);
       },
     },
     {

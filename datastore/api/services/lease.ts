@@ -71,7 +71,7 @@ export function leaseService(context: ServiceContext): Method[] {
 /** Answers the renewals of a stream in order, and ends the stream after the last one. */
 function keepAlive(context: ServiceContext, call: StreamCall) {
   let last = Promise.resolve();
-  const waiting = new WaitingMessages(context.memory);
+  const waiting = new WaitingMessages(call.memory);
   const then = (step: () => Promise<void> | void) => {
     last = last.then(step).catch((error: unknown) => call.end(error));
   };

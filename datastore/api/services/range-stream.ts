@@ -35,7 +35,7 @@ function withinLimits(kvs: readonly KeyValue[], keysOnly: boolean): readonly Key
 }
 
 export async function streamRange(
-  { kv, header, requestBytesMax, slices, memory }: ServiceContext,
+  { kv, header, requestBytesMax, slices }: ServiceContext,
   request: RangeRequest,
   call: StreamCall,
   recheck: Recheck,
@@ -46,12 +46,12 @@ export async function streamRange(
   let sent = 0;
   let chunkKeys = firstChunkKeys;
   const later = (): false => {
-    onRoom(call, memory, () => slices.add(next));
+    onRoom(call, () => slices.add(next));
     return false;
   };
   const next = (): boolean => {
     if (call.ended) return false;
-    if (memory.congested) return later();
+    if (call.memory.congested) return later();
     const chunk = withinLimits(kvs.slice(sent, sent + chunkKeys), keysOnly);
     sent += chunk.length;
     const last = sent < kvs.length ? null : { revision, more, count };

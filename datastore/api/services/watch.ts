@@ -20,7 +20,8 @@ export function watchService(context: ServiceContext): Method[] {
 }
 
 function open(context: ServiceContext, call: StreamCall): Receiver {
-  const { watch, maintenance, memory } = context;
+  const { watch, maintenance } = context;
+  const { memory } = call;
   const output = new CallOutput(context, call);
   const stream = watch.open(output);
   const access = new WatchAccess(context, call);
@@ -100,27 +101,24 @@ class CallOutput implements WatchOutput {
   #countWatchers(by: number): void {
     if (this.#call.ended) return;
     this.#watchers += by;
-    this.#context.memory.add(by * watcherBytes);
+    this.#call.memory.add(by * watcherBytes);
   }
 
   /** The call has ended. */
   forgetWatchers(): void {
-    this.#context.memory.add(-this.#watchers * watcherBytes);
+    this.#call.memory.add(-this.#watchers * watcherBytes);
     this.#watchers = 0;
   }
 
   get bufferedBytes(): number {
-    const { bufferedBytes } = this.#call;
-    const { memory } = this.#context;
+    const { bufferedBytes, memory } = this.#call;
     // Without memory for buffers a watcher reads from history, as soon as it has received what was sent.
-    return this.#waiting.length > 0 || memory.congested || (memory.full && bufferedBytes > 0)
-      ? Infinity
-      : bufferedBytes;
+    return this.#waiting.length > 0 || memory.congested ? Infinity : bufferedBytes;
   }
 
   onDrain(fn: () => void): void {
     if (this.#waiting.length > 0) this.#onDrain.push(fn);
-    else onRoom(this.#call, this.#context.memory, fn);
+    else onRoom(this.#call, fn);
   }
 
   end(): void {

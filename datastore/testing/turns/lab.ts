@@ -19,6 +19,7 @@ export class FakeCall implements StreamCall {
   readonly method: Method;
   readonly metadata = {};
   readonly client = { address: '', commonName: null };
+  readonly memory = new MemoryBudget(limits.client_memory_bytes, silent, nodeClock).open('', () => {});
   ended = false;
   bufferedBytes = 0;
   /** The client does not read. */

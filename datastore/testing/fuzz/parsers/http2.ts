@@ -189,7 +189,7 @@ export const http2: Parser = {
         nowMs: () => 0,
         after: () => ({ cancel() {} }),
         soon: (fn) => fn(),
-        memory: { add: (bytes) => void (queuedBytes += bytes) },
+        memory: { addUnread: (bytes) => void (queuedBytes += bytes) },
         onClose: (error) => {
           if (error !== null) outcome = 'refused';
         },
