@@ -61,6 +61,8 @@ export const gossipLimits = {
   packing_peers: 4,
   packed_bytes_min: 200,
   packed_bytes: 4_096,
+  /** A link that has inflated this much continues in the next turn (paced-input.ts). */
+  inflated_turn_bytes: 65_536,
   /** How long a stopping replica waits until its peers have received everything that was sent. */
   stop_ms: 2_000,
 

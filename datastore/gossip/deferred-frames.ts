@@ -1,6 +1,9 @@
 import type { Clock, Timer } from '../host/host.ts';
 import { limits } from '../base/limits.ts';
 
+/** Memory that a frame takes besides its bytes. */
+const FRAME_BYTES = 128;
+
 /**
  * Frames of a peer that depend on frames of a third member which have not arrived. Members batch and deliver
  * independently, so a frame often arrives a few milliseconds before another that it depends on. Waiting costs
@@ -32,7 +35,7 @@ export class DeferredFrames {
 
   add(frame: Uint8Array): void {
     this.#frames.push(frame);
-    this.#bytes += frame.length;
+    this.#bytes += FRAME_BYTES + frame.length;
     if (this.#bytes > limits.frame_wait_bytes) {
       this.clear();
       return this.#giveUp();
@@ -48,7 +51,7 @@ export class DeferredFrames {
     let left = 0;
     while (left < this.#frames.length && this.#retry(this.#frames[left]!)) left++;
     if (left === 0) return false;
-    for (const frame of this.#frames.splice(0, left)) this.#bytes -= frame.length;
+    for (const frame of this.#frames.splice(0, left)) this.#bytes -= FRAME_BYTES + frame.length;
     this.#timer?.cancel();
     this.#timer = null;
     if (this.#frames.length > 0) {

@@ -195,6 +195,10 @@ class ReopenedLink implements Link {
     this.link.setKeepalive?.(enabled);
   }
 
+  setPaused(paused: boolean): void {
+    this.link.setPaused?.(paused);
+  }
+
   send(message: Uint8Array): void {
     this.link.send(message);
   }

@@ -5,6 +5,9 @@
  */
 import type { LogId } from '../replica/types.ts';
 
+/** Memory that a piece takes besides its bytes. */
+const PIECE_BYTES = 256;
+
 export class ResponsePieces {
   /** In order. Whoever applies the response empties the list, so that the memory is freed. */
   readonly pieces: Uint8Array[] = [];
@@ -16,7 +19,7 @@ export class ResponsePieces {
 
   add(piece: Uint8Array, clocks: ReadonlyMap<LogId, number>): void {
     this.pieces.push(piece);
-    this.bytes += piece.length;
+    this.bytes += PIECE_BYTES + piece.length;
     for (const [log, clock] of clocks) this.clocks.set(log, Math.max(clock, this.clocks.get(log) ?? 0));
   }
 }

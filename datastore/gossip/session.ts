@@ -19,6 +19,7 @@ import { InvariantError } from '../replica/assert.ts';
 import { BundleCodec, mayBeBundled } from './metered/bundles.ts';
 import { MeteredSender } from './metered/sender.ts';
 import { pingTimes } from './pace.ts';
+import { PacedInput } from './paced-input.ts';
 import { Packing } from './packing.ts';
 import { partsOf } from './parts.ts';
 import type { PeerStats } from './types.ts';
@@ -83,6 +84,7 @@ export class Session {
   /** The parts so far of a long message. */
   #parts: Uint8Array[] = [];
   #partBytes = 0;
+  readonly #input: PacedInput;
   readonly #packing = new Packing();
   readonly #bundles = new BundleCodec();
   /** While a bundle is being received: the first bytes of its messages so far. */
@@ -98,6 +100,7 @@ export class Session {
     this.#clock = clock;
     this.#events = events;
     this.#mine = mine;
+    this.#input = new PacedInput(link, clock);
     this.#heardMs = clock.monotonicMs();
   }
 
@@ -108,10 +111,10 @@ export class Session {
   start(): void {
     this.#timer = this.#clock.after(limits.handshake_ms, () => this.close(closeReasons.handshakeTimeout));
     if (!this.dialled) this.introduce();
-    this.#link.onMessage = (bytes) => this.#received(bytes);
+    this.#link.onMessage = (bytes) => this.#input.handle(() => this.#received(bytes));
     this.#link.onClose = (code) => {
       this.#gone = true;
-      this.#ended(closeReason(code), false);
+      this.#input.handle(() => this.#ended(closeReason(code), false));
     };
   }
 
@@ -285,7 +288,9 @@ export class Session {
         return this.#part(message.bytes, message.last);
       case 'packed': {
         const whole = this.#packing.unpack(message);
-        return whole === null ? this.close(closeReasons.malformed) : this.#decode(whole);
+        if (whole === null) return this.close(closeReasons.malformed);
+        this.#input.countInflated(whole);
+        return this.#decode(whole);
       }
       case 'bundle':
         return this.#unbundle(message.bytes);
@@ -307,8 +312,10 @@ export class Session {
       return this.close(closeReasons.malformed);
     }
     this.#bundled = new Set();
-    for (const message of messages)
+    for (const message of messages) {
+      this.#input.countInflated(message);
       if (this.#state !== 'closed') this.#decode(message, decodeWithoutChecksum);
+    }
     this.#bundled = null;
   }
 

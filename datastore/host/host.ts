@@ -101,6 +101,8 @@ export interface Link {
   allow(bytes: number): void;
   /** Switches the transport's own pings, and its closing of a silent link, off or on again. */
   setKeepalive?(enabled: boolean): void;
+  /** Stops reading, or continues. Messages that have been read already are still delivered. */
+  setPaused?(paused: boolean): void;
   /** Messages that arrive before this is set are kept for it. */
   onMessage: (message: Uint8Array) => void;
   /** Called once, whichever side closes, even if it is set later. Code 1006: the connection broke. */

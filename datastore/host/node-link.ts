@@ -116,6 +116,11 @@ export class NodeLink implements Link {
     }
   }
 
+  setPaused(paused: boolean): void {
+    if (paused) this.#socket.pause();
+    else this.#socket.resume();
+  }
+
   send(message: Uint8Array): void {
     if (this.#socket.readyState !== this.#socket.OPEN) return;
     this.#socket.send(message, { binary: true, compress: false }, ignore);

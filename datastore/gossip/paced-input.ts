@@ -1,0 +1,52 @@
+/**
+ * Limits how much a link may inflate in one turn of the event loop. One read from the socket can hold
+ * thousands of bundles or packed messages, and each inflates to a thousand times its size. So the link is
+ * paused, and what has arrived already waits, still compressed.
+ */
+import { limits } from '../base/limits.ts';
+import type { Clock, Link } from '../host/host.ts';
+
+/** However short a message is, handling it takes about as long as this many bytes do. */
+const MESSAGE_BYTES = 256;
+
+export class PacedInput {
+  readonly #link: Pick<Link, 'setPaused'>;
+  readonly #clock: Pick<Clock, 'soon'>;
+  /** Since the last pause. It is not reset in each turn, which would take a callback for each. */
+  #inflatedBytes = 0;
+  /** null unless the link is paused. */
+  #waiting: (() => void)[] | null = null;
+
+  constructor(link: Pick<Link, 'setPaused'>, clock: Pick<Clock, 'soon'>) {
+    this.#link = link;
+    this.#clock = clock;
+  }
+
+  /** Handles a message or the end of the link: now, or after those that wait. */
+  handle(event: () => void): void {
+    if (this.#waiting !== null) {
+      this.#waiting.push(event);
+      return;
+    }
+    event();
+    if (this.#inflatedBytes < limits.inflated_turn_bytes) return;
+    this.#waiting = [];
+    this.#link.setPaused?.(true);
+    this.#clock.soon(() => this.#continue());
+  }
+
+  countInflated(message: Uint8Array): void {
+    this.#inflatedBytes += MESSAGE_BYTES + message.length;
+  }
+
+  #continue(): void {
+    this.#inflatedBytes = 0;
+    const waiting = this.#waiting!;
+    while (waiting.length > 0) {
+      waiting.shift()!();
+      if (this.#inflatedBytes >= limits.inflated_turn_bytes) return this.#clock.soon(() => this.#continue());
+    }
+    this.#waiting = null;
+    this.#link.setPaused?.(false);
+  }
+}
