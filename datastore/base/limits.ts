@@ -94,6 +94,8 @@ export const limits = {
   /** A transaction with more writes or bytes is divided among several records (large-transaction.ts). */
   record_writes: 1_024,
   record_bytes: 4 * 1_048_576,
+  /** The same if the objects that it updates have more bytes, before and after, since their merges add up. */
+  record_merge_bytes: 32_768,
   /** Segments in a group. A deleted group leaves two Yjs structs behind. */
   group_segments: 256,
   /** Limits of one step of garbage collection: records that are rewritten, and bytes that are copied. */

@@ -12,7 +12,7 @@ import type { SiblingIndex, Siblings } from './siblings.ts';
 import type { KeyspaceState } from './state.ts';
 import type { SystemSpace } from './system.ts';
 import { DetachedRecord, LOCAL_LOG, valueOf } from './version.ts';
-import { metadataOfWrite } from './write-metadata.ts';
+import { mergeBytesOf, metadataOfWrite } from './write-metadata.ts';
 
 export interface KeyspaceSinkParts {
   readonly state: KeyspaceState;
@@ -172,6 +172,11 @@ export class KeyspaceSink implements RecordSink {
       if (mergeMetadata !== null) (extended ??= [...writes])[i] = { ...write, mergeMetadata };
     }
     return extended ?? writes;
+  }
+
+  mergeBytes({ space, key }: Pick<Write, 'space' | 'key'>, valueLength: number): number {
+    if (space !== Space.client || valueLength < 0 || this.#siblings?.merger.appliesTo(key) !== true) return 0;
+    return mergeBytesOf(valueLength, this.#state.keys.get(key), this.#siblings.get(key));
   }
 
   applyLocal(writes: readonly Write[], revision: number): void {

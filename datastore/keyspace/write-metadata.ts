@@ -8,7 +8,7 @@ import { mergeMetadataOf } from '../replica/log/record.ts';
 import type { Stamp, Write } from '../replica/types.ts';
 import type { KeyHead } from './head.ts';
 import { encodedHead } from './siblings.ts';
-import type { SiblingIndex } from './siblings.ts';
+import type { SiblingIndex, Siblings } from './siblings.ts';
 
 /**
  * @param head of the key; undefined: the key is not known here
@@ -26,6 +26,17 @@ export function metadataOfWrite(
     if (metadata !== null) return metadata;
   }
   return value === null || head === undefined ? null : creationOfKey(head, isKnownToAll);
+}
+
+/** The size of an updated object, before and after. A new object is not compared with anything. */
+export function mergeBytesOf(
+  valueLength: number,
+  head: KeyHead | undefined,
+  siblings: Siblings | undefined,
+): number {
+  const before = siblings?.heads.map(({ write }) => write) ?? [head?.write];
+  const bytes = before.reduce((sum, write) => sum + Math.max(0, write?.valueLength ?? 0), 0);
+  return bytes === 0 ? 0 : bytes + valueLength;
 }
 
 function metadataOfObject(

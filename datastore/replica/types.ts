@@ -84,6 +84,11 @@ export interface RecordSink {
    * @param isKnownToAll whether no write can appear any more whose author did not know this one
    */
   addMergeMetadata?(writes: readonly Write[], isKnownToAll: (stamp: Stamp) => boolean): readonly Write[];
+  /**
+   * How many bytes are compared if a write is diffed or merged; 0 if that takes hardly any time.
+   * @param valueLength -1 for a deletion
+   */
+  mergeBytes?(write: Pick<Write, 'space' | 'key'>, valueLength: number): number;
   /** Applies writes that are never sent to other replicas. */
   applyLocal(writes: readonly Write[], revision: number): void;
 

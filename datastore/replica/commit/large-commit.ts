@@ -1,5 +1,6 @@
 /**
- * A transaction with very many writes, such as the deletion of a long range.
+ * A transaction with very many writes, such as the deletion of a long range, or with updates of several
+ * large objects.
  *
  * As a single record it could be too large for a message between replicas, and it would block this replica
  * and its peers while they apply it. So its writes are divided among several records, which take effect
@@ -20,32 +21,34 @@ import type { CommitQueue } from './queue.ts';
 import type { ReplicaState } from './replica-state.ts';
 
 /** A part of a transaction becomes one record, or one entry of local writes. */
-type PartLimits = Pick<LogLayout, 'recordWrites' | 'recordBytes'>;
+export interface PartLimits extends Pick<LogLayout, 'recordWrites' | 'recordBytes'> {
+  /** See `RecordSink`. A peer merges the objects of a record in one turn, too. */
+  readonly mergeBytes: (write: Write) => number;
+}
 
 const sizeOf = ({ key, value }: Write): number => key.length + (value?.length ?? 0);
 
-/** Whether the writes need more than one record. */
-export function isLarge(writes: readonly Write[], { recordWrites, recordBytes }: PartLimits): boolean {
-  if (writes.length < 2) return false;
-  if (writes.length > (recordWrites ?? limits.record_writes)) return true;
-  let bytes = 0;
-  for (const write of writes) bytes += sizeOf(write);
-  return bytes > (recordBytes ?? limits.record_bytes);
+/** Where the part that begins at `from` ends. A single write is never divided. */
+function endOfPart(writes: readonly Write[], from: number, partLimits: PartLimits): number {
+  const { recordWrites = limits.record_writes, recordBytes = limits.record_bytes, mergeBytes } = partLimits;
+  let to = from;
+  for (let bytes = 0, merged = 0; to < writes.length && to - from < recordWrites; to++) {
+    bytes += sizeOf(writes[to]!);
+    if (bytes > recordBytes && to > from) break;
+    const more = mergeBytes(writes[to]!);
+    if (merged > 0 && more > 0 && merged + more > limits.record_merge_bytes) break;
+    merged += more;
+  }
+  return to;
 }
 
-/** Divides the writes of a transaction. A single write is never divided. */
-export function* divideWrites(
-  writes: readonly Write[],
-  { recordWrites, recordBytes }: PartLimits,
-): IterableIterator<readonly Write[]> {
-  const bytesMax = recordBytes ?? limits.record_bytes;
-  const writesMax = recordWrites ?? limits.record_writes;
+/** Whether the writes need more than one record. */
+export const isLarge = (writes: readonly Write[], partLimits: PartLimits): boolean =>
+  writes.length > 1 && endOfPart(writes, 0, partLimits) < writes.length;
+
+function* divideWrites(writes: readonly Write[], partLimits: PartLimits): IterableIterator<readonly Write[]> {
   for (let from = 0; from < writes.length;) {
-    let to = from;
-    for (let bytes = 0; to < writes.length && to - from < writesMax; to++) {
-      bytes += sizeOf(writes[to]!);
-      if (bytes > bytesMax && to > from) break;
-    }
+    const to = endOfPart(writes, from, partLimits);
     yield writes.slice(from, to);
     from = to;
   }
@@ -55,7 +58,7 @@ export interface LargeCommitPorts {
   readonly state: ReplicaState;
   readonly durable: DurableState;
   readonly queue: CommitQueue;
-  readonly layout: LogLayout;
+  readonly partLimits: PartLimits;
   /**
    * Stamps one record, and applies it to the sink.
    * @param transactionRevision that of the transaction which the record continues; 0 for the first record
@@ -69,20 +72,20 @@ export interface LargeCommitPorts {
  * @param local writes that are never sent to other replicas. They get the next revisions.
  */
 export function* commitInSlices(
-  { state, durable, queue, layout, stampAndApply, requestCommit }: LargeCommitPorts,
+  { state, durable, queue, partLimits, stampAndApply, requestCommit }: LargeCommitPorts,
   writes: readonly Write[],
   local: readonly Write[],
 ): Generator<void, void> {
   const transaction = new LargeTransaction();
   durable.holdRevision();
   let transactionRevision = 0;
-  for (const part of divideWrites(writes, layout)) {
+  for (const part of divideWrites(writes, partLimits)) {
     const applied = stampAndApply(part, transactionRevision);
     transactionRevision = applied.revision;
     transaction.addRecord(applied);
     yield;
   }
-  for (const part of divideWrites(local, layout)) {
+  for (const part of divideWrites(local, partLimits)) {
     const revision = state.revisions.next(0);
     transaction.addLocalWrites(revision, part);
     state.applyLocalWrites(revision, part);

@@ -149,7 +149,8 @@ export function* applySyncBatch(
     if (from === 'new' || wasMissing) revisions.push(assignRevision(record));
     else if (from === 'copy') reportCopy(sink, record);
     else moved.push([from, record]);
-    if (isStepOver(record)) yield;
+    // A merge can take longer than a whole slice.
+    if (isStepOver(record) || record.writes.some((write) => write.hasMergeMetadata === true)) yield;
   }
 
   const dropped = new StampOrder<DroppedWrites>(({ record }) => record);

@@ -53,7 +53,11 @@ export class TransactionWriter {
       state: parts.state,
       durable: parts.durable,
       queue: parts.queue,
-      layout: parts.layout,
+      partLimits: {
+        ...parts.layout,
+        mergeBytes: (write) =>
+          this.#isAlone ? 0 : (parts.sink.mergeBytes?.(write, write.value?.length ?? -1) ?? 0),
+      },
       stampAndApply: (writes, transactionRevision) => this.#stampAndApply(writes, transactionRevision),
       requestCommit: () => void parts.groupCommit.request(),
     };
@@ -69,7 +73,7 @@ export class TransactionWriter {
   }
 
   isLarge(writes: readonly Write[]): boolean {
-    return isLarge(writes, this.#parts.layout);
+    return isLarge(writes, this.#largeCommitPorts.partLimits);
   }
 
   commitLarge(writes: readonly Write[], local: readonly Write[]): Commit {
@@ -131,10 +135,14 @@ export class TransactionWriter {
   }
 
   /** A single member has no concurrent writes, so its writes need no merge metadata. */
+  get #isAlone(): boolean {
+    const { stability, removed } = this.#parts;
+    return stability.members.length < 2 && !removed.awaitingReturn;
+  }
+
   #withMergeMetadata(writes: readonly Write[]): readonly Write[] {
-    const { sink, stability, removed } = this.#parts;
-    const isAlone = stability.members.length < 2 && !removed.awaitingReturn;
-    if (sink.addMergeMetadata === undefined || isAlone) return writes;
+    const { sink } = this.#parts;
+    if (sink.addMergeMetadata === undefined || this.#isAlone) return writes;
     return sink.addMergeMetadata(writes, (stamp) => this.isKnownToAll(stamp));
   }
 }

@@ -24,6 +24,7 @@ import type { JournalEntry } from '../commit/journal-entry.ts';
 import type { SlicedChange } from '../commit/sliced-change.ts';
 import { FrameKind } from '../log/frame.ts';
 import type { Frame } from '../log/frame.ts';
+import { recordsIn } from '../log/inspect.ts';
 import type { LogUpdate } from '../log/log-update.ts';
 import type { Retirement } from '../log/retirements.ts';
 import type { LogLayout } from '../log/segment.ts';
@@ -250,7 +251,20 @@ export class SyncBatchApplier {
     let deleted = 0;
     for (const update of updates)
       deleted += this.#state.logs.docs.get(update.log)?.countDeletions(update, segmentRecords) ?? 0;
-    return deleted < segmentRecords;
+    return deleted < segmentRecords && !this.#mayMergeMuch(updates);
+  }
+
+  /** Short values can meet large objects here. A single merge cannot be divided anyway. */
+  #mayMergeMuch(updates: readonly LogUpdate[]): boolean {
+    let bytes = 0;
+    for (const { update } of updates)
+      for (const record of recordsIn(update)) {
+        const before = bytes;
+        for (const write of record.writes)
+          bytes += this.#ports.sink.mergeBytes?.(write, write.valueLength) ?? 0;
+        if (before > 0 && bytes > limits.record_merge_bytes) return true;
+      }
+    return false;
   }
 
   get #isBusy(): boolean {

@@ -2,7 +2,7 @@
 import * as pb from '../../api/generated/etcdserverpb/rpc.ts';
 import { LockRequest } from '../../api/generated/v3lockpb/v3lock.ts';
 import { nodeClock } from '../../host/node-clock.ts';
-import { concurrentUpdate } from './concurrent-update.ts';
+import { addMember, concurrentUpdate } from './concurrent-update.ts';
 import type { Lab } from './lab.ts';
 import { largeObjects } from './large-objects.ts';
 import type { LargeObject } from './large-objects.ts';
@@ -169,6 +169,21 @@ export const cases: readonly Case[] = [
     },
   },
   ...Object.entries(largeObjects).map(([name, object]) => merges(name, object)),
+  {
+    name: 'txn: updates of 32 objects that merge, with 4,000 fields each',
+    async run(lab, measure) {
+      addMember(lab);
+      for (const digit of [1, 2, 3, 4]) {
+        const value = largeObjects['a map in JSON']!(4_000, digit);
+        const success = Array.from({ length: 32 }, (_, i): Op => ({
+          request: { $case: 'request_put', value: { key: key(`/registry/foos/${i}`), value } },
+        }));
+        const call = lab.call('KV/Txn', pb.TxnRequest, pb.TxnRequest.fromPartial({ success }));
+        // The first one creates the objects, and the second compiles the code.
+        await (digit < 3 ? call() : measure(call));
+      }
+    },
+  },
   {
     name: 'put of a large value',
     async run(lab, measure) {

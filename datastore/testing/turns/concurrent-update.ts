@@ -7,6 +7,17 @@ import { RecordWriter } from '../../replica/log/record.ts';
 import { logId, Space } from '../../replica/types.ts';
 import type { Lab } from './lab.ts';
 
+/** A replica that is alone writes no merge metadata. */
+export function addMember({ store: { replica } }: Lab): void {
+  replica.stability.setMembers(
+    [
+      { slot: 0, log: replica.log },
+      { slot: 1, log: null },
+    ],
+    replica.stability.configNumber,
+  );
+}
+
 /**
  * Creates an object and updates it.
  * @param update writes the second version
@@ -18,15 +29,7 @@ export async function concurrentUpdate(
   [first, second, value]: readonly [Buffer, Buffer, Buffer],
   update: (put: () => Promise<void>) => Promise<void>,
 ): Promise<Frame> {
-  const { replica } = lab.store;
-  // A replica that is alone writes no merge metadata.
-  replica.stability.setMembers(
-    [
-      { slot: 0, log: replica.log },
-      { slot: 1, log: null },
-    ],
-    replica.stability.configNumber,
-  );
+  addMember(lab);
   await lab.put(key, first);
   const { record, write } = lab.store.keyspace.state.keys.get(key)!;
   const base = encodedHead(record!, write!);

@@ -1,0 +1,107 @@
+/** The objects that one transaction updates are not all compared, or merged, in the same turn. */
+import { expect, jest, test } from '@jest/globals';
+import { silent } from '../host/log.ts';
+import { defaultMergerOptions } from '../merge/merger.ts';
+import { decodeFrame } from '../replica/log/frame.ts';
+import { Space } from '../replica/types.ts';
+import { MemoryDisk } from '../testing/memory-disk.ts';
+import { MemoryNames } from '../testing/memory-names.ts';
+import { MemoryNet } from '../testing/memory-net.ts';
+import { SimClock } from '../testing/sim-clock.ts';
+import { SimRandom } from '../testing/sim-random.ts';
+import { plainStoreOptions } from '../testing/store-options.ts';
+import { openStore } from './open-store.ts';
+import type { Store } from './store.ts';
+
+const members = [0, 1].map((slot) => ({
+  id: BigInt(slot + 1),
+  name: `r${slot}`,
+  slot,
+  peerURLs: [`http://r${slot}:2380`],
+  clientURLs: [],
+}));
+
+const updates = (prefix: string, count: number, spec: object) =>
+  Array.from({ length: count }, (_, i) => {
+    const object = { apiVersion: 'a.example/v1', kind: 'Foo', metadata: { name: `${i}`, uid: '1' }, spec };
+    const value = Buffer.from(`${JSON.stringify(object)}\n`);
+    return { space: Space.client, key: `${prefix}${i}`, value, lease: 0n };
+  });
+const text = 'x'.repeat(40_000);
+
+async function twoStores() {
+  const simulated = new SimClock();
+  const random = new SimRandom(1);
+  /** Each comparison or merge takes a whole slice. */
+  const work = { ms: 0, inTurn: 0, inTurnMax: 0 };
+  const clock = {
+    wallMs: () => simulated.wallMs(),
+    monotonicMs: () => simulated.monotonicMs() + work.ms,
+    after: (delayMs: number, fn: () => void) => simulated.after(delayMs, fn),
+    soon: (fn: () => void) => simulated.soon(() => ((work.inTurn = 0), fn())),
+  };
+  const stores: Store[] = [];
+  for (const self of members) {
+    const net = new MemoryNet({ clock: simulated, random }).machine(self.name);
+    const host = { clock, random, net, disk: new MemoryDisk({ random }), names: new MemoryNames() };
+    const options = { dataDir: 'data', clusterId: 1n, self, members, sequentialRevisions: false };
+    const merging = defaultMergerOptions;
+    const store = await simulated.wait(
+      openStore(host, { ...options, ...plainStoreOptions, merging }, silent, null),
+      10_000,
+    );
+    await simulated.wait(store.becomeReady(false), 10_000);
+    stores.push(store);
+  }
+  const wait = <T>(promise: Promise<T>): Promise<T> => simulated.wait(promise, 10_000);
+  const pull = async (to: Store, from: Store): Promise<void> => {
+    const response = from.replica.sync.createResponse(to.replica.durable.vector);
+    const pieces = [];
+    for (let piece = await wait(response.next()); piece !== null; piece = await wait(response.next()))
+      pieces.push(decodeFrame(piece));
+    await wait(to.replica.sync.applyResponse(pieces));
+    await wait(to.replica.flushed());
+  };
+  const slowDown = (store: Store, method: 'metadataForWrite' | 'resolve'): void => {
+    const { merger } = store.keyspace.siblings!;
+    const original = merger[method].bind(merger) as (...args: unknown[]) => never;
+    jest.spyOn(merger, method).mockImplementation((...args: unknown[]) => {
+      work.ms += 10;
+      work.inTurnMax = Math.max(work.inTurnMax, ++work.inTurn);
+      return original(...args);
+    });
+  };
+  return { a: stores[0]!, b: stores[1]!, wait, pull, slowDown, work };
+}
+
+test.each(['author', 'peer'])(
+  'large objects of one transaction take a turn each at its %s',
+  async (where) => {
+    const { a, b, wait, pull, slowDown, work } = await twoStores();
+    const prefix = '/registry/foos/';
+    await wait(a.replica.commit(updates(prefix, 4, { text })).durable);
+    await pull(b, a);
+    await wait(b.replica.commit(updates(prefix, 4, { text, b: 1 })).durable);
+    if (where === 'author') slowDown(a, 'metadataForWrite');
+    else slowDown(b, 'resolve');
+    // The old values count, too: the request itself is small.
+    const { revision, durable } = a.replica.commit(updates(prefix, 4, { a: 1 }));
+    await wait(durable);
+    await pull(b, a);
+    expect(work).toMatchObject({ ms: 40, inTurnMax: 1 });
+    for (let i = 0; i < 4; i++) {
+      expect(a.keyspace.get(`${prefix}${i}`)!.modRevision).toBe(revision);
+      expect(JSON.parse(Buffer.from(b.keyspace.get(`${prefix}${i}`)!.value).toString())).toMatchObject({
+        spec: { a: 1, b: 1 },
+      });
+    }
+  },
+);
+
+test('new objects, values that do not merge, and a single large object stay in one record', async () => {
+  const { a, wait } = await twoStores();
+  const [objects, others] = [updates('/registry/foos/', 4, { text }), updates('/other/', 4, { text })];
+  expect(a.replica.isLarge(objects)).toBe(false);
+  await wait(a.replica.commit([...objects, ...others]).durable);
+  expect(a.replica.isLarge([others[0]!, objects[0]!, ...others.slice(1)])).toBe(false);
+});
