@@ -7,6 +7,7 @@
  * of the log than this disk. If a member cannot be asked in time, the replica serves all the same, but writes
  * to the log of a new incarnation.
  */
+import { Reader, Writer } from '../base/bytes.ts';
 import { limits } from '../base/limits.ts';
 import type { Hello } from '../gossip/hello.ts';
 import type { Clock } from '../host/host.ts';
@@ -33,6 +34,11 @@ export class DiskVerification {
   readonly #confirmedBy = new Set<bigint>();
   /** Ids of the members whose eviction is on the disk. They have received nothing that is newer. */
   readonly #evictedBefore: ReadonlySet<bigint>;
+  /**
+   * Ids of the members of whose eviction the disk has learned while it was not verified. They are saved, or
+   * after a crash they would look like the former.
+   */
+  readonly #evictedLater = new Set<bigint>();
   /** Ends the wait of `finished`. */
   #release: () => void = () => {};
   #stopped = false;
@@ -42,8 +48,10 @@ export class DiskVerification {
     this.#options = options;
     this.#store = store;
     this.#log = store.replica.writesSuspended ? store.replica.log : null;
-    const { members } = store.membership.configuration;
-    this.#evictedBefore = new Set(members.filter((m) => m.standing === 'evicted').map((m) => m.id));
+    const noted = new Reader(store.notes.get('evictions') ?? new Uint8Array(0));
+    while (noted.left > 0) this.#evictedLater.add(BigInt.asUintN(64, noted.i64()));
+    this.#evictedBefore = new Set(this.#evicted().filter((id) => !this.#evictedLater.has(id)));
+    store.membership.onChange(() => this.#noteEvictions());
     this.updateVote();
   }
 
@@ -89,12 +97,33 @@ export class DiskVerification {
       }
     }
     if (this.#stopped) throw new Error('the replica is stopping');
+    if (this.#evictedLater.size > 0) this.#saveEvictions([]);
     await this.#store.resume();
   }
 
   stop(): void {
     this.#stopped = true;
     this.#release();
+  }
+
+  #evicted(): bigint[] {
+    const { members } = this.#store.membership.configuration;
+    return members.filter(({ standing }) => standing === 'evicted').map(({ id }) => id);
+  }
+
+  /** Called before the new configuration goes to the journal. */
+  #noteEvictions(): void {
+    if (!this.#store.replica.writesSuspended) return;
+    const { size } = this.#evictedLater;
+    for (const id of this.#evicted()) if (!this.#evictedBefore.has(id)) this.#evictedLater.add(id);
+    if (this.#evictedLater.size > size) this.#saveEvictions(this.#evictedLater);
+  }
+
+  #saveEvictions(ids: Iterable<bigint>): void {
+    const writer = new Writer();
+    for (const id of ids) writer.i64(BigInt.asIntN(64, id));
+    // If the journal fails, the process ends.
+    this.#store.notes.put('evictions', writer.take()).catch(() => {});
   }
 
   /**

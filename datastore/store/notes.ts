@@ -11,7 +11,15 @@ interface NoteLog {
 }
 
 /** All names. A journal may hold a note of any of them. */
-export const noteNames = ['lease', 'readiness', 'membership', 'compaction', 'clock', 'forced'] as const;
+export const noteNames = [
+  'lease',
+  'readiness',
+  'membership',
+  'compaction',
+  'clock',
+  'forced',
+  'evictions',
+] as const;
 export type NoteName = (typeof noteNames)[number];
 
 /** A note as a chunk of a snapshot. */

@@ -66,6 +66,7 @@ export class Store implements Service {
   readonly conflicts: Conflicts;
   readonly mergeTables: MergeTables;
   readonly localKeys: LocalKeysSetting;
+  readonly notes: StateMachine['notes'];
   readonly counter: CounterGuard;
   readonly floor: RevisionFloor;
   readonly written: WrittenBytes;
@@ -93,6 +94,7 @@ export class Store implements Service {
     this.conflicts = conflicts;
     this.mergeTables = machine.mergeTables;
     this.localKeys = new LocalKeysSetting(keyspace.system, options.localKeys, log);
+    this.notes = notes;
     this.counter = new CounterGuard(host.clock, replica, notes);
     this.self = self;
     this.membership = new Membership(identified.membership, {
@@ -164,7 +166,7 @@ export class Store implements Service {
   /** Starts the recovered replica. It serves clients only after `becomeReady` or `resume`. */
   async run(): Promise<void> {
     const { replica, self, membership, keyspace } = this;
-    const saved = this.#machine.notes.get('membership');
+    const saved = this.notes.get('membership');
     const known = saved !== undefined && !isUnfounded(decodeSaved(saved));
     // The keyspace knows the revision of its last change. The replica's counter may be higher: in an empty
     // store, or after it was moved above a foreign revision.
@@ -174,8 +176,7 @@ export class Store implements Service {
     if (replica.initialised) catchUp();
     this.conflicts.recovered();
     // Before the first commit, which may collect garbage: that appends to the log, too (protocol rule 13).
-    const mayBeOldCopy = this.readiness === 'ready' || (replica.initialised && membership.number > 0);
-    replica.writesSuspended = mayBeOldCopy && !this.soleMember;
+    replica.writesSuspended = replica.initialised && !this.soleMember;
     replica.start(this.#journal);
     if (replica.initialised && replica.revisions.slot !== self.slot)
       throw new Error(
@@ -202,7 +203,7 @@ export class Store implements Service {
     this.#updateMembers();
     if (this.readiness === 'ready') this.counter.begin();
     this.#started = true;
-    this.leases.run(this.#machine.notes.get('lease') ?? null);
+    this.leases.run(this.notes.get('lease') ?? null);
     membership.ready = this.readiness === 'ready';
   }
 
@@ -257,7 +258,7 @@ export class Store implements Service {
   }
 
   get readiness(): Readiness {
-    return this.#machine.notes.get('readiness') === undefined ? 'empty' : 'ready';
+    return this.notes.get('readiness') === undefined ? 'empty' : 'ready';
   }
 
   /**
@@ -271,7 +272,7 @@ export class Store implements Service {
     if (this.readiness === 'ready') return;
     this.counter.begin();
     if (caughtUp && this.replica.revisions.striding) this.replica.revisionAdvancer.raiseFloor();
-    await this.#machine.notes.put('readiness', new Uint8Array([1]));
+    await this.notes.put('readiness', new Uint8Array([1]));
     if (!this.replica.writesSuspended) await this.#startServices();
   }
 
@@ -376,8 +377,8 @@ export class Store implements Service {
       },
       this.#options.autoCompaction,
       {
-        load: () => this.#machine.notes.get('compaction'),
-        save: (body) => this.#machine.notes.put('compaction', body),
+        load: () => this.notes.get('compaction'),
+        save: (body) => this.notes.put('compaction', body),
       },
       (error) => this.#log.warn('compaction failed', { error }),
     );

@@ -16,6 +16,8 @@ export interface ScriptOptions extends Partial<SimOptions> {
   readonly seed?: number;
   readonly replicas?: number;
   readonly bug?: PlantedBug;
+  /** Indexes of founding members that the test starts itself. The first configuration waits for them. */
+  readonly late?: readonly number[];
 }
 
 export const storeOf = (node: SimNode | undefined): Store => node!.process!.store!;
@@ -26,12 +28,15 @@ export class ScriptedCluster extends SimCluster {
     seed = 1,
     replicas = 3,
     bug = noBug,
+    late = [],
     ...options
   }: ScriptOptions = {}): Promise<ScriptedCluster> {
     const cluster = new ScriptedCluster({ seed, counters: new Counters(), bug, print: null }, replicas);
     Object.assign(cluster.options, defaultOptions, options);
-    for (const node of cluster.nodes) node.start();
-    await cluster.everywhere('has no configuration', ({ membership }) => membership.number > 0);
+    const founders = cluster.nodes.filter((_, index) => !late.includes(index));
+    for (const node of founders) node.start();
+    const isFounded = ({ membership }: Store): boolean => membership.number > 0 || late.length > 0;
+    await cluster.everywhere('has no configuration', isFounded, founders);
     return cluster;
   }
 
@@ -67,8 +72,8 @@ export class ScriptedCluster extends SimCluster {
   }
 
   /** Waits until all replicas serve and fulfil a condition. */
-  everywhere(problem: string, holds: (store: Store) => boolean): Promise<void> {
-    const failing = () => this.nodes.find((node) => !node.serving || !holds(storeOf(node)));
+  everywhere(problem: string, holds: (store: Store) => boolean, nodes = this.nodes): Promise<void> {
+    const failing = () => nodes.find((node) => !node.serving || !holds(storeOf(node)));
     return this.waitUntil(
       () => failing() === undefined,
       WAIT_MS,
