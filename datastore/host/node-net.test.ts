@@ -5,7 +5,11 @@ import { once } from 'node:events';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { get } from 'node:http';
 import { tmpdir } from 'node:os';
+import type { IncomingMessage } from 'node:http';
+import { Agent } from 'node:https';
+import type { TLSSocket } from 'node:tls';
 import { afterEach, describe, expect, test } from '@jest/globals';
+import { WebSocket } from 'ws';
 import { limits } from '../base/limits.ts';
 import { authority, member, renewed, stranger } from '../testing/certificates.ts';
 import { ManualClock } from '../testing/manual-clock.ts';
@@ -261,6 +265,35 @@ describe('TLS', () => {
     const { url } = await pair(server, secure(trusted), 'https');
     await expect(secure({ ca: authority }).dial(url)).rejects.toThrow();
     await expect(secure({ ...stranger, ca: authority }).dial(url)).rejects.toThrow();
+  });
+
+  test('a peer with a certificate of an unknown authority is told why it is rejected', async () => {
+    const failures: string[] = [];
+    const onFailure = ({ message }: Error) => void failures.push(message);
+    const server = secure({ ...trusted, requireClientCert: true, onFailure });
+    const { url } = await pair(server, secure(trusted), 'https');
+    const dialled = secure({ ...stranger, ca: authority }).dial(url);
+    await expect(dialled).rejects.toThrow(/^remote error: tls: bad certificate: .*--peer-trusted-ca-file/);
+    expect(failures).toHaveLength(1);
+    await expect(dialled).rejects.toThrow(failures[0]);
+  });
+
+  test.each([
+    ['without a certificate', {}],
+    ['with a certificate of an unknown authority', stranger],
+  ])('a peer %s does not get a link by resuming its TLS session', async (_what, own) => {
+    const { url } = await pair(secure({ ...trusted, requireClientCert: true }), secure(trusted), 'https');
+    const agent = new Agent({ ...own, ca: authority });
+    for (const resumed of [false, true]) {
+      const socket = new WebSocket(url, { agent }).on('error', () => {});
+      const [, response] = (await Promise.race([
+        once(socket, 'unexpected-response'),
+        once(socket, 'open'),
+      ])) as [unknown, IncomingMessage?];
+      expect(response?.statusCode).toBe(495);
+      expect((response!.socket as TLSSocket).isSessionReused()).toBe(resumed);
+      socket.terminate();
+    }
   });
 
   test('with requireClientCert, links know whom the certificate of the other side names', async () => {

@@ -72,8 +72,10 @@ const TURNS_MAX = 1_024;
 /** The HTTP status for a client certificate that is not accepted, as in nginx. */
 const BAD_CERTIFICATE = 495;
 /** Begins with the text of etcd, for which runbooks search. */
-const REJECTED =
-  "remote error: tls: bad certificate: the peer does not accept this replica's certificate; its log says why";
+const REJECTED = "remote error: tls: bad certificate: the peer does not accept this replica's certificate";
+/** Of that response: why the certificate could not be verified. */
+const REASON_HEADER = 'edgestore-certificate-error';
+const NO_CERTIFICATE = 'NO_CERTIFICATE';
 
 /**
  * Links over WebSockets, with TLS for https and unixs URLs. Messages are not compressed: permessage-deflate
@@ -118,9 +120,13 @@ export function nodeNetwork(options: NodeNetworkOptions): NodeNetwork {
         });
         // The listener stays: an error without one would end the process.
         socket.on('error', reject);
-        socket.once('unexpected-response', (_request, { statusCode }) => {
+        socket.once('unexpected-response', (_request, { statusCode, headers }) => {
           reject(
-            new Error(statusCode === BAD_CERTIFICATE ? REJECTED : `unexpected HTTP status ${statusCode}`),
+            new Error(
+              statusCode === BAD_CERTIFICATE
+                ? rejectionOf(headers[REASON_HEADER])
+                : `unexpected HTTP status ${statusCode}`,
+            ),
           );
           socket.terminate();
         });
@@ -148,16 +154,19 @@ export function nodeNetwork(options: NodeNetworkOptions): NodeNetwork {
     async listen(url, onLink) {
       const { host, port, secure, socketPath } = parsePeerUrl(url);
       const server = secure ? createTlsServer(serverMaterial(tls), refuse) : createServer(refuse);
-      /** Connections whose certificate is valid but not accepted. */
-      const rejected = new WeakSet<Socket>();
+      const { requireClientCert } = tls;
+      /** Connections whose certificate is not accepted, with the error of its verification, if any. */
+      const rejected = new WeakMap<Socket, string | null>();
       if (secure) {
         secured.add(server as TlsServer);
         // Before Node's own listener closes the socket, which then has no address.
         server.prependListener('tlsClientError', (error: Error, socket: TLSSocket) =>
           tls.onFailure?.(error, socket),
         );
-        server.on('secureConnection', (socket: TLSSocket) => {
-          if (tls.accepts?.(socket) === false) rejected.add(socket);
+        server.prependListener('secureConnection', (socket: TLSSocket) => {
+          const error = requireClientCert === true ? verificationErrorOf(socket) : null;
+          if (error !== null) tls.onFailure?.(new Error(error), socket);
+          if (error !== null || tls.accepts?.(socket) === false) rejected.set(socket, error);
         });
       }
       const unproven = new UnprovenSockets(options.clock);
@@ -170,7 +179,8 @@ export function nodeNetwork(options: NodeNetworkOptions): NodeNetwork {
         clientTracking: true,
       });
       server.on('upgrade', (request: IncomingMessage, socket: Socket, head: Buffer) => {
-        if (rejected.has(socket)) return rejectCertificate(socket);
+        const error = rejected.get(socket);
+        if (error !== undefined) return rejectCertificate(socket, error);
         sockets.handleUpgrade(request, socket, head, (webSocket) => {
           const link = new NodeLink(webSocket, {
             socket,
@@ -252,8 +262,21 @@ function material({
 const serverMaterial = (tls: TlsMaterial) => ({
   ...material(tls),
   requestCert: tls.requireClientCert ?? false,
-  rejectUnauthorized: tls.requireClientCert ?? false,
+  // Node would close the connection without a word. `listen` rejects it, and says why.
+  rejectUnauthorized: false,
 });
+
+/** Why the certificate of a peer that has connected is not valid; null if it is. */
+function verificationErrorOf(socket: TLSSocket): string | null {
+  // Node calls a resumed TLS 1.3 session authorized even if it never had a certificate.
+  if (socket.getPeerCertificate()?.raw === undefined) return NO_CERTIFICATE;
+  return socket.authorized ? null : String(socket.authorizationError);
+}
+
+const rejectionOf = (error: string | string[] | undefined): string =>
+  typeof error === 'string' && /^\w{1,64}$/.test(error)
+    ? `${REJECTED}: ${error}; it must be valid, and signed by a CA in the peer's --peer-trusted-ca-file`
+    : `${REJECTED}; its log says why`;
 
 /**
  * WebSocket masks protect old proxies from bytes that look like HTTP. Inside TLS no proxy sees the bytes, so
@@ -264,9 +287,10 @@ function generateMask(mask: Buffer): void {
 }
 
 /** Node cannot send a TLS alert after the handshake, so the reason is given as the answer to the upgrade. */
-function rejectCertificate(socket: Socket): void {
+function rejectCertificate(socket: Socket, error: string | null): void {
   socket.on('error', () => {});
-  socket.end(`HTTP/1.1 ${BAD_CERTIFICATE} Bad Certificate\r\nconnection: close\r\n\r\n`, () =>
+  const reason = error === null ? '' : `${REASON_HEADER}: ${error}\r\n`;
+  socket.end(`HTTP/1.1 ${BAD_CERTIFICATE} Bad Certificate\r\n${reason}connection: close\r\n\r\n`, () =>
     socket.destroy(),
   );
 }

@@ -12,8 +12,9 @@ export function handshakeFailureLogger(
 ): (error: NodeJS.ErrnoException, socket: TLSSocket) => void {
   let warnedMs = -Infinity;
   return (error, socket) => {
+    const code = error.code ?? error.message;
     // If Node cannot verify a certificate, it closes the socket, and reports that as a reset.
-    const reason = String(socket.authorizationError ?? error.code ?? error.message);
+    const reason = code === 'ECONNRESET' ? String(socket.authorizationError ?? code) : code;
     // Load balancers connect and hang up to check the port.
     const warns = reason !== 'ECONNRESET' && clock.monotonicMs() - warnedMs >= WARNING_INTERVAL_MS;
     if (warns) warnedMs = clock.monotonicMs();
