@@ -15,7 +15,6 @@ import { limits } from '../base/limits.ts';
 import { MalformedError } from '../base/bytes.ts';
 import type { PushBatch } from './push-batcher.ts';
 import { closeReasons } from './close-codes.ts';
-import { delayOfFrames } from './metered/heartbeats.ts';
 import type { Session } from './session.ts';
 import type { ResponseSource, PeerStats, ReplicaPort } from './types.ts';
 import { encodeMessage, MADE_VERSION, PULSE_VERSION } from './wire.ts';
@@ -201,7 +200,7 @@ export class Donor {
 
   #send(batch: PushBatch): void {
     this.#stats.framesSent += batch.frames.length;
-    const delayMs = this.#session.metered === null || batch.ackWanted ? 0 : delayOfFrames(batch.frames);
+    const delayMs = this.#session.metered === null ? 0 : batch.meteredDelayMs();
     if (delayMs === 0 && batch.made !== null && (this.#session.hello?.versionMax ?? 0) >= MADE_VERSION)
       this.#session.sendEncoded(batch.made);
     if (this.#session.metered !== null) this.#pushed.add(batch.message);

@@ -1,5 +1,6 @@
 import type { Clock, Timer } from '../host/host.ts';
 import { limits } from '../base/limits.ts';
+import { delayOfFrames } from './metered/heartbeats.ts';
 import { pushDelayMs } from './pace.ts';
 import { encodeMessage } from './wire.ts';
 
@@ -15,6 +16,8 @@ export interface PushBatch {
   readonly ackWanted: boolean;
   /** A `made` message (wire.ts) with the time of the first frame; null most of the time. */
   readonly made: Uint8Array | null;
+  /** How long it may wait on a metered link. The frames are decoded at the first call. */
+  meteredDelayMs(): number;
 }
 
 /**
@@ -82,11 +85,13 @@ export class PushBatcher {
     const madeIntervalMs = Math.max(limits.made_ms, BATCHES_PER_MADE * pushDelayMs(this.#members()));
     const tell = first !== null && this.#lastMs - this.#madeMs >= madeIntervalMs;
     if (tell) this.#madeMs = this.#lastMs;
+    let delayMs = this.ackWanted ? 0 : null;
     this.#send({
       message: encodeMessage({ type: 'frames', ackWanted: this.ackWanted, frames }),
       frames,
       ackWanted: this.ackWanted,
       made: tell ? encodeMessage({ type: 'made', ...first }) : null,
+      meteredDelayMs: () => (delayMs ??= delayOfFrames(frames)),
     });
   }
 
