@@ -106,6 +106,20 @@ describe('links', () => {
     },
   );
 
+  test('deliver what was sent during a pause, and the close, when they continue', async () => {
+    const { dialled, accepted } = await pair(plain());
+    const got: string[] = [];
+    accepted.onMessage = (message) => void got.push(text(message));
+    accepted.setPaused!(true);
+    dialled.send(Buffer.from('waits'));
+    // A round trip on another link takes at least as long as the message.
+    await pair(plain());
+    expect(got).toEqual([]);
+    dialled.close(4_000, 'done');
+    accepted.setPaused!(false);
+    expect([await closed(accepted), got]).toEqual([[4_000, 'done'], ['waits']]);
+  });
+
   test('keep messages and the close until there are handlers', async () => {
     const { dialled, accepted } = await pair(plain());
     dialled.send(Buffer.from('early'));
