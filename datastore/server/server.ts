@@ -127,6 +127,7 @@ async function start(
       watchProgressMs: settings.watchProgressNotifyMs,
       autoCompaction: settings.autoCompaction,
       merging: await mergerOptions(settings),
+      mergePrefix: settings.mergePrefix,
       ...(settings.writeAcks > 1 ? { acknowledged: (clock: number) => acks.wait(clock) } : {}),
       journalObserver: telemetry.journal,
       awayMs: (slot) => awayMs(slot),

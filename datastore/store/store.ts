@@ -129,7 +129,7 @@ export class Store implements Service {
     const ports = leasePorts({ replica, keyspace, notes, quota, awayMs: options.awayMs });
     this.leases = new Lessor(host, ports, log);
     const isLocal = localKeys(options.localKeys);
-    this.written = new WrittenBytes(options.merging?.prefix);
+    this.written = new WrittenBytes(options.mergePrefix);
     const commits = committer(replica, options.acknowledged, this.written);
     this.kv = new Engine(keyspace, commits, revisionPolicy(replica), {
       leaseExists: (id) => this.leases.exists(id),

@@ -43,6 +43,8 @@ export interface StoreOptions {
   readonly onConflict?: ConflictListener;
   /** How concurrent versions of objects merge. Null or absent: the write with the higher stamp wins. */
   readonly merging?: MergerOptions | null;
+  /** --merge-prefix. Written bytes are counted by the resources under it, whether or not objects merge. */
+  readonly mergePrefix?: string;
   readonly journalObserver?: JournalObserver;
   /** Sizes of journal files. Tests make them small. */
   readonly journalSizes?: Partial<JournalSizes>;

@@ -1,5 +1,13 @@
 import { expect, test } from '@jest/globals';
+import { silent } from '../host/log.ts';
 import { Space } from '../replica/types.ts';
+import { MemoryDisk } from '../testing/memory-disk.ts';
+import { MemoryNames } from '../testing/memory-names.ts';
+import { MemoryNet } from '../testing/memory-net.ts';
+import { SimClock } from '../testing/sim-clock.ts';
+import { SimRandom } from '../testing/sim-random.ts';
+import { plainStoreOptions } from '../testing/store-options.ts';
+import { openStore } from './open-store.ts';
 import { WrittenBytes } from './written-bytes.ts';
 
 function count(keys: readonly string[]): Map<string, number> {
@@ -15,4 +23,16 @@ test('writes are counted by resource, and other keys are not named', () => {
 
 test('the number of prefixes is bounded', () => {
   expect(count(Array.from({ length: 1_000 }, (_, n) => `/registry/kind${n}/x`)).size).toBe(101);
+});
+
+test('--merge-prefix applies even if objects do not merge', async () => {
+  const [clock, random] = [new SimClock(), new SimRandom(1)];
+  const net = new MemoryNet({ clock, random }).machine('r0');
+  const host = { clock, random, net, disk: new MemoryDisk({ random }), names: new MemoryNames() };
+  const self = { id: 1n, name: 'r0', slot: 0, peerURLs: ['http://r0:2380'], clientURLs: [] };
+  const identity = { dataDir: 'data', clusterId: 1n, self, members: [self], sequentialRevisions: false };
+  const options = { ...identity, ...plainStoreOptions, merging: null, mergePrefix: '/tenant/' };
+  const { written } = await clock.wait(openStore(host, options, silent, null), 10_000);
+  written.add([{ space: Space.client, key: '/tenant/pods/a', value: null, lease: 0n }]);
+  expect([...written.byPrefix.keys()]).toEqual(['/tenant/pods/']);
 });

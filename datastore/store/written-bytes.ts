@@ -1,4 +1,5 @@
 /** Counts what clients write for other replicas, to show what the traffic on a link consists of. */
+import { defaultMergerOptions } from '../merge/merger.ts';
 import type { Write } from '../replica/types.ts';
 
 /** Everything beyond this many prefixes counts as `OTHER`, as do keys that are not Kubernetes objects. */
@@ -12,7 +13,7 @@ export class WrittenBytes {
   readonly #root: string;
 
   /** @param root --merge-prefix. Metrics are public, so they show nothing of other keys. */
-  constructor(root = '/registry/') {
+  constructor(root = defaultMergerOptions.prefix) {
     this.#root = root;
   }
 
