@@ -139,9 +139,11 @@ export const grpc: Parser = {
     send(FrameType.SETTINGS, 0, 0, setting(4, 0x7fffffff));
     send(FrameType.WINDOW_UPDATE, 0, 0, uint32(WINDOW_BYTES));
     let stream = -1;
+    const notReset = new Set<number>();
     return {
       async feed(random) {
         stream += 2;
+        notReset.add(stream);
         const { schema, path, headers, gzipped } = random.pick(random.chance(0.8) ? common : methods);
         const gzip = random.chance(0.05);
         const timeout = random.pick(['1m', '0n', '99999999H', '-1S', 'x']);
@@ -155,13 +157,15 @@ export const grpc: Parser = {
         await nextTurn();
         const late = stream - 2 * random.below(20);
         if (late > 0) send(FrameType.RST_STREAM, 0, late, uint32(8));
+        notReset.delete(late);
         log.check();
         if (server.stats.connections === 0) throw new Error('the connection was closed');
         return ends ? 'complete' : 'incomplete';
       },
       async close() {
-        socket.emit('close');
-        await close();
+        // The end of the connection would free its memory, even if a call had failed to.
+        for (const open of notReset) send(FrameType.RST_STREAM, 0, open, uint32(8));
+        await close().finally(() => socket.emit('close'));
       },
     };
   },
