@@ -22,10 +22,18 @@ export interface LeaseFields {
   readonly renewedMs: number;
   /** Only the Leases of leaders have it. */
   readonly acquiredMs?: number;
+  readonly annotation?: string;
 }
 
-export function leaseObject({ name, durationS, renewedMs, acquiredMs }: LeaseFields): Uint8Array {
-  const metadata = nested(1, nested(1, name), nested(3, 'kube-node-lease'), nested(5, `uid of ${name}`));
+export function leaseObject({ name, durationS, renewedMs, acquiredMs, annotation }: LeaseFields): Uint8Array {
+  const annotations = annotation === undefined ? '' : nested(12, nested(1, 'note'), nested(2, annotation));
+  const metadata = nested(
+    1,
+    nested(1, name),
+    nested(3, 'kube-node-lease'),
+    nested(5, `uid of ${name}`),
+    annotations,
+  );
   const acquired = acquiredMs === undefined ? '' : time(3, acquiredMs);
   const spec = nested(2, nested(1, name), integer(2, durationS), acquired, time(4, renewedMs));
   const type = nested(1, nested(1, 'coordination.k8s.io/v1'), nested(2, 'Lease'));

@@ -201,6 +201,33 @@ export class Puts {
   }
 }
 
+/** A refused call has no DATA frame, so it shows only as one that is not answered. */
+const CALL_TIMEOUT_MS = 60_000;
+
+/** Opens a connection for single calls. A request and a response must each fit into one frame. */
+export async function openCalls(endpoint: string) {
+  const open = new Map<number, (response: Buffer) => void>();
+  const connection = await Connection.open(endpoint, (stream, payload) =>
+    open.get(stream)?.(payload.subarray(MESSAGE_HEADER_BYTES)),
+  );
+  const call = (path: string, request: Uint8Array): Promise<Buffer> =>
+    new Promise((resolve, reject) => {
+      const stream = connection.newStream();
+      const fail = (): void => reject(new Error(`${endpoint}${path} was refused or not answered`));
+      const timer = setTimeout(fail, CALL_TIMEOUT_MS);
+      open.set(stream, (response) => {
+        clearTimeout(timer);
+        open.delete(stream);
+        resolve(response);
+      });
+      const data = message(request);
+      const head = frame(Type.headers, Flag.endHeaders, stream, headers(path, connection.authority));
+      connection.send(Buffer.concat([head, frame(Type.data, Flag.endStream, stream, data)]), data.length);
+    });
+  return { call, close: () => connection.close() };
+}
+export type Calls = Awaited<ReturnType<typeof openCalls>>;
+
 /**
  * Sends each of `requests`, and again whenever it has been answered. A response must fit into one frame. A
  * request that fails is neither counted nor repeated.

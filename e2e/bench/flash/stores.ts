@@ -1,0 +1,76 @@
+/** The stores that are compared, each with its data directory on a device of its own. */
+import { parseExposition } from '../../../datastore/admin/exposition.ts';
+import { LOCAL_KEYS } from '../../../datastore/admin/site/programs.ts';
+import { edgestoreLauncher } from '../../support/edgestore.ts';
+import { etcdLauncher } from '../../support/etcd.ts';
+import { Cluster } from '../../support/member.ts';
+import type { Launcher } from '../../support/member.ts';
+import { freePort, LOOPBACK } from '../../support/ports.ts';
+import { Program } from '../../support/process.ts';
+import { TempDir } from '../../support/temp.ts';
+import { tool } from '../../tools/tools.ts';
+import { Device } from './device.ts';
+
+export interface Server {
+  readonly endpoint: string;
+  readonly device: Device;
+  /** How many snapshots it has made. */
+  readonly snapshots: () => Promise<number>;
+}
+
+/** Starts one server for each site. `stack` stops them and removes their devices. */
+export type StartStore = (stack: AsyncDisposableStack, sites: number) => Promise<Server[]>;
+
+async function metric(endpoint: string, name: string): Promise<number> {
+  const series = parseExposition(await (await fetch(`${endpoint}/metrics`)).text());
+  return series.find((one) => one.name === name)?.value ?? 0;
+}
+
+const cluster =
+  (launcher: () => Launcher, snapshotCounter: string, flags: readonly string[]): StartStore =>
+  async (stack, members) => {
+    const dir = stack.use(TempDir.create('flash'));
+    const store = await Cluster.create(launcher(), { dir, members, flags });
+    const servers = store.members.map(({ endpoint, dataDir }) => {
+      const snapshots = () => metric(endpoint, snapshotCounter);
+      return { endpoint, snapshots, device: stack.use(new Device(dataDir)) };
+    });
+    await stack.use(store).start();
+    return servers;
+  };
+
+export const etcd = cluster(etcdLauncher, 'etcd_snap_fsync_duration_seconds_count', []);
+
+export const edgestore = (...flags: string[]): StartStore =>
+  cluster(edgestoreLauncher, 'edgestore_snapshot_duration_seconds_count', [
+    `--local-keys=${LOCAL_KEYS.join(',')}`,
+    ...flags,
+  ]);
+
+/** @param synchronous of SQLite. With NORMAL, which is kine's default, a commit does not flush */
+export const kine =
+  (synchronous: 'NORMAL' | 'FULL'): StartStore =>
+  async (stack) => {
+    const dir = stack.use(TempDir.create('flash'));
+    const dataDir = dir.join('kine.data');
+    const device = stack.use(new Device(dataDir));
+    const endpoint = `http://${LOOPBACK}:${await freePort()}`;
+    // The other parameters are kine's defaults.
+    const parameters =
+      `_journal_mode=WAL&_busy_timeout=30000&_synchronous=${synchronous}` +
+      '&_txlock=immediate&_stmt_cache_size=20&cache=shared';
+    const program = new Program({
+      name: 'kine',
+      command: tool('kine'),
+      args: [
+        `--endpoint=sqlite://${dataDir}/state.db?${parameters}`,
+        `--listen-address=${new URL(endpoint).host}`,
+        '--metrics-bind-address=0',
+      ],
+      logFile: dir.join('kine.log'),
+    });
+    stack.defer(async () => void (await program.stop()));
+    program.start();
+    await program.waitForLine('Kine available at');
+    return [{ endpoint, device, snapshots: () => Promise.resolve(0) }];
+  };
