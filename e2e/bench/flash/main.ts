@@ -8,6 +8,7 @@
  */
 import { parseArgs } from 'node:util';
 import { openCalls } from '../calls.ts';
+import { printRow } from '../rows.ts';
 import { edgestore, etcd, kine } from './stores.ts';
 import type { StartStore } from './stores.ts';
 import { CYCLE_S, Workload } from './workload.ts';
@@ -52,7 +53,6 @@ const setups: Setup[] = [
   { name: 'EdgeStore', start: edgestore(), sites: [SMALL_SITE] },
 ].filter(({ name }) => new RegExp(values.only).test(name));
 
-const printRow = (...cells: readonly string[]): void => console.log(`| ${cells.join(' | ')} |`);
 const perDay = (amount: number, seconds: number): string =>
   Math.round((amount * DAY_S) / seconds).toLocaleString('en-US');
 
