@@ -1,3 +1,4 @@
+import { readVarUint8Array } from 'lib0/decoding';
 import * as Y from 'yjs';
 import { MalformedError } from '../../base/bytes.ts';
 import { MARKER } from './doc-changes.ts';
@@ -9,6 +10,13 @@ import type { LogUpdate } from './log-update.ts';
 import { decodeRecord } from './record.ts';
 import type { StoredRecord } from './record.ts';
 import { incarnationOf, logName } from '../types.ts';
+
+/** Decodes records as views into the update. Yjs would allocate a buffer for each, only to be inspected. */
+class ViewDecoder extends Y.UpdateDecoderV1 {
+  override readBuf(): Uint8Array {
+    return readVarUint8Array(this.restDecoder);
+  }
+}
 
 /** Finds a struct by its clock; undefined: it is not here yet. */
 type Lookup = (clock: number) => Struct | Y.Skip | undefined;
@@ -89,7 +97,8 @@ export function inspectUpdate({ log, fromClock, toClock, lamport, update }: LogU
   const client = incarnationOf(log);
   let decoded: ReturnType<typeof Y.decodeUpdate>;
   try {
-    decoded = Y.decodeUpdate(update);
+    // Despite its name, the function reads the version of the decoder that it is given.
+    decoded = Y.decodeUpdateV2(update, ViewDecoder);
   } catch (error) {
     return fail(String(error));
   }

@@ -3,7 +3,7 @@ import * as Y from 'yjs';
 
 export type Struct = Y.Item | Y.GC;
 
-/** `itemsFrom` searches this many of the newest structs before it falls back to Yjs. */
+/** `itemsFrom` searches this many of the newest structs, and those appended, before it falls back to Yjs. */
 const NEWEST_STRUCTS = 16;
 
 /** The content of a struct; null if it was deleted or is not binary. */
@@ -22,7 +22,7 @@ export function itemsFrom(
 ): readonly Uint8Array[] {
   const items: Uint8Array[] = [];
   const count = array.length - start;
-  const oldest = Math.max(0, structs.length - NEWEST_STRUCTS);
+  const oldest = Math.max(0, structs.length - NEWEST_STRUCTS - (start > 0 ? count : 0));
   for (let i = structs.length - 1; i >= oldest && items.length < count; i--) {
     const struct = structs[i]!;
     const bytes = struct instanceof Y.Item && struct.parent === array ? contentOf(struct) : null;

@@ -216,11 +216,12 @@ export class Logs implements ReadonlyLogs {
         else if (!copied.delete(record)) left.set(stampKey(record), record);
       }
       for (const record of changes.added) {
-        const from = left.get(stampKey(record));
+        const stamp = stampKey(record);
+        const from = left.get(stamp);
         if (from !== undefined) {
           moved.push([from, record]);
-          left.delete(stampKey(record));
-        } else if (!isKnown(record) && !added.has(stampKey(record))) added.set(stampKey(record), record);
+          left.delete(stamp);
+        } else if (!isKnown(record) && !added.has(stamp)) added.set(stamp, record);
         else copied.add(record);
       }
       for (const record of left.values()) removed.push(record);

@@ -32,6 +32,15 @@ describe('records', () => {
     expect(hex(single.bytes)).toBe('01010301efcdab01020001010162e59312b7');
   });
 
+  test('a record keeps its decoded context only if that is large, or serves several writes', () => {
+    const isKept = (logs: number, writeCount: number): boolean => {
+      const held = new Map(Array.from({ length: logs }, (_, slot) => [logId(slot, 1), 290]));
+      const record = new RecordWriter().encode({ lamport: 300, log }, 0, held, writes.slice(0, writeCount));
+      return record.context() === record.context();
+    };
+    expect([isKept(4, 1), isKept(50, 1), isKept(4, 2)]).toEqual([false, true, true]);
+  });
+
   test('merge metadata and a merge record with a deletion are encoded as recorded', () => {
     const merging: Write[] = [
       { space: 0, key: 'k', value: new Uint8Array([7]), lease: 0n, mergeMetadata: new Uint8Array([9, 8]) },

@@ -34,6 +34,7 @@ export const RECORD_VERSION = 1;
 const HAS_REVISION = 1;
 const HAS_RETIREMENT = 2;
 const CRC_BYTES = 4;
+const SMALL_CONTEXT_LOGS = 8;
 
 /** Memory that a record uses besides its bytes, for objects in Yjs and in the index. */
 const RECORD_OVERHEAD_BYTES = 256;
@@ -90,7 +91,11 @@ export class StoredRecord implements LogRecord {
   }
 
   context(): RecordContext {
-    return (this.#context ??= decodeContext(this.bytes, this.#retired));
+    const context = this.#context ?? decodeContext(this.bytes, this.#retired);
+    // Every overwrite of another replica's key needs the context once, and as a Map it is larger than most
+    // records. It is kept only if decoding it again and again could take long.
+    if (context.size > SMALL_CONTEXT_LOGS || this.writes.length > 1) this.#context = context;
+    return context;
   }
 }
 
