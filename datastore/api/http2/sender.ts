@@ -49,21 +49,17 @@ export class Sender implements StreamSender, PeerSettings {
   /** Sends as much of the stream's queue as the windows and the socket allow. */
   sendQueued(stream: Http2Stream): void {
     const { queue } = stream;
-    while (queue.length > 0) {
+    while (queue.nextBytes > 0) {
       if (this.#writer.full || this.#windowBytes === 0) {
         this.#blocked.add(stream);
         return;
       }
-      const head = queue[0]!;
-      const count = Math.min(head.length, this.#windowBytes, stream.windowBytes, this.frameBytes);
+      const count = Math.min(queue.nextBytes, this.#windowBytes, stream.windowBytes, this.frameBytes);
       if (count <= 0) return; // Until the client widens the stream's window.
       this.#guard.responded = true;
       this.#windowBytes -= count;
       stream.windowBytes -= count;
-      if (count === head.length) queue.shift();
-      else queue[0] = head.subarray(count);
-      const payload = count === head.length ? head : head.subarray(0, count);
-      this.#writer.frame(FrameType.DATA, 0, stream.id, payload);
+      this.#writer.frame(FrameType.DATA, 0, stream.id, queue.take(count));
       stream.dequeued(count);
     }
     if (stream.trailers === null || stream.localEnded) return;

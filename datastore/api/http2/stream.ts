@@ -1,4 +1,5 @@
 /** One HTTP/2 stream on the server: what remains to be sent, in order, and how much of it is queued. */
+import { ChunkQueue } from './chunk-queue.ts';
 import { ErrorCode } from './errors.ts';
 
 /** Receives what the client does on a stream. */
@@ -50,7 +51,7 @@ export class Http2Stream {
   localEnded = false;
   headersSent = false;
   closed = false;
-  readonly queue: Buffer[] = [];
+  readonly queue = new ChunkQueue();
   #queuedBytes = 0;
   /** Trailers to send after the queue, empty if there are none; null while the response goes on. */
   trailers: Buffer | null = null;
@@ -132,7 +133,7 @@ export class Http2Stream {
   /** Drops the queue. The owner calls it once, at the end. */
   close(): void {
     this.closed = true;
-    this.queue.length = 0;
+    this.queue.clear();
     this.#sender.queued(-this.#queuedBytes);
     this.#queuedBytes = 0;
     this.handler?.closed();

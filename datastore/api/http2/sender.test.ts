@@ -1,0 +1,26 @@
+import { expect, jest, test } from '@jest/globals';
+import type { FrameWriter } from './frame-writer.ts';
+import type { Guard } from './guard.ts';
+import { Sender } from './sender.ts';
+import { Http2Stream } from './stream.ts';
+import type { StreamOwner } from './stream.ts';
+
+test('many waiting messages are sent in order, without moving all the others for each', () => {
+  const sent: Buffer[] = [];
+  const frame = (_type: number, _flags: number, _id: number, payload: Buffer): number => sent.push(payload);
+  const sender = new Sender({ full: false, frame } as unknown as FrameWriter, {} as Guard);
+  const stream = new Http2Stream({} as StreamOwner, sender, 1);
+  stream.windowBytes = 0;
+  const messages = Array.from({ length: 1_000 }, (_, i) => Buffer.from(`${i},`));
+  for (const message of messages) stream.data(message);
+
+  const moves = (['shift', 'splice', 'slice'] as const).map((name) => jest.spyOn(Array.prototype, name));
+  while (stream.bufferedBytes > 0) {
+    stream.windowBytes += 7;
+    sender.sendQueued(stream);
+  }
+  const count = moves.reduce((sum, move) => sum + move.mock.calls.length, 0);
+  jest.restoreAllMocks();
+  expect(Buffer.concat(sent).toString()).toBe(messages.join(''));
+  expect(count).toBeLessThan(20);
+});
