@@ -54,6 +54,8 @@ export class Hub implements WatchHub, StreamHub, CatchUpHub {
   readonly #separate = new Map<HubStream, Pass>();
   readonly #catchUp: CatchUp;
   readonly #streams = new Set<HubStream>();
+  /** Watchers of closed streams that may still be in the shared pass. */
+  readonly #leftovers: Watcher[] = [];
   #watchers = 0;
   #lagging = 0;
   #eventsSent = 0;
@@ -121,6 +123,8 @@ export class Hub implements WatchHub, StreamHub, CatchUpHub {
   /** Starts a watcher whose client has been told its id. A short history is sent at once. */
   start(watcher: Watcher): void {
     const { stream } = watcher;
+    // So that they cannot pile up faster than the slices remove them.
+    this.#removeLeftover();
     this.#count(stream, 1);
     if (!this.#separate.has(stream) && stream.active > (this.#options.crowd ?? limits.watch_crowd))
       this.#separateStream(stream);
@@ -316,10 +320,19 @@ export class Hub implements WatchHub, StreamHub, CatchUpHub {
     this.#streams.delete(stream);
     this.#watchers -= stream.active;
     this.#lagging -= stream.lagging;
-    if (!this.#separate.delete(stream) && !this.#closed)
-      for (const watcher of stream.watchers.values())
-        if (watcher.state === 'synced' && watcher.watchedRange !== null) this.#shared.delete(watcher);
+    if (this.#separate.delete(stream) || this.#closed) return;
+    // In slices, because a client that ends may close a hundred streams in one turn.
+    for (const watcher of stream.watchers.values())
+      if (watcher.state === 'synced') this.#leftovers.push(watcher);
+    if (this.#leftovers.length > 0) this.slices.add(this.#removeLeftover);
   }
+
+  /** @returns whether there are more */
+  readonly #removeLeftover = (): boolean => {
+    const watcher = this.#leftovers.pop();
+    if (watcher !== undefined) this.#remove(watcher);
+    return this.#leftovers.length > 0;
+  };
 
   afterProgressInterval(fn: () => void): { cancel(): void } {
     const interval = this.#options.progressIntervalMs;

@@ -1,5 +1,5 @@
 /** The work of one turn has a limit, however many watchers a client has created. */
-import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
+import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globals';
 import { limits } from '../base/limits.ts';
 import { SimRandom } from '../testing/sim-random.ts';
 import { createWatchHub } from './hub.ts';
@@ -70,4 +70,43 @@ test('a revision with many changes in many ranges takes no memory for all their 
   expect(group.mock.results.at(-1)!.value).toBeNull();
   const sizes = output.messages.map((message) => (message.type === 'events' ? message.changes.length : 0));
   expect(sizes).toEqual(Array(COUNT).fill(keys.length));
+});
+
+test('a change of other keys is not read again from history for a stream with many watchers', () => {
+  const read = jest.spyOn(history, 'changes');
+  put(['other']);
+  clock.settle();
+  expect(read).not.toHaveBeenCalled();
+  put(['other', 'a']);
+  clock.settle();
+  expect(output.messages).toHaveLength(COUNT);
+});
+
+describe('closed streams that shared a pass', () => {
+  function openAndClose(): FakeOutput {
+    const closed = new FakeOutput();
+    const watch = hub.open(closed);
+    for (let i = 0; i < limits.watch_crowd; i++) watch.create(watchOf(`closed${i}`));
+    watch.close();
+    closed.take();
+    return closed;
+  }
+
+  test('their watchers are removed in slices, and get no events meanwhile', () => {
+    clock.settle();
+    const removals = jest.spyOn(WatcherIndex.prototype, 'delete');
+    const closed = openAndClose();
+    expect(removals).not.toHaveBeenCalled();
+    put(['closed0']);
+    clock.settle();
+    expect(removals).toHaveBeenCalledTimes(limits.watch_crowd);
+    expect(closed.messages).toEqual([]);
+  });
+
+  test('their watchers do not pile up if new ones come faster than the slices remove them', () => {
+    const additions = jest.spyOn(WatcherIndex.prototype, 'add');
+    for (let i = 0; i < 3; i++) openAndClose();
+    expect((additions.mock.contexts.at(-1) as WatcherIndex).size).toBe(limits.watch_crowd);
+    clock.settle();
+  });
 });

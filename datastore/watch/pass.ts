@@ -82,9 +82,12 @@ export class Pass {
     // Otherwise it reads them from history.
     if (this.#rest !== null) return;
     if (changes.length === 0 || this.index.size === 0) this.#position = revision + 1;
-    else if (changes.length > limits.watch_batch_changes || this.owner !== null)
-      this.#continue(this.toPresent());
-    else {
+    else if (changes.length > limits.watch_batch_changes) this.#continue(this.toPresent());
+    else if (this.owner !== null) {
+      // Otherwise every put would be read from history once for each such stream.
+      if (isOver() || this.index.watchesAny(changes)) this.#continue(this.toPresent());
+      else this.#position = revision + 1;
+    } else {
       const steps = this.#send(Array.isArray(changes) ? (changes as KeyChange[]) : [...changes], revision);
       while (steps.next().done !== true) if (isOver()) return this.#continue(steps);
     }

@@ -43,6 +43,17 @@ export class WatcherIndex {
     for (const range of this.ranges) yield* range.watchers;
   }
 
+  /** Whether any of the changes is in a watched range. */
+  watchesAny(changes: Iterable<KeyChange>): boolean {
+    let found = false;
+    const stop = (): boolean => (found = true);
+    for (const { kv } of changes) {
+      this.#intervals.visitContaining(kv.key, stop);
+      if (found || this.#keys.get(kv.key) !== undefined) return true;
+    }
+    return false;
+  }
+
   /**
    * Groups changes by watched range, in order.
    * @returns the ranges that have any. The caller must set their `changes` back to null. Null if there are
