@@ -36,6 +36,7 @@ export interface BenchCase {
 export const SETUPS: readonly Setup[] = [
   { id: '1', members: 1, clientsAt: 'all' },
   { id: '3', members: 3, clientsAt: 'all' },
+  { id: '5', members: 5, clientsAt: 'all', optional: true },
   { id: '3-one', members: 3, clientsAt: 'one', optional: true },
   { id: '3-25ms', members: 3, peerDelayMs: 25, clientsAt: 'all', optional: true },
   { id: '3-25ms-one', members: 3, peerDelayMs: 25, clientsAt: 'one', optional: true },

@@ -4,11 +4,15 @@
  * Absolute results depend on the machine, so only the ratios within one run are meaningful. The two systems
  * take turns, each with an empty data directory, and the medians over all rounds are compared.
  */
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { cpus, totalmem } from 'node:os';
 import { parseArgs } from 'node:util';
-import { ROOT } from '../support/edgestore.ts';
+import { edgestoreLauncher, ROOT } from '../support/edgestore.ts';
+import { etcdLauncher } from '../support/etcd.ts';
+import type { Launcher } from '../support/member.ts';
 import { CASES, CURVE, SETUPS, WARM_UP } from './cases.ts';
+import { measureGoals } from './goals/measure.ts';
+import { goalsTable, withResults } from './goals/table.ts';
 import { runCurve, runRound } from './round.ts';
 import type { Sample, System } from './round.ts';
 import { curveTable, table } from './table.ts';
@@ -22,9 +26,19 @@ const { values: options } = parseArgs({
     systems: { type: 'string', default: 'etcd,edgestore' },
     report: { type: 'boolean', default: false },
     curve: { type: 'boolean', default: false },
+    goals: { type: 'boolean', default: false },
     help: { type: 'boolean', short: 'h', default: false },
   },
 });
+
+const GOALS_REPORT = 'docs/reports/speed.md';
+
+const launcherOf = (system: System): Launcher => (system === 'etcd' ? etcdLauncher() : edgestoreLauncher());
+
+function machine(): string {
+  const cpu = `${cpus().length} × ${cpus()[0]?.model.trim() ?? 'unknown CPU'}`;
+  return `${cpu}, ${Math.round(totalmem() / 2 ** 30)} GiB, Node ${process.versions.node}`;
+}
 
 function usage(): void {
   const idsOf = (items: readonly { readonly id: string }[], separator: string): string =>
@@ -34,11 +48,14 @@ function usage(): void {
     [--cases ${idsOf(CASES, ',')}]
     [--systems etcd,edgestore] [--report]
 npm run bench -- --curve [--rounds 3]
+npm run bench -- --goals [--rounds 3] [--scale 1] [--report]
 
 --scale   multiplies the number of operations, except those of the warm-up and of cold cases
 --report  writes docs/reports/bench-DATE.md
 --curve   measures how a new server warms up: the p50 of one client's first ${measured.total * windows} puts,
           in windows of ${measured.total}
+--goals   measures the goals for speed with the release build. --report then replaces the results in
+          ${GOALS_REPORT}, and --scale also applies to the warm-up, the watchers and the keys
 
 These only run on request: ${idsOf(
     [...SETUPS, ...CASES].filter(({ optional }) => optional),
@@ -63,8 +80,6 @@ function choose<T extends { readonly id: string; readonly optional?: boolean }>(
 
 function report(samples: readonly Sample[], rounds: number, seconds: number): string {
   const date = new Date().toISOString().slice(0, 10);
-  const cpu = `${cpus().length} × ${cpus()[0]?.model.trim() ?? 'unknown CPU'}`;
-  const memory = `${Math.round(totalmem() / 2 ** 30)} GiB`;
   const warmUp = WARM_UP.map(
     ({ total, clients }) =>
       `${total.toLocaleString('en-US')} puts by ${clients === 1 ? 'one client' : `${clients} clients`}`,
@@ -73,7 +88,7 @@ function report(samples: readonly Sample[], rounds: number, seconds: number): st
     `# Benchmark, ${date}`,
     '',
     `Written by \`npm run bench -- --report\` in ${Math.round(seconds / 60)} minutes, with ${rounds} rounds`,
-    `on ${cpu}, ${memory}, Node ${process.versions.node}. EdgeStore and etcd 3.7.3 take turns. Each round`,
+    `on ${machine()}. EdgeStore and etcd 3.7.3 take turns. Each round`,
     'starts with an empty data directory.',
     '',
     "The load comes from etcd's own `benchmark` (3.6.8): 1 client with 1 connection, or 1,000 clients " +
@@ -100,12 +115,28 @@ async function curve(systems: readonly System[], rounds: number): Promise<void> 
   const runs = new Map<System, number[][]>(systems.map((system) => [system, []]));
   for (let round = 1; round <= rounds; round++) {
     for (const [system, rows] of runs) {
-      const windows = await runCurve(system, setup);
+      const windows = await runCurve(launcherOf(system), setup);
       rows.push(windows);
       console.error(`round ${round} ${system}: ${windows.map((p50) => p50.toFixed(3)).join(' ')}`);
     }
   }
   console.log(curveTable(runs, CURVE.measured.total));
+}
+
+async function goals(rounds: number, scale: number): Promise<void> {
+  const started = Date.now();
+  const results = goalsTable(await measureGoals(rounds, scale), scale);
+  console.log(results);
+  if (!options.report) return;
+  const text = [
+    `Measured on ${new Date().toISOString().slice(0, 10)} in ${Math.ceil((Date.now() - started) / 60_000)} ` +
+      `minutes, on ${machine()}:`,
+    `    npm run bench -- ${process.argv.slice(2).join(' ')}`,
+    results,
+  ].join('\n\n');
+  const path = `${ROOT}/${GOALS_REPORT}`;
+  writeFileSync(path, withResults(readFileSync(path, 'utf8'), text));
+  console.error(`wrote ${path}`);
 }
 
 async function main(): Promise<void> {
@@ -118,12 +149,13 @@ async function main(): Promise<void> {
   const scale = Number(options.scale);
   if (!(rounds >= 1 && scale > 0)) throw new Error('--rounds must be at least 1 and --scale above 0');
   if (options.curve) return curve(systems, rounds);
+  if (options.goals) return goals(rounds, scale);
   const samples: Sample[] = [];
   const started = Date.now();
   for (let round = 1; round <= rounds; round++) {
     for (const setup of setups) {
       for (const system of systems) {
-        await runRound(system, setup, cases, scale, (sample) => {
+        await runRound(launcherOf(system), setup, WARM_UP, cases, scale, (sample) => {
           samples.push(sample);
           console.error(
             `round ${round} ${system} ${setup.id} ${sample.measured.id}: ` +

@@ -1,15 +1,14 @@
 /** One round: a new cluster of one system runs all cases. */
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { edgestoreCluster } from '../support/edgestore.ts';
-import { etcdCluster } from '../support/etcd.ts';
-import type { Cluster } from '../support/member.ts';
+import { Cluster } from '../support/member.ts';
+import type { Launcher } from '../support/member.ts';
 import { run } from '../support/process.ts';
 import { TempDir } from '../support/temp.ts';
 import { tool } from '../tools/tools.ts';
 import { RANGE_KEY, benchmark } from './benchmark.ts';
 import type { Measurement } from './benchmark.ts';
-import { CURVE, operations, WARM_UP } from './cases.ts';
+import { CURVE, operations } from './cases.ts';
 import type { BenchCase, Setup } from './cases.ts';
 
 export type System = 'etcd' | 'edgestore';
@@ -25,8 +24,9 @@ export interface Sample extends Measurement {
 
 /** Runs all cases with a new cluster, those for a cold server first. */
 export async function runRound(
-  system: System,
+  launcher: Launcher,
   setup: Setup,
+  warmUp: readonly BenchCase[],
   cases: readonly BenchCase[],
   scale: number,
   onSample: (sample: Sample) => void,
@@ -37,7 +37,7 @@ export async function runRound(
     members: setup.members,
     ...(setup.peerDelayMs === undefined ? {} : { peerDelayMs: setup.peerDelayMs }),
   };
-  await using cluster = await (system === 'etcd' ? etcdCluster(options) : edgestoreCluster(options));
+  await using cluster = await Cluster.create(launcher, options);
   await cluster.start();
   const endpoints = setup.clientsAt === 'all' ? cluster.endpoints : cluster.endpoints.slice(-1);
   let warm = false;
@@ -48,13 +48,13 @@ export async function runRound(
     if (measured.cold !== true && !warm) {
       // The warm-up is the same for both systems. Node compiles its hot code in that time, and etcd extends
       // its files.
-      for (const before of WARM_UP) await benchmark(endpoints, before, operations(setup, before, 1));
       await writeRangeKey(cluster, endpoints);
+      for (const before of warmUp) await benchmark(endpoints, before, operations(setup, before, 1));
       warm = true;
     }
     const measurement = await benchmark(endpoints, measured, operations(setup, measured, scale));
     onSample({
-      system,
+      system: launcher.kind,
       setup,
       measured,
       ...measurement,
@@ -70,12 +70,9 @@ export async function runRound(
  * Returns the put latency (p50) of one client in milliseconds, for each window since the start of a new
  * server.
  */
-export async function runCurve(system: System, setup: Setup): Promise<number[]> {
+export async function runCurve(launcher: Launcher, setup: Setup): Promise<number[]> {
   await using dir = TempDir.create('bench');
-  await using cluster = await (system === 'etcd' ? etcdCluster : edgestoreCluster)({
-    dir,
-    members: setup.members,
-  });
+  await using cluster = await Cluster.create(launcher, { dir, members: setup.members });
   await cluster.start();
   const windows: number[] = [];
   for (let i = 0; i < CURVE.windows; i++)
