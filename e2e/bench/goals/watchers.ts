@@ -21,7 +21,7 @@ async function becomesTrue(condition: () => boolean): Promise<boolean> {
 /**
  * Adds watchers of one prefix to a new server until there are as many as each of `counts`, which ascend.
  * @returns for each count, the median time in ms from a put until the last watcher has its event; NaN if a
- *   watcher was not created, or events were missing or repeated
+ *   watcher was not created, a put failed, or events were missing or repeated
  */
 export async function timesToAllWatchers(launcher: Launcher, counts: readonly number[]): Promise<number[]> {
   await using dir = TempDir.create('watchers');
@@ -49,8 +49,8 @@ export async function timesToAllWatchers(launcher: Launcher, counts: readonly nu
     for (let i = 0; i < PUTS; i++) {
       [value, events] = [Buffer.from(`value ${++puts} `), 0];
       const sentMs = performance.now();
-      await rpc.put('w/key', value.toString().padEnd(256));
-      if (!(await becomesTrue(() => events >= watchers))) return NaN;
+      const answer = await rpc.put('w/key', value.toString().padEnd(256)).catch(console.error);
+      if (answer === undefined || !(await becomesTrue(() => events >= watchers))) return NaN;
       timesMs.push(lastMs - sentMs);
     }
     return messages === expected + PUTS * watchers ? median(timesMs) : NaN;
