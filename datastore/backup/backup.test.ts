@@ -1,4 +1,4 @@
-import { expect, test } from '@jest/globals';
+import { expect, jest, test } from '@jest/globals';
 import { KeyValue as PbKeyValue } from '../api/generated/mvccpb/kv.ts';
 import { errTooManyRequests } from '../base/errors.ts';
 import { limits } from '../base/limits.ts';
@@ -6,8 +6,9 @@ import { planDatabase } from '../bbolt/writer.ts';
 import { runAtOnce } from '../host/time-slices.ts';
 import { StillClock } from '../journal/testing.ts';
 import { Keyspace } from '../keyspace/keyspace.ts';
-import { del, put, TestRecord } from '../keyspace/testing/records.ts';
+import { del, put, TestClock, TestRecord } from '../keyspace/testing/records.ts';
 import type { KeyValue } from '../keyspace/types.ts';
+import type { KeyspaceView } from '../keyspace/view.ts';
 import { Backups } from './backup.ts';
 import { Bucket } from './buckets.ts';
 import { collectContents } from './contents.ts';
@@ -83,4 +84,32 @@ test('only a few backups are made at the same time', async () => {
   begun[0]!.release();
   await backups.begin();
   await expect(backups.begin()).rejects.toThrow(errTooManyRequests().message);
+});
+
+test('a backup does not sort in tiny batches because its keys are deleted while it begins', () => {
+  const clock = new TestClock();
+  const keyspace = new Keyspace({ clock });
+  const keys = Array.from({ length: 600 }, (_, i) => `k${i}`);
+  keyspace.sink.applyLocal(
+    keys.map((key) => put(key, 'v')),
+    2,
+  );
+  keyspace.sink.durable(2);
+  const view = keyspace.compactor.openView();
+  keyspace.sink.applyLocal(keys.map(del), 3);
+  keyspace.sink.durable(3);
+  keyspace.sink.compacted(3);
+  clock.run();
+  const entries = [...runAtOnce(collectContents(keyspace, view))[0]!.entries()];
+  expect(entries.filter((entry) => entry !== undefined)).toHaveLength(keys.length);
+  expect(entries.filter((entry) => entry === undefined).length).toBeLessThan(10);
+});
+
+test('a backup that has been released keeps no more values', async () => {
+  const clock = new StillClock();
+  const keyspace = new Keyspace({ clock });
+  const opened = jest.spyOn(keyspace.compactor, 'openView');
+  const closed = jest.spyOn(keyspace.compactor, 'closeView');
+  (await new Backups(clock, keyspace).begin()).release();
+  expect(closed).toHaveBeenCalledWith(opened.mock.results[0]!.value as KeyspaceView);
 });

@@ -36,7 +36,7 @@ export function* collectContents(
   const users = userBuckets(accountsOf(keyspace.system));
   const leases = yield* collectLeases(keyspace);
   // A batch that is not full is known to be the last one.
-  const order = new RevisionOrder(view, Math.min(limits.backup_batch_keys, keyspace.size + 1));
+  const order = new RevisionOrder(view, Math.min(limits.backup_batch_keys, view.keysMax + 1));
   return [
     { name: Bucket.keys, entries: () => keyEntries(order.list(), revision, leases) },
     { name: Bucket.leases, entries: () => leaseEntries(leases) },

@@ -17,6 +17,8 @@ interface KeptVersion extends Indexed {
  */
 export class KeyspaceView {
   readonly revision: number;
+  /** The view has no more keys than this. The keyspace may have far fewer later. */
+  readonly keysMax: number;
   readonly #state: KeyspaceState;
   /** Versions at the revision that are no longer in the keyspace. */
   readonly #kept = new KeyIndex<KeptVersion>();
@@ -25,6 +27,7 @@ export class KeyspaceView {
   constructor(state: KeyspaceState) {
     this.#state = state;
     this.revision = state.visibleRevision;
+    this.keysMax = state.keys.size;
   }
 
   /** Called before the entry is compacted at `target`. */
