@@ -44,6 +44,8 @@ const read = (path: string): Buffer | undefined => (path === '' ? undefined : re
 
 /** After this time a client asks for a new token, in case the old one is not valid any more. */
 const TOKEN_MS = 60_000;
+/** A call is not started this close to its deadline, because gRPC's timer may end a little early. */
+const DEADLINE_MARGIN_MS = 5;
 
 /** A server that has lost its power or its network does not end its connections. */
 const keepalive: ClientOptions = { 'grpc.keepalive_time_ms': 30_000, 'grpc.keepalive_timeout_ms': 20_000 };
@@ -61,12 +63,12 @@ export function openClient(
   let token: Promise<string> | null = null;
   let endMs = 0;
   /** @returns a token; empty: authentication is not enabled */
-  const authenticate = async (): Promise<string> => {
+  const authenticate = async (timeoutMs: number): Promise<string> => {
     const path = '/etcdserverpb.Auth/Authenticate';
     const request = AuthenticateRequest.fromPartial(user);
     const codecs = [AuthenticateRequest, AuthenticateResponse] as const;
     try {
-      return (await callMethod(endpoint, withoutUser, path, ...codecs, request, TOKEN_MS)).token;
+      return (await callMethod(endpoint, withoutUser, path, ...codecs, request, timeoutMs)).token;
     } catch (error) {
       if ((error as Error).message === errAuthNotEnabled().message) return '';
       throw error;
@@ -78,19 +80,23 @@ export function openClient(
       (callOptions, nextCall) =>
         new InterceptingCall(nextCall(callOptions), {
           start(metadata, listener, next) {
+            // gRPC loses the end of a call whose deadline passes before it starts, so that is reported here.
+            const leftMs = (): number => Number(callOptions.deadline ?? Infinity) - Date.now();
+            const fail = (code: status, details: string): void =>
+              listener.onReceiveStatus({ code, details, metadata: new Metadata() });
             if (token === null || Date.now() > endMs) {
-              token = authenticate();
+              token = authenticate(Math.min(TOKEN_MS, leftMs()));
               endMs = Date.now() + TOKEN_MS;
             }
             token.then(
               (value) => {
+                if (leftMs() < DEADLINE_MARGIN_MS) return fail(status.DEADLINE_EXCEEDED, 'Deadline exceeded');
                 if (value !== '') metadata.set('token', value);
                 next(metadata, listener);
               },
               (error: Error) => {
                 token = null;
-                const { UNAUTHENTICATED: code } = status;
-                listener.onReceiveStatus({ code, details: error.message, metadata: new Metadata() });
+                fail(status.UNAUTHENTICATED, error.message);
               },
             );
           },

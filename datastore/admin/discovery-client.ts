@@ -4,7 +4,7 @@ import type { Settings } from '../config/settings.ts';
 import type { DiscoveryService } from '../lifecycle/discovery-service.ts';
 import { parseEndpoint } from './client.ts';
 import type { ClientCredentials } from './client.ts';
-import { StoreClient } from './mirror/store-client.ts';
+import { StoreClient, StoreError } from './mirror/store-client.ts';
 
 /** Connects with the first request, and to the next endpoint after each failure. @throws ConfigError */
 export function discoveryClient(settings: Settings): DiscoveryService {
@@ -23,7 +23,11 @@ export function discoveryClient(settings: Settings): DiscoveryService {
     try {
       return await request((client ??= new StoreClient(endpoints[next++ % endpoints.length]!, credentials)));
     } catch (error) {
+      const address = client?.endpoint.address;
       close();
+      // gRPC's text has the elapsed time in it, so each attempt would be logged as a new problem.
+      if (error instanceof StoreError && error.reason.startsWith('Deadline exceeded'))
+        throw new Error(`${address}: no response within ${timeoutMs} ms`, { cause: error });
       throw error;
     }
   };

@@ -18,6 +18,7 @@ const MEMBERS = '/_etcd/registry/t/members/';
 class MemoryService implements DiscoveryService {
   readonly entries = new Map<string, DiscoveryEntry>();
   reachable = true;
+  endpoints = 1;
   requests = 0;
   #revision = 0n;
 
@@ -34,7 +35,7 @@ class MemoryService implements DiscoveryService {
   close(): void {}
   #count(): void {
     this.requests++;
-    if (!this.reachable) throw new Error('connection refused');
+    if (!this.reachable) throw new Error(`${this.requests % this.endpoints}: connection refused`);
   }
 }
 
@@ -65,7 +66,12 @@ async function fixture(size: string | null) {
       (error: Error) => `${error.name}: ${error.message}`,
     );
   const all = (...started: Promise<string>[]) => clock.wait(Promise.all(started), 60_000);
-  return { clock, service, reasons, start, all };
+  const random = new SimRandom(1);
+  const disk = new MemoryDisk({ random });
+  await disk.makeDir('data');
+  const net = new MemoryNet({ clock, random }).machine('localhost');
+  const host = { clock, random, disk, net, names: new MemoryNames() };
+  return { clock, service, reasons, start, all, host };
 }
 
 test('replicas wait for each other, and register as etcd does', async () => {
@@ -87,7 +93,7 @@ test('a replica waits for the service and for the size, and logs each reason onc
   await clock.run(10_000);
   await service.put(SIZE, '1');
   expect(await all(started)).toEqual(['a']);
-  expect(reasons).toEqual([{ reason: 'connection refused' }, { reason: `${SIZE} is not set` }]);
+  expect(reasons).toEqual([{ reason: '0: connection refused' }, { reason: `${SIZE} is not set` }]);
 });
 
 test.each(['0', 'three', '257'])('the size %s is refused', async (size) => {
@@ -126,13 +132,8 @@ test('the service cannot send a replica to other hosts without a proof of member
 });
 
 test('a replica with data, or with a quarantined directory, does not need the service', async () => {
-  const { clock, service } = await fixture('2');
+  const { clock, service, host } = await fixture('2');
   await service.put(`${MEMBERS}x`, 'a=http://localhost:2');
-  const random = new SimRandom(1);
-  const disk = new MemoryDisk({ random });
-  await disk.makeDir('data');
-  const net = new MemoryNet({ clock, random }).machine('localhost');
-  const host = { clock, random, disk, net, names: new MemoryNames() };
   // Its slot is not the number in its name, because the other name has none.
   const settings = settingsOf('ip-10-0-0-7', 1);
   const identified = identify(settings, host, silent, null, service);
@@ -141,8 +142,21 @@ test('a replica with data, or with a quarantined directory, does not need the se
 
   service.requests = 0;
   expect((await clock.wait(identified(membership, logId(1, incarnation)), 1_000)).self).toEqual(self);
-  await quarantineDataDir(disk, 'data', ['http://localhost:2']);
+  await quarantineDataDir(host.disk, 'data', ['http://localhost:2']);
   void identify({ ...settings, joining: true }, host, silent, null, service)(null, null);
   await clock.run(5_000);
   expect(service.requests).toBe(0);
+});
+
+test('the failure of each endpoint is logged once, until the service has answered', async () => {
+  const { clock, service, reasons, start } = await fixture(null);
+  service.endpoints = 2;
+  void start('a', 1);
+  for (const reachable of [false, true, false]) {
+    await clock.run(10_000);
+    service.reachable = reachable;
+  }
+  await clock.run(10_000);
+  // The size is missing, two endpoints fail, and the same again.
+  expect(reasons).toHaveLength(6);
 });

@@ -32,7 +32,7 @@ export interface DiscoveryService {
 type Decision =
   | { readonly type: 'start'; readonly members: readonly InitialMember[] }
   | { readonly type: 'register' }
-  | { readonly type: 'wait'; readonly reason: string };
+  | { readonly type: 'wait' | 'failed'; readonly reason: string };
 
 const prefixOf = ({ discoveryToken }: Settings): string => `/_etcd/registry/${discoveryToken}`;
 const keyOf = (settings: Settings, id: bigint): string => `${prefixOf(settings)}/members/${id.toString(16)}`;
@@ -56,8 +56,10 @@ export async function withRegisteredCluster(
 ): Promise<Settings> {
   const own = settings.initialCluster[0]!;
   const prefix = prefixOf(settings);
-  const failed = (error: unknown): Decision => ({ type: 'wait', reason: (error as Error).message });
-  let loggedReason = '';
+  const failed = (error: unknown): Decision => ({ type: 'failed', reason: (error as Error).message });
+  // Endpoints that fail take turns, so the last reason alone would not keep them from being logged for ever.
+  const logged = new Set<string>();
+  let lastType: Decision['type'] = 'wait';
   try {
     for (;;) {
       // One request, so that size and members are of the same moment. "0" follows "/".
@@ -78,9 +80,11 @@ export async function withRegisteredCluster(
         );
         return withInitialCluster(settings, initialCluster);
       }
-      if (next.type === 'wait' && next.reason !== loggedReason) {
+      if (next.type !== lastType) logged.clear();
+      lastType = next.type;
+      if (next.type !== 'register' && !logged.has(next.reason)) {
         log.warn('initial cluster not found at the discovery service yet; retrying', { reason: next.reason });
-        loggedReason = next.reason;
+        logged.add(next.reason);
       }
       await new Promise<void>((resolve) => clock.after(limits.join_retry_ms, resolve));
     }
