@@ -92,6 +92,11 @@ export function settingsFrom(given: ReadonlyMap<string, string>): Settings {
     services.length === 0 &&
     discoveryUrls.length === 0 &&
     !values.stridedRevisions;
+  const bootstrap = services.length > 0 && !joining;
+  const numbered = ordinalOf(name) !== null;
+  // A restart does not discover the other names, so only a slot that does not depend on them counts as given.
+  const slotGiven =
+    requestedSlot !== null || (registers || bootstrap ? slotBase > 0 && numbered : slotBase > 0 || numbered);
 
   return {
     ...values,
@@ -99,12 +104,9 @@ export function settingsFrom(given: ReadonlyMap<string, string>): Settings {
     initialClusterToken,
     dataDir,
     quotaBytes: values.quotaBytes || limits.quota_bytes,
-    discovery: { urls: discoveryUrls, services, bootstrap: services.length > 0 && !joining },
+    discovery: { urls: discoveryUrls, services, bootstrap },
     joining,
-    // Whether the number in a name is the slot depends on the other names, which a restart does not look up.
-    slotGiven:
-      requestedSlot !== null ||
-      (!registers && ((slotBase > 0 && (services.length === 0 || joining)) || ordinalOf(name) !== null)),
+    slotGiven,
     sequentialRevisions,
     autoCompaction: autoCompaction(values, sequentialRevisions),
     clientTls,

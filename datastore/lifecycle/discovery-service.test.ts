@@ -160,3 +160,8 @@ test('the failure of each endpoint is logged once, until the service has answere
   // The size is missing, two endpoints fail, and the same again.
   expect(reasons).toHaveLength(6);
 });
+
+test('a replica that joins asks for the slot that --slot-base and the number in its name give', () => {
+  const settings = settingsOf('paris-1', 1, { 'slot-base': '64', 'initial-cluster-state': 'existing' });
+  expect(settings).toMatchObject({ slot: 65, slotGiven: true });
+});

@@ -4,7 +4,7 @@
  * that admits the replica.
  */
 import { limits } from '../base/limits.ts';
-import { memberId } from '../config/cluster.ts';
+import { memberId, ordinalOf } from '../config/cluster.ts';
 import { ConfigError } from '../config/errors.ts';
 import { withInitialCluster } from '../config/settings.ts';
 import type { Settings } from '../config/settings.ts';
@@ -212,8 +212,13 @@ async function withDiscoveredCluster(
           `--name must be ${own.name}: the SRV records give this name to ${own.url}, and all replicas ` +
             'must use the same names',
         );
-      if (own !== undefined)
-        return withInitialCluster(settings, members.map(({ name, url }) => `${name}=${url}`).join(','));
+      if (own !== undefined) {
+        // A replica that joins again after a quarantine must arrive at the slot of its first start.
+        const text = members.map(({ name, url }) => `${name}=${url}`).join(',');
+        const found = withInitialCluster({ ...settings, joining: false }, text);
+        const slotGiven = found.slotGiven || found.slot === ordinalOf(found.name);
+        return { ...found, joining: settings.joining, slotGiven };
+      }
       reason =
         `the SRV records list ${members.map(({ url }) => url).join(', ')}, but not this replica ` +
         `(--initial-advertise-peer-urls=${ownUrls.join(',')})`;
