@@ -1,7 +1,9 @@
 import { expect, test } from '@jest/globals';
 import { settingsFrom } from '../config/settings.ts';
 import { silent } from '../host/log.ts';
+import { DamagedError } from '../journal/errors.ts';
 import { logId } from '../replica/types.ts';
+import { DamagedStoreError } from '../store/open-store.ts';
 import { MemoryDisk } from '../testing/memory-disk.ts';
 import { MemoryNames } from '../testing/memory-names.ts';
 import { MemoryNet } from '../testing/memory-net.ts';
@@ -11,6 +13,7 @@ import { withRegisteredCluster } from './discovery-service.ts';
 import type { DiscoveryEntry, DiscoveryService } from './discovery-service.ts';
 import { identify } from './identity.ts';
 import { quarantineDataDir } from './quarantine.ts';
+import { recoverFromPeers } from './recover-from-peers.ts';
 
 const SIZE = '/_etcd/registry/t/_config/size';
 const MEMBERS = '/_etcd/registry/t/members/';
@@ -159,6 +162,17 @@ test('the failure of each endpoint is logged once, until the service has answere
   await clock.run(10_000);
   // The size is missing, two endpoints fail, and the same again.
   expect(reasons).toHaveLength(6);
+});
+
+test('a replica whose directory is too damaged to name its peers finds them at the service', async () => {
+  const { clock, service, host } = await fixture('2');
+  await service.put(`${MEMBERS}x`, 'b=http://localhost:2');
+  let asked = false;
+  await host.net.listen('http://localhost:2', () => (asked = true));
+  const damage = new DamagedStoreError(new DamagedError('journal', 0, 'wrong checksum'), null);
+  recoverFromPeers(settingsOf('a', 1), host, silent, damage, null, service).catch(() => {});
+  await clock.run(1_000);
+  expect(asked).toBe(true);
 });
 
 test('a replica that joins asks for the slot that --slot-base and the number in its name give', () => {

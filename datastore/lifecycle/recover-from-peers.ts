@@ -11,6 +11,8 @@ import type { Discovery, SeedAddress } from '../discovery/discovery.ts';
 import type { Host } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
 import type { DamagedStoreError } from '../store/open-store.ts';
+import { withRegisteredCluster } from './discovery-service.ts';
+import type { DiscoveryService } from './discovery-service.ts';
 import { StaleDataError } from './errors.ts';
 import { forgetRequestedIncarnation, joinCluster } from './join-cluster.ts';
 import { formerPeerURLs } from './quarantine.ts';
@@ -25,8 +27,13 @@ export async function recoverFromPeers(
   log: Logger,
   damage: DamagedStoreError,
   discovery: Discovery | null,
+  service: DiscoveryService | null = null,
 ): Promise<never> {
-  const urls = await otherPeers(settings, host, damage);
+  let urls = await otherPeers(settings, host, damage);
+  if (urls.length === 0 && service !== null && damage.membership === null) {
+    const registered = await withRegisteredCluster({ ...settings, joining: true }, service, host.clock, log);
+    urls = await otherPeers(registered, host, damage);
+  }
   if (urls.length === 0 && (discovery === null || damage.membership !== null)) {
     log.error('data directory is damaged, and no other replica holds its data', { file: damage.file });
     throw damage;

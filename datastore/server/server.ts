@@ -139,7 +139,7 @@ async function start(
   ).catch((error: unknown) => {
     if (!(error instanceof DamagedStoreError)) throw error;
     if (!settings.recoverFromPeers) throw withoutRecovery(error);
-    return recoverFromPeers(settings, host, log, error, discovery);
+    return recoverFromPeers(settings, host, log, error, discovery, settings.discoveryService);
   });
   openedStore = store;
   services.add(store);
