@@ -122,3 +122,15 @@ test('the pod mounts the directories of secrets', () => {
   const paths = spec.volumes.map((volume) => (volume as { hostPath: { path: string } }).hostPath.path);
   expect(paths).toEqual(expect.arrayContaining(['/etc/admin', '/etc/peers']));
 });
+
+test('the certificates for the discovery service are mounted', () => {
+  const service = ['token=t', 'endpoints=a:1', 'cacert=/a/ca', 'cert=/b/cert', 'key=/c/key'];
+  const { spec } = pod(
+    '--image',
+    'i',
+    '--',
+    '--data-dir=/d',
+    ...service.map((flag) => `--discovery-${flag}`),
+  );
+  expect(spec.volumes).toMatchObject(['/d', '/a', '/b', '/c'].map((path) => ({ hostPath: { path } })));
+});

@@ -60,10 +60,12 @@ function absolute(path: string, subject: string): string {
 }
 
 /** The directories of all files with certificates and secrets. */
-function certificateDirectories({ clientTls, peerTls, adminTokenFile, peerSecretFile }: Settings): string[] {
+function certificateDirectories(settings: Settings): string[] {
+  const { clientTls, peerTls, adminTokenFile, peerSecretFile } = settings;
   const certificates = [clientTls, peerTls].flatMap((tls) =>
     tls === undefined ? [] : [tls.certFile, tls.keyFile, tls.trustedCaFile],
   );
+  certificates.push(settings.discoveryCaFile, settings.discoveryCertFile, settings.discoveryKeyFile);
   const directories = (files: readonly string[], subject: string): string[] =>
     files.filter((path) => path !== '').map((path) => dirname(absolute(path, subject)));
   return [
