@@ -6,7 +6,8 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { get } from 'node:http';
 import { tmpdir } from 'node:os';
 import type { IncomingMessage } from 'node:http';
-import { Agent } from 'node:https';
+import { Agent, get as getTls } from 'node:https';
+import { connect as connectTls } from 'node:tls';
 import type { TLSSocket } from 'node:tls';
 import { afterEach, describe, expect, test } from '@jest/globals';
 import { WebSocket } from 'ws';
@@ -308,6 +309,22 @@ describe('TLS', () => {
       expect((response!.socket as TLSSocket).isSessionReused()).toBe(resumed);
       socket.terminate();
     }
+  });
+
+  test('a peer cannot renegotiate, which would replace the certificate that was verified', async () => {
+    const { url } = await pair(secure({ ...trusted, requireClientCert: true }), secure(trusted), 'https');
+    const port = Number(new URL(url).port);
+    const socket = connectTls({ ...trusted, host: '127.0.0.1', port, maxVersion: 'TLSv1.2' }).resume();
+    stops.push(() => socket.destroy());
+    await once(socket, 'secureConnect');
+    const outcome = await new Promise((resolve) => socket.on('error', resolve).renegotiate({}, resolve));
+    expect(outcome).toMatchObject({ code: 'ERR_SSL_NO_RENEGOTIATION' });
+  });
+
+  test('an ordinary HTTP request without a certificate is rejected and disconnected', async () => {
+    const { url } = await pair(secure({ ...trusted, requireClientCert: true }), secure(trusted), 'https');
+    const response = await new Promise<IncomingMessage>((resolve) => getTls(url, { ca: authority }, resolve));
+    expect(response.resume()).toMatchObject({ statusCode: 495, headers: { connection: 'close' } });
   });
 
   test('with requireClientCert, links know whom the certificate of the other side names', async () => {

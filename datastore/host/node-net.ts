@@ -1,3 +1,4 @@
+import { constants } from 'node:crypto';
 import { createServer } from 'node:http';
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import { createServer as createTlsServer } from 'node:https';
@@ -153,10 +154,15 @@ export function nodeNetwork(options: NodeNetworkOptions): NodeNetwork {
 
     async listen(url, onLink) {
       const { host, port, secure, socketPath } = parsePeerUrl(url);
-      const server = secure ? createTlsServer(serverMaterial(tls), refuse) : createServer(refuse);
-      const { requireClientCert } = tls;
-      /** Connections whose certificate is not accepted, with the error of its verification, if any. */
-      const rejected = new WeakMap<Socket, string | null>();
+      /** TLS connections that have passed the checks. Node itself rejects none: see `serverMaterial`. */
+      const accepted = new WeakSet<Socket>();
+      const errors = new WeakMap<Socket, string>();
+      const isAccepted = (socket: Socket): boolean => !secure || accepted.has(socket);
+      const onRequest = ({ socket }: IncomingMessage, response: ServerResponse): void => {
+        if (isAccepted(socket)) refuse(response);
+        else response.writeHead(BAD_CERTIFICATE, 'Bad Certificate', { connection: 'close' }).end();
+      };
+      const server = secure ? createTlsServer(serverMaterial(tls), onRequest) : createServer(onRequest);
       if (secure) {
         secured.add(server as TlsServer);
         // Before Node's own listener closes the socket, which then has no address.
@@ -164,9 +170,11 @@ export function nodeNetwork(options: NodeNetworkOptions): NodeNetwork {
           tls.onFailure?.(error, socket),
         );
         server.prependListener('secureConnection', (socket: TLSSocket) => {
-          const error = requireClientCert === true ? verificationErrorOf(socket) : null;
-          if (error !== null) tls.onFailure?.(new Error(error), socket);
-          if (error !== null || tls.accepts?.(socket) === false) rejected.set(socket, error);
+          const error = tls.requireClientCert === true ? verificationErrorOf(socket) : null;
+          if (error !== null) {
+            errors.set(socket, error);
+            tls.onFailure?.(new Error(error), socket);
+          } else if (tls.accepts?.(socket) !== false) accepted.add(socket);
         });
       }
       const unproven = new UnprovenSockets(options.clock);
@@ -179,8 +187,7 @@ export function nodeNetwork(options: NodeNetworkOptions): NodeNetwork {
         clientTracking: true,
       });
       server.on('upgrade', (request: IncomingMessage, socket: Socket, head: Buffer) => {
-        const error = rejected.get(socket);
-        if (error !== undefined) return rejectCertificate(socket, error);
+        if (!isAccepted(socket)) return rejectCertificate(socket, errors.get(socket) ?? null);
         sockets.handleUpgrade(request, socket, head, (webSocket) => {
           const link = new NodeLink(webSocket, {
             socket,
@@ -264,6 +271,8 @@ const serverMaterial = (tls: TlsMaterial) => ({
   requestCert: tls.requireClientCert ?? false,
   // Node would close the connection without a word. `listen` rejects it, and says why.
   rejectUnauthorized: false,
+  // A second handshake could bring a forged certificate, and Node would leave the socket `authorized`.
+  secureOptions: constants.SSL_OP_NO_RENEGOTIATION,
 });
 
 /** Why the certificate of a peer that has connected is not valid; null if it is. */
@@ -296,7 +305,7 @@ function rejectCertificate(socket: Socket, error: string | null): void {
 }
 
 /** Answers an ordinary HTTP request on the peer port. */
-function refuse(_request: IncomingMessage, response: ServerResponse): void {
+function refuse(response: ServerResponse): void {
   response
     .writeHead(426, { 'content-type': 'text/plain', upgrade: 'websocket' })
     .end('this port accepts only EdgeStore peers (WebSocket)\n');
