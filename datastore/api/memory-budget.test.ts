@@ -51,7 +51,7 @@ test.each(['it has read', 'others have left', 'it is gone'])('a client stops wai
   client.add(300);
   client.addUnread(100);
   let calls = 0;
-  client.onRelief(() => calls++);
+  client.onRelief({}, () => calls++);
   client.addUnread(-1);
   turn();
   expect(calls).toBe(0);

@@ -30,8 +30,8 @@ export class MemoryBudget {
   readonly #log: Pick<Logger, 'warn'>;
   readonly #clock: Pick<Clock, 'soon'>;
   readonly #hosts = new Map<string, ClientHost>();
-  /** Callbacks of the clients that wait until they are no longer congested. */
-  readonly #waiting = new Map<ClientMemory, (() => void)[]>();
+  /** Callbacks that wait until their client is no longer congested, by call. */
+  readonly #waiting = new Map<ClientMemory, Map<object, (() => void)[]>>();
   #usedBytes = 0;
   #reported = false;
   #willDisconnect = false;
@@ -74,9 +74,18 @@ export class MemoryBudget {
     else if (this.#usedBytes > this.limitBytes) this.#exceeded();
   }
 
-  wait(client: ClientMemory, fn: () => void): void {
-    if (!client.congested) this.#clock.soon(fn);
-    else if (this.#waiting.get(client)?.push(fn) === undefined) this.#waiting.set(client, [fn]);
+  wait(client: ClientMemory, call: object, fn: () => void): void {
+    if (!client.congested) return this.#clock.soon(fn);
+    const calls = this.#waiting.get(client) ?? new Map<object, (() => void)[]>();
+    this.#waiting.set(client, calls);
+    if (calls.get(call)?.push(fn) === undefined) calls.set(call, [fn]);
+  }
+
+  stopWaiting(client: ClientMemory, call: object): void {
+    const calls = this.#waiting.get(client);
+    if (calls === undefined) return;
+    for (const fn of calls.get(call) ?? []) this.#clock.soon(fn);
+    calls.delete(call);
   }
 
   forget(client: ClientMemory): void {
@@ -96,7 +105,7 @@ export class MemoryBudget {
   }
 
   #wake(client: ClientMemory): void {
-    for (const fn of this.#waiting.get(client) ?? []) this.#clock.soon(fn);
+    for (const call of this.#waiting.get(client)?.keys() ?? []) this.stopWaiting(client, call);
     this.#waiting.delete(client);
   }
 
@@ -183,9 +192,14 @@ export class ClientMemory {
     return this.#unreadBytes > 0 && this.full;
   }
 
-  /** Calls `fn` in a later turn, after the congestion has ended. */
-  onRelief(fn: () => void): void {
-    this.#budget.wait(this, fn);
+  /** Calls `fn` in a later turn, after the congestion or the call has ended. */
+  onRelief(call: object, fn: () => void): void {
+    this.#budget.wait(this, call, fn);
+  }
+
+  /** The call has ended. A congestion can last for ever, and must not keep the call in memory. */
+  stopWaiting(call: object): void {
+    this.#budget.stopWaiting(this, call);
   }
 
   /** @param bytes negative: they are free again */

@@ -8,6 +8,7 @@ import { LeaderRequest } from './generated/v3electionpb/v3election.ts';
 import { Flag, FrameType, preface } from './http2/constants.ts';
 import { uint32 } from './http2/frame-payloads.ts';
 import { encodeHeaders } from './http2/hpack.ts';
+import { MemoryBudget } from './memory-budget.ts';
 import { putRequest } from './services/internal-requests.ts';
 import { frameBytes, setting } from './testing/frames.ts';
 import { Harness, until } from './testing/harness.ts';
@@ -86,4 +87,39 @@ test('an observer of an election that does not read gets the values later', asyn
   await until(() => create.mock.calls.length > 0);
   // The first value has revision 2.
   expect(create.mock.calls).toMatchObject([[{ startRevision: 2 + sent + 1 }]]);
+});
+
+const allKeys = pb.RangeRequest.encode(
+  pb.RangeRequest.fromPartial({ key: Buffer.from([0]), range_end: Buffer.from([0]) }),
+).finish();
+
+test('the keys that a RangeStream has yet to send count until it ends', async () => {
+  const { port, backend, server } = (h = await Harness.start());
+  for (let i = 0; i < 1_000; i++) await backend.kv.put(putRequest(`k${i}`, Buffer.from('v'), 0n));
+  open(port, '/etcdserverpb.KV/RangeStream', allKeys, 1);
+  await until(() => server.memoryBytes > 0);
+  expect(server.memoryBytes).toBeGreaterThan(8_000);
+  socket.write(frameBytes(FrameType.RST_STREAM, 0, 1, uint32(8)));
+  await until(() => server.memoryBytes === 0);
+});
+
+test('a call that is canceled while it waits for memory is not kept', async () => {
+  const { port, backend, server } = (h = await Harness.start({ memoryBytes: 300_000 }));
+  const request_union = { $case: 'create_request', value: { key: Buffer.from('k') } } as const;
+  const request = pb.WatchRequest.encode(pb.WatchRequest.fromPartial({ request_union })).finish();
+  open(port, '/etcdserverpb.Watch/Watch', request, 5);
+  await until(() => backend.streams.size === 5 && server.memoryBytes >= 5 * 512);
+  const { output } = [...backend.streams][0]!;
+  await backend.kv.put(putRequest('k', value, 0n));
+  await until(() => server.memoryBytes > 500_000);
+  socket.resume();
+  for (const stream of [0, 1]) socket.write(frameBytes(FrameType.WINDOW_UPDATE, 0, stream, uint32(2 ** 30)));
+  const wait = jest.spyOn(MemoryBudget.prototype, 'wait');
+  const released = jest.fn();
+  output.onDrain(released);
+  await until(() => wait.mock.calls.length > 0);
+  wait.mockRestore();
+  socket.write(frameBytes(FrameType.RST_STREAM, 0, 1, uint32(8)));
+  await until(() => released.mock.calls.length > 0);
+  expect(server.memoryBytes).toBeGreaterThan(300_000);
 });

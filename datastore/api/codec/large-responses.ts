@@ -19,7 +19,7 @@ const partBytes = 65_536;
 /** Values of this size and above are not copied. */
 const referenceBytes = 16_384;
 /** Memory that one key of a result takes. */
-const keyOverheadBytes = 8;
+export const keyOverheadBytes = 8;
 
 const w = new ProtobufWriter();
 

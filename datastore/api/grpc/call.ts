@@ -289,6 +289,7 @@ export class GrpcCall implements StreamCall, StreamHandler {
     this.#status = status;
     this.#deadline?.cancel();
     if (this.#heldBytes > 0) this.#countHeldBytes();
+    this.memory.stopWaiting(this);
     this.#env.ended(this, status, (this.#env.monotonicMs() - this.#startMs) / 1_000);
     const callbacks = this.#onEnded;
     this.#onEnded = null;

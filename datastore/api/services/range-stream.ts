@@ -1,7 +1,7 @@
 /**
  * RangeStream (etcd 3.7): sends a range in chunks, all at the same revision. Only the last chunk has header,
  * more and count. The next chunk is encoded after the client has received the previous one, so a slow client
- * costs the memory of one chunk.
+ * costs the memory of one chunk, and of the list of keys.
  *
  * If the range is sorted by something other than the key, etcd sorts each chunk separately and continues
  * after its last key, so from the second chunk on it omits keys or repeats them. Here the whole range is
@@ -13,6 +13,7 @@ import type { RangeRequest, Recheck } from '../../txn/types.ts';
 import type { ServiceContext } from '../context.ts';
 import { valueLengthOf } from '../../keyspace/version.ts';
 import { encodeRangeChunk } from '../codec/kv-responses.ts';
+import { keyOverheadBytes } from '../codec/large-responses.ts';
 import type { StreamCall } from '../grpc/types.ts';
 import { onRoom } from './backpressure.ts';
 
@@ -43,6 +44,9 @@ export async function streamRange(
   // `keysOnly` comes from the result: it can differ from the request, because sorting by value needs the
   // values.
   const { revision, more, count, kvs, keysOnly } = await kv.read(request, recheck);
+  const heldBytes = keyOverheadBytes * kvs.length;
+  call.memory.add(heldBytes);
+  call.onEnded(() => call.memory.add(-heldBytes));
   let sent = 0;
   let chunkKeys = firstChunkKeys;
   const later = (): false => {
