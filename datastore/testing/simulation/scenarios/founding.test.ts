@@ -1,0 +1,45 @@
+/** Founding members that restart before the cluster exists. Their disks are verified (protocol rule 13). */
+import { expect, test } from '@jest/globals';
+import { ScriptedCluster } from './scripted-cluster.ts';
+
+/** Each of the first `early` members runs alone for a moment. Then these are started again. */
+async function restartedFounders(replicas: number, early: number) {
+  const late = Array.from({ length: replicas }, (_, index) => index);
+  const cluster = await ScriptedCluster.start({ replicas, late });
+  const logs = [];
+  for (let index = 0; index < early; index++) {
+    cluster.node(index).start();
+    await cluster.advance(1_000);
+    logs.push(cluster.store(index).replica.log);
+    cluster.node(index).kill('process');
+  }
+  for (const node of cluster.nodes.slice(0, early)) node.start();
+  return { cluster, logs };
+}
+
+async function expectFounded(cluster: ScriptedCluster): Promise<void> {
+  await cluster.everywhere(
+    'is not in a configuration with its log',
+    ({ membership, replica }) => membership.number > 0 && membership.ownMember?.log === replica.log,
+  );
+  await cluster.synchronize();
+}
+
+test('two members that have both restarted found a cluster, and keep their logs', async () => {
+  const { cluster, logs } = await restartedFounders(2, 2);
+  await expectFounded(cluster);
+  expect([cluster.store(0).replica.log, cluster.store(1).replica.log]).toEqual(logs);
+});
+
+test('five members that have all restarted found a cluster', async () => {
+  await expectFounded((await restartedFounders(5, 5)).cluster);
+});
+
+test('two of three members that have restarted serve before the third has started', async () => {
+  const { cluster } = await restartedFounders(3, 2);
+  await cluster.everywhere('', () => true, cluster.nodes.slice(0, 2));
+  await cluster.write(0, 'key', 'acknowledged');
+  cluster.node(2).start();
+  await expectFounded(cluster);
+  cluster.expectEverywhere('key', 'acknowledged');
+});
