@@ -21,7 +21,7 @@ const SMALL_BYTES = 65_536;
  * the same filters get the same arrays, so that the api can encode an event once for all of them.
  * @param revision the last revision that the changes cover
  * @param messageBytes maximum size of a message, as `eventBatches` has it
- * @param sent counts the watchers of all ranges that get these changes
+ * @param visited counts the watchers of all ranges that contain these changes
  */
 export function* deliver(
   range: WatchedRange,
@@ -29,7 +29,7 @@ export function* deliver(
   revision: number,
   messageBytes: number,
   recipients: Recipients,
-  sent: { watchers: number },
+  visited: { watchers: number },
 ): Generator<undefined, void> {
   const byFilters: (readonly EventBatch[] | undefined)[] = [];
   const first = changes[0];
@@ -40,14 +40,17 @@ export function* deliver(
   for (const watcher of range.watchers) {
     // It has joined since the changes were read.
     if (watcher.next > revision) continue;
-    const batches =
-      watcher.next > first.revision
-        ? eventBatches(changes, watcher, revision, messageBytes)
-        : (byFilters[filtersOf(watcher)] ??= eventBatches(changes, watcher, revision, messageBytes));
-    if (batches.length === 0 || !recipients.admit(watcher)) continue;
-    watcher.next = revision + 1;
-    recipients.send(watcher, batches);
-    if (++sent.watchers % WATCHERS_PER_STEP === 0 || !isSmall) yield;
+    const startsWithin = watcher.next > first.revision;
+    const batches = startsWithin
+      ? eventBatches(changes, watcher, revision, messageBytes)
+      : (byFilters[filtersOf(watcher)] ??= eventBatches(changes, watcher, revision, messageBytes));
+    const receives = batches.length > 0 && recipients.admit(watcher);
+    if (receives) {
+      watcher.next = revision + 1;
+      recipients.send(watcher, batches);
+    }
+    // Watchers that receive nothing count too: their changes may have been filtered one by one.
+    if (++visited.watchers % WATCHERS_PER_STEP === 0 || (!isSmall && (receives || startsWithin))) yield;
   }
 }
 

@@ -89,11 +89,12 @@ export class Hub implements WatchHub, StreamHub, CatchUpHub {
 
   get stats(): WatchHub['stats'] {
     let pendingEvents = 0;
-    for (const stream of this.#streams)
-      if (stream.blocked) pendingEvents += this.#changesSeen - stream.blockedAtChange;
     let slowWatchers = this.#lagging;
-    for (const pass of [this.#shared, ...this.#separate.values()])
-      if (!pass.isPresent) slowWatchers += pass.index.size;
+    for (const stream of this.#streams) {
+      if (stream.blocked) pendingEvents += this.#changesSeen - stream.blockedAtChange;
+      // Counted by stream, because the shared pass may still have watchers of closed ones.
+      if (!this.isPresent(stream)) slowWatchers += stream.active - stream.lagging;
+    }
     return {
       watchers: this.#watchers,
       slowWatchers,

@@ -103,10 +103,43 @@ describe('closed streams that shared a pass', () => {
     expect(closed.messages).toEqual([]);
   });
 
+  test('their watchers do not count as slow', () => {
+    const live = hub.open(new FakeOutput());
+    live.create(watchOf('other'));
+    openAndClose();
+    // So many changes that the passes continue in slices.
+    put(Array<string>(limits.watch_batch_changes + 1).fill('other'));
+    const { watchers, slowWatchers } = hub.stats;
+    live.close();
+    clock.settle();
+    expect([watchers, slowWatchers]).toEqual([COUNT + 1, COUNT + 1]);
+  });
+
   test('their watchers do not pile up if new ones come faster than the slices remove them', () => {
     const additions = jest.spyOn(WatcherIndex.prototype, 'add');
     for (let i = 0; i < 3; i++) openAndClose();
     expect((additions.mock.contexts.at(-1) as WatcherIndex).size).toBe(limits.watch_crowd);
     clock.settle();
   });
+});
+
+test.each(['are closed', 'want no puts'])('watchers that %s end a step like all others', (kind) => {
+  const watch = hub.open(new FakeOutput());
+  // Each of them must filter the changes, because it starts in the middle of them.
+  const request = watchOf('late', {
+    startRevision: history.visibleRevision + 2,
+    noPut: kind !== 'are closed',
+  });
+  for (let i = 0; i < limits.watch_crowd; i++) watch.create(request);
+  if (kind === 'are closed') watch.close();
+  history.write([{ key: 'late' }]);
+  clock.tick = () => 1;
+  const filter = jest.spyOn(Array.prototype, 'filter');
+  put(['late']);
+  const filtered = filter.mock.calls.length;
+  filter.mockRestore();
+  watch.close();
+  clock.settle();
+  expect(filtered).toBeGreaterThan(0);
+  expect(filtered).toBeLessThanOrEqual(16 * (limits.watch_fan_out_ms + 1));
 });

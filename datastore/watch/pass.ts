@@ -179,12 +179,12 @@ export class Pass {
     this.#sending = revision;
     const ranges = this.index.group(changes);
     const bytes = limits.watch_message_bytes;
-    const sent = { watchers: 0 };
+    const visited = { watchers: 0 };
     if (ranges !== null) {
       for (const range of ranges) {
         const own = range.changes!;
         range.changes = null;
-        yield* deliver(range, own, revision, bytes, this.#hub, sent);
+        yield* deliver(range, own, revision, bytes, this.#hub, visited);
       }
     } else {
       // There are very many ranges, and memory for the changes of all of them could be without bound.
@@ -194,7 +194,7 @@ export class Pass {
           if (contains(range, changes[i]!.kv.key)) own.push(changes[i]!);
           if (i % CHANGES_COMPARED_PER_STEP === CHANGES_COMPARED_PER_STEP - 1) yield;
         }
-        if (own.length > 0) yield* deliver(range, own, revision, bytes, this.#hub, sent);
+        if (own.length > 0) yield* deliver(range, own, revision, bytes, this.#hub, visited);
         yield;
       }
     }
