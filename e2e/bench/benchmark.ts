@@ -18,7 +18,7 @@ function operationArgs(measured: BenchCase, total: number): string[] {
   const rate = measured.ratePerSecond === undefined ? [] : ['--rate', String(measured.ratePerSecond)];
   switch (measured.op) {
     case 'put':
-      // With sequential keys, every put creates a key and none overwrites another.
+      // With sequential keys, no put of a run overwrites another. A later run overwrites the same keys.
       return [
         'put',
         '--sequential-keys',

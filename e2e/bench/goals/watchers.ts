@@ -21,7 +21,7 @@ async function becomesTrue(condition: () => boolean): Promise<boolean> {
 /**
  * Adds watchers of one prefix to a new server until there are as many as each of `counts`, which ascend.
  * @returns for each count, the median time in ms from a put until the last watcher has its event; NaN if a
- *   watcher was not created, a put failed, or events were missing or repeated
+ *   watcher was not created, a put failed, or the total number of events was wrong
  */
 export async function timesToAllWatchers(launcher: Launcher, counts: readonly number[]): Promise<number[]> {
   await using dir = TempDir.create('watchers');
