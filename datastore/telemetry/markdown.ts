@@ -25,7 +25,9 @@ etcd work. Metrics of etcd that have no meaning here, such as those of Raft prop
 \`peer\` is the name of another member.
 
 The usual metrics of a Node process are there, too (\`process_*\` and \`nodejs_*\`): CPU, memory, file
-descriptors, garbage collection, and the delay of the event loop (\`nodejs_eventloop_lag_*\`).
+descriptors, garbage collection, and the delay of the event loop (\`nodejs_eventloop_lag_*\`). The delay is
+sampled every 10 ms under load and every 250 ms otherwise, so a single short pause of an idle replica may not
+show.
 
 ${tables.join('\n')}`;
 }

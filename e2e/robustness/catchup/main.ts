@@ -36,7 +36,6 @@ const { values } = parseArgs({
   },
 });
 const phases = new Set(values.only.split(','));
-const TICK_MS = 10;
 /** The longest allowed turn. */
 const HELD_MS = 20;
 /** A deletion of many keys is one transaction, so it needs time in proportion to their number. */
@@ -184,7 +183,7 @@ interface LoopDelay {
 }
 async function loopDelay(replica: Replica): Promise<LoopDelay> {
   const read = await replica.metrics();
-  const ms = (name: string): number => Math.max(0, read(name) * 1000 - TICK_MS);
+  const ms = (name: string): number => read(name) * 1000;
   return { max: ms('nodejs_eventloop_lag_max_seconds'), p99: ms('nodejs_eventloop_lag_p99_seconds') };
 }
 
