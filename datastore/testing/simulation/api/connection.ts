@@ -9,12 +9,15 @@ import { uint32 } from '../../../api/http2/frame-payloads.ts';
 import { encodeHeaders, HpackDecoder } from '../../../api/http2/hpack.ts';
 import { frameBytes, setting } from '../../../api/testing/frames.ts';
 import { Code, EtcdError } from '../../../base/errors.ts';
+import { limits } from '../../../base/limits.ts';
 import type { Clock } from '../../../host/host.ts';
 import { check } from '../checks/violation.ts';
 
 const { Flag, FrameType, frameHeaderBytes } = http2;
 /** So small that many responses have to wait for the client. */
 const STREAM_WINDOW_BYTES = 1_024;
+/** The error of calls whose connection has broken. */
+export const CONNECTION_RESET = 'connection reset';
 
 export interface CallListener {
   message(bytes: Buffer): void;
@@ -30,7 +33,8 @@ export interface OutgoingCall {
 }
 
 export class ClientConnection {
-  readonly #socket: EventEmitter;
+  readonly #clock: Clock;
+  readonly #socket: EventEmitter & { destroyed: boolean };
   readonly #headers = new HpackDecoder(http2.headerListBytesMax);
   readonly #calls = new Map<number, { readonly listener: CallListener; readonly deframer: Deframer }>();
   #received: Buffer = Buffer.alloc(0);
@@ -41,14 +45,17 @@ export class ClientConnection {
    * @param attach passes the server's end of the connection to the server
    */
   constructor(clock: Clock, attach: (socket: Duplex) => void) {
+    this.#clock = clock;
     const ignore = (): void => {};
     const write = (chunk: Buffer): boolean => {
       clock.soon(() => this.#receive(chunk));
       return true;
     };
     const closed = (): void => check(false, () => 'a replica has closed the connection of a correct client');
+    // A few requests of a correct client can exceed a shrunk budget for memory.
+    const destroy = limits.client_memory_bytes < limits.request_bytes ? () => this.#break() : closed;
     this.#socket = Object.assign(new EventEmitter(), {
-      ...{ destroyed: false, writableLength: 0, write, end: closed, destroy: closed },
+      ...{ destroyed: false, writableLength: 0, write, end: closed, destroy },
       ...{ cork: ignore, uncork: ignore, pause: ignore, resume: ignore },
     });
     attach(this.#socket as Duplex);
@@ -57,10 +64,16 @@ export class ClientConnection {
     this.#send(FrameType.WINDOW_UPDATE, 0, 0, uint32(http2.windowBytesMax - http2.defaultWindowBytes));
   }
 
+  /** Whether the replica has disconnected this client. */
+  get broken(): boolean {
+    return this.#socket.destroyed;
+  }
+
   /** @param method such as `KV/Put` */
   open(method: string, listener: CallListener): OutgoingCall {
     const stream = (this.#lastStream += 2);
     this.#calls.set(stream, { listener, deframer: new Deframer(Infinity, false) });
+    if (this.broken) this.#break();
     const headers = encodeHeaders([
       [':method', 'POST'],
       [':scheme', 'http'],
@@ -83,8 +96,20 @@ export class ClientConnection {
     };
   }
 
+  /** The calls fail, whether their requests have been applied or not. */
+  #break(): void {
+    const wasBroken = this.broken;
+    this.#socket.destroyed = true;
+    this.#clock.soon(() => {
+      if (!wasBroken) this.#socket.emit('close');
+      const calls = [...this.#calls.values()];
+      this.#calls.clear();
+      for (const { listener } of calls) listener.end(new EtcdError(Code.UNAVAILABLE, CONNECTION_RESET));
+    });
+  }
+
   #send(type: number, flags: number, stream: number, payload: Buffer): void {
-    this.#socket.emit('data', frameBytes(type, flags, stream, payload));
+    if (!this.broken) this.#socket.emit('data', frameBytes(type, flags, stream, payload));
   }
 
   #receive(chunk: Buffer): void {

@@ -2,6 +2,7 @@
 import { Code, errClientMemory, EtcdError } from '../../../base/errors.ts';
 import { counterLimit } from '../../../replica/commit/counter-limit.ts';
 import type { RangeRequest, RangeResult } from '../../../txn/types.ts';
+import { CONNECTION_RESET } from '../api/connection.ts';
 import { sameVersion } from '../checks/history.ts';
 import { check } from '../checks/violation.ts';
 import { expectWritesOfPeers } from './linearizable.ts';
@@ -82,7 +83,9 @@ function checkRange(
 
 /** Whether the replica has answered the request with an error, and not merely refused to serve it. */
 const isAnswer = (error: unknown): error is EtcdError =>
-  error instanceof EtcdError && error.message !== errClientMemory().message;
+  error instanceof EtcdError &&
+  error.message !== errClientMemory().message &&
+  error.message !== CONNECTION_RESET;
 
 /** Whether a revision is above the speed limit of a replica, which then refuses it without moving. */
 const isTooHigh = ({ store }: RequestTarget, revision: number): boolean =>

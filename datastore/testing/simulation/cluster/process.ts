@@ -30,7 +30,7 @@ export class SimProcess {
   drainController: DrainController | null = null;
   /** null if clients call the store directly. */
   api: ApiServer | null = null;
-  #endpoint: ClientEndpoint | null = null;
+  #connection: ClientConnection | null = null;
   readonly state: ServingState;
   /** Whether it has been killed, or has ended by itself. */
   dead = false;
@@ -58,10 +58,10 @@ export class SimProcess {
   /** Where clients send their requests while it serves. */
   get endpoint(): ClientEndpoint {
     const { api, clock, store } = this;
-    return (this.#endpoint ??=
-      api === null
-        ? storeEndpoint(store!)
-        : grpcEndpoint(new ClientConnection(clock, (socket) => api.attach(socket))));
+    if (api === null) return storeEndpoint(store!);
+    if (this.#connection === null || this.#connection.broken)
+      this.#connection = new ClientConnection(clock, (socket) => api.attach(socket));
+    return grpcEndpoint(this.#connection);
   }
 
   /** Opens the store. Rejects with the error that would end the program. */
