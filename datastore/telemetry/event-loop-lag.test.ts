@@ -1,5 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import { Registry } from 'prom-client';
+import { sampleEventLoopLag } from '../host/event-loop-lag.ts';
 import { provideEventLoopLag } from './event-loop-lag.ts';
 
 function measuredLoop() {
@@ -7,11 +8,12 @@ function measuredLoop() {
   let nowMs = 0;
   let activeMs = 0;
   let timer = { delayMs: 0, fire: () => {} };
-  provideEventLoopLag(registry, {
+  const samples = sampleEventLoopLag({
     nowMs: () => nowMs,
     activeMs: () => activeMs,
     after: (delayMs, fire) => (timer = { delayMs, fire }),
   });
+  provideEventLoopLag(registry, samples);
   return {
     /** Fires the timer after the loop has worked for `workMs`. @returns the delay of the next one */
     sample(workMs: number): number {

@@ -1,47 +1,10 @@
-/**
- * The metrics `nodejs_eventloop_lag_*`: how late a timer fires. prom-client's own timer wakes the process a
- * hundred times a second, which is half of the work of an idle replica. This one does so only under load.
- */
-import { createHistogram } from 'node:perf_hooks';
+/** The metrics `nodejs_eventloop_lag_*`. They cover the time since the last scrape. */
 import { Gauge } from 'prom-client';
 import type { Registry } from 'prom-client';
+import { sampleEventLoopLag } from '../host/event-loop-lag.ts';
 
-const BUSY_INTERVAL_MS = 10;
-const IDLE_INTERVAL_MS = 250;
-/** The event loop is busy if it has worked for this part of the time since the last sample. */
-const BUSY_UTILIZATION = 0.1;
-
-/** What is measured. */
-export interface EventLoop {
-  /** Monotonic. */
-  nowMs(): number;
-  /** How long it has worked since the process started. */
-  activeMs(): number;
-  after(delayMs: number, fn: () => void): void;
-}
-
-export const processEventLoop: EventLoop = {
-  nowMs: () => performance.now(),
-  activeMs: () => performance.eventLoopUtilization().active,
-  after: (delayMs, fn) => void setTimeout(fn, delayMs).unref(),
-};
-
-/** Replaces prom-client's statistics of the lag in `registry`. They cover the time since the last scrape. */
-export function provideEventLoopLag(registry: Registry, loop: EventLoop): void {
-  const microseconds = createHistogram();
-  const sampleAfter = (intervalMs: number): void => {
-    const fromMs = loop.nowMs();
-    const activeMs = loop.activeMs();
-    loop.after(intervalMs, () => {
-      const elapsedMs = loop.nowMs() - fromMs;
-      // A histogram cannot record 0.
-      microseconds.record(Math.max(1, Math.round((elapsedMs - intervalMs) * 1_000)));
-      const busy = loop.activeMs() - activeMs >= elapsedMs * BUSY_UTILIZATION;
-      sampleAfter(busy ? BUSY_INTERVAL_MS : IDLE_INTERVAL_MS);
-    });
-  };
-  sampleAfter(IDLE_INTERVAL_MS);
-
+/** Replaces prom-client's metrics of the same names in `registry`. */
+export function provideEventLoopLag(registry: Registry, microseconds = sampleEventLoopLag()): void {
   const statistics = Object.entries({
     min: () => microseconds.min,
     max: () => microseconds.max,

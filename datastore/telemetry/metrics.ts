@@ -6,7 +6,7 @@ import { Registry, collectDefaultMetrics } from 'prom-client';
 import type { Metric } from 'prom-client';
 import { metricDefinitions } from './definitions.ts';
 import type { MetricDefinition, MetricName } from './definitions.ts';
-import { processEventLoop, provideEventLoopLag } from './event-loop-lag.ts';
+import { provideEventLoopLag } from './event-loop-lag.ts';
 
 /** Label values, in the order of the definition's labels, and the value of the series. */
 export type MetricSample = readonly [labels: readonly string[], value: number];
@@ -89,7 +89,7 @@ export class MetricRegistry {
       processRegistry = new Registry();
       // prom-client's timer for the lag cannot be turned off, only made slow.
       collectDefaultMetrics({ register: processRegistry, eventLoopMonitoringPrecision: 3_600_000 });
-      provideEventLoopLag(processRegistry, processEventLoop);
+      provideEventLoopLag(processRegistry);
     }
     for (const { name } of processRegistry.getMetricsAsArray())
       this.#registry.registerMetric(processRegistry.getSingleMetric(name)!);
