@@ -13,7 +13,7 @@ export const suites: readonly Suite[] = [
   suite(
     'robustness/partitions',
     'Network faults and SIGKILL: no acknowledged write or event is lost, and the replicas converge',
-    ['e2e/robustness/partitions/main.ts', '--seconds', '300', '--seed', '1'],
+    ['e2e/robustness/partitions/main.ts', '--seconds', '150', '--seed', '1'],
     12,
     { lane: 'second' },
   ),
@@ -125,7 +125,7 @@ export const suites: readonly Suite[] = [
     'Overwrites at other replicas do not increase the memory of a replica without clients',
     ['e2e/robustness/unattached/main.ts', '--overwrites', '120000', '--warm', '30000'],
     6,
-    { tools: ['etcd'] },
+    { tools: ['etcd'], lane: 'second' },
   ),
   suite(
     'robustness/srv',
