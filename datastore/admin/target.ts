@@ -35,8 +35,8 @@ export const adminTokenFlag = {
     type: 'string',
     value: 'FILE',
     help: `
-      File with the token of the admin API, as given to the replica. Needed only without a client certificate
-      and from another machine. Default: $EDGESTORE_ADMIN_TOKEN_FILE.`,
+      File with the token of the admin API, as given to the replica. Needed from another machine, unless the
+      replica accepts a client certificate instead. Default: $EDGESTORE_ADMIN_TOKEN_FILE.`,
   },
 } as const satisfies Record<string, CommandFlag>;
 

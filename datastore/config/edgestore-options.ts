@@ -57,7 +57,8 @@ export const edgestoreOptions = {
       default: '',
       help: `
         Path to a file with a token that permits the use of the admin API. Without it, a client needs a
-        certificate signed by --trusted-ca-file or a connection from 127.0.0.1.`,
+        certificate signed by --trusted-ca-file or a connection from 127.0.0.1. With it, a certificate does
+        not suffice on --listen-admin-urls.`,
     },
   }),
 

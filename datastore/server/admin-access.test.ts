@@ -108,6 +108,18 @@ test('with admin URLs, the client URLs serve changes only to this machine', asyn
   expect(await respond(restricted('admin'), JSON_TYPE, REMOTE)).toBe(401);
 });
 
+test('where there is a token, a client certificate does not suffice on the admin URLs', async () => {
+  const certified = { ...REMOTE, authorized: true };
+  const token = { ...JSON_TYPE, authorization: 'Bearer the-token' };
+  expect(await respond(restricted('admin'), JSON_TYPE, certified)).toBe(401);
+  expect(await respond(restricted('admin'), token, certified)).toBe(200);
+  expect(await respond(restricted('admin'), LOCAL_HOST, LOCAL)).toBe(200);
+  const withoutToken = new AdminAccess({ readToken: null, clock: nodeClock, log: silent });
+  expect(await respond((handler) => withoutToken.restricted(handler, 'admin'), JSON_TYPE, certified)).toBe(
+    200,
+  );
+});
+
 let dir = '';
 let listener: ApiListener | null = null;
 afterEach(async () => {

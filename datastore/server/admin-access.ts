@@ -73,17 +73,22 @@ export class AdminAccess {
     };
   }
 
-  /** A handler for requests that need a client certificate, the admin token or a local connection. */
+  /**
+   * A handler for requests that need a client certificate, the admin token or a local connection. Where the
+   * admin API has both URLs and a token of its own, the certificates of the data's clients do not count.
+   */
   restricted(handler: HttpHandler, listener: AdminListener): HttpHandler {
+    const takesCertificates =
+      listener === 'client' || (listener === 'admin' && this.#options.readToken === null);
     const withToken = this.#withToken(
       handler,
-      'the admin API needs a client certificate, the token of --admin-token-file, or a connection ' +
-        'from 127.0.0.1',
+      `the admin API needs ${takesCertificates ? 'a client certificate, ' : ''}the token of ` +
+        '--admin-token-file, or a connection from 127.0.0.1',
     );
     return (request, response, url) => {
       const refusal = refuseWebPage(request);
       if (refusal !== null) return this.#refuse(request, response, url, refusal);
-      if (isLocal(request) || (listener !== 'client-local' && this.#isCertified(request)))
+      if (isLocal(request) || (takesCertificates && this.#isCertified(request)))
         return handler(request, response, url);
       if (listener === 'client-local')
         return this.#refuse(request, response, url, {
