@@ -41,7 +41,7 @@ export interface MaintenanceOperations {
   revision(): number;
   alarms(): readonly Alarm[];
   /** Why the disk takes no writes that add data; null if it does. */
-  diskProblem?(): string | null;
+  diskProblem(): string | null;
   /** Returns the alarm, even if it was active before. */
   activate(alarm: Alarm): Promise<Alarm | null>;
   /** Returns the alarm; null if it was not active. */

@@ -50,7 +50,7 @@ export function probeHandlers(backend: Backend): Map<string, HttpHandler> {
     [
       'disk_space',
       () => {
-        const problem = backend.maintenance.diskProblem?.() ?? null;
+        const problem = backend.maintenance.diskProblem();
         if (problem !== null) throw new Error(problem);
       },
     ],

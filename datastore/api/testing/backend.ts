@@ -158,6 +158,7 @@ export class FakeBackend implements Backend {
   readonly maintenance: MaintenanceOperations = {
     revision: () => this.revision,
     alarms: () => this.alarmList,
+    diskProblem: () => null,
     activate: async (alarm) => {
       this.alarmList.push(alarm);
       return alarm;

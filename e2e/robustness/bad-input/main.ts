@@ -15,6 +15,7 @@ import { edgestoreCluster, edgestoreMain } from '../../support/edgestore.ts';
 import { freePort } from '../../support/ports.ts';
 import { run } from '../../support/process.ts';
 import { TempDir } from '../../support/temp.ts';
+import { until } from '../merge-tables/shared.ts';
 import { Rpc } from '../shared/rpc.ts';
 
 const results: Result[] = [];
@@ -51,6 +52,12 @@ function expectText(text: string, ...parts: (string | RegExp)[]): void {
     if (!(typeof part === 'string' ? text.includes(part) : part.test(text)))
       throw new Error(`expected "${String(part)}" in: ${text.slice(-400)}`);
   }
+}
+
+/** The status and the text of the response. */
+async function probe(endpoint: string, name: 'livez' | 'readyz'): Promise<string> {
+  const response = await fetch(`${endpoint}/${name}?verbose`);
+  return `${response.status} ${await response.text()}`;
 }
 
 async function expectRefused(call: Promise<unknown>, text: string): Promise<void> {
@@ -292,6 +299,9 @@ await check(
         );
       }
       expectText(error?.message ?? 'no error', 'etcdserver: mvcc: database space exceeded');
+      expectText(await probe(member.endpoint, 'readyz'), /^503 /, '[-]disk_space failed: disk is full');
+      // A restart would not help.
+      expectText(await probe(member.endpoint, 'livez'), /^200 /);
       for (const key of held)
         if ((await rpc.range(key, '')).kvs.length !== 1) throw new Error(`${key} is missing`);
       await rpc.delete(held[0]!);
@@ -309,6 +319,10 @@ await check(
           throw new Error('writes are still refused although the disk has free space');
         await sleep(250);
       }
+      await until('the replica is ready again', async () => {
+        expectText(await probe(member.endpoint, 'readyz'), /^200 /, '[+]disk_space ok');
+        return true;
+      });
       await member.kill();
       await member.start();
       const after = new Rpc(member.endpoint);
