@@ -25,7 +25,7 @@ export const encodedHead = (record: LogRecord, write: RecordWrite): EncodedHead 
 });
 
 /** True if the author of `later` had seen `earlier`. */
-const supersedes = (later: LogRecord, earlier: Stamp): boolean =>
+export const supersedes = (later: LogRecord, earlier: Stamp): boolean =>
   later.log === earlier.log ? later.lamport > earlier.lamport : inContext(later.context(), earlier);
 
 /**

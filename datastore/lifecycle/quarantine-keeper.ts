@@ -7,14 +7,21 @@ import { limits } from '../base/limits.ts';
 import type { Service } from '../base/service.ts';
 import type { Clock, Disk, Timer } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
-import { createMarker, isKeptFile, isSalvaged, quarantinedDirs, UNMERGED_FILE } from './quarantine.ts';
+import {
+  CONFLICTS_FILE,
+  createMarker,
+  isKeptFile,
+  isSalvaged,
+  quarantinedDirs,
+  UNMERGED_FILE,
+} from './quarantine.ts';
 
 export interface QuarantinedDir {
   readonly path: string;
   readonly bytes: number;
   /** Wall-clock time of the quarantine, or when it was first noticed. */
   readonly sinceMs: number;
-  /** Whether all writes that only this directory held have been brought back. */
+  /** Whether all writes that only this directory held have been brought back, or lost in a conflict. */
   readonly salvaged: boolean;
 }
 
@@ -100,7 +107,9 @@ export class QuarantineKeeper implements Service {
       const salvaged = isSalvaged(names) && !names.includes(UNMERGED_FILE);
       // What could not be read was not salvaged either, and stays for a person to look at.
       const removable = isSalvaged(names)
-        ? data.filter((name) => !name.endsWith('.damaged') && name !== UNMERGED_FILE)
+        ? data.filter(
+            (name) => !name.endsWith('.damaged') && name !== UNMERGED_FILE && name !== CONFLICTS_FILE,
+          )
         : [];
       if (removable.length > 0 && (clock.wallMs() - sinceMs >= retentionMs || isDiskFull())) {
         for (const name of removable) await disk.remove(join(path, name));

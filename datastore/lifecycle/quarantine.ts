@@ -24,6 +24,11 @@ const MEMBERS_BYTES_MAX = 1_048_576;
 export const SALVAGED_MARKER = 'offered';
 /** Lists the writes of a directory that could not be salvaged. It stays until a person deletes it. */
 export const UNMERGED_FILE = 'unmerged.jsonl';
+/**
+ * Lists the writes of a directory that lost to a concurrent write, a deletion or the end of their lease. It
+ * stays until a person deletes it. Unlike unmerged writes they are no fault, so no problem is reported.
+ */
+export const CONFLICTS_FILE = 'conflicts.jsonl';
 /** These files belong to the data directory and not to its contents. */
 const STAYS = /^(lock|reserve|aside-\d+)$/;
 

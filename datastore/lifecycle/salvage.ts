@@ -7,9 +7,10 @@
  * serve clients, and the others ignore its reports. So every deletion that affects one of these writes is
  * still there.
  *
- * Deletions that they had forgotten before are made again (salvaged-keys.ts). If a log has been retired at a
- * lower clock than the directory holds, then nothing in the directory is merged, whichever log it is in: keys
- * created there are created again, and all other writes are listed in the conflict log and in a file.
+ * Deletions that they had forgotten before are made again, and writes that will lose are listed in a file
+ * (salvaged-keys.ts). If a log has been retired at a lower clock than the directory holds, then nothing in
+ * the directory is merged, whichever log it is in: keys created there are created again, and all other writes
+ * are listed in the conflict log and in a file.
  */
 import { join } from 'node:path';
 import { limits } from '../base/limits.ts';
@@ -27,16 +28,22 @@ import { logName, Space } from '../replica/types.ts';
 import type { Write } from '../replica/types.ts';
 import { StateMachine } from '../store/state-machine.ts';
 import type { Store } from '../store/store.ts';
-import { createMarker, quarantinedDirs, SALVAGED_MARKER, UNMERGED_FILE } from './quarantine.ts';
+import {
+  CONFLICTS_FILE,
+  createMarker,
+  quarantinedDirs,
+  SALVAGED_MARKER,
+  UNMERGED_FILE,
+} from './quarantine.ts';
 import { OldKeys } from './salvaged-keys.ts';
 import type { OldWrite } from './salvaged-keys.ts';
+import { listWrites } from './write-list.ts';
 
 /** A directory that cannot be read is tried this often, then the replica serves without it. */
 const ATTEMPTS = 20;
 const RETRY_MS = 1_000;
 /** How many keys are deleted in one transaction. */
 const KEYS_PER_WRITE = 500;
-const LIST_CHUNK_BYTES = 262_144;
 
 export interface SalvageOptions {
   readonly host: Host;
@@ -147,7 +154,9 @@ export class Salvage {
       });
       return this.#repeatCreations(keys, dir);
     }
-    const { deleted, expired } = await keys.compare(() => this.#pause());
+    const { deleted, expired, lost } = await keys.compare(() => this.#pause());
+    // Before anything is applied: after that, and a crash, the writes would count as known.
+    await listWrites(host.disk, join(dir, CONFLICTS_FILE), lost);
     for (const { key, value, stamp } of expired) store.conflicts.addUnsalvaged(key, value, stamp);
     // The deletions must win over the writes in the directory that do not merge.
     if (deleted.length > 0) replica.revisionAdvancer.advanceLamport(old.replica.logs.lamport);
@@ -186,6 +195,7 @@ export class Salvage {
       logs: [...new Set(updates.map((update) => logName(update.log)))],
       deletedAgain: deleted.length,
       expired: expired.length,
+      ...(lost.length === 0 ? {} : { lost: lost.length, listedIn: join(dir, CONFLICTS_FILE) }),
     });
     this.#checkRunning();
     await new Promise<void>((resolve) => host.clock.soon(resolve));
@@ -257,7 +267,7 @@ export class Salvage {
   }
 
   async #repeatCreations(keys: OldKeys, dir: string): Promise<void> {
-    const { store, log } = this.#options;
+    const { host, store, log } = this.#options;
     const unmerged: OldWrite[] = [];
     const writes = await keys.unseen(() => this.#pause());
     for (const write of writes) {
@@ -272,36 +282,12 @@ export class Salvage {
       unmerged.push(write);
       await this.#pause();
     }
-    if (unmerged.length > 0) await this.#listUnmerged(dir, unmerged);
+    await listWrites(host.disk, join(dir, UNMERGED_FILE), unmerged);
     log.warn('created keys again that only a quarantined directory had; see the conflict log for the rest', {
       dir,
       found: writes.length,
       repeated: writes.length - unmerged.length,
     });
-  }
-
-  /** The conflict log is short, and lost at a restart. Keys and values are in Base64, as for the gateway. */
-  async #listUnmerged(dir: string, writes: readonly OldWrite[]): Promise<void> {
-    const { disk } = this.#options.host;
-    const path = join(dir, UNMERGED_FILE);
-    if (await disk.exists(path)) await disk.remove(path);
-    const file = await disk.open(path, 'create');
-    try {
-      let offset = 0;
-      let lines = '';
-      for (const [index, write] of writes.entries()) {
-        const key = Buffer.from(write.key, 'latin1').toString('base64');
-        const value = write.value === null ? null : Buffer.from(write.value).toString('base64');
-        lines += `${JSON.stringify({ key, value })}\n`;
-        if (lines.length < LIST_CHUNK_BYTES && index < writes.length - 1) continue;
-        await file.writeDurable([Buffer.from(lines)], offset);
-        offset += lines.length;
-        lines = '';
-      }
-    } finally {
-      await file.close();
-    }
-    await disk.syncDir(dir);
   }
 
   #slicedUntilMs = 0;

@@ -1,5 +1,6 @@
 /** Compares the keys of a quarantined data directory with those of this replica (protocol rule 16). */
 import type { KeyEntry } from '../keyspace/key-entry.ts';
+import { Siblings, supersedes } from '../keyspace/siblings.ts';
 import { valueOf } from '../keyspace/version.ts';
 import { decodeRecord, recordKey } from '../lease/record.ts';
 import { decodeCreation } from '../merge/foreign-metadata.ts';
@@ -26,10 +27,26 @@ export interface OldWrite {
   readonly isCreation: boolean;
 }
 
+interface Comparison {
+  /**
+   * Keys that the directory has changed, but that do not exist here although their creation is known here. So
+   * they were deleted, and the deletion may have been forgotten.
+   */
+  readonly deleted: Key[];
+  /**
+   * Keys that are gone here because their lease expired, while clients went on renewing it at the replica
+   * that was away.
+   */
+  readonly expired: OldWrite[];
+  /** The expired keys, and the writes that are unknown here and will not take effect, or only in part. */
+  readonly lost: OldWrite[];
+}
+
 /** Called between keys. Returns a promise when other work should have its turn. */
 type Pause = () => Promise<void> | undefined;
 
 const isDeletion = ({ write }: Head): boolean => write.valueLength < 0;
+const hasStamp = ({ record }: Head, stamp: Stamp): boolean => compareStamps(record, stamp) === 0;
 
 export class OldKeys {
   readonly #old: StateMachine;
@@ -43,22 +60,25 @@ export class OldKeys {
     this.#held = store.replica.durable.lamports();
   }
 
-  /**
-   * @returns deleted: keys that the directory has changed, but that do not exist here although their creation
-   *   is known here. So they were deleted, and the deletion may have been forgotten. expired: keys that are
-   *   gone here because their lease expired, while clients went on renewing it at the replica that was away
-   */
-  async compare(pause: Pause): Promise<{ readonly deleted: Key[]; readonly expired: OldWrite[] }> {
-    const deleted: Key[] = [];
-    const expired: OldWrite[] = [];
+  async compare(pause: Pause): Promise<Comparison> {
+    const { deleted, expired, lost }: Comparison = { deleted: [], expired: [], lost: [] };
     for (const entry of this.#old.keyspace.state.keys.values()) {
       const heads = headsOf(this.#old, entry);
-      const unseen = heads.filter((head) => !isDeletion(head) && !this.#knows(head.record));
-      if (unseen.some((head) => this.#wasDeleted(entry, head))) deleted.push(entry.key);
-      if (unseen.length === 0 && this.#hasExpired(entry)) expired.push(this.#oldWrite(entry, heads[0]!));
+      const unseen = heads.filter((head) => !this.#knows(head.record));
+      const puts = unseen.filter((head) => !isDeletion(head));
+      const isDeleted = puts.some((head) => this.#wasDeleted(entry, head));
+      if (isDeleted) deleted.push(entry.key);
+      const losers = isDeleted ? puts : this.#losers(entry.key, unseen);
+      for (const head of unseen)
+        if (losers.includes(head) || this.#hasEnded(head.write.lease)) lost.push(this.#oldWrite(entry, head));
+      if (puts.length === 0 && this.#hasExpired(entry)) {
+        const write = this.#oldWrite(entry, heads[0]!);
+        expired.push(write);
+        lost.push(write);
+      }
       await pause();
     }
-    return { deleted, expired };
+    return { deleted, expired, lost };
   }
 
   /** The writes that are heads in the directory, but unknown here. */
@@ -87,10 +107,41 @@ export class OldKeys {
     return (this.#held.get(log) ?? 0) >= lamport;
   }
 
+  #headsHere(key: Key): readonly Head[] {
+    const entry = this.#store.keyspace.state.keys.get(key);
+    return entry === undefined ? [] : headsOf(this.#store, entry);
+  }
+
+  /** The unseen heads of a key that lose, as a whole or in a field, when they meet the heads here. */
+  #losers(key: Key, unseen: readonly Head[]): Head[] {
+    if (unseen.length === 0) return [];
+    const here = this.#headsHere(key);
+    // A peer may have sent some of them since the comparison began.
+    const all = [...here, ...unseen.filter((head) => !here.some(({ record }) => hasStamp(head, record)))];
+    const heads = all.filter((head) => !all.some(({ record }) => supersedes(record, head.record)));
+    if (heads.length < 2 || heads.every(isDeletion)) return [];
+    const siblings = new Siblings(
+      key,
+      heads.map(({ record, write }) => ({ record, write, decoded: null })),
+    );
+    const merger = this.#store.keyspace.siblings?.merger;
+    if (merger?.appliesTo(key) !== true)
+      return unseen.filter((head) => heads.includes(head) && !hasStamp(head, siblings.highest.record));
+    const { decisions } = siblings.merged(merger);
+    return unseen.filter((head) => decisions.some(({ loser }) => hasStamp(head, loser)));
+  }
+
+  /** Whether a lease has ended here, and the directory does not bring it back. Its keys will be deleted. */
+  #hasEnded(lease: bigint): boolean {
+    if (lease === 0n || this.#store.leases.exists(lease)) return false;
+    const [there, here] = [this.#old, this.#store].map(
+      ({ keyspace }) => keyspace.system.heads.get(recordKey(lease))?.record ?? null,
+    );
+    return !there || this.#knows(there) || (!!here && compareStamps(here, there) > 0);
+  }
+
   #wasDeleted(entry: KeyEntry, head: Head): boolean {
-    const { keyspace } = this.#store;
-    const here = keyspace.state.keys.get(entry.key);
-    const heads = here === undefined ? [] : headsOf(this.#store, here);
+    const heads = this.#headsHere(entry.key);
     if (!heads.every(isDeletion)) return false;
     // The deletion is still here, but may be about to be forgotten. Of writes that do not merge by field, the
     // later one wins.

@@ -1,0 +1,237 @@
+/** Stores that exchange data when a test says so, for the tests of lifecycle/salvage.ts. */
+import { expect } from '@jest/globals';
+import { limits } from '../base/limits.ts';
+import { silent } from '../host/log.ts';
+import type { Host } from '../host/host.ts';
+import { encodeConfiguration } from '../membership/codec.ts';
+import { evicting, joining } from '../membership/configuration.ts';
+import type { ConfigurationChange } from '../membership/configuration.ts';
+import { defaultMergerOptions } from '../merge/merger.ts';
+import { decodeFrame, REPORT_IGNORED } from '../replica/log/frame.ts';
+import type { Frame } from '../replica/log/frame.ts';
+import { Space } from '../replica/types.ts';
+import type { Write } from '../replica/types.ts';
+import { openStore } from '../store/open-store.ts';
+import type { Store } from '../store/store.ts';
+import type { StoreOptions } from '../store/types.ts';
+import { MemoryDisk } from './memory-disk.ts';
+import { MemoryNames } from './memory-names.ts';
+import { MemoryNet } from './memory-net.ts';
+import { SimClock } from './sim-clock.ts';
+import { SimRandom } from './sim-random.ts';
+import { quarantineDataDir } from '../lifecycle/quarantine.ts';
+import { QuarantineKeeper } from '../lifecycle/quarantine-keeper.ts';
+import { Salvage } from '../lifecycle/salvage.ts';
+import { plainStoreOptions } from './store-options.ts';
+
+const members = [0, 1, 2].map((slot) => ({
+  id: BigInt(slot + 1),
+  name: `r${slot}`,
+  slot,
+  peerURLs: [`http://r${slot}:2380`],
+  clientURLs: [],
+}));
+export const put = (key: string, value: string | null): Write => ({
+  space: Space.client,
+  key,
+  value: value === null ? null : new Uint8Array(Buffer.from(value)),
+  lease: 0n,
+});
+export const MAP = '/registry/configmaps/default/c';
+export const CONFLICTS = 'data/aside-1/conflicts.jsonl';
+export const configMap = (data: Record<string, string>, uid = 'u'): Write =>
+  put(MAP, JSON.stringify({ apiVersion: 'v1', kind: 'ConfigMap', metadata: { name: 'c', uid }, data }));
+
+/** Three replicas, of which the last is cut off, evicted, and returns. */
+export class SalvageCluster {
+  readonly clock = new SimClock();
+  readonly random = new SimRandom(1);
+  readonly #disks = members.map(() => new MemoryDisk({ random: this.random }));
+  readonly failures: unknown[] = [];
+  stores: Store[] = [];
+
+  host(slot: number): Host {
+    const { clock, random } = this;
+    const net = new MemoryNet({ clock, random }).machine(`r${slot}`);
+    return { clock, random, disk: this.#disks[slot]!, net, names: new MemoryNames() };
+  }
+
+  async open(slot: number, options: Partial<StoreOptions> = {}): Promise<Store> {
+    const given: StoreOptions = {
+      dataDir: 'data',
+      clusterId: 1n,
+      self: members[slot]!,
+      members,
+      sequentialRevisions: false,
+      ...plainStoreOptions,
+      merging: defaultMergerOptions,
+      // A deletion is collected once the rest of its segment is superseded.
+      logLayout: { segmentRecords: 2, segmentBytes: 200, groupSegments: 2, pieceRecords: 2, pieceBytes: 200 },
+      onFatal: (error) => this.failures.push(error),
+      ...options,
+    };
+    return this.wait(openStore(this.host(slot), given, silent, null));
+  }
+
+  wait<T>(promise: Promise<T>): Promise<T> {
+    return this.clock.wait(promise, 60_000);
+  }
+
+  async start(): Promise<void> {
+    for (const { slot } of members) this.stores.push(await this.open(slot));
+    for (const store of this.stores) {
+      await this.wait(store.becomeReady(false));
+      for (const [slot, { replica }] of this.stores.entries()) store.membership.bindLog(slot, replica.log);
+    }
+    await this.exchange(3, 0, 1, 2);
+  }
+
+  async write(slot: number, ...writes: Write[]): Promise<void> {
+    for (const write of writes) await this.wait(this.stores[slot]!.replica.commit([write]).durable);
+  }
+
+  async response(to: Store, from: Store): Promise<Frame[]> {
+    const { replica } = to;
+    const response = from.replica.sync.createResponse(
+      replica.durable.vector,
+      undefined,
+      replica.sync.report().newestRetirement,
+    );
+    const pieces = [];
+    for (
+      let piece = await this.wait(response.next());
+      piece !== null;
+      piece = await this.wait(response.next())
+    )
+      pieces.push(decodeFrame(piece));
+    return pieces;
+  }
+
+  async pull(to: Store, from: Store): Promise<void> {
+    await this.wait(to.replica.sync.applyResponse(await this.response(to, from)));
+    await this.clock.run(1_000);
+  }
+
+  /** Rounds in which each of these replicas pulls from each other one. */
+  async exchange(rounds: number, ...slots: number[]): Promise<void> {
+    for (let n = 0; n < rounds; n++)
+      for (const to of slots)
+        for (const from of slots) if (to !== from) await this.pull(this.stores[to]!, this.stores[from]!);
+  }
+
+  async decide(change: ConfigurationChange, ...slots: number[]): Promise<void> {
+    const next = encodeConfiguration(change(this.stores[0]!.membership.configuration)!);
+    for (const slot of slots) this.stores[slot]!.membership.receiveConfiguration(next);
+    await this.clock.run(1_000);
+  }
+
+  /** The others evict r2 and forget all deletions that they can. */
+  async evict(): Promise<void> {
+    await this.decide(evicting(3n), 0, 1);
+    for (let n = 0; n < 12; n++) {
+      await this.write(0, put('pad0', String(n)));
+      await this.write(1, put('pad1', String(n)));
+      await this.exchange(1, 0, 1);
+    }
+  }
+
+  /**
+   * r2 quarantines its disk, joins with an empty one, and salvages the old writes.
+   * @param damagedText a text in the old journal, of which one byte changes
+   * @param catchUp gives the new store the cluster's data
+   */
+  async returnWithOldDisk(damagedText?: string, catchUp?: (store: Store) => Promise<void>): Promise<void> {
+    await this.joinAgain(damagedText, catchUp);
+    expect((await this.salvage()).failed).toBe(false);
+    await this.serve();
+  }
+
+  async joinAgain(
+    damagedText?: string,
+    catchUp = (store: Store) => this.pull(store, this.stores[0]!),
+  ): Promise<void> {
+    await this.wait(this.stores[2]!.stop());
+    await this.wait(quarantineDataDir(this.#disks[2]!, 'data', []));
+    if (damagedText !== undefined) {
+      const path = 'data/aside-1/0000000000000001.journal';
+      const bytes = this.#disks[2]!.peek(path);
+      bytes[Buffer.from(bytes).indexOf(damagedText)]! ^= 0xff;
+      this.#disks[2]!.poke(path, bytes);
+    }
+    const { peerURLs } = members[2]!;
+    const join = joining({ id: 3n, name: 'r2', slot: 2, incarnation: 77, peerURLs, earlier: [] });
+    await this.decide(join, 0, 1);
+    const { configuration, clusterId } = this.stores[0]!.membership;
+    const identify = (): ReturnType<NonNullable<StoreOptions['identify']>> =>
+      Promise.resolve({
+        self: members[2]!,
+        membership: { clusterId, id: 3n, configuration, vote: null },
+        incarnation: 77,
+      });
+    const store = await this.open(2, { identify });
+    this.stores[2] = store;
+    await this.#findQuarantined();
+    await catchUp(store);
+  }
+
+  async #findQuarantined(): Promise<Salvage> {
+    const salvage = new Salvage({ host: this.host(2), dataDir: 'data', store: this.stores[2]!, log: silent });
+    await this.wait(salvage.find());
+    return salvage;
+  }
+
+  async salvage(): Promise<Salvage> {
+    const { replica } = this.stores[2]!;
+    const salvage = await this.#findQuarantined();
+    expect(replica.sync.report().configNumber).toBe(REPORT_IGNORED);
+    await this.wait(salvage.run());
+    expect(replica.incomplete).toBe(false);
+    return salvage;
+  }
+
+  async serve(): Promise<void> {
+    await this.wait(this.stores[2]!.becomeReady(true));
+    expect(await this.#disks[2]!.exists('data/aside-1/offered')).toBe(true);
+    await this.exchange(4, 0, 1, 2);
+    expect(this.failures).toEqual([]);
+  }
+
+  /** The value of a key, which must be the same at all replicas. */
+  get(key: string): string | null {
+    const values = this.stores.map(({ keyspace }) => {
+      const version = keyspace.get(key);
+      return version === null ? null : Buffer.from(version.value).toString();
+    });
+    expect(values).toEqual(values.map(() => values[0]));
+    return values[0]!;
+  }
+
+  /** The disk of the replica that returns. */
+  get disk(): MemoryDisk {
+    return this.#disks[2]!;
+  }
+
+  /** `key=value` of each line of the list of conflicts, sorted. */
+  listed(): string[] {
+    const lines = Buffer.from(this.disk.peek(CONFLICTS)).toString().trim().split('\n');
+    return lines
+      .map((line) => JSON.parse(line) as { key: string; value: string | null })
+      .map(({ key, value }) => `${atob(key)}=${value === null ? null : atob(value)}`)
+      .sort();
+  }
+
+  /** Lets the keeper remove what it may on a full disk. */
+  async removeData(): Promise<QuarantineKeeper> {
+    const { disk, clock } = this;
+    const options = { disk, clock, log: silent, dataDir: 'data', retentionMs: 0, isDiskFull: () => true };
+    const keeper = new QuarantineKeeper(options);
+    await keeper.look();
+    await clock.run(limits.quarantine_alarm_ms);
+    await keeper.look();
+    return keeper;
+  }
+
+  data(): unknown {
+    return (JSON.parse(this.get(MAP) ?? '{}') as { data?: unknown }).data;
+  }
+}
