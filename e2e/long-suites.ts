@@ -110,6 +110,20 @@ export const longSuites: readonly Suite[] = [
     { long: true },
   ),
   suite(
+    'planted-defects',
+    'Old defects are planted again, and their regression tests must fail',
+    ['hack/planted/main.ts'],
+    30,
+    { long: true },
+  ),
+  suite(
+    'robustness/upgrade',
+    'Three replicas of 0.1.0 with quarantined data directories are upgraded one after another, under load',
+    ['e2e/robustness/upgrade/main.ts'],
+    10,
+    { long: true },
+  ),
+  suite(
     'robustness/kill9-long',
     'robustness/kill9 with 200 kills',
     ['e2e/robustness/kill9/main.ts', '--kills', '200'],
