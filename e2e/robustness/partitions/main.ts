@@ -58,7 +58,7 @@ const MEMORY_MAX_MIB = 600;
  * Clients write about 700 times a second, 1 KiB each. The interval must be at most a fifth of the run.
  * Otherwise memory shows how fast the machine is, not whether history is compacted.
  */
-const COMPACTION = '1m';
+const COMPACTION = `${Math.max(1, Math.min(60, Math.floor(Number(values.seconds) / 5)))}s`;
 
 /** Sampled during the run, to see afterwards what grew. EDGESTORE_E2E_KEEP=1 keeps the directory. */
 const SAMPLED = new RegExp(
