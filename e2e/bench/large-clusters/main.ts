@@ -4,6 +4,8 @@
  *
  *   npm run bench:large-clusters -- [--replicas 10,30,50] [--seconds 60] [--simulated]
  *
+ * `--replicas 1` shows what the writes cost without replication.
+ *
  * The replicas run as in a release, and prove their membership with a secret. 50 of them need 4 GiB.
  */
 import { randomBytes } from 'node:crypto';
@@ -90,7 +92,7 @@ async function measure(members: readonly EtcdLike[], name: string, load: () => P
   const memory = members.map(({ pid }) => memoryMiB(pid!));
   const kBPerS = (await sent()).map((bytes, i) => (bytes - sentBefore[i]!) / seconds / 1_000);
   const cell = (all: readonly number[], digits: number): string =>
-    [mean(all), all[0]!, Math.max(...all.slice(1))].map((value) => value.toFixed(digits)).join(' / ');
+    [mean(all), all[0]!, Math.max(0, ...all.slice(1))].map((value) => value.toFixed(digits)).join(' / ');
   printRow(members.length, name, cell(kBPerS, 1), cell(percent, 2), cell(memory, 0));
 }
 
