@@ -323,3 +323,12 @@ describe('requests from JSON', () => {
     expect(request.limit).toBe(9007199254740993n);
   });
 });
+
+test.each([
+  ['escapes', (count: number) => `{"value":"${'\\/'.repeat(count)}"}`, 500_000],
+  ['bytes in field names', (count: number) => `{"a":"${'x'.repeat(9)}","${'x'.repeat(count)}" :1}`, 499_997],
+])('JsonSplitter: a request with too many %s is refused before it is parsed', (what, request, most) => {
+  const splitter = new JsonSplitter(4_000_000);
+  expect(splitter.push(Buffer.from(request(most).repeat(2)))).toHaveLength(2);
+  expect(() => splitter.push(Buffer.from(request(most + 1)))).toThrow(`too many ${what}`);
+});

@@ -9,6 +9,13 @@ const VALUES_MAX = 20_000;
 
 /** Its bytes that are not in strings. They take much longer to parse than the others. */
 const STRUCTURE_BYTES_MAX = 262_144;
+/** The bytes of its names, which the parser must look up. No field has a name of over 25 bytes. */
+const NAME_BYTES_MAX = 25 * VALUES_MAX;
+/**
+ * Its escapes, each of which takes as long as ten other characters. Some encoders escape the `/` or `+` of
+ * base64, which are one character in 32.
+ */
+const escapesMax = (bytesMax: number): number => Math.max(500_000, bytesMax / 16);
 /** An integer of so many digits may not be exact in JavaScript. */
 const LONG_DIGITS = 16;
 
@@ -36,6 +43,10 @@ export class JsonSplitter {
   /** Of the object that is not complete yet. */
   #values = 0;
   #structureBytes = 0;
+  #nameBytes = 0;
+  #escapes = 0;
+  /** Of the last string, with its closing quote. It is a name if a colon follows. */
+  #stringBytes = 0;
   /** Where its long integers begin and end. */
   #longIntegers: number[] = [];
   /** Where the integer at hand begins; -1 if there is none. */
@@ -73,7 +84,10 @@ export class JsonSplitter {
         throw new EtcdError(Code.INVALID_ARGUMENT, 'request has too many bytes outside of strings');
       this.#findIntegers(byte);
       this.#scanned++;
-      if (byte === QUOTE) this.#inString = true;
+      if (byte === QUOTE) {
+        this.#inString = true;
+        this.#stringBytes = 0;
+      } else if (byte === COLON) this.#countName();
       else if (byte === OPEN_BRACE || byte === OPEN_BRACKET) {
         this.#depth++;
         this.#countValue();
@@ -95,14 +109,25 @@ export class JsonSplitter {
     const end = this.#end;
     let at = this.#scanned;
     // After a backslash at the end of a chunk, `at` is beyond the end.
-    for (let byte; at < end; at += byte === BACKSLASH ? 2 : 1) {
-      byte = buffer[at];
-      if (byte !== QUOTE) continue;
-      this.#inString = false;
-      at++;
-      break;
+    while (at < end && this.#inString) {
+      const byte = buffer[at++];
+      if (byte === QUOTE) this.#inString = false;
+      else if (byte === BACKSLASH) {
+        at++;
+        this.#escapes++;
+      }
     }
+    this.#stringBytes += at - this.#scanned;
     this.#scanned = at;
+    if (this.#escapes > escapesMax(this.#bytesMax))
+      throw new EtcdError(Code.INVALID_ARGUMENT, 'request has too many escapes in strings');
+  }
+
+  #countName(): void {
+    this.#nameBytes += this.#stringBytes;
+    this.#stringBytes = 0;
+    if (this.#nameBytes > NAME_BYTES_MAX)
+      throw new EtcdError(Code.INVALID_ARGUMENT, 'request has too many bytes in field names');
   }
 
   #findIntegers(byte: number): void {
@@ -126,7 +151,7 @@ export class JsonSplitter {
       start = at;
     }
     this.#longIntegers = [];
-    this.#values = this.#structureBytes = 0;
+    this.#values = this.#structureBytes = this.#nameBytes = this.#escapes = 0;
     return text + this.#buffer.toString('utf8', start, this.#scanned);
   }
 
