@@ -2,7 +2,7 @@ import { describe, expect, jest, test } from '@jest/globals';
 import type { Stamp } from '../base/stamp.ts';
 import { logId } from '../base/stamp.ts';
 import { MalformedObject } from './codec/errors.ts';
-import { jsonToCbor } from './codec/cbor.ts';
+import { jsonToCbor } from './codec/json-to-cbor.ts';
 import { decode, encode } from './codec/codec.ts';
 import { limits } from './codec/limits.ts';
 import { readStruct } from './codec/protobuf.ts';

@@ -4,7 +4,8 @@
 import { expect, test } from '@jest/globals';
 import { logId } from '../base/stamp.ts';
 import type { Stamp } from '../base/stamp.ts';
-import { isCbor, jsonToCbor } from './codec/cbor.ts';
+import { isCbor } from './codec/cbor.ts';
+import { jsonToCbor } from './codec/json-to-cbor.ts';
 import { comparable } from './codec/codec.ts';
 import { Merger } from './merger.ts';
 import type { EncodedHead, MergeResult } from './merger.ts';

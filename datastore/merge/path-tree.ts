@@ -1,53 +1,57 @@
 /** The paths of fields as a tree of names: finds everything below a path without looking at other paths. */
 interface PathNode {
-  /** null: only a part of longer paths. */
-  path: string | null;
+  /** The paths that have one more name. Most have nothing below them, so they get no node. */
+  readonly paths: string[];
   children: Map<string, PathNode> | null;
 }
 
-const newNode = (): PathNode => ({ path: null, children: null });
+const newNode = (): PathNode => ({ paths: [], children: null });
 
 export class PathTree {
   readonly #root = newNode();
+  /** The start of the last path up to its last slash, and the node for it. Paths come field by field. */
+  #prefix = '';
+  #parent = this.#root;
 
   constructor(paths: Iterable<string>) {
     for (const path of paths) this.add(path);
   }
 
   add(path: string): void {
+    this.#parentOf(path).paths.push(path);
+  }
+
+  /** Removes and returns the paths below `path`, without `path` itself. */
+  removeBelow(path: string): string[] {
+    const removed: string[] = [];
+    const { children } = this.#parentOf(path);
+    if (children === null) return removed;
+    const name = path.slice(this.#prefix.length);
+    const nodes = [children.get(name)];
+    children.delete(name);
+    for (let node = nodes.pop(); node !== undefined; node = nodes.pop()) {
+      for (const below of node.paths) removed.push(below);
+      for (const child of node.children?.values() ?? []) nodes.push(child);
+    }
+    return removed;
+  }
+
+  #parentOf(path: string): PathNode {
+    if (isChildOf(this.#prefix, path)) return this.#parent;
     let node = this.#root;
-    for (const name of path.split('/')) {
+    let from = 0;
+    for (let to = path.indexOf('/'); to >= 0; from = to + 1, to = path.indexOf('/', from)) {
+      const name = path.slice(from, to);
       node.children ??= new Map();
       let child = node.children.get(name);
       if (child === undefined) node.children.set(name, (child = newNode()));
       node = child;
     }
-    node.path = path;
-  }
-
-  /** The paths below `path`, without `path` itself. */
-  below(path: string): string[] {
-    const found: string[] = [];
-    const nodes = [...(this.#at(path)?.children?.values() ?? [])];
-    for (let node = nodes.pop(); node !== undefined; node = nodes.pop()) {
-      if (node.path !== null) found.push(node.path);
-      if (node.children !== null) for (const child of node.children.values()) nodes.push(child);
-    }
-    return found;
-  }
-
-  removeBelow(path: string): string[] {
-    const removed = this.below(path);
-    if (removed.length > 0) this.#at(path)!.children = null;
-    return removed;
-  }
-
-  #at(path: string): PathNode | undefined {
-    let node: PathNode | undefined = this.#root;
-    for (const name of path.split('/')) {
-      node = node.children?.get(name);
-      if (node === undefined) return undefined;
-    }
-    return node;
+    this.#prefix = path.slice(0, from);
+    return (this.#parent = node);
   }
 }
+
+/** @param prefix a path with a slash at its end; '' for the root */
+export const isChildOf = (prefix: string, path: string): boolean =>
+  !path.includes('/', prefix.length) && path.slice(0, prefix.length) === prefix;

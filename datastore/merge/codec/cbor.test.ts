@@ -2,7 +2,8 @@ import { expect, test } from '@jest/globals';
 import fc from 'fast-check';
 import { cborCorpusPath, corpus } from '../testing/corpus.ts';
 import { number, replaceAt } from '../tree.ts';
-import { cborToJson, jsonToCbor } from './cbor.ts';
+import { cborToJson } from './cbor.ts';
+import { jsonToCbor } from './json-to-cbor.ts';
 import { decode, encode, isJson } from './codec.ts';
 
 const stored = corpus(cborCorpusPath);

@@ -1,34 +1,38 @@
 /**
- * CBOR (RFC 8949) to JSON and back, both as kube-apiserver writes a custom resource. An object therefore has
- * the same tree in both formats, and all code that compares JSON also serves CBOR.
+ * CBOR (RFC 8949) to JSON and back (json-to-cbor.ts), both as kube-apiserver writes a custom resource.
+ * An object therefore has the same tree in both formats, and all code that compares JSON also serves CBOR.
  *
  * kube-apiserver begins with the tag for self-described CBOR, writes all strings as byte strings, sorts
  * names by their length first, and uses the shortest form of every number. It uses no other tags, and no
  * indefinite lengths.
  */
 import { isUtf8 } from 'node:buffer';
+import {
+  ARGUMENT_FOLLOWS,
+  FALSE,
+  FLOAT16,
+  FLOAT32,
+  FLOAT64,
+  fromFloat16,
+  Major,
+  NULL,
+  SELF_DESCRIBED,
+  TRUE,
+} from './cbor-format.ts';
 import { MalformedObject } from './errors.ts';
-import { DEPTH_MAX, JsonReader } from './json-reader.ts';
+import { DEPTH_MAX } from './json-reader.ts';
 import { quote } from './json.ts';
 import { limits } from './limits.ts';
-import { fromUtf8 } from './utf8.ts';
 
-/** Bytes as a string, one character each. Such strings are cheap to join, and sort as Go's do. */
-type Latin1 = string;
-
-const SELF_DESCRIBED: Latin1 = '\xd9\xd9\xf7';
-/** The upper three bits of the first byte of an item. */
-const Major = { unsigned: 0, negative: 1, bytes: 2, text: 3, array: 4, map: 5 } as const;
-const [FALSE, TRUE, NULL, FLOAT16, FLOAT32, FLOAT64] = [0xf4, 0xf5, 0xf6, 0xf9, 0xfa, 0xfb];
-/** In the lower five bits: the argument follows in 1 byte. The next three values mean 2, 4 and 8 bytes. */
-const ARGUMENT_FOLLOWS = 24;
 const INT64_MAX = 2n ** 63n - 1n;
 /** By byte; null: it needs none. */
 const ESCAPES = Array.from({ length: 256 }, (_, byte) => {
   const escape = quote(String.fromCharCode(byte)).slice(1, -1);
   return escape.length > 1 ? escape : null;
 });
-const SHORT_INTEGER = /^-?\d{1,19}$/;
+/** By byte: 1 if it is always copied as it is. 0xe2 begins U+2028 and U+2029, which Go escapes. */
+const IS_PLAIN = Uint8Array.from(ESCAPES, (escape, byte) => Number(escape === null && byte !== 0xe2));
+const [QUOTE, COMMA, COLON] = [0x22, 0x2c, 0x3a];
 
 export const isCbor = (value: Uint8Array): boolean =>
   value[0] === 0xd9 && value[1] === 0xd9 && value[2] === 0xf7;
@@ -44,13 +48,13 @@ export function cborToJson(value: Uint8Array): Uint8Array | null {
   }
 }
 
-/** A name in the CBOR, and where the JSON has it with its value and the comma after that. */
-interface ConvertedEntry {
-  readonly nameFrom: number;
-  readonly nameTo: number;
-  readonly from: number;
-  readonly to: number;
-}
+/** Up to this length a loop copies faster than a call of native code. */
+const LOOP_BYTES_MAX = 64;
+/**
+ * Three numbers for each entry of the open maps: where its name begins and ends in the CBOR, and where the
+ * entry begins in the JSON.
+ */
+const ENTRY_NUMBERS = 3;
 
 /** Runs twice for every write, so it copies bytes instead of decoding them. Throws MalformedObject. */
 class CborConverter {
@@ -59,6 +63,9 @@ class CborConverter {
   #json: Buffer;
   #length = 0;
   #sortedBytes = 0;
+  /** See `ENTRY_NUMBERS`. Objects would take longer to allocate than the entries take to convert. */
+  #entries = new Int32Array(16);
+  #entriesEnd = 0;
 
   constructor(value: Uint8Array) {
     this.#data = Buffer.from(value.buffer, value.byteOffset, value.length);
@@ -79,7 +86,7 @@ class CborConverter {
     const first = this.#data[this.#take(1)]!;
     switch (first >> 5) {
       case Major.unsigned:
-        return this.#write(String(this.#argument(first)));
+        return first < 10 ? this.#writeByte(0x30 + first) : this.#write(String(this.#argument(first)));
       case Major.negative: {
         const argument = this.#argument(first);
         return this.#write(String(typeof argument === 'number' ? -1 - argument : -1n - argument));
@@ -99,7 +106,7 @@ class CborConverter {
   #array(count: number, depth: number): void {
     this.#write('[');
     for (let i = 0; i < count; i++) {
-      if (i > 0) this.#write(',');
+      if (i > 0) this.#writeByte(COMMA);
       this.#item(depth);
     }
     this.#write(']');
@@ -108,42 +115,72 @@ class CborConverter {
   #map(count: number, depth: number): void {
     if (count === 0) return this.#write('{}');
     this.#write('{');
-    const entries: ConvertedEntry[] = [];
+    const first = this.#entriesEnd;
+    let isSorted = true;
     for (let i = 0; i < count; i++) {
       const from = this.#length;
-      const nameFrom = this.#string(this.#data[this.#take(1)]!);
-      const nameTo = this.#position;
-      this.#write(':');
+      const entry = this.#addEntry(this.#string(this.#data[this.#take(1)]!), from);
+      isSorted &&= i === 0 || this.#compareNames(entry - ENTRY_NUMBERS, entry) < 0;
+      this.#writeByte(COLON);
       this.#item(depth);
-      this.#write(',');
-      entries.push({ nameFrom, nameTo, from, to: this.#length });
+      this.#writeByte(COMMA);
     }
-    if (!this.#isSorted(entries)) this.#sort(entries);
+    if (!isSorted) this.#sort(first);
+    this.#entriesEnd = first;
     this.#length--; // the last comma
     this.#write('}');
   }
 
-  #isSorted(entries: readonly ConvertedEntry[]): boolean {
-    return entries.every((entry, i) => i === 0 || this.#compareNames(entries[i - 1]!, entry) < 0);
+  /** Call it right after the name. @returns the position in `#entries` */
+  #addEntry(nameFrom: number, from: number): number {
+    const entry = this.#entriesEnd;
+    this.#entriesEnd += ENTRY_NUMBERS;
+    if (this.#entriesEnd > this.#entries.length) {
+      const larger = new Int32Array(4 * this.#entries.length);
+      larger.set(this.#entries);
+      this.#entries = larger;
+    }
+    const entries = this.#entries;
+    entries[entry] = nameFrom;
+    entries[entry + 1] = this.#position;
+    entries[entry + 2] = from;
+    return entry;
   }
 
-  /** Rearranges the entries at the end of the JSON. */
-  #sort(entries: ConvertedEntry[]): void {
-    const start = entries[0]!.from;
+  /** Rearranges the entries from `first` on, which are at the end of the JSON. */
+  #sort(first: number): void {
+    const [entries, end, json] = [this.#entries, this.#entriesEnd, this.#json];
+    const start = entries[first + 2]!;
     this.#sortedBytes += this.#length - start;
     if (this.#sortedBytes > limits.sorted_bytes_max) throw new MalformedObject('too large for its depth');
-    entries.sort((a, b) => this.#compareNames(a, b));
-    if (!this.#isSorted(entries)) throw new MalformedObject('a name occurs twice');
-    const unsorted = Buffer.from(this.#json.subarray(start, this.#length));
+    const order: number[] = [];
+    for (let entry = first; entry < end; entry += ENTRY_NUMBERS) order.push(entry);
+    // No sort can do without comparing the names that end up next to each other.
+    order.sort((a, b) => {
+      const difference = this.#compareNames(a, b);
+      if (difference === 0 && a !== b) throw new MalformedObject('a name occurs twice');
+      return difference;
+    });
+    const unsorted = Buffer.from(json.subarray(start, this.#length));
     let at = start;
-    for (const { from, to } of entries) at += unsorted.copy(this.#json, at, from - start, to - start);
+    for (const entry of order) {
+      const next = entry + ENTRY_NUMBERS;
+      const from = entries[entry + 2]! - start;
+      const to = next < end ? entries[next + 2]! - start : unsorted.length;
+      if (to - from > LOOP_BYTES_MAX) at += unsorted.copy(json, at, from, to);
+      else for (let i = from; i < to; i++) json[at++] = unsorted[i]!;
+    }
   }
 
-  #compareNames(a: ConvertedEntry, b: ConvertedEntry): number {
+  #compareNames(a: number, b: number): number {
     const data = this.#data;
-    for (let i = a.nameFrom, j = b.nameFrom; i < a.nameTo && j < b.nameTo; i++, j++)
-      if (data[i] !== data[j]) return data[i]! - data[j]!;
-    return a.nameTo - a.nameFrom - (b.nameTo - b.nameFrom);
+    const entries = this.#entries;
+    const aTo = entries[a + 1]!;
+    const bTo = entries[b + 1]!;
+    let i = entries[a]!;
+    let j = entries[b]!;
+    for (; i < aTo && j < bTo; i++, j++) if (data[i] !== data[j]) return data[i]! - data[j]!;
+    return aTo - i - (bTo - j);
   }
 
   /** @returns the position of the content in the CBOR */
@@ -152,8 +189,8 @@ class CborConverter {
     const from = this.#take(Number(this.#argument(first)));
     const data = this.#data;
     const to = this.#position;
-    this.#write('"');
-    for (let at = from; at < to; at++) {
+    this.#writeByte(QUOTE);
+    for (let at = this.#copyPlain(from, to); at < to; at = this.#copyPlain(at + 1, to)) {
       const byte = data[at]!;
       const escape = ESCAPES[byte]!;
       if (escape !== null) this.#write(escape);
@@ -162,8 +199,21 @@ class CborConverter {
         this.#write(data[at] === 0xa8 ? '\\u2028' : '\\u2029');
       } else this.#writeByte(byte);
     }
-    this.#write('"');
+    this.#writeByte(QUOTE);
     return from;
+  }
+
+  /** Copies bytes of a string while they need no escape and there is room. @returns where it stopped */
+  #copyPlain(from: number, to: number): number {
+    const data = this.#data;
+    const json = this.#json;
+    const isPlain = IS_PLAIN;
+    let length = this.#length;
+    const end = Math.min(to, from + json.length - length);
+    let at = from;
+    for (; at < end && isPlain[data[at]!] === 1; at++) json[length++] = data[at]!;
+    this.#length = length;
+    return at;
   }
 
   #write(ascii: string): void {
@@ -218,96 +268,8 @@ class CborConverter {
   }
 }
 
-const utf8Of = (text: string): Latin1 =>
-  Buffer.byteLength(text) === text.length ? text : Buffer.from(text).toString('latin1');
-
 /** Go's encoding/json writes numbers as JavaScript does, except for -0. */
 function floatText(value: number): string {
   if (!Number.isFinite(value)) throw new MalformedObject('not a finite number');
   return Object.is(value, -0) ? '-0' : String(value);
-}
-
-/** @returns null if kube-apiserver could not read the result, because a number is out of range */
-export function jsonToCbor(json: Uint8Array): Uint8Array | null {
-  try {
-    return Buffer.from(SELF_DESCRIBED + itemOf(new JsonReader(fromUtf8(json) ?? '')), 'latin1');
-  } catch (error) {
-    if (error instanceof MalformedObject) return null;
-    throw error;
-  }
-}
-
-function itemOf(reader: JsonReader): Latin1 {
-  switch (reader.peek()) {
-    case '{': {
-      const entries = new Map<Latin1, Latin1>();
-      reader.object((name) => void entries.set(stringItem(name), itemOf(reader)));
-      let map = head(Major.map, entries.size);
-      for (const name of [...entries.keys()].sort()) map += name + entries.get(name)!;
-      return map;
-    }
-    case '[': {
-      const items: Latin1[] = [];
-      reader.array(() => void items.push(itemOf(reader)));
-      return items.reduce((array, item) => array + item, head(Major.array, items.length));
-    }
-    case '"':
-      return stringItem(reader.string());
-    case 't':
-      return (reader.word('true'), String.fromCharCode(TRUE));
-    case 'f':
-      return (reader.word('false'), String.fromCharCode(FALSE));
-    case 'n':
-      return (reader.word('null'), String.fromCharCode(NULL));
-    default:
-      return numberItem(reader.number());
-  }
-}
-
-function stringItem(text: string): Latin1 {
-  const content = utf8Of(text);
-  return head(Major.bytes, content.length) + content;
-}
-
-const scratch = Buffer.alloc(8);
-
-/** The first byte of an item, followed by the last `size` bytes of `scratch`. */
-const withScratch = (first: number, size: number): Latin1 =>
-  String.fromCharCode(first) + scratch.toString('latin1', scratch.length - size);
-
-function head(major: number, argument: number | bigint): Latin1 {
-  if (argument < ARGUMENT_FOLLOWS) return String.fromCharCode((major << 5) | Number(argument));
-  const power = argument < 2 ** 8 ? 0 : argument < 2 ** 16 ? 1 : argument < 2 ** 32 ? 2 : 3;
-  scratch.writeBigUInt64BE(BigInt(argument));
-  return withScratch((major << 5) | (ARGUMENT_FOLLOWS + power), 1 << power);
-}
-
-/** As kube-apiserver reads JSON: an int64 if possible, otherwise a float. */
-function numberItem(text: string): Latin1 {
-  const integer = SHORT_INTEGER.test(text) ? BigInt(text) : null;
-  if (integer !== null && BigInt.asIntN(64, integer) === integer)
-    return integer < 0n ? head(Major.negative, -1n - integer) : head(Major.unsigned, integer);
-  const value = Number(text);
-  if (!Number.isFinite(value)) throw new MalformedObject('not a finite number');
-  if (Math.fround(value) !== value) return (scratch.writeDoubleBE(value), withScratch(FLOAT64, 8));
-  const half = toFloat16(value);
-  if (fromFloat16(half) !== value) return (scratch.writeFloatBE(value, 4), withScratch(FLOAT32, 4));
-  return (scratch.writeUInt16BE(half, 6), withScratch(FLOAT16, 2));
-}
-
-/** IEEE 754 binary16, which Node 22 lacks: a sign, 5 bits of exponent, and 10 bits of fraction. */
-function fromFloat16(bits: number): number {
-  const exponent = (bits >> 10) & 0x1f;
-  const fraction = bits & 0x3ff;
-  if (exponent === 0x1f) return NaN;
-  const units = exponent === 0 ? fraction : (0x400 + fraction) * (1 << (exponent - 1));
-  return (bits & 0x8000 ? -units : units) / (1 << 24);
-}
-
-/** If binary16 cannot hold the value, the result stands for another one. */
-function toFloat16(value: number): number {
-  let units = Math.abs(value) * (1 << 24);
-  let halvings = 0;
-  for (; units >= 0x800; units /= 2) halvings++;
-  return (value < 0 ? 0x8000 : 0) | (((halvings << 10) + units) & 0x7fff);
 }

@@ -6,7 +6,8 @@
  * (`k8s:enc:…`), built-in kinds in CBOR, unknown kinds in protobuf, and malformed bytes.
  */
 import { customResourceSchema } from '../schema/schema.ts';
-import { cborToJson, isCbor, jsonToCbor } from './cbor.ts';
+import { cborToJson, isCbor } from './cbor.ts';
+import { jsonToCbor } from './json-to-cbor.ts';
 import { limits } from './limits.ts';
 import { MalformedObject } from './errors.ts';
 import { decodeJson, encodeJson } from './json.ts';

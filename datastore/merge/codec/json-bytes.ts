@@ -64,23 +64,37 @@ const starts = new Int32Array(DEPTH_MAX);
 function endOfValue({ data, from, depth, ends }: JsonCursor, end: number): number {
   // With a space before it, an object would not be recognized as one.
   if (data[from]! <= SPACE) throw new NeedsFullDecode();
-  const known = ends.size === 0 ? undefined : ends.get(from);
-  if (known !== undefined) return known;
-  let inside = 0;
   for (let at = from; at < end; at++) {
     const byte = data[at]!;
-    if (byte === QUOTE) {
-      at = endOfText(data, at, end) - 1;
-      if (inside === 0) return at + 1;
-    } else if ((byte | BRACE_BIT) === OPEN_BRACE) {
+    if (byte === QUOTE) return endOfText(data, at, end);
+    if ((byte | BRACE_BIT) === OPEN_BRACE)
+      return (at === from ? ends.get(at) : undefined) ?? endOfNested(data, at, end, depth, ends);
+    if ((byte | BRACE_BIT) === CLOSE_BRACE || byte === COMMA) return at;
+  }
+  throw new NeedsFullDecode();
+}
+
+/** The end of an object or list. Runs over megabytes, where numbers are faster than named constants. */
+function endOfNested(
+  data: Uint8Array,
+  from: number,
+  end: number,
+  depth: number,
+  ends: JsonSpan['ends'],
+): number {
+  let inside = 0;
+  for (let at = from; at < end; at++) {
+    let byte = data[at]!;
+    if (byte === 0x22 /* " */) {
+      while (++at < end && (byte = data[at]!) !== 0x22) if (byte === 0x5c /* backslash */) at++;
+    } else if ((byte | 0x20) === 0x7b /* { or [ */) {
       if (depth + inside >= DEPTH_MAX) throw new NeedsFullDecode();
       starts[inside++] = at;
-    } else if ((byte | BRACE_BIT) === CLOSE_BRACE) {
-      if (inside === 0) return at;
+    } else if ((byte | 0x20) === 0x7d /* } or ] */) {
       const start = starts[--inside]!;
       if (at + 1 - start >= LONG_VALUE_BYTES) ends.set(start, at + 1);
       if (inside === 0) return at + 1;
-    } else if (byte === COMMA && inside === 0) return at;
+    }
   }
   throw new NeedsFullDecode();
 }
@@ -150,7 +164,7 @@ export class JsonMembers extends JsonCursor {
   /** Reads the next name. Its value must be measured or skipped before the next call. */
   next(): void {
     const { data } = this;
-    const [previousFrom, previousTo] = [this.nameFrom, this.nameTo];
+    const { nameFrom: previousFrom, nameTo: previousTo } = this;
     if (!this.step(CLOSE_BRACE)) return;
     if (data[this.from] !== QUOTE) throw new NeedsFullDecode();
     let at = this.from + 1;
@@ -168,6 +182,37 @@ export class JsonMembers extends JsonCursor {
       compareBytes(data, previousFrom, previousTo, data, this.nameFrom, this.nameTo) >= 0
     )
       throw new NeedsFullDecode();
+  }
+
+  /**
+   * Moves both cursors over the next members as long as they have the same bytes. They are read, and so
+   * checked, in only one of the objects. The current values must have been measured or skipped.
+   */
+  skipSameMembers(other: JsonMembers): void {
+    const shift = other.to - this.to;
+    const limit = endOfSameBytes(
+      this.data,
+      this.to,
+      Math.min(this.end, other.end - shift),
+      other.data,
+      shift,
+    );
+    let { from, to, nameFrom, nameTo } = this;
+    const start = to;
+    while (this.to < limit) {
+      this.next();
+      this.measure();
+      if (this.to >= limit || this.data[this.to] !== COMMA) break;
+      ({ from, to, nameFrom, nameTo } = this);
+    }
+    Object.assign(this, { from, to, nameFrom, nameTo });
+    if (to > start)
+      Object.assign(other, {
+        from: from + shift,
+        to: to + shift,
+        nameFrom: nameFrom + shift,
+        nameTo: nameTo + shift,
+      });
   }
 
   /** Compares the names. */
@@ -188,6 +233,20 @@ export class JsonItems extends JsonCursor {
   next(): void {
     this.step(CLOSE_BRACKET);
   }
+}
+
+const COMPARED_BYTES = 1_024;
+
+/** A position up to which `a` has the same bytes as `b` has `shift` bytes later. */
+function endOfSameBytes(a: Uint8Array, from: number, end: number, b: Uint8Array, shift: number): number {
+  let at = from;
+  for (
+    let to = at + COMPARED_BYTES;
+    to <= end && sameBytes(a, at, to, b, at + shift, to + shift);
+    to += COMPARED_BYTES
+  )
+    at = to;
+  return at;
 }
 
 function compareBytes(

@@ -38,6 +38,16 @@ function endOfText(text: string, from: number): number {
   return end;
 }
 
+/** The same for a short string without escapes and control characters; 0 for any other. */
+function endOfShortText(text: string, from: number): number {
+  for (let at = from + 1, stop = Math.min(from + LOOP_LENGTH_MAX, text.length); at < stop; at++) {
+    const code = text.charCodeAt(at);
+    if (code === QUOTE) return at;
+    if (code === BACKSLASH || code < 0x20) break;
+  }
+  return 0;
+}
+
 /** Whether there is an odd number of backslashes before a position. */
 function isEscaped(text: string, position: number): boolean {
   let from = position;
@@ -45,10 +55,23 @@ function isEscaped(text: string, position: number): boolean {
   return (position - from) % 2 === 1;
 }
 
+/** Texts without escapes, and anything but brackets between them. The count bounds the memory. */
+const FLAT = String.raw`[^"{}[\]]*(?:"[^"\\]*"[^"{}[\]]*){0,256}`;
+/** Characters after which the depth is the same as before. It finds them three times as fast as a loop. */
+const SAME_DEPTH = new RegExp(String.raw`${FLAT}(?:[{[]${FLAT}[}\]]${FLAT}){0,64}`, 'y');
+/** Characters between two uses of `SAME_DEPTH`, which is slower than the loop if its matches are short. */
+const MATCH_DISTANCE = 256;
+
 /** Looks only for the end of a value, and does not check it. */
 export function endOfValue(text: string, from: number): number {
   let depth = 0;
-  for (let at = from; at < text.length; at++) {
+  for (let at = from, matchAt = from + MATCH_DISTANCE; at < text.length; at++) {
+    if (at >= matchAt && depth > 0) {
+      SAME_DEPTH.lastIndex = at;
+      SAME_DEPTH.test(text);
+      at = SAME_DEPTH.lastIndex;
+      matchAt = at + MATCH_DISTANCE;
+    }
     const code = text.charCodeAt(at);
     if (code === QUOTE) {
       at = endOfText(text, at);
@@ -116,6 +139,11 @@ export class JsonReader {
     this.space();
     const from = this.position;
     if (this.text[from] !== '"') throw new MalformedObject(`not a string at position ${from}`);
+    const plainEnd = endOfShortText(this.text, from);
+    if (plainEnd > 0) {
+      this.position = plainEnd + 1;
+      return this.text.slice(from + 1, plainEnd);
+    }
     const end = endOfText(this.text, from);
     this.position = end + 1;
     const content = this.text.slice(from + 1, end);
@@ -130,7 +158,10 @@ export class JsonReader {
   /** The text of the number. */
   number(): string {
     this.space();
-    return this.match(NUMBER);
+    const from = (NUMBER.lastIndex = this.position);
+    if (!NUMBER.test(this.text)) throw new MalformedObject(`not JSON at position ${from}`);
+    this.position = NUMBER.lastIndex;
+    return this.text.slice(from, this.position);
   }
 
   word(word: 'true' | 'false' | 'null'): void {
@@ -166,14 +197,6 @@ export class JsonReader {
       default:
         this.number();
     }
-  }
-
-  private match(pattern: RegExp): string {
-    pattern.lastIndex = this.position;
-    const match = pattern.exec(this.text);
-    if (match === null) throw new MalformedObject(`not JSON at position ${this.position}`);
-    this.position = pattern.lastIndex;
-    return match[0];
   }
 
   private space(): void {

@@ -170,7 +170,7 @@ function write(out: string[], schema: Schema, tree: TreeNode, sorted: boolean): 
     case 'string':
       return void out.push(quote(tree.value));
     case 'bytes':
-      return void out.push(writeBytes(schema, Buffer.from(tree.value), isFolded(tree)));
+      return void out.push(writeBytes(schema, tree.value, isFolded(tree)));
     case 'fields':
       return writeObject(out, schema, tree.entries, sorted, []);
     case 'list': {
@@ -185,7 +185,8 @@ function write(out: string[], schema: Schema, tree: TreeNode, sorted: boolean): 
   }
 }
 
-function writeBytes(schema: Schema, content: Buffer, folded: boolean): string {
+function writeBytes(schema: Schema, value: Uint8Array, folded: boolean): string {
+  const content = Buffer.from(value.buffer, value.byteOffset, value.length);
   const verbatim = schema.kind === 'scalar' && (schema.type === 'raw' || schema.type === 'opaque');
   return verbatim || folded ? content.toString() : `"${content.toString('base64')}"`;
 }

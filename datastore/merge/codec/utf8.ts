@@ -3,17 +3,16 @@
 const strict = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
 /** @returns undefined if the bytes are not UTF-8 */
-export function fromUtf8(bytes: Uint8Array): string | undefined {
+export function fromUtf8(bytes: Uint8Array, from = 0, to = bytes.length): string | undefined {
   // Most texts are short and ASCII. For them a loop is faster than the decoder.
-  if (bytes.length <= 32) {
-    let text = '';
-    for (const byte of bytes) {
-      if (byte >= 0x80) return decode(bytes);
-      text += String.fromCharCode(byte);
-    }
-    return text;
+  if (to - from > 32) return decode(bytes.subarray(from, to));
+  let text = '';
+  for (let at = from; at < to; at++) {
+    const byte = bytes[at]!;
+    if (byte >= 0x80) return decode(bytes.subarray(from, to));
+    text += String.fromCharCode(byte);
   }
-  return decode(bytes);
+  return text;
 }
 
 function decode(bytes: Uint8Array): string | undefined {

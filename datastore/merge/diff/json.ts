@@ -33,7 +33,8 @@ import { FieldGroups } from './field-groups.ts';
 const METADATA = 'metadata';
 /** Bytes of short objects that may be searched through for the ends of their values. */
 const SEARCHED_BYTES_MAX = 2 * 1_048_576;
-const NO_BYTES = new Uint8Array(0);
+/** After so many equal members, many more are likely to follow. */
+const LONG_RUN_MEMBERS = 64;
 
 interface ChangedItem {
   /** The texts of its keys, each in quotes; '' for a missing one. */
@@ -82,8 +83,7 @@ export class JsonDiff {
     this.#search(a, b);
     const independent = hasIndependentFields(schema, rules);
     let groups: FieldGroups | null = null;
-    forEachMember(a, b, depth, (x, y, same) => {
-      if (same && independent) return;
+    forEachMember(a, b, depth, !independent, (x, y, same) => {
       this.#budget.spend();
       const name = nameOf((x ?? y)!);
       if (this.#changes.tooMany) throw new NeedsFullDecode();
@@ -206,8 +206,7 @@ export class JsonDiff {
     if (verbatim || !isObject(x) || !isObject(y)) return !equal(this.#read(x, schema), this.#read(y, schema));
     let differ = false;
     this.#search(x, y);
-    forEachMember(x, y, depth + 1, (p, q, same) => {
-      if (same) return;
+    forEachMember(x, y, depth + 1, false, (p, q) => {
       this.#budget.spend();
       if (this.#differ(p, q, entrySchema(schema, nameOf((p ?? q)!)), depth + 1)) differ = true;
     });
@@ -217,24 +216,29 @@ export class JsonDiff {
 
 /**
  * Reads two objects side by side, in the order of their names.
+ * @param visitsSame whether members with the same bytes are visited, too
  * @param visit gets the member of each object, null if it has none, and whether both have the same bytes
  */
 function forEachMember(
   a: JsonSpan,
   b: JsonSpan,
   depth: number,
+  visitsSame: boolean,
   visit: (x: JsonMembers | null, y: JsonMembers | null, same: boolean) => void,
 ): void {
   const [x, y] = [new JsonMembers(a, depth), new JsonMembers(b, depth)];
   x.next();
   y.next();
-  while (!x.done || !y.done) {
+  for (let sameInRow = 0; !x.done || !y.done;) {
     const order = x.done ? 1 : y.done ? -1 : x.compare(y);
-    const [existed, exists] = [order <= 0, order >= 0];
+    const existed = order <= 0;
+    const exists = order >= 0;
     if (existed) x.measure();
     const same = order === 0 && y.skipSameAs(x);
     if (exists && !same) y.measure();
-    visit(existed ? x : null, exists ? y : null, same);
+    sameInRow = same ? sameInRow + 1 : 0;
+    if (!same || visitsSame) visit(existed ? x : null, exists ? y : null, same);
+    else if (sameInRow === LONG_RUN_MEMBERS) x.skipSameMembers(y);
     if (existed) x.next();
     if (exists) y.next();
   }
@@ -248,7 +252,7 @@ const isVerbatim = (schema: Schema): boolean =>
 const spanOf = ({ data, from, to, ends }: JsonSpan): JsonSpan => ({ data, from, to, ends });
 
 function textOf(data: Uint8Array, from: number, to: number): string {
-  const text = fromUtf8(from === to ? NO_BYTES : data.subarray(from, to));
+  const text = fromUtf8(data, from, to);
   if (text === undefined) throw new MalformedObject('not UTF-8');
   return text;
 }

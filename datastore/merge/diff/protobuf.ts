@@ -24,6 +24,11 @@ const NO_MORE_FIELDS = Number.MAX_SAFE_INTEGER;
 /** Of the elements of one list type. */
 const CACHED_NAMES_MAX = 200;
 
+/** A longer array is faster as a typed one, which takes long to allocate. */
+const ARRAY_LENGTH_MAX = 4_096;
+
+type Positions = readonly number[] | Int32Array;
+
 /** Reads a message field by field, all occurrences of a field at once. */
 class MessageCursor {
   readonly data: Uint8Array;
@@ -68,8 +73,9 @@ class MessageCursor {
    * Start and end of each occurrence of a field that holds messages, without the tags: two numbers per
    * occurrence.
    */
-  occurrences(): number[] {
-    const found = new Array<number>(2 * this.count).fill(0);
+  occurrences(): Positions {
+    const length = 2 * this.count;
+    const found = length > ARRAY_LENGTH_MAX ? new Int32Array(length) : new Array<number>(length).fill(0);
     this.#at = this.from;
     for (let i = 0; i < found.length; i += 2) {
       this.#skip(this.#varint() % 8);
@@ -234,7 +240,7 @@ export class ProtobufDiff {
       sameBytes(x.data, xs.at(-last - 2)!, xs.at(-last - 1)!, y.data, ys.at(-last - 2)!, ys.at(-last - 1)!)
     )
       last += 2;
-    const decodeRest = (cursor: MessageCursor, entries: readonly number[]): TreeNode => {
+    const decodeRest = (cursor: MessageCursor, entries: Positions): TreeNode => {
       // From the end of the last equal entry, so that the tag of the next one is included.
       const from = first === 0 ? cursor.from : entries[first - 1]!;
       const to = entries.at(-last - 1) ?? from;
@@ -249,13 +255,7 @@ export class ProtobufDiff {
    * Compares two maps of scalars with the same keys.
    * @returns false, with nothing recorded, if the keys differ or are not sorted as Kubernetes sorts them
    */
-  #scalarMaps(
-    path: string,
-    a: Uint8Array,
-    xs: readonly number[],
-    b: Uint8Array,
-    ys: readonly number[],
-  ): boolean {
+  #scalarMaps(path: string, a: Uint8Array, xs: Positions, b: Uint8Array, ys: Positions): boolean {
     if (xs.length !== ys.length) return false;
     const changed: string[] = [];
     const isLarge = xs.length / 2 > limits.values_max;

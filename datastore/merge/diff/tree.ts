@@ -31,19 +31,22 @@ export function diffObjects(
 ): Dots {
   const current = (dot: Stamp): Stamp => (dot.lamport === 0 || isStable(dot) ? STABLE_DOT : dot);
   const defaultDot = current(dots.defaultDot);
-  const exceptions = new Map<string, Stamp>();
-  for (const [path, old] of dots.exceptions) {
-    const dot = current(old);
-    if (!sameStamp(dot, defaultDot)) exceptions.set(path, dot);
-  }
-  const changes = new ChangeRecorder(new Map(exceptions));
+  const exceptions = (): Map<string, Stamp> => {
+    const kept = new Map<string, Stamp>();
+    for (const [path, old] of dots.exceptions) {
+      const dot = current(old);
+      if (!sameStamp(dot, defaultDot)) kept.set(path, dot);
+    }
+    return kept;
+  };
+  const changes = new ChangeRecorder(exceptions());
   if (policy.merge === 'field') changes.compare('', before.tree, after.tree, after.schema, policy.root);
   else changes.compareFinalizers(before, after, policy.root);
   return (
     changes.dots(dots.created, defaultDot) ??
     listUnchangedFields(
       before.tree,
-      new Dots(dots.created, defaultDot, exceptions),
+      new Dots(dots.created, defaultDot, exceptions()),
       after.tree,
       after.schema,
       policy.root,

@@ -81,10 +81,13 @@ class FieldMerger {
   dots(created: Stamp): Dots {
     const counts = new Map<string, { readonly dot: Stamp; count: number }>();
     let mostFrequent = { dot: STABLE_DOT, count: 0 };
+    let counted: typeof mostFrequent | undefined;
     for (const dot of this.#dots.values()) {
-      const name = `${dot.log}/${dot.lamport}`;
-      let counted = counts.get(name);
-      if (counted === undefined) counts.set(name, (counted = { dot, count: 0 }));
+      if (counted === undefined || !sameStamp(counted.dot, dot)) {
+        const name = `${dot.log}/${dot.lamport}`;
+        counted = counts.get(name);
+        if (counted === undefined) counts.set(name, (counted = { dot, count: 0 }));
+      }
       if (++counted.count > mostFrequent.count) mostFrequent = counted;
     }
     const defaultDot = this.#foldedDot ?? mostFrequent.dot;
@@ -164,7 +167,7 @@ class FieldMerger {
    * @returns null if it was removed
    */
   #present(path: string, nodes: NodesByHead): NodesByHead | null {
-    const candidates = this.#candidates(nodes, (i) => this.#heads[i]!.dots.of(path));
+    const candidates = this.#candidates(path, nodes, 'of');
     const [winner, ...others] = candidates;
     if (winner === undefined) {
       this.#reportRemoved(path, nodes);
@@ -225,25 +228,24 @@ class FieldMerger {
     { prefers, reportedAs }: ValueMethod,
     isGroup: boolean,
   ): TreeNode | undefined {
-    const candidates = this.#candidates(nodes, (i) => this.#heads[i]!.dots.highestWithin(path));
-    const [highest] = candidates;
+    const candidates = this.#candidates(path, nodes, 'highestWithin');
+    const highest = candidates[0];
     if (highest === undefined) {
       this.#reportRemoved(path, nodes);
       return undefined;
     }
     this.#dots.set(path, highest.dot);
-    const winner = candidates.reduce((best, candidate) =>
-      prefers(candidate.node, best.node) ? candidate : best,
-    );
+    let winner = highest;
+    for (const candidate of candidates)
+      if (candidate !== highest && prefers(candidate.node, winner.node)) winner = candidate;
     const rule = isGroup ? 'unit' : reportedAs;
-    let reported: Set<string> | undefined;
+    if (rule === null) return winner.node;
+    // Several heads can lose the same value.
+    const reported = candidates.length > 2 ? new Set<string>() : null;
     for (const other of candidates) {
       if (other === winner || equal(winner.node, other.node)) continue;
-      const key = contentKey(other.node);
-      reported ??= new Set();
-      if (reported.has(key)) continue;
-      reported.add(key);
-      if (rule !== null) this.#decide(rule, path, winner.head, other);
+      if (reported !== null && reported.size === reported.add(contentKey(other.node)).size) continue;
+      this.#decide(rule, path, winner.head, other);
     }
     return winner.node;
   }
@@ -253,7 +255,7 @@ class FieldMerger {
    * knew that change the smallest wins, and every other version is reported.
    */
   #folded(path: string, nodes: NodesByHead): TreeNode | undefined {
-    const candidates = this.#candidates(nodes, (i) => this.#heads[i]!.dots.highestWithin(path));
+    const candidates = this.#candidates(path, nodes, 'highestWithin');
     const dot = candidates[0]?.dot ?? STABLE_DOT;
     const sizeOf = ({ node }: FieldCandidate): number => (isFolded(node) ? node.value.length : 0);
     const [winner] = candidates
@@ -272,40 +274,46 @@ class FieldMerger {
   }
 
   /** The nodes that no other head has replaced or removed, the highest dot first. */
-  #candidates(nodes: NodesByHead, dotOf: (head: number) => Stamp): FieldCandidate[] {
+  #candidates(path: string, nodes: NodesByHead, dotOf: 'of' | 'highestWithin'): FieldCandidate[] {
     const heads = this.#heads;
-    const candidates: FieldCandidate[] = [];
-    nodes.forEach((node, i) => {
-      if (node !== undefined) candidates.push({ head: i, dot: dotOf(i), node });
-    });
-    const carries = (j: number, { head, dot }: FieldCandidate): boolean => {
-      const own = candidates.find((candidate) => candidate.head === j);
-      return own !== undefined && isSameChange(own.dot, heads[j]!.context, dot, heads[head]!.context);
-    };
-    const notReplaced = candidates.filter(
-      (candidate) =>
-        !heads.some(
-          (head, j) =>
-            j !== candidate.head && inContext(head.context, candidate.dot) && !carries(j, candidate),
-        ),
-    );
+    const byHead = nodes.map((node, head) => node && { head, dot: heads[head]!.dots[dotOf](path), node });
+    const candidates = byHead.filter((candidate) => candidate !== undefined);
+    const notReplaced = candidates.filter((candidate) => !this.#isReplaced(candidate, byHead));
     // Two heads can each have replaced the other's change, if an object came back because a finalizer won
     // over its deletion. A node that every head has was not removed.
     const kept = notReplaced.length === 0 && candidates.length === heads.length ? candidates : notReplaced;
-    return kept.sort((a, b) => compareStamps(b.dot, a.dot) || a.head - b.head);
+    // For two elements `sort` takes several times as long.
+    if (kept.length === 2) return byDot(kept[0]!, kept[1]!) > 0 ? kept.reverse() : kept;
+    return kept.sort(byDot);
+  }
+
+  /** Whether another head knows the change, and no longer carries it. */
+  #isReplaced({ head, dot }: FieldCandidate, byHead: readonly (FieldCandidate | undefined)[]): boolean {
+    const heads = this.#heads;
+    for (let i = 0; i < heads.length; i++) {
+      const { context } = heads[i]!;
+      if (i === head || !inContext(context, dot)) continue;
+      const own = byHead[i];
+      if (own === undefined || !isSameChange(own.dot, context, dot, heads[head]!.context)) return true;
+    }
+    return false;
   }
 
   #decide(rule: DecisionRule, path: string, winner: number, loser: Loser): void {
     const fullPath = this.#paths.expand(path);
-    this.decisions.push({
+    const decision: { -readonly [K in keyof Decision]: Decision[K] } = {
       rule,
       path: fullPath.length > REPORTED_PATH_LENGTH_MAX ? path : fullPath,
       winner: this.#heads[winner]!.stamp,
       loser: this.#heads[loser.head]!.stamp,
-      ...(loser.node === undefined || isFolded(loser.node) ? {} : { lost: contentKey(loser.node) }),
-    });
+    };
+    if (loser.node !== undefined && !isFolded(loser.node)) decision.lost = contentKey(loser.node);
+    this.decisions.push(decision);
   }
 }
+
+const byDot = (a: FieldCandidate, b: FieldCandidate): number =>
+  compareStamps(b.dot, a.dot) || a.head - b.head;
 
 /** The parts of all nodes by name, each with one place per head. */
 function alignParts(

@@ -7,6 +7,7 @@ import { hash } from 'node:crypto';
 import { compareStamps } from '../../base/stamp.ts';
 import type { Stamp } from '../../base/stamp.ts';
 import type { Dots } from '../dots.ts';
+import { isChildOf } from '../path-tree.ts';
 
 const PATH_LENGTH_MAX = 256;
 /** An abbreviation is the start of the path, a mark that no escaped name contains, and a hash. */
@@ -55,7 +56,16 @@ export class DotIndex {
 
   constructor({ defaultDot, exceptions }: Dots, paths: ShortPaths) {
     this.#defaultDot = defaultDot;
+    let prefix = '';
+    let previous: Stamp | null = null;
     for (const [fullPath, dot] of exceptions) {
+      // The fields that one write has changed in one map follow each other.
+      if (dot === previous && fullPath.length <= PATH_LENGTH_MAX && isChildOf(prefix, fullPath)) {
+        this.#at.set(fullPath, dot);
+        continue;
+      }
+      prefix = fullPath.slice(0, fullPath.lastIndexOf('/') + 1);
+      previous = dot;
       const above = paths.along(fullPath);
       this.#at.set(above.pop()!, dot);
       for (const path of above) this.#highestBelow.set(path, higher(dot, this.#highestBelow.get(path)));

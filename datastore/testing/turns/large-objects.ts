@@ -1,5 +1,5 @@
 /** Objects with many fields, in every format. Versions with different digits differ in every field. */
-import { jsonToCbor } from '../../merge/codec/cbor.ts';
+import { jsonToCbor } from '../../merge/codec/json-to-cbor.ts';
 
 export type LargeObject = (fields: number, digit: number) => Buffer;
 

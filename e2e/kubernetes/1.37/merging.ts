@@ -1,5 +1,6 @@
 /** Objects that apiservers of different versions store in different formats. */
-import { cborToJson, isCbor, jsonToCbor } from '../../../datastore/merge/codec/cbor.ts';
+import { cborToJson, isCbor } from '../../../datastore/merge/codec/cbor.ts';
+import { jsonToCbor } from '../../../datastore/merge/codec/json-to-cbor.ts';
 import { cborCorpusPath, writeCorpus } from '../../../datastore/merge/testing/corpus.ts';
 import { expect } from '../../operator/steps.ts';
 import { stored } from '../cells.ts';

@@ -1,5 +1,5 @@
 /** The values that clients write under /registry/: they are decoded in order to merge them. */
-import { jsonToCbor } from '../../../merge/codec/cbor.ts';
+import { jsonToCbor } from '../../../merge/codec/json-to-cbor.ts';
 import { comparable, decode } from '../../../merge/codec/codec.ts';
 import { Merger } from '../../../merge/merger.ts';
 import type { EncodedHead } from '../../../merge/merger.ts';
