@@ -1,3 +1,4 @@
+import type { Decision } from '../merge/resolve/decision.ts';
 import type { DecodedHead } from '../merge/resolve/resolve.ts';
 import type { Merger, EncodedHead, MergeResult } from '../merge/merger.ts';
 import { assert } from '../replica/assert.ts';
@@ -40,8 +41,8 @@ export class Siblings {
   readonly heads: Sibling[];
   /** What the current heads merge to; null: not computed yet. */
   result: MergeResult | null = null;
-  /** Conflicts that have been reported already. */
-  readonly reported = new Set<string>();
+  /** The paths of the conflicts that have been reported already, by rule, winner and loser. */
+  readonly #reported = new Map<string, Set<string>>();
 
   constructor(key: Key, heads: Sibling[]) {
     this.key = key;
@@ -58,6 +59,19 @@ export class Siblings {
     return lease < 0 ? 0n : this.heads[lease]!.write.lease;
   }
 
+  reportedPaths({ rule, winner, loser }: Decision): Set<string> {
+    const name = `${rule} ${winner.log}/${winner.lamport} ${loser.log}/${loser.lamport}`;
+    let paths = this.#reported.get(name);
+    if (paths === undefined) this.#reported.set(name, (paths = new Set()));
+    return paths;
+  }
+
+  /** The value of a head; null if it is a deletion, or not among the heads. */
+  valueAt(stamp: Stamp): Uint8Array | null {
+    const head = this.heads.find(({ record }) => compareStamps(record, stamp) === 0);
+    return head === undefined || head.write.valueLength < 0 ? null : valueOf(head.record, head.write);
+  }
+
   /** What the heads merge to. */
   merged(merger: Merger): MergeResult {
     if (this.result !== null) return this.result;
@@ -70,6 +84,13 @@ export class Siblings {
   }
 }
 
+/** The siblings that a key will have after a write, already merged. */
+interface PreparedMerge {
+  readonly siblings: Siblings;
+  /** See `Merger`. */
+  readonly lastWriterWins: boolean;
+}
+
 /**
  * The keys that have siblings. Few keys have any, so they are kept here and not in the keys' entries; an
  * entry holds the head with the highest stamp.
@@ -78,6 +99,7 @@ export class SiblingIndex {
   readonly merger: Merger;
   readonly #keys = new KeyMap<Siblings>();
   readonly #onConflict: ConflictListener;
+  readonly #prepared = new WeakMap<RecordWrite, PreparedMerge>();
 
   constructor(merger: Merger, onConflict: ConflictListener) {
     this.merger = merger;
@@ -170,18 +192,64 @@ export class SiblingIndex {
     return 'only-head';
   }
 
+  /** The siblings that `place` would leave for a write; none if it would not become one of several heads. */
+  siblingsWith(entry: KeyHead | undefined, record: LogRecord, write: RecordWrite): Sibling[] {
+    if (entry === undefined || entry.record === null) return [];
+    const heads = this.get(write.key)?.heads ?? [
+      { record: entry.record, write: entry.write!, decoded: null },
+    ];
+    const left = heads.filter((head) => !supersedes(record, head.record));
+    const isKnown = (head: Sibling): boolean =>
+      compareStamps(head.record, record) === 0 || supersedes(head.record, record);
+    return left.length === 0 || left.some(isKnown) ? [] : [...left, { record, write, decoded: null }];
+  }
+
+  /**
+   * Merges siblings before the write is placed, in steps.
+   * @param heads from `siblingsWith`
+   */
+  *prepareMerge(write: RecordWrite, heads: readonly Sibling[]): Generator<void, void> {
+    const { merger } = this;
+    for (const head of heads) {
+      yield;
+      head.decoded ??= merger.decode(encodedHead(head.record, head.write));
+    }
+    yield;
+    const siblings = new Siblings(write.key, [...heads]);
+    siblings.merged(merger);
+    this.#prepared.set(write, { siblings, lastWriterWins: merger.lastWriterWins });
+    yield;
+  }
+
+  /** What siblings merge to, now that a write has been placed among them. */
+  mergedWith(siblings: Siblings, write: RecordWrite): MergeResult {
+    const prepared = this.#prepared.get(write);
+    this.#prepared.delete(write);
+    if (prepared?.lastWriterWins === this.merger.lastWriterWins) {
+      const { heads, result } = prepared.siblings;
+      if (
+        heads.length === siblings.heads.length &&
+        heads.every((head, i) => head.write === siblings.heads[i]!.write)
+      ) {
+        siblings.heads.splice(0, heads.length, ...heads);
+        siblings.result = result;
+      }
+    }
+    return siblings.merged(this.merger);
+  }
+
   /** Reports what is lost by merging the siblings, each loss once. */
   reportConflicts(key: Key, siblings: Siblings): void {
     const { kind, decisions } = siblings.merged(this.merger);
-    for (const { rule, path, winner, loser, lost } of decisions) {
-      const name = `${rule} ${path} ${winner.log}/${winner.lamport} ${loser.log}/${loser.lamport}`;
-      if (siblings.reported.has(name)) continue;
-      siblings.reported.add(name);
-      const losing = siblings.heads.find(
-        ({ record }) => record.log === loser.log && record.lamport === loser.lamport,
-      );
-      const whole =
-        losing === undefined || losing.write.valueLength < 0 ? null : valueOf(losing.record, losing.write);
+    let previous: Decision | undefined;
+    let reported!: Set<string>;
+    for (const decision of decisions) {
+      const { rule, path, winner, loser, lost } = decision;
+      // One write can lose thousands of fields to another.
+      if (rule !== previous?.rule || winner !== previous.winner || loser !== previous.loser)
+        reported = siblings.reportedPaths(decision);
+      previous = decision;
+      if (reported.size === reported.add(path).size) continue;
       this.#onConflict({
         key,
         space: Space.client,
@@ -190,7 +258,7 @@ export class SiblingIndex {
         path,
         winner: { lamport: winner.lamport, log: winner.log },
         loser: { lamport: loser.lamport, log: loser.log },
-        value: lost === undefined ? whole : Buffer.from(lost),
+        value: lost === undefined ? siblings.valueAt(loser) : Buffer.from(lost),
       });
     }
   }

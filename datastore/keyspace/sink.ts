@@ -1,4 +1,4 @@
-import type { Merger, MergeResult } from '../merge/merger.ts';
+import type { MergeResult } from '../merge/merger.ts';
 import { assert } from '../replica/assert.ts';
 import type { LogRecord, RecordSink, RecordWrite, Stamp, Write } from '../replica/types.ts';
 import { Space } from '../replica/types.ts';
@@ -8,7 +8,7 @@ import type { ConflictListener } from './conflict.ts';
 import { addCopy, applyLastWriter, currentCopy, dropFromHead, isHead, moveHead } from './head.ts';
 import type { KeyEntry } from './key-entry.ts';
 import { encodedHead } from './siblings.ts';
-import type { SiblingIndex, Siblings } from './siblings.ts';
+import type { Sibling, SiblingIndex, Siblings } from './siblings.ts';
 import type { KeyspaceState } from './state.ts';
 import type { SystemSpace } from './system.ts';
 import { DetachedRecord, LOCAL_LOG, valueOf } from './version.ts';
@@ -101,15 +101,21 @@ export class KeyspaceSink implements RecordSink {
     const state = this.#state;
     const { merger } = index;
     const hadSiblings = index.get(write.key) !== undefined;
+    const earlier = index.get(write.key)?.result ?? null;
     const { record: oldRecord, write: oldWrite } = entry;
     const placement = index.place(entry, record, write);
     if (placement === 'superseded') return false;
     if (placement === 'sibling') {
       const siblings = index.get(write.key)!;
-      const result = siblings.merged(merger);
+      const result = index.mergedWith(siblings, write);
       index.reportConflicts(write.key, siblings);
       if (recorded === 0 || !differs(entry, siblings.leaseOf(result), result)) return false;
-      this.#showMerged(merger, entry, siblings, result, revision, hasSecondRevision);
+      const replaces =
+        hasSecondRevision &&
+        entry.live !== null &&
+        result.value !== null &&
+        merger.hasDifferentUid(entry.live.value, result, earlier);
+      this.#showMerged(entry, siblings, result, revision, replaces);
       return true;
     }
     if (write.merged === true && sharesBytes(entry, record, write)) return false;
@@ -133,24 +139,20 @@ export class KeyspaceSink implements RecordSink {
     return true;
   }
 
-  /** Adds what siblings merge to as the key's next version. */
+  /**
+   * Adds what siblings merge to as the key's next version.
+   * @param replaces it is another object than the visible one
+   */
   #showMerged(
-    merger: Merger,
     entry: KeyEntry,
     siblings: Siblings,
     result: MergeResult,
     revision: number,
-    hasSecondRevision: boolean,
+    replaces: boolean,
   ): void {
-    const state = this.#state;
-    const replaced =
-      entry.live !== null &&
-      result.value !== null &&
-      hasSecondRevision &&
-      merger.hasDifferentUid(entry.live.value, result);
-    if (!replaced) return this.#addMerged(entry, siblings, result, revision);
+    if (!replaces) return this.#addMerged(entry, siblings, result, revision);
     // A watcher must never see one object turn into another: it sees a deletion, then a creation.
-    state.addComputedVersion(entry, null, 0n, revision);
+    this.#state.addComputedVersion(entry, null, 0n, revision);
     this.#replacements.push((second) => this.#addMerged(entry, siblings, result, second));
   }
 
@@ -177,6 +179,25 @@ export class KeyspaceSink implements RecordSink {
   mergeBytes({ space, key }: Pick<Write, 'space' | 'key'>, valueLength: number): number {
     if (space !== Space.client || valueLength < 0 || this.#siblings?.merger.appliesTo(key) !== true) return 0;
     return mergeBytesOf(valueLength, this.#state.keys.get(key), this.#siblings.get(key));
+  }
+
+  conflictBytes(record: LogRecord): number {
+    let bytes = 0;
+    for (const write of record.writes)
+      for (const head of this.#siblingsWith(record, write)) bytes += Math.max(0, head.write.valueLength);
+    return bytes;
+  }
+
+  *prepareMerges(record: LogRecord): Generator<void, void> {
+    for (const write of record.writes) {
+      const heads = this.#siblingsWith(record, write);
+      if (heads.length > 0) yield* this.#siblings!.prepareMerge(write, heads);
+    }
+  }
+
+  #siblingsWith(record: LogRecord, write: RecordWrite): readonly Sibling[] {
+    if (write.space !== Space.client || this.#siblings?.merger.appliesTo(write.key) !== true) return [];
+    return this.#siblings.siblingsWith(this.#state.keys.get(write.key), record, write);
   }
 
   applyLocal(writes: readonly Write[], revision: number): void {

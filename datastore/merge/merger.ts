@@ -50,6 +50,8 @@ export interface MergeResult extends Resolution {
   /** null: the key is deleted. */
   readonly value: Uint8Array | null;
   readonly heads: readonly DecodedHead[];
+  /** Of the heads, in the same order. */
+  readonly values: readonly (Uint8Array | null)[];
 }
 
 const NO_CONTEXT: Context = new Map();
@@ -165,20 +167,22 @@ export class Merger {
         ? null
         : encodeMetadata(newObjectDots, this.#tables);
     const old = comparable(before.value);
-    const dots = this.#fastDiff.diff(old, value, () => this.#dotsForOverwrite(before, isStable));
+    let decoded: Dots | undefined;
+    const oldDots = (): Dots => (decoded ??= this.#dotsForOverwrite(before, isStable));
+    const dots = this.#fastDiff.diff(old, value, oldDots);
     return dots === undefined
-      ? this.#metadataByFullDecode(before, old, value, isStable)
+      ? this.#metadataByFullDecode(oldDots(), old, value, isStable)
       : encodeMetadata(dots, this.#tables);
   }
 
+  /** @param dots of `old` */
   #metadataByFullDecode(
-    before: EncodedHead,
+    dots: Dots,
     old: Uint8Array,
     value: Uint8Array,
     isStable: (stamp: Stamp) => boolean,
   ): Uint8Array | null {
     const kind = detectKind(value);
-    const dots = this.#dotsForOverwrite(before, isStable);
     if (this.#policy.isLight(kind))
       return encodeMetadata(
         detectKind(old) === kind ? new Dots(dots.created, STABLE_DOT, new Map()) : newObjectDots,
@@ -244,10 +248,23 @@ export class Merger {
     return a !== null && b !== null && !sameStamp(a, b);
   }
 
-  /** Whether the result has another uid than the value that was visible before. */
-  hasDifferentUid(before: Uint8Array, { object }: MergeResult): boolean {
-    const visible = object === null ? null : decode(before);
-    return visible !== null && object !== null && visible.uid !== object.uid;
+  /**
+   * Whether the result has another uid than the value that was visible before.
+   * @param earlier what the heads merged to before the last one came
+   */
+  hasDifferentUid(
+    before: Uint8Array,
+    { object, heads, values }: MergeResult,
+    earlier: MergeResult | null,
+  ): boolean {
+    if (object === null) return false;
+    // The visible value has nearly always been decoded already.
+    const isVisible = (value: Uint8Array | null): boolean =>
+      value?.length === before.length && Buffer.compare(value, before) === 0;
+    if (earlier?.object?.uid === object.uid && isVisible(earlier.value)) return false;
+    const known = heads[values.findIndex(isVisible)]?.object;
+    const visible = known == null || known === 'opaque' ? decode(before) : known;
+    return visible !== null && visible.uid !== object.uid;
   }
 
   decode(head: EncodedHead): DecodedHead {
@@ -281,7 +298,7 @@ export class Merger {
         : resolution.from === MERGED
           ? encode(resolution.object!)
           : values[resolution.from]!;
-    return { ...resolution, value, heads };
+    return { ...resolution, value, heads, values };
   }
 
   #creationDotOf({ mergeMetadata, stamp }: EncodedHead): Stamp | null {

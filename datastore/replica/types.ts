@@ -89,6 +89,10 @@ export interface RecordSink {
    * @param valueLength -1 for a deletion
    */
   mergeBytes?(write: Pick<Write, 'space' | 'key'>, valueLength: number): number;
+  /** The size of the values that are merged if a record of a peer is applied now; 0 without a conflict. */
+  conflictBytes?(record: LogRecord): number;
+  /** Computes these merges in steps, so that `applyRecord` need not. It changes nothing else. */
+  prepareMerges?(record: LogRecord): Iterable<void>;
   /** Applies writes that are never sent to other replicas. */
   applyLocal(writes: readonly Write[], revision: number): void;
 

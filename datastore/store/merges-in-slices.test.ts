@@ -3,6 +3,7 @@ import { expect, jest, test } from '@jest/globals';
 import { silent } from '../host/log.ts';
 import { defaultMergerOptions } from '../merge/merger.ts';
 import { decodeFrame } from '../replica/log/frame.ts';
+import type { Frame } from '../replica/log/frame.ts';
 import { Space } from '../replica/types.ts';
 import { MemoryDisk } from '../testing/memory-disk.ts';
 import { MemoryNames } from '../testing/memory-names.ts';
@@ -21,12 +22,13 @@ const members = [0, 1].map((slot) => ({
   clientURLs: [],
 }));
 
-const updates = (prefix: string, count: number, spec: object) =>
+const updates = (prefix: string, count: number, spec: object, uid = '1') =>
   Array.from({ length: count }, (_, i) => {
-    const object = { apiVersion: 'a.example/v1', kind: 'Foo', metadata: { name: `${i}`, uid: '1' }, spec };
+    const object = { apiVersion: 'a.example/v1', kind: 'Foo', metadata: { name: `${i}`, uid }, spec };
     const value = Buffer.from(`${JSON.stringify(object)}\n`);
     return { space: Space.client, key: `${prefix}${i}`, value, lease: 0n };
   });
+const prefix = '/registry/foos/';
 const text = 'x'.repeat(40_000);
 
 async function twoStores() {
@@ -62,7 +64,7 @@ async function twoStores() {
     await wait(to.replica.sync.applyResponse(pieces));
     await wait(to.replica.flushed());
   };
-  const slowDown = (store: Store, method: 'metadataForWrite' | 'resolve'): void => {
+  const slowDown = (store: Store, method: 'metadataForWrite' | 'decode' | 'resolve'): void => {
     const { merger } = store.keyspace.siblings!;
     const original = merger[method].bind(merger) as (...args: unknown[]) => never;
     jest.spyOn(merger, method).mockImplementation((...args: unknown[]) => {
@@ -78,7 +80,6 @@ test.each(['author', 'peer'])(
   'large objects of one transaction take a turn each at its %s',
   async (where) => {
     const { a, b, wait, pull, slowDown, work } = await twoStores();
-    const prefix = '/registry/foos/';
     await wait(a.replica.commit(updates(prefix, 4, { text })).durable);
     await pull(b, a);
     await wait(b.replica.commit(updates(prefix, 4, { text, b: 1 })).durable);
@@ -97,6 +98,46 @@ test.each(['author', 'peer'])(
     }
   },
 );
+
+test.each([
+  ['deletes', updates(prefix, 4, {}).map((write) => ({ ...write, value: null })), 12],
+  ['creates', updates(`${prefix}new`, 4, {}, '2'), 12],
+  ['updates while they are small', updates(prefix, 4, { a: 1 }), 12],
+  ['updates, one only,', updates(prefix, 1, { a: 1, text }), 3],
+])(
+  'objects that one record %s are decoded and merged in steps where they are large',
+  async (_, writes, steps) => {
+    const { a, b, wait, pull, slowDown, work } = await twoStores();
+    await wait(a.replica.commit(updates(prefix, 4, {})).durable);
+    await pull(b, a);
+    await wait(
+      b.replica.commit(writes.map(({ key }) => ({ ...updates(prefix, 1, { text })[0]!, key }))).durable,
+    );
+    const frames: Frame[] = [];
+    a.replica.outbox.onFrame(({ bytes }) => frames.push(decodeFrame(bytes)));
+    expect(a.replica.isLarge(writes)).toBe(false);
+    await wait(a.replica.commit(writes).durable);
+    slowDown(b, 'decode');
+    slowDown(b, 'resolve');
+    // The peer asks for a sync batch instead.
+    expect(frames.map((frame) => b.replica.sync.applyFrame(frame))).toEqual(['gap']);
+    await pull(b, a);
+    expect(work).toMatchObject({ ms: 10 * steps, inTurnMax: 1 });
+    await pull(a, b);
+    for (const { key } of writes) expect(b.keyspace.get(key)?.value).toEqual(a.keyspace.get(key)?.value);
+  },
+);
+
+test('a frame with large objects is applied at once if nothing is concurrent with them', async () => {
+  const { a, b, wait, pull } = await twoStores();
+  await wait(b.replica.commit(updates(prefix, 1, { text })).durable);
+  await pull(a, b);
+  await pull(b, a);
+  const frames: Frame[] = [];
+  a.replica.outbox.onFrame(({ bytes }) => frames.push(decodeFrame(bytes)));
+  await wait(a.replica.commit(updates(prefix, 1, { text, a: 1 })).durable);
+  expect(frames.map((frame) => b.replica.sync.applyFrame(frame))).toEqual(['applied']);
+});
 
 test('new objects, values that do not merge, and a single large object stay in one record', async () => {
   const { a, wait } = await twoStores();

@@ -219,8 +219,8 @@ export const metricDefinitions = {
     edgestore_deltas_gap_total: [
       'counter',
       `
-        Frames from the peer that were not applied because an earlier one was missing. Anti-entropy requests
-        both.`,
+        Frames from the peer that were not applied because an earlier one was missing, or because they
+        conflict with large objects. Anti-entropy requests them.`,
       PEER,
     ],
     etcd_network_peer_sent_bytes_total: ['counter', 'Bytes sent to the peer.', ['To']],

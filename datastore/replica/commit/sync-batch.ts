@@ -12,6 +12,7 @@
  *
  * The outcome is the same as if `ReplicaState.applyUpdates` were called once with all updates.
  */
+import { limits } from '../../base/limits.ts';
 import type { DocChanges } from '../log/doc-changes.ts';
 import type { LogDoc } from '../log/log-doc.ts';
 import type { LogUpdate } from '../log/log-update.ts';
@@ -142,15 +143,23 @@ export function* applySyncBatch(
   };
   const revisions: number[] = [];
   const moved: Move[] = [];
+  /** Of the records in the step at hand. */
+  let conflictBytes = 0;
   for (const { record, from } of changes.arrivals()) {
     // A record that was missing in a replaced log looks like a copy, because its stamp is below the known
     // ones.
     const wasMissing = from === 'copy' && replacements.has(record.container!.log) && !isInSink(sink, record);
-    if (from === 'new' || wasMissing) revisions.push(assignRevision(record));
-    else if (from === 'copy') reportCopy(sink, record);
+    if (from === 'new' || wasMissing) {
+      conflictBytes += sink.conflictBytes?.(record) ?? 0;
+      if (conflictBytes > limits.merge_at_once_bytes) yield* sink.prepareMerges?.(record) ?? [];
+      revisions.push(assignRevision(record));
+    } else if (from === 'copy') reportCopy(sink, record);
     else moved.push([from, record]);
     // A merge can take longer than a whole slice.
-    if (isStepOver(record) || record.writes.some((write) => write.hasMergeMetadata === true)) yield;
+    if (isStepOver(record) || record.writes.some((write) => write.hasMergeMetadata === true)) {
+      conflictBytes = 0;
+      yield;
+    }
   }
 
   const dropped = new StampOrder<DroppedWrites>(({ record }) => record);

@@ -88,9 +88,14 @@ function writesKeyTwice({ writes }: StoredRecord): boolean {
  * @throws MalformedError unless the update is one contiguous run of structs by the log's owner that ends at
  *   `toClock` and contains only valid records
  * @param doc the log as it is here, if it is
+ * @param onRecord gets each record, so that nobody has to decode it again to look at it
  * @returns the highest Lamport counter in it
  */
-export function inspectUpdate({ log, fromClock, toClock, lamport, update }: LogUpdate, doc?: LogDoc): number {
+export function inspectUpdate(
+  { log, fromClock, toClock, lamport, update }: LogUpdate,
+  doc?: LogDoc,
+  onRecord?: (record: StoredRecord) => void,
+): number {
   const fail = (what: string): never => {
     throw new MalformedError(`update of ${logName(log)}: ${what}`);
   };
@@ -121,6 +126,7 @@ export function inspectUpdate({ log, fromClock, toClock, lamport, update }: LogU
       fail('contains a record above the stated Lamport counter');
     // Copies of other logs' records may have higher counters than this log.
     highest = Math.max(highest, record.lamport);
+    onRecord?.(record);
   }
   if (at !== toClock) fail('ends at another clock than stated');
   for (const [deleted, ranges] of decoded.ds.clients) {

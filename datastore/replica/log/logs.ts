@@ -151,7 +151,12 @@ export class Logs implements ReadonlyLogs {
    *   `waiting` if the frame depends on something that is neither held nor part of it
    * @throws MalformedError, StaleDiskError, CounterAheadError
    */
-  admit(frame: Frame, own: LogDoc, inspected = false): LogUpdate[] | 'gap' | 'waiting' {
+  admit(
+    frame: Frame,
+    own: LogDoc,
+    inspected = false,
+    onRecord?: (record: StoredRecord) => void,
+  ): LogUpdate[] | 'gap' | 'waiting' {
     this.#checkOwnLogs(frame, own);
     const clocks = new Map<LogId, number>();
     const clockOf = (log: LogId): number => clocks.get(log) ?? this.clock(log);
@@ -171,7 +176,7 @@ export class Logs implements ReadonlyLogs {
     for (const [log, { clock }] of frame.dependencies)
       if (!this.retired.has(log) && !frame.retired.has(log) && clockOf(log) < clock) return 'waiting';
     for (const [log, { at }] of frame.retired) if (!this.acceptsLamport(at)) throw new CounterAheadError(log);
-    if (!inspected) for (const update of updates) this.inspect(update);
+    if (!inspected) for (const update of updates) this.inspect(update, false, onRecord);
     return updates;
   }
 
@@ -180,9 +185,9 @@ export class Logs implements ReadonlyLogs {
    * @param isRepair the copy of the log here may be damaged, so the update is not compared with it
    * @throws MalformedError, CounterAheadError
    */
-  inspect(update: LogUpdate, isRepair = false): void {
-    if (!this.acceptsLamport(inspectUpdate(update, isRepair ? undefined : this.docs.get(update.log))))
-      throw new CounterAheadError(update.log);
+  inspect(update: LogUpdate, isRepair = false, onRecord?: (record: StoredRecord) => void): void {
+    const doc = isRepair ? undefined : this.docs.get(update.log);
+    if (!this.acceptsLamport(inspectUpdate(update, doc, onRecord))) throw new CounterAheadError(update.log);
   }
 
   /** @throws StaleDiskError if the frame shows that this disk once held more than it does now */

@@ -28,7 +28,7 @@ import { recordsIn } from '../log/inspect.ts';
 import type { LogUpdate } from '../log/log-update.ts';
 import type { Retirement } from '../log/retirements.ts';
 import type { LogLayout } from '../log/segment.ts';
-import type { LogId, RecordSink } from '../types.ts';
+import type { LogId, LogRecord, RecordSink } from '../types.ts';
 import { applySyncBatch } from '../commit/sync-batch.ts';
 import type { SyncBatch } from '../commit/sync-batch.ts';
 
@@ -47,7 +47,8 @@ const QUIET_ROUNDS = 3;
 /**
  * - applied: it contained something new.
  * - known: it contained nothing new, or it is a single frame of a removed member.
- * - gap: an update starts above what is held, and the missing part must be requested.
+ * - gap: an update starts above what is held, and the missing part must be requested. Also a frame whose
+ *   merges would take too long for one turn.
  * - waiting: it must be applied later. Something that it depends on is missing, which anti-entropy will
  *   bring, or a sync batch or a repair is in progress. A batch of a removed member must come from another.
  */
@@ -136,6 +137,11 @@ export class SyncBatchApplier {
         this.#resumeWrites();
       }
     });
+  }
+
+  /** See `RecordSink`. */
+  conflictBytes(record: LogRecord): number {
+    return this.#ports.sink.conflictBytes?.(record) ?? 0;
   }
 
   /** Completes what is partly applied synchronously, for a caller that cannot wait. */
@@ -254,11 +260,14 @@ export class SyncBatchApplier {
     return deleted < segmentRecords && !this.#mayMergeMuch(updates);
   }
 
-  /** Short values can meet large objects here. A single merge cannot be divided anyway. */
+  /** Short values and deletions can meet large objects here. */
   #mayMergeMuch(updates: readonly LogUpdate[]): boolean {
     let bytes = 0;
+    let conflictBytes = 0;
     for (const { update } of updates)
       for (const record of recordsIn(update)) {
+        conflictBytes += this.conflictBytes(record);
+        if (conflictBytes > limits.merge_at_once_bytes) return true;
         const before = bytes;
         for (const write of record.writes)
           bytes += this.#ports.sink.mergeBytes?.(write, write.valueLength) ?? 0;
