@@ -1,8 +1,11 @@
 /** Requests that are large in one way or another. */
 import * as pb from '../../api/generated/etcdserverpb/rpc.ts';
+import { methodDescriptor } from '../../api/gateway/json-fields.ts';
+import { requestBytes } from '../../api/gateway/json-request.ts';
+import { JsonSplitter } from '../../api/gateway/json-splitter.ts';
 import { LockRequest } from '../../api/generated/v3lockpb/v3lock.ts';
 import { nodeClock } from '../../host/node-clock.ts';
-import { addMember, concurrentUpdate } from './concurrent-update.ts';
+import { addMember, concurrentDeletions, concurrentUpdate, receive } from './concurrent-update.ts';
 import type { Lab } from './lab.ts';
 import { largeObjects } from './large-objects.ts';
 import type { LargeObject } from './large-objects.ts';
@@ -81,18 +84,73 @@ const watchers = (name: string, areRanges: boolean): Case => ({
 const merges = (name: string, object: LargeObject): Case => ({
   name: `merge of concurrent updates: ${name}`,
   async run(lab, measure) {
+    let objects = 0;
+    const mergeVersions = async (
+      versions: readonly [Buffer, Buffer, Buffer],
+      report: Measure,
+      what: string,
+    ) => {
+      const frame = await concurrentUpdate(lab, `/registry/foos/${objects++}`, versions, (put) =>
+        report(put, `${what}, the update`),
+      );
+      await report(() => receive(lab, frame), `${what}, the merge`);
+    };
     // The first ones compile the code. 4,000 fields of a map still merge one by one. The last object is as
     // large as a request may be by default.
     for (const [i, fields] of [4_000, 4_000, 4_000, 30_000, 140_000].entries()) {
       const report: Measure = i < 2 ? async (run) => void (await run()) : measure;
-      const versions = [object(fields, 1), object(fields, 2), object(fields, 3)] as const;
-      const frame = await concurrentUpdate(lab, `/registry/foos/${i}`, versions, (put) =>
-        report(put, `${fields} fields, the update`),
+      const [first, second, third] = [1, 2, 3].map((digit) => object(fields, () => digit));
+      await mergeVersions([first!, second!, third!], report, `${fields} fields, all conflict`);
+      // The result is neither of the two, so it must be encoded.
+      const one = object(fields, (index) => (index === 7 ? 2 : 1));
+      await mergeVersions(
+        [first!, one, object(fields, () => 1, 'y')],
+        report,
+        `${fields} fields, each changes one`,
       );
-      await report(async () => lab.store.replica.sync.applyFrame(frame), `${fields} fields, the merge`);
     }
   },
 });
+
+/** Reads a request as the JSON gateway does, with the default of `--max-request-bytes`. */
+async function readJson(body: Buffer): Promise<string> {
+  const splitter = new JsonSplitter(4_259_840);
+  const { input } = methodDescriptor('etcdserverpb.KV/Put');
+  try {
+    for (let at = 0; at < body.length; at += 65_536) {
+      for (const text of splitter.push(body.subarray(at, at + 65_536))) requestBytes(input, text);
+      await soon();
+    }
+    return 'read';
+  } catch (error) {
+    return (error as Error).message;
+  }
+}
+
+const jsonRequests: Case = {
+  name: 'JSON request with a large value',
+  async run(_, measure) {
+    /** 4 MB. */
+    const request = (escapes: number, names: number): Buffer => {
+      const unknown = Array.from({ length: names }, (_, i) => `"${String(i).padStart(200, 'x')}":0,`).join(
+        '',
+      );
+      const value = '\\/'.repeat(escapes) + 'A'.repeat(4_000_000 - 2 * escapes - unknown.length);
+      return Buffer.from(`{${unknown}"value":"${value}"}`);
+    };
+    await readJson(request(1_000, 100));
+    for (const [escapes, names] of [
+      [0, 0],
+      [500_000, 0],
+      [0, 2_400],
+      [2_000_000, 0],
+      [0, 19_000],
+    ] as const) {
+      const body = request(escapes, names);
+      await measure(() => readJson(body), `${escapes} escapes, ${names} long names`);
+    }
+  },
+};
 
 export const cases: readonly Case[] = [
   txn('a range of all keys', () => [range({ keys_only: true }), put('x')]),
@@ -174,7 +232,7 @@ export const cases: readonly Case[] = [
     async run(lab, measure) {
       addMember(lab);
       for (const digit of [1, 2, 3, 4]) {
-        const value = largeObjects['a map in JSON']!(4_000, digit);
+        const value = largeObjects['a map in JSON']!(4_000, () => digit);
         const success = Array.from({ length: 32 }, (_, i): Op => ({
           request: { $case: 'request_put', value: { key: key(`/registry/foos/${i}`), value } },
         }));
@@ -184,6 +242,19 @@ export const cases: readonly Case[] = [
       }
     },
   },
+  {
+    name: 'merge of a transaction that deletes 32 objects, with 4,000 fields each',
+    async run(lab, measure) {
+      const keys = Array.from({ length: 32 }, (_, i) => `/registry/foos/${i}`);
+      const frame = await concurrentDeletions(
+        lab,
+        keys,
+        largeObjects['a map in JSON']!(4_000, () => 1),
+      );
+      await measure(() => receive(lab, frame));
+    },
+  },
+  jsonRequests,
   {
     name: 'put of a large value',
     async run(lab, measure) {
