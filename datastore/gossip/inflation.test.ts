@@ -2,32 +2,17 @@
 import { expect, test } from '@jest/globals';
 import { limits } from '../base/limits.ts';
 import type { Link } from '../host/host.ts';
-import { logId } from '../replica/types.ts';
+import { hello } from '../testing/hello.ts';
 import { ManualClock } from '../testing/manual-clock.ts';
 import { DeferredFrames } from './deferred-frames.ts';
-import type { Hello } from './hello.ts';
 import { BundleCodec } from './metered/bundles.ts';
 import { Packing } from './packing.ts';
 import { Session } from './session.ts';
 import { emptyStats } from './types.ts';
 import { encodeMessage, WIRE_VERSION, withoutChecksum } from './wire.ts';
 
-const hello: Hello = {
-  versionMin: 1,
-  versionMax: WIRE_VERSION,
-  clusterId: 'cluster',
-  memberId: 101n,
-  name: 'm1',
-  slot: 1,
-  log: logId(1, 1_001),
-  run: 'by hand',
-  startedWallMs: 0,
-  configNumber: 1,
-  state: 'ready',
-  proof: new Uint8Array(0),
-};
-
 function accepted() {
+  const current = hello({ versionMax: WIRE_VERSION });
   const clock = new ManualClock();
   const seen = { messages: 0, messagesAtClose: -1, paused: false };
   const link: Link = {
@@ -43,7 +28,7 @@ function accepted() {
     onClose() {},
     setPaused: (paused) => void (seen.paused = paused),
   };
-  const session: Session = new Session(link, false, hello, clock, {
+  const session: Session = new Session(link, false, current, clock, {
     hello: () => session.accept(emptyStats('m1'), () => 1),
     message: () => void seen.messages++,
     closed: () => void (seen.messagesAtClose = seen.messages),
@@ -52,7 +37,7 @@ function accepted() {
     failed() {},
   });
   session.start();
-  link.onMessage(encodeMessage({ type: 'hello', hello }));
+  link.onMessage(encodeMessage({ type: 'hello', hello: current }));
   return { clock, link, seen };
 }
 

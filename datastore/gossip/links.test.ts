@@ -6,28 +6,12 @@ import { silent } from '../host/log.ts';
 import type { Logger } from '../host/log.ts';
 import { logId } from '../replica/types.ts';
 import { GossipCluster } from '../testing/gossip-cluster.ts';
+import { hello } from '../testing/hello.ts';
 import { toys } from '../testing/toy-replica.ts';
 import type { ToyReplica } from '../testing/toy-replica.ts';
 import { closeReasons } from './close-codes.ts';
 import { BundleCodec } from './metered/bundles.ts';
 import { decodeMessage, encodeMessage, withoutChecksum } from './wire.ts';
-import type { Hello } from './hello.ts';
-
-const hello = (change: Partial<Hello> = {}): Hello => ({
-  versionMin: 1,
-  versionMax: 1,
-  clusterId: 'cluster',
-  memberId: 101n,
-  name: 'm1',
-  slot: 1,
-  log: logId(1, 1_001),
-  run: 'by hand',
-  startedWallMs: 0,
-  configNumber: 1,
-  state: 'ready',
-  proof: new Uint8Array(0),
-  ...change,
-});
 
 /** A link to m0 on which the test itself sends and receives. */
 async function byHand(seed = 1, members = 2) {

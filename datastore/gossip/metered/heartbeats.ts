@@ -1,6 +1,7 @@
 /** How long frames may wait on a metered link: only heartbeats may (protocol rule 26). */
 import { limits } from '../../base/limits.ts';
 import { decodeRecord, parseKey } from '../../lease/record.ts';
+import { isJson } from '../../merge/codec/codec.ts';
 import { MalformedObject } from '../../merge/codec/errors.ts';
 import { WireReader } from '../../merge/codec/wire.ts';
 import { detectKind } from '../../merge/detect-kind.ts';
@@ -28,7 +29,7 @@ function fieldOf(message: Uint8Array | undefined, number: number): WireReader | 
 
 /** 0 unless the value is a Lease of Kubernetes that has been renewed. */
 export function heartbeatDelayMs(value: Uint8Array): number {
-  if (detectKind(value) !== 'coordination.k8s.io/Lease' || value[0] === 0x7b) return 0;
+  if (detectKind(value) !== 'coordination.k8s.io/Lease' || isJson(value)) return 0;
   try {
     const spec = fieldOf(fieldOf(value.subarray(MAGIC_BYTES), RAW)?.bytes(), SPEC)?.bytes();
     const [acquired, renewed] = [ACQUIRE_TIME, RENEW_TIME].map((time) => fieldOf(spec, time)?.bytes());
