@@ -16,6 +16,7 @@ import { encodeHeaders } from './http2/hpack.ts';
 import { putRequest } from './services/internal-requests.ts';
 import { Harness, call, until } from './testing/harness.ts';
 import { frameBytes, setting } from './testing/frames.ts';
+import { TurnBudget } from './turn-budget.ts';
 
 let h: Harness;
 const sockets: net.Socket[] = [];
@@ -117,18 +118,20 @@ test('large responses that are not read take hardly any memory', async () => {
 });
 
 test('compressed requests of one stream are handled in several turns', async () => {
-  h = await Harness.start();
+  let created = 0;
+  // Each takes a whole slice.
+  const turns = new TurnBudget({ soon: nodeClock.soon, monotonicMs: () => created * limits.slice_ms });
+  h = await Harness.start({ turns });
   const socket = connect();
   socket.write(Buffer.concat([preface, frameBytes(FrameType.SETTINGS, 0, 0, Buffer.alloc(0))]));
   const watch = headers('/etcdserverpb.Watch/Watch', [['grpc-encoding', 'gzip']]);
   const message = pb.WatchRequest.encode(
     pb.WatchRequest.fromPartial({
-      request_union: { $case: 'create_request', value: { key: Buffer.alloc(1_900_000, 'k') } },
+      request_union: { $case: 'create_request', value: { key: Buffer.alloc(100_000, 'k') } },
     }),
   ).finish();
   const frame = frameOf(gzipSync(message));
   frame[0] = 1;
-  let created = 0;
   const perTurn: number[] = [];
   const backend = h.backend.watch;
   const open = backend.open.bind(backend);
@@ -155,7 +158,7 @@ test('compressed requests of one stream are handled in several turns', async () 
   for (let at = 0; at < body.length; at += 16_000)
     socket.write(frameBytes(FrameType.DATA, 0, 1, body.subarray(at, at + 16_000)));
   await until(() => created === 60);
-  expect(perTurn.length).toBeGreaterThan(5);
+  expect(perTurn.length).toBeGreaterThan(20);
 });
 
 test('the next requests of a stream wait while the client does not read its responses', async () => {

@@ -21,6 +21,7 @@ import type { ConnectionShedder } from './grpc/connection-shedder.ts';
 import { GrpcServer } from './grpc/server.ts';
 import type { CertificateReloader } from './grpc/certificate-reloader.ts';
 import { type CallObserver, type Method, unobserved } from './grpc/types.ts';
+import { TurnBudget } from './turn-budget.ts';
 
 export interface ApiOptions {
   readonly backend: Backend;
@@ -45,6 +46,8 @@ export interface ApiOptions {
   readonly requestBytesMax: number;
   /** Memory for the requests and responses in progress; absent: `limits.client_memory_bytes`. */
   readonly memoryBytes?: number;
+  /** Time for the input of clients; absent: a budget on `clock`. */
+  readonly turns?: TurnBudget;
   readonly concurrentStreamsMax: number;
   readonly keepaliveIntervalMs: number;
   readonly keepaliveTimeoutMs: number;
@@ -90,6 +93,7 @@ const differOnlyInTls = (a: Address, b: Address): boolean =>
 export class ApiServer {
   readonly #options: ApiOptions;
   readonly #memory: MemoryBudget;
+  readonly #turns: TurnBudget;
   readonly #grpc: GrpcServer;
   readonly #http: ReturnType<typeof router>;
   readonly #metricsHttp: ReturnType<typeof router>;
@@ -100,6 +104,8 @@ export class ApiServer {
     this.#options = options;
     const { backend, clock, log, versions, requestBytesMax, observer = unobserved } = options;
     const slices = new TimeSlices(clock);
+    const turns = options.turns ?? new TurnBudget(clock);
+    this.#turns = turns;
     const memory = new MemoryBudget(options.memoryBytes ?? limits.client_memory_bytes, log, clock);
     this.#memory = memory;
     const context = serviceContext(backend, versions, requestBytesMax, slices, memory);
@@ -127,7 +133,7 @@ export class ApiServer {
         ? null
         : (backend.serving.refusal() ?? (client.exhausted ? errClientMemory() : null));
     const json = options.gateway
-      ? gateway({ methods, clock, log, observer, refusal, messageBytesMax, slices, memory })
+      ? gateway({ methods, clock, log, observer, refusal, messageBytesMax, slices, turns, memory })
       : null;
     this.#http = router(
       { get, gateway: json, ...(options.clientAdmin === undefined ? {} : { admin: options.clientAdmin }) },
@@ -141,6 +147,7 @@ export class ApiServer {
       observer,
       messageBytesMax,
       slices,
+      turns,
       memory,
       concurrentStreamsMax: options.concurrentStreamsMax,
       keepaliveIntervalMs: options.keepaliveIntervalMs,
@@ -184,6 +191,7 @@ export class ApiServer {
         protocols,
         clock,
         log,
+        turns: this.#turns,
         removeFile,
         ...(this.#options.startMs === undefined ? {} : { headersMs: this.#options.startMs }),
         tls: certificates,

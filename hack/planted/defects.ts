@@ -34,8 +34,14 @@ export const plantedDefects: readonly PlantedDefect[] = [
   {
     name: 'all compressed requests of a stream are decoded in one turn',
     file: 'datastore/api/grpc/call.ts',
-    edit: ['else this.#postpone(message);', 'else this.#message(message.decompress?.() ?? message);'],
+    edit: ['else this.#postpone(message);', 'else this.#message(message);'],
     test: [LARGE_REQUESTS, 'compressed requests of one stream'],
+  },
+  {
+    name: 'the input of all connections is handled in one turn',
+    file: 'datastore/api/turn-budget.ts',
+    edit: ['nowMs < this.#atOnceUntilMs && ', ''],
+    test: ['datastore/api/turn-budget.test.ts', 'a new client is served ahead'],
   },
   {
     name: 'the response of a transaction has no limit',

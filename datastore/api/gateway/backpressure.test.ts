@@ -11,6 +11,7 @@ import { type Method, type StreamCall, unobserved } from '../grpc/types.ts';
 import type { HttpRequest, HttpResponse } from '../http/types.ts';
 import { MemoryBudget } from '../memory-budget.ts';
 import { until } from '../testing/harness.ts';
+import { TurnBudget } from '../turn-budget.ts';
 import { gateway } from './gateway.ts';
 
 class FakeRequest extends EventEmitter {
@@ -68,6 +69,8 @@ function serve() {
     refusal: () => null,
     messageBytesMax: 1_000_000,
     slices: new TimeSlices(nodeClock),
+    // Each request takes a millisecond.
+    turns: new TurnBudget({ soon: nodeClock.soon, monotonicMs: () => served.requests }),
     memory,
   })(
     request as unknown as HttpRequest,

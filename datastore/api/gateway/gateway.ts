@@ -11,6 +11,7 @@ import { errMessageTooLarge } from '../grpc/deframer.ts';
 import { logUnexpected } from '../grpc/status.ts';
 import type { CallObserver, Method, Receiver } from '../grpc/types.ts';
 import { type HttpHandler, type HttpRequest, type HttpResponse, sendJson } from '../http/types.ts';
+import type { TurnBudget } from '../turn-budget.ts';
 import { GatewayCall } from './call.ts';
 import { methodDescriptor } from './json-fields.ts';
 import { requestBytes } from './json-request.ts';
@@ -28,6 +29,7 @@ export interface GatewayOptions {
   readonly messageBytesMax: number;
   /** Runs what takes long. */
   readonly slices: TimeSlices;
+  readonly turns: TurnBudget;
   readonly memory: MemoryBudget;
 }
 
@@ -45,7 +47,7 @@ export function gateway(options: GatewayOptions): HttpHandler {
 }
 
 function serveCall(
-  { clock, log, observer, refusal, messageBytesMax, slices, memory: budget }: GatewayOptions,
+  { clock, log, observer, refusal, messageBytesMax, slices, turns, memory: budget }: GatewayOptions,
   method: Method,
   descriptor: DescMethod,
   request: HttpRequest,
@@ -97,47 +99,53 @@ function serveCall(
     observer.received(method, bytes.length);
     receiver.message(bytes);
   };
-  /** What follows the first request of a chunk is handled in later turns, in order. */
+  const queue = turns.queueOf(request.socket);
+  /** Parts of the body that have not been split yet, */
+  const parts: Buffer[] = [];
+  /** … and the requests of the last part, the next one at the end. */
   let waiting: string[] = [];
   let waitingBytes = 0;
-  let next = 0;
+  let isBusy = false;
   let endWaits = false;
-  /** @returns whether the next waiting request can be handled */
-  const handleNext = (): boolean => {
-    if (!call.ended && next < waiting.length) {
-      if (call.bufferedBytes > limits.watch_buffer_bytes) {
-        call.onDrain(() => slices.add(handleNext));
-        return false;
-      }
-      attempt(() => receive(waiting[next++]!));
-      return true;
+  const countWaiting = (bytes: number) => {
+    waitingBytes += bytes;
+    countHeldBytes(splitter.heldBytes + waitingBytes);
+  };
+  const splitNext = () => {
+    const part = parts.shift()!;
+    waiting = splitter.push(part).reverse();
+    countWaiting(waiting.reduce((sum, json) => sum + waitingRequestBytes + json.length, -part.length));
+    if (heldBytes > smallRequestBytes && memory.full) throw errClientMemory();
+  };
+  const receiveNext = () => {
+    const json = waiting.pop()!;
+    countWaiting(-waitingRequestBytes - json.length);
+    receive(json);
+  };
+  const step = (): boolean => {
+    if (call.ended) parts.length = waiting.length = 0;
+    else if (waiting.length === 0) attempt(splitNext);
+    else if (call.bufferedBytes <= limits.watch_buffer_bytes) attempt(receiveNext);
+    else {
+      call.onDrain(() => queue.run(step));
+      return false;
     }
-    waiting = [];
-    next = waitingBytes = 0;
-    countHeldBytes(call.ended ? 0 : splitter.heldBytes);
+    if (parts.length + waiting.length > 0) return true;
+    isBusy = false;
     request.resume();
     if (endWaits) attempt(end);
     return false;
   };
-  request.on('data', (chunk: Buffer) =>
-    attempt(() => {
-      const requests = splitter.push(chunk);
-      const isIdle = waiting.length === 0;
-      const first = isIdle && call.bufferedBytes <= limits.watch_buffer_bytes ? requests.shift() : undefined;
-      for (const json of requests) {
-        waiting.push(json);
-        waitingBytes += waitingRequestBytes + json.length;
-      }
-      if (isIdle && waiting.length > 0) {
-        // A request of two characters takes much more memory while it waits.
-        request.pause();
-        slices.add(handleNext);
-      }
-      countHeldBytes(splitter.heldBytes + waitingBytes);
-      if (heldBytes > smallRequestBytes && memory.full) throw errClientMemory();
-      if (first !== undefined) receive(first);
-    }),
-  );
+  request.on('data', (chunk: Buffer) => {
+    if (call.ended || chunk.length === 0) return;
+    for (let at = 0; at < chunk.length; at += partBytes) parts.push(chunk.subarray(at, at + partBytes));
+    countWaiting(chunk.length);
+    if (!isBusy) {
+      isBusy = true;
+      queue.run(step);
+    }
+    if (isBusy) request.pause();
+  });
   const end = () => {
     if (splitter.incomplete) throw new EtcdError(Code.INVALID_ARGUMENT, 'unexpected EOF');
     // An empty body is an empty request.
@@ -146,8 +154,8 @@ function serveCall(
   };
   request.on('end', () => {
     complete.cancel();
-    if (waiting.length === 0) attempt(end);
-    else endWaits = true;
+    if (isBusy) endWaits = true;
+    else attempt(end);
   });
   request.on('error', () => {});
   const complete =
@@ -167,6 +175,8 @@ const errRequestTimeout = () =>
   new EtcdError(Code.DEADLINE_EXCEEDED, 'the request was not complete within 5 minutes');
 /** Requests up to this size are served even if the memory budget is used up. */
 const smallRequestBytes = 65_536;
+/** How much of a body is split in one step. */
+const partBytes = 16_384;
 /** Memory that a waiting request takes beside its text. */
 const waitingRequestBytes = 32;
 

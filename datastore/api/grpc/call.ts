@@ -7,6 +7,7 @@ import type { GrpcFrame, GrpcResponse } from '../codec/grpc-frame.ts';
 import { type Headers, encodeHeaders } from '../http2/hpack.ts';
 import type { Http2Stream, StreamHandler } from '../http2/stream.ts';
 import type { ClientMemory } from '../memory-budget.ts';
+import type { ConnectionQueue } from '../turn-budget.ts';
 import { CompressedMessage, Deframer, type RequestMessage } from './deframer.ts';
 import { sendLarge } from './large-response.ts';
 import {
@@ -36,8 +37,6 @@ export interface CallEnvironment {
   unexpected(call: GrpcCall, error: unknown): void;
 }
 
-/** More messages of one chunk are handled in later turns. */
-const messagesAtOnce = 64;
 /** Requests up to this size are served even if the memory budget is used up. */
 const smallRequestBytes = 65_536;
 /** Memory that a postponed message takes besides its bytes. */
@@ -54,12 +53,13 @@ export class GrpcCall implements StreamCall, StreamHandler {
   readonly memory: ClientMemory;
   readonly #env: CallEnvironment;
   readonly #stream: Http2Stream;
+  readonly #queue: ConnectionQueue;
   readonly #startMs: number;
   readonly #deframer: Deframer;
   #receiver: Receiver | null = null;
   #status: GrpcStatus | null = null;
   #gotRequest = false;
-  /** Messages that are handled in later turns, in order; null: none. */
+  /** Messages that wait for the connection's queue, in order; null: none. */
   #postponed: { readonly messages: RequestMessage[]; next: number; bytes: number } | null = null;
   #halfClosed = false;
   /** Size of the messages that are incomplete or postponed, as the memory budget knows it. */
@@ -74,9 +74,11 @@ export class GrpcCall implements StreamCall, StreamHandler {
     metadata: Headers,
     client: ClientInfo,
     memory: ClientMemory,
+    queue: ConnectionQueue,
   ) {
     this.#env = env;
     this.#stream = stream;
+    this.#queue = queue;
     this.method = method;
     this.metadata = metadata;
     this.client = client;
@@ -141,13 +143,7 @@ export class GrpcCall implements StreamCall, StreamHandler {
       const messages = this.#deframer.push(chunk);
       for (let i = 0; i < messages.length; i++) {
         const message = messages[i]!;
-        if (
-          this.#postponed === null &&
-          i < messagesAtOnce &&
-          !this.#unread &&
-          !(message instanceof CompressedMessage)
-        )
-          this.#message(message);
+        if (i === 0 && this.#postponed === null && !this.#unread) this.#message(message);
         else this.#postpone(message);
       }
       this.#countHeldBytes();
@@ -164,7 +160,7 @@ export class GrpcCall implements StreamCall, StreamHandler {
     return this.#stream.bufferedBytes > limits.watch_buffer_bytes;
   }
 
-  /** Handles a message in a later turn. Meanwhile the client can send only what its window allows. */
+  /** Handles a message in a step of its own. Meanwhile the client can send only what its window allows. */
   #postpone(message: RequestMessage): void {
     const bytes = message.length + messageOverheadBytes;
     if (this.#postponed !== null) {
@@ -174,22 +170,24 @@ export class GrpcCall implements StreamCall, StreamHandler {
     }
     this.#postponed = { messages: [message], next: 0, bytes };
     this.#stream.paused = true;
-    this.#env.slices.add(() => this.#continue());
+    this.#queue.run(() => this.#continue());
   }
 
   /** @returns whether the next postponed message can be handled */
   #continue(): boolean {
     const postponed = this.#postponed!;
+    // The connection tells its calls of its end only after the jobs that are in its queue.
+    if (this.#stream.closed) this.closed();
     if (this.#status === null) {
       if (this.#unread) {
         // Also called when the stream is closed.
-        this.#stream.onDrain(() => this.#env.slices.add(() => this.#continue()));
+        this.#stream.onDrain(() => this.#queue.run(() => this.#continue()));
         return false;
       }
       const message = postponed.messages[postponed.next++]!;
       postponed.bytes -= message.length + messageOverheadBytes;
       try {
-        this.#message(message instanceof CompressedMessage ? message.decompress() : message);
+        this.#message(message);
         this.#countHeldBytes();
       } catch (error) {
         this.end(error);
@@ -230,7 +228,8 @@ export class GrpcCall implements StreamCall, StreamHandler {
     if (this.#status === null) this.#settle(cancelledStatus);
   }
 
-  #message(message: Buffer): void {
+  #message(request: RequestMessage): void {
+    const message = request instanceof CompressedMessage ? request.decompress() : request;
     this.#env.received(this, message.length);
     if (this.#receiver !== null) {
       this.#receiver.message(message);

@@ -285,11 +285,17 @@ describe.each(['/v3/kv/range', '/unknown'])('a chunked request for %s', (path) =
     return received.includes('etcdserver":');
   }
 
-  test('may have small chunks', async () => {
-    expect(await isConnectionKept(2_000)).toBe(true);
+  test('may have more small chunks than are parsed in one turn', async () => {
+    expect(await isConnectionKept(20_000)).toBe(true);
   });
+});
 
-  test('is ended if it is a flood of them', async () => {
-    expect(await isConnectionKept(200_000)).toBe(false);
-  });
+test('pipelined requests are all answered, even if the client closes its side and reads late', async () => {
+  const socket = net.connect((await start()).port, '127.0.0.1');
+  await new Promise<void>((resolve) =>
+    socket.end('GET /version HTTP/1.1\r\nHost: x\r\n\r\n'.repeat(500), resolve),
+  );
+  let text = '';
+  for await (const chunk of socket) text += String(chunk);
+  expect(text.match(/200 OK/g)).toHaveLength(500);
 });

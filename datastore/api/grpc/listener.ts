@@ -8,7 +8,8 @@ import tls from 'node:tls';
 import type { Address } from '../../config/urls.ts';
 import type { Clock } from '../../host/host.ts';
 import type { Logger } from '../../host/log.ts';
-import { limitChunks } from '../http/chunk-limit.ts';
+import { PacedSocket } from '../http/paced-socket.ts';
+import type { TurnBudget } from '../turn-budget.ts';
 import type { CertificateReloader } from './certificate-reloader.ts';
 import { handshakeFailureLogger } from './handshake-failures.ts';
 
@@ -25,6 +26,7 @@ export interface ListenerOptions {
   readonly protocols: ListenerProtocols;
   readonly clock: Clock;
   readonly log: Logger;
+  readonly turns: TurnBudget;
   /** Required for https:// and unixs:// URLs. */
   readonly tls: CertificateReloader | null;
   /** Serves a connection that speaks HTTP/2. */
@@ -61,10 +63,7 @@ export class ApiListener {
         requestTimeout: 0,
         connectionsCheckingInterval: Math.min(30_000, options.headersMs ?? headersMs),
       },
-      (request, response) => {
-        limitChunks(request, response, options.clock);
-        options.onRequest(request, response);
-      },
+      options.onRequest,
     );
     // Sockets come from `#server`. Only a server that listens checks its timeouts.
     this.#http.emit('listening');
@@ -190,6 +189,6 @@ export class ApiListener {
 
   #http1(socket: net.Socket): void {
     if (this.#options.protocols === 'grpc') socket.destroy();
-    else this.#http.emit('connection', socket);
+    else this.#http.emit('connection', new PacedSocket(socket, this.#options.turns.queueOf(socket)));
   }
 }

@@ -12,6 +12,7 @@ import { Http2Connection } from '../http2/connection.ts';
 import type { Headers } from '../http2/hpack.ts';
 import type { Http2Stream, StreamHandler } from '../http2/stream.ts';
 import type { ClientMemory, MemoryBudget } from '../memory-budget.ts';
+import type { TurnBudget } from '../turn-budget.ts';
 import { type CallEnvironment, GrpcCall, trailersOnly } from './call.ts';
 import { clientInfoOf, hostOfClient } from './client-info.ts';
 import { type ConnectionAgeOptions, limitConnectionAge } from './connection-age.ts';
@@ -26,6 +27,7 @@ export interface GrpcServerOptions extends ConnectionAgeOptions {
   /** Larger request messages are refused with RESOURCE_EXHAUSTED. */
   readonly messageBytesMax: number;
   readonly slices: TimeSlices;
+  readonly turns: TurnBudget;
   readonly memory: MemoryBudget;
   readonly shedder?: ConnectionShedder | undefined;
   /** etcd: --max-concurrent-streams. */
@@ -107,7 +109,7 @@ export class GrpcServer {
       memory,
       nowMs: () => clock.monotonicMs(),
       after: (delayMs, fn) => clock.after(delayMs, fn),
-      soon: (fn) => clock.soon(fn),
+      queue: this.#options.turns.queueOf(socket),
       onRequest: (stream, headers) => {
         sheddable ??= this.#options.shedder?.add(headers[':authority'] ?? '', shed);
         return this.#open(stream, headers, client, memory, socket);
@@ -233,7 +235,8 @@ export class GrpcServer {
     const refusal = this.#options.refusal(method, memory);
     if (refusal !== null) return refuse(stream, 200, refusal.code, refusal.message);
     this.#options.observer.started(method);
-    const call = new GrpcCall(this.#environment, stream, method, headers, client, memory);
+    const queue = this.#options.turns.queueOf(socket);
+    const call = new GrpcCall(this.#environment, stream, method, headers, client, memory, queue);
     call.start(timeoutMs);
     return call;
   }

@@ -1,6 +1,7 @@
 /** Requests and responses of HTTP handlers, the same for HTTP/1.1 and HTTP/2. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
+import { PacedSocket } from './paced-socket.ts';
 
 export interface HttpRequest {
   readonly method?: string | undefined;
@@ -27,7 +28,16 @@ export interface HttpResponse {
 
 export type HttpHandler = (request: HttpRequest, response: HttpResponse, url: URL) => void;
 
-export const asRequest = (request: IncomingMessage): HttpRequest => request as unknown as HttpRequest;
+export const asRequest = (request: IncomingMessage): HttpRequest => ({
+  method: request.method,
+  url: request.url,
+  headers: request.headers,
+  // Only the real socket knows the client's address and certificate.
+  socket: request.socket instanceof PacedSocket ? request.socket.socket : request.socket,
+  on: request.on.bind(request),
+  pause: () => request.pause(),
+  resume: () => request.resume(),
+});
 export const asResponse = (response: ServerResponse): HttpResponse => response as unknown as HttpResponse;
 
 export function sendText(

@@ -4,6 +4,7 @@
  */
 import type { Duplex } from 'node:stream';
 import type { Timer } from '../../host/host.ts';
+import type { ConnectionQueue } from '../turn-budget.ts';
 import {
   Flag,
   FrameType,
@@ -29,8 +30,8 @@ export interface ConnectionOptions {
   readonly nowMs: () => number;
   /** Calls `fn` once, after `delayMs`. */
   readonly after: (delayMs: number, fn: () => void) => Timer;
-  /** Calls `fn` in a later turn of the event loop. */
-  readonly soon: (fn: () => void) => void;
+  /** Decides when the client's frames are handled. */
+  readonly queue: ConnectionQueue;
   readonly onRequest: StreamsOptions['onRequest'];
   /**
    * Called once. `error`: why the connection ended, if the client broke the protocol or the socket failed.
@@ -47,11 +48,6 @@ export interface ConnectionOptions {
 
 /** Open streams of one connection, whatever the options say: each costs memory even when it is idle. */
 const concurrentStreamsLimit = 100_000;
-/**
- * After this many bytes, the other connections get a turn. Node would read up to 2 MiB from a socket in one
- * turn.
- */
-const turnBytes = 65_536;
 const empty = Buffer.alloc(0);
 
 export class Http2Connection {
@@ -67,8 +63,8 @@ export class Http2Connection {
   /** The client's first frame, SETTINGS, has arrived. */
   #settled = false;
   #draining = false;
-  /** Received since the other connections had their last turn. */
-  #turnBytes = 0;
+  /** Chunks that wait for the reader. The socket is paused while there are any. */
+  readonly #chunks: Buffer[] = [];
   #ended = false;
   /** What to call when a ping is answered, by its payload. */
   readonly #pings = new Map<string, () => void>();
@@ -93,11 +89,7 @@ export class Http2Connection {
     ]);
     this.#writer.frame(FrameType.SETTINGS, 0, 0, settings);
     this.#writer.frame(FrameType.WINDOW_UPDATE, 0, 0, uint32(connectionWindowBytes - defaultWindowBytes));
-    socket.on('data', (chunk: Buffer) => {
-      this.#data(chunk);
-      this.#turnBytes += chunk.length;
-      if (this.#turnBytes >= turnBytes) this.#yield();
-    });
+    socket.on('data', (chunk: Buffer) => this.#data(chunk));
     socket.on('drain', () => this.#sender.socketDrained());
     socket.on('error', (error: Error) => this.#end(error));
     socket.on('close', () => this.#end(null));
@@ -160,26 +152,47 @@ export class Http2Connection {
     this.#writer.frame(FrameType.PING, 0, 0, payload);
   }
 
-  #yield(): void {
-    this.#turnBytes = 0;
-    this.socket.pause();
-    this.#options.soon(() => this.socket.resume());
-  }
-
   #data(chunk: Buffer): void {
     if (this.#ended) return;
+    if (this.#reader.done) {
+      this.#begin(chunk);
+      if (!this.#reader.done) this.#options.queue.run(this.#nextFrame);
+    } else if (this.#chunks.push(chunk) === 1) this.socket.pause();
+  }
+
+  #begin(chunk: Buffer): void {
     try {
-      const rest = this.#prefaceLeft.length > 0 ? this.#afterPreface(chunk) : chunk;
-      if (rest.length > 0) this.#reader.push(rest);
+      this.#reader.begin(this.#prefaceLeft.length > 0 ? this.#afterPreface(chunk) : chunk);
     } catch (error) {
-      if (!(error instanceof ConnectionError)) throw error;
-      this.#goAway(error.code, error.message);
-      this.#writer.flush();
-      this.#end(error);
-      // Only this side is closed, and further data is read and dropped: if the socket were closed with unread
-      // data, the kernel would discard the GOAWAY.
-      this.socket.end();
+      this.#fail(error);
     }
+  }
+
+  /** Each frame is a job of its own, so that the jobs which it adds are done before the next is read. */
+  readonly #nextFrame = (): boolean => {
+    if (this.#ended) return false;
+    const reader = this.#reader;
+    try {
+      reader.next();
+    } catch (error) {
+      this.#fail(error);
+    }
+    while (reader.done && this.#chunks.length > 0) {
+      this.#begin(this.#chunks.shift()!);
+      if (this.#chunks.length === 0) this.socket.resume();
+    }
+    if (!reader.done) this.#options.queue.run(this.#nextFrame);
+    return false;
+  };
+
+  #fail(error: unknown): void {
+    if (!(error instanceof ConnectionError)) throw error;
+    this.#goAway(error.code, error.message);
+    this.#writer.flush();
+    this.#end(error);
+    // Only this side is closed, and further data is read and dropped: if the socket were closed with unread
+    // data, the kernel would discard the GOAWAY.
+    this.socket.end();
   }
 
   #afterPreface(chunk: Buffer): Buffer {
@@ -191,7 +204,6 @@ export class Http2Connection {
   }
 
   #frame(type: number, flags: number, id: number, payload: Buffer): void {
-    if (this.#ended) return;
     const streams = this.#streams;
     const { partialBlock } = streams;
     if (partialBlock !== null && (type !== FrameType.CONTINUATION || id !== partialBlock.streamId))
@@ -256,7 +268,9 @@ export class Http2Connection {
   #end(error: Error | null): void {
     if (this.#ended) return;
     this.#ended = true;
-    this.#streams.closeAll();
+    this.#reader.begin(empty);
+    if (this.#chunks.splice(0).length > 0) this.socket.resume();
+    this.#options.queue.run(this.#streams.closeAll());
     this.#options.onClose(error);
   }
 }

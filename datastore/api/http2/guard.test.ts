@@ -67,26 +67,6 @@ test('with many open streams, few changes of all their windows are allowed', () 
   expect(changes(100_000)).toBeLessThan(10);
 });
 
-test('a client that sends much does not keep others waiting', async () => {
-  const h = await ConnectionHarness.start();
-  const largestTurns: number[] = [];
-  let turnBytes = 0;
-  h.connection.socket.on('data', (chunk: Buffer) => {
-    if (turnBytes === 0)
-      setImmediate(() => {
-        largestTurns.push(turnBytes);
-        turnBytes = 0;
-      });
-    turnBytes += chunk.length;
-  });
-  const frames = frameBytes(99, 0, 0, Buffer.alloc(16_000));
-  h.client.write(Buffer.concat(Array.from({ length: 1_000 }, () => frames)));
-  h.request(1);
-  await until(() => h.requests.length === 1);
-  // Node reads up to 32 chunks of 64 KiB at once.
-  expect(Math.max(...largestTurns)).toBeLessThanOrEqual(4 * 65_536);
-});
-
 test('pings without reason end the connection', async () => {
   const h = await ConnectionHarness.start(
     (o) => o.headers[':path'] === '/3' && respond(Buffer.from('x'))(o),

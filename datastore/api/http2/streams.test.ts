@@ -5,6 +5,7 @@ import { nodeClock } from '../../host/node-clock.ts';
 import { ConnectionHarness, closeConnections, closers, okHeaders, respond } from '../testing/http2.ts';
 import { until } from '../testing/harness.ts';
 import { ApiRandom } from '../testing/random.ts';
+import { TurnBudget } from '../turn-budget.ts';
 import { Http2Connection } from './connection.ts';
 import { FrameType } from './constants.ts';
 import { ErrorCode } from './errors.ts';
@@ -85,7 +86,7 @@ test('Node’s HTTP/2 client: many streams of random sizes at once (seed 3)', as
       pingMinMs: 0,
       nowMs: () => 0,
       after: nodeClock.after,
-      soon: nodeClock.soon,
+      queue: new TurnBudget(nodeClock).queueOf(socket),
       onClose: () => {},
       onRequest: (stream, headers) => {
         const body: Buffer[] = [];

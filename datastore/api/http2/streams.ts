@@ -1,4 +1,5 @@
 /** The streams of one connection, and what the client does on them (RFC 9113, sections 5 and 8). */
+import type { Step } from '../../host/time-slices.ts';
 import { ClosedStreams } from './closed-streams.ts';
 import {
   Flag,
@@ -64,12 +65,17 @@ export class Streams implements StreamOwner {
     return this.#acceptedUpTo;
   }
 
-  /** The connection has ended. */
-  closeAll(): void {
+  /** The connection has ended. @returns a job that tells the handlers, of which there may be very many */
+  closeAll(): Step {
     const streams = [...this.#open.values()];
     this.#open.clear();
     this.#sender.removeAll();
-    for (const stream of streams) stream.close();
+    for (const stream of streams) stream.closed = true;
+    let next = 0;
+    return () => {
+      streams[next++]?.close();
+      return next < streams.length;
+    };
   }
 
   /** Ends a stream early. */

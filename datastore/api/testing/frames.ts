@@ -1,6 +1,16 @@
 /** HTTP/2 frames as a client sends them. */
-import { frameHeaderBytes } from '../http2/constants.ts';
-import { writeSettings } from '../http2/frame-payloads.ts';
+import {
+  Flag,
+  FrameType,
+  Setting,
+  defaultFrameBytes,
+  defaultWindowBytes,
+  frameHeaderBytes,
+  preface,
+  windowBytesMax,
+} from '../http2/constants.ts';
+import { uint32, writeSettings } from '../http2/frame-payloads.ts';
+import { encodeHeaders } from '../http2/hpack.ts';
 
 export function frameBytes(type: number, flags: number, stream: number, payload: Buffer): Buffer {
   const header = Buffer.alloc(frameHeaderBytes);
@@ -12,3 +22,28 @@ export function frameBytes(type: number, flags: number, stream: number, payload:
 }
 
 export const setting = (id: number, value: number): Buffer => writeSettings([[id, value]]);
+
+/** The beginning of a connection whose client takes all responses. */
+export const openingBytes = (): Buffer =>
+  Buffer.concat([
+    preface,
+    frameBytes(FrameType.SETTINGS, 0, 0, setting(Setting.INITIAL_WINDOW_SIZE, windowBytesMax)),
+    frameBytes(FrameType.WINDOW_UPDATE, 0, 0, uint32(windowBytesMax - defaultWindowBytes)),
+  ]);
+
+/** The frames of a gRPC call. @param ends whether `body` is the whole request */
+export function callBytes(stream: number, path: string, body: Buffer, ends: boolean): Buffer {
+  const headers = encodeHeaders([
+    [':method', 'POST'],
+    [':scheme', 'http'],
+    [':path', path],
+    ['content-type', 'application/grpc'],
+  ]);
+  const frames = [frameBytes(FrameType.HEADERS, Flag.END_HEADERS, stream, headers)];
+  for (let at = 0; at < body.length; at += defaultFrameBytes) {
+    const end = at + defaultFrameBytes;
+    const flags = ends && end >= body.length ? Flag.END_STREAM : 0;
+    frames.push(frameBytes(FrameType.DATA, flags, stream, body.subarray(at, end)));
+  }
+  return Buffer.concat(frames);
+}

@@ -9,6 +9,7 @@ import { type Headers, encodeHeaders } from '../http2/hpack.ts';
 import type { Http2Stream } from '../http2/stream.ts';
 import { frameBytes } from './frames.ts';
 import { until } from './harness.ts';
+import { unlimitedTurns } from './turns.ts';
 
 /** What `closeConnections` runs. */
 export const closers: (() => void)[] = [];
@@ -54,7 +55,7 @@ export class ConnectionHarness extends EventEmitter {
         pingMinMs,
         nowMs: () => h.nowMs,
         after: nodeClock.after,
-        soon: nodeClock.soon,
+        queue: unlimitedTurns().queueOf(socket),
         onClose: (error) => void (h.closeError = error),
         onRequest: (stream, headers) => {
           const request: ReceivedRequest = { stream, headers, body: [], ended: false, closed: false };

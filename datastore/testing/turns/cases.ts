@@ -5,6 +5,7 @@ import { requestBytes } from '../../api/gateway/json-request.ts';
 import { JsonSplitter } from '../../api/gateway/json-splitter.ts';
 import { LockRequest } from '../../api/generated/v3lockpb/v3lock.ts';
 import { nodeClock } from '../../host/node-clock.ts';
+import { bursts } from './bursts.ts';
 import { addMember, concurrentDeletions, concurrentUpdate, receive } from './concurrent-update.ts';
 import type { Lab } from './lab.ts';
 import { largeObjects } from './large-objects.ts';
@@ -218,6 +219,7 @@ export const cases: readonly Case[] = [
   },
   watchers('watchers of one key', false),
   watchers('watchers of different ranges', true),
+  ...bursts,
   {
     name: 'ten readers of 4 MB each',
     async run(lab, measure) {

@@ -1,4 +1,5 @@
 /** A real store in this process, and clients that call its services without a network. */
+import type { Backend } from '../../api/backend.ts';
 import type { GrpcResponse } from '../../api/codec/grpc-frame.ts';
 import { serviceContext } from '../../api/context.ts';
 import * as pb from '../../api/generated/etcdserverpb/rpc.ts';
@@ -57,12 +58,15 @@ export class FakeCall implements StreamCall {
 /** A store with its services. */
 export class Lab {
   readonly store: Store;
+  readonly backend: Backend;
   readonly #methods: ReadonlyMap<string, Method>;
 
   constructor(store: Store) {
     this.store = store;
+    const serving = { refusal: () => null, onChange: () => () => {} };
+    this.backend = { ...store, auth: memoryAuth().auth, serving };
     const context = serviceContext(
-      { ...store, auth: memoryAuth().auth, serving: { refusal: () => null, onChange: () => () => {} } },
+      this.backend,
       { etcd: '3.7.3', cluster: '3.7.0', edgestore: '0.0.0' },
       limits.request_bytes,
       new TimeSlices(nodeClock),

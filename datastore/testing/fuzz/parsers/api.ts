@@ -17,6 +17,7 @@ import type { HttpRequest, HttpResponse } from '../../../api/http/types.ts';
 import { MemoryBudget } from '../../../api/memory-budget.ts';
 import { allMethods } from '../../../api/services/all.ts';
 import { frameBytes, setting } from '../../../api/testing/frames.ts';
+import { unlimitedTurns } from '../../../api/testing/turns.ts';
 import { memoryAuth } from '../../../auth/testing/memory-auth.ts';
 import { limits } from '../../../base/limits.ts';
 import { silent } from '../../../host/log.ts';
@@ -120,6 +121,7 @@ export const grpc: Parser = {
       observer: unobserved,
       messageBytesMax: context.messageBytesMax,
       slices: context.slices,
+      turns: unlimitedTurns(),
       memory: context.memory,
       concurrentStreamsMax: 10_000,
       keepaliveIntervalMs: 0,
@@ -208,6 +210,7 @@ export const json: Parser = {
       refusal: () => null,
       messageBytesMax: context.messageBytesMax,
       slices: context.slices,
+      turns: unlimitedTurns(),
       memory: context.memory,
     });
     const paths = [...routes]

@@ -7,6 +7,7 @@ import { ConnectionError } from '../../../api/http2/errors.ts';
 import { HpackDecoder, encodeHeaders } from '../../../api/http2/hpack.ts';
 import type { Http2Stream, StreamHandler } from '../../../api/http2/stream.ts';
 import { frameBytes, setting } from '../../../api/testing/frames.ts';
+import { unlimitedTurns } from '../../../api/testing/turns.ts';
 import type { SimRandom } from '../../sim-random.ts';
 import { chunks, mutate } from '../mutate.ts';
 import type { Parser } from '../runner.ts';
@@ -188,7 +189,7 @@ export const http2: Parser = {
         pingMinMs: 5_000,
         nowMs: () => 0,
         after: () => ({ cancel() {} }),
-        soon: (fn) => fn(),
+        queue: unlimitedTurns().queueOf(socket),
         memory: { addUnread: (bytes) => void (queuedBytes += bytes) },
         onClose: (error) => {
           if (error !== null) outcome = 'refused';

@@ -1,5 +1,6 @@
 /** The API server of a simulated process. */
 import { ApiServer } from '../../../api/server.ts';
+import { unlimitedTurns } from '../../../api/testing/turns.ts';
 import { memoryAuth } from '../../../auth/testing/memory-auth.ts';
 import { limits } from '../../../base/limits.ts';
 import { silent } from '../../../host/log.ts';
@@ -18,6 +19,8 @@ export function createApiServer(
     log: { ...silent, error: (message, fields) => onError(fields?.['error'] ?? new Error(message)) },
     versions: { etcd: '3.7.3', cluster: '3.7.0', edgestore: '0' },
     gateway: false,
+    // The checks of the simulated clients assume that a request is handled when it is sent.
+    turns: unlimitedTurns(),
     requestBytesMax: limits.request_bytes,
     concurrentStreamsMax: 10_000,
     keepaliveIntervalMs: 0,
