@@ -5,12 +5,11 @@ import { limits } from '../base/limits.ts';
 import { frameOf } from './codec/grpc-frame.ts';
 import * as pb from './generated/etcdserverpb/rpc.ts';
 import { LeaderRequest } from './generated/v3electionpb/v3election.ts';
-import { Flag, FrameType, preface } from './http2/constants.ts';
+import { FrameType, preface } from './http2/constants.ts';
 import { uint32 } from './http2/frame-payloads.ts';
-import { encodeHeaders } from './http2/hpack.ts';
 import { MemoryBudget } from './memory-budget.ts';
 import { putRequest } from './services/internal-requests.ts';
-import { frameBytes, setting } from './testing/frames.ts';
+import { callBytes, frameBytes, setting } from './testing/frames.ts';
 import { Harness, until } from './testing/harness.ts';
 
 let h: Harness | undefined;
@@ -26,27 +25,32 @@ afterEach(async () => {
 function open(port: number, path: string, request: Uint8Array, streams: number): void {
   socket = net.connect(port, '127.0.0.1').on('error', () => {});
   socket.write(Buffer.concat([preface, frameBytes(FrameType.SETTINGS, 0, 0, setting(4, 100))]));
-  const headers = encodeHeaders([
-    [':method', 'POST'],
-    [':scheme', 'http'],
-    [':path', path],
-    ['content-type', 'application/grpc'],
-  ]);
-  for (let stream = 1; stream < 2 * streams; stream += 2) {
-    socket.write(frameBytes(FrameType.HEADERS, Flag.END_HEADERS, stream, headers));
-    socket.write(frameBytes(FrameType.DATA, Flag.END_STREAM, stream, frameOf(request)));
-  }
+  for (let stream = 1; stream < 2 * streams; stream += 2)
+    socket.write(callBytes(stream, path, frameOf(request), true));
+}
+
+/** The client reads again, without limit on these streams. */
+function read(...streams: number[]): void {
+  socket.resume();
+  for (const stream of [0, ...streams])
+    socket.write(frameBytes(FrameType.WINDOW_UPDATE, 0, stream, uint32(2 ** 30)));
+}
+
+/** Starts a server with little memory, and opens streams that each watch the key `k`. */
+async function startWatching(streams: number): Promise<Harness> {
+  const { port, backend, server } = (h = await Harness.start({ memoryBytes: 300_000 }));
+  const request_union = { $case: 'create_request', value: { key: Buffer.from('k') } } as const;
+  const request = pb.WatchRequest.encode(pb.WatchRequest.fromPartial({ request_union })).finish();
+  open(port, '/etcdserverpb.Watch/Watch', request, streams);
+  await until(() => backend.streams.size === streams && server.memoryBytes >= streams * 512);
+  return h;
 }
 
 const value = Buffer.alloc(100_000);
 
 test('the watchers of a client that does not read wait, and those of other clients do not', async () => {
-  const { port, backend, server } = (h = await Harness.start({ memoryBytes: 300_000 }));
-  const request_union = { $case: 'create_request', value: { key: Buffer.from('k') } } as const;
-  const request = pb.WatchRequest.encode(pb.WatchRequest.fromPartial({ request_union })).finish();
-  open(port, '/etcdserverpb.Watch/Watch', request, 4);
-  await until(() => backend.streams.size === 4 && server.memoryBytes >= 4 * 512);
-  const idle = h.client().makeBidiStreamRequest(
+  const { backend, server } = await startWatching(4);
+  const idle = h!.client().makeBidiStreamRequest(
     '/etcdserverpb.Watch/Watch',
     (bytes: Buffer) => bytes,
     (bytes) => bytes,
@@ -59,9 +63,7 @@ test('the watchers of a client that does not read wait, and those of other clien
   expect(outputs.map(({ bufferedBytes }) => bufferedBytes)).toEqual([...Array<number>(4).fill(Infinity), 0]);
   let bufferedAtDrain = -1;
   outputs[0]!.onDrain(() => (bufferedAtDrain = outputs[0]!.bufferedBytes));
-  socket.resume();
-  for (const stream of [0, 1, 3, 5, 7])
-    socket.write(frameBytes(FrameType.WINDOW_UPDATE, 0, stream, uint32(2 ** 30)));
+  read(1, 3, 5, 7);
   await until(() => bufferedAtDrain >= 0);
   expect(bufferedAtDrain).toBe(0);
   idle.cancel();
@@ -82,8 +84,7 @@ test('an observer of an election that does not read gets the values later', asyn
   jest
     .spyOn(backend.watch, 'open')
     .mockImplementation((output) => Object.assign(openStream(output), { create }));
-  socket.resume();
-  for (const stream of [0, 1]) socket.write(frameBytes(FrameType.WINDOW_UPDATE, 0, stream, uint32(2 ** 30)));
+  read(1);
   await until(() => create.mock.calls.length > 0);
   // The first value has revision 2.
   expect(create.mock.calls).toMatchObject([[{ startRevision: 2 + sent + 1 }]]);
@@ -104,16 +105,11 @@ test('the keys that a RangeStream has yet to send count until it ends', async ()
 });
 
 test('a call that is canceled while it waits for memory is not kept', async () => {
-  const { port, backend, server } = (h = await Harness.start({ memoryBytes: 300_000 }));
-  const request_union = { $case: 'create_request', value: { key: Buffer.from('k') } } as const;
-  const request = pb.WatchRequest.encode(pb.WatchRequest.fromPartial({ request_union })).finish();
-  open(port, '/etcdserverpb.Watch/Watch', request, 5);
-  await until(() => backend.streams.size === 5 && server.memoryBytes >= 5 * 512);
+  const { backend, server } = await startWatching(5);
   const { output } = [...backend.streams][0]!;
   await backend.kv.put(putRequest('k', value, 0n));
   await until(() => server.memoryBytes > 500_000);
-  socket.resume();
-  for (const stream of [0, 1]) socket.write(frameBytes(FrameType.WINDOW_UPDATE, 0, stream, uint32(2 ** 30)));
+  read(1);
   const wait = jest.spyOn(MemoryBudget.prototype, 'wait');
   const released = jest.fn();
   output.onDrain(released);
