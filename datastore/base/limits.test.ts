@@ -21,6 +21,10 @@ const relations: readonly (readonly [boolean, string])[] = [
   ],
   [limits.request_bytes * 2 < limits.frame_bytes, 'the largest request must fit into a frame'],
   [limits.request_bytes_max * 2 < limits.long_message_bytes, 'the largest value must fit into a message'],
+  [
+    limits.long_message_bytes + limits.peer_buffer_bytes < limits.incomplete_messages_bytes,
+    'the largest message must be able to arrive while another peer pushes',
+  ],
   [limits.record_bytes * 2 < limits.frame_bytes, 'a record must fit into a message'],
   [limits.push_batch_bytes < limits.frame_bytes, 'a batch of frames must fit into a message'],
   [

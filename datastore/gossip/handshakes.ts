@@ -9,6 +9,7 @@ import { closeReasons } from './close-codes.ts';
 import type { CloseReason } from './close-codes.ts';
 import type { Hello } from './hello.ts';
 import type { GossipOptions } from './options.ts';
+import { IncompleteMessages } from './parts.ts';
 import type { Peer } from './peer.ts';
 import { Seeds } from './seeds.ts';
 import { Session } from './session.ts';
@@ -27,6 +28,7 @@ export class Handshakes {
   readonly #events: HandshakeEvents;
   /** The sessions, each with the peer whose URL was dialled, if there was one. */
   readonly #sessions = new Map<Session, Peer | null>();
+  readonly #incomplete = new IncompleteMessages();
   readonly #admission: Admission;
   readonly #seeds: Seeds | null;
   #running = false;
@@ -127,7 +129,7 @@ export class Handshakes {
    */
   #open(link: Link, dialled: boolean, expected: Peer | null): Session {
     const events = this.#events;
-    const session = new Session(link, dialled, events.ownHello(), this.#options.clock, {
+    const session = new Session(link, dialled, events.ownHello(), this.#options.clock, this.#incomplete, {
       hello: (s, hello) => this.#admission.receiveHello(s, hello, expected?.name ?? null),
       message: (s, message) => events.message(s, message),
       config: (s, bytes) => events.config(s, bytes),

@@ -7,6 +7,7 @@ import { ManualClock } from '../testing/manual-clock.ts';
 import { DeferredFrames } from './deferred-frames.ts';
 import { BundleCodec } from './metered/bundles.ts';
 import { Packing } from './packing.ts';
+import { IncompleteMessages } from './parts.ts';
 import { Session } from './session.ts';
 import { emptyStats } from './types.ts';
 import { encodeMessage, WIRE_VERSION, withoutChecksum } from './wire.ts';
@@ -28,7 +29,7 @@ function accepted() {
     onClose() {},
     setPaused: (paused) => void (seen.paused = paused),
   };
-  const session: Session = new Session(link, false, current, clock, {
+  const session: Session = new Session(link, false, current, clock, new IncompleteMessages(), {
     hello: () => session.accept(emptyStats('m1'), () => 1),
     message: () => void seen.messages++,
     closed: () => void (seen.messagesAtClose = seen.messages),

@@ -14,7 +14,7 @@ import { limits } from '../base/limits.ts';
 import { closeReason, closeReasons } from './close-codes.ts';
 import type { CloseReason } from './close-codes.ts';
 import type { Hello } from './hello.ts';
-import { concatBytes, MalformedError } from '../base/bytes.ts';
+import { MalformedError } from '../base/bytes.ts';
 import { InvariantError } from '../replica/assert.ts';
 import { BundleCodec, mayBeBundled } from './metered/bundles.ts';
 import { MeteredSender } from './metered/sender.ts';
@@ -22,6 +22,7 @@ import { pingTimes } from './pace.ts';
 import { PacedInput } from './paced-input.ts';
 import { Packing } from './packing.ts';
 import { partsOf } from './parts.ts';
+import type { IncompleteMessages } from './parts.ts';
 import type { PeerStats } from './types.ts';
 import {
   BUNDLE,
@@ -81,9 +82,7 @@ export class Session {
   #pingedMs = -Infinity;
   /** Messages that arrived before this side accepted the peer, which may take time. */
   #early: Message[] = [];
-  /** The parts so far of a long message. */
-  #parts: Uint8Array[] = [];
-  #partBytes = 0;
+  readonly #incomplete: IncompleteMessages;
   readonly #input: PacedInput;
   readonly #packing = new Packing();
   readonly #bundles = new BundleCodec();
@@ -93,13 +92,22 @@ export class Session {
   #peers: () => number = () => 0;
   #gone = false;
 
-  constructor(link: Link, dialled: boolean, mine: Hello, clock: Clock, events: SessionEvents) {
+  /** @param incomplete shared by all links of a replica */
+  constructor(
+    link: Link,
+    dialled: boolean,
+    mine: Hello,
+    clock: Clock,
+    incomplete: IncompleteMessages,
+    events: SessionEvents,
+  ) {
     this.remote = link.remote;
     this.dialled = dialled;
     this.#link = link;
     this.#clock = clock;
     this.#events = events;
     this.#mine = mine;
+    this.#incomplete = incomplete;
     this.#input = new PacedInput(link, clock);
     this.#heardMs = clock.monotonicMs();
   }
@@ -239,6 +247,7 @@ export class Session {
     this.#state = 'closed';
     this.#timer?.cancel();
     this.metered?.stop();
+    this.#incomplete.drop(this);
     this.#events.closed(this, reason, here);
   }
 
@@ -326,13 +335,11 @@ export class Session {
     if (!last && bytes.length < Math.min(PART_BYTES_MIN, limits.part_bytes))
       return this.close(closeReasons.malformed);
     this.partMs = this.#heardMs;
-    this.#parts.push(bytes);
-    this.#partBytes += bytes.length;
-    if (this.#partBytes > messageBytesMax(WIRE_VERSION)) return this.close(closeReasons.malformed);
-    if (!last) return;
-    const whole = concatBytes(this.#parts, this.#partBytes);
-    this.#parts = [];
-    this.#partBytes = 0;
+    if (this.#incomplete.bytesOf(this) + bytes.length > messageBytesMax(WIRE_VERSION))
+      return this.close(closeReasons.malformed);
+    this.#incomplete.add(this, bytes);
+    if (!last || this.state === 'closed') return;
+    const whole = this.#incomplete.take(this);
     // Nested parts would be decoded recursively, to any depth that the peer chooses.
     if (whole[0] === PART || whole[0] === BUNDLE) return this.close(closeReasons.malformed);
     this.#decode(whole);

@@ -7,6 +7,7 @@ import { BundleCodec } from '../../../gossip/metered/bundles.ts';
 import { provenNetwork } from '../../../gossip/proven-network.ts';
 import { decodePulse, encodePulse } from '../../../gossip/pulse.ts';
 import { ReportStream, encodeChanges } from '../../../gossip/report-stream.ts';
+import { IncompleteMessages } from '../../../gossip/parts.ts';
 import { Session } from '../../../gossip/session.ts';
 import { emptyStats } from '../../../gossip/types.ts';
 import { encodeMessage, WIRE_VERSION, WIRE_VERSION_MIN, withoutChecksum } from '../../../gossip/wire.ts';
@@ -171,7 +172,7 @@ export const peerMessages: Parser = {
         const link = new FuzzLink();
         let unexpected: unknown = null;
         let end = 'open';
-        const session: Session = new Session(link, false, helloOf(0), stillClock, {
+        const session: Session = new Session(link, false, helloOf(0), stillClock, new IncompleteMessages(), {
           hello: () => session.accept(emptyStats('r1'), () => 1),
           message(_session, message) {
             if (message.type === 'bandwidth') session.meter(message.bytesPerS);
