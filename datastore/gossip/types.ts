@@ -33,7 +33,8 @@ export interface FrameOutcome {
   /**
    * - applied: it held something new.
    * - known: everything in it was known.
-   * - gap: an earlier frame of the same log is missing. Nothing was applied.
+   * - gap: an earlier frame of the same log is missing, or merging it would take too long for one turn.
+   *   Nothing was applied.
    * - waiting: it depends on frames of other logs that are missing. Nothing was applied.
    * - stale: a member holds more of this replica's own log than its disk does, so the disk is an old copy.
    *   Nothing was applied.
