@@ -1,5 +1,7 @@
 /** Sites that work apart, and meet again. */
+import { expect } from '@jest/globals';
 import { check } from '../checks/violation.ts';
+import { putRequest } from '../clients/requests.ts';
 import { memberId } from '../cluster/node-settings.ts';
 import { plantedBug } from '../planted-bugs.ts';
 import { knownDefect } from './known-defect.ts';
@@ -92,6 +94,42 @@ knownDefect('a deleted object stays deleted when another one of its name is writ
     },
   },
   failure: /"uid":"deleted"/,
+});
+
+knownDefect('concurrent transactions are applied whole, and their conflict is resolved key by key', {
+  async schedule(cluster) {
+    const transact = (index: number, values: Record<string, string>): Promise<unknown> => {
+      const success = Object.entries(values).map(
+        ([key, value]) => ({ type: 'put', request: putRequest(key, Buffer.from(value)) }) as const,
+      );
+      return cluster.answer(cluster.store(index).kv.txn({ compare: [], success, failure: [] }));
+    };
+    await cluster.synchronize();
+    cluster.net.partition(['r0'], ['r1', 'r2']);
+    await transact(0, { from: '50', note: 'moved 50' });
+    await transact(2, { from: '70', to: '130' });
+    const { keyspace } = cluster.store(1);
+    await cluster.advance(1_000);
+    check(
+      keyspace.get('to')!.modRevision === keyspace.get('from')!.modRevision,
+      () => 'r1 has shown a part of a transaction',
+    );
+    cluster.net.partition(['r0', 'r1', 'r2']);
+    await cluster.synchronize();
+    // Guarantee 3: both transactions remain in part. Guarantee 5: the write that has lost is listed.
+    cluster.expectEverywhere('note', 'moved 50');
+    cluster.expectEverywhere('to', '130');
+    const winner = Buffer.from(keyspace.get('from')!.value).toString();
+    cluster.expectEverywhere('from', winner);
+    for (const index of [0, 1, 2]) {
+      const lost = cluster.store(index).conflicts.entries.filter(({ space }) => space === 'client');
+      expect(lost.map(({ key, value }) => [key, Buffer.from(value!).toString()])).toEqual([
+        ['from', winner === '50' ? '70' : '50'],
+      ]);
+    }
+  },
+  bug: plantedBug('a transaction is split into two revisions'),
+  failure: /a part of a transaction/,
 });
 
 knownDefect('two sites that have removed each other by force raise an alarm', {
