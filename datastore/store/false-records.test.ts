@@ -1,16 +1,18 @@
 /** Protocol rule 25: well-formed records that no honest member sends do not stop the receiver. */
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
+import { recordKey } from '../lease/record.ts';
 import { FrameKind } from '../replica/log/frame.ts';
 import { LogDoc } from '../replica/log/log-doc.ts';
 import type { LogUpdate } from '../replica/log/log-update.ts';
 import { RecordWriter } from '../replica/log/record.ts';
 import { defaultLayout } from '../replica/log/segment.ts';
 import { logId, Space } from '../replica/types.ts';
-import type { LogId } from '../replica/types.ts';
+import type { LogId, Write } from '../replica/types.ts';
 import { openFuzzStore } from '../testing/fuzz/store.ts';
 import { MemoryDisk } from '../testing/memory-disk.ts';
 import { SimClock } from '../testing/sim-clock.ts';
 import { SimRandom } from '../testing/sim-random.ts';
+import { putRequest } from '../testing/simulation/clients/requests.ts';
 import type { Store } from './store.ts';
 
 const LIAR = logId(1, 7);
@@ -73,6 +75,30 @@ describe.each(['frame', 'sync batch'])('in a %s', (way) => {
 
   test('a record of a log that does not exist may arrive twice', async () => {
     for (let n = 0; n < 2; n++) await receive(doc.write([record(logId(9, 9), 5, 'a')], [], 1));
+  });
+
+  const receiveWrite = (write: Write): Promise<void> =>
+    receive(doc.write([new RecordWriter().encode({ log: LIAR, lamport: 1 }, 0, new Map(), [write])], [], 1));
+
+  test('an object with malformed merge metadata can be overwritten', async () => {
+    const key = '/registry/configmaps/default/x';
+    const configMap = (a: string): Buffer =>
+      Buffer.from(
+        JSON.stringify({ kind: 'ConfigMap', apiVersion: 'v1', metadata: { uid: 'u' }, data: { a } }),
+      );
+    // The version of the format, and nothing else.
+    const mergeMetadata = Uint8Array.of(2);
+    await receiveWrite({ space: Space.client, key, value: configMap('1'), lease: 0n, mergeMetadata });
+    await clock.wait(store.kv.put(putRequest(key, configMap('2'))), 10_000);
+    expect(Buffer.from(store.keyspace.get(key)!.value)).toEqual(configMap('2'));
+  });
+
+  test('a malformed record of a lease is that of a lease that expires', async () => {
+    await receiveWrite({ space: Space.system, key: recordKey(1n), value, lease: 0n });
+    await clock.run(100);
+    expect(store.leases.list()).toEqual([1n]);
+    await clock.run(60_000);
+    expect(store.leases.list()).toEqual([]);
   });
 
   test('a record with a future stamp of the receiver does not collide with its next write', async () => {
