@@ -46,6 +46,12 @@ interface PanelJson {
   readonly id: number;
   readonly type: string;
   readonly title: string;
+  readonly fieldConfig?: {
+    readonly defaults: {
+      readonly min?: number;
+      readonly thresholds: { readonly steps: readonly { color: string; value: number | null }[] };
+    };
+  };
   readonly gridPos: { readonly x: number; readonly y: number; readonly w: number; readonly h: number };
   readonly targets?: readonly {
     readonly refId: string;
@@ -116,6 +122,21 @@ describe.each(Object.entries(dashboards))('dashboard %s', (name, definition) => 
       expect(names.filter((metric) => !known(metric))).toEqual([]);
     }
   });
+});
+
+function defaultsOf(title: string) {
+  const panels = Object.values(dashboards).flatMap((each) => (dashboardJson(each) as DashboardJson).panels);
+  return panels.find((panel) => panel.title === title)!.fieldConfig!.defaults;
+}
+
+test('the number of serving replicas is red if it is 0', () => {
+  const { steps } = defaultsOf('Replicas serving').thresholds;
+  const colorOf = (n: number) => steps.findLast(({ value }) => n >= (value ?? -Infinity))?.color;
+  expect([0, 1, 2].map(colorOf)).toEqual(['red', 'green', 'green']);
+});
+
+test('the axis of the revision does not begin at 0, from where it would look constant', () => {
+  expect(defaultsOf('Revision').min).toBeUndefined();
 });
 
 describe('alerts', () => {

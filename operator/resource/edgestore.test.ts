@@ -1,4 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { loadAll } from 'js-yaml';
 import { edgestore } from '../testing.ts';
 import { durationMs } from './duration.ts';
 import { customResourceDefinition, desiredReplicas } from './edgestore.ts';
@@ -57,6 +60,14 @@ describe('the number of replicas with autoscaling', () => {
       expect(desiredReplicas(store, autoscaler, kept)).toBe(expected);
     },
   );
+  test('no sample sets replicas beside autoscaling', () => {
+    const folder = join(import.meta.dirname, '../../crds/samples');
+    const specs = readdirSync(folder)
+      .flatMap((file) => loadAll(readFileSync(join(folder, file), 'utf8')) as { spec?: object }[])
+      .flatMap(({ spec = {} }) => ('autoscaling' in spec ? [spec] : []));
+    expect(specs).not.toEqual([]);
+    expect(specs.filter((spec) => 'replicas' in spec)).toEqual([]);
+  });
   test('starts with minReplicas, and keeps the replicas of an EdgeStore of an older version', () => {
     expect(desiredReplicas(edgestore({ replicas: 4, autoscaling }), undefined, null)).toBe(2);
     expect(desiredReplicas(edgestore({ replicas: 2, autoscaling }, {}), undefined, 4)).toBe(4);
