@@ -1,6 +1,6 @@
 /**
- * Defects that EdgeStore once had, as edits of today's sources. These concern real time, sockets, TLS and
- * manifests; those of replication are planted in datastore/testing/simulation/scenarios.
+ * Defects that EdgeStore once had, as edits of today's sources. Those that can be planted in a running
+ * replica are in datastore/testing/simulation/scenarios. docs/reports/findings.md lists both kinds.
  */
 export interface PlantedDefect {
   readonly name: string;
@@ -11,6 +11,12 @@ export interface PlantedDefect {
 }
 
 const LARGE_REQUESTS = 'datastore/api/large-requests.test.ts';
+const LIES = 'datastore/testing/simulation/scenarios/lies.test.ts';
+const FALSE_RECORDS = 'datastore/store/false-records.test.ts';
+const FULL_DISK = 'datastore/testing/simulation/scenarios/full-disk.test.ts';
+const MEMORY = 'datastore/testing/simulation/memory.test.ts';
+const STATUS = 'operator/status/status.test.ts';
+const DASHBOARDS = 'charts/monitoring/monitoring.test.ts';
 
 export const plantedDefects: readonly PlantedDefect[] = [
   {
@@ -93,5 +99,215 @@ export const plantedDefects: readonly PlantedDefect[] = [
     file: 'datastore/replica/sync/peer-sync.ts',
     edit: ['others === undefined', 'true'],
     test: ['datastore/testing/simulation/traffic.test.ts', 'sends only its own reports'],
+  },
+
+  // ---- the peer port
+
+  {
+    name: 'a configuration is adopted on the word of one member',
+    file: 'datastore/lifecycle/membership-controller.ts',
+    edit: ['else this.unconfirmed.receive(bytes, sender);', 'else this.#adopt(bytes);'],
+    test: [LIES, 'a majority rejects a forged configuration'],
+  },
+  {
+    name: 'a report is believed without a proof',
+    file: 'datastore/gossip/replica-port.ts',
+    edit: ['return !this.#replica.writesSuspended && this.#verifiedBy.has(sender);', 'return false;'],
+    test: [LIES, 'raises an alarm, and no disk is quarantined'],
+  },
+  {
+    name: 'a stranger may send large messages',
+    file: 'datastore/host/node-link.ts',
+    edit: ['#allowedBytes: number = limits.unproven_bytes', '#allowedBytes: number = 2 * limits.frame_bytes'],
+    test: ['datastore/host/node-net.test.ts', 'may send only as much as a handshake needs'],
+  },
+  {
+    name: 'silent links keep members out',
+    file: 'datastore/gossip/handshakes.ts',
+    edit: [
+      'unknown[0]!.close(closeReasons.overloaded);',
+      "return link.close(closeReasons.overloaded.code, '');",
+    ],
+    test: ['datastore/gossip/links.test.ts', 'members are still let in'],
+  },
+  {
+    name: 'an exception in a message of a peer ends the process',
+    file: 'datastore/gossip/session.ts',
+    edit: ['if (error instanceof InvariantError) throw error;', 'throw error;'],
+    test: ['datastore/gossip/links.test.ts', 'closes the link, and nothing else'],
+  },
+  {
+    name: 'anything in the place of a deleted group is taken for a group',
+    file: 'datastore/replica/log/doc-changes.ts',
+    edit: [
+      'value instanceof Y.Map ? (value as SegmentGroup) : undefined',
+      'value as SegmentGroup | undefined',
+    ],
+    test: ['datastore/replica/log/log-doc.test.ts', 'in the place of a deleted group'],
+  },
+  {
+    name: 'a moved record is trusted to have the same keys',
+    file: 'datastore/replica/log/relocations.ts',
+    edit: ['if (added.length > 0) sink.copied(to, added);', ''],
+    test: [FALSE_RECORDS, 'moved with another key'],
+  },
+  {
+    name: 'a record of an unknown log is applied twice',
+    file: 'datastore/replica/commit/replica-state.ts',
+    edit: ['if (isInSink(this.#sink, record)) {', 'if (false) {'],
+    test: [FALSE_RECORDS, 'may arrive twice'],
+  },
+  {
+    name: 'malformed merge metadata is an exception',
+    file: 'datastore/merge/foreign-metadata.ts',
+    edit: ['if (error instanceof MalformedError) return absent;', ''],
+    test: [FALSE_RECORDS, 'malformed merge metadata'],
+  },
+  {
+    name: 'a malformed lease is an exception',
+    file: 'datastore/lease/record.ts',
+    edit: ['bytes.byteLength < BYTES || ', ''],
+    test: [FALSE_RECORDS, 'a malformed record of a lease'],
+  },
+
+  // ---- a full disk
+
+  {
+    name: 'writes of peers pile up in memory while the disk is full',
+    file: 'datastore/gossip/replica-port.ts',
+    edit: ['return this.#replica.writable;', 'return true;'],
+    test: [FULL_DISK, 'keeps its memory flat'],
+  },
+  {
+    name: 'no snapshot is made to free a full disk',
+    file: 'datastore/journal/journal.ts',
+    edit: ['if (!(await this.#space.isSnapshotWorthwhile(this.stats.diskBytes))) return;', 'return;'],
+    test: ['datastore/journal/full-disk.test.ts', 'the reserve makes room for a snapshot'],
+  },
+  {
+    name: 'a failed snapshot keeps the disk full',
+    file: 'datastore/journal/journal.ts',
+    edit: ['await disk.remove(unfinished).catch(() => {});', ';'],
+    test: ['datastore/journal/full-disk.test.ts', 'leaves no file behind'],
+  },
+  {
+    name: 'a replica that stops waits for space on its disk',
+    file: 'datastore/replica/replica.ts',
+    edit: ['await Promise.race([this.flushed(), this.whenBlocked()]);', 'await this.flushed();'],
+    test: [FULL_DISK, 'stops within seconds'],
+  },
+  {
+    name: 'the quota does not depend on the volume',
+    file: 'operator/desired/arguments.ts',
+    edit: ['Math.floor(quantityBytes(storage.size) / FILES_PER_STATE)', 'Infinity'],
+    test: ['operator/desired/desired.test.ts', 'sets a quota that the volume can hold'],
+  },
+
+  // ---- what grows
+
+  {
+    name: 'quarantined directories are kept for ever',
+    file: 'datastore/lifecycle/quarantine-keeper.ts',
+    edit: ['>= retentionMs', '>= Infinity'],
+    test: ['datastore/lifecycle/quarantine-keeper.test.ts', 'is removed some time after'],
+  },
+  {
+    name: 'superseded records are never collected',
+    file: 'datastore/replica/gc/collector.ts',
+    edit: ['if (prefixes.length === 0) return null;', 'return null;'],
+    test: [MEMORY, 'at rest, a replica keeps'],
+  },
+  {
+    name: 'deletions are never collected',
+    file: 'datastore/replica/gc/collector.ts',
+    edit: ['|| !isStable(record) ||', '|| true ||'],
+    test: [MEMORY, 'deletions are collected while'],
+  },
+  {
+    name: 'each join uses up a part of the revision counter',
+    file: 'datastore/replica/commit/revision-advancer.ts',
+    edit: ['above, limit.incarnationStart)', 'above, limit.incarnationStart) + 2 ** 28'],
+    test: [MEMORY, 'replicas that join and leave'],
+  },
+  {
+    name: 'retired logs stay in the configuration',
+    file: 'datastore/membership/configuration.ts',
+    edit: ['configuration.removed.filter((r) => !retired(r.log))', 'configuration.removed'],
+    test: [MEMORY, 'replicas that join and leave'],
+  },
+
+  // ---- Kubernetes
+
+  {
+    name: 'an apply that the apiserver refuses is not reported',
+    file: 'operator/apply/object-writer.ts',
+    edit: ['error.status > 500', 'error.status >= 500'],
+    test: ['operator/reconcile/reconciler.test.ts', 'an apply that the apiserver refuses'],
+  },
+  {
+    name: 'a store of two waits for ever for a lost volume',
+    file: 'operator/scale/repair.ts',
+    edit: ['federated ? NOTHING : withoutMajority(input, serving)', 'NOTHING'],
+    test: ['operator/scale/repair.test.ts', 'so that they can join again'],
+  },
+  {
+    name: 'a store of one does not say that its volume is lost',
+    file: 'operator/scale/repair.ts',
+    edit: ['federated ? NOTHING : withoutData(input)', 'NOTHING'],
+    test: ['operator/scale/repair.test.ts', 'can only be restored'],
+  },
+  {
+    name: 'the replicas of a manifest overrule the autoscaler',
+    file: 'operator/resource/edgestore.ts',
+    edit: ['if (autoscaling === undefined) return replicas;', 'return replicas;'],
+    test: ['operator/resource/edgestore.test.ts', 'applying a manifest again'],
+  },
+  {
+    name: 'a sample sets replicas beside autoscaling',
+    file: 'crds/samples/autoscaled.yaml',
+    edit: ['  autoscaling:', '  replicas: 2\n  autoscaling:'],
+    test: ['operator/resource/edgestore.test.ts', 'no sample sets replicas'],
+  },
+  {
+    name: 'an image that does not exist counts as healthy',
+    file: 'operator/status/problems.ts',
+    edit: ['...podProblems(input),', ''],
+    test: [STATUS, 'the reason of a pod that cannot start'],
+  },
+  {
+    name: 'writeAcks above the number of replicas counts as healthy',
+    file: 'operator/status/problems.ts',
+    edit: ['writeAcks <= desired', 'true'],
+    test: [STATUS, 'writeAcks above the number of replicas'],
+  },
+  {
+    name: 'a replica that starts counts as degraded',
+    file: 'operator/status/replicas.ts',
+    edit: ["if (!served) return 'Starting';", ''],
+    test: [STATUS, 'scaling out never shows Degraded'],
+  },
+  {
+    name: 'new replicas get no connections',
+    file: 'operator/reconcile/connection-balancer.ts',
+    edit: ['void this.#run(balancing);', ''],
+    test: ['operator/reconcile/connection-balancer.test.ts', 'new replicas have their share'],
+  },
+  {
+    name: 'the Lease outlives an uninstalled operator',
+    file: 'operator/runtime/election.ts',
+    edit: ['metadata: this.#newMetadata()', 'metadata: { namespace, name }'],
+    test: ['operator/runtime/election.test.ts', 'the lease is deleted with an account'],
+  },
+  {
+    name: 'no serving replica is shown in orange',
+    file: 'charts/monitoring/overview.ts',
+    edit: ['limits: [1, 0.5]', 'limits: [1, 0]'],
+    test: [DASHBOARDS, 'is red if it is 0'],
+  },
+  {
+    name: 'the revision is drawn from 0',
+    file: 'charts/monitoring/replica.ts',
+    edit: ['{ startsAtData: true }', '{}'],
+    test: [DASHBOARDS, 'the axis of the revision'],
   },
 ];

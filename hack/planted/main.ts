@@ -1,6 +1,6 @@
 /**
- * `npm run test:planted [PART OF A NAME]`: plants each defect of defects.ts in a copy of the repository, and
- * checks that its regression test fails.
+ * `npm run test:planted [PART OF A NAME]...`: plants each defect of defects.ts in a copy of the repository,
+ * and checks that its regression test fails.
  */
 import { spawnSync } from 'node:child_process';
 import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
@@ -21,12 +21,16 @@ function isCaught(copy: string, { file, edit, test: [testFile, testName] }: Plan
   return (JSON.parse(stdout) as { numFailedTests: number }).numFailedTests > 0;
 }
 
+const parts = process.argv.slice(2);
+const isChosen = ({ name }: PlantedDefect): boolean =>
+  parts.length === 0 || parts.some((part) => name.includes(part));
+
 const copy = mkdtempSync(join(tmpdir(), 'edgestore-planted-'));
 try {
   const isSource = (path: string): boolean => !/^(node_modules|dist|\..*)$/.test(fromRoot(path));
   cpSync(ROOT, copy, { recursive: true, filter: isSource });
   symlinkSync(join(ROOT, 'node_modules'), join(copy, 'node_modules'));
-  for (const defect of plantedDefects.filter(({ name }) => name.includes(process.argv[2] ?? ''))) {
+  for (const defect of plantedDefects.filter(isChosen)) {
     const caught = isCaught(copy, defect);
     console.log(`${caught ? 'caught' : 'MISSED'}  ${defect.name}`);
     if (!caught) process.exitCode = 1;
