@@ -43,6 +43,14 @@ test('a new client is served ahead of the connections that wait', () => {
   expect(done.at(-1)).toBe('new');
 });
 
+test('more connections do not give a host more of the time for those that wait', () => {
+  const { clock, done, budget, job } = steps();
+  for (let i = 0; i < 1_000; i++) budget.queueOf({ remoteAddress: '10.0.0.1' }).run(job('a', 100));
+  budget.queueOf({ remoteAddress: '10.0.0.2' }).run(job('x', 3));
+  for (let turn = 0; turn < 2; turn++) clock.turn();
+  expect(done.slice(limits.slice_ms).join('')).toBe('axaxaxaaaa');
+});
+
 describe('no turn takes more than two slices', () => {
   const CONNECTIONS = 10;
   const REQUESTS = 60;

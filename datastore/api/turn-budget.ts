@@ -4,11 +4,12 @@
  * For the first `limits.slice_ms` of a turn, input is handled as it arrives. A connection that comes later,
  * or needs more than one portion of that time, waits. The waiting connections share a second slice, one
  * portion after another. They take nothing of the first, so a client that asks for little is served ahead of
- * them.
+ * them. Hosts take turns first, then their connections: more connections must not give a client more time.
  */
 import { limits } from '../base/limits.ts';
 import type { Clock } from '../host/host.ts';
 import type { Step } from '../host/time-slices.ts';
+import { hostOf } from '../host/unproven-sockets.ts';
 
 /**
  * Portions of a slice. Unlike in `TimeSlices`, each is a callback of its own. Most of a request's work may be
@@ -19,8 +20,8 @@ const PORTIONS = 10;
 export class TurnBudget {
   readonly #clock: Pick<Clock, 'soon' | 'monotonicMs'>;
   readonly #queues = new WeakMap<object, ConnectionQueue>();
-  /** In the order in which they get their next portion. */
-  readonly #waiting = new Set<ConnectionQueue>();
+  /** By host. Both are in the order in which they get their next portion. */
+  readonly #waiting = new Map<string, Set<ConnectionQueue>>();
   /** Until when input is handled as it arrives; null: none has arrived in this turn. */
   #atOnceUntilMs: number | null = null;
   #scheduled = false;
@@ -31,7 +32,10 @@ export class TurnBudget {
 
   queueOf(socket: object): ConnectionQueue {
     let queue = this.#queues.get(socket);
-    if (queue === undefined) this.#queues.set(socket, (queue = new ConnectionQueue(this.#start)));
+    if (queue === undefined) {
+      const { remoteAddress = '' } = socket as { remoteAddress?: string };
+      this.#queues.set(socket, (queue = new ConnectionQueue(hostOf(remoteAddress), this.#start)));
+    }
     return queue;
   }
 
@@ -42,7 +46,7 @@ export class TurnBudget {
       this.#clock.soon(() => (this.#atOnceUntilMs = null));
     }
     if (nowMs < this.#atOnceUntilMs && !this.#serve(queue, nowMs + limits.slice_ms / PORTIONS)) return;
-    this.#waiting.add(queue);
+    this.#waiting.set(queue.host, (this.#waiting.get(queue.host) ?? new Set<ConnectionQueue>()).add(queue));
     this.#schedule();
   };
 
@@ -68,9 +72,12 @@ export class TurnBudget {
   }
 
   #serveWaiting(untilMs: number): void {
-    for (const queue of this.#waiting) {
-      this.#waiting.delete(queue);
-      if (this.#serve(queue, untilMs)) this.#waiting.add(queue);
+    for (const [host, queues] of this.#waiting) {
+      const queue = queues.values().next().value!;
+      queues.delete(queue);
+      if (this.#serve(queue, untilMs)) queues.add(queue);
+      this.#waiting.delete(host);
+      if (queues.size > 0) this.#waiting.set(host, queues);
       if (this.#clock.monotonicMs() >= untilMs) return;
     }
   }
@@ -78,14 +85,20 @@ export class TurnBudget {
 
 /** The jobs of one connection, in order. More streams do not give a connection more time. */
 export class ConnectionQueue {
+  readonly host: string;
   readonly #start: (queue: ConnectionQueue) => void;
   #jobs: Step[] = [];
   /** The jobs that follow `#jobs`, which are in reverse order: both ends of a long queue must be cheap. */
   #newer: Step[] = [];
   #idle = true;
 
-  constructor(start: (queue: ConnectionQueue) => void) {
+  constructor(host: string, start: (queue: ConnectionQueue) => void) {
+    this.host = host;
     this.#start = start;
+  }
+
+  get idle(): boolean {
+    return this.#idle;
   }
 
   /** Runs a job to its end after the earlier ones. If there are none, it may begin within this call. */
