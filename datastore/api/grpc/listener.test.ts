@@ -15,6 +15,7 @@ import { freePort } from '../../testing/replica-urls.ts';
 import { certificate } from '../testing/certificates.ts';
 import { Harness, call } from '../testing/harness.ts';
 import { getRequest, range } from '../testing/kv-client.ts';
+import { TurnBudget } from '../turn-budget.ts';
 import { CertificateReloader } from './certificate-reloader.ts';
 
 const request = getRequest('a');
@@ -298,4 +299,24 @@ test('pipelined requests are all answered, even if the client closes its side an
   let text = '';
   for await (const chunk of socket) text += String(chunk);
   expect(text.match(/200 OK/g)).toHaveLength(500);
+});
+
+test('a request is answered even if the client closes its side while it waits for its turn', async () => {
+  let nowMs = 0;
+  let held: (() => void)[] | null = [];
+  const soon = (fn: () => void) => (held === null ? nodeClock.soon(fn) : void held.push(fn));
+  const turns = new TurnBudget({ soon, monotonicMs: () => (nowMs += 0.2) });
+  const h = await start({ turns });
+  // Another client uses up the turn.
+  turns.queueOf({}).run(() => (nowMs += 100) < 0);
+  const body = `${' '.repeat(60_000)}{"key":"aw==","serializable":true}`;
+  const socket = net.connect(h.port, '127.0.0.1');
+  const request = `POST /v3/kv/range HTTP/1.1\r\nHost: x\r\nContent-Length: ${body.length}\r\n\r\n${body}`;
+  await new Promise<void>((resolve) => socket.end(request, resolve));
+  for (let turn = 0; turn < 10; turn++) await new Promise<void>(nodeClock.soon);
+  held.forEach(nodeClock.soon);
+  held = null;
+  let text = '';
+  for await (const chunk of socket) text += String(chunk);
+  expect(text).toContain('200 OK');
 });

@@ -63,10 +63,23 @@ export class PacedSocket extends Duplex {
       const end = chunk === null ? 0 : endOfPiece(chunk);
       if (chunk !== null && end < chunk.length) input.unshift(chunk.subarray(end));
       if (input.length <= 1) this.socket.resume();
-      this.push(chunk?.subarray(0, end) ?? null);
+      if (chunk === null) this.#endAfterJobs();
+      else this.push(chunk.subarray(0, end));
     }
     this.#queued = false;
     this.#continue();
+    return false;
+  };
+
+  /**
+   * node:http closes the connection when the input ends, so the jobs of its requests must be done before. It
+   * passes a body on only in the next tick, and that adds a job.
+   */
+  readonly #endAfterJobs = (): boolean => {
+    process.nextTick(() => {
+      if (this.#queue.idle) this.push(null);
+      else this.#queue.run(this.#endAfterJobs);
+    });
     return false;
   };
 
