@@ -39,7 +39,7 @@ class FakeResponse extends EventEmitter {
 }
 
 /** Serves a stream with a response of 100 KB to each request. */
-function serve() {
+function serve(memoryBytes: number = limits.client_memory_bytes) {
   const request = new FakeRequest();
   const response = new FakeResponse();
   const served = { requests: 0, ended: false, call: null as StreamCall | null };
@@ -60,7 +60,7 @@ function serve() {
       };
     },
   };
-  const memory = new MemoryBudget(limits.client_memory_bytes, silent, nodeClock);
+  const memory = new MemoryBudget(memoryBytes, silent, nodeClock);
   gateway({
     methods: [method],
     clock: nodeClock,
@@ -127,4 +127,31 @@ test('unread messages and waiting requests count as memory until the client is g
   expect(memory.usedBytes).toBeGreaterThan(unreadBytes + 500_000);
   response.emit('close');
   expect(memory.usedBytes).toBe(0);
+});
+
+test('what arrives while the responses are not read does not keep the buffer that it came in', async () => {
+  const { request, response, served } = serve();
+  response.full = true;
+  request.emit('data', Buffer.from('{}'.repeat(12)));
+  await until(() => served.requests === 11);
+  await new Promise<void>(nodeClock.soon);
+  // On HTTP/2, each byte can be a frame in a chunk of 64 KiB.
+  const chunk = Buffer.alloc(65_536, '{}');
+  request.emit('data', chunk.subarray(0, 2));
+  chunk.fill(' ');
+  request.emit('end');
+  response.full = false;
+  response.emit('drain');
+  await until(() => served.ended);
+  expect(served.requests).toBe(13);
+});
+
+test('a call whose waiting requests use up the memory is ended', async () => {
+  const { request, response, served } = serve(2_000_000);
+  response.full = true;
+  request.emit('data', Buffer.from('{}'.repeat(12)));
+  await until(() => served.requests === 11);
+  await new Promise<void>(nodeClock.soon);
+  for (let frame = 0; frame < 60; frame++) request.emit('data', Buffer.alloc(16_384, '{}'));
+  expect(served.call!.ended).toBe(true);
 });

@@ -102,8 +102,9 @@ function serveCall(
   const queue = turns.queueOf(request.socket);
   /** Parts of the body that have not been split yet, */
   const parts: Buffer[] = [];
-  /** … and the requests of the last part, the next one at the end. */
+  /** … and requests that wait: those from `next` on. */
   let waiting: string[] = [];
+  let next = 0;
   let waitingBytes = 0;
   let isBusy = false;
   let endWaits = false;
@@ -113,12 +114,15 @@ function serveCall(
   };
   const splitNext = () => {
     const part = parts.shift()!;
-    waiting = splitter.push(part).reverse();
-    countWaiting(waiting.reduce((sum, json) => sum + waitingRequestBytes + json.length, -part.length));
+    const requests = splitter.push(part);
+    for (const json of requests) waiting.push(json);
+    countWaiting(requests.reduce((sum, json) => sum + waitingRequestBytes + json.length, -part.length));
     if (heldBytes > smallRequestBytes && memory.full) throw errClientMemory();
   };
   const receiveNext = () => {
-    const json = waiting.pop()!;
+    const json = waiting[next]!;
+    waiting[next++] = '';
+    if (next === waiting.length) [waiting, next] = [[], 0];
     countWaiting(-waitingRequestBytes - json.length);
     receive(json);
   };
@@ -140,7 +144,10 @@ function serveCall(
     if (call.ended || chunk.length === 0) return;
     for (let at = 0; at < chunk.length; at += partBytes) parts.push(chunk.subarray(at, at + partBytes));
     countWaiting(chunk.length);
-    if (!isBusy) {
+    // Only HTTP/2 delivers data after a pause, a frame in each step. It may have to wait for long, and must
+    // not keep the whole chunk of the socket in memory.
+    if (isBusy) attempt(splitNext);
+    else {
       isBusy = true;
       queue.run(step);
     }

@@ -140,10 +140,12 @@ export class GrpcCall implements StreamCall, StreamHandler {
   data(chunk: Buffer): void {
     if (this.#status !== null) return;
     try {
-      const messages = this.#deframer.push(chunk);
+      // What may wait for long is copied: a view of a few bytes would keep the socket's whole chunk.
+      const waits = this.#postponed !== null || this.#unread;
+      const messages = this.#deframer.push(waits ? Buffer.from(new Uint8Array(chunk).buffer) : chunk);
       for (let i = 0; i < messages.length; i++) {
         const message = messages[i]!;
-        if (i === 0 && this.#postponed === null && !this.#unread) this.#message(message);
+        if (i === 0 && !waits) this.#message(message);
         else this.#postpone(message);
       }
       this.#countHeldBytes();
