@@ -10,7 +10,7 @@ export const gossipLimits = {
    * records of versions that did not divide large transactions need more than `frame_bytes`.
    */
   long_message_bytes: 256 * 1_048_576,
-  /** The parts of incomplete messages, on all links together. Above it, the link with the most is closed. */
+  /** The parts of incomplete messages, on all links together. Above it, links are closed (parts.ts). */
   incomplete_messages_bytes: 320 * 1_048_576,
   /** With more unsent bytes than this the queue to a peer is dropped, and anti-entropy takes over. */
   peer_buffer_bytes: 32 * 1_048_576,

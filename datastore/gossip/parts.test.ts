@@ -6,11 +6,12 @@ import { hello } from '../testing/hello.ts';
 import { toys } from '../testing/toy-replica.ts';
 import type { ToyReplica } from '../testing/toy-replica.ts';
 import { closeReasons } from './close-codes.ts';
+import { IncompleteMessages } from './parts.ts';
 import { encodeMessage } from './wire.ts';
 
 afterEach(() => void jest.restoreAllMocks());
 
-test('incomplete messages of all links share one limit, and the link with the most is closed', async () => {
+test('incomplete messages of all links share one limit, and a stalled one is not spared twice', async () => {
   jest.replaceProperty(limits as { incomplete_messages_bytes: number }, 'incomplete_messages_bytes', 100_000);
   const cluster = new GossipCluster<ToyReplica>(toys, 1, 4);
   await cluster.start('m0');
@@ -34,10 +35,29 @@ test('incomplete messages of all links share one limit, and the link with the mo
   await m2.hold(30_000);
   expect(closed).toEqual([]);
   await m3.hold(20_000);
-  expect(closed).toEqual([['m1', closeReasons.overloaded.code]]);
+  expect(closed).toEqual([['m2', closeReasons.overloaded.code]]);
+  await m3.hold(30_000);
+  expect(closed.slice(1)).toEqual([['m1', closeReasons.overloaded.code]]);
   // What a link held is free when it has ended.
-  m2.link.close(1_000, '');
+  m3.link.close(1_000, '');
   await cluster.clock.run(100);
-  await m3.hold(80_000);
-  expect(closed.map(([name]) => name)).not.toContain('m3');
+  const again = await connect(2);
+  closed.length = 0;
+  await again.hold(100_000);
+  expect(closed).toEqual([]);
+});
+
+test('long messages that several peers send at once, and again after each closure, all arrive', () => {
+  jest.replaceProperty(limits as { incomplete_messages_bytes: number }, 'incomplete_messages_bytes', 320);
+  const incomplete = new IncompleteMessages();
+  // A peer that is closed begins again.
+  const peers = new Set(Array.from({ length: 9 }, () => ({ close() {} })));
+  for (let round = 0; round < 2_000; round++)
+    for (const peer of peers) {
+      incomplete.add(peer, new Uint8Array(1));
+      if (incomplete.bytesOf(peer) < 100) continue;
+      incomplete.take(peer);
+      peers.delete(peer);
+    }
+  expect(peers.size).toBe(0);
 });

@@ -22,25 +22,44 @@ interface Receiver {
   close(reason: CloseReason): void;
 }
 
+interface IncompleteMessage {
+  readonly parts: Uint8Array[];
+  bytes: number;
+  /** Those that have arrived since the limit was last exceeded. */
+  recentBytes: number;
+}
+
 /** The parts that have arrived so far, on all links of a replica. */
 export class IncompleteMessages {
-  readonly #messages = new Map<Receiver, { readonly parts: Uint8Array[]; bytes: number }>();
+  readonly #messages = new Map<Receiver, IncompleteMessage>();
   #bytes = 0;
 
-  /**
-   * If all parts together take too much memory, the link with the most is closed, which may be this one. So a
-   * peer that never completes its message cannot keep out those of others.
-   */
+  /** If all parts together take too much memory, links are closed, maybe this one. */
   add(receiver: Receiver, part: Uint8Array): void {
-    const message = this.#messages.get(receiver) ?? { parts: [], bytes: 0 };
+    const message = this.#messages.get(receiver) ?? { parts: [], bytes: 0, recentBytes: 0 };
     this.#messages.set(receiver, message);
     message.parts.push(part);
     message.bytes += part.length;
+    message.recentBytes += part.length;
     this.#bytes += part.length;
-    if (this.#bytes <= limits.incomplete_messages_bytes) return;
-    const [largest] = [...this.#messages].reduce((a, b) => (b[1].bytes > a[1].bytes ? b : a));
-    this.drop(largest);
-    largest.close(closeReasons.overloaded);
+    if (this.#bytes > limits.incomplete_messages_bytes) this.#makeRoom();
+  }
+
+  /**
+   * Closes the links that hold the most, except the first: its peer would begin again, as would the next, and
+   * no long message would ever arrive. But a message that grows at less than half the average pace is not
+   * spared, so that one which is never completed does not keep out those of others.
+   */
+  #makeRoom(): void {
+    const order = [...this.#messages].sort(([, a], [, b]) => b.bytes - a.bytes);
+    const averageBytes = order.reduce((sum, [, { recentBytes }]) => sum + recentBytes, 0) / order.length;
+    if (order[0]![1].recentBytes >= averageBytes / 2) order.push(order.shift()!);
+    for (const [receiver, message] of order) {
+      message.recentBytes = 0;
+      if (this.#bytes <= limits.incomplete_messages_bytes) continue;
+      this.drop(receiver);
+      receiver.close(closeReasons.overloaded);
+    }
   }
 
   bytesOf(receiver: Receiver): number {
