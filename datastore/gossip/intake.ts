@@ -26,6 +26,8 @@ export interface IntakeEnvironment {
 
 export class Intake {
   readonly #env: IntakeEnvironment;
+  /** Of peers whose clients wait for acknowledgements. */
+  readonly #awaitingAcks = new WeakSet<Session>();
 
   constructor(env: IntakeEnvironment) {
     this.#env = env;
@@ -41,6 +43,7 @@ export class Intake {
       this.#env.reportRequested(peer.link!);
       return this.#env.durable(true);
     }
+    if (ackWanted) this.#awaitingAcks.add(session);
     // The frames may be deferred. Their acknowledgement must not wait for the next bundle then.
     if (ackWanted && session.metered !== null) this.#env.reportRequested(peer.link!);
     const waiting = peer.link!.deferred;
@@ -94,7 +97,7 @@ export class Intake {
     }
     const result = this.#handle(peer, session, outcome);
     // A response does not say whether a client waits for it, and a bundle would come too late for one.
-    if (result === 'applied') this.#applied(session.metered !== null);
+    if (result === 'applied') this.#applied(session.metered !== null || this.#awaitingAcks.has(session));
     return result;
   }
 

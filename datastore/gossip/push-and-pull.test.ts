@@ -47,6 +47,22 @@ test('the acknowledgements of a replica count again as soon as its drain is canc
   await cluster.stop();
 });
 
+test('a write that a client waits for is acknowledged at once, even if it had to be fetched', async () => {
+  const cluster = new GossipCluster(smallReplicas, 5, 2);
+  const [a, b] = await cluster.startAll({ gossip: { ackWanted: true } });
+  await cluster.clock.run(1_000);
+  const isAcked = (): boolean => a!.gossip.countHolders(a!.replica.port.clock) === 1;
+  a!.replica.put('first', 'x');
+  await cluster.clock.run(30);
+  expect(isAcked()).toBe(true);
+  // As for a frame that conflicts with a large object.
+  b!.replica.replica.sync.applyFrame = () => 'gap';
+  a!.replica.put('second', 'x');
+  await cluster.clock.run(limits.report_ms / 2);
+  expect([b!.replica.state()['second'], isAcked()]).toEqual(['x', true]);
+  await cluster.stop();
+});
+
 test('a replica that begins a new log sends its peers a new hello before any frame of that log', async () => {
   const warnings: string[] = [];
   const log: Logger = { ...silent, warn: (message) => void warnings.push(message), with: () => log };
