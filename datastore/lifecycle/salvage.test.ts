@@ -197,16 +197,28 @@ test('a salvage that starts over after its writes were applied keeps the list', 
   expect(cluster.listed()).toEqual(['beaten=away']);
 });
 
-test('without room for the list, the quarantined data stays until a later salvage', async () => {
-  const cluster = await withBeatenWrite();
-  cluster.disk.options.fault = ({ kind, path }) =>
-    kind === 'write' && path === CONFLICTS ? 'ENOSPC' : undefined;
-  expect((await cluster.salvage()).failed).toBe(true);
+test('without room for the list, the salvage waits, so that the writes that win are not lost', async () => {
+  const cluster = new SalvageCluster();
+  await cluster.start();
+  await cluster.write(0, put('changed', 'old'));
+  await cluster.exchange(1, 0, 1, 2);
+  await cluster.write(2, put('beaten', 'away'), put('changed', 'new'));
+  await cluster.evict();
+  await cluster.write(0, put('beaten', 'here'));
+  await cluster.joinAgain();
+  const { clock, disk } = cluster;
+  disk.options.fault = ({ kind, path }) => (kind === 'write' && path === CONFLICTS ? 'ENOSPC' : undefined);
+  const salvage = await cluster.findQuarantined();
+  const done = salvage.run();
+  await clock.run(300_000);
+  // A replica that served now would let the others retire the old log.
+  await cluster.exchange(8, 0, 1, 2);
   expect((await cluster.removeData()).problem).toContain('have not been salvaged');
-  delete cluster.disk.options.fault;
-  expect((await cluster.salvage()).failed).toBe(false);
+  delete disk.options.fault;
+  await cluster.wait(done);
+  if (salvage.failed) await cluster.salvage();
   await cluster.serve();
-  expect([cluster.get('created'), cluster.listed()]).toEqual(['1', ['beaten=away']]);
+  expect([cluster.get('changed'), cluster.listed()]).toEqual(['new', ['beaten=away']]);
 });
 
 test('a retirement that arrives during the salvage does not make it drop writes', async () => {

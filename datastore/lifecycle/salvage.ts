@@ -42,6 +42,8 @@ import { listWrites } from './write-list.ts';
 /** A directory that cannot be read is tried this often, then the replica serves without it. */
 const ATTEMPTS = 20;
 const RETRY_MS = 1_000;
+/** How often a full disk is tried again. */
+const ROOM_RETRY_MS = 10_000;
 /** How many keys are deleted in one transaction. */
 const KEYS_PER_WRITE = 500;
 
@@ -51,6 +53,8 @@ export interface SalvageOptions {
   readonly store: Store;
   readonly log: Logger;
 }
+
+class NoRoomForList extends Error {}
 
 export class Salvage {
   readonly #options: SalvageOptions;
@@ -90,7 +94,7 @@ export class Salvage {
 
   async #salvageDir(dir: string): Promise<boolean> {
     const { host, log } = this.#options;
-    for (let attempt = 1; ; attempt++) {
+    for (let attempt = 1; ;) {
       try {
         await this.#open(dir, (old) => this.#mergeDirectory(old, dir)).catch(async (error: unknown) => {
           if (!(error instanceof DamagedError)) throw error;
@@ -102,8 +106,12 @@ export class Salvage {
       } catch (error) {
         if (this.#stopped) throw error;
         log.error('cannot salvage the writes of a quarantined data directory', { dir, attempt, error });
-        if (attempt === ATTEMPTS) return false;
-        await new Promise<void>((resolve) => host.clock.after(RETRY_MS, resolve));
+        // Once this replica serves, the others retire the old logs, and even the writes that win are lost.
+        const waitsForRoom = error instanceof NoRoomForList;
+        if (!waitsForRoom && attempt++ === ATTEMPTS) return false;
+        await new Promise<void>((resolve) =>
+          host.clock.after(waitsForRoom ? ROOM_RETRY_MS : RETRY_MS, resolve),
+        );
         this.#checkRunning();
       }
     }
@@ -156,7 +164,10 @@ export class Salvage {
     }
     const { deleted, expired, lost } = await keys.compare(() => this.#pause());
     // Before anything is applied: after that, and a crash, the writes would count as known.
-    await listWrites(host.disk, join(dir, CONFLICTS_FILE), lost);
+    await listWrites(host.disk, join(dir, CONFLICTS_FILE), lost).catch((error: unknown) => {
+      if ((error as { code?: unknown }).code !== 'ENOSPC') throw error;
+      throw new NoRoomForList(`the disk has no room for ${CONFLICTS_FILE}; waiting for room`);
+    });
     for (const { key, value, stamp } of expired) store.conflicts.addUnsalvaged(key, value, stamp);
     // The deletions must win over the writes in the directory that do not merge.
     if (deleted.length > 0) replica.revisionAdvancer.advanceLamport(old.replica.logs.lamport);

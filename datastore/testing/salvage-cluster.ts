@@ -170,11 +170,11 @@ export class SalvageCluster {
       });
     const store = await this.open(2, { identify });
     this.stores[2] = store;
-    await this.#findQuarantined();
+    await this.findQuarantined();
     await catchUp(store);
   }
 
-  async #findQuarantined(): Promise<Salvage> {
+  async findQuarantined(): Promise<Salvage> {
     const salvage = new Salvage({ host: this.host(2), dataDir: 'data', store: this.stores[2]!, log: silent });
     await this.wait(salvage.find());
     return salvage;
@@ -182,7 +182,7 @@ export class SalvageCluster {
 
   async salvage(): Promise<Salvage> {
     const { replica } = this.stores[2]!;
-    const salvage = await this.#findQuarantined();
+    const salvage = await this.findQuarantined();
     expect(replica.sync.report().configNumber).toBe(REPORT_IGNORED);
     await this.wait(salvage.run());
     expect(replica.incomplete).toBe(false);
