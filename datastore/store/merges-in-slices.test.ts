@@ -1,6 +1,7 @@
 /** The objects that one transaction updates are not all compared, or merged, in the same turn. */
 import { expect, jest, test } from '@jest/globals';
 import { silent } from '../host/log.ts';
+import { removing } from '../membership/configuration.ts';
 import { defaultMergerOptions } from '../merge/merger.ts';
 import { decodeFrame } from '../replica/log/frame.ts';
 import type { Frame } from '../replica/log/frame.ts';
@@ -8,6 +9,7 @@ import { Space } from '../replica/types.ts';
 import { MemoryDisk } from '../testing/memory-disk.ts';
 import { MemoryNames } from '../testing/memory-names.ts';
 import { MemoryNet } from '../testing/memory-net.ts';
+import { SalvageCluster } from '../testing/salvage-cluster.ts';
 import { SimClock } from '../testing/sim-clock.ts';
 import { SimRandom } from '../testing/sim-random.ts';
 import { plainStoreOptions } from '../testing/store-options.ts';
@@ -137,6 +139,21 @@ test('a frame with large objects is applied at once if nothing is concurrent wit
   a.replica.outbox.onFrame(({ bytes }) => frames.push(decodeFrame(bytes)));
   await wait(a.replica.commit(updates(prefix, 1, { text, a: 1 })).durable);
   expect(frames.map((frame) => b.replica.sync.applyFrame(frame))).toEqual(['applied']);
+});
+
+test('an update of a large object from a retired log is not taken for a conflict', async () => {
+  const cluster = new SalvageCluster();
+  await cluster.start();
+  const [a, b] = cluster.stores as [Store, Store];
+  await cluster.write(2, ...updates(prefix, 1, { text }));
+  await cluster.exchange(1, 0, 1, 2);
+  await cluster.decide(removing(3n), 0, 1);
+  await cluster.exchange(8, 0, 1);
+  expect(b.replica.logs.retired.size).toBe(1);
+  const frames: Frame[] = [];
+  a.replica.outbox.onFrame(({ bytes }) => frames.push(decodeFrame(bytes)));
+  await cluster.write(0, ...updates(prefix, 1, { text, a: 1 }));
+  expect(b.replica.sync.applyFrame(frames[0]!)).toBe('applied');
 });
 
 test('new objects, values that do not merge, and a single large object stay in one record', async () => {

@@ -9,6 +9,7 @@ import type { LogDoc } from './log-doc.ts';
 import type { LogUpdate } from './log-update.ts';
 import { decodeRecord } from './record.ts';
 import type { StoredRecord } from './record.ts';
+import type { Retirements } from './retirements.ts';
 import { incarnationOf, logName } from '../types.ts';
 
 /** Decodes records as views into the update. Yjs would allocate a buffer for each, only to be inspected. */
@@ -89,12 +90,14 @@ function writesKeyTwice({ writes }: StoredRecord): boolean {
  *   `toClock` and contains only valid records
  * @param doc the log as it is here, if it is
  * @param onRecord gets each record, so that nobody has to decode it again to look at it
+ * @param retired for the contexts of these records, which do not list retired logs
  * @returns the highest Lamport counter in it
  */
 export function inspectUpdate(
   { log, fromClock, toClock, lamport, update }: LogUpdate,
   doc?: LogDoc,
   onRecord?: (record: StoredRecord) => void,
+  retired?: Retirements,
 ): number {
   const fail = (what: string): never => {
     throw new MalformedError(`update of ${logName(log)}: ${what}`);
@@ -120,7 +123,7 @@ export function inspectUpdate(
     at += struct.length;
     const bytes = contentOf(struct);
     if (bytes === null) continue;
-    const record = decodeRecord(bytes);
+    const record = decodeRecord(bytes, retired);
     if (writesKeyTwice(record)) fail('contains a record that writes a key twice');
     if (record.log === log && record.lamport > lamport)
       fail('contains a record above the stated Lamport counter');
@@ -137,8 +140,8 @@ export function inspectUpdate(
 }
 
 /** The records in a valid update. */
-export const recordsIn = (update: Uint8Array): StoredRecord[] =>
+export const recordsIn = (update: Uint8Array, retired?: Retirements): StoredRecord[] =>
   Y.decodeUpdate(update).structs.flatMap((struct) => {
     const bytes = contentOf(struct);
-    return bytes === null ? [] : [decodeRecord(bytes)];
+    return bytes === null ? [] : [decodeRecord(bytes, retired)];
   });

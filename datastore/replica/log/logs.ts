@@ -187,7 +187,8 @@ export class Logs implements ReadonlyLogs {
    */
   inspect(update: LogUpdate, isRepair = false, onRecord?: (record: StoredRecord) => void): void {
     const doc = isRepair ? undefined : this.docs.get(update.log);
-    if (!this.acceptsLamport(inspectUpdate(update, doc, onRecord))) throw new CounterAheadError(update.log);
+    if (!this.acceptsLamport(inspectUpdate(update, doc, onRecord, this.retired)))
+      throw new CounterAheadError(update.log);
   }
 
   /** @throws StaleDiskError if the frame shows that this disk once held more than it does now */

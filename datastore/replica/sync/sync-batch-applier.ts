@@ -265,7 +265,7 @@ export class SyncBatchApplier {
     let bytes = 0;
     let conflictBytes = 0;
     for (const { update } of updates)
-      for (const record of recordsIn(update)) {
+      for (const record of recordsIn(update, this.#state.logs.retired)) {
         conflictBytes += this.conflictBytes(record);
         if (conflictBytes > limits.merge_at_once_bytes) return true;
         const before = bytes;
