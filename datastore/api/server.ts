@@ -192,6 +192,7 @@ export class ApiServer {
         clock,
         log,
         turns: this.#turns,
+        memory: this.#memory,
         removeFile,
         ...(this.#options.startMs === undefined ? {} : { headersMs: this.#options.startMs }),
         tls: certificates,

@@ -128,3 +128,28 @@ describe('no turn takes more than two slices', () => {
     expect(h.backend.streams.size).toBe(0);
   });
 });
+
+describe.each([
+  ['HTTP/2', openingBytes()],
+  ['HTTP/1.1', Buffer.from('POST /v3/kv/put HTTP/1.1\r\nHost: x\r\nContent-Length: 2000000\r\n\r\n')],
+])('input of %s that waits', (_protocol, opening) => {
+  test('counts as memory, so that many connections cannot take all of it', async () => {
+    // Time passes so fast that all input has to wait, and the turn for it never comes.
+    let nowMs = 0;
+    const turns = new TurnBudget({ soon: () => {}, monotonicMs: () => (nowMs += 1_000) });
+    const memoryBytes = 1_048_576;
+    const h = await Harness.start({ turns, memoryBytes });
+    const sockets = times(40, () => net.connect(h.port, '127.0.0.1').on('error', () => {}));
+    try {
+      const input = Buffer.concat([opening, Buffer.alloc(300_000)]);
+      for (const socket of sockets) socket.resume().write(input);
+      const open = () => sockets.filter((socket) => !socket.destroyed).length;
+      await until(() => open() * 131_072 <= 2 * memoryBytes);
+      expect(h.server.memoryBytes).toBeGreaterThan(0);
+    } finally {
+      for (const socket of sockets) socket.destroy();
+      await h.close();
+    }
+    await until(() => h.server.memoryBytes === 0);
+  });
+});

@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { CertificateReloader } from '../api/grpc/certificate-reloader.ts';
 import { ApiListener } from '../api/grpc/listener.ts';
 import { asRequest, asResponse, sendJson } from '../api/http/types.ts';
+import { MemoryBudget } from '../api/memory-budget.ts';
 import { unlimitedTurns } from '../api/testing/turns.ts';
 import type { HttpHandler, HttpRequest, HttpResponse } from '../api/http/types.ts';
 import { parseAddress } from '../config/urls.ts';
@@ -154,6 +155,7 @@ test('a certificate of the client CA is recognized on a real connection', async 
       clock: nodeClock,
       log: silent,
       turns: unlimitedTurns(),
+      memory: new MemoryBudget(Infinity, silent, nodeClock),
       tls,
       onHttp2: (socket) => void socket.destroy(),
       onRequest: (got, answer) =>

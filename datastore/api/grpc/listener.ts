@@ -9,6 +9,7 @@ import type { Address } from '../../config/urls.ts';
 import type { Clock } from '../../host/host.ts';
 import type { Logger } from '../../host/log.ts';
 import { PacedSocket } from '../http/paced-socket.ts';
+import type { MemoryBudget } from '../memory-budget.ts';
 import type { TurnBudget } from '../turn-budget.ts';
 import type { CertificateReloader } from './certificate-reloader.ts';
 import { handshakeFailureLogger } from './handshake-failures.ts';
@@ -27,6 +28,7 @@ export interface ListenerOptions {
   readonly clock: Clock;
   readonly log: Logger;
   readonly turns: TurnBudget;
+  readonly memory: MemoryBudget;
   /** Required for https:// and unixs:// URLs. */
   readonly tls: CertificateReloader | null;
   /** Serves a connection that speaks HTTP/2. */
@@ -188,7 +190,8 @@ export class ApiListener {
   }
 
   #http1(socket: net.Socket): void {
-    if (this.#options.protocols === 'grpc') socket.destroy();
-    else this.#http.emit('connection', new PacedSocket(socket, this.#options.turns.queueOf(socket)));
+    const { protocols, turns, memory } = this.#options;
+    if (protocols === 'grpc') socket.destroy();
+    else this.#http.emit('connection', new PacedSocket(socket, turns.queueOf(socket), memory));
   }
 }

@@ -4,7 +4,10 @@
  */
 import type { Socket } from 'node:net';
 import { Duplex } from 'node:stream';
+import { clientInfoOf, hostOfClient } from '../grpc/client-info.ts';
+import type { ClientMemory, MemoryBudget } from '../memory-budget.ts';
 import type { ConnectionQueue } from '../turn-budget.ts';
+import { WaitingInput } from '../waiting-input.ts';
 
 /** Lines that are parsed in one step. Each request and each chunk has some; the rest of a body is cheap. */
 const pieceLines = 32;
@@ -23,30 +26,52 @@ type Done = (error?: Error | null) => void;
 export class PacedSocket extends Duplex {
   readonly socket: Socket;
   readonly #queue: ConnectionQueue;
-  /** What node:http has not been given yet; null: the end. The socket is paused if there is more than one. */
-  readonly #input: (Buffer | null)[] = [];
+  readonly #budget: MemoryBudget;
+  readonly #input: WaitingInput;
+  /** What node:http has not been given yet of the present chunk. */
+  #rest: Buffer | undefined;
+  /** The client has closed its side, and node:http does not know yet. */
+  #endWaits = false;
+  /** Only while input waits: an idle connection must not reduce the shares of its host's other clients. */
+  #memory: ClientMemory | null = null;
   #queued = false;
 
-  constructor(socket: Socket, queue: ConnectionQueue) {
+  constructor(socket: Socket, queue: ConnectionQueue, budget: MemoryBudget) {
     super({ decodeStrings: false });
     this.socket = socket;
     this.#queue = queue;
+    this.#budget = budget;
+    this.#input = new WaitingInput(socket, (bytes) => this.#countMemory(bytes));
     // Requests that wait are answered even if the client has closed its side. node:http closes the other.
     socket.allowHalfOpen = true;
     socket.on('data', (chunk: Buffer) => this.#receive(chunk));
-    socket.on('end', () => this.#receive(null));
+    socket.on('end', () => {
+      this.#endWaits = true;
+      this.#continue();
+    });
     socket.on('close', () => this.destroy());
     // node:http pauses while a body or the responses are not read.
     this.on('resume', () => this.#continue());
   }
 
-  #receive(chunk: Buffer | null): void {
-    if (this.#input.push(chunk) > 1) this.socket.pause();
-    this.#continue();
+  #receive(chunk: Buffer): void {
+    if (this.destroyed) return;
+    this.#input.add(chunk, () => {
+      this.#rest ??= this.#input.take();
+      this.#continue();
+    });
+  }
+
+  #countMemory(addedBytes: number): void {
+    this.#memory ??= this.#budget.open(hostOfClient(clientInfoOf(this.socket)), () => this.destroy());
+    this.#memory.add(addedBytes);
+    if (this.#memory.bytes > 0) return;
+    this.#memory.end();
+    this.#memory = null;
   }
 
   get #canContinue(): boolean {
-    return this.#input.length > 0 && this.readableFlowing === true && !this.destroyed;
+    return (this.#rest !== undefined || this.#endWaits) && this.readableFlowing === true && !this.destroyed;
   }
 
   #continue(): void {
@@ -58,13 +83,15 @@ export class PacedSocket extends Duplex {
   /** Each piece is a job of its own, so that the jobs which it adds are done before the next is parsed. */
   readonly #nextPiece = (): boolean => {
     if (this.#canContinue) {
-      const input = this.#input;
-      const chunk = input.shift() ?? null;
-      const end = chunk === null ? 0 : endOfPiece(chunk);
-      if (chunk !== null && end < chunk.length) input.unshift(chunk.subarray(end));
-      if (input.length <= 1) this.socket.resume();
-      if (chunk === null) this.#endAfterJobs();
-      else this.push(chunk.subarray(0, end));
+      const chunk = this.#rest;
+      if (chunk === undefined) {
+        this.#endWaits = false;
+        this.#endAfterJobs();
+      } else {
+        const end = endOfPiece(chunk);
+        this.#rest = end < chunk.length ? chunk.subarray(end) : this.#input.take();
+        this.push(chunk.subarray(0, end));
+      }
     }
     this.#queued = false;
     this.#continue();
@@ -97,6 +124,7 @@ export class PacedSocket extends Duplex {
   }
 
   override _destroy(error: Error | null, done: Done): void {
+    this.#input.clear();
     this.socket.destroy();
     done(error);
   }

@@ -5,6 +5,7 @@
 import type { Duplex } from 'node:stream';
 import type { Timer } from '../../host/host.ts';
 import type { ConnectionQueue } from '../turn-budget.ts';
+import { WaitingInput } from '../waiting-input.ts';
 import {
   Flag,
   FrameType,
@@ -42,8 +43,8 @@ export interface ConnectionOptions {
    * EnforcementPolicy.MinTime.
    */
   readonly pingMinMs: number;
-  /** Counts the queued responses of all connections. */
-  readonly memory?: { addUnread(bytes: number): void };
+  /** Counts the waiting input and the queued responses of all connections. */
+  readonly memory?: { add(bytes: number): void; addUnread(bytes: number): void };
 }
 
 /** Open streams of one connection, whatever the options say: each costs memory even when it is idle. */
@@ -63,8 +64,7 @@ export class Http2Connection {
   /** The client's first frame, SETTINGS, has arrived. */
   #settled = false;
   #draining = false;
-  /** Chunks that wait for the reader. The socket is paused while there are any. */
-  readonly #chunks: Buffer[] = [];
+  readonly #input: WaitingInput;
   #ended = false;
   /** What to call when a ping is answered, by its payload. */
   readonly #pings = new Map<string, () => void>();
@@ -75,6 +75,7 @@ export class Http2Connection {
     this.#options = options;
     const openMax = Math.min(options.concurrentStreamsMax, concurrentStreamsLimit);
     this.#writer = new FrameWriter(socket, flushSoon, options.after);
+    this.#input = new WaitingInput(socket, (bytes) => options.memory?.add(bytes));
     this.#guard = new Guard(options.nowMs, options.pingMinMs);
     this.#sender = new Sender(this.#writer, this.#guard, options.memory);
     this.#streams = new Streams(this.#writer, this.#sender, this.#guard, {
@@ -154,10 +155,19 @@ export class Http2Connection {
 
   #data(chunk: Buffer): void {
     if (this.#ended) return;
-    if (this.#reader.done) {
+    this.#input.add(chunk, () => {
+      // Otherwise the job for the next frame is in the queue already.
+      if (this.#reader.done) this.#continue();
+    });
+  }
+
+  #continue(): void {
+    while (this.#reader.done) {
+      const chunk = this.#input.take();
+      if (chunk === undefined) return;
       this.#begin(chunk);
-      if (!this.#reader.done) this.#options.queue.run(this.#nextFrame);
-    } else if (this.#chunks.push(chunk) === 1) this.socket.pause();
+    }
+    this.#options.queue.run(this.#nextFrame);
   }
 
   #begin(chunk: Buffer): void {
@@ -171,17 +181,12 @@ export class Http2Connection {
   /** Each frame is a job of its own, so that the jobs which it adds are done before the next is read. */
   readonly #nextFrame = (): boolean => {
     if (this.#ended) return false;
-    const reader = this.#reader;
     try {
-      reader.next();
+      this.#reader.next();
     } catch (error) {
       this.#fail(error);
     }
-    while (reader.done && this.#chunks.length > 0) {
-      this.#begin(this.#chunks.shift()!);
-      if (this.#chunks.length === 0) this.socket.resume();
-    }
-    if (!reader.done) this.#options.queue.run(this.#nextFrame);
+    this.#continue();
     return false;
   };
 
@@ -269,7 +274,7 @@ export class Http2Connection {
     if (this.#ended) return;
     this.#ended = true;
     this.#reader.begin(empty);
-    if (this.#chunks.splice(0).length > 0) this.socket.resume();
+    this.#input.clear();
     this.#options.queue.run(this.#streams.closeAll());
     this.#options.onClose(error);
   }

@@ -182,6 +182,7 @@ export const http2: Parser = {
     feed(random) {
       const socket = new FuzzSocket();
       let queuedBytes = 0;
+      const count = (bytes: number) => void (queuedBytes += bytes);
       let open = 0;
       let outcome = 'accepted';
       const connection = new Http2Connection(socket.asDuplex, {
@@ -190,7 +191,7 @@ export const http2: Parser = {
         nowMs: () => 0,
         after: () => ({ cancel() {} }),
         queue: unlimitedTurns().queueOf(socket),
-        memory: { addUnread: (bytes) => void (queuedBytes += bytes) },
+        memory: { add: count, addUnread: count },
         onClose: (error) => {
           if (error !== null) outcome = 'refused';
         },
