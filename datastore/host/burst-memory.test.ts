@@ -38,3 +38,13 @@ test('memory that the C library keeps after a burst is returned, although V8 nev
   const freeMiB: BySecond = (second) => (second >= 100 && second < 125 ? 300 : second % 20);
   expect(actions(() => 20, freeMiB)).toEqual({ collect: [], trim: [100, 110, 120] });
 });
+
+test('pages that V8 keeps after a burst make a heap oversized, the room for a large heap does not', () => {
+  const memory = new BurstMemory({ collect: () => {}, trim: () => {} });
+  const isOversized = (rssMiB: number, usedMiB: number): boolean => {
+    memory.observe(0, { rss: rssMiB * MIB, heapTotal: usedMiB * MIB, heapUsed: usedMiB * MIB, external: 0 });
+    return memory.heapIsOversized;
+  };
+  const samples = [isOversized(140, 40), isOversized(330, 50), isOversized(160, 40), isOversized(900, 500)];
+  expect(samples).toEqual([false, true, false, false]);
+});

@@ -26,10 +26,20 @@ export interface MemoryActions {
 export class BurstMemory {
   readonly #used: Burst;
   readonly #unused: Burst;
+  #lowestSpareBytes = Infinity;
+  #heapIsOversized = false;
 
   constructor({ collect, trim }: MemoryActions) {
     this.#used = new Burst(collect, COLLECT_INTERVAL_MIN_MS);
     this.#unused = new Burst(trim, TRIM_INTERVAL_MIN_MS);
+  }
+
+  /**
+   * Whether the memory that holds no objects has grown by more than the heap needs until its next collection.
+   * Those are mostly pages that V8 keeps for later: an ordinary collection does not return them.
+   */
+  get heapIsOversized(): boolean {
+    return this.#heapIsOversized;
   }
 
   /** Call it every few seconds. */
@@ -40,6 +50,9 @@ export class BurstMemory {
     // glibc's free memory is the part of the resident memory that V8 does not account for. That also shows
     // buffers which came and went between two calls.
     this.#unused.observe(nowMs, rss - heapTotal - external, intervalMs);
+    const spareBytes = rss - heapUsed - external;
+    this.#lowestSpareBytes = Math.min(this.#lowestSpareBytes, spareBytes);
+    this.#heapIsOversized = spareBytes - this.#lowestSpareBytes > Math.max(heapUsed, 2 * BURST_BYTES);
   }
 }
 

@@ -16,6 +16,8 @@ const PERIOD_MS = 2_000;
 /** The replica is idle if it used less than this part of a processor in each of the last IDLE_PERIODS. */
 const IDLE_CPU = 0.15;
 const IDLE_PERIODS = 3;
+/** The same if a burst has left an oversized heap. */
+const IDLE_CPU_AFTER_BURST = 0.6;
 /** glibc is only asked to return memory when at least this much has become free. */
 const FREED_BYTES = 4 * 2 ** 20;
 
@@ -48,7 +50,8 @@ export class IdleMemory implements RunningService {
   #look(): void {
     const { user, system } = process.cpuUsage(this.#cpu);
     this.#cpu = process.cpuUsage();
-    const quiet = (user + system) / 1_000 < PERIOD_MS * IDLE_CPU;
+    const idleCpu = this.#bursts.heapIsOversized ? IDLE_CPU_AFTER_BURST : IDLE_CPU;
+    const quiet = (user + system) / 1_000 < PERIOD_MS * idleCpu;
     this.#quietPeriods = quiet ? this.#quietPeriods + 1 : 0;
     const idle = this.#quietPeriods >= IDLE_PERIODS;
     if (idle !== this.#idle) collectWhenIdle(idle);
