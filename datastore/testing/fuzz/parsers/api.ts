@@ -17,7 +17,7 @@ import type { HttpRequest, HttpResponse } from '../../../api/http/types.ts';
 import { MemoryBudget } from '../../../api/memory-budget.ts';
 import { allMethods } from '../../../api/services/all.ts';
 import { frameBytes, setting } from '../../../api/testing/frames.ts';
-import { unlimitedTurns } from '../../../api/testing/turns.ts';
+import { TurnBudget } from '../../../api/turn-budget.ts';
 import { memoryAuth } from '../../../auth/testing/memory-auth.ts';
 import { limits } from '../../../base/limits.ts';
 import { silent } from '../../../host/log.ts';
@@ -121,7 +121,7 @@ export const grpc: Parser = {
       observer: unobserved,
       messageBytesMax: context.messageBytesMax,
       slices: context.slices,
-      turns: unlimitedTurns(),
+      turns: new TurnBudget(nodeClock),
       memory: context.memory,
       concurrentStreamsMax: 10_000,
       keepaliveIntervalMs: 0,
@@ -210,7 +210,7 @@ export const json: Parser = {
       refusal: () => null,
       messageBytesMax: context.messageBytesMax,
       slices: context.slices,
-      turns: unlimitedTurns(),
+      turns: new TurnBudget(nodeClock),
       memory: context.memory,
     });
     const paths = [...routes]
