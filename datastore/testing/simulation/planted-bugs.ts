@@ -216,7 +216,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'a log is retired without the reports of the other members',
     seeds: 60,
-    firstSeed: 555,
+    firstSeed: 583,
     store(store) {
       changeReports(store, (report) => {
         const { membership, replica } = store;
