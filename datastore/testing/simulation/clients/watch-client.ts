@@ -75,26 +75,28 @@ export class WatchClient {
     for (let tries = 0; this.#stream === null && tries < 2; tries++) this.#connect(node);
   }
 
-  /** Whether it has received all events up to now. Nothing is sent to a client that does not read. */
+  /**
+   * Whether it has received all events up to now. Nothing is sent to a client that does not read. The answer
+   * to a foreign revision is a write, which may have to wait.
+   */
   get complete(): boolean {
     this.reconnect();
-    return this.#stream !== null && (this.#slow || this.#expected(this.#next).length === 0);
+    if (this.#stream === null || this.#foreign) return false;
+    return this.#slow || this.#expected(this.#next).length === 0;
   }
 
   /** Why it is not complete. */
   get missing(): string {
     const node = this.#node!.name;
     if (this.#stream === null) return `${this.name} cannot open a watch at ${node}`;
+    if (this.#foreign)
+      return `${this.name} resumed at ${node} with a foreign revision and was not told to list`;
     const [event] = this.#expected(this.#next);
     return `${this.name} watches ${node} from ${this.#next} and has not received ${describe(event!)}`;
   }
 
   /** Compares everything that a complete client has received with a new list. */
   checkComplete(): void {
-    check(
-      !this.#foreign,
-      () => `${this.name} resumed at ${this.#node!.name} with a foreign revision and was not told to list`,
-    );
     check(this.complete, () => this.missing);
     if (this.#slow || this.#noPut || this.#noDelete) return;
     const node = this.#node!;
