@@ -146,6 +146,8 @@ export const limits = {
   watch_slice_changes: 1_024,
   /** A batch with more changes is not sent to the watchers directly; they read it from history. */
   watch_batch_changes: 8_192,
+  /** The same for a batch or a short history with more bytes, previous values included. */
+  watch_batch_bytes: 4 * 1_048_576,
   /** Time to send one batch to all watchers at once. The rest is sent in slices. */
   watch_fan_out_ms: 10,
   /** A stream with more watchers is served separately, so that they do not wait for it. */

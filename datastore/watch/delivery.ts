@@ -34,9 +34,7 @@ export function* deliver(
   const byFilters: (readonly EventBatch[] | undefined)[] = [];
   const first = changes[0];
   if (first === undefined) throw new Error('watched range has an empty list of changes');
-  const isSmall =
-    changes.length <= SMALL_CHANGES &&
-    changes.reduce((sum, change) => sum + encodedBytes(change, true), 0) <= SMALL_BYTES;
+  const isSmall = changes.length <= SMALL_CHANGES && bytesOfAll(changes) <= SMALL_BYTES;
   for (const watcher of range.watchers) {
     // It has joined since the changes were read.
     if (watcher.next > revision) continue;
@@ -67,15 +65,12 @@ export function eventBatches(
   revision: number,
   messageBytes: number,
 ): readonly EventBatch[] {
-  const last = changes[changes.length - 1];
   const wantsAll =
     !watcher.noPut && !watcher.noDelete && changes[0] !== undefined && watcher.next <= changes[0].revision;
   const wanted = wantsAll
     ? changes
     : changes.filter((change) => change.revision >= watcher.next && wants(watcher, change));
-  if (wanted.length === 0 || last === undefined) return [];
-  // A revision with very many changes need not be measured.
-  if (wanted[0]!.revision === last.revision) return [{ changes: wanted, revision }];
+  if (wanted.length === 0) return [];
 
   const batches: EventBatch[] = [];
   let from = 0;
@@ -85,16 +80,20 @@ export function eventBatches(
     const change = wanted[i] as KeyChange;
     const size = encodedBytes(change, watcher.prevKv);
     if (bytes + size > messageBytes && i > from && change.revision !== previous) {
-      batches.push({ changes: wanted.slice(from, i), revision: previous });
+      batches.push({ changes: wanted.slice(from, i), revision: previous, bytes });
       from = i;
       bytes = 0;
     }
     bytes += size;
     previous = change.revision;
   }
-  batches.push({ changes: from === 0 ? wanted : wanted.slice(from), revision });
+  batches.push({ changes: from === 0 ? wanted : wanted.slice(from), revision, bytes });
   return batches;
 }
+
+/** The approximate size of the events of these changes, with their previous values. */
+export const bytesOfAll = (changes: readonly KeyChange[]): number =>
+  changes.reduce((sum, change) => sum + encodedBytes(change, true), 0);
 
 /** The approximate size of an encoded change. */
 export const encodedBytes = ({ kv, prev }: KeyChange, prevKv: boolean): number =>

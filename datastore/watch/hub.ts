@@ -5,7 +5,7 @@ import type { VisibleChanges } from '../keyspace/change-feed.ts';
 import type { KeyChange } from '../keyspace/types.ts';
 import { CatchUp } from './catch-up.ts';
 import type { CatchUpHub } from './catch-up.ts';
-import { eventBatches } from './delivery.ts';
+import { encodedBytes, eventBatches } from './delivery.ts';
 import { Pass } from './pass.ts';
 import type { CheckRevision, WatchSource } from './source.ts';
 import { ServerWatchStream } from './stream.ts';
@@ -21,6 +21,8 @@ export interface WatchOptions {
   readonly crowd?: number;
 }
 export const defaultWatchOptions: WatchOptions = { progressIntervalMs: 600_000 };
+
+const TOO_LARGE = 'the events of one revision are too large to be sent; list the keys again';
 
 const isLagging = (state: WatcherState): boolean =>
   state === 'catching' || state === 'waiting' || state === 'blocked';
@@ -185,8 +187,8 @@ export class Hub implements WatchHub, StreamHub, CatchUpHub {
     this.setState(watcher, 'inactive');
   }
 
-  /** Cancels a watcher as etcd does: with compact_revision, no reason, and no revision in the header. */
-  cancelCompacted(watcher: Watcher, compactRevision: number): void {
+  /** Cancels a watcher as etcd does: with compact_revision, and no revision in the header. */
+  cancelCompacted(watcher: Watcher, compactRevision: number, reason = ''): void {
     this.#remove(watcher);
     if (watcher.stream.closed) return;
     // A watcher with a foreign start revision was never started, so it was not counted.
@@ -194,7 +196,7 @@ export class Hub implements WatchHub, StreamHub, CatchUpHub {
     watcher.stream.output.send({
       type: 'canceled',
       watchId: watcher.id,
-      reason: '',
+      reason,
       compactRevision,
       revision: 0,
     });
@@ -291,6 +293,10 @@ export class Hub implements WatchHub, StreamHub, CatchUpHub {
   }
 
   send(watcher: Watcher, batches: readonly EventBatch[]): void {
+    // Its client would be disconnected, resume at the same revision, and never get past it.
+    const tooLarge = batches.find(({ bytes }) => bytes > limits.client_memory_bytes);
+    if (tooLarge !== undefined)
+      return this.cancelCompacted(watcher, tooLarge.changes.at(-1)!.revision + 1, TOO_LARGE);
     for (const batch of batches) this.#eventsSent += batch.changes.length;
     watcher.stream.sendEvents(watcher, batches);
   }
@@ -303,9 +309,13 @@ export class Hub implements WatchHub, StreamHub, CatchUpHub {
     const { visibleRevision } = this;
     const found: KeyChange[] = [];
     let seen = 0;
+    let bytes = 0;
     for (const change of this.#source.changes(watcher.next, visibleRevision)) {
       if (++seen > limits.watch_short_history) return;
-      if (covers(watcher, change.kv.key)) found.push(change);
+      if (!covers(watcher, change.kv.key)) continue;
+      bytes += encodedBytes(change, watcher.prevKv);
+      if (bytes > limits.watch_batch_bytes) return;
+      found.push(change);
     }
     const batches = eventBatches(found, watcher, visibleRevision, limits.watch_message_bytes);
     watcher.next = visibleRevision + 1;

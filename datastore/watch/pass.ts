@@ -2,7 +2,7 @@ import { limits } from '../base/limits.ts';
 import type { TimeSlices } from '../host/time-slices.ts';
 import type { VisibleChanges } from '../keyspace/change-feed.ts';
 import type { KeyChange } from '../keyspace/types.ts';
-import { deliver, encodedBytes } from './delivery.ts';
+import { bytesOfAll, deliver, encodedBytes } from './delivery.ts';
 import type { Recipients } from './delivery.ts';
 import { WatcherIndex } from './watcher-index.ts';
 import { contains } from './watcher.ts';
@@ -88,7 +88,10 @@ export class Pass {
       if (isOver() || this.index.watchesAny(changes)) this.#continue(this.toPresent());
       else this.#position = revision + 1;
     } else {
-      const steps = this.#send(Array.isArray(changes) ? (changes as KeyChange[]) : [...changes], revision);
+      const all = Array.isArray(changes) ? (changes as KeyChange[]) : [...changes];
+      // History is read in portions, and a client whose buffer is full gets no further one.
+      if (bytesOfAll(all) > limits.watch_batch_bytes) return this.#continue(this.toPresent());
+      const steps = this.#send(all, revision);
       while (steps.next().done !== true) if (isOver()) return this.#continue(steps);
     }
     this.#tellStreams();
@@ -166,7 +169,7 @@ export class Pass {
       if (isFull && change.revision !== last) return { changes, end: last };
       last = change.revision;
       changes.push(change);
-      bytes += encodedBytes(change, false);
+      bytes += encodedBytes(change, true);
       if (changes.length % CHANGES_PER_STEP !== 0) continue;
       yield;
       if (hub.compactedRevision > this.#position) return null;

@@ -161,12 +161,13 @@ export class ServerWatchStream implements WatchStream, HubStream {
 
   sendEvents(watcher: Watcher, batches: readonly EventBatch[]): void {
     watcher.hadEvents = true;
-    for (const { changes, revision } of batches) {
+    for (const { changes, revision, bytes } of batches) {
       this.output.send({
         type: 'events',
         watchId: watcher.id,
         revision,
         changes,
+        bytes,
         prevKv: watcher.prevKv,
         fragment: watcher.fragment,
       });

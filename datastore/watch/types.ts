@@ -31,6 +31,8 @@ export type WatchMessage =
       readonly watchId: bigint;
       readonly revision: number;
       readonly changes: readonly KeyChange[];
+      /** The approximate size of the encoded events. */
+      readonly bytes: number;
       readonly prevKv: boolean;
       readonly fragment: boolean;
     }

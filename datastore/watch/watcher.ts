@@ -18,6 +18,8 @@ export interface EventBatch {
   readonly changes: readonly KeyChange[];
   /** The watcher has received everything up to this revision when it has received the message. */
   readonly revision: number;
+  /** The approximate size of the message. */
+  readonly bytes: number;
 }
 
 /** A watch stream as the hub sees it. What is not `readonly` is maintained by the hub. */

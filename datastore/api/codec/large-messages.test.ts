@@ -69,7 +69,15 @@ test.each([false, true])('WatchResponse (fragments: %s)', (fragment) => {
     prev: null,
     revision: 9,
   }));
-  const message = { type: 'events', watchId: 3n, revision: 9, changes, prevKv: false, fragment } as const;
+  const message = {
+    type: 'events',
+    watchId: 3n,
+    revision: 9,
+    changes,
+    bytes: 0,
+    prevKv: false,
+    fragment,
+  } as const;
   const expected: GrpcFrame[] = [];
   encodeWatchMessage(header, message, 50_000, (frame) => expected.push(frame));
   const frames = [...encodeEventsInSteps(header, message, 50_000)];

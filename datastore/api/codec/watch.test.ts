@@ -78,7 +78,7 @@ testMany('events', (r) => {
   const prevKv = r.bool();
   const watchId = r.lease();
   const revision = r.revision();
-  const [frame] = frames({ type: 'events', watchId, revision, changes, prevKv, fragment: false });
+  const [frame] = frames({ type: 'events', watchId, revision, changes, bytes: 0, prevKv, fragment: false });
   expect(frame).toEqual(
     bytes({
       header: pbHeader(revision),
@@ -122,7 +122,7 @@ test('fragments', () => {
     revision: 4,
   }));
   const all = frames(
-    { type: 'events', watchId: 1n, revision: 4, changes, prevKv: false, fragment: true },
+    { type: 'events', watchId: 1n, revision: 4, changes, bytes: 0, prevKv: false, fragment: true },
     3_500,
   );
   const decoded = all.map((frame) => pb.WatchResponse.decode(frame));
@@ -134,9 +134,12 @@ test('fragments', () => {
   expect(all.every((frame) => frame.length < 3_500)).toBe(true);
   // An event above the limit is still sent, and a response below it is not split.
   expect(
-    frames({ type: 'events', watchId: 1n, revision: 4, changes, prevKv: false, fragment: true }, 10),
+    frames(
+      { type: 'events', watchId: 1n, revision: 4, changes, bytes: 0, prevKv: false, fragment: true },
+      10,
+    ),
   ).toHaveLength(10);
   expect(
-    frames({ type: 'events', watchId: 1n, revision: 4, changes, prevKv: false, fragment: true }),
+    frames({ type: 'events', watchId: 1n, revision: 4, changes, bytes: 0, prevKv: false, fragment: true }),
   ).toHaveLength(1);
 });

@@ -155,9 +155,10 @@ export function encodeWatchMessage(
 
 type Events = Extract<WatchMessage, { type: 'events' }>;
 const changesPerStep = 256;
+const bytesPerStep = 1_048_576;
 
 /**
- * As `encodeWatchMessage`, for very many changes. A step yields a frame, or undefined if none is complete.
+ * As `encodeWatchMessage`, for a large message. A step yields a frame, or undefined if none is complete.
  */
 export function* encodeEventsInSteps(
   header: HeaderWriter,
@@ -171,7 +172,7 @@ export function* encodeEventsInSteps(
     const event = encodedEvent(change, prevKv);
     events.push(event);
     length += event.length;
-    if (events.length % changesPerStep === 0) yield;
+    if (events.length % changesPerStep === 0 || endsStep(length, event)) yield;
   }
   if (message.fragment) return yield* fragments(header, message, events, fragmentBytes);
   const start = encodeEvents(header, message, events, 0, 0, false);
@@ -182,10 +183,13 @@ export function* encodeEventsInSteps(
   for (let i = 0; i < events.length; i++) {
     frame.set(events[i]!, at);
     at += events[i]!.length;
-    if (i % (8 * changesPerStep) === 0) yield;
+    if (i % (8 * changesPerStep) === 0 || endsStep(at, events[i]!)) yield;
   }
   yield frame;
 }
+
+/** Whether an event that ends at this offset has crossed a multiple of `bytesPerStep`. */
+const endsStep = (end: number, event: Buffer): boolean => end % bytesPerStep < event.length;
 
 /** As etcd's sendFragments: at least one event in each frame, `fragment` set in all but the last. */
 function* fragments(

@@ -93,3 +93,27 @@ test('watchers count as memory, and there is an end to them', async () => {
   expect(error!).toMatchObject({ details: expect.stringContaining('memory for client requests') });
   await until(() => h.server.memoryBytes === 0);
 });
+
+test('few events with large values are encoded in slices, and count as memory meanwhile', async () => {
+  h = await Harness.start();
+  const { got, create } = openWatch(h.client({ 'grpc.max_receive_message_length': -1 }));
+  create({ key: Buffer.from('a') });
+  await until(() => got.length === 1);
+  const before = h.server.memoryBytes;
+  let encoded = 0;
+  const value = Buffer.alloc(1_048_576);
+  const kv = { key: 'a', createRevision: 2, modRevision: 2, version: 1, lease: 0n, value };
+  const changes = Array.from({ length: 8 }, () => ({
+    ...({ type: 'put', prev: null, revision: 2 } as const),
+    get kv() {
+      encoded++;
+      return kv;
+    },
+  }));
+  const bytes = changes.length * value.length;
+  const { output } = [...h.backend.streams][0]!;
+  output.send({ type: 'events', watchId: 0n, revision: 2, changes, bytes, prevKv: false, fragment: false });
+  expect([encoded, h.server.memoryBytes]).toEqual([0, before + bytes]);
+  await until(() => got.length === 2 && h.server.memoryBytes === before);
+  expect(got[1]!.events).toHaveLength(changes.length);
+});

@@ -1,5 +1,6 @@
 /** The Watch service. */
 import { errClientMemory, errCompacted, errStopped } from '../../base/errors.ts';
+import { limits } from '../../base/limits.ts';
 import type { WatchCreate, WatchMessage, WatchOutput } from '../../watch/types.ts';
 import { WatchAccess } from '../authorization/watch-access.ts';
 import { onRoom } from './backpressure.ts';
@@ -67,8 +68,13 @@ function open(context: ServiceContext, call: StreamCall): Receiver {
   };
 }
 
-/** With more changes than this a message is encoded in slices. */
 const changesAtOnce = 2_048;
+/** Whether a message is encoded in slices. */
+const isLarge = (message: WatchMessage): boolean =>
+  message.type === 'events' &&
+  (message.changes.length > changesAtOnce || message.bytes > limits.watch_batch_bytes);
+const bytesOf = (message: WatchMessage): number => (message.type === 'events' ? message.bytes : 0);
+
 /** Ranges up to this size do not count, */
 const shortKeysBytes = 4_096;
 /** … but each watcher takes this much memory, while a request to create one may have 10 bytes. */
@@ -81,6 +87,8 @@ class CallOutput implements WatchOutput {
   /** A message that is being encoded, and those behind it. */
   #waiting: WatchMessage[] = [];
   #frames: Iterator<GrpcFrame | undefined, void> | null = null;
+  /** Of the message that is being encoded. */
+  #sentBytes = 0;
   #onDrain: (() => void)[] = [];
   #watchers = 0;
 
@@ -93,9 +101,10 @@ class CallOutput implements WatchOutput {
     if (message.type === 'created') this.#countWatchers(1);
     // A watcher that is canceled by a compaction keeps its id until the client cancels it, too.
     else if (message.type === 'canceled' && message.compactRevision === 0) this.#countWatchers(-1);
-    if (this.#waiting.length === 0 && !(message.type === 'events' && message.changes.length > changesAtOnce))
-      this.#encode(message);
-    else if (this.#waiting.push(message) === 1) this.#context.slices.add(() => this.#step());
+    if (this.#waiting.length === 0 && !isLarge(message)) return this.#encode(message);
+    // It counts from now on, because many streams could each be filling a large frame.
+    this.#call.memory.addUnread(bytesOf(message));
+    if (this.#waiting.push(message) === 1) this.#context.slices.add(() => this.#step());
   }
 
   #countWatchers(by: number): void {
@@ -132,15 +141,24 @@ class CallOutput implements WatchOutput {
       this.#frames ??= encodeEventsInSteps(header, message, messageBytesMax);
       const next = this.#frames.next();
       if (next.done !== true) {
-        if (next.value !== undefined) this.#call.send(next.value);
+        if (next.value !== undefined) this.#sendFrame(next.value);
         return true;
       }
-      this.#frames = null;
     } else this.#encode(message);
+    this.#frames = null;
+    this.#call.memory.addUnread(this.#sentBytes - bytesOf(message));
+    this.#sentBytes = 0;
     this.#waiting.shift();
     if (this.#waiting.length > 0) return true;
     for (const fn of this.#onDrain.splice(0)) this.onDrain(fn);
     return false;
+  }
+
+  /** From here on, the connection counts the frame. */
+  #sendFrame(frame: GrpcFrame): void {
+    this.#sentBytes += frame.length;
+    this.#call.memory.addUnread(-frame.length);
+    this.#call.send(frame);
   }
 
   #encode(message: WatchMessage): void {

@@ -23,6 +23,7 @@ import type {
   RequestOp,
   TxnResult,
 } from '../../txn/types.ts';
+import { encodedBytes } from '../../watch/delivery.ts';
 import type { WatchCreate, WatchHub, WatchOutput } from '../../watch/types.ts';
 import type { Alarm } from '../../store/alarms.ts';
 import type { ListedMember } from '../../store/members.ts';
@@ -350,6 +351,7 @@ export class FakeWatchStream {
           watchId,
           revision: change.revision,
           changes: [change],
+          bytes: encodedBytes(change, prevKv),
           prevKv,
           fragment,
         });

@@ -6,6 +6,7 @@ import * as pb from '../../../api/generated/etcdserverpb/rpc.ts';
 import type * as mvcc from '../../../api/generated/mvccpb/kv.ts';
 import type { KeyRange, KeyValue } from '../../../keyspace/types.ts';
 import type * as kv from '../../../txn/types.ts';
+import { bytesOfAll } from '../../../watch/delivery.ts';
 import type { WatchCreate, WatchMessage } from '../../../watch/types.ts';
 
 const RESULTS = { equal: 0, greater: 1, less: 2, notEqual: 3 } as const;
@@ -130,5 +131,5 @@ export function fromWatch(response: pb.WatchResponse): WatchMessage {
     prev: event.prev_kv === undefined ? null : fromKeyValue(event.prev_kv),
     revision: Number(event.kv!.mod_revision),
   }));
-  return { ...common, type: 'events', changes, prevKv: true, fragment: false };
+  return { ...common, type: 'events', changes, bytes: bytesOfAll(changes), prevKv: true, fragment: false };
 }

@@ -4,6 +4,7 @@
  * is compared with the history of the replica.
  */
 import { EtcdError } from '../../../base/errors.ts';
+import { limits } from '../../../base/limits.ts';
 import type { KeyChange, KeyRange } from '../../../keyspace/types.ts';
 import type { WatchMessage } from '../../../watch/types.ts';
 import type { SimRandom } from '../../sim-random.ts';
@@ -263,6 +264,8 @@ export class WatchClient {
           `compact revision ${compactRevision} and visible revision ${history.visible} must not be lower`,
       );
       this.#cluster.counters.add('check foreign revision');
+    } else if (this.#isTooLarge(compactRevision - 1)) {
+      this.#cluster.counters.add('event revision too large to watch');
     } else {
       const oldest = Math.max(keyspace.compactedRevision, replica.revisions.floor);
       check(
@@ -273,6 +276,15 @@ export class WatchClient {
     this.#next = 0;
     this.#cluster.counters.add('event watch compacted');
     this.disconnect();
+  }
+
+  /** Whether it has yet to receive a revision whose events exceed the memory for all clients. */
+  #isTooLarge(revision: number): boolean {
+    const sizeOf = (key: string, value: Buffer | null): number => 64 + key.length + (value?.length ?? 0);
+    const bytes = this.#expected(this.#next)
+      .filter(({ after }) => after.revision === revision)
+      .map(({ key, before, after }) => sizeOf(key, after.value) + (before ? sizeOf(key, before.value) : 0));
+    return bytes.reduce((a, b) => a + b, 0) > limits.client_memory_bytes;
   }
 
   /** The events that it must receive from a revision on. */
