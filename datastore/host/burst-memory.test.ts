@@ -5,17 +5,18 @@ const MIB = 2 ** 20;
 type BySecond = (second: number) => number;
 
 /** The seconds of an hour at which each action is taken. */
-function actions(externalMiB: BySecond, freeMiB: BySecond, heapMiB = 30) {
-  const seconds = { collect: [] as number[], trim: [] as number[] };
+function actions(externalMiB: BySecond, freeMiB: BySecond, heapMiB = 30, isBusy = (_: number) => true) {
+  const seconds = { collect: [] as number[], trim: [] as number[], shrink: [] as number[] };
   let second = 0;
   const memory = new BurstMemory({
     collect: () => seconds.collect.push(second),
     trim: () => seconds.trim.push(second),
+    shrink: () => seconds.shrink.push(second),
   });
   for (; second < 3_600; second += 2) {
     const [heap, external] = [heapMiB * MIB, externalMiB(second) * MIB];
     const rss = heap + external + freeMiB(second) * MIB;
-    memory.observe(second * 1_000, { rss, heapTotal: heap, heapUsed: heap, external });
+    memory.observe(second * 1_000, { rss, heapTotal: heap, heapUsed: heap, external }, isBusy(second));
   }
   return seconds;
 }
@@ -36,15 +37,29 @@ test('a large heap is collected rarely, and no longer once its growth has proven
 
 test('memory that the C library keeps after a burst is returned, although V8 never showed the burst', () => {
   const freeMiB: BySecond = (second) => (second >= 100 && second < 125 ? 300 : second % 20);
-  expect(actions(() => 20, freeMiB)).toEqual({ collect: [], trim: [100, 110, 120] });
+  expect(actions(() => 20, freeMiB)).toMatchObject({ collect: [], trim: [100, 110, 120] });
 });
 
-test('pages that V8 keeps after a burst make a heap oversized, the room for a large heap does not', () => {
-  const memory = new BurstMemory({ collect: () => {}, trim: () => {} });
-  const isOversized = (rssMiB: number, usedMiB: number): boolean => {
-    memory.observe(0, { rss: rssMiB * MIB, heapTotal: usedMiB * MIB, heapUsed: usedMiB * MIB, external: 0 });
-    return memory.heapIsOversized;
-  };
-  const samples = [isOversized(140, 40), isOversized(330, 50), isOversized(160, 40), isOversized(900, 500)];
-  expect(samples).toEqual([false, true, false, false]);
+test('pages that V8 keeps after a burst are returned when the load is over', () => {
+  const freeMiB: BySecond = (second) => (second >= 100 && second < 200 ? 300 : 100);
+  expect(
+    actions(
+      () => 0,
+      freeMiB,
+      50,
+      (second) => second < 150,
+    ).shrink,
+  ).toEqual([150, 180]);
+});
+
+test('a large heap keeps the room that it needs until its next collection', () => {
+  const freeMiB: BySecond = (second) => (second >= 100 ? 400 : 100);
+  expect(
+    actions(
+      () => 0,
+      freeMiB,
+      500,
+      () => false,
+    ).shrink,
+  ).toEqual([]);
 });

@@ -11,7 +11,7 @@ const MIB = 2 ** 20;
 const BURST_BYTES = 32 * MIB;
 /** Kubernetes compacts a revision within ten minutes. */
 const AFTER_BURST_MS = 15 * 60_000;
-/** Both take as long as the heap is large, so they are rarer with a large heap. */
+/** All take as long as the heap is large, so they are rarer with a large heap. */
 const COLLECT_INTERVAL_MIN_MS = 30_000;
 const TRIM_INTERVAL_MIN_MS = 10_000;
 const INTERVAL_MS_PER_MIB = 250;
@@ -21,29 +21,27 @@ export interface MemoryActions {
   readonly collect: () => void;
   /** Has the C library return its free pages. */
   readonly trim: () => void;
+  /** Has V8 collect garbage and return its free pages, which takes longer than `collect`. */
+  readonly shrink: () => void;
 }
 
 export class BurstMemory {
   readonly #used: Burst;
   readonly #unused: Burst;
+  readonly #spare: Burst;
   #lowestSpareBytes = Infinity;
-  #heapIsOversized = false;
 
-  constructor({ collect, trim }: MemoryActions) {
+  constructor({ collect, trim, shrink }: MemoryActions) {
     this.#used = new Burst(collect, COLLECT_INTERVAL_MIN_MS);
     this.#unused = new Burst(trim, TRIM_INTERVAL_MIN_MS);
+    this.#spare = new Burst(shrink, COLLECT_INTERVAL_MIN_MS);
   }
 
   /**
-   * Whether the memory that holds no objects has grown by more than the heap needs until its next collection.
-   * Those are mostly pages that V8 keeps for later: an ordinary collection does not return them.
+   * Call it every few seconds.
+   * @param isBusy whether the load is still high, so that V8 would soon need its free pages again
    */
-  get heapIsOversized(): boolean {
-    return this.#heapIsOversized;
-  }
-
-  /** Call it every few seconds. */
-  observe(nowMs: number, usage: Omit<NodeJS.MemoryUsage, 'arrayBuffers'>): void {
+  observe(nowMs: number, usage: Omit<NodeJS.MemoryUsage, 'arrayBuffers'>, isBusy: boolean): void {
     const { rss, heapTotal, heapUsed, external } = usage;
     const intervalMs = (heapUsed / MIB) * INTERVAL_MS_PER_MIB;
     this.#used.observe(nowMs, heapUsed + external, intervalMs);
@@ -52,7 +50,10 @@ export class BurstMemory {
     this.#unused.observe(nowMs, rss - heapTotal - external, intervalMs);
     const spareBytes = rss - heapUsed - external;
     this.#lowestSpareBytes = Math.min(this.#lowestSpareBytes, spareBytes);
-    this.#heapIsOversized = spareBytes - this.#lowestSpareBytes > Math.max(heapUsed, 2 * BURST_BYTES);
+    // The heap needs room to double until its next collection. More than that is mostly pages that V8 keeps
+    // for later: an ordinary collection does not return them.
+    const isOversized = spareBytes - this.#lowestSpareBytes > Math.max(heapUsed, 2 * BURST_BYTES);
+    this.#spare.observe(nowMs, isOversized && !isBusy ? spareBytes : this.#lowestSpareBytes, intervalMs);
   }
 }
 

@@ -16,14 +16,23 @@ const PERIOD_MS = 2_000;
 /** The replica is idle if it used less than this part of a processor in each of the last IDLE_PERIODS. */
 const IDLE_CPU = 0.15;
 const IDLE_PERIODS = 3;
-/** The same if a burst has left an oversized heap. */
-const IDLE_CPU_AFTER_BURST = 0.6;
+/** Above this part, a burst may still be going on. */
+const BUSY_CPU = 0.6;
+/** V8 begins a collection when buffers have grown by 64 MiB since the last one. */
+const COLLECTION_TRIGGER_BYTES = 65 * 2 ** 20;
 /** glibc is only asked to return memory when at least this much has become free. */
 const FREED_BYTES = 4 * 2 ** 20;
 
 export class IdleMemory implements RunningService {
   readonly #clock: Clock;
-  readonly #bursts = new BurstMemory({ collect: collectSoon, trim: returnFreedMemory });
+  readonly #bursts = new BurstMemory({
+    collect: collectSoon,
+    trim: returnFreedMemory,
+    shrink: () => {
+      shrinkHeap();
+      optimizeForSize(this.#idle);
+    },
+  });
   #timer: Timer;
   #cpu = process.cpuUsage();
   #quietPeriods = 0;
@@ -50,14 +59,13 @@ export class IdleMemory implements RunningService {
   #look(): void {
     const { user, system } = process.cpuUsage(this.#cpu);
     this.#cpu = process.cpuUsage();
-    const idleCpu = this.#bursts.heapIsOversized ? IDLE_CPU_AFTER_BURST : IDLE_CPU;
-    const quiet = (user + system) / 1_000 < PERIOD_MS * idleCpu;
-    this.#quietPeriods = quiet ? this.#quietPeriods + 1 : 0;
+    const load = (user + system) / 1_000 / PERIOD_MS;
+    this.#quietPeriods = load < IDLE_CPU ? this.#quietPeriods + 1 : 0;
     const idle = this.#quietPeriods >= IDLE_PERIODS;
-    if (idle !== this.#idle) collectWhenIdle(idle);
+    if (idle !== this.#idle) optimizeForSize(idle);
     this.#idle = idle;
     const usage = process.memoryUsage();
-    this.#bursts.observe(this.#clock.monotonicMs(), usage);
+    this.#bursts.observe(this.#clock.monotonicMs(), usage, load > BUSY_CPU);
     const bytes = usage.heapTotal + usage.external;
     this.#highBytes = Math.max(this.#highBytes, bytes);
     if (!idle || this.#highBytes - bytes < FREED_BYTES) return;
@@ -72,10 +80,25 @@ function collectSoon(): void {
 }
 
 /**
+ * Begins a collection that marks in small steps and returns V8's free pages. The memory reducer cannot be
+ * relied on for that: once it has run, it waits until the heap has become larger than it was then. Node has
+ * no call for such a collection, but with this flag a large buffer causes one. The buffer is never written
+ * to, so it takes no memory.
+ */
+function shrinkHeap(): void {
+  optimizeForSize(true);
+  try {
+    Buffer.allocUnsafeSlow(COLLECTION_TRIGGER_BYTES);
+  } catch {
+    // The system does not allow overcommitted memory.
+  }
+}
+
+/**
  * Lets V8's memory reducer work: it marks garbage in small steps while the process is idle. Without this flag
  * it takes every Node process for a busy one.
  */
-function collectWhenIdle(enabled: boolean): void {
+function optimizeForSize(enabled: boolean): void {
   setFlagsFromString(enabled ? '--optimize-for-size' : '--no-optimize-for-size');
 }
 
