@@ -12,15 +12,9 @@ import { MemoryNames } from '../testing/memory-names.ts';
 import { MemoryNet } from '../testing/memory-net.ts';
 import { SimClock } from '../testing/sim-clock.ts';
 import { SimRandom } from '../testing/sim-random.ts';
-import { plainStoreOptions } from '../testing/store-options.ts';
+import { plainMembers, plainStoreOptions, tinyLogLayout } from '../testing/store-options.ts';
 
-const members = [0, 1].map((slot) => ({
-  id: BigInt(slot + 1),
-  name: `r${slot}`,
-  slot,
-  peerURLs: [`http://r${slot}:2380`],
-  clientURLs: [],
-}));
+const members = plainMembers(2);
 const put = (key: string, value: string | null): Write => ({
   space: Space.client,
   key,
@@ -50,13 +44,7 @@ test('an old copy that no peer recognises is found by a forgotten deletion and q
           members,
           sequentialRevisions: false,
           ...plainStoreOptions,
-          logLayout: {
-            segmentRecords: 2,
-            segmentBytes: 200,
-            groupSegments: 2,
-            pieceRecords: 2,
-            pieceBytes: 200,
-          },
+          logLayout: tinyLogLayout,
           onFatal: (error) => failures.push(error),
         },
         silent,

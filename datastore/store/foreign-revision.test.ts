@@ -8,20 +8,14 @@ import { SimRandom } from '../testing/sim-random.ts';
 import { ForeignRevisionError } from '../txn/engine.ts';
 import { openStore } from './open-store.ts';
 import type { Store } from './store.ts';
-import { plainStoreOptions } from '../testing/store-options.ts';
+import { plainMembers, plainStoreOptions } from '../testing/store-options.ts';
 
 async function open(): Promise<{ clock: SimClock; store: Store }> {
   const clock = new SimClock();
   const random = new SimRandom(1);
   const wait = (): Promise<void> => new Promise((resolve) => void clock.after(5, resolve));
   const disk = new MemoryDisk({ random, delay: wait });
-  const members = [0, 1].map((slot) => ({
-    id: BigInt(slot + 1),
-    name: `r${slot}`,
-    slot,
-    peerURLs: [`http://r${slot}:2380`],
-    clientURLs: [],
-  }));
+  const members = plainMembers(2);
   const net = new MemoryNet({ clock, random }).machine('r0');
   const store = await clock.wait(
     openStore(

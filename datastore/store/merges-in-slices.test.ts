@@ -12,17 +12,11 @@ import { MemoryNet } from '../testing/memory-net.ts';
 import { SalvageCluster } from '../testing/salvage-cluster.ts';
 import { SimClock } from '../testing/sim-clock.ts';
 import { SimRandom } from '../testing/sim-random.ts';
-import { plainStoreOptions } from '../testing/store-options.ts';
+import { plainMembers, plainStoreOptions } from '../testing/store-options.ts';
 import { openStore } from './open-store.ts';
 import type { Store } from './store.ts';
 
-const members = [0, 1].map((slot) => ({
-  id: BigInt(slot + 1),
-  name: `r${slot}`,
-  slot,
-  peerURLs: [`http://r${slot}:2380`],
-  clientURLs: [],
-}));
+const members = plainMembers(2);
 
 const updates = (prefix: string, count: number, spec: object, uid = '1') =>
   Array.from({ length: count }, (_, i) => {

@@ -9,19 +9,13 @@ import { MemoryNet } from '../testing/memory-net.ts';
 import { SimClock } from '../testing/sim-clock.ts';
 import { SimRandom } from '../testing/sim-random.ts';
 import { openStore } from './open-store.ts';
-import { plainStoreOptions } from '../testing/store-options.ts';
+import { plainMembers, plainStoreOptions } from '../testing/store-options.ts';
 
 function machine() {
   const clock = new SimClock();
   const random = new SimRandom(1);
   const disk = new MemoryDisk({ random });
-  const members = [0, 1, 2].map((slot) => ({
-    id: BigInt(slot + 1),
-    name: `r${slot}`,
-    slot,
-    peerURLs: [`http://r${slot}:2380`],
-    clientURLs: [],
-  }));
+  const members = plainMembers(3);
   const net = new MemoryNet({ clock, random }).machine('r0');
   const open = () =>
     clock.wait(

@@ -22,15 +22,9 @@ import { SimRandom } from './sim-random.ts';
 import { quarantineDataDir } from '../lifecycle/quarantine.ts';
 import { QuarantineKeeper } from '../lifecycle/quarantine-keeper.ts';
 import { Salvage } from '../lifecycle/salvage.ts';
-import { plainStoreOptions } from './store-options.ts';
+import { plainMembers, plainStoreOptions, tinyLogLayout } from './store-options.ts';
 
-const members = [0, 1, 2].map((slot) => ({
-  id: BigInt(slot + 1),
-  name: `r${slot}`,
-  slot,
-  peerURLs: [`http://r${slot}:2380`],
-  clientURLs: [],
-}));
+const members = plainMembers(3);
 export const put = (key: string, value: string | null): Write => ({
   space: Space.client,
   key,
@@ -65,8 +59,7 @@ export class SalvageCluster {
       sequentialRevisions: false,
       ...plainStoreOptions,
       merging: defaultMergerOptions,
-      // A deletion is collected once the rest of its segment is superseded.
-      logLayout: { segmentRecords: 2, segmentBytes: 200, groupSegments: 2, pieceRecords: 2, pieceBytes: 200 },
+      logLayout: tinyLogLayout,
       onFatal: (error) => this.failures.push(error),
       ...options,
     };
