@@ -137,10 +137,11 @@ for (; Date.now() < endMs; turn++) {
   const said = `${stdout}${stderr}`.trim();
   const used = await memory(1);
   const residentMiB = Math.max(...used.map(({ residentBytes }) => residentBytes)) / MIB;
-  runs.push({ name, said, slowestCheckMs: health.slowestMs, residentMiB });
+  const slowestWriteMs = Math.max(...writers.map((writer) => writer.takeSlowestMs()));
+  runs.push({ name, said, slowestCheckMs: health.slowestMs, slowestWriteMs, residentMiB });
   console.log(
     `${seconds().toFixed(0)} s: ${name} at ${target.name}: ${said}; slowest health checks in ms: ` +
-      `${health.takeSlowest()}; memory ${show(used)}`,
+      `${health.takeSlowest()}; slowest write ${slowestWriteMs.toFixed(0)} ms; memory ${show(used)}`,
   );
   if (code !== 0) problems.push(`${name}: ${said}`);
 }
@@ -205,7 +206,10 @@ for (const { rpc } of replicas)
 for (const { rpc } of replicas) rpc.close();
 
 const failedWrites = writers.reduce((sum, { failed }) => sum + failed, 0);
-const slowestMs = Math.max(...writers.map((writer) => writer.slowestMs));
+const slowestMs = Math.max(
+  ...runs.map((run) => run.slowestWriteMs),
+  ...writers.map((writer) => writer.takeSlowestMs()),
+);
 note(
   `${ledger.acked} writes acknowledged, ${failedWrites} failed, the slowest took ` +
     `${slowestMs.toFixed(0)} ms; ` +

@@ -6,6 +6,7 @@ export interface AttackRun {
   /** What the attacker has done, in words. */
   readonly said: string;
   readonly slowestCheckMs: number;
+  readonly slowestWriteMs: number;
   /** Of the largest replica, when the attack had ended. */
   readonly residentMiB: number;
 }
@@ -14,10 +15,11 @@ export interface AttackRun {
 export function reportOf(runs: readonly AttackRun[], findings: readonly string[]): string {
   const rows = [...new Set(runs.map(({ name }) => name))].map((name) => {
     const own = runs.filter((run) => run.name === name);
-    const highest = (figure: 'slowestCheckMs' | 'residentMiB'): string =>
+    const highest = (figure: 'slowestCheckMs' | 'slowestWriteMs' | 'residentMiB'): string =>
       Math.max(...own.map((run) => run[figure])).toFixed(0);
     const said = own[0]!.said.replaceAll('\n', ' ');
-    return `| ${[name, own.length, said, highest('slowestCheckMs'), highest('residentMiB')].join(' | ')} |`;
+    const figures = [highest('slowestCheckMs'), highest('slowestWriteMs'), highest('residentMiB')];
+    return `| ${[name, own.length, said, ...figures].join(' | ')} |`;
   });
   return `# Attacks
 
@@ -36,8 +38,8 @@ ${loadavg()[2]!.toFixed(1)}.
 
 ${findings.map((line) => `- ${line}`).join('\n')}
 
-| attack | runs | the first run | slowest probe, ms | largest replica afterwards, MiB |
-| --- | --: | --- | --: | --: |
+| attack | runs | the first run | slowest probe, ms | slowest write, ms | largest replica afterwards, MiB |
+| --- | --: | --- | --: | --: | --: |
 ${rows.join('\n')}
 `;
 }

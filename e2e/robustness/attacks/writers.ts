@@ -13,12 +13,19 @@ export class Writer {
   readonly #name: string;
   readonly #ledger: Ledger;
   failed = 0;
-  slowestMs = 0;
+  #slowestMs = 0;
 
   constructor(rpc: Rpc, name: string, ledger: Ledger) {
     this.#rpc = rpc;
     this.#name = name;
     this.#ledger = ledger;
+  }
+
+  /** The slowest write since the last call. */
+  takeSlowestMs(): number {
+    const slowestMs = this.#slowestMs;
+    this.#slowestMs = 0;
+    return slowestMs;
   }
 
   async run(over: () => boolean): Promise<void> {
@@ -31,7 +38,7 @@ export class Writer {
         const answer = value === null ? await this.#rpc.delete(key) : await this.#rpc.put(key, value);
         if ('deleted' in answer && answer.deleted === 0n) this.#ledger.nothingDeleted(key);
         else this.#ledger.ack(key, value, Number(answer.header?.revision));
-        this.slowestMs = Math.max(this.slowestMs, performance.now() - startMs);
+        this.#slowestMs = Math.max(this.#slowestMs, performance.now() - startMs);
       } catch {
         this.#ledger.lost(key, value);
         this.failed++;
