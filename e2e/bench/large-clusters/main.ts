@@ -2,9 +2,9 @@
  * Measures traffic, processor time and memory of each replica in large clusters, at rest and while one client
  * writes 640 bytes a second:
  *
- *   npm run bench:large-clusters -- [--replicas 10,30,50] [--seconds 60] [--simulated]
+ *   npm run bench:large-clusters -- [--replicas 10,30,50] [--seconds 60] [--simulated | --etcd]
  *
- * `--replicas 1` shows what the writes cost without replication.
+ * `--replicas 1` shows what the writes cost without replication, and with `--etcd` what they cost etcd.
  *
  * The replicas run as in a release, and prove their membership with a secret. 50 of them need 4 GiB.
  */
@@ -14,6 +14,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { measureTraffic, VALUE_BYTES, WRITES_PER_S } from '../../../datastore/testing/simulation/traffic.ts';
 import { Rpc } from '../../robustness/shared/rpc.ts';
+import { etcdLauncher } from '../../support/etcd.ts';
 import { Cluster } from '../../support/member.ts';
 import type { EtcdLike } from '../../support/member.ts';
 import { waitForPort } from '../../support/ports.ts';
@@ -27,6 +28,7 @@ const { values } = parseArgs({
     replicas: { type: 'string', default: '10,30,50' },
     seconds: { type: 'string', default: '60' },
     simulated: { type: 'boolean', default: false },
+    etcd: { type: 'boolean', default: false },
   },
 });
 const seconds = Number(values.seconds);
@@ -65,6 +67,7 @@ async function start(members: readonly EtcdLike[]): Promise<void> {
     if (ready.length % START_GROUP === 0) await waitForPort(Number(new URL(member.endpoint).port), START_MS);
   }
   await Promise.all(ready);
+  if (values.etcd) return;
   do {
     if (Date.now() > deadline) throw new Error('the replicas are not all connected to each other');
     await sleep(10_000);
@@ -100,10 +103,10 @@ async function measureProcesses(replicas: number): Promise<void> {
   await using dir = TempDir.create('large-cluster');
   const secretFile = dir.join('peer-secret');
   writeFileSync(secretFile, randomBytes(32).toString('hex'));
-  await using cluster = await Cluster.create(releaseLauncher(dir), {
+  await using cluster = await Cluster.create(values.etcd ? etcdLauncher() : releaseLauncher(dir), {
     dir,
     members: replicas,
-    flags: ['--peer-secret-file', secretFile],
+    flags: values.etcd ? [] : ['--peer-secret-file', secretFile],
     readyTimeoutMs: START_MS,
   });
   const { members } = cluster;
