@@ -32,7 +32,8 @@ if (unknown !== undefined)
 
 /** Memory in use, once garbage has been collected. */
 function usedMib(): number {
-  (globalThis as { gc?: () => void }).gc?.();
+  // Dead buffers are freed in the background, and count until the next collection begins.
+  for (let i = 0; i < 2; i++) (globalThis as { gc?: () => void }).gc?.();
   const { heapUsed, external } = process.memoryUsage();
   return (heapUsed + external) / 1_048_576;
 }
