@@ -41,7 +41,7 @@ export interface GatewayCallOptions {
   /** Of the response. */
   readonly schema: DescMessage;
   readonly slices: TimeSlices;
-  /** Of this call alone. Unread: characters written since the response's buffer was full, until it drains. */
+  /** Of this call alone. */
   readonly memory: ClientMemory;
   /** Runs `fn` in a later turn of the event loop. */
   readonly soon: (fn: () => void) => void;
@@ -63,6 +63,8 @@ export class GatewayCall implements StreamCall {
   #headersSent = false;
   #onEnded: (() => void)[] = [];
   #onDrain: (() => void)[] = [];
+  /** Characters written since the response's buffer was full. Services add to `memory.unreadBytes`, too. */
+  #unreadBytes = 0;
 
   constructor(options: GatewayCallOptions) {
     this.#options = options;
@@ -72,6 +74,7 @@ export class GatewayCall implements StreamCall {
     this.memory = options.memory;
     options.response.once('close', () => {
       this.memory.end();
+      this.#unreadBytes = 0;
       this.#closed = true;
       this.#settle(cancelledStatus);
     });
@@ -87,7 +90,7 @@ export class GatewayCall implements StreamCall {
   }
 
   get bufferedBytes(): number {
-    return this.memory.unreadBytes;
+    return this.#unreadBytes;
   }
 
   /** Sends the response of a unary call. */
@@ -128,12 +131,13 @@ export class GatewayCall implements StreamCall {
   }
 
   onDrain(fn: () => void): void {
-    if (this.memory.unreadBytes === 0) this.#options.soon(fn);
+    if (this.#unreadBytes === 0) this.#options.soon(fn);
     else this.#onDrain.push(fn);
   }
 
   #drained(): void {
-    this.memory.addUnread(-this.memory.unreadBytes);
+    this.memory.addUnread(-this.#unreadBytes);
+    this.#unreadBytes = 0;
     for (const fn of this.#onDrain.splice(0)) fn();
   }
 
@@ -172,7 +176,8 @@ export class GatewayCall implements StreamCall {
     const line = `${json}\n`;
     const { response } = this.#options;
     if (response.write(line)) return;
-    if (this.memory.unreadBytes === 0) response.once('drain', () => this.#drained());
+    if (this.#unreadBytes === 0) response.once('drain', () => this.#drained());
+    this.#unreadBytes += line.length;
     this.memory.addUnread(line.length);
   }
 
