@@ -2,14 +2,12 @@
  * A call that arrives as JSON over HTTP. It reaches the same method, with the same bytes, as through gRPC.
  */
 import { answerWith, Code, EtcdError } from '../../base/errors.ts';
-import type { DescMessage } from '@bufbuild/protobuf';
-import type { TimeSlices } from '../../host/time-slices.ts';
 import { type GrpcFrame, type GrpcResponse, type LargeFrame, framePrefixBytes } from '../codec/grpc-frame.ts';
 import { type GrpcStatus, cancelledStatus, okStatus, statusOf } from '../grpc/status.ts';
 import type { ClientInfo, Method, StreamCall } from '../grpc/types.ts';
-import type { HttpResponse } from '../http/types.ts';
 import type { ClientMemory } from '../memory-budget.ts';
 import type { Headers } from '../http2/hpack.ts';
+import { JsonLines, type JsonLinesOptions } from './json-lines.ts';
 import { MessageText, responseText } from './json-response.ts';
 
 /** HTTP statuses of google.rpc.Code, as in grpc-gateway. */
@@ -33,18 +31,10 @@ const httpStatus: Readonly<Record<Code, number>> = {
   [Code.UNAUTHENTICATED]: 401,
 };
 
-export interface GatewayCallOptions {
+export interface GatewayCallOptions extends JsonLinesOptions {
   readonly method: Method;
   readonly metadata: Headers;
   readonly client: ClientInfo;
-  readonly response: HttpResponse;
-  /** Of the response. */
-  readonly schema: DescMessage;
-  readonly slices: TimeSlices;
-  /** Of this call alone. */
-  readonly memory: ClientMemory;
-  /** Runs `fn` in a later turn of the event loop. */
-  readonly soon: (fn: () => void) => void;
   /** Called exactly once. */
   readonly onEnded: (status: GrpcStatus) => void;
   /** An error that is not an `EtcdError`: a bug. */
@@ -57,14 +47,12 @@ export class GatewayCall implements StreamCall {
   readonly client: ClientInfo;
   readonly memory: ClientMemory;
   readonly #options: GatewayCallOptions;
+  readonly #lines: JsonLines;
   #ended = false;
   /** The client is gone, or has received everything. */
   #closed = false;
   #headersSent = false;
   #onEnded: (() => void)[] = [];
-  #onDrain: (() => void)[] = [];
-  /** Characters written since the response's buffer was full. Services add to `memory.unreadBytes`, too. */
-  #unreadBytes = 0;
 
   constructor(options: GatewayCallOptions) {
     this.#options = options;
@@ -72,9 +60,10 @@ export class GatewayCall implements StreamCall {
     this.metadata = options.metadata;
     this.client = options.client;
     this.memory = options.memory;
+    this.#lines = new JsonLines(options);
     options.response.once('close', () => {
       this.memory.end();
-      this.#unreadBytes = 0;
+      this.#lines.close();
       this.#closed = true;
       this.#settle(cancelledStatus);
     });
@@ -90,7 +79,7 @@ export class GatewayCall implements StreamCall {
   }
 
   get bufferedBytes(): number {
-    return this.#unreadBytes;
+    return this.#lines.bufferedBytes;
   }
 
   /** Sends the response of a unary call. */
@@ -99,7 +88,7 @@ export class GatewayCall implements StreamCall {
     this.#setHeaders();
     this.#settle(okStatus);
     if (Buffer.isBuffer(frame)) {
-      const text = this.#toJson(frame);
+      const text = responseText(this.#options.schema, frame.subarray(framePrefixBytes));
       this.memory.addUnread(text.length);
       this.#options.response.end(text);
     } else {
@@ -127,25 +116,20 @@ export class GatewayCall implements StreamCall {
   }
 
   send(frame: GrpcFrame): void {
-    if (!this.#ended) this.#writeLine(`{"result":${this.#toJson(frame)}}`);
+    if (this.#ended) return;
+    if (!this.#headersSent) this.#setHeaders();
+    this.#lines.send(frame);
   }
 
   onDrain(fn: () => void): void {
-    if (this.#unreadBytes === 0) this.#options.soon(fn);
-    else this.#onDrain.push(fn);
-  }
-
-  #drained(): void {
-    this.memory.addUnread(-this.#unreadBytes);
-    this.#unreadBytes = 0;
-    for (const fn of this.#onDrain.splice(0)) fn();
+    this.#lines.onDrain(fn);
   }
 
   end(error?: unknown): void {
     if (this.#ended) return;
     if (error === undefined) {
       this.#settle(okStatus);
-      this.#options.response.end();
+      this.#lines.end();
       return;
     }
     if (!(error instanceof EtcdError)) this.#options.onUnexpected(error);
@@ -156,29 +140,13 @@ export class GatewayCall implements StreamCall {
     if (this.#ended) return;
     const { response } = this.#options;
     const body = { code: status.code, message: status.message };
-    if (this.#headersSent) this.#writeLine(JSON.stringify({ error: body }));
     this.#settle(status);
-    if (this.#headersSent) response.end();
+    if (this.#headersSent) this.#lines.end(JSON.stringify({ error: body }));
     else {
       response.statusCode = httpStatus[status.code];
       response.setHeader('content-type', 'application/json');
       response.end(JSON.stringify(body));
     }
-  }
-
-  #toJson(frame: GrpcFrame): string {
-    return responseText(this.#options.schema, frame.subarray(framePrefixBytes));
-  }
-
-  /** Writes a message of a stream. */
-  #writeLine(json: string): void {
-    if (!this.#headersSent) this.#setHeaders();
-    const line = `${json}\n`;
-    const { response } = this.#options;
-    if (response.write(line)) return;
-    if (this.#unreadBytes === 0) response.once('drain', () => this.#drained());
-    this.#unreadBytes += line.length;
-    this.memory.addUnread(line.length);
   }
 
   #setHeaders(): void {

@@ -1,6 +1,7 @@
 /** Large messages of streams, from the Watch service to a response that takes nothing until it is drained. */
 import { EventEmitter } from 'node:events';
 import { expect, test } from '@jest/globals';
+import { errStopped } from '../../base/errors.ts';
 import { limits } from '../../base/limits.ts';
 import { silent } from '../../host/log.ts';
 import { TimeSlices } from '../../host/time-slices.ts';
@@ -96,4 +97,24 @@ test('a watch continues after a message that was encoded in slices', () => {
   expect([call.bufferedBytes, call.memory.unreadBytes]).toEqual([0, 0]);
   write(puts(1, 1));
   expect(read()).toEqual([5, 1]);
+});
+
+test('a large message is converted to JSON in parts, as the client takes them', () => {
+  const { call, clock, response, write, read } = watchAll();
+  write(puts(12, 1_048_576));
+  clock.settle();
+  expect(response.chunks.join('').length).toBeLessThan(6 * 1_048_576);
+  expect(call.memory.unreadBytes).toBeGreaterThan(12 * 1_048_576);
+  expect(read()).toEqual([12]);
+  expect([call.bufferedBytes, call.memory.unreadBytes]).toEqual([0, 0]);
+});
+
+test('what follows a large message waits for it, and one large value is still one chunk', () => {
+  const { call, response, write, read } = watchAll();
+  write(puts(1, 900_000));
+  write(puts(2, 1));
+  call.end(errStopped());
+  expect(response.ended).toBe(false);
+  expect(read()).toMatchObject([1, 2, { code: errStopped().code }]);
+  expect([response.chunks.length, response.ended]).toEqual([3, true]);
 });
