@@ -15,6 +15,8 @@ const WATCHERS_PER_STEP = 16;
 /** … of at most this many changes and bytes. A larger message is a step by itself. */
 const SMALL_CHANGES = 16;
 const SMALL_BYTES = 65_536;
+/** One revision may have millions of changes. */
+const CHANGES_MEASURED_PER_STEP = 4_096;
 
 /**
  * Sends the changes of a range to its watchers, in steps. Watchers may come and go between them. Those with
@@ -39,9 +41,13 @@ export function* deliver(
     // It has joined since the changes were read.
     if (watcher.next > revision) continue;
     const startsWithin = watcher.next > first.revision;
-    const batches = startsWithin
-      ? eventBatches(changes, watcher, revision, messageBytes)
-      : (byFilters[filtersOf(watcher)] ??= eventBatches(changes, watcher, revision, messageBytes));
+    let batches = startsWithin ? undefined : byFilters[filtersOf(watcher)];
+    if (batches === undefined) {
+      batches = yield* eventBatches(changes, watcher, revision, messageBytes);
+      if (!startsWithin) byFilters[filtersOf(watcher)] = batches;
+      // It may have left meanwhile, and may even be back with these changes.
+      if (!range.watchers.has(watcher) || watcher.next > revision) continue;
+    }
     const receives = batches.length > 0 && recipients.admit(watcher);
     if (receives) {
       watcher.next = revision + 1;
@@ -59,17 +65,23 @@ const filtersOf = (watcher: Watcher): number =>
  * The changes that a watcher wants, in messages of about `messageBytes` at most. The changes of one revision
  * are always in one message, however large it gets. Empty: the watcher wants none.
  */
-export function eventBatches(
+export function* eventBatches(
   changes: readonly KeyChange[],
   watcher: Watcher,
   revision: number,
   messageBytes: number,
-): readonly EventBatch[] {
-  const wantsAll =
-    !watcher.noPut && !watcher.noDelete && changes[0] !== undefined && watcher.next <= changes[0].revision;
-  const wanted = wantsAll
-    ? changes
-    : changes.filter((change) => change.revision >= watcher.next && wants(watcher, change));
+): Generator<undefined, readonly EventBatch[]> {
+  const { next } = watcher;
+  let wanted = changes;
+  if (watcher.noPut || watcher.noDelete || next > (changes[0]?.revision ?? 0)) {
+    const passed: KeyChange[] = [];
+    for (let at = 0; at < changes.length; at += CHANGES_MEASURED_PER_STEP) {
+      if (at > 0) yield;
+      const part = changes.slice(at, at + CHANGES_MEASURED_PER_STEP);
+      passed.push(...part.filter((change) => change.revision >= next && wants(watcher, change)));
+    }
+    wanted = passed;
+  }
   if (wanted.length === 0) return [];
 
   const batches: EventBatch[] = [];
@@ -86,6 +98,7 @@ export function eventBatches(
     }
     bytes += size;
     previous = change.revision;
+    if ((i + 1) % CHANGES_MEASURED_PER_STEP === 0) yield;
   }
   batches.push({ changes: from === 0 ? wanted : wanted.slice(from), revision, bytes });
   return batches;

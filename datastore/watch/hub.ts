@@ -1,6 +1,6 @@
 import { limits } from '../base/limits.ts';
 import type { Host } from '../host/host.ts';
-import { TimeSlices } from '../host/time-slices.ts';
+import { runAtOnce, TimeSlices } from '../host/time-slices.ts';
 import type { VisibleChanges } from '../keyspace/change-feed.ts';
 import type { KeyChange } from '../keyspace/types.ts';
 import { CatchUp } from './catch-up.ts';
@@ -317,7 +317,7 @@ export class Hub implements WatchHub, StreamHub, CatchUpHub {
       if (bytes > limits.watch_batch_bytes) return;
       found.push(change);
     }
-    const batches = eventBatches(found, watcher, visibleRevision, limits.watch_message_bytes);
+    const batches = runAtOnce(eventBatches(found, watcher, visibleRevision, limits.watch_message_bytes));
     watcher.next = visibleRevision + 1;
     if (batches.length > 0) this.send(watcher, batches);
   }

@@ -25,3 +25,42 @@ test('a revision with many changes is read in slices, and arrives in one message
   expect(events.map(({ length }) => length)).toEqual([count, 1]);
   expect(events[0]!.map(({ kv }) => kv.key)).toEqual(Array.from({ length: count }, (_, i) => `k${i}`));
 });
+
+/** A revision with many changes, which counts how often they are measured. It has been read from history. */
+function whileMeasured() {
+  const history = new FakeHistory();
+  const clock = new StepClock();
+  const hub = createWatchHub({ clock, random: new SimRandom(1) }, history, () => 'ok');
+  const outputs = [new FakeOutput(), new FakeOutput()];
+  const streams = outputs.map((output) => hub.open(output));
+  for (const stream of streams) stream.create(watchOf('k', { end: 'l' }));
+  const count = 3 * limits.watch_batch_changes;
+  history.write(Array.from({ length: count }, (_, i) => ({ key: `k${i}` })));
+  const measured = { changes: 0 };
+  const kv = Object.defineProperty({ ...history.all[0]!.kv }, 'value', {
+    get: () => (measured.changes++, ''),
+  });
+  for (const change of history.all) Object.assign(change, { kv });
+  history.show();
+  // Each step is a turn.
+  clock.tick = () => limits.slice_ms;
+  while (measured.changes < count) clock.step();
+  measured.changes = 0;
+  return { clock, outputs, streams, count, measured };
+}
+
+test('a revision with many changes is measured in steps', () => {
+  const { clock, count, measured } = whileMeasured();
+  for (; clock.step(); measured.changes = 0) expect(measured.changes).toBeLessThan(count / 4);
+});
+
+test('a watcher that is canceled while its events are measured does not get them, and the next one does', () => {
+  const { clock, outputs, streams, measured } = whileMeasured();
+  while (measured.changes === 0) clock.step();
+  streams[0]!.cancel(0n);
+  clock.settle();
+  expect(outputs.map(({ messages }) => messages.map(({ type }) => type))).toEqual([
+    ['created', 'canceled'],
+    ['created', 'events'],
+  ]);
+});
