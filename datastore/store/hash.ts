@@ -6,8 +6,11 @@ import { crc32 } from 'node:zlib';
 import type { Clock } from '../host/host.ts';
 import type { Keyspace } from '../keyspace/keyspace.ts';
 import type { KeyValue } from '../keyspace/types.ts';
+import { valueLengthOf } from '../keyspace/version.ts';
 
 const PAGE_KEYS = 500;
+/** A page ends with the key that exceeds this. */
+const PAGE_BYTES = 1_048_576;
 const numbers = Buffer.alloc(32);
 
 /**
@@ -23,10 +26,12 @@ async function eachKey(
   let start = '\0';
   for (;;) {
     const page = keyspace.page({ start, end: '\0' }, PAGE_KEYS, revision);
+    let bytes = 0;
+    const cut = page.findIndex((kv) => (bytes += kv.key.length + valueLengthOf(kv)) > PAGE_BYTES);
+    if (cut >= 0) page.length = cut + 1;
     for (const kv of page) visit(kv);
-    const last = page.at(-1);
-    if (page.length < PAGE_KEYS || last === undefined) return;
-    start = `${last.key}\0`;
+    if (cut < 0 && page.length < PAGE_KEYS) return;
+    start = `${page.at(-1)!.key}\0`;
     await new Promise<void>((resolve) => clock.soon(resolve));
   }
 }

@@ -1,9 +1,12 @@
 import { expect, test } from '@jest/globals';
+import { crc32 } from 'node:zlib';
 import type { Journal } from '../journal/types.ts';
 import { Keyspace } from '../keyspace/keyspace.ts';
+import { put, TestRecord } from '../keyspace/testing/records.ts';
+import { logId } from '../replica/types.ts';
 import { ManualClock } from '../testing/manual-clock.ts';
 import type { Alarms } from './alarms.ts';
-import { hashKv } from './hash.ts';
+import { hashKv, logicalDigest } from './hash.ts';
 import { Maintenance } from './maintenance.ts';
 
 test('HashKV at the compacted revision names the compaction before it, as in etcd', async () => {
@@ -31,4 +34,16 @@ test('HashKV at the compacted revision names the compaction before it, as in etc
 test('the hash of an empty store is not 0, which the JSON gateway would leave out', async () => {
   const clock = new ManualClock();
   expect(await hashKv(clock, new Keyspace({ clock, revision: 1 }), 1)).not.toBe(0);
+});
+
+test('large values are hashed in several turns, with the same result', async () => {
+  const keyspace = new Keyspace({ clock: new ManualClock() });
+  const writes = ['a', 'b', 'c', 'd'].map((key) => put(key, key.repeat(1_048_576)));
+  keyspace.sink.applyRecord(new TestRecord(1, logId(1, 7), writes), 2);
+  let turns = 1;
+  const clock = { soon: (fn: () => void) => (turns++, fn()) };
+  const digest = await logicalDigest(clock, keyspace, 2, () => false);
+  const parts = writes.flatMap(({ key, value }) => [Buffer.from(key), Buffer.alloc(8), value!]);
+  expect(digest).toBe(crc32(Buffer.concat(parts)));
+  expect(turns).toBeGreaterThanOrEqual(writes.length);
 });
