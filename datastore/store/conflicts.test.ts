@@ -1,4 +1,6 @@
 import { expect, test } from '@jest/globals';
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
 import type { Conflict } from '../keyspace/conflict.ts';
 import { limits } from '../base/limits.ts';
 import { logId, Space } from '../replica/types.ts';
@@ -62,4 +64,19 @@ test('the list is bounded, drops the oldest first, and keeps only the size of lo
   expect([...log.counts]).toEqual([
     { kind: 'opaque', rule: 'last-writer', count: limits.conflict_entries * 4 + 1 },
   ]);
+});
+
+test('entries with long keys or paths are dropped, and their memory is freed', async () => {
+  const log = new Conflicts({ wallMs: () => 0 });
+  const long = 'x'.repeat(limits.conflict_bytes / 2);
+  const added = Array.from({ length: 20 }, (_, i) => {
+    log.add(i < 10 ? conflict(long, null) : { ...conflict('k', null), path: long });
+    return new WeakRef(log.entries.at(-1)!);
+  });
+  // What a WeakRef was made for is kept until the end of the turn.
+  await new Promise((resolve) => setImmediate(resolve));
+  setFlagsFromString('--expose-gc');
+  (runInNewContext('gc') as () => void)();
+  expect(added.filter((entry) => entry.deref() !== undefined).length).toBeLessThan(5);
+  expect([log.entries.length, log.dropped]).toEqual([1, 19]);
 });

@@ -50,16 +50,14 @@ export interface Count {
   count: number;
 }
 
-/** Memory of an entry besides key and value, about. */
+/** Memory of an entry besides key, path and value, about. */
 const OVERHEAD_BYTES = 256;
 const written = ({ lamport, log }: Stamp): LoggedWrite => ({ lamport, log: logName(log) });
 
 export class Conflicts {
   readonly #clock: Pick<Clock, 'wallMs'>;
   readonly #counts = new Map<string, Count>();
-  #entries: LoggedConflict[] = [];
-  /** Index of the oldest entry. Those before it have been dropped. */
-  #first = 0;
+  readonly #entries: LoggedConflict[] = [];
   #bytes = 0;
   #dropped = 0;
   #recovering = true;
@@ -127,7 +125,7 @@ export class Conflicts {
 
   /** The oldest first. */
   get entries(): readonly LoggedConflict[] {
-    return this.#entries.slice(this.#first);
+    return [...this.#entries];
   }
 
   /** How many entries have been dropped for newer ones. */
@@ -146,20 +144,15 @@ export class Conflicts {
   #keep(entry: LoggedConflict): void {
     this.#entries.push(entry);
     this.#bytes += costOf(entry);
-    while (
-      this.#entries.length - this.#first > limits.conflict_entries ||
-      this.#bytes > limits.conflict_bytes
-    ) {
-      this.#bytes -= costOf(this.#entries[this.#first++]!);
+    while (this.#entries.length > limits.conflict_entries || this.#bytes > limits.conflict_bytes) {
+      this.#bytes -= costOf(this.#entries.shift()!);
       this.#dropped++;
     }
-    if (this.#first <= limits.conflict_entries) return;
-    this.#entries = this.#entries.slice(this.#first);
-    this.#first = 0;
   }
 }
 
-const costOf = ({ key, value }: LoggedConflict): number => OVERHEAD_BYTES + key.length + (value?.length ?? 0);
+const costOf = ({ key, path, value }: LoggedConflict): number =>
+  OVERHEAD_BYTES + key.length + path.length + (value?.length ?? 0);
 
 function valueToKeep(value: Uint8Array | null): Pick<LoggedConflict, 'size' | 'value'> {
   if (value === null) return { size: null, value: null };
