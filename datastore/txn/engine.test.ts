@@ -186,3 +186,17 @@ test('keysOnly with a sort by value keeps the lease, as in etcd', async () => {
   expect(byKey.keysOnly).toBe(true);
   expect([byValue.keysOnly, byValue.kvs[0]!.lease, byValue.kvs[0]!.value.length]).toEqual([false, 3n, 0]);
 });
+
+test('the values that a transaction keeps count against the quota, since they are stored again', async () => {
+  const { kv } = make({
+    checkWritable: (bytes) => {
+      if (bytes > 1_500) throw errNoSpace();
+    },
+  });
+  for (const key of ['a', 'b']) await kv.put(putRequest(key, 'v'.repeat(1_000)));
+  const keep = (key: string) => op.put(key, '', { ignoreValue: true });
+  await expect(kv.txn(txnRequest([], [keep('a'), op.txn([], [keep('b')])]))).rejects.toThrow(
+    'space exceeded',
+  );
+  expect(await kv.txn(txnRequest([], [keep('a')], [keep('b')]))).toMatchObject({ succeeded: true });
+});

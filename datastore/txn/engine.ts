@@ -167,7 +167,10 @@ export class Engine implements Kv {
       return this.#readInSlices(evaluation.txn(request), request);
     }
     for (let sync = this.#syncInProgress(); sync !== null; sync = this.#syncInProgress()) await sync;
-    this.#checkWritable(addedBytes(request));
+    const keyspace = this.#keyspace;
+    this.#checkWritable(
+      addedBytes(request, (key) => keyspace.get(key, keyspace.appliedRevision)?.valueLength ?? 0),
+    );
     const evaluation = this.#evaluation(this.#keyspace.appliedRevision, limits.txn_keys);
     return this.#commit(evaluation, evaluation.txn(request));
   }

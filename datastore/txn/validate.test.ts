@@ -90,8 +90,9 @@ test('thousands of operations are checked in reasonable time', () => {
 test('isReadOnly and addedBytes look at both branches', () => {
   expect(isReadOnly(txnRequest([], [op.range('a')], [op.range('b')]))).toBe(true);
   expect(isReadOnly(then(op.txn([], [op.range('a')])))).toBe(false);
-  const put = addedBytes(then(op.put('a', '')));
+  const added = (request: TxnRequest): number => addedBytes(request, () => 0);
+  const put = added(then(op.put('a', '')));
   expect(put).toBeGreaterThan(0);
-  expect(addedBytes(txnRequest([], [op.put('a', '')], [op.txn([], [op.put('a', 'xyz')])]))).toBe(put + 3);
-  expect(addedBytes(then(op.delete('a'), op.range('b')))).toBe(0);
+  expect(added(txnRequest([], [op.put('a', '')], [op.txn([], [op.put('a', 'xyz')])]))).toBe(put + 3);
+  expect(added(then(op.delete('a'), op.range('b')))).toBe(0);
 });

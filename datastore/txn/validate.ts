@@ -118,16 +118,20 @@ export function isReadOnly(request: TxnRequest): boolean {
 /** How much a put may add to the size of the store. */
 export const putBytes = ({ key, value }: PutRequest): number => versionBytes(key.length, value.length);
 
-/** How much a transaction may add to the size of the store: the puts of the branch with more. */
-export function addedBytes({ success, failure }: TxnRequest): number {
-  return Math.max(bytesOf(success), bytesOf(failure));
+/**
+ * How much a transaction may add to the size of the store: the puts of the branch with more.
+ * @param valueLength of a key now. A put with `ignoreValue` stores the value again
+ */
+export function addedBytes({ success, failure }: TxnRequest, valueLength: (key: Key) => number): number {
+  return Math.max(bytesOf(success, valueLength), bytesOf(failure, valueLength));
 }
 
-function bytesOf(ops: readonly RequestOp[]): number {
+function bytesOf(ops: readonly RequestOp[], valueLength: (key: Key) => number): number {
   let bytes = 0;
   for (const op of ops) {
-    if (op.type === 'put') bytes += putBytes(op.request);
-    else if (op.type === 'txn') bytes += addedBytes(op.request);
+    if (op.type === 'put')
+      bytes += putBytes(op.request) + (op.request.ignoreValue ? valueLength(op.request.key) : 0);
+    else if (op.type === 'txn') bytes += addedBytes(op.request, valueLength);
   }
   return bytes;
 }
