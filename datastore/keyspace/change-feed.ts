@@ -85,7 +85,7 @@ export class ChangeFeed {
 
   #prev(version: KeyVersion): KeyValue | null {
     const state = this.#state;
-    const entry = version.modRevision > state.compactedRevision ? state.keys.get(version.key) : undefined;
+    const entry = version.modRevision > state.compactedRevision ? state.entryWith(version) : undefined;
     return entry === undefined ? null : entry.before(version);
   }
 }

@@ -1,5 +1,6 @@
 import { limits } from '../base/limits.ts';
 import type { Clock } from '../host/host.ts';
+import { isLongKey } from './key-map.ts';
 import type { KeyspaceState } from './state.ts';
 import { KeyspaceView } from './view.ts';
 
@@ -8,7 +9,7 @@ interface CompactionWaiter {
   readonly resolve: () => void;
 }
 
-/** Number of changes between two readings of the clock. */
+/** Number of changes between two readings of the clock, unless a key is long. */
 const CHANGES_PER_STEP = 128;
 
 /**
@@ -114,9 +115,11 @@ export class Compactor {
     let position = Math.max(this.#position, history.start);
     const end = history.position(target + 1);
     while (position < end) {
-      const stop = Math.min(end, position + CHANGES_PER_STEP);
+      let stop = Math.min(end, position + CHANGES_PER_STEP);
       for (; position < stop; position++) {
-        const entry = state.keys.get(history.at(position).key);
+        const { key } = history.at(position);
+        if (isLongKey(key)) stop = position + 1;
+        const entry = state.keys.get(key);
         if (entry === undefined) continue;
         if (this.#views.size > 0) for (const view of this.#views) view.keepBeforeCompaction(entry, target);
         state.bytes -= entry.compact(target);

@@ -2,7 +2,11 @@ import type { Key, LogRecord, RecordWrite } from '../replica/types.ts';
 import type { KeyHead } from './head.ts';
 import { adjustCount } from './key-index.ts';
 import type { Indexed, IndexLeaf } from './key-index.ts';
+import { isLongKey } from './key-map.ts';
 import { KeyVersion } from './version.ts';
+
+/** The entries of versions with long keys. A field in each version would cost memory for all other keys. */
+export const entriesOfLongKeys = new WeakMap<KeyVersion, KeyEntry>();
 
 /**
  * All that is known of a key: its head, and its versions in this replica's history.
@@ -67,6 +71,7 @@ export class KeyEntry implements KeyHead, Indexed {
   }
 
   push(version: KeyVersion): void {
+    if (isLongKey(this.key)) entriesOfLongKeys.set(version, this);
     const wasCounted = this.counted;
     if (this.latest !== null) {
       if (this.older === null) this.older = [this.latest];

@@ -4,6 +4,9 @@ import type { Key } from '../replica/types.ts';
 /** V8 hashes a longer string by its length alone, so that a Map compares all long keys at each look-up. */
 const HASHED_LENGTH_MAX = 16_383;
 
+/** Finding such a key takes time in proportion to its length: several milliseconds for a megabyte. */
+export const isLongKey = (key: Key): boolean => key.length > HASHED_LENGTH_MAX;
+
 const digestOf = (key: Key): string => createHash('sha256').update(key, 'latin1').digest('base64');
 
 /** A Map by key that stays fast whatever keys a client chooses. */
@@ -17,16 +20,16 @@ export class KeyMap<V> {
   }
 
   get(key: Key): V | undefined {
-    return key.length > HASHED_LENGTH_MAX ? this.#long.get(digestOf(key)) : this.#short.get(key);
+    return isLongKey(key) ? this.#long.get(digestOf(key)) : this.#short.get(key);
   }
 
   set(key: Key, value: V): void {
-    if (key.length > HASHED_LENGTH_MAX) this.#long.set(digestOf(key), value);
+    if (isLongKey(key)) this.#long.set(digestOf(key), value);
     else this.#short.set(key, value);
   }
 
   delete(key: Key): void {
-    if (key.length > HASHED_LENGTH_MAX) this.#long.delete(digestOf(key));
+    if (isLongKey(key)) this.#long.delete(digestOf(key));
     else this.#short.delete(key);
   }
 

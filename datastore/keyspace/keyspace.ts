@@ -266,7 +266,7 @@ export class Keyspace {
    * @returns null if more keys or changes would have to be visited than the budget allows
    */
   #count(start: Key, end: Key | undefined, revision: number, budget: ReadBudget): number | null {
-    const { history, index, keys } = this.state;
+    const { history, index } = this.state;
     const from = history.position(revision + 1);
     let count = index.count(start, end);
     const changes = history.end - from;
@@ -277,7 +277,7 @@ export class Keyspace {
       const version = history.at(position);
       const { key } = version;
       if (key < start || (end !== undefined && key >= end)) continue;
-      const entry = keys.get(key)!;
+      const entry = this.state.entryWith(version)!;
       // Only the last change of a key says whether the index counts it.
       if (entry.latest !== version) continue;
       const existed = entry.at(revision) !== null;

@@ -1,11 +1,12 @@
 import type { Key, LogRecord, RecordWrite } from '../replica/types.ts';
 import { Space } from '../replica/types.ts';
 import { ChangeHistory } from './history.ts';
-import { KeyEntry } from './key-entry.ts';
+import { entriesOfLongKeys, KeyEntry } from './key-entry.ts';
 import { KeyIndex } from './key-index.ts';
-import { KeyMap } from './key-map.ts';
+import { isLongKey, KeyMap } from './key-map.ts';
 import { LeaseIndex } from './lease-index.ts';
 import { DetachedRecord, LOCAL_LOG } from './version.ts';
+import type { KeyVersion } from './version.ts';
 
 /**
  * The data of a keyspace, shared by the classes of this folder. A version belongs to its key's entry, to the
@@ -42,6 +43,11 @@ export class KeyspaceState {
       this.index.add(entry);
     }
     return entry;
+  }
+
+  /** The entry of a version that has not been freed. It takes no longer to find if the key is long. */
+  entryWith(version: KeyVersion): KeyEntry | undefined {
+    return isLongKey(version.key) ? entriesOfLongKeys.get(version) : this.keys.get(version.key);
   }
 
   removeEntry(entry: KeyEntry): void {

@@ -2,7 +2,7 @@ import { errDuplicateKey, errTxnResponseTooLarge, errTxnTooLarge } from '../base
 import type { EtcdError } from '../base/errors.ts';
 import { limits } from '../base/limits.ts';
 import { sortInSteps } from '../base/sort.ts';
-import { KeyMap } from '../keyspace/key-map.ts';
+import { isLongKey, KeyMap } from '../keyspace/key-map.ts';
 import type { Keyspace } from '../keyspace/keyspace.ts';
 import type { KeyRange, KeyValue, RangeOptions, RangeRead } from '../keyspace/types.ts';
 import { valueLengthOf } from '../keyspace/version.ts';
@@ -233,7 +233,7 @@ export class Evaluation {
       const { key } = kvs[i]!;
       this.#write({ space: Space.client, key, value: null, lease: 0n });
       this.#written.set(key, null);
-      if (i % limits.step_keys === limits.step_keys - 1) yield;
+      if (i % limits.step_keys === limits.step_keys - 1 || isLongKey(key)) yield;
     }
     return this.#deleted(request, kvs);
   }
@@ -288,7 +288,7 @@ export class Evaluation {
     const merged: KeyValue[] = [];
     for (let i = 0; i < kvs.length; i++) {
       if (written.get(kvs[i]!.key) === undefined) merged.push(kvs[i]!);
-      if (i % limits.step_keys === limits.step_keys - 1) yield;
+      if (i % limits.step_keys === limits.step_keys - 1 || isLongKey(kvs[i]!.key)) yield;
     }
     const unwritten = merged.length;
     let i = 0;

@@ -1,7 +1,8 @@
-import { expect, test } from '@jest/globals';
+import { expect, jest, test } from '@jest/globals';
 import { limits } from '../base/limits.ts';
+import { KeyMap } from '../keyspace/key-map.ts';
 import { SimRandom } from '../testing/sim-random.ts';
-import { createWatchHub } from './hub.ts';
+import { createWatchHub, defaultWatchOptions } from './hub.ts';
 import { FakeHistory, FakeOutput, StepClock, watchOf } from './testing.ts';
 
 test('a revision with many changes is read in slices, and arrives in one message', () => {
@@ -63,4 +64,32 @@ test('a watcher that is canceled while its events are measured does not get them
     ['created', 'canceled'],
     ['created', 'events'],
   ]);
+});
+
+test('each long key is looked up among the watchers in a step of its own', () => {
+  const history = new FakeHistory();
+  const clock = new StepClock();
+  const hub = createWatchHub({ clock, random: new SimRandom(1) }, history, () => 'ok', {
+    ...defaultWatchOptions,
+    crowd: 1,
+  });
+  const keys = Array.from({ length: 10 }, (_, i) => String(i).padStart(20_000, 'k'));
+  const outputs = [new FakeOutput(), new FakeOutput()];
+  hub.open(outputs[0]!).create(watchOf(keys[9]!));
+  // With two watchers it has a pass of its own.
+  const crowded = hub.open(outputs[1]!);
+  for (const key of ['other', keys[9]!]) crowded.create(watchOf(key));
+  const get = jest.spyOn(KeyMap.prototype, 'get');
+  const mostAtOnce = { lookUps: 0 };
+  clock.tick = () => {
+    mostAtOnce.lookUps = Math.max(mostAtOnce.lookUps, get.mock.calls.length);
+    get.mockClear();
+    return 0;
+  };
+  history.write(keys.map((key) => ({ key })));
+  history.show();
+  clock.settle();
+  get.mockRestore();
+  expect(mostAtOnce.lookUps).toBe(1);
+  expect(outputs.map(({ messages }) => messages.at(-1)!.type)).toEqual(['events', 'events']);
 });

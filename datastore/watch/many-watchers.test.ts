@@ -1,6 +1,7 @@
 /** The work of one turn has a limit, however many watchers a client has created. */
 import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globals';
 import { limits } from '../base/limits.ts';
+import { runAtOnce } from '../host/time-slices.ts';
 import { SimRandom } from '../testing/sim-random.ts';
 import { createWatchHub } from './hub.ts';
 import { FakeHistory, FakeOutput, StepClock, watchOf } from './testing.ts';
@@ -67,7 +68,8 @@ test('a revision with many changes in many ranges takes no memory for all their 
   const keys = Array.from({ length: 400 }, (_, i) => `a${i}`);
   put(keys);
   clock.settle();
-  expect(group.mock.results.at(-1)!.value).toBeNull();
+  const index = group.mock.contexts.at(-1) as WatcherIndex;
+  expect(runAtOnce(index.group(...group.mock.lastCall!))).toBeNull();
   const sizes = output.messages.map((message) => (message.type === 'events' ? message.changes.length : 0));
   expect(sizes).toEqual(Array(COUNT).fill(keys.length));
 });

@@ -180,7 +180,7 @@ export class Pass {
   /** @param revision the last that the changes cover */
   *#send(changes: readonly KeyChange[], revision: number): Generator<undefined, void> {
     this.#sending = revision;
-    const ranges = this.index.group(changes);
+    const ranges = yield* this.index.group(changes);
     const bytes = limits.watch_message_bytes;
     const visited = { watchers: 0 };
     if (ranges !== null) {

@@ -1,4 +1,4 @@
-import { KeyMap } from '../keyspace/key-map.ts';
+import { isLongKey, KeyMap } from '../keyspace/key-map.ts';
 import type { KeyChange } from '../keyspace/types.ts';
 import type { Key } from '../replica/types.ts';
 import { IntervalTree } from './interval-tree.ts';
@@ -43,11 +43,12 @@ export class WatcherIndex {
     for (const range of this.ranges) yield* range.watchers;
   }
 
-  /** Whether any of the changes is in a watched range. */
+  /** Whether any of the changes is in a watched range, or has a key that is too long to find out now. */
   watchesAny(changes: Iterable<KeyChange>): boolean {
     let found = false;
     const stop = (): boolean => (found = true);
     for (const { kv } of changes) {
+      if (isLongKey(kv.key)) return true;
       this.#intervals.visitContaining(kv.key, stop);
       if (found || this.#keys.get(kv.key) !== undefined) return true;
     }
@@ -55,11 +56,12 @@ export class WatcherIndex {
   }
 
   /**
-   * Groups changes by watched range, in order.
+   * Groups changes by watched range, in order. Each long key ends a step. A range that is added meanwhile
+   * may miss changes, but its watchers start after them.
    * @returns the ranges that have any. The caller must set their `changes` back to null. Null if there are
    *   too many pairs of a change and a range
    */
-  group(changes: Iterable<KeyChange>): WatchedRange[] | null {
+  *group(changes: Iterable<KeyChange>): Generator<undefined, WatchedRange[] | null> {
     const changed: WatchedRange[] = [];
     let pairs = 0;
     let change: KeyChange;
@@ -75,6 +77,7 @@ export class WatcherIndex {
       const single = this.#keys.get(key);
       if (single !== undefined) add(single);
       if (this.#intervals.size > 0) this.#intervals.visitContaining(key, add);
+      if (isLongKey(key)) yield;
       if (pairs < PAIRS_MAX) continue;
       for (const range of changed) range.changes = null;
       return null;
