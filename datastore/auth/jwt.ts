@@ -6,6 +6,7 @@ import { Code, EtcdError } from '../base/errors.ts';
 import { limits } from '../base/limits.ts';
 import type { Clock } from '../host/host.ts';
 import type { JwtKey } from './jwt-key.ts';
+import { textToKeep } from './tokens.ts';
 import type { Tokens } from './tokens.ts';
 import type { Identity } from './types.ts';
 
@@ -61,7 +62,9 @@ export class JsonWebTokens implements Tokens {
       const found = this.#verify(token, nowMs);
       if (found === null) return null;
       if (this.#verified.size >= limits.auth_sessions) this.#verified.clear();
-      this.#verified.set(token, (verified = found));
+      const text = textToKeep(token);
+      if (text !== null) this.#verified.set(text, found);
+      verified = found;
     }
     if (nowMs < verified.endMs) return verified.identity;
     this.#verified.delete(token);

@@ -12,6 +12,7 @@ import { createHmac, timingSafeEqual } from 'node:crypto';
 import { limits } from '../base/limits.ts';
 import type { Clock } from '../host/host.ts';
 import type { Accounts } from './accounts.ts';
+import { textToKeep } from './tokens.ts';
 import type { Tokens } from './tokens.ts';
 import type { Identity } from './types.ts';
 
@@ -65,8 +66,9 @@ export class SimpleTokens implements Tokens {
     if (user === null || !(Math.abs(this.#clock.wallMs() - issuedMs) <= this.#ttlMs)) return null;
     const identity = { user, revision: null };
     this.#sweep(nowMs);
-    if (this.#sessions.size < limits.auth_sessions)
-      this.#sessions.set(token, { identity, endMs: nowMs + this.#ttlMs, checked: true });
+    const text = textToKeep(token);
+    if (text !== null && this.#sessions.size < limits.auth_sessions)
+      this.#sessions.set(text, { identity, endMs: nowMs + this.#ttlMs, checked: true });
     return identity;
   }
 

@@ -16,3 +16,14 @@ export const noTokens: Tokens = {
   },
   identify: () => null,
 };
+
+/**
+ * The text by which a valid token may be kept in memory. It is a copy, because a part of a string keeps the
+ * whole header. Null if the signature is not spelled as it was issued: decoders skip padding, so a client
+ * could make any number of long tokens from one.
+ */
+export function textToKeep(token: string): string | null {
+  const signature = token.slice(token.lastIndexOf('.') + 1);
+  const isExact = Buffer.from(signature, 'base64url').toString('base64url') === signature;
+  return isExact ? Buffer.from(token).toString() : null;
+}
