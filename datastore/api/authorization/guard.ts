@@ -6,6 +6,7 @@ import { Code, EtcdError } from '../../base/errors.ts';
 import type { ServiceContext } from '../context.ts';
 import type { GrpcResponse } from '../codec/grpc-frame.ts';
 import { WaitingMessages } from '../memory-budget.ts';
+import { holdRequest } from '../open-calls.ts';
 import type { Method, Receiver, RpcCall, StreamCall } from '../grpc/types.ts';
 import { Caller, identityOf, longRunningIdentity } from './caller.ts';
 import type { Identify } from './caller.ts';
@@ -78,7 +79,8 @@ function guard(method: Method, check: Check, { auth }: ServiceContext): Method {
   if (method.type === 'unary')
     return {
       ...method,
-      handle(request: Buffer, call: RpcCall): GrpcResponse | Promise<GrpcResponse> {
+      handle(bytes: Buffer, call: RpcCall): GrpcResponse | Promise<GrpcResponse> {
+        const request = isLongRunning ? holdRequest(bytes, call) : bytes;
         const checked = check(request, call);
         if (checked === null && !isLongRunning) return method.handle(request, call);
         const handled = Promise.resolve(checked).then(() => method.handle(request, call));
@@ -91,7 +93,8 @@ function guard(method: Method, check: Check, { auth }: ServiceContext): Method {
   if (method.type === 'server_stream')
     return {
       ...method,
-      handle(request: Buffer, call: StreamCall): void {
+      handle(bytes: Buffer, call: StreamCall): void {
+        const request = isLongRunning ? holdRequest(bytes, call) : bytes;
         const checked = check(request, call);
         if (isLongRunning) follow(request, call, (error) => call.end(error));
         if (checked === null) return method.handle(request, call);

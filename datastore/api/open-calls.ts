@@ -1,0 +1,44 @@
+/** Counts what a client has sent for a call that may stay open for ever. */
+import { errClientMemory } from '../base/errors.ts';
+import type { RpcCall } from './grpc/types.ts';
+import type { Headers } from './http2/hpack.ts';
+import type { StreamHandler } from './http2/stream.ts';
+import type { ClientMemory } from './memory-budget.ts';
+
+/** Requests and headers up to this size do not count. */
+const SMALL_BYTES = 4_096;
+/** What a header field takes besides its name and value (RFC 7541, 4.1). */
+const FIELD_BYTES = 32;
+/** A waiting lock or election has its request, and its name in a prefix, a key and the end of a range. */
+const REQUEST_COPIES = 4;
+
+/**
+ * Counts a request until its call ends.
+ * @returns the bytes to keep. A view of a few bytes would keep the socket's whole chunk
+ * @throws errClientMemory
+ */
+export function holdRequest(request: Buffer, call: RpcCall): Buffer {
+  if (request.length <= SMALL_BYTES) return Buffer.from(new Uint8Array(request).buffer);
+  const { memory } = call;
+  if (memory.full) throw errClientMemory();
+  const bytes = REQUEST_COPIES * request.length;
+  memory.add(bytes);
+  call.onEnded(() => memory.add(-bytes));
+  return request;
+}
+
+/** Counts the headers of a stream until it is closed. @returns the handler to use */
+export function holdHeaders(headers: Headers, handler: StreamHandler, memory: ClientMemory): StreamHandler {
+  let bytes = 0;
+  for (const name in headers) bytes += FIELD_BYTES + name.length + (headers[name]?.length ?? 0);
+  if (bytes <= SMALL_BYTES) return handler;
+  memory.add(bytes);
+  return {
+    data: (chunk) => handler.data(chunk),
+    halfClosed: () => handler.halfClosed(),
+    closed() {
+      memory.add(-bytes);
+      handler.closed();
+    },
+  };
+}
