@@ -55,7 +55,7 @@ test('a revision with many changes is measured in steps', () => {
   for (; clock.step(); measured.changes = 0) expect(measured.changes).toBeLessThan(count / 4);
 });
 
-test('a watcher that is canceled while its events are measured does not get them, and the next one does', () => {
+test('a watcher that is canceled while its events are measured does not get them', () => {
   const { clock, outputs, streams, measured } = whileMeasured();
   while (measured.changes === 0) clock.step();
   streams[0]!.cancel(0n);
