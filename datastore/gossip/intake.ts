@@ -28,6 +28,8 @@ export class Intake {
   readonly #env: IntakeEnvironment;
   /** Of peers whose clients wait for acknowledgements. */
   readonly #awaitingAcks = new WeakSet<Session>();
+  /** The latest `FrameOutcome.retryAfter`. */
+  #awaitedChange: Promise<void> | null = null;
 
   constructor(env: IntakeEnvironment) {
     this.#env = env;
@@ -124,7 +126,11 @@ export class Intake {
     session.close(closeReasons.malformed);
   }
 
-  #handle(peer: Peer, session: Session, { result, acks }: FrameOutcome): FrameOutcome['result'] | null {
+  #handle(
+    peer: Peer,
+    session: Session,
+    { result, acks, retryAfter }: FrameOutcome,
+  ): FrameOutcome['result'] | null {
     for (const [log, clock] of acks) this.#env.acked(log, clock);
     switch (result) {
       case 'applied':
@@ -132,6 +138,9 @@ export class Intake {
         break;
       case 'known':
         peer.stats.framesKnown++;
+        break;
+      case 'waiting':
+        if (retryAfter !== undefined) this.#retryAfter(retryAfter);
         break;
       case 'gap':
         peer.stats.framesGap++;
@@ -154,14 +163,31 @@ export class Intake {
     return result;
   }
 
+  /** Otherwise frames that arrive during a large write would wait until they are requested again. */
+  #retryAfter(change: Promise<void>): void {
+    if (change === this.#awaitedChange) return;
+    this.#awaitedChange = change;
+    change.then(
+      () => {
+        if (this.#retryDeferred()) this.#applied(true);
+      },
+      // The change has failed: the process ends.
+      () => {},
+    );
+  }
+
+  /** @returns whether one of the deferred frames is done */
+  #retryDeferred(): boolean {
+    let progress = false;
+    for (const peer of this.#env.peers()) if (peer.link?.deferred.retry() === true) progress = true;
+    return progress;
+  }
+
   /**
    * Something new was applied: deferred frames may be applied now. Once it is durable, the peers are told.
    */
   #applied(urgent: boolean): void {
-    for (let progress = true; progress;) {
-      progress = false;
-      for (const peer of this.#env.peers()) if (peer.link?.deferred.retry() === true) progress = true;
-    }
+    while (this.#retryDeferred());
     this.#env.replica.flushed().then(
       () => this.#env.durable(urgent),
       // The journal has failed: the process ends.

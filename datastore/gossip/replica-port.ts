@@ -69,7 +69,9 @@ export class ReplicaAdapter implements ReplicaPort {
     try {
       const result = this.#replica.sync.applyFrame(frame);
       if (result === 'waiting') this.#decoded.set(bytes, frame);
-      return frame === received ? { result, acks } : { result, acks, unproven: true };
+      const retryAfter = result === 'waiting' ? this.#replica.change.pending : null;
+      const outcome: FrameOutcome = retryAfter === null ? { result, acks } : { result, acks, retryAfter };
+      return frame === received ? outcome : { ...outcome, unproven: true };
     } catch (error) {
       if (error instanceof StaleDiskError) return { result: 'stale', acks: [] };
       if (error instanceof CounterAheadError) return { result: 'ahead', acks: [] };

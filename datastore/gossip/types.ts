@@ -44,6 +44,8 @@ export interface FrameOutcome {
   readonly result: 'applied' | 'known' | 'gap' | 'waiting' | 'stale' | 'ahead' | 'full';
   /** From the reports in it: up to which clock the owner of each log durably holds this replica's log. */
   readonly acks: readonly (readonly [LogId, number])[];
+  /** With `waiting`, if the replica is busy with a change in time slices: resolves at its end. */
+  readonly retryAfter?: Promise<void>;
   /** It says that a member holds more of this replica's log than exists, but has no record to prove it. */
   readonly unproven?: true;
 }

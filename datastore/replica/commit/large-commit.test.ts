@@ -1,4 +1,4 @@
-import { expect, test } from '@jest/globals';
+import { expect, jest, test } from '@jest/globals';
 import { GossipCluster } from '../../testing/gossip-cluster.ts';
 import { LwwSink } from '../../testing/lww-sink.ts';
 import { ManualClock } from '../../testing/manual-clock.ts';
@@ -157,5 +157,25 @@ test('peers never see a part of a large transaction', async () => {
   expect(Object.keys(b!.state()).sort()).toEqual(['after', 'before', 'last']);
   const whole = [1, 2, 3].flatMap((others) => [others, writes.length + others]);
   expect([...seen].filter((keysSeen) => !whole.includes(keysSeen))).toEqual([]);
+  await cluster.stop();
+});
+
+test('a frame that arrives during a change in time slices is applied at its end, not fetched again', async () => {
+  const cluster = new GossipCluster(smallReplicas, 6, 2, { delayMs: 1, jitterMs: 0 });
+  const [a, b] = (await cluster.startAll()).map(({ replica }) => replica);
+  await cluster.clock.run(3_000);
+  // The first slice ends after one step, and the second never begins.
+  const soon = jest.spyOn(cluster.nodes.get('m1')!.clock, 'soon').mockImplementation(() => {});
+  const now = jest.spyOn(cluster.nodes.get('m1')!.clock, 'monotonicMs');
+  now.mockReturnValueOnce(0).mockReturnValueOnce(limits.slice_ms);
+  void b!.replica.change.run([undefined].values());
+  soon.mockRestore();
+  now.mockRestore();
+  a!.put('key', '1');
+  await cluster.clock.run(limits.frame_wait_ms / 2);
+  expect([b!.state(), cluster.stats('m1', 'm0').framesWaited]).toEqual([{}, 1]);
+  b!.replica.change.finishNow();
+  await cluster.clock.run(1);
+  expect(b!.state()).toEqual({ key: '1' });
   await cluster.stop();
 });
