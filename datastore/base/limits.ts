@@ -96,7 +96,7 @@ export const limits = {
   record_bytes: 4 * 1_048_576,
   /** The same if the objects that it updates have more bytes, before and after, since their merges add up. */
   record_merge_bytes: 32_768,
-  /** If the conflicting versions in records of peers have more bytes, they are merged in steps. */
+  /** Versions with more bytes are merged in steps in records of peers, and compared in steps in requests. */
   merge_at_once_bytes: 49_152,
   /** Segments in a group. A deleted group leaves two Yjs structs behind. */
   group_segments: 256,

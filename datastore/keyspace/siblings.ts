@@ -1,6 +1,10 @@
+import { runAtOnce } from '../host/time-slices.ts';
+import { limits } from '../merge/codec/limits.ts';
 import type { Decision } from '../merge/resolve/decision.ts';
 import type { DecodedHead } from '../merge/resolve/resolve.ts';
 import type { Merger, EncodedHead, MergeResult } from '../merge/merger.ts';
+import { StepCounter } from '../merge/steps.ts';
+import type { Steps } from '../merge/steps.ts';
 import { assert } from '../replica/assert.ts';
 import { ForgottenDeletionError } from '../replica/update-errors.ts';
 import { mergeMetadataOf } from '../replica/log/record.ts';
@@ -74,9 +78,18 @@ export class Siblings {
 
   /** What the heads merge to. */
   merged(merger: Merger): MergeResult {
+    return this.result ?? runAtOnce(this.mergedInSteps(merger));
+  }
+
+  /** The heads must not change between the steps. */
+  *mergedInSteps(merger: Merger): Steps<MergeResult> {
     if (this.result !== null) return this.result;
-    for (const head of this.heads) head.decoded ??= merger.decode(encodedHead(head.record, head.write));
-    this.result = merger.resolve(
+    for (const head of this.heads) {
+      yield;
+      head.decoded ??= yield* merger.decodeInSteps(encodedHead(head.record, head.write));
+    }
+    yield;
+    this.result = yield* merger.resolveInSteps(
       this.heads.map(({ decoded }) => decoded!),
       this.heads.map(({ record, write }) => (write.valueLength < 0 ? null : valueOf(record, write))),
     );
@@ -100,6 +113,8 @@ export class SiblingIndex {
   readonly #keys = new KeyMap<Siblings>();
   readonly #onConflict: ConflictListener;
   readonly #prepared = new WeakMap<RecordWrite, PreparedMerge>();
+  /** Siblings whose merge was prepared, and whose conflicts wait for `reportPreparedConflicts`. */
+  readonly #unreported: Siblings[] = [];
 
   constructor(merger: Merger, onConflict: ConflictListener) {
     this.merger = merger;
@@ -209,19 +224,18 @@ export class SiblingIndex {
    * @param heads from `siblingsWith`
    */
   *prepareMerge(write: RecordWrite, heads: readonly Sibling[]): Generator<void, void> {
-    const { merger } = this;
-    for (const head of heads) {
-      yield;
-      head.decoded ??= merger.decode(encodedHead(head.record, head.write));
-    }
-    yield;
+    const { lastWriterWins } = this.merger;
     const siblings = new Siblings(write.key, [...heads]);
-    siblings.merged(merger);
-    this.#prepared.set(write, { siblings, lastWriterWins: merger.lastWriterWins });
+    yield* siblings.mergedInSteps(this.merger);
+    if (lastWriterWins === this.merger.lastWriterWins)
+      this.#prepared.set(write, { siblings, lastWriterWins });
     yield;
   }
 
-  /** What siblings merge to, now that a write has been placed among them. */
+  /**
+   * What siblings merge to, now that a write has been placed among them. Reports their conflicts, unless the
+   * merge was prepared.
+   */
   mergedWith(siblings: Siblings, write: RecordWrite): MergeResult {
     const prepared = this.#prepared.get(write);
     this.#prepared.delete(write);
@@ -233,17 +247,27 @@ export class SiblingIndex {
       ) {
         siblings.heads.splice(0, heads.length, ...heads);
         siblings.result = result;
+        this.#unreported.push(siblings);
+        return result!;
       }
     }
+    runAtOnce(this.#reportConflicts(siblings));
     return siblings.merged(this.merger);
   }
 
+  /** Reports the conflicts of the prepared merges that have been applied, in steps. */
+  *reportPreparedConflicts(): Steps<void> {
+    const step = new StepCounter(limits.step_fields);
+    for (const siblings of this.#unreported.splice(0)) yield* this.#reportConflicts(siblings, step);
+  }
+
   /** Reports what is lost by merging the siblings, each loss once. */
-  reportConflicts(key: Key, siblings: Siblings): void {
+  *#reportConflicts(siblings: Siblings, step?: StepCounter): Steps<void> {
     const { kind, decisions } = siblings.merged(this.merger);
     let previous: Decision | undefined;
     let reported!: Set<string>;
     for (const decision of decisions) {
+      if (step?.isOverAfter(1) === true) yield;
       const { rule, path, winner, loser, lost } = decision;
       // One write can lose thousands of fields to another.
       if (rule !== previous?.rule || winner !== previous.winner || loser !== previous.loser)
@@ -251,7 +275,7 @@ export class SiblingIndex {
       previous = decision;
       if (reported.size === reported.add(path).size) continue;
       this.#onConflict({
-        key,
+        key: siblings.key,
         space: Space.client,
         kind,
         rule,

@@ -1,4 +1,6 @@
+import { limits } from '../base/limits.ts';
 import type { MergeResult } from '../merge/merger.ts';
+import type { Steps } from '../merge/steps.ts';
 import { assert } from '../replica/assert.ts';
 import type { LogRecord, RecordSink, RecordWrite, Stamp, Write } from '../replica/types.ts';
 import { Space } from '../replica/types.ts';
@@ -7,12 +9,13 @@ import type { Compactor } from './compactor.ts';
 import type { ConflictListener } from './conflict.ts';
 import { addCopy, applyLastWriter, currentCopy, dropFromHead, isHead, moveHead } from './head.ts';
 import type { KeyEntry } from './key-entry.ts';
+import { PreparedMetadata } from './prepared-metadata.ts';
 import { encodedHead } from './siblings.ts';
 import type { Sibling, SiblingIndex, Siblings } from './siblings.ts';
 import type { KeyspaceState } from './state.ts';
 import type { SystemSpace } from './system.ts';
 import { DetachedRecord, LOCAL_LOG, valueOf } from './version.ts';
-import { mergeBytesOf, metadataOfWrite } from './write-metadata.ts';
+import { mergeBytesOf, metadataInSteps, metadataOfWrite } from './write-metadata.ts';
 
 export interface KeyspaceSinkParts {
   readonly state: KeyspaceState;
@@ -38,6 +41,7 @@ export class KeyspaceSink implements RecordSink {
   readonly #localVersionBase: () => number;
   /** Objects that replace a deleted one: they are added at the second revision of the record at hand. */
   readonly #replacements: ((revision: number) => void)[] = [];
+  readonly #prepared = new PreparedMetadata();
 
   constructor(parts: KeyspaceSinkParts) {
     this.#state = parts.state;
@@ -108,7 +112,6 @@ export class KeyspaceSink implements RecordSink {
     if (placement === 'sibling') {
       const siblings = index.get(write.key)!;
       const result = index.mergedWith(siblings, write);
-      index.reportConflicts(write.key, siblings);
       if (recorded === 0 || !differs(entry, siblings.leaseOf(result), result)) return false;
       const replaces =
         hasSecondRevision &&
@@ -170,10 +173,42 @@ export class KeyspaceSink implements RecordSink {
       const write = writes[i]!;
       if (write.space !== Space.client || write.merged === true) continue;
       const entry = this.#state.keys.get(write.key);
-      const mergeMetadata = metadataOfWrite(write, entry, this.#siblings, isKnownToAll);
+      let mergeMetadata = this.#prepared.take(write, isKnownToAll);
+      if (mergeMetadata === undefined)
+        mergeMetadata = metadataOfWrite(write, entry, this.#siblings, isKnownToAll);
       if (mergeMetadata !== null) (extended ??= [...writes])[i] = { ...write, mergeMetadata };
     }
     return extended ?? writes;
+  }
+
+  prepareMergeMetadata(
+    writes: readonly Write[],
+    isKnownToAll: (stamp: Stamp) => boolean,
+  ): Steps<void> | null {
+    const siblings = this.#siblings;
+    if (siblings === null) return null;
+    let bytes = 0;
+    for (const write of writes) {
+      if (write.value === null || !siblings.merger.appliesTo(write.key)) continue;
+      // A new object is not compared with anything, but it may have to be decoded.
+      bytes += this.mergeBytes(write, write.value.length) || write.value.length;
+    }
+    return bytes > limits.merge_at_once_bytes ? this.#prepareMetadata(writes, siblings, isKnownToAll) : null;
+  }
+
+  *#prepareMetadata(
+    writes: readonly Write[],
+    siblings: SiblingIndex,
+    isKnownToAll: (stamp: Stamp) => boolean,
+  ): Steps<void> {
+    for (const write of writes) {
+      const { key, value } = write;
+      if (value === null || !siblings.merger.appliesTo(key)) continue;
+      yield* this.#prepared.prepare(write, isKnownToAll, (isKnown) =>
+        metadataInSteps(key, value, this.#state.keys.get(key), siblings, isKnown),
+      );
+      yield;
+    }
   }
 
   mergeBytes({ space, key }: Pick<Write, 'space' | 'key'>, valueLength: number): number {
@@ -193,6 +228,10 @@ export class KeyspaceSink implements RecordSink {
       const heads = this.#siblingsWith(record, write);
       if (heads.length > 0) yield* this.#siblings!.prepareMerge(write, heads);
     }
+  }
+
+  reportPreparedConflicts(): Iterable<void> {
+    return this.#siblings?.reportPreparedConflicts() ?? [];
   }
 
   #siblingsWith(record: LogRecord, write: RecordWrite): readonly Sibling[] {

@@ -1,9 +1,11 @@
 /**
  * What a write says about the versions that it replaces, so that it can be merged (protocol rules 1 and 17).
  */
+import { runAtOnce } from '../host/time-slices.ts';
 import type { EncodedHead } from '../merge/merger.ts';
 import { decodeCreation } from '../merge/foreign-metadata.ts';
 import { encodeCreation } from '../merge/merge-metadata.ts';
+import type { Steps } from '../merge/steps.ts';
 import { mergeMetadataOf } from '../replica/log/record.ts';
 import type { Stamp, Write } from '../replica/types.ts';
 import type { KeyHead } from './head.ts';
@@ -39,6 +41,25 @@ export function mergeBytesOf(
   return bytes === 0 ? 0 : bytes + valueLength;
 }
 
+/** Like `metadataOfWrite`, for a put of a key that merges. */
+export function* metadataInSteps(
+  key: string,
+  value: Uint8Array,
+  head: KeyHead | undefined,
+  siblings: SiblingIndex,
+  isKnownToAll: (stamp: Stamp) => boolean,
+): Steps<Uint8Array | null> {
+  const { merger } = siblings;
+  const current = siblings.get(key);
+  const metadata = yield* current === undefined
+    ? merger.metadataForWriteInSteps(onlyHead(head), value, isKnownToAll)
+    : merger.metadataForWriteOverMerge(yield* current.mergedInSteps(merger), value, isKnownToAll);
+  return metadata ?? (head === undefined ? null : creationOfKey(head, isKnownToAll));
+}
+
+const onlyHead = (head: KeyHead | undefined): EncodedHead | null =>
+  head === undefined || head.record === null ? null : encodedHead(head.record, head.write!);
+
 function metadataOfObject(
   siblings: SiblingIndex,
   key: string,
@@ -49,8 +70,8 @@ function metadataOfObject(
   const { merger } = siblings;
   const current = siblings.get(key);
   if (value !== null && current !== undefined)
-    return merger.metadataForWriteOverMerge(current.merged(merger), value, isKnownToAll);
-  const only = head === undefined || head.record === null ? null : encodedHead(head.record, head.write!);
+    return runAtOnce(merger.metadataForWriteOverMerge(current.merged(merger), value, isKnownToAll));
+  const only = onlyHead(head);
   if (value !== null) return merger.metadataForWrite(only, value, isKnownToAll);
   const heads: readonly EncodedHead[] =
     current?.heads.map(({ record, write }) => encodedHead(record, write)) ?? (only === null ? [] : [only]);

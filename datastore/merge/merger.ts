@@ -1,7 +1,8 @@
 /** Merging as the keyspace uses it: bytes in, bytes out. */
 import { createHash } from 'node:crypto';
 import type { Context, Stamp } from '../base/stamp.ts';
-import { comparable, decode, encode } from './codec/codec.ts';
+import { runAtOnce } from '../host/time-slices.ts';
+import { comparable, comparableInSteps, decode, decodeInSteps, encodeInSteps } from './codec/codec.ts';
 import type { DecodedObject } from './codec/codec.ts';
 import { decodeBoth, decodeVersionPair } from './diff/pair.ts';
 import { diffObjects, newObjectDots } from './diff/tree.ts';
@@ -22,6 +23,7 @@ import { defaultPolicy } from './policy/default-policy.ts';
 import type { Policy } from './policy/types.ts';
 import { FastDiff } from './diff/fast-path.ts';
 import { schemaTable } from './schema/schema.ts';
+import type { Steps } from './steps.ts';
 
 /** Part of the hash of the merge tables. Raise it whenever the same heads may merge to different bytes. */
 const RULES_VERSION = 5;
@@ -81,6 +83,11 @@ function tablesOf(options: MergerOptions): CompiledTables {
   return tables;
 }
 
+/** The dots of a value that continues no object; null if it is none itself. */
+function* dotsIfObject(value: Uint8Array): Steps<Dots | null> {
+  return (yield* decodeInSteps(value)) === null ? null : newObjectDots;
+}
+
 export class Merger {
   /**
    * Of the merge tables: everything that decides the bytes of a merged value. Replicas with different hashes
@@ -122,7 +129,55 @@ export class Merger {
     value: Uint8Array,
     isStable: (stamp: Stamp) => boolean,
   ): Uint8Array | null {
-    const metadata = this.#objectMetadata(before, comparable(value), isStable);
+    const after = comparable(value);
+    if (before === null || before.value === null)
+      return this.#metadataOf(
+        detectKind(after) === '' ? runAtOnce(dotsIfObject(after)) : newObjectDots,
+        before,
+        isStable,
+      );
+    const old = comparable(before.value);
+    let decoded: Dots | undefined;
+    const oldDots = (): Dots => (decoded ??= this.#dotsForOverwrite(before, isStable));
+    const dots =
+      this.#fastDiff.diff(old, after, oldDots) ??
+      runAtOnce(this.#dotsByFullDecode(oldDots(), old, after, isStable));
+    return this.#metadataOf(dots, before, isStable);
+  }
+
+  /**
+   * The same for large objects. For small ones, the generators would take a third of the time.
+   * @param isStable must give the same answers in all steps
+   */
+  *metadataForWriteInSteps(
+    before: EncodedHead | null,
+    value: Uint8Array,
+    isStable: (stamp: Stamp) => boolean,
+  ): Steps<Uint8Array | null> {
+    const after = yield* comparableInSteps(value);
+    if (before === null || before.value === null)
+      return this.#metadataOf(
+        detectKind(after) === '' ? yield* dotsIfObject(after) : newObjectDots,
+        before,
+        isStable,
+      );
+    const old = yield* comparableInSteps(before.value);
+    const oldDots = this.#dotsForOverwrite(before, isStable);
+    yield;
+    const dots =
+      (yield* this.#fastDiff.diffInSteps(old, after, () => oldDots)) ??
+      (yield* this.#dotsByFullDecode(oldDots, old, after, isStable));
+    yield;
+    return this.#metadataOf(dots, before, isStable);
+  }
+
+  /** @param dots null: the value is not a Kubernetes object */
+  #metadataOf(
+    dots: Dots | null,
+    before: EncodedHead | null,
+    isStable: (stamp: Stamp) => boolean,
+  ): Uint8Array | null {
+    const metadata = dots === null ? null : encodeMetadata(dots, this.#tables);
     const knownDeletions = before === null ? [] : decodeDeletions(before.mergeMetadata, before.stamp);
     return knownDeletions.length === 0
       ? metadata
@@ -157,46 +212,28 @@ export class Merger {
     return encodeDeletions(stillToName(heads, created, isStable), metadata);
   }
 
-  #objectMetadata(
-    before: EncodedHead | null,
-    value: Uint8Array,
-    isStable: (stamp: Stamp) => boolean,
-  ): Uint8Array | null {
-    if (before === null || before.value === null)
-      return detectKind(value) === '' && decode(value) === null
-        ? null
-        : encodeMetadata(newObjectDots, this.#tables);
-    const old = comparable(before.value);
-    let decoded: Dots | undefined;
-    const oldDots = (): Dots => (decoded ??= this.#dotsForOverwrite(before, isStable));
-    const dots = this.#fastDiff.diff(old, value, oldDots);
-    return dots === undefined
-      ? this.#metadataByFullDecode(oldDots(), old, value, isStable)
-      : encodeMetadata(dots, this.#tables);
-  }
-
-  /** @param dots of `old` */
-  #metadataByFullDecode(
+  /**
+   * @param dots of `old`
+   * @returns null if the value is not a Kubernetes object
+   */
+  *#dotsByFullDecode(
     dots: Dots,
     old: Uint8Array,
     value: Uint8Array,
     isStable: (stamp: Stamp) => boolean,
-  ): Uint8Array | null {
+  ): Steps<Dots | null> {
     const kind = detectKind(value);
     if (this.#policy.isLight(kind))
-      return encodeMetadata(
-        detectKind(old) === kind ? new Dots(dots.created, STABLE_DOT, new Map()) : newObjectDots,
-        this.#tables,
-      );
-    const pair = decodeVersionPair(old, value, (object) => this.#policy.forObject(object).root);
-    if (pair === null) return decode(value) === null ? null : encodeMetadata(newObjectDots, this.#tables);
-    const changed = this.#dotsOfChange(pair.before, dots, pair.after, isStable);
+      return detectKind(old) === kind ? new Dots(dots.created, STABLE_DOT, new Map()) : newObjectDots;
+    yield;
+    const pair = yield* decodeVersionPair(old, value, (object) => this.#policy.forObject(object).root);
+    yield;
+    if (pair === null) return yield* dotsIfObject(value);
+    const changed = yield* this.#dotsOfChange(pair.before, dots, pair.after, isStable);
     // The unchanged fields are listed instead of the changed ones, so none may be left out.
-    const whole = pair.isIncomplete && changed.defaultDot === OWN_DOT ? decodeBoth(old, value) : null;
-    return encodeMetadata(
-      whole === null ? changed : this.#dotsOfChange(whole.before, dots, whole.after, isStable),
-      this.#tables,
-    );
+    const whole = pair.isIncomplete && changed.defaultDot === OWN_DOT ? yield* decodeBoth(old, value) : null;
+    yield;
+    return whole === null ? changed : yield* this.#dotsOfChange(whole.before, dots, whole.after, isStable);
   }
 
   /** The dots of a head that is about to be replaced. */
@@ -207,28 +244,30 @@ export class Merger {
   }
 
   /** The merge metadata of a write that replaces several heads. */
-  metadataForWriteOverMerge(
+  *metadataForWriteOverMerge(
     before: MergeResult,
     value: Uint8Array,
     isStable: (stamp: Stamp) => boolean,
-  ): Uint8Array | null {
-    const after = decode(value);
+  ): Steps<Uint8Array | null> {
+    const after = yield* decodeInSteps(value);
     if (after === null) return null;
+    yield;
     const dots =
       before.object === null || before.dots === null
         ? newObjectDots
-        : this.#dotsOfChange(before.object, before.dots, after, isStable);
+        : yield* this.#dotsOfChange(before.object, before.dots, after, isStable);
+    yield;
     return this.#withDeletions(before.heads, encodeMetadata(dots, this.#tables), isStable);
   }
 
-  #dotsOfChange(
+  *#dotsOfChange(
     before: DecodedObject,
     dots: Dots,
     after: DecodedObject,
     isStable: (stamp: Stamp) => boolean,
-  ): Dots {
+  ): Steps<Dots> {
     if (after.uid !== before.uid || after.kind !== before.kind) return newObjectDots;
-    return diffObjects(before, dots, after, this.#policy.forObject(after), isStable);
+    return yield* diffObjects(before, dots, after, this.#policy.forObject(after), isStable);
   }
 
   /** The merge metadata of a merge record, whose dots are all stable. Null if it needs none. */
@@ -268,11 +307,15 @@ export class Merger {
   }
 
   decode(head: EncodedHead): DecodedHead {
+    return runAtOnce(this.decodeInSteps(head));
+  }
+
+  *decodeInSteps(head: EncodedHead): Steps<DecodedHead> {
     const { stamp, value } = head;
     const knownDeletions = decodeDeletions(head.mergeMetadata, stamp);
     if (value === null) return { stamp, context: head.context(), object: null, dots: null, knownDeletions };
     const dots = this.#dotsOf(head);
-    const object = dots === null ? null : decode(value);
+    const object = dots === null ? null : yield* decodeInSteps(value);
     return {
       stamp,
       context: head.context(),
@@ -288,15 +331,20 @@ export class Merger {
    * @param values of the heads, in the same order
    */
   resolve(heads: readonly DecodedHead[], values: readonly (Uint8Array | null)[]): MergeResult {
+    return runAtOnce(this.resolveInSteps(heads, values));
+  }
+
+  *resolveInSteps(heads: readonly DecodedHead[], values: readonly (Uint8Array | null)[]): Steps<MergeResult> {
     const compared: readonly DecodedHead[] = this.lastWriterWins
       ? heads.map((head) => (head.object === null ? head : { ...head, object: 'opaque', dots: null }))
       : heads;
-    const resolution = resolveHeads(compared, this.#policy);
+    const resolution = yield* resolveHeads(compared, this.#policy);
+    if (resolution.from === MERGED) yield;
     const value =
       resolution.from === DELETED
         ? null
         : resolution.from === MERGED
-          ? encode(resolution.object!)
+          ? yield* encodeInSteps(resolution.object!)
           : values[resolution.from]!;
     return { ...resolution, value, heads, values };
   }

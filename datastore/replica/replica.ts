@@ -339,6 +339,11 @@ export class Replica {
     return this.#writer.commit(writes);
   }
 
+  /** Steps that compare large objects ahead of `commit`; null if the writes are small. */
+  prepare(writes: readonly Write[]): Iterator<undefined, void> | null {
+    return this.#writer.prepare(writes);
+  }
+
   /** Whether a transaction is so large that it is applied in time slices. */
   isLarge(writes: readonly Write[]): boolean {
     return this.#writer.isLarge(writes);

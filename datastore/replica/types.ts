@@ -85,6 +85,14 @@ export interface RecordSink {
    */
   addMergeMetadata?(writes: readonly Write[], isKnownToAll: (stamp: Stamp) => boolean): readonly Write[];
   /**
+   * Computes the merge metadata of large objects in steps, so that `addMergeMetadata` need not.
+   * @returns null if the writes are small
+   */
+  prepareMergeMetadata?(
+    writes: readonly Write[],
+    isKnownToAll: (stamp: Stamp) => boolean,
+  ): Iterator<undefined, void> | null;
+  /**
    * How many bytes are compared if a write is diffed or merged; 0 if that takes hardly any time.
    * @param valueLength -1 for a deletion
    */
@@ -93,6 +101,8 @@ export interface RecordSink {
   conflictBytes?(record: LogRecord): number;
   /** Computes these merges in steps, so that `applyRecord` need not. It changes nothing else. */
   prepareMerges?(record: LogRecord): Iterable<void>;
+  /** `applyRecord` leaves the conflicts of prepared merges to this, which must follow it. */
+  reportPreparedConflicts?(): Iterable<void>;
   /** Applies writes that are never sent to other replicas. */
   applyLocal(writes: readonly Write[], revision: number): void;
 

@@ -1,8 +1,11 @@
-/** The objects that one transaction updates are not all compared, or merged, in the same turn. */
+/** Large objects are compared and merged in steps, and those of one transaction not all in the same turn. */
 import { expect, jest, test } from '@jest/globals';
 import { silent } from '../host/log.ts';
+import type { ConflictListener } from '../keyspace/conflict.ts';
 import { removing } from '../membership/configuration.ts';
+import { limits } from '../merge/codec/limits.ts';
 import { defaultMergerOptions } from '../merge/merger.ts';
+import type { Steps } from '../merge/steps.ts';
 import { decodeFrame } from '../replica/log/frame.ts';
 import type { Frame } from '../replica/log/frame.ts';
 import { Space } from '../replica/types.ts';
@@ -27,7 +30,7 @@ const updates = (prefix: string, count: number, spec: object, uid = '1') =>
 const prefix = '/registry/foos/';
 const text = 'x'.repeat(40_000);
 
-async function twoStores() {
+async function twoStores(onConflict: ConflictListener = () => {}) {
   const simulated = new SimClock();
   const random = new SimRandom(1);
   /** Each comparison or merge takes a whole slice. */
@@ -45,7 +48,7 @@ async function twoStores() {
     const options = { dataDir: 'data', clusterId: 1n, self, members, sequentialRevisions: false };
     const merging = defaultMergerOptions;
     const store = await simulated.wait(
-      openStore(host, { ...options, ...plainStoreOptions, merging }, silent, null),
+      openStore(host, { ...options, ...plainStoreOptions, merging, onConflict }, silent, null),
       10_000,
     );
     await simulated.wait(store.becomeReady(false), 10_000);
@@ -60,7 +63,7 @@ async function twoStores() {
     await wait(to.replica.sync.applyResponse(pieces));
     await wait(to.replica.flushed());
   };
-  const slowDown = (store: Store, method: 'metadataForWrite' | 'decode' | 'resolve'): void => {
+  const slowDown = (store: Store, method: 'metadataForWrite' | 'decodeInSteps' | 'resolveInSteps'): void => {
     const { merger } = store.keyspace.siblings!;
     const original = merger[method].bind(merger) as (...args: unknown[]) => never;
     jest.spyOn(merger, method).mockImplementation((...args: unknown[]) => {
@@ -69,7 +72,23 @@ async function twoStores() {
       return original(...args);
     });
   };
-  return { a: stores[0]!, b: stores[1]!, wait, pull, slowDown, work };
+  /** Each step of a comparison takes a whole slice. */
+  const slowDownSteps = (
+    store: Store,
+    method: 'metadataForWriteInSteps' | 'metadataForWriteOverMerge',
+  ): void => {
+    const { merger } = store.keyspace.siblings!;
+    const original = merger[method].bind(merger) as (...args: unknown[]) => Steps<Uint8Array | null>;
+    jest.spyOn(merger, method).mockImplementation(function* (...args: unknown[]) {
+      for (const steps = original(...args); ; yield) {
+        work.ms += 10;
+        work.inTurnMax = Math.max(work.inTurnMax, ++work.inTurn);
+        const next = steps.next();
+        if (next.done === true) return next.value;
+      }
+    });
+  };
+  return { a: stores[0]!, b: stores[1]!, wait, pull, slowDown, slowDownSteps, work };
 }
 
 test.each(['author', 'peer'])(
@@ -80,7 +99,7 @@ test.each(['author', 'peer'])(
     await pull(b, a);
     await wait(b.replica.commit(updates(prefix, 4, { text, b: 1 })).durable);
     if (where === 'author') slowDown(a, 'metadataForWrite');
-    else slowDown(b, 'resolve');
+    else slowDown(b, 'resolveInSteps');
     // The old values count, too: the request itself is small.
     const { revision, durable } = a.replica.commit(updates(prefix, 4, { a: 1 }));
     await wait(durable);
@@ -113,8 +132,8 @@ test.each([
     a.replica.outbox.onFrame(({ bytes }) => frames.push(decodeFrame(bytes)));
     expect(a.replica.isLarge(writes)).toBe(false);
     await wait(a.replica.commit(writes).durable);
-    slowDown(b, 'decode');
-    slowDown(b, 'resolve');
+    slowDown(b, 'decodeInSteps');
+    slowDown(b, 'resolveInSteps');
     // The peer asks for a sync batch instead.
     expect(frames.map((frame) => b.replica.sync.applyFrame(frame))).toEqual(['gap']);
     await pull(b, a);
@@ -156,4 +175,74 @@ test('new objects, values that do not merge, and a single large object stay in o
   expect(a.replica.isLarge(objects)).toBe(false);
   await wait(a.replica.commit([...objects, ...others]).durable);
   expect(a.replica.isLarge([others[0]!, objects[0]!, ...others.slice(1)])).toBe(false);
+});
+
+const put = (spec: object) => {
+  const { key, value } = updates(prefix, 1, spec)[0]!;
+  return { key, value, lease: 0n, prevKv: false, ignoreValue: false, ignoreLease: false };
+};
+const specAt = (store: Store): unknown =>
+  (JSON.parse(Buffer.from(store.keyspace.get(`${prefix}0`)!.value).toString()) as { spec: unknown }).spec;
+
+test.each(['put', 'txn'])('a %s compares a large object in steps, while later writes wait', async (how) => {
+  const { a, b, wait, pull, slowDownSteps, work } = await twoStores();
+  await wait(a.kv.put(put({ text, x: 1 })));
+  await pull(b, a);
+  await wait(b.kv.put(put({ text, x: 1, z: 1 })));
+  slowDownSteps(a, 'metadataForWriteInSteps');
+  const atOnce = jest.spyOn(a.keyspace.siblings!.merger, 'metadataForWrite');
+  const write = (spec: object): Promise<{ revision: number }> =>
+    how === 'put'
+      ? a.kv.put(put(spec))
+      : a.kv.txn({ compare: [], success: [{ type: 'put', request: put(spec) }], failure: [] });
+  const [first, second] = await wait(Promise.all([write({ text, x: 2 }), write({ text, x: 2, y: 1 })]));
+  expect(work.ms).toBeGreaterThan(20);
+  expect(work.inTurnMax).toBe(1);
+  expect(atOnce).not.toHaveBeenCalled();
+  expect(second.revision).toBeGreaterThan(first.revision);
+  expect(a.keyspace.get(`${prefix}0`)).toMatchObject({ modRevision: second.revision, version: 3 });
+  await pull(b, a);
+  expect(specAt(b)).toEqual({ text, x: 2, y: 1, z: 1 });
+});
+
+test('a large object that replaces siblings is compared in steps', async () => {
+  const { a, b, wait, pull, slowDownSteps, work } = await twoStores();
+  await wait(a.kv.put(put({ text, x: 1 })));
+  await wait(b.kv.put(put({ text, x: 2 })));
+  await pull(a, b);
+  slowDownSteps(a, 'metadataForWriteOverMerge');
+  await wait(a.kv.put(put({ x: 3 })));
+  expect(work).toMatchObject({ ms: 30, inTurnMax: 1 });
+  await pull(b, a);
+  expect(specAt(b)).toEqual({ x: 3 });
+});
+
+test('a small object is compared and applied before the put returns', async () => {
+  const { a, wait } = await twoStores();
+  await wait(a.kv.put(put({ x: 1 })));
+  expect(a.replica.prepare(updates(prefix, 1, { x: 2 }))).toBeNull();
+  const done = a.kv.put(put({ x: 2 }));
+  expect(a.keyspace.appliedRevision).toBeGreaterThan(a.keyspace.visibleRevision);
+  await wait(done);
+});
+
+test('the conflicts of one record are listed in steps, each once', async () => {
+  const listed: string[] = [];
+  const { a, b, wait, pull, work } = await twoStores(({ key, path }) => {
+    listed.push(`${key} ${path}`);
+    work.ms += 0.1;
+    work.inTurnMax = Math.max(work.inTurnMax, ++work.inTurn);
+  });
+  // Both sides create the same objects. The fields are on the first level, so that each is a conflict.
+  const created = (value: number) =>
+    updates(prefix, 10, {}).map((write) => {
+      const fields = Array.from({ length: 200 }, (_, i) => `"field-${1_000 + i}":${value}`);
+      return { ...write, value: Buffer.from(String(write.value).replace('"spec":{}', fields.join())) };
+    });
+  await wait(a.replica.commit(created(1)).durable);
+  await wait(b.replica.commit(created(2)).durable);
+  await pull(b, a);
+  expect(listed).toHaveLength(2_000);
+  expect(new Set(listed).size).toBe(listed.length);
+  expect(work.inTurnMax).toBeLessThanOrEqual(limits.step_fields);
 });

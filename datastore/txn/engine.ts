@@ -56,7 +56,7 @@ export class ForeignRevisionError extends EtcdError {
  * against the applied state, and answered when everything they have read and written is durable. Requests
  * that only read use the visible state.
  *
- * A request that visits many keys is evaluated in time slices. Reads go on meanwhile. If the request may
+ * A request that visits many keys, or writes large objects, is evaluated in time slices. Reads go on meanwhile. If the request may
  * write, other writes wait.
  */
 export class Engine implements Kv {
@@ -144,9 +144,7 @@ export class Engine implements Kv {
     }
     const revision = this.#committer.nextRevision();
     const writes: Write[] = [{ space: Space.client, key, value, lease }];
-    const done = this.#isLocal(key)
-      ? this.#committer.write(NONE, writes)
-      : this.#committer.write(writes, NONE);
+    const done = this.#isLocal(key) ? this.#write(NONE, writes) : this.#write(writes, NONE);
     this.stats.puts++;
     const result: PutResult = { type: 'put', revision, prevKv: request.prevKv ? before : null };
     return done.then(() => result);
@@ -221,12 +219,17 @@ export class Engine implements Kv {
       await this.#finish(evaluation);
       return first.value;
     }
+    return this.#runExclusively(steps, (result) => this.#finish(evaluation).then(() => result));
+  }
+
+  /** Runs steps in time slices, and then `finish`, before anything else changes the state. */
+  #runExclusively<T, R>(steps: Iterator<undefined, T>, finish: (result: T) => Promise<R>): Promise<R> {
     return new Promise((resolve, reject) => {
       let outcome: (() => Promise<R>) | null = null;
       this.#committer.runExclusively(
         attempt(
           steps,
-          (result) => (outcome = () => this.#finish(evaluation).then(() => result)),
+          (result) => (outcome = () => finish(result)),
           (error) => (outcome = () => this.#refuse(error)),
         ),
         () => outcome!().then(resolve, reject),
@@ -234,12 +237,19 @@ export class Engine implements Kv {
     });
   }
 
+  #write(writes: readonly Write[], local: readonly Write[]): Promise<void> {
+    const steps = this.#committer.prepare?.(writes) ?? null;
+    if (steps === null) return this.#committer.write(writes, local);
+    // Async, so that an error goes to the client, and does not count as a change that has failed halfway.
+    return this.#runExclusively(steps, async () => await this.#committer.write(writes, local));
+  }
+
   /** Commits the collected writes. Without any, waits until everything that was read is durable. */
   async #finish(evaluation: Evaluation): Promise<void> {
     for (const writes of [evaluation.writes, evaluation.local])
       for (const { value } of writes) this.stats[value === null ? 'deletes' : 'puts']++;
     if (evaluation.writes.length > 0 || evaluation.local.length > 0)
-      await this.#committer.write(evaluation.writes, evaluation.local);
+      await this.#write(evaluation.writes, evaluation.local);
     else await this.#appliedDurable();
   }
 

@@ -7,6 +7,9 @@
  * indefinite lengths.
  */
 import { isUtf8 } from 'node:buffer';
+import { sortInSteps } from '../../base/sort.ts';
+import { runAtOnce } from '../../host/time-slices.ts';
+import type { Steps } from '../steps.ts';
 import {
   ARGUMENT_FOLLOWS,
   FALSE,
@@ -33,15 +36,18 @@ const ESCAPES = Array.from({ length: 256 }, (_, byte) => {
 /** By byte: 1 if it is always copied as it is. 0xe2 begins U+2028 and U+2029, which Go escapes. */
 const IS_PLAIN = Uint8Array.from(ESCAPES, (escape, byte) => Number(escape === null && byte !== 0xe2));
 const [QUOTE, COMMA, COLON] = [0x22, 0x2c, 0x3a];
+const [OPEN_BRACKET, CLOSE_BRACKET, OPEN_BRACE, CLOSE_BRACE] = [0x5b, 0x5d, 0x7b, 0x7d];
 
 export const isCbor = (value: Uint8Array): boolean =>
   value[0] === 0xd9 && value[1] === 0xd9 && value[2] === 0xf7;
 
 /** @returns null if the value is malformed, too large, or has items that kube-apiserver does not write */
-export function cborToJson(value: Uint8Array): Uint8Array | null {
+export const cborToJson = (value: Uint8Array): Uint8Array | null => runAtOnce(cborToJsonInSteps(value));
+
+export function* cborToJsonInSteps(value: Uint8Array): Steps<Uint8Array | null> {
   if (value.length > limits.value_bytes_max) return null;
   try {
-    return new CborConverter(value).document();
+    return yield* new CborConverter(value).document();
   } catch (error) {
     if (error instanceof MalformedObject) return null;
     throw error;
@@ -56,6 +62,17 @@ const LOOP_BYTES_MAX = 64;
  */
 const ENTRY_NUMBERS = 3;
 
+/** An array or a map that has begun, and not ended yet. */
+interface Container {
+  readonly isMap: boolean;
+  readonly count: number;
+  /** How many of its items have begun. */
+  begun: number;
+  /** Of a map: where its entries begin in `#entries`, and whether their names are in the order of JSON. */
+  readonly firstEntry: number;
+  isSorted: boolean;
+}
+
 /** Runs twice for every write, so it copies bytes instead of decoding them. Throws MalformedObject. */
 class CborConverter {
   readonly #data: Buffer;
@@ -66,14 +83,21 @@ class CborConverter {
   /** See `ENTRY_NUMBERS`. Objects would take longer to allocate than the entries take to convert. */
   #entries = new Int32Array(16);
   #entriesEnd = 0;
+  /** The outermost first. With recursion instead, every item would need a generator. */
+  readonly #open: Container[] = [];
 
   constructor(value: Uint8Array) {
     this.#data = Buffer.from(value.buffer, value.byteOffset, value.length);
     this.#json = Buffer.allocUnsafe(Math.min(2 * value.length, limits.value_bytes_max));
   }
 
-  document(): Uint8Array {
-    this.#item(0);
+  *document(): Steps<Uint8Array> {
+    this.#item();
+    while (this.#open.length > 0) {
+      const map = this.#convertStep();
+      if (map !== null) this.#rearrange(map, yield* sortInSteps(this.#entriesOf(map), this.#byName));
+      if (this.#open.length > 0) yield;
+    }
     if (this.#position < this.#data.length) throw new MalformedObject('bytes after the object');
     this.#write('\n');
     const json = this.#json.subarray(0, this.#length);
@@ -81,8 +105,23 @@ class CborConverter {
     return json;
   }
 
-  #item(depth: number): void {
-    if (depth > DEPTH_MAX) throw new MalformedObject('nested too deeply');
+  /** @returns a map that must be sorted next, if it is too large for one step */
+  #convertStep(): Container | null {
+    const open = this.#open;
+    const end = this.#length + this.#sortedBytes + limits.step_bytes;
+    while (open.length > 0 && this.#length + this.#sortedBytes < end) {
+      const container = open[open.length - 1]!;
+      if (container.begun < container.count) this.#nextItem(container);
+      else if (container.isSorted) this.#end(container);
+      else if (container.count > limits.step_fields) return container;
+      else this.#rearrange(container, this.#entriesOf(container).sort(this.#byName));
+    }
+    return null;
+  }
+
+  /** Converts an item. Of an array or a map, it converts only the beginning. */
+  #item(): void {
+    if (this.#open.length > DEPTH_MAX) throw new MalformedObject('nested too deeply');
     const first = this.#data[this.#take(1)]!;
     switch (first >> 5) {
       case Major.unsigned:
@@ -95,40 +134,34 @@ class CborConverter {
       case Major.text:
         return void this.#string(first);
       case Major.array:
-        return this.#array(Number(this.#argument(first)), depth + 1);
       case Major.map:
-        return this.#map(Number(this.#argument(first)), depth + 1);
+        return this.#begin(first >> 5 === Major.map, Number(this.#argument(first)));
       default:
         return this.#write(this.#simple(first));
     }
   }
 
-  #array(count: number, depth: number): void {
-    this.#write('[');
-    for (let i = 0; i < count; i++) {
-      if (i > 0) this.#writeByte(COMMA);
-      this.#item(depth);
-    }
-    this.#write(']');
+  #begin(isMap: boolean, count: number): void {
+    this.#writeByte(isMap ? OPEN_BRACE : OPEN_BRACKET);
+    this.#open.push({ isMap, count, begun: 0, firstEntry: this.#entriesEnd, isSorted: true });
   }
 
-  #map(count: number, depth: number): void {
-    if (count === 0) return this.#write('{}');
-    this.#write('{');
-    const first = this.#entriesEnd;
-    let isSorted = true;
-    for (let i = 0; i < count; i++) {
+  #nextItem(container: Container): void {
+    const isFirst = container.begun++ === 0;
+    if (!isFirst) this.#writeByte(COMMA);
+    if (container.isMap) {
       const from = this.#length;
       const entry = this.#addEntry(this.#string(this.#data[this.#take(1)]!), from);
-      isSorted &&= i === 0 || this.#compareNames(entry - ENTRY_NUMBERS, entry) < 0;
+      container.isSorted &&= isFirst || this.#compareNames(entry - ENTRY_NUMBERS, entry) < 0;
       this.#writeByte(COLON);
-      this.#item(depth);
-      this.#writeByte(COMMA);
     }
-    if (!isSorted) this.#sort(first);
-    this.#entriesEnd = first;
-    this.#length--; // the last comma
-    this.#write('}');
+    this.#item();
+  }
+
+  #end({ isMap, firstEntry }: Container): void {
+    this.#open.pop();
+    this.#entriesEnd = firstEntry;
+    this.#writeByte(isMap ? CLOSE_BRACE : CLOSE_BRACKET);
   }
 
   /** Call it right after the name. @returns the position in `#entries` */
@@ -147,21 +180,30 @@ class CborConverter {
     return entry;
   }
 
-  /** Rearranges the entries from `first` on, which are at the end of the JSON. */
-  #sort(first: number): void {
+  /** The positions in `#entries` of the innermost map. */
+  #entriesOf({ firstEntry }: Container): number[] {
+    const positions: number[] = [];
+    for (let entry = firstEntry; entry < this.#entriesEnd; entry += ENTRY_NUMBERS) positions.push(entry);
+    return positions;
+  }
+
+  /** No sort can do without comparing the names that end up next to each other. */
+  readonly #byName = (a: number, b: number): number => {
+    const difference = this.#compareNames(a, b);
+    if (difference === 0 && a !== b) throw new MalformedObject('a name occurs twice');
+    return difference;
+  };
+
+  /** Moves the entries of the innermost map, which are at the end of the JSON, into their order. */
+  #rearrange(map: Container, order: readonly number[]): void {
+    // The last entry needs a comma, too, while they are moved.
+    this.#writeByte(COMMA);
     const [entries, end, json] = [this.#entries, this.#entriesEnd, this.#json];
-    const start = entries[first + 2]!;
+    const start = entries[map.firstEntry + 2]!;
     this.#sortedBytes += this.#length - start;
     if (this.#sortedBytes > limits.sorted_bytes_max) throw new MalformedObject('too large for its depth');
-    const order: number[] = [];
-    for (let entry = first; entry < end; entry += ENTRY_NUMBERS) order.push(entry);
-    // No sort can do without comparing the names that end up next to each other.
-    order.sort((a, b) => {
-      const difference = this.#compareNames(a, b);
-      if (difference === 0 && a !== b) throw new MalformedObject('a name occurs twice');
-      return difference;
-    });
-    const unsorted = Buffer.from(json.subarray(start, this.#length));
+    const unsorted = Buffer.allocUnsafe(this.#length - start);
+    json.copy(unsorted, 0, start, this.#length);
     let at = start;
     for (const entry of order) {
       const next = entry + ENTRY_NUMBERS;
@@ -170,6 +212,8 @@ class CborConverter {
       if (to - from > LOOP_BYTES_MAX) at += unsorted.copy(json, at, from, to);
       else for (let i = from; i < to; i++) json[at++] = unsorted[i]!;
     }
+    this.#length--;
+    map.isSorted = true;
   }
 
   #compareNames(a: number, b: number): number {

@@ -5,9 +5,11 @@
  * Encoding a decoded object gives the bytes that kube-apiserver wrote. Not decoded are encrypted values
  * (`k8s:enc:…`), built-in kinds in CBOR, unknown kinds in protobuf, and malformed bytes.
  */
+import { runAtOnce } from '../../host/time-slices.ts';
 import { customResourceSchema } from '../schema/schema.ts';
-import { cborToJson, isCbor } from './cbor.ts';
-import { jsonToCbor } from './json-to-cbor.ts';
+import type { Steps } from '../steps.ts';
+import { cborToJson, cborToJsonInSteps, isCbor } from './cbor.ts';
+import { jsonToCborInSteps } from './json-to-cbor.ts';
 import { limits } from './limits.ts';
 import { MalformedObject } from './errors.ts';
 import { decodeJson, encodeJson } from './json.ts';
@@ -20,11 +22,13 @@ export type { DecodedObject, ObjectEnvelope } from './types.ts';
  * Never throws. Leaves share memory with `value`, which must not change.
  * @returns null if the value cannot be decoded
  */
-export function decode(value: Uint8Array): DecodedObject | null {
+export const decode = (value: Uint8Array): DecodedObject | null => runAtOnce(decodeInSteps(value));
+
+export function* decodeInSteps(value: Uint8Array): Steps<DecodedObject | null> {
   if (value.length > limits.value_bytes_max) return null;
   try {
     if (isProtobuf(value)) return decodeProtobuf(value);
-    if (isCbor(value)) return decodeCbor(value);
+    if (isCbor(value)) return yield* decodeCbor(value);
     return isJson(value) ? decodeJson(value) : null;
   } catch (error) {
     if (error instanceof MalformedObject) return null;
@@ -33,8 +37,8 @@ export function decode(value: Uint8Array): DecodedObject | null {
 }
 
 /** Built-in kinds have binary fields, which CBOR encodes differently. They are not stored in CBOR. */
-function decodeCbor(value: Uint8Array): DecodedObject | null {
-  const json = cborToJson(value);
+function* decodeCbor(value: Uint8Array): Steps<DecodedObject | null> {
+  const json = yield* cborToJsonInSteps(value);
   const object = json === null ? null : decodeJson(json);
   return object?.schema === customResourceSchema() ? { ...object, format: 'cbor' } : null;
 }
@@ -44,14 +48,20 @@ export function comparable(value: Uint8Array): Uint8Array {
   return isCbor(value) ? (cborToJson(value) ?? value) : value;
 }
 
+export function* comparableInSteps(value: Uint8Array): Steps<Uint8Array> {
+  return isCbor(value) ? ((yield* cborToJsonInSteps(value)) ?? value) : value;
+}
+
 /** Whether a value begins as kube-apiserver begins JSON: with a brace, without spaces before it. */
 export function isJson(value: Uint8Array): boolean {
   return value[0] === 0x7b;
 }
 
 /** The bytes of an object as kube-apiserver would write them. */
-export function encode(object: DecodedObject): Uint8Array {
+export const encode = (object: DecodedObject): Uint8Array => runAtOnce(encodeInSteps(object));
+
+export function* encodeInSteps(object: DecodedObject): Steps<Uint8Array> {
   if (object.format === 'protobuf') return encodeProtobuf(object);
   const json = encodeJson(object);
-  return object.format === 'cbor' ? (jsonToCbor(json) ?? json) : json;
+  return object.format === 'cbor' ? ((yield* jsonToCborInSteps(json)) ?? json) : json;
 }

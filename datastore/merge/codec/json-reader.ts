@@ -111,28 +111,37 @@ export class JsonReader {
 
   /** Reads an object. `each` must read the value of the key. It may 'stop' the reader for good. */
   object(each: (key: string) => 'stop' | void): void {
-    this.enter('{');
-    if (this.peek() === '}') return this.leave();
-    for (;;) {
-      if (this.peek() !== '"') throw new MalformedObject('a key is not a string');
-      const key = this.string();
-      this.space();
-      this.take(':');
-      if (each(key) === 'stop') return;
-      if (this.peek() === '}') return this.leave();
-      this.take(',');
-    }
+    for (let more = this.begin('{', '}'); more; more = this.next('}'))
+      if (each(this.key()) === 'stop') return;
   }
 
   /** Reads a list. `each` must read one item. */
   array(each: () => void): void {
-    this.enter('[');
-    if (this.peek() === ']') return this.leave();
-    for (;;) {
-      each();
-      if (this.peek() === ']') return this.leave();
-      this.take(',');
-    }
+    for (let more = this.begin('[', ']'); more; more = this.next(']')) each();
+  }
+
+  /** Enters an object or a list. @returns false if it is empty, and has been left again */
+  begin(open: '{' | '[', close: '}' | ']'): boolean {
+    this.space();
+    this.take(open);
+    if (++this.depth > DEPTH_MAX) throw new MalformedObject('nested too deeply');
+    return !this.leave(close);
+  }
+
+  /** Call it after each value of an object or a list. @returns false after the last one */
+  next(close: '}' | ']'): boolean {
+    if (this.leave(close)) return false;
+    this.take(',');
+    return true;
+  }
+
+  /** Reads a key and its colon. */
+  key(): string {
+    if (this.peek() !== '"') throw new MalformedObject('a key is not a string');
+    const key = this.string();
+    this.space();
+    this.take(':');
+    return key;
   }
 
   string(): string {
@@ -207,15 +216,12 @@ export class JsonReader {
     this.position = SPACE.lastIndex;
   }
 
-  private enter(open: string): void {
-    this.space();
-    this.take(open);
-    if (++this.depth > DEPTH_MAX) throw new MalformedObject('nested too deeply');
-  }
-
-  private leave(): void {
+  /** @returns false unless the object or list ends here */
+  private leave(close: string): boolean {
+    if (this.peek() !== close) return false;
     this.position++;
     this.depth--;
+    return true;
   }
 
   private take(character: string): void {

@@ -1,4 +1,8 @@
 /** Writes JSON as the CBOR that kube-apiserver would store (see cbor.ts). */
+import { sortInSteps } from '../../base/sort.ts';
+import { runAtOnce } from '../../host/time-slices.ts';
+import { StepCounter } from '../steps.ts';
+import type { Steps } from '../steps.ts';
 import {
   ARGUMENT_FOLLOWS,
   FALSE,
@@ -15,6 +19,7 @@ import {
 import type { Latin1 } from './cbor-format.ts';
 import { MalformedObject } from './errors.ts';
 import { JsonReader } from './json-reader.ts';
+import { limits } from './limits.ts';
 import { fromUtf8 } from './utf8.ts';
 
 const SHORT_INTEGER = /^-?\d{1,19}$/;
@@ -23,23 +28,28 @@ const utf8Of = (text: string): Latin1 =>
   Buffer.byteLength(text) === text.length ? text : Buffer.from(text).toString('latin1');
 
 /** @returns null if kube-apiserver could not read the result, because a number is out of range */
-export function jsonToCbor(json: Uint8Array): Uint8Array | null {
+export const jsonToCbor = (json: Uint8Array): Uint8Array | null => runAtOnce(jsonToCborInSteps(json));
+
+export function* jsonToCborInSteps(json: Uint8Array): Steps<Uint8Array | null> {
   try {
-    return Buffer.from(SELF_DESCRIBED + itemOf(new JsonReader(fromUtf8(json) ?? '')), 'latin1');
+    const item = yield* itemOf(new JsonReader(fromUtf8(json) ?? ''), new StepCounter(limits.step_fields));
+    return Buffer.from(SELF_DESCRIBED + item, 'latin1');
   } catch (error) {
     if (error instanceof MalformedObject) return null;
     throw error;
   }
 }
 
-function itemOf(reader: JsonReader): Latin1 {
+function* itemOf(reader: JsonReader, step: StepCounter): Steps<Latin1> {
+  if (step.isOverAfter(1)) yield;
   switch (reader.peek()) {
     case '{':
-      return mapItem(reader);
+      return yield* mapItem(reader, step);
     case '[': {
-      const items: Latin1[] = [];
-      reader.array(() => void items.push(itemOf(reader)));
-      return items.reduce((array, item) => array + item, head(Major.array, items.length));
+      const items = new Items();
+      for (let more = reader.begin('[', ']'); more; more = reader.next(']'))
+        items.add(yield* itemOf(reader, step));
+      return items.toItem(Major.array);
     }
     case '"':
       return stringItem(reader.string());
@@ -54,38 +64,49 @@ function itemOf(reader: JsonReader): Latin1 {
   }
 }
 
-/** The entries of a map whose names have one length. */
-interface EntryRun {
-  readonly names: Latin1[];
-  readonly values: Latin1[];
-}
+/** The content of an array or a map. */
+class Items {
+  #count = 0;
+  #joined: Latin1 = '';
+  /** V8 copies the parts of a string only when it is read. For all of a large value that would be one step. */
+  #latest: Latin1[] = [];
 
-/** CBOR sorts names by their length first. In JSON, those of one length nearly always are in order. */
-function mapItem(reader: JsonReader): Latin1 {
-  const runs = new Map<number, EntryRun>();
-  reader.object((text) => {
-    const name = stringItem(text);
-    let run = runs.get(name.length);
-    if (run === undefined) runs.set(name.length, (run = { names: [], values: [] }));
-    run.names.push(name);
-    run.values.push(itemOf(reader));
-  });
-  let count = 0;
-  let content = '';
-  for (const length of runs.size === 1 ? runs.keys() : [...runs.keys()].sort((a, b) => a - b)) {
-    const { names, values } = sorted(runs.get(length)!);
-    count += names.length;
-    for (let i = 0; i < names.length; i++) content += names[i]! + values[i]!;
+  add(item: Latin1): void {
+    this.#count++;
+    if (this.#latest.push(item) < limits.step_fields) return;
+    this.#joined += this.#latest.join('');
+    this.#latest = [];
   }
-  return head(Major.map, count) + content;
+
+  toItem(major: number): Latin1 {
+    return this.#latest.reduce((all, item) => all + item, head(major, this.#count) + this.#joined);
+  }
 }
 
-/** Of a name that occurs twice the last value counts. */
-function sorted(run: EntryRun): EntryRun {
-  if (run.names.every((name, i) => i === 0 || run.names[i - 1]! < name)) return run;
-  const entries = new Map(run.names.map((name, i) => [name, run.values[i]!]));
-  const names = [...entries.keys()].sort();
-  return { names, values: names.map((name) => entries.get(name)!) };
+interface MapEntry {
+  readonly name: Latin1;
+  readonly value: Latin1;
+}
+
+/** An encoded name begins with its length, so this sorts by length first, as CBOR does. */
+const byName = (a: MapEntry, b: MapEntry): number => (a.name < b.name ? -1 : a.name === b.name ? 0 : 1);
+
+function* mapItem(reader: JsonReader, step: StepCounter): Steps<Latin1> {
+  let entries: MapEntry[] = [];
+  let isSorted = true;
+  for (let more = reader.begin('{', '}'); more; more = reader.next('}')) {
+    const entry = { name: stringItem(reader.key()), value: yield* itemOf(reader, step) };
+    isSorted &&= entries.length === 0 || byName(entries.at(-1)!, entry) <= 0;
+    entries.push(entry);
+  }
+  if (!isSorted) entries = yield* sortInSteps(entries, byName);
+  const items = new Items();
+  for (const [i, { name, value }] of entries.entries()) {
+    // Of a name that occurs twice the last value counts.
+    if (name !== entries[i + 1]?.name) items.add(name + value);
+    if (step.isOverAfter(1)) yield;
+  }
+  return items.toItem(Major.map);
 }
 
 function stringItem(text: string): Latin1 {

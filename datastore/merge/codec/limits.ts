@@ -12,6 +12,10 @@ export const limits = {
   change_overhead_bytes: 16,
   /** Bytes that are moved to sort the maps of a value in CBOR. Each map moves all that is nested in it. */
   sorted_bytes_max: 16 * 1024 * 1024,
+  /** Bytes of JSON that are made of CBOR in one step (steps.ts). */
+  step_bytes: 32_768,
+  /** Fields that are merged, sorted or written as CBOR, or conflicts that are listed, in one step. */
+  step_fields: 256,
   /** Structs within structs in protobuf. Only the schemas of custom resources nest without limit. */
   protobuf_depth_max: 256,
 } as const;

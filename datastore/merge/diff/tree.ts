@@ -14,6 +14,7 @@ import type { CompiledKindPolicy, PathRules } from '../policy/compiled-policy.ts
 import type { Schema } from '../schema/types.ts';
 import { divide, hasFoldedParts, shapeOf } from '../shape.ts';
 import type { ShapePart } from '../shape.ts';
+import type { Steps } from '../steps.ts';
 import { entrySchema, equal, nodeAt } from '../tree.ts';
 import type { TreeNode } from '../tree.ts';
 import { listUnchangedFields } from './unchanged-fields.ts';
@@ -22,13 +23,13 @@ import { listUnchangedFields } from './unchanged-fields.ts';
 export const newObjectDots = new Dots(OWN_DOT, OWN_DOT, new Map());
 
 /** @param dots of `before` */
-export function diffObjects(
+export function* diffObjects(
   before: DecodedObject,
   dots: Dots,
   after: DecodedObject,
   policy: CompiledKindPolicy,
   isStable: (dot: Stamp) => boolean,
-): Dots {
+): Steps<Dots> {
   const current = (dot: Stamp): Stamp => (dot.lamport === 0 || isStable(dot) ? STABLE_DOT : dot);
   const defaultDot = current(dots.defaultDot);
   const exceptions = (): Map<string, Stamp> => {
@@ -42,16 +43,11 @@ export function diffObjects(
   const changes = new ChangeRecorder(exceptions());
   if (policy.merge === 'field') changes.compare('', before.tree, after.tree, after.schema, policy.root);
   else changes.compareFinalizers(before, after, policy.root);
-  return (
-    changes.dots(dots.created, defaultDot) ??
-    listUnchangedFields(
-      before.tree,
-      new Dots(dots.created, defaultDot, exceptions()),
-      after.tree,
-      after.schema,
-      policy.root,
-    )
-  );
+  const changed = changes.dots(dots.created, defaultDot);
+  if (changed !== undefined) return changed;
+  yield;
+  const kept = new Dots(dots.created, defaultDot, exceptions());
+  return listUnchangedFields(before.tree, kept, after.tree, after.schema, policy.root);
 }
 
 /** Updates the dots of an object with the changes of one write. */

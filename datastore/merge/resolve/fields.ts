@@ -13,6 +13,8 @@ import type { ValueMethod } from '../policy/rules.ts';
 import type { Schema } from '../schema/types.ts';
 import { contentKey, elementsOf, hasFoldedParts, partsOf, shapeOf } from '../shape.ts';
 import type { ShapePart } from '../shape.ts';
+import { StepCounter } from '../steps.ts';
+import type { Steps } from '../steps.ts';
 import { EMPTY, equal, isFolded } from '../tree.ts';
 import type { FieldsNode, ListNode, TreeNode } from '../tree.ts';
 import { DotIndex, ShortPaths } from './short-paths.ts';
@@ -37,10 +39,14 @@ export interface MergedFields {
 }
 
 /** @param heads highest stamp first */
-export function mergeFields(heads: readonly FieldHead[], schema: Schema, root: PathRules): MergedFields {
+export function* mergeFields(
+  heads: readonly FieldHead[],
+  schema: Schema,
+  root: PathRules,
+): Steps<MergedFields> {
   const merger = new FieldMerger(heads);
   const trees = heads.map(({ tree }) => tree);
-  const tree = merger.fields('', trees, schema, root);
+  const tree = yield* merger.fields('', trees, schema, root);
   const dots = merger.dots(heads[0]!.dots.created);
   return { tree, dots, dotAt: (path) => merger.dotAt(path) ?? dots.defaultDot, decisions: merger.decisions };
 }
@@ -66,6 +72,7 @@ class FieldMerger {
   readonly #dots = new Map<string, Stamp>();
   /** The latest change in folded fields. Their parts have no dots of their own, so it must be the default. */
   #foldedDot: Stamp | null = null;
+  readonly #step = new StepCounter(limits.step_fields);
   readonly #paths = new ShortPaths();
   readonly #heads: readonly (Pick<FieldHead, 'stamp' | 'context'> & { readonly dots: DotIndex })[];
 
@@ -106,12 +113,12 @@ class FieldMerger {
     return new Dots(created, defaultDot, exceptions);
   }
 
-  fields(path: string, nodes: NodesByHead, schema: Schema, rules: PathRules | undefined): FieldsNode {
+  *fields(path: string, nodes: NodesByHead, schema: Schema, rules: PathRules | undefined): Steps<FieldsNode> {
     const entries = new Map<string, TreeNode>();
     for (const [name, parts] of alignParts(nodes, (node) =>
       partsOf(node as FieldsNode, path, schema, rules),
     )) {
-      const merged = this.#part(parts);
+      const merged = yield* this.#part(parts);
       if (merged === undefined) continue;
       if (parts.some((part) => part?.isGroup))
         for (const [member, value] of (merged as FieldsNode).entries) entries.set(member, value);
@@ -120,13 +127,16 @@ class FieldMerger {
     return { kind: 'fields', entries };
   }
 
-  #elements(nodes: NodesByHead, divide: (node: TreeNode) => Map<string, ShapePart>): TreeNode | undefined {
+  *#elements(
+    nodes: NodesByHead,
+    divide: (node: TreeNode) => Map<string, ShapePart>,
+  ): Steps<TreeNode | undefined> {
     const items: TreeNode[] = [];
     const partsByKey = alignParts(nodes, divide);
     for (const key of mergeOrders(
       nodes.map((node) => (node === undefined ? [] : [...divide(node).keys()])),
     )) {
-      const merged = this.#part(partsByKey.get(key)!);
+      const merged = yield* this.#part(partsByKey.get(key)!);
       if (merged !== undefined) items.push(merged);
     }
     return items.length === 0 && !nodes.some((node) => node?.kind === 'list' && node.items.length === 0)
@@ -134,7 +144,8 @@ class FieldMerger {
       : { kind: 'list', items };
   }
 
-  #part(parts: readonly (ShapePart | undefined)[]): TreeNode | undefined {
+  *#part(parts: readonly (ShapePart | undefined)[]): Steps<TreeNode | undefined> {
+    if (this.#step.isOverAfter(1)) yield;
     const first = parts.find((part) => part !== undefined)!;
     const { schema, rules, isGroup } = first;
     const path = this.#paths.shorten(first.path);
@@ -147,9 +158,9 @@ class FieldMerger {
     );
     if (shape.kind === 'value') return this.#value(path, nodes, shape.method, isGroup);
     if (shape.kind === 'elements')
-      return this.#elements(nodes, (node) => elementsOf(node as ListNode, path, shape.list, rules));
+      return yield* this.#elements(nodes, (node) => elementsOf(node as ListNode, path, shape.list, rules));
     if (!shape.removable) {
-      const merged = this.fields(path, nodes, schema, rules);
+      const merged = yield* this.fields(path, nodes, schema, rules);
       return merged.entries.size === 0 &&
         !nodes.some((node) => node?.kind === 'fields' && node.entries.size === 0)
         ? undefined
@@ -157,7 +168,7 @@ class FieldMerger {
     }
     const present = this.#present(path, nodes);
     if (present === null) return undefined;
-    const merged = this.fields(path, present, schema, rules);
+    const merged = yield* this.fields(path, present, schema, rules);
     return merged.entries.size === 0 ? EMPTY : merged;
   }
 

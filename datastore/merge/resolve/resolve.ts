@@ -17,6 +17,7 @@ import type { MergedFields } from './fields.ts';
 import { groupKindOf } from '../policy/compiled-policy.ts';
 import type { CompiledKindPolicy, CompiledPolicy } from '../policy/compiled-policy.ts';
 import { contentKey } from '../shape.ts';
+import type { Steps } from '../steps.ts';
 import { equal, list, nodeAt, number, replaceAt, string, textAt } from '../tree.ts';
 import type { FieldsNode, TreeNode } from '../tree.ts';
 
@@ -53,7 +54,7 @@ interface LiveHead extends ObjectHead {
 }
 
 /** @param heads at least one, in any order */
-export function resolveHeads(heads: readonly DecodedHead[], policy: CompiledPolicy): Resolution {
+export function* resolveHeads(heads: readonly DecodedHead[], policy: CompiledPolicy): Steps<Resolution> {
   const live: LiveHead[] = [];
   let opaque = false;
   heads.forEach(({ object, dots, stamp, context }, index) => {
@@ -77,7 +78,7 @@ export function resolveHeads(heads: readonly DecodedHead[], policy: CompiledPoli
   const { remaining, overruled } = applyDeletions(deletionsIn(heads), live, decisions);
   if (remaining.length === 0) return deleted;
   const winners = chooseUid(remaining, decisions);
-  const merged = mergeObject(heads, winners, policy, kind, decisions);
+  const merged = yield* mergeObject(heads, winners, policy, kind, decisions);
   const deletion = overruled.get(winners[0]!.object.uid);
   const result = deletion === undefined ? merged : withRequestedDeletion(merged, winners, deletion);
   return isDeletionComplete(result.object!.tree, winners) ? deleted : result;
@@ -170,13 +171,13 @@ const compareCreations = (a: Stamp, b: Stamp): number =>
   slotOfCreation(a) - slotOfCreation(b) || compareStamps(b, a);
 
 /** @param objectHeads the heads of one object, the highest stamp first */
-function mergeObject(
+function* mergeObject(
   heads: readonly DecodedHead[],
   objectHeads: readonly LiveHead[],
   policy: CompiledPolicy,
   kind: string,
   decisions: Decision[],
-): Resolution {
+): Steps<Resolution> {
   const first = objectHeads[0]!;
   const resolution = (from: number, object: DecodedObject, dots: Dots): Resolution => ({
     from,
@@ -206,7 +207,7 @@ function mergeObject(
   );
   if (kindPolicy.merge === 'whole' || !sameType || mustMergeWhole(objectHeads, kindPolicy))
     return mergeWhole('whole');
-  const merged = mergeFields(
+  const merged = yield* mergeFields(
     objectHeads.map(({ stamp, context, dots, object }) => ({ stamp, context, dots, tree: object.tree })),
     first.object.schema,
     kindPolicy.root,

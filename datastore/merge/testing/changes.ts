@@ -1,4 +1,5 @@
 /** Changes stored objects by path, as a client would, and merges the versions of several replicas. */
+import { runAtOnce } from '../../host/time-slices.ts';
 import { encode } from '../codec/codec.ts';
 import type { Merger, EncodedHead, MergeResult } from '../merger.ts';
 import { detectKind } from '../detect-kind.ts';
@@ -146,7 +147,7 @@ export function write(
   );
   const over = (): Uint8Array | null =>
     standing.length > 1
-      ? merger.metadataForWriteOverMerge(merge(merger, standing), value!, () => false)
+      ? runAtOnce(merger.metadataForWriteOverMerge(merge(merger, standing), value!, () => false))
       : merger.metadataForWrite(standing[0] ?? null, value!, () => false);
   return { stamp, context: () => context, value, mergeMetadata: value === null ? null : over() };
 }

@@ -151,8 +151,10 @@ export function* applySyncBatch(
     const wasMissing = from === 'copy' && replacements.has(record.container!.log) && !isInSink(sink, record);
     if (from === 'new' || wasMissing) {
       conflictBytes += sink.conflictBytes?.(record) ?? 0;
-      if (conflictBytes > limits.merge_at_once_bytes) yield* sink.prepareMerges?.(record) ?? [];
+      const inSteps = conflictBytes > limits.merge_at_once_bytes;
+      if (inSteps) yield* sink.prepareMerges?.(record) ?? [];
       revisions.push(assignRevision(record));
+      if (inSteps) yield* sink.reportPreparedConflicts?.() ?? [];
     } else if (from === 'copy') reportCopy(sink, record);
     else moved.push([from, record]);
     // A merge can take longer than a whole slice.

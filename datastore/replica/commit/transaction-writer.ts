@@ -72,6 +72,11 @@ export class TransactionWriter {
     return { revision: state.revisions.current, durable: groupCommit.request() };
   }
 
+  prepare(writes: readonly Write[]): Iterator<undefined, void> | null {
+    if (this.#isAlone) return null;
+    return this.#parts.sink.prepareMergeMetadata?.(writes, (stamp) => this.isKnownToAll(stamp)) ?? null;
+  }
+
   isLarge(writes: readonly Write[]): boolean {
     return isLarge(writes, this.#largeCommitPorts.partLimits);
   }

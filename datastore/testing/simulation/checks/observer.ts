@@ -113,7 +113,8 @@ export class Observer {
 
   /** Takes a conflict that the keyspace has reported. */
   conflict(conflict: Conflict): void {
-    this.#conflicts.push(conflict);
+    if (isObject(nameOf(conflict))) this.#options.counters.add(`event merge rule ${conflict.rule}`);
+    else this.#conflicts.push(conflict);
   }
 
   checkState(): void {
@@ -273,11 +274,9 @@ export class Observer {
 
   #checkConflicts(record: LogRecord, expected: readonly string[]): void {
     const { name, counters } = this.#options;
-    for (const conflict of this.#conflicts)
-      if (isObject(nameOf(conflict))) counters.add(`event merge rule ${conflict.rule}`);
-    const reported = this.#conflicts
-      .filter((conflict) => !isObject(nameOf(conflict)))
-      .map(({ key, winner, loser }) => `${key}: ${stampName(winner)} over ${stampName(loser)}`);
+    const reported = this.#conflicts.map(
+      ({ key, winner, loser }) => `${key}: ${stampName(winner)} over ${stampName(loser)}`,
+    );
     check(
       reported.join() === expected.join(),
       () =>
