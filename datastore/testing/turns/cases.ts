@@ -6,7 +6,13 @@ import { JsonSplitter } from '../../api/gateway/json-splitter.ts';
 import { LockRequest } from '../../api/generated/v3lockpb/v3lock.ts';
 import { nodeClock } from '../../host/node-clock.ts';
 import { bursts } from './bursts.ts';
-import { addMember, concurrentDeletions, concurrentUpdate, receive } from './concurrent-update.ts';
+import {
+  addMember,
+  concurrentCreations,
+  concurrentDeletions,
+  concurrentUpdate,
+  receive,
+} from './concurrent-update.ts';
 import type { Lab } from './lab.ts';
 import { largeObjects } from './large-objects.ts';
 import type { LargeObject } from './large-objects.ts';
@@ -253,6 +259,15 @@ export const cases: readonly Case[] = [
         keys,
         largeObjects['a map in JSON']!(4_000, () => 1),
       );
+      await measure(() => receive(lab, frame));
+    },
+  },
+  {
+    name: 'merge of a transaction that creates 32 objects, with 4,000 conflicts each',
+    async run(lab, measure) {
+      const keys = Array.from({ length: 32 }, (_, i) => `/registry/configmaps/${i}`);
+      const [own, theirs] = [1, 2].map((digit) => largeObjects['a map in protobuf']!(4_000, () => digit));
+      const frame = await concurrentCreations(lab, keys, [own!, theirs!]);
       await measure(() => receive(lab, frame));
     },
   },

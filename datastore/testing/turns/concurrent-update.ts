@@ -55,6 +55,24 @@ export async function concurrentDeletions(lab: Lab, keys: readonly string[], val
   return frame;
 }
 
+/** Creates objects. @returns the frame of a peer that has created them all meanwhile, with the same uids */
+export async function concurrentCreations(
+  lab: Lab,
+  keys: readonly string[],
+  [own, value]: readonly [Buffer, Buffer],
+): Promise<Frame> {
+  addMember(lab);
+  await lab.put('before');
+  const { record, write } = lab.store.keyspace.state.keys.get('before')!;
+  const base = encodedHead(record!, write!);
+  for (const key of keys) await lab.put(key, own);
+  const mergeMetadata = new Merger().metadataForWrite(null, value, () => false)!;
+  return frameOfPeer(
+    base,
+    keys.map((key) => ({ space: Space.client, key, value, lease: 0n, mergeMetadata })),
+  );
+}
+
 /** @param base the last write that the peer has seen */
 function frameOfPeer(base: EncodedHead, writes: readonly Write[]): Frame {
   const stamp = { log: logId(1, base.stamp.lamport % 2 ** 30), lamport: base.stamp.lamport + 1 };

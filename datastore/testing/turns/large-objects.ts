@@ -41,4 +41,7 @@ export const largeObjects: Readonly<Record<string, LargeObject>> = {
   'a map in protobuf': configMap,
   'a map in CBOR': (fields, digit, name) =>
     Buffer.from(jsonToCbor(customResource(members(fields, digit), name))!),
+  // CBOR sorts names by their length first, so these must be sorted for JSON, and back.
+  'a map in CBOR with names of different lengths': (fields, digit, name) =>
+    Buffer.from(jsonToCbor(customResource(members(fields, digit).replaceAll(/"f0+/g, '"f'), name))!),
 };
