@@ -65,6 +65,7 @@ export class Replica {
   readonly counterLimit: CounterLimit;
   readonly revisionAdvancer: RevisionAdvancer;
   readonly change: SlicedChange;
+  readonly writer: TransactionWriter;
   readonly #clock: Clock;
   readonly #sink: RecordSink;
   readonly #state: ReplicaState;
@@ -74,7 +75,6 @@ export class Replica {
   readonly #collector: Collector;
   readonly #retirer: LogRetirer;
   readonly #batches: SyncBatchApplier;
-  readonly #writer: TransactionWriter;
   readonly #logStarter: LogStarter;
   #writesSuspended = false;
   #incomplete = false;
@@ -156,7 +156,7 @@ export class Replica {
     this.revisionAdvancer = revisionAdvancer;
     const advanceLamport = (lamport: number): void => revisionAdvancer.advanceLamport(lamport);
     const writing = { sink, layout, queue, groupCommit, change, advanceLamport, writesSuspended };
-    this.#writer = new TransactionWriter({ ...parts, ...writing });
+    this.writer = new TransactionWriter({ ...parts, ...writing });
     const starting = { state, queue, collector, change, revisionAdvancer, submit, flushed };
     this.#logStarter = new LogStarter(starting);
     this.sync = new PeerSync({ ...parts, clock, reportsIgnored, submit, flushed, failed });
@@ -306,7 +306,7 @@ export class Replica {
    * Then it is in the context of every write that may still appear (protocol rule 17).
    */
   isKnownToAll(stamp: Stamp): boolean {
-    return this.#writer.isKnownToAll(stamp);
+    return this.writer.isKnownToAll(stamp);
   }
 
   /** Resolves when everything applied so far is durable. */
@@ -336,27 +336,22 @@ export class Replica {
    * `isLarge`: then only the first have been, and other writes should wait for `sync.pendingBatch`.
    */
   commit(writes: readonly Write[]): Commit {
-    return this.#writer.commit(writes);
-  }
-
-  /** Steps that compare large objects ahead of `commit`; null if the writes are small. */
-  prepare(writes: readonly Write[]): Iterator<undefined, void> | null {
-    return this.#writer.prepare(writes);
+    return this.writer.commit(writes);
   }
 
   /** Whether a transaction is so large that it is applied in time slices. */
   isLarge(writes: readonly Write[]): boolean {
-    return this.#writer.isLarge(writes);
+    return this.writer.isLarge(writes);
   }
 
   /** Like `commit`, for a large transaction. `local`: writes that are never sent to other replicas. */
   commitLarge(writes: readonly Write[], local: readonly Write[]): Commit {
-    return this.#writer.commitLarge(writes, local);
+    return this.writer.commitLarge(writes, local);
   }
 
   /** Like `commit`, for writes that are never sent to other replicas. */
   commitLocal(writes: readonly Write[]): Commit {
-    return this.#writer.commitLocal(writes);
+    return this.writer.commitLocal(writes);
   }
 
   /** Forgets the history up to and including `revision`, on this replica only. */

@@ -35,7 +35,7 @@ export function committer(
       if (acknowledged === undefined || writes.length === 0) return durable;
       return durable.then(() => acknowledged(replica.durable.vector.get(replica.log)?.clock ?? 0));
     },
-    prepare: (writes) => replica.prepare(writes),
+    prepare: (writes) => replica.writer.prepare(writes),
     syncInProgress: () => replica.sync.pendingBatch(),
     runExclusively: (steps, completed) => void replica.change.run(steps, completed),
     flushed: () => replica.flushed(),

@@ -220,7 +220,7 @@ test('a large object that replaces siblings is compared in steps', async () => {
 test('a small object is compared and applied before the put returns', async () => {
   const { a, wait } = await twoStores();
   await wait(a.kv.put(put({ x: 1 })));
-  expect(a.replica.prepare(updates(prefix, 1, { x: 2 }))).toBeNull();
+  expect(a.replica.writer.prepare(updates(prefix, 1, { x: 2 }))).toBeNull();
   const done = a.kv.put(put({ x: 2 }));
   expect(a.keyspace.appliedRevision).toBeGreaterThan(a.keyspace.visibleRevision);
   await wait(done);

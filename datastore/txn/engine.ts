@@ -56,8 +56,8 @@ export class ForeignRevisionError extends EtcdError {
  * against the applied state, and answered when everything they have read and written is durable. Requests
  * that only read use the visible state.
  *
- * A request that visits many keys, or writes large objects, is evaluated in time slices. Reads go on meanwhile. If the request may
- * write, other writes wait.
+ * A request that visits many keys, or writes large objects, is evaluated in time slices. Reads go on
+ * meanwhile. If the request may write, other writes wait.
  */
 export class Engine implements Kv {
   /** Keys that clients have put and deleted. */

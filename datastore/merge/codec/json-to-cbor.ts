@@ -68,7 +68,7 @@ function* itemOf(reader: JsonReader, step: StepCounter): Steps<Latin1> {
 class Items {
   #count = 0;
   #joined: Latin1 = '';
-  /** V8 copies the parts of a string only when it is read. For all of a large value that would be one step. */
+  /** V8 copies the parts of a string only when it is read. For a whole value that is a long step. */
   #latest: Latin1[] = [];
 
   add(item: Latin1): void {

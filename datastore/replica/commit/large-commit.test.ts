@@ -160,7 +160,7 @@ test('peers never see a part of a large transaction', async () => {
   await cluster.stop();
 });
 
-test('a frame that arrives during a change in time slices is applied at its end, not fetched again', async () => {
+test('a frame that arrives during a change in time slices is applied at its end', async () => {
   const cluster = new GossipCluster(smallReplicas, 6, 2, { delayMs: 1, jitterMs: 0 });
   const [a, b] = (await cluster.startAll()).map(({ replica }) => replica);
   await cluster.clock.run(3_000);

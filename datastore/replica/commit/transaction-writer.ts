@@ -72,6 +72,7 @@ export class TransactionWriter {
     return { revision: state.revisions.current, durable: groupCommit.request() };
   }
 
+  /** Steps that compare large objects ahead of `commit`; null if the writes are small. */
   prepare(writes: readonly Write[]): Iterator<undefined, void> | null {
     if (this.#isAlone) return null;
     return this.#parts.sink.prepareMergeMetadata?.(writes, (stamp) => this.isKnownToAll(stamp)) ?? null;
