@@ -12,7 +12,7 @@ import type { Clock } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
 
 /** In multiples of the budget: the share of one host, which its connections divide equally; */
-const HOST_SHARE = 0.25;
+export const HOST_SHARE = 0.25;
 /** … the total above which clients that exceed their share are refused all requests, */
 const EXHAUSTED = 1.5;
 /** … and the total above which clients are disconnected, until it is down to `EXHAUSTED`. */

@@ -6,11 +6,20 @@ import type { StreamHandler } from './http2/stream.ts';
 import type { ClientMemory } from './memory-budget.ts';
 
 /** Requests and headers up to this size do not count. */
-const SMALL_BYTES = 4_096;
+export const SMALL_BYTES = 4_096;
 /** What a header field takes besides its name and value (RFC 7541, 4.1). */
 const FIELD_BYTES = 32;
 /** A waiting lock or election has its request, and its name in a prefix, a key and the end of a range. */
 const REQUEST_COPIES = 4;
+
+/** A copy that shares its memory with nothing else. */
+export const copyOf = (bytes: Buffer): Buffer => Buffer.from(new Uint8Array(bytes).buffer);
+
+export function headerBytes(headers: Headers): number {
+  let bytes = 0;
+  for (const name in headers) bytes += FIELD_BYTES + name.length + (headers[name]?.length ?? 0);
+  return bytes;
+}
 
 /**
  * Counts a request until its call ends.
@@ -18,7 +27,7 @@ const REQUEST_COPIES = 4;
  * @throws errClientMemory
  */
 export function holdRequest(request: Buffer, call: RpcCall): Buffer {
-  if (request.length <= SMALL_BYTES) return Buffer.from(new Uint8Array(request).buffer);
+  if (request.length <= SMALL_BYTES) return copyOf(request);
   const { memory } = call;
   if (memory.full) throw errClientMemory();
   const bytes = REQUEST_COPIES * request.length;
@@ -29,8 +38,7 @@ export function holdRequest(request: Buffer, call: RpcCall): Buffer {
 
 /** Counts the headers of a stream until it is closed. @returns the handler to use */
 export function holdHeaders(headers: Headers, handler: StreamHandler, memory: ClientMemory): StreamHandler {
-  let bytes = 0;
-  for (const name in headers) bytes += FIELD_BYTES + name.length + (headers[name]?.length ?? 0);
+  const bytes = headerBytes(headers);
   if (bytes <= SMALL_BYTES) return handler;
   memory.add(bytes);
   return {

@@ -22,6 +22,7 @@ import { GrpcServer } from './grpc/server.ts';
 import type { CertificateReloader } from './grpc/certificate-reloader.ts';
 import { type CallObserver, type Method, unobserved } from './grpc/types.ts';
 import { TurnBudget } from './turn-budget.ts';
+import { WaitingRequests } from './waiting-requests.ts';
 
 export interface ApiOptions {
   readonly backend: Backend;
@@ -93,6 +94,7 @@ const differOnlyInTls = (a: Address, b: Address): boolean =>
 export class ApiServer {
   readonly #options: ApiOptions;
   readonly #memory: MemoryBudget;
+  readonly #waiting: WaitingRequests;
   readonly #turns: TurnBudget;
   readonly #grpc: GrpcServer;
   readonly #http: ReturnType<typeof router>;
@@ -110,7 +112,10 @@ export class ApiServer {
     this.#memory = memory;
     const context = serviceContext(backend, versions, requestBytesMax, slices, memory);
     const { messageBytesMax } = context;
-    const methods = allMethods(context);
+    this.#waiting = new WaitingRequests(memory.limitBytes);
+    const methods = allMethods(context).map((method) =>
+      alwaysServed.has(method.service) ? method : this.#waiting.limit(method),
+    );
     const get = new Map<string, HttpHandler>([
       ['/health', healthHandler(context)],
       ...probeHandlers(context),
@@ -168,9 +173,9 @@ export class ApiServer {
     return this.#grpc.stats;
   }
 
-  /** Memory that incomplete requests and unread responses take. */
+  /** Memory that incomplete requests, waiting requests and unread responses take. */
   get memoryBytes(): number {
-    return this.#memory.usedBytes;
+    return this.#memory.usedBytes + this.#waiting.usedBytes;
   }
 
   /**

@@ -41,6 +41,7 @@ export const limits = {
   /**
    * Memory for the requests and responses in progress of all clients. Above it, clients that hold more than
    * their share are refused, and above twice as much they are disconnected (api/memory-budget.ts).
+   * Complete requests that wait have a second budget of this size (api/waiting-requests.ts).
    */
   client_memory_bytes: 256 * 1_048_576,
   /** A chunk of RangeStream ends before it exceeds these. */

@@ -62,7 +62,7 @@ export const metricDefinitions = {
     edgestore_calls_in_flight: ['gauge', 'RPCs in progress, including watches.'],
     edgestore_client_memory_bytes: [
       'gauge',
-      'Memory for incomplete requests and for responses that clients have not read yet, in bytes.',
+      'Memory for incomplete or waiting requests and for responses that clients have not read yet, in bytes.',
     ],
     etcd_network_client_grpc_received_bytes_total: [
       'counter',
