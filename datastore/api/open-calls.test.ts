@@ -1,6 +1,7 @@
 /** A call may stay open for ever, and keeps what its client has sent. */
 import grpc from '@grpc/grpc-js';
 import { afterEach, expect, test } from '@jest/globals';
+import { RangeRequest } from './generated/etcdserverpb/rpc.ts';
 import { LeaderRequest, LeaderResponse } from './generated/v3electionpb/v3election.ts';
 import { Harness, deserialize, serialize, until } from './testing/harness.ts';
 
@@ -26,6 +27,21 @@ test.each([
     .on('error', () => {});
   await until(() => h.backend.streams.size === 1);
   expect(h.server.memoryBytes).toBeGreaterThan(name.length + header.length);
+  stream.cancel();
+  await until(() => h.server.memoryBytes === 0);
+});
+
+test('a RangeStream that waits for other replicas counts as memory', async () => {
+  h = await Harness.start();
+  let waits = false;
+  h.backend.kv.read = () => new Promise(() => (waits = true));
+  const request = RangeRequest.create({ key: Buffer.alloc(100_000) });
+  const stream = h
+    .client()
+    .makeServerStreamRequest('/etcdserverpb.KV/RangeStream', serialize(RangeRequest), String, request)
+    .on('error', () => {});
+  await until(() => waits);
+  expect(h.server.memoryBytes).toBeGreaterThan(request.key.length);
   stream.cancel();
   await until(() => h.server.memoryBytes === 0);
 });

@@ -94,7 +94,7 @@ function guard(method: Method, check: Check, { auth }: ServiceContext): Method {
     return {
       ...method,
       handle(bytes: Buffer, call: StreamCall): void {
-        const request = isLongRunning ? holdRequest(bytes, call) : bytes;
+        const request = holdRequest(bytes, call);
         const checked = check(request, call);
         if (isLongRunning) follow(request, call, (error) => call.end(error));
         if (checked === null) return method.handle(request, call);
