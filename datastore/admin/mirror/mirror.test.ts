@@ -77,3 +77,41 @@ test.each([null, 0n, 8n])(
     await expect(verify(storeWith(7n, 7n, 60n), storeWith(lease, lease))).rejects.toThrow('1 keys differ');
   },
 );
+
+/** A store that cannot send the events of revision 5. @param last its current revision */
+function storeAfterLargeRevision(last: bigint, cancel_reason = 'too large') {
+  const starts: bigint[] = [];
+  const store = {
+    endpoint: { address: 'x:1', tls: false },
+    revision: async () => last,
+    watch: () =>
+      Object.assign(
+        (async function* () {
+          yield WatchResponse.fromPartial({ canceled: true, compact_revision: 6n, cancel_reason });
+          yield WatchResponse.fromPartial({ header: { revision: last }, watch_id: -1n });
+        })(),
+        {
+          write({ request_union: request }: WatchRequest) {
+            if (request?.$case === 'create_request') starts.push(request.value.start_revision);
+          },
+          cancel: () => undefined,
+        },
+      ),
+  } as unknown as StoreClient;
+  const mirror = new Mirror(store, store, withPrefix(''));
+  mirror.applied = 5n;
+  return { mirror, starts };
+}
+
+test.each([
+  ['is the last', 5n, [5n]],
+  ['has others after it', 9n, [5n, 6n]],
+])('a copied revision that is too large to watch and %s is not copied again', async (_, last, expected) => {
+  const { mirror, starts } = storeAfterLargeRevision(last);
+  expect(await mirror.follow(null)).toBe(true);
+  expect([mirror.applied, starts]).toEqual([last, expected]);
+});
+
+test('a compaction at the next revision is not taken for a large revision', async () => {
+  expect(await storeAfterLargeRevision(9n, '').mirror.follow(null)).toBe(false);
+});

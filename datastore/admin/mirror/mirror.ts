@@ -1,5 +1,6 @@
 /** Makes the keys of one store equal to those of another, and keeps them so. */
 import { createHash } from 'node:crypto';
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { KeyValue } from '../../api/generated/mvccpb/kv.ts';
 import { WatchRequest } from '../../api/generated/etcdserverpb/rpc.ts';
 import type { WatchResponse } from '../../api/generated/etcdserverpb/rpc.ts';
@@ -73,10 +74,11 @@ export class Mirror {
     const stream = this.#source.watch();
     const send = (request: Parameters<typeof WatchRequest.fromPartial>[0]): void =>
       void stream.write(WatchRequest.fromPartial(request));
+    const watchFrom = (start_revision: bigint): void =>
+      send({ request_union: { $case: 'create_request', value: { ...this.#bounds, start_revision } } });
     // The source answers no progress request before it has reached this revision, so it must not be a later
     // one. Applying the changes of `applied` again changes nothing.
-    const start_revision = this.applied!;
-    send({ request_union: { $case: 'create_request', value: { ...this.#bounds, start_revision } } });
+    watchFrom(this.applied!);
     const timer = setInterval(
       () => send({ request_union: { $case: 'progress_request', value: {} } }),
       PROGRESS_INTERVAL_MS,
@@ -84,6 +86,20 @@ export class Mirror {
     try {
       for await (const response of stream as AsyncIterable<WatchResponse>) {
         const { header, events, created, canceled, cancel_reason, compact_revision, watch_id } = response;
+        // Unlike a compaction, this has a reason: the events of `applied` are too large to be sent. They are
+        // not needed, and another copy would end at the same revision.
+        if (canceled && cancel_reason !== '' && compact_revision === this.applied! + 1n) {
+          for (;;) {
+            // Read before the revision, which must include all that was written before the signal.
+            const isLast = stop === null || stop.aborted;
+            if ((await this.#source.revision()) > this.applied!) break;
+            if (this.leases.takeLost()) return false;
+            if (isLast) return true;
+            await sleep(PROGRESS_INTERVAL_MS);
+          }
+          watchFrom(compact_revision);
+          continue;
+        }
         if (canceled) {
           if (compact_revision > 0n || cancel_reason === errCompacted().message) return false;
           throw new ConfigError(`${this.#source.endpoint.address}: watch canceled: ${cancel_reason}`);
