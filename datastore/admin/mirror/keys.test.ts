@@ -1,6 +1,8 @@
+import { status } from '@grpc/grpc-js';
 import { expect, test } from '@jest/globals';
 import { KeyValue } from '../../api/generated/mvccpb/kv.ts';
 import { keysOf, pairs, withPrefix } from './keys.ts';
+import { StoreError } from './store-client.ts';
 import type { StoreClient } from './store-client.ts';
 
 test.each([
@@ -49,4 +51,27 @@ test.each(['a', 'c'])('the source of an import cannot send the key %s if the pre
   const store = { endpoint: { address: 'x:1' }, range: async () => ({ kvs, more: false }) };
   const keys = keysOf(store as unknown as StoreClient, withPrefix('b'), 0n);
   await expect(keys.next()).rejects.toThrow(`x:1 has sent a key that was not asked for: "${key}"`);
+});
+
+/** A store with the keys 1 to 200, on a link on which pages of more than `keysInTime` keys time out. */
+function slowStore(keysInTime: number): StoreClient {
+  const endpoint = { address: 'x:1', tls: false };
+  const all = Array.from({ length: 200 }, (_, i) => KeyValue.fromPartial({ key: Buffer.from([i + 1]) }));
+  const range = async ({ key, limit }: { key: Buffer; limit: bigint }) => {
+    if (limit > keysInTime)
+      throw new StoreError(endpoint, { code: status.DEADLINE_EXCEEDED, message: 'late' });
+    const rest = all.filter((kv) => kv.key.compare(key) >= 0);
+    return { kvs: rest.slice(0, Number(limit)), more: rest.length > limit };
+  };
+  return { endpoint, range } as unknown as StoreClient;
+}
+
+test('a page that takes too long is requested again with fewer keys', async () => {
+  const found: number[] = [];
+  for await (const { key } of keysOf(slowStore(5), withPrefix(''), 0n)) found.push(key[0]!);
+  expect(found).toEqual(Array.from({ length: 200 }, (_, i) => i + 1));
+});
+
+test('a single key that takes too long is an error', async () => {
+  await expect(keysOf(slowStore(0), withPrefix(''), 0n).next()).rejects.toThrow('x:1: late');
 });

@@ -2,6 +2,7 @@
 import type { KeyValue } from '../../api/generated/mvccpb/kv.ts';
 import { ConfigError } from '../../config/errors.ts';
 import { COMPACT_KEY } from '../../store/compact-key.ts';
+import { StoreError } from './store-client.ts';
 import type { StoreClient } from './store-client.ts';
 
 /** A half-open range of keys, as in requests. */
@@ -14,6 +15,12 @@ export interface KeyBounds {
 const PAGE_BYTES = 2 * 1_048_576;
 /** Large values may follow small ones: Helm's releases have up to 1 MiB. */
 const PAGE_KEYS_MAX = 500;
+/**
+ * A request cannot limit the size of a page, so one that takes longer than this is requested again with fewer
+ * keys. Waiting much longer would let Kubernetes compact the revision.
+ */
+const PAGE_TIMEOUT_MS = 60_000;
+const PAGE_SHRINK_FACTOR = 16;
 const AFTER = Buffer.from([0]);
 
 /** The operator tests replication with these keys (operator/reconcile/replication-probe.ts). */
@@ -59,7 +66,16 @@ export async function* keysOf(
   let { key } = bounds;
   let limit = 100;
   for (;;) {
-    const { kvs, more } = await store.range({ ...bounds, key, revision, limit: BigInt(limit) });
+    const request = { ...bounds, key, revision, limit: BigInt(limit) };
+    let page;
+    try {
+      page = await store.range(request, limit > 1 ? PAGE_TIMEOUT_MS : undefined);
+    } catch (error) {
+      if (limit === 1 || !(error instanceof StoreError) || !error.timedOut) throw error;
+      limit = Math.ceil(limit / PAGE_SHRINK_FACTOR);
+      continue;
+    }
+    const { kvs, more } = page;
     let bytes = 1;
     for (const kv of kvs) {
       checkBounds(store, { ...bounds, key }, kv.key);

@@ -1,4 +1,5 @@
 /** A connection to an etcd or an EdgeStore whose keys are copied, or to which they are copied. */
+import { status } from '@grpc/grpc-js';
 import type { CallOptions, Client, ClientDuplexStream } from '@grpc/grpc-js';
 import {
   DeleteRangeRequest,
@@ -24,19 +25,21 @@ import { openClient } from '../client.ts';
 import type { ClientCredentials, Endpoint } from '../client.ts';
 
 const TIMEOUT_MS = 30_000;
-/** A page of large values takes long on a slow link. If the link fails, that is noticed earlier. */
+/** A large value takes long on a slow link. If the link fails, that is noticed earlier. */
 const RANGE_TIMEOUT_MS = 600_000;
 
 /** A request has failed. It is a `ConfigError`, so that the command ends with its message only. */
 export class StoreError extends ConfigError {
   /** The error of the server, without the address. */
   readonly reason: string;
+  readonly timedOut: boolean;
 
   constructor(endpoint: Endpoint, error: unknown) {
-    const { details, message } = error as { details?: string; message: string };
+    const { code, details, message } = error as { code?: status; details?: string; message: string };
     const reason = details || message;
     super(`${endpoint.address}: ${reason}`);
     this.reason = reason;
+    this.timedOut = code === status.DEADLINE_EXCEEDED;
   }
 }
 
@@ -58,9 +61,9 @@ export class StoreClient {
     });
   }
 
-  range(request: Partial<RangeRequest>): Promise<RangeResponse> {
+  range(request: Partial<RangeRequest>, timeoutMs = RANGE_TIMEOUT_MS): Promise<RangeResponse> {
     const message = RangeRequest.fromPartial(request);
-    return this.call('KV/Range', RangeRequest, RangeResponse, message, RANGE_TIMEOUT_MS);
+    return this.call('KV/Range', RangeRequest, RangeResponse, message, timeoutMs);
   }
 
   async put(key: Buffer, value: Buffer, lease: bigint): Promise<void> {
