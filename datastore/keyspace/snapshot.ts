@@ -173,7 +173,7 @@ export class KeyspaceLoader {
     const base = this.#version(input, key);
     entry.push(base);
     state.bytes += base.bytes;
-    state.leases.move(entry, 0n, base.lease);
+    state.leases.move(entry, null, base.lease);
   }
 
   #change(input: decoding.Decoder): void {
@@ -187,11 +187,11 @@ export class KeyspaceLoader {
       return;
     }
     const entry = state.entryOf(key);
-    const lease = entry.live?.lease ?? 0n;
+    const before = entry.live;
     entry.push(version);
     state.bytes += version.bytes;
     state.history.append(version);
-    state.leases.move(entry, lease, version.lease);
+    state.leases.move(entry, before, version.lease);
   }
 
   #system(input: decoding.Decoder): void {

@@ -67,12 +67,12 @@ export class KeyspaceState {
     revision: number,
     versionBase: number,
   ): boolean {
-    const leaseBefore = entry.live?.lease ?? 0n;
+    const before = entry.live;
     const version = entry.apply(record, write, revision, versionBase);
     if (version === null) return false;
     this.bytes += version.bytes;
     this.history.append(version);
-    if (leaseBefore !== write.lease) this.leases.move(entry, leaseBefore, write.lease);
+    this.leases.move(entry, before, write.lease);
     return true;
   }
 
@@ -95,7 +95,7 @@ export class KeyspaceState {
     const version = entry.replaceLatest(record, write);
     this.bytes += (version?.bytes ?? 0) - latest.bytes;
     this.history.replaceLast(latest, version);
-    this.leases.move(entry, latest.lease, entry.live?.lease ?? 0n);
+    this.leases.move(entry, latest, entry.live?.lease ?? 0n);
   }
 
   /** For the loader of snapshots: everything in a snapshot was durable. */

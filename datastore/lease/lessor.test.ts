@@ -274,6 +274,27 @@ describe('several replicas', () => {
     for (const replica of cluster.replicas) expect(replica.keys()).toEqual([]);
   });
 
+  test('the keys of a large lease are written again in steps', async () => {
+    const cluster = new FakeCluster(2);
+    const [old, renewer] = [cluster.at(0), cluster.at(1)];
+    await old.lessor.grant(1n, 10);
+    const keys = Array.from({ length: 5_000 }, (_, i) => `k${i}`);
+    for (const key of keys) old.put(key, 1n);
+    cluster.exchange();
+    await cluster.time.run(9_500);
+    await renewer.lessor.keepAlive(1n);
+    await cluster.time.run(1_000);
+    const readsByStep: number[] = [];
+    const get = renewer.get.bind(renewer);
+    renewer.get = (key) => {
+      readsByStep[renewer.exclusiveSteps] = (readsByStep[renewer.exclusiveSteps] ?? 0) + 1;
+      return get(key);
+    };
+    await cluster.run(2_000);
+    expect(Math.max(...readsByStep.flat())).toBeLessThanOrEqual(1_024);
+    expect(old.keys()).toEqual(keys.sort());
+  });
+
   test('a keeper that was only disconnected writes its renewed leases again', async () => {
     const cluster = new FakeCluster(2);
     await cluster.at(0).lessor.grant(1n, 5);

@@ -37,6 +37,11 @@ export interface LeasePorts {
   saveCheckpoint(body: Uint8Array): Promise<void>;
   /** The keys of a lease in the applied state. */
   keysOfLease(id: bigint): Iterable<Key>;
+  /**
+   * Records which of the keys that a lease has now are deleted or lose it.
+   * @returns a function that ends the recording, and returns their last versions with the lease
+   */
+  recordLeaving(id: bigint): () => KeyValue[];
   /** The ids of all leases that have keys in the applied state, whether the leases exist or not. */
   leasesWithKeys(): Iterable<bigint>;
   /** A key in the applied state. */

@@ -46,6 +46,7 @@ class LeaseMember {
         checkQuota: () => {},
         saveCheckpoint: (body) => replica.note('lease', body),
         keysOfLease: (id) => keyspace.leases.keysOf(id),
+        recordLeaving: (id) => keyspace.leases.recordLeaving(id),
         leasesWithKeys: () => keyspace.leases.leases(),
         get: (key) => keyspace.get(key, keyspace.appliedRevision),
         systemEntries: () => keyspace.system.entries(),

@@ -1,12 +1,17 @@
+import { limits } from '../base/limits.ts';
+import { sortInSteps } from '../base/sort.ts';
 import type { Clock } from '../host/host.ts';
 import type { KeyValue } from '../keyspace/types.ts';
-import type { Key, Write } from '../replica/types.ts';
+import type { Write } from '../replica/types.ts';
 import { Space } from '../replica/types.ts';
 import type { Lease } from './lease-table.ts';
 import type { LeasePorts } from './ports.ts';
 import { putRecord } from './record.ts';
 
-type RescuePorts = Pick<LeasePorts, 'commit' | 'changeInProgress' | 'keysOfLease' | 'get' | 'slot'>;
+type RescuePorts = Pick<
+  LeasePorts,
+  'commit' | 'changeInProgress' | 'runExclusively' | 'recordLeaving' | 'get' | 'slot'
+>;
 
 /**
  * Undoes the expiry of a lease that was renewed at this replica at the same time: the renewal wins.
@@ -24,7 +29,8 @@ export class Rescue {
   readonly #clock: Clock;
   /** Called if the lease could not be written again. */
   readonly #failed: (lease: Lease) => void;
-  readonly #rescued = new Map<bigint, readonly KeyValue[]>();
+  /** For each expiry of a lease, the function that returns the keys which have left the lease since. */
+  readonly #rescued = new Map<bigint, readonly (() => KeyValue[])[]>();
   count = 0;
 
   constructor(ports: RescuePorts, clock: Clock, failed: (lease: Lease) => void) {
@@ -42,17 +48,16 @@ export class Rescue {
 
   /** For a lease that is revoked in the meantime. */
   cancel(id: bigint): void {
+    for (const end of this.#rescued.get(id) ?? []) end();
     this.#rescued.delete(id);
   }
 
   /** Called for the marker of an expiry, when the lease's keys are not deleted yet. */
   begin(lease: Lease): void {
-    const kvs = this.#rescued.get(lease.id) ?? [];
-    const keys = [...this.#ports.keysOfLease(lease.id)].sort();
-    const more = keys.map((key) => this.#ports.get(key)).filter((kv) => kv !== null);
-    this.#rescued.set(lease.id, [...kvs, ...more]);
+    const earlier = this.#rescued.get(lease.id) ?? [];
+    this.#rescued.set(lease.id, [...earlier, this.#ports.recordLeaving(lease.id)]);
     // The record of the expiry is still being applied: write after it.
-    if (kvs.length === 0) this.#clock.soon(() => this.#finish(lease));
+    if (earlier.length === 0) this.#clock.soon(() => this.#finish(lease));
   }
 
   #finish(lease: Lease): void {
@@ -65,18 +70,33 @@ export class Rescue {
       );
       return;
     }
-    const kvs = this.#rescued.get(lease.id);
-    if (kvs === undefined) return;
-    const writes = new Map<Key, Write>();
-    // Keep keys that were put in the meantime.
-    for (const kv of kvs)
-      if (this.#ports.get(kv.key) === null)
-        writes.set(kv.key, { space: Space.client, key: kv.key, value: kv.value, lease: lease.id });
+    const recordings = this.#rescued.get(lease.id);
+    if (recordings === undefined) return;
+    const kvs = ([] as KeyValue[]).concat(...recordings.map((end) => end()));
+    const writes: Write[] = [];
+    const steps = this.#collectWrites(kvs, writes);
+    if (steps.next().done === true) this.#commit(lease, writes);
+    else this.#ports.runExclusively(steps, () => this.#commit(lease, writes));
+  }
+
+  /** Adds the last version of each key to `writes`, in the order of the keys. */
+  *#collectWrites(kvs: KeyValue[], writes: Write[]): Generator<undefined, void> {
+    const byKey = (a: KeyValue, b: KeyValue): number => (a.key < b.key ? -1 : a.key > b.key ? 1 : 0);
+    const sorted = kvs.length < limits.step_keys ? kvs.sort(byKey) : yield* sortInSteps(kvs, byKey);
+    for (const [i, kv] of sorted.entries()) {
+      // Keep keys that were put in the meantime.
+      if (sorted[i + 1]?.key !== kv.key && this.#ports.get(kv.key) === null)
+        writes.push({ space: Space.client, key: kv.key, value: kv.value, lease: kv.lease });
+      if ((i + 1) % limits.step_keys === 0) yield;
+    }
+  }
+
+  #commit(lease: Lease, writes: readonly Write[]): void {
     try {
       this.count++;
       const { durable } = this.#ports.commit([
         putRecord(lease.id, { keeper: this.#ports.slot(), epoch: lease.epoch + 1, ttl: lease.ttl }),
-        ...writes.values(),
+        ...writes,
       ]);
       durable.catch(() => {});
       this.#rescued.delete(lease.id);

@@ -104,6 +104,13 @@ export class FakeLeaseReplica implements LeasePorts {
     for (const [key, { write }] of this.#current[Space.client])
       if (write.value !== null && write.lease === id) yield key;
   }
+  recordLeaving(id: bigint): () => KeyValue[] {
+    const keys = this.#current[Space.client];
+    const hasLease = ({ write }: LatestWrite): boolean => write.value !== null && write.lease === id;
+    const before = [...keys.values()].filter(hasLease);
+    return () =>
+      before.filter(({ write }) => !hasLease(keys.get(write.key)!)).map((w) => asKv(w.write, w.revision));
+  }
   leasesWithKeys(): Iterable<bigint> {
     return new Set(
       [...this.#current[Space.client].values()]

@@ -33,6 +33,7 @@ export function leasePorts({
     checkQuota: (bytes) => quota.check(bytes),
     saveCheckpoint: (body) => notes.put('lease', body),
     keysOfLease: (id) => keyspace.leases.keysOf(id),
+    recordLeaving: (id) => keyspace.leases.recordLeaving(id),
     leasesWithKeys: () => keyspace.leases.leases(),
     get: (key) => keyspace.get(key, keyspace.appliedRevision),
     systemEntries: () => keyspace.system.entries(),
