@@ -8,7 +8,12 @@ import { MessageText, responseText } from './json-response.ts';
 
 /** A larger message is converted in slices. */
 const bytesAtOnce = 131_072;
-/** A line up to this length is written as one chunk, because some clients parse each chunk by itself. */
+/**
+ * A message up to this size is written as one chunk, because some clients parse each chunk by itself. The
+ * largest value and its previous one fit.
+ */
+const bytesInOneChunk = 4 * 1_048_576;
+/** A larger one is written in chunks of about this length. */
 const chunkLength = 4 * 1_048_576;
 
 export interface JsonLinesOptions {
@@ -92,7 +97,7 @@ export class JsonLines {
     let text = '{"result":';
     for (const piece of message.pieces(frame, framePrefixBytes, frame.length)) {
       text += piece;
-      if (text.length >= chunkLength) {
+      if (text.length >= chunkLength && frame.length > bytesInOneChunk) {
         this.#write(text);
         text = '';
       }

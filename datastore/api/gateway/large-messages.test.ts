@@ -118,3 +118,10 @@ test('what follows a large message waits for it, and one large value is still on
   expect(read()).toMatchObject([1, 2, { code: errStopped().code }]);
   expect([response.chunks.length, response.ended]).toEqual([3, true]);
 });
+
+test('a message as large as two of the largest values, as with prev_kv, is one chunk', () => {
+  const { response, write, read } = watchAll();
+  write(puts(2, limits.request_bytes));
+  expect(read()).toEqual([2]);
+  expect(response.chunks.length).toBe(1);
+});
