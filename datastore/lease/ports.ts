@@ -24,8 +24,8 @@ export interface LeasePorts {
    */
   changeInProgress?(): Promise<void> | null;
   /**
-   * Runs `steps` in time slices. Nothing changes the state before they are done and `completed` has been
-   * called. Neither may throw.
+   * Runs `steps`, which only read, in time slices. No key changes before they are done and `completed` has
+   * been called. Neither may throw.
    */
   runExclusively(steps: Iterator<undefined, void>, completed: () => void): void;
   /** @throws EtcdError (errNoSpace) if clients may not add this much data now */

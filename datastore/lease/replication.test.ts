@@ -42,7 +42,7 @@ class LeaseMember {
       {
         slot: () => slot,
         commit: (writes) => replica.commit(writes),
-        runExclusively: (steps, completed) => void replica.change.run(steps, completed),
+        runExclusively: (steps, completed) => replica.change.prepare(steps, completed),
         checkQuota: () => {},
         saveCheckpoint: (body) => replica.note('lease', body),
         keysOfLease: (id) => keyspace.leases.keysOf(id),

@@ -119,7 +119,7 @@ export class Replica {
     const cycle = new CommitCycle({
       ...{ state, durable, queue, collector, adoption },
       outbox: this.outbox,
-      mayCollect: () => !this.#reportsIgnored && !this.#batches.applying,
+      mayCollect: () => !this.#reportsIgnored && !this.change.isPartlyApplied,
       requestCommit,
     });
     this.#groupCommit = new GroupCommit(
@@ -388,7 +388,7 @@ export class Replica {
   /** Keeps garbage collection and log adoption going while no client writes. */
   #onTick(): void {
     this.#tick = this.#clock.after(TICK_MS, () => this.#onTick());
-    if (!this.initialised || this.#reportsIgnored || this.#batches.applying) return;
+    if (!this.initialised || this.#reportsIgnored || this.change.isPartlyApplied) return;
     const { ownLog } = this.#state;
     this.#retirer.run();
     ownLog.garbage.tick();

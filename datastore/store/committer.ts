@@ -37,7 +37,7 @@ export function committer(
     },
     prepare: (writes) => replica.writer.prepare(writes),
     syncInProgress: () => replica.sync.pendingBatch(),
-    runExclusively: (steps, completed) => void replica.change.run(steps, completed),
+    runExclusively: (steps, completed) => replica.change.prepare(steps, completed),
     flushed: () => replica.flushed(),
     compact: (revision) => replica.compact(revision),
     advanceAbove(revision) {

@@ -29,7 +29,7 @@ export function leasePorts({
       return replica.commit(writes);
     },
     changeInProgress: () => replica.sync.pendingBatch(),
-    runExclusively: (steps, completed) => void replica.change.run(steps, completed),
+    runExclusively: (steps, completed) => replica.change.prepare(steps, completed),
     checkQuota: (bytes) => quota.check(bytes),
     saveCheckpoint: (body) => notes.put('lease', body),
     keysOfLease: (id) => keyspace.leases.keysOf(id),

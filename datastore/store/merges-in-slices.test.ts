@@ -34,12 +34,17 @@ async function twoStores(onConflict: ConflictListener = () => {}) {
   const simulated = new SimClock();
   const random = new SimRandom(1);
   /** Each comparison or merge takes a whole slice. */
-  const work = { ms: 0, inTurn: 0, inTurnMax: 0 };
+  const work = { ms: 0, inTurn: 0, inTurnMax: 0, turnMs: 0 };
   const clock = {
     wallMs: () => simulated.wallMs(),
     monotonicMs: () => simulated.monotonicMs() + work.ms,
     after: (delayMs: number, fn: () => void) => simulated.after(delayMs, fn),
-    soon: (fn: () => void) => simulated.soon(() => ((work.inTurn = 0), fn())),
+    soon(fn: () => void) {
+      const turn = () => ((work.inTurn = 0), fn());
+      // Timers fire between the turns only if these take simulated time.
+      if (work.turnMs > 0) simulated.after(work.turnMs, turn);
+      else simulated.soon(turn);
+    },
   };
   const stores: Store[] = [];
   for (const self of members) {
@@ -88,7 +93,21 @@ async function twoStores(onConflict: ConflictListener = () => {}) {
       }
     });
   };
-  return { a: stores[0]!, b: stores[1]!, wait, pull, slowDown, slowDownSteps, work };
+  /** Three clients update a large object without a pause. @returns what `look` sees while they still do */
+  const duringUpdates = async <T>(store: Store, ms: number, look: () => T): Promise<T> => {
+    slowDownSteps(store, 'metadataForWriteInSteps');
+    work.turnMs = 50;
+    let isOver = false;
+    const clients = [1, 2, 3].map(async (client) => {
+      while (!isOver) await store.kv.put(put({ text, client }));
+    });
+    await simulated.run(ms);
+    const seen = look();
+    isOver = true;
+    await wait(Promise.all(clients));
+    return seen;
+  };
+  return { a: stores[0]!, b: stores[1]!, wait, pull, slowDown, slowDownSteps, duringUpdates, work };
 }
 
 test.each(['author', 'peer'])(
@@ -245,4 +264,12 @@ test('the conflicts of one record are listed in steps, each once', async () => {
   expect(listed).toHaveLength(2_000);
   expect(new Set(listed).size).toBe(listed.length);
   expect(work.inTurnMax).toBeLessThanOrEqual(limits.step_fields);
+});
+
+test('garbage is collected while one large object after another is compared', async () => {
+  const { a, wait, duringUpdates } = await twoStores();
+  await wait(a.kv.put(put({ text })));
+  const { segments } = a.replica.logs.docs.get(a.replica.log)!;
+  const stored = await duringUpdates(a, 30_000, () => [...segments.values()].flatMap((s) => s.records));
+  expect(stored.length).toBeLessThan(a.keyspace.get(`${prefix}0`)!.version / 2);
 });

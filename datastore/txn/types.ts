@@ -134,7 +134,7 @@ export interface Committer {
    */
   syncInProgress?(): Promise<void> | null;
   /**
-   * Runs `steps`, which must not throw, in time slices. Nothing changes the state before they are done and
+   * Runs `steps`, which only read and must not throw, in time slices. No key changes before they are done and
    * `completed` has been called. Other writes wait as for a sync batch.
    */
   runExclusively(steps: Iterator<undefined, void>, completed: () => void): void;

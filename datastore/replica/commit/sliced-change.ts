@@ -11,6 +11,7 @@ interface ChangeInProgress {
   readonly steps: Iterator<void, void>;
   readonly completed: () => void;
   readonly done: PromiseWithResolvers<void>;
+  readonly onlyReads: boolean;
 }
 
 export class SlicedChange {
@@ -29,14 +30,28 @@ export class SlicedChange {
     return this.#current?.done.promise ?? null;
   }
 
+  /** Whether the logs or the keyspace may hold a part of a change. Then no garbage may be collected. */
+  get isPartlyApplied(): boolean {
+    return this.#current !== null && !this.#current.onlyReads;
+  }
+
+  /** Begins a change; the first step is done when this returns. Resolves when the change is complete. */
+  run(steps: Iterator<void, void>): Promise<void> {
+    return this.#begin({ steps, completed: () => {}, done: Promise.withResolvers(), onlyReads: false });
+  }
+
   /**
-   * Begins a change; the first step is done when this returns. Resolves when the change is complete.
-   * @param completed called in the turn in which the change is complete, before anybody else can change
-   *   anything. It may begin another change
+   * Like `run`, for steps that only read what a write depends on. Garbage is collected meanwhile, which
+   * changes no key: such steps may follow each other for as long as clients write.
+   * @param completed called in the turn of the last step, before anybody else can change anything. It may
+   *   begin another change
    */
-  run(steps: Iterator<void, void>, completed: () => void = () => {}): Promise<void> {
+  prepare(steps: Iterator<void, void>, completed: () => void): void {
+    void this.#begin({ steps, completed, done: Promise.withResolvers(), onlyReads: true });
+  }
+
+  #begin(change: ChangeInProgress): Promise<void> {
     assert(this.#current === null, 'there is one change at a time');
-    const change: ChangeInProgress = { steps, completed, done: Promise.withResolvers() };
     change.done.promise.catch(() => {}); // a rejection need not be handled
     this.#current = change;
     const runSlice = (): void => {
