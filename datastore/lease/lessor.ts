@@ -15,6 +15,7 @@ import { limits } from '../base/limits.ts';
 import type { Key, Write } from '../replica/types.ts';
 import { LeaseTable } from './lease-table.ts';
 import type { Lease } from './lease-table.ts';
+import { clockBetweenChanges } from './between-changes.ts';
 import { decodeCheckpoint } from './checkpoint.ts';
 import { Checkpoints } from './checkpoints.ts';
 import { Expiry } from './expiry.ts';
@@ -73,8 +74,9 @@ export class Lessor implements Leases {
     this.#log = log;
     this.#clock = new LeaseClock(host.clock);
     const slot = () => ports.slot();
+    const clock = clockBetweenChanges(host.clock, () => ports.changeInProgress?.() ?? null);
     this.#expiry = new Expiry({
-      clock: host.clock,
+      clock,
       leaseClock: this.#clock,
       leases: this.#leases,
       slot,
@@ -82,7 +84,7 @@ export class Lessor implements Leases {
       expire: (lease, takenOver) => this.#expire(lease, takenOver),
     });
     this.#orphanedKeys = new OrphanedKeys({
-      clock: host.clock,
+      clock,
       slot,
       exists: (id) => this.#leases.has(id),
       keysOfLease: (id) => ports.keysOfLease(id),
@@ -236,12 +238,7 @@ export class Lessor implements Leases {
     const lease = this.#leases.get(id);
     if (lease === undefined) return { id, ttl: -1, grantedTTL: 0, keys: [] };
     const remaining = Math.max(0, Math.floor(this.#expiry.remainingMs(lease) / 1000));
-    return {
-      id,
-      ttl: remaining,
-      grantedTTL: lease.ttl,
-      keys: keys ? runAtOnce(this.keysInSteps(id)) : [],
-    };
+    return { id, ttl: remaining, grantedTTL: lease.ttl, keys: keys ? runAtOnce(this.keysInSteps(id)) : [] };
   }
 
   *keysInSteps(id: bigint): Generator<undefined, Key[]> {

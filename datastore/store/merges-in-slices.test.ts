@@ -273,3 +273,18 @@ test('garbage is collected while one large object after another is compared', as
   const stored = await duringUpdates(a, 30_000, () => [...segments.values()].flatMap((s) => s.records));
   expect(stored.length).toBeLessThan(a.keyspace.get(`${prefix}0`)!.version / 2);
 });
+
+test('a lease expires while one large object after another is compared', async () => {
+  const { a, wait, duringUpdates } = await twoStores();
+  await wait(a.kv.put(put({ text })));
+  const { id } = await wait(a.leases.grant(0n, 2));
+  await wait(a.kv.put({ ...put({}), key: 'lock', lease: id }));
+  expect(await duringUpdates(a, 5_000, () => a.keyspace.get('lock') !== null)).toBe(false);
+});
+
+test('a key without its lease is deleted while one large object after another is compared', async () => {
+  const { a, wait, duringUpdates } = await twoStores();
+  await wait(a.kv.put(put({ text })));
+  await wait(a.replica.commit([{ ...updates('orphan', 1, {})[0]!, lease: 7n }]).durable);
+  expect(await duringUpdates(a, 13_000, () => a.keyspace.get('orphan0') !== null)).toBe(false);
+});
