@@ -288,3 +288,19 @@ test('a key without its lease is deleted while one large object after another is
   await wait(a.replica.commit([{ ...updates('orphan', 1, {})[0]!, lease: 7n }]).durable);
   expect(await duringUpdates(a, 13_000, () => a.keyspace.get('orphan0') !== null)).toBe(false);
 });
+
+test('a merge record is written while one large object after another is compared', async () => {
+  const { a, b, wait, pull, duringUpdates } = await twoStores();
+  const logs = [a, b].map(({ self, replica }) => ({ slot: self.slot, log: replica.log }));
+  for (const { replica } of [a, b]) replica.setMembers(logs);
+  await wait(b.replica.commit(updates('/registry/bars/', 1, { b: 1 })).durable);
+  await wait(a.kv.put(put({ text })));
+  await wait(a.kv.put(put({ text, x: 1 })));
+  await wait(a.replica.commit(updates('/registry/bars/', 1, { a: 1 })).durable);
+  await pull(a, b);
+  await pull(b, a);
+  await pull(a, b);
+  const { heads } = a.keyspace.siblings!.get('/registry/bars/0')!;
+  expect(heads.map(({ record }) => a.replica.isKnownToAll(record))).toEqual([true, true]);
+  expect(await duringUpdates(a, 3_000, () => a.keyspace.siblings!.size)).toBe(0);
+});

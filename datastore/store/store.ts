@@ -6,6 +6,7 @@ import type { Host } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
 import type { DiskShortage, Journal } from '../journal/types.ts';
 import type { Keyspace } from '../keyspace/keyspace.ts';
+import { clockBetweenChanges } from '../lease/between-changes.ts';
 import { Lessor } from '../lease/lessor.ts';
 import { ForcedRemovals } from '../membership/forced-removals.ts';
 import { Membership } from '../membership/membership.ts';
@@ -348,10 +349,11 @@ export class Store implements Service {
 
   #createMergeRecords(): MergeRecords {
     const { replica, keyspace, membership } = this;
-    return new MergeRecords(this.#host.clock, {
+    const clock = clockBetweenChanges(this.#host.clock, () => replica.sync.pendingBatch());
+    return new MergeRecords(clock, {
       siblings: keyspace.siblings,
       commit: (write) => void replica.commit([write]).durable.catch(() => {}),
-      ready: () => replica.writable && !replica.writesSuspended && replica.sync.pendingBatch() === null,
+      ready: () => replica.writable && !replica.writesSuspended,
       stable: (stamp) => replica.isKnownToAll(stamp),
       self: () => replica.log,
       members: () =>
@@ -376,10 +378,7 @@ export class Store implements Service {
         compactTo: (revision) => this.#compactTo(revision),
       },
       this.#options.autoCompaction,
-      {
-        load: () => this.notes.get('compaction'),
-        save: (body) => this.notes.put('compaction', body),
-      },
+      { load: () => this.notes.get('compaction'), save: (body) => this.notes.put('compaction', body) },
       (error) => this.#log.warn('compaction failed', { error }),
     );
   }
