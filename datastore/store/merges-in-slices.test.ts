@@ -304,3 +304,26 @@ test('a merge record is written while one large object after another is compared
   expect(heads.map(({ record }) => a.replica.isKnownToAll(record))).toEqual([true, true]);
   expect(await duringUpdates(a, 3_000, () => a.keyspace.siblings!.size)).toBe(0);
 });
+
+test.each(['slices', 'finishNow'])('writes cannot overtake a comparison that ends by %s', async (end) => {
+  const { a, wait, slowDownSteps } = await twoStores();
+  const { id } = await wait(a.leases.grant(0n, 100));
+  await wait(a.kv.put(put({ text })));
+  slowDownSteps(a, 'metadataForWriteInSteps');
+  const range = { start: `${prefix}0` };
+  const swap = (x: number) =>
+    a.kv.txn({
+      compare: [
+        { range, target: 'value', result: 'equal', number: 0, lease: 0n, value: put({ text }).value },
+      ],
+      success: [{ type: 'put', request: { ...put({ text, x }), lease: id } }],
+      failure: [],
+    });
+  const requests = Promise.all([swap(1), swap(2), a.leases.revoke(id)]);
+  expect(a.replica.change.pending).not.toBeNull();
+  if (end === 'finishNow') a.replica.revisionAdvancer.raiseFloor();
+  const [first, second] = await wait(requests);
+  expect([first.succeeded, second.succeeded]).toEqual([true, false]);
+  expect(a.keyspace.get(range.start, first.revision)).toMatchObject({ modRevision: first.revision });
+  expect(a.keyspace.get(range.start)).toBeNull();
+});
