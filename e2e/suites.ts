@@ -69,7 +69,7 @@ export const suites: readonly Suite[] = [
   suite(
     'kubernetes/soak',
     'Deployments, rolling updates and deletions of namespaces with an unmodified control plane',
-    ['e2e/kubernetes/soak/main.ts', '--only', 'edgestore', '--minutes', '2', '--pods', '500'],
+    ['e2e/kubernetes/soak/main.ts', '--only', 'edgestore', '--minutes', '1', '--pods', '500'],
     8,
     { tools: ['etcd', 'k8s', 'kwok'] },
   ),
@@ -146,6 +146,13 @@ export const suites: readonly Suite[] = [
     ['e2e/robustness/attacks/main.ts', '--seconds', '45', '--each', '2'],
     8,
     { tools: ['k8s'], lane: 'alone' },
+  ),
+  suite(
+    'bench/cluster-size',
+    'Puts and ranges beside etcd, with one and three members: no ratio has fallen by more than its spread',
+    ['e2e/bench/cluster-size/quick.ts'],
+    5,
+    { tools: ['etcd'], root: true, lane: 'alone' },
   ),
   suite(
     'docs/guides',

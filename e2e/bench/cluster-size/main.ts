@@ -7,16 +7,16 @@
  *
  * Results are appended to runs.jsonl in the directory, and runs that are there already are not repeated. So
  * the command can be interrupted; after --minutes it starts no further run. It ends by writing the report.
+ * quick.ts runs a small part as a test.
  */
 import { mkdirSync, writeFileSync } from 'node:fs';
-import { cpus } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { ROOT } from '../../support/edgestore.ts';
 import { TempDir } from '../../support/temp.ts';
 import { releaseLauncher } from '../release-launcher.ts';
 import { report, SYSTEMS } from './report.ts';
-import { Results } from './results.ts';
+import { MACHINE, Results } from './results.ts';
 import type { ExperimentRun } from './results.ts';
 import { execute } from './runs.ts';
 
@@ -52,14 +52,13 @@ function* plan(): Iterable<ExperimentRun> {
 
 mkdirSync(values.dir, { recursive: true });
 const results = new Results(join(values.dir, 'runs.jsonl'));
-const machine = `${cpus().length} × ${cpus()[0]!.model}`;
 const endMs = performance.now() + Number(values.minutes) * 60_000;
 await using dir = TempDir.create('cluster-size-program');
 const edgestore = releaseLauncher(dir);
 for (const run of plan()) {
   if (results.find(run) !== undefined || performance.now() >= endMs) continue;
   console.log(JSON.stringify(run));
-  results.add({ run, outcome: await execute(run, edgestore), machine });
+  results.add({ run, outcome: await execute(run, edgestore), machine: MACHINE });
 }
 const finished = [...plan()].flatMap((run) => results.find(run) ?? []);
 for (const [name, content] of report(finished)) writeFileSync(join(values.dir, name), content);

@@ -1,7 +1,10 @@
 /** The raw data of the experiment: a file with one line of JSON for each run. */
 import { appendFileSync, existsSync, readFileSync } from 'node:fs';
+import { cpus } from 'node:os';
 import type { Measurement } from '../benchmark.ts';
 import type { System } from '../round.ts';
+
+export const MACHINE = `${cpus().length} × ${cpus()[0]!.model}`;
 
 interface RunOfCluster {
   readonly system: System;
