@@ -238,10 +238,8 @@ for (const [i, answer] of (answers ?? []).entries()) {
     ledger.problem(`n${i}: ${wrong}`);
   }
 }
-for (const [i, answer] of (answers ?? []).entries()) {
-  for (const watcher of watchers.slice(i * 3, i * 3 + 3))
-    await watcher.equals(Number(answer.header?.revision), answer.kvs, 60_000);
-}
+for (const [i, site] of answers === null ? [] : sites.entries())
+  for (const watcher of watchers.slice(i * 3, i * 3 + 3)) await watcher.equals(() => ranged(site), 60_000);
 clearInterval(looking);
 await look();
 watching = false;

@@ -52,12 +52,10 @@ export class Watcher {
     }
   }
 
-  /** Waits until all events up to `revision` have arrived, then compares the known revisions with `kvs`. */
-  async equals(
-    revision: number,
-    kvs: readonly { readonly key: Buffer; readonly mod_revision: bigint }[],
-    withinMs: number,
-  ): Promise<void> {
+  /** Lists the keys, waits until all events up to that revision have arrived, and compares the two. */
+  async equals(list: () => Promise<pb.RangeResponse>, withinMs: number): Promise<void> {
+    const { header, kvs } = await list();
+    const revision = Number(header?.revision);
     const deadline = Date.now() + withinMs;
     while (this.#progressed < revision && this.#next <= revision) {
       if (Date.now() > deadline)
@@ -69,6 +67,9 @@ export class Watcher {
       );
       await sleep(100);
     }
+    // Automatic compaction writes a key even without clients. The watcher may then be ahead of the list.
+    if ([...this.#state.values()].some((known) => known > revision) && Date.now() < deadline)
+      return this.equals(list, deadline - Date.now());
     const due = kvs.filter(
       (kv) => kv.key.toString() >= this.#key && (this.#end === '\0' || kv.key.toString() < this.#end),
     );
