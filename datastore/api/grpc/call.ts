@@ -7,6 +7,7 @@ import type { GrpcFrame, GrpcResponse } from '../codec/grpc-frame.ts';
 import { type Headers, encodeHeaders } from '../http2/hpack.ts';
 import type { Http2Stream, StreamHandler } from '../http2/stream.ts';
 import type { ClientMemory } from '../memory-budget.ts';
+import { copyOf } from '../open-calls.ts';
 import type { ConnectionQueue } from '../turn-budget.ts';
 import { CompressedMessage, Deframer, type RequestMessage } from './deframer.ts';
 import { sendLarge } from './large-response.ts';
@@ -142,7 +143,7 @@ export class GrpcCall implements StreamCall, StreamHandler {
     try {
       // What may wait for long is copied: a view of a few bytes would keep the socket's whole chunk.
       const waits = this.#postponed !== null || this.#unread;
-      const messages = this.#deframer.push(waits ? Buffer.from(new Uint8Array(chunk).buffer) : chunk);
+      const messages = this.#deframer.push(waits ? copyOf(chunk) : chunk);
       for (let i = 0; i < messages.length; i++) {
         const message = messages[i]!;
         if (i === 0 && !waits) this.#message(message);
