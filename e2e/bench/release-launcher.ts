@@ -6,10 +6,10 @@ import { ROOT } from '../support/edgestore.ts';
 import type { Launcher } from '../support/member.ts';
 import type { TempDir } from '../support/temp.ts';
 
-/** EdgeStore as in a release. */
-export function releaseLauncher(dir: TempDir): Launcher {
+/** EdgeStore as in a release, built from the checkout in `root`. */
+export function releaseLauncher(dir: TempDir, root = ROOT): Launcher {
   const app = dir.join('app');
-  writeProgram(ROOT, app);
+  writeProgram(root, app);
   const node = dir.join('node');
   cpSync(process.execPath, node);
   return { kind: 'edgestore', command: node, args: [...flagsOf('edgestore'), join(app, 'edgestore.js')] };

@@ -1,84 +1,76 @@
 /**
  * A small part of the experiment, as a test: it fails if a ratio to etcd has fallen by more than its spread.
  *
- *   node e2e/bench/cluster-size/quick.ts [--record RUNS]
+ *   node e2e/bench/cluster-size/quick.ts [--baseline COMMIT]
  *
- * Ratios depend on the machine. --record measures them for this one, and adds them to
- * docs/benchmarks/quick.json. On a machine that is not in that file, the ratios are printed but not compared.
+ * Ratios depend on the machine, even among machines with the same processor. So they are not compared with
+ * recorded ones, but with those of an earlier commit, which takes turns with this checkout.
  */
-import { readFileSync, writeFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import { writeResults } from '../../results.ts';
 import type { Result } from '../../results.ts';
-import { ROOT } from '../../support/edgestore.ts';
+import { checkOutProgram } from '../../support/checkout.ts';
 import { TempDir } from '../../support/temp.ts';
 import { releaseLauncher } from '../release-launcher.ts';
 import type { System } from '../round.ts';
-import { lowestAllowed, ratiosOf } from './ratios.ts';
-import { MACHINE } from './results.ts';
+import { hasFallen, ratiosOf } from './ratios.ts';
 import type { Outcomes } from './results.ts';
 import { execute } from './runs.ts';
 
-const { values } = parseArgs({ options: { record: { type: 'string' } } });
-const FILE = `${ROOT}/docs/benchmarks/quick.json`;
+/** Change it after a commit that makes EdgeStore faster. */
+const BASELINE = 'f2a7cb1a1a717cdb79ee95eeaab1e2ee9d820040';
 const CLUSTERS = [
   { name: 'one member', members: 1, delayMs: 0 },
   { name: 'three members 5 ms apart', members: 3, delayMs: 5 },
 ];
 const OPERATIONS = 10_000;
 /** Another program can slow down one run. EdgeStore itself has become slower only if all of these are. */
-const ATTEMPTS = 4;
+const ATTEMPTS = 6;
 
-/** The ratios of all runs, by their names. */
-type Ratios = Record<string, number[]>;
-const byMachine = JSON.parse(readFileSync(FILE, 'utf8')) as Record<string, Ratios | undefined>;
-await using dir = TempDir.create('cluster-size-program');
-const edgestore = releaseLauncher(dir);
+const { values } = parseArgs({ options: { baseline: { type: 'string', default: BASELINE } } });
+await using presentDir = TempDir.create('cluster-size-program');
+await using baselineDir = TempDir.create('cluster-size-baseline');
+await checkOutProgram(values.baseline, baselineDir.join('source'));
+const launchers = {
+  baseline: releaseLauncher(baselineDir, baselineDir.join('source')),
+  present: releaseLauncher(presentDir),
+};
+type Version = keyof typeof launchers;
+/** The ratios to etcd of all attempts, for one figure. */
+type Ratios = Record<Version, number[]>;
 
-/** Runs both systems once more, and adds the ratios. */
-async function measure({ name, ...cluster }: (typeof CLUSTERS)[number], ratios: Ratios): Promise<void> {
-  const run = { part: 'load', ...cluster, repetition: 1, operations: OPERATIONS } as const;
-  const load = async (system: System) => (await execute({ ...run, system }, edgestore)) as Outcomes['load'];
-  for (const [figure, ratio] of Object.entries(ratiosOf(await load('etcd'), await load('edgestore')))) {
-    (ratios[`${name}: ${figure}`] ??= []).push(Number(ratio.toFixed(2)));
-    console.log(`${name}: ${figure}: ${ratio.toFixed(2)} times as fast as etcd`);
+async function measure({ members, delayMs }: (typeof CLUSTERS)[number]): Promise<Map<string, Ratios>> {
+  const run = { part: 'load', members, delayMs, repetition: 1, operations: OPERATIONS } as const;
+  const load = async (system: System, version: Version) =>
+    (await execute({ ...run, system }, launchers[version])) as Outcomes['load'];
+  // etcd runs only once, so that its own spread does not hide a difference between the two versions.
+  const etcd = await load('etcd', 'present');
+  const byFigure = new Map<string, Ratios>();
+  for (let attempt = 1; attempt <= ATTEMPTS; attempt++) {
+    for (const version of ['baseline', 'present'] as const)
+      for (const [figure, ratio] of Object.entries(ratiosOf(etcd, await load('edgestore', version)))) {
+        if (!byFigure.has(figure)) byFigure.set(figure, { baseline: [], present: [] });
+        byFigure.get(figure)![version].push(ratio);
+      }
+    if (![...byFigure.values()].some(({ baseline, present }) => hasFallen(baseline, present))) break;
   }
+  return byFigure;
 }
 
-function judge(name: string, measured: readonly number[]): Pick<Result, 'status' | 'reason'> {
-  const recorded = byMachine[MACHINE]?.[name];
-  if (recorded === undefined)
-    return { status: 'skipped', reason: `no ratios are recorded for ${MACHINE}; see --record` };
-  const lowest = lowestAllowed(recorded);
-  if (Math.max(...measured) >= lowest) return { status: 'passed', reason: '' };
-  const reason = `the ratios to etcd were ${measured.join(', ')}; at least ${lowest.toFixed(2)} is expected`;
-  return { status: 'failed', reason };
-}
+const listed = (ratios: readonly number[]): string => ratios.map((ratio) => ratio.toFixed(2)).join(', ');
 
-async function check(cluster: (typeof CLUSTERS)[number]): Promise<Result[]> {
-  const ratios: Ratios = {};
+const results: Result[] = [];
+for (const cluster of CLUSTERS) {
   const startMs = performance.now();
-  for (let attempt = 1; ; attempt++) {
-    await measure(cluster, ratios);
-    const results = Object.entries(ratios).map(([name, measured], i) => ({
-      suite: 'bench/cluster-size',
-      name,
-      ...judge(name, measured),
-      seconds: i === 0 ? (performance.now() - startMs) / 1_000 : 0,
-    }));
-    if (attempt === ATTEMPTS || results.every(({ status }) => status !== 'failed')) return results;
+  const byFigure = await measure(cluster);
+  const seconds = (performance.now() - startMs) / 1_000 / byFigure.size;
+  for (const [figure, { baseline, present }] of byFigure) {
+    const name = `${cluster.name}: ${figure}`;
+    const status = hasFallen(baseline, present) ? 'failed' : 'passed';
+    const reason = `${listed(present)} times as fast as etcd; the baseline was ${listed(baseline)}`;
+    console.log(`${status}: ${name}: ${reason}`);
+    results.push({ suite: 'bench/cluster-size', name, status, reason, seconds });
   }
 }
-
-if (values.record !== undefined) {
-  const ratios: Ratios = {};
-  for (let run = 0; run < Number(values.record); run++)
-    for (const cluster of CLUSTERS) await measure(cluster, ratios);
-  writeFileSync(FILE, `${JSON.stringify({ ...byMachine, [MACHINE]: ratios }, null, 2)}\n`);
-} else {
-  const results: Result[] = [];
-  for (const cluster of CLUSTERS) results.push(...(await check(cluster)));
-  for (const { status, name, reason } of results) console.log(`${status}: ${name}${reason && `: ${reason}`}`);
-  writeResults(results);
-  process.exitCode = results.some(({ status }) => status === 'failed') ? 1 : 0;
-}
+writeResults(results);
+process.exitCode = results.some(({ status }) => status === 'failed') ? 1 : 0;

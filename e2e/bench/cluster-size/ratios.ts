@@ -10,12 +10,16 @@ export const ratiosOf = (etcd: Load, edgestore: Load): Record<string, number> =>
   'puts of one client': etcd.singlePuts.p50Ms / edgestore.singlePuts.p50Ms,
 });
 
+/** A few runs can agree by chance, so the spread is taken to be at least this. */
+const MIN_SPREAD = 0.1;
+
 /**
- * The lowest recorded ratio, less the spread: the factor by which it is below the median. High ratios do not
- * count, because a single stall of etcd causes one.
+ * Whether all present ratios are below the lowest of the baseline by more than its spread, which is how far
+ * that is below its median.
  */
-export function lowestAllowed(recorded: readonly number[]): number {
-  const sorted = recorded.toSorted((a, b) => a - b);
+export function hasFallen(baseline: readonly number[], present: readonly number[]): boolean {
+  const sorted = baseline.toSorted((a, b) => a - b);
   const [lowest, median] = [sorted[0]!, sorted[(sorted.length - 1) >> 1]!];
-  return lowest * (lowest / median);
+  const spread = Math.max(MIN_SPREAD, 1 - lowest / median);
+  return Math.max(...present) < lowest * (1 - spread);
 }

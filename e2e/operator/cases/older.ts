@@ -2,9 +2,9 @@
  * An older EdgeStore for upgrade tests: an image with a lower version, and a chart whose CRD lacks a field
  * and whose operator lacks a flag.
  */
-import { cpSync, existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { run } from '../../support/process.ts';
+import { PROGRAM_PARTS, checkOutProgram } from '../../support/checkout.ts';
 import { ROOT } from '../real-cluster.ts';
 import { expect } from '../steps.ts';
 
@@ -30,31 +30,16 @@ export function olderChart(folder: string): string {
   return folder;
 }
 
-/** The parts of a checkout that an image contains. */
-const PARTS = ['datastore', 'operator', 'crds', 'package.json', 'package-lock.json', 'LICENSE'];
-
 /**
- * Writes a checkout for the older image to `folder`: the program of `commit`, or else the present one with a
- * lower version. If the dependencies of that commit differ, npm installs them.
+ * Writes a checkout for the older image to `folder`: the program of `commit`, or else the present one. Either
+ * gets a lower version.
  */
 export async function olderProgram(folder: string, commit?: string): Promise<string> {
-  mkdirSync(folder, { recursive: true });
   if (commit === undefined) {
-    for (const part of PARTS) cpSync(join(ROOT, part), join(folder, part), { recursive: true });
-  } else {
-    const must = async (command: string, args: readonly string[], cwd = ROOT): Promise<void> => {
-      const { code, stderr } = await run(command, args, { timeoutMs: 300_000, cwd });
-      expect(code === 0, `${command} ${args.join(' ')}: ${stderr}`);
-    };
-    const archive = join(folder, 'program.tar');
-    await must('git', ['archive', '-o', archive, commit, ...PARTS]);
-    await must('tar', ['-xf', archive, '-C', folder]);
-    const lock = (root: string): string => readFileSync(join(root, 'package-lock.json'), 'utf8');
-    if (lock(folder) !== lock(ROOT))
-      await must('npm', ['ci', '--omit=dev', '--no-audit', '--no-fund'], folder);
-  }
-  edit(join(folder, 'datastore/config/version.ts'), /(EDGESTORE_VERSION = ')[^']*/, `$1${OLDER_VERSION}`);
-  if (!existsSync(join(folder, 'node_modules')))
+    mkdirSync(folder, { recursive: true });
+    for (const part of PROGRAM_PARTS) cpSync(join(ROOT, part), join(folder, part), { recursive: true });
     symlinkSync(join(ROOT, 'node_modules'), join(folder, 'node_modules'));
+  } else await checkOutProgram(commit, folder);
+  edit(join(folder, 'datastore/config/version.ts'), /(EDGESTORE_VERSION = ')[^']*/, `$1${OLDER_VERSION}`);
   return folder;
 }
