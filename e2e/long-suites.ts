@@ -16,6 +16,25 @@ export const longSuites: readonly Suite[] = [
     },
   ),
   suite(
+    'operator/image',
+    'hack/image/Dockerfile, built without Docker: the image is complete and works',
+    ['e2e/operator/image/main.ts'],
+    5,
+    { root: true, long: true },
+  ),
+  suite(
+    'operator/cluster',
+    'The image and the test cluster without the operator',
+    ['e2e/operator/cluster/main.ts'],
+    12,
+    {
+      tools: ['etcd', 'k8s', 'kubelet', 'cluster', 'kwok'],
+      debian: ['containers'],
+      root: true,
+      long: true,
+    },
+  ),
+  suite(
     'operator/backup',
     'Schedules, restores and an import on a real cluster, with lost volumes and a killed operator',
     ['e2e/operator/backup/main.ts'],
@@ -145,8 +164,8 @@ export const longSuites: readonly Suite[] = [
     { tools: ['k8s'], long: true },
   ),
   suite(
-    'robustness/unattached-long',
-    'robustness/unattached with a million overwrites',
+    'robustness/unattached',
+    'A million overwrites at other replicas do not increase the memory of a replica without clients',
     ['e2e/robustness/unattached/main.ts'],
     40,
     { tools: ['etcd'], long: true },

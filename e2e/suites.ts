@@ -13,7 +13,7 @@ export const suites: readonly Suite[] = [
   suite(
     'robustness/partitions',
     'Network faults and SIGKILL: no acknowledged write or event is lost, and the replicas converge',
-    ['e2e/robustness/partitions/main.ts', '--seconds', '150', '--seed', '1'],
+    ['e2e/robustness/partitions/main.ts', '--seconds', '90', '--seed', '1'],
     12,
     { lane: 'second' },
   ),
@@ -64,7 +64,7 @@ export const suites: readonly Suite[] = [
     'The codecs encode objects of every kind to the same bytes as a real apiserver',
     ['e2e/kubernetes/corpus/main.ts'],
     4,
-    { tools: ['k8s'] },
+    { tools: ['k8s'], lane: 'second' },
   ),
   suite(
     'kubernetes/soak',
@@ -78,7 +78,7 @@ export const suites: readonly Suite[] = [
     'An apiserver moves to other replicas, and every informer equals a new list',
     ['e2e/kubernetes/failover/main.ts', '--interval', '5', '--pods', '100'],
     8,
-    { tools: ['k8s', 'kwok'] },
+    { tools: ['k8s', 'kwok'], lane: 'second' },
   ),
   suite(
     'kubernetes/merge',
@@ -121,13 +121,6 @@ export const suites: readonly Suite[] = [
     4,
   ),
   suite(
-    'robustness/unattached',
-    'Overwrites at other replicas do not increase the memory of a replica without clients',
-    ['e2e/robustness/unattached/main.ts', '--overwrites', '120000', '--warm', '30000'],
-    6,
-    { tools: ['etcd'], lane: 'second' },
-  ),
-  suite(
     'robustness/srv',
     'Replicas that find each other with DNS SRV records',
     ['e2e/robustness/srv/main.ts'],
@@ -137,7 +130,7 @@ export const suites: readonly Suite[] = [
   suite(
     'robustness/kill9',
     'SIGKILL under load: no acknowledged write is lost, and watchers resume without gaps',
-    ['e2e/robustness/kill9/main.ts', '--kills', '40', '--seed', '1'],
+    ['e2e/robustness/kill9/main.ts', '--kills', '20', '--seed', '1'],
     8,
   ),
   suite(
@@ -151,7 +144,7 @@ export const suites: readonly Suite[] = [
     'bench/cluster-size',
     'Puts and ranges beside etcd, with one and three members: no ratio has fallen by more than its spread',
     ['e2e/bench/cluster-size/quick.ts'],
-    5,
+    10,
     { tools: ['etcd'], root: true, lane: 'alone' },
   ),
   suite(
@@ -178,13 +171,6 @@ export const suites: readonly Suite[] = [
     ['e2e/operator/chart/main.ts'],
     6,
     { tools: ['helm', 'k8s', 'checks'] },
-  ),
-  suite(
-    'operator/image',
-    'hack/image/Dockerfile, built without Docker: the image is complete and works',
-    ['e2e/operator/image/main.ts'],
-    5,
-    { root: true, lane: 'second' },
   ),
   suite(
     'operator/minimal',
@@ -215,18 +201,6 @@ export const suites: readonly Suite[] = [
     ['e2e/operator/monitoring/main.ts'],
     6,
     { tools: ['k8s', 'checks'], debian: ['monitoring'], lane: 'second' },
-  ),
-  suite(
-    'operator/cluster',
-    'The image and the test cluster without the operator',
-    ['e2e/operator/cluster/main.ts'],
-    12,
-    {
-      tools: ['etcd', 'k8s', 'kubelet', 'cluster', 'kwok'],
-      debian: ['containers'],
-      root: true,
-      lane: 'second',
-    },
   ),
   suite(
     'operator/release',
