@@ -53,6 +53,8 @@ module_hash() {
 
 # The user's GOFLAGS, such as -mod=mod, must not change what is built.
 export GOFLAGS="-p=${EDGESTORE_TOOLS_JOBS:-2} -buildvcs=false" GOWORK=off CGO_ENABLED=0
+# To save time, the compiler omits debug information, which the linker drops, and collects garbage less often.
+export GOFLAGS="$GOFLAGS -gcflags=all=-dwarf=false" GOGC=400 GOMEMLIMIT=3GiB
 
 # build MODULE BINARY PACKAGE: builds a program if it is not in the cache. It is renamed at the end, so that
 # the cache never has an incomplete program.
