@@ -63,3 +63,21 @@ test('a large heap keeps the room that it needs until its next collection', () =
     ).shrink,
   ).toEqual([]);
 });
+
+test('memory that cannot be returned is left alone after a while, even if each attempt keeps V8 busy', () => {
+  const freeMiB: BySecond = (second) => (second >= 100 ? 300 : 100);
+  const isBusy = (second: number): boolean => second % 30 === 12;
+  const { shrink } = actions(() => 0, freeMiB, 50, isBusy);
+  expect([shrink[0], shrink.at(-1)]).toEqual([100, 1_000]);
+});
+
+test('memory that cannot be returned is left alone after a while, even if it varies around the limit', () => {
+  const freeMiB: BySecond = (second) => (second >= 100 ? 160 + (second % 10) : 100);
+  const { shrink } = actions(
+    () => 0,
+    freeMiB,
+    50,
+    () => false,
+  );
+  expect([shrink[0], shrink.at(-1)]).toEqual([106, 976]);
+});

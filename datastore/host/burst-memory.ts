@@ -53,7 +53,8 @@ export class BurstMemory {
     // The heap needs room to double until its next collection. More than that is mostly pages that V8 keeps
     // for later: an ordinary collection does not return them.
     const isOversized = spareBytes - this.#lowestSpareBytes > Math.max(heapUsed, 2 * BURST_BYTES);
-    this.#spare.observe(nowMs, isOversized && !isBusy ? spareBytes : this.#lowestSpareBytes, intervalMs);
+    // A burst counts from the end of its load, however long that takes.
+    if (!(isOversized && isBusy)) this.#spare.observe(nowMs, spareBytes, intervalMs, isOversized);
   }
 }
 
@@ -72,7 +73,7 @@ class Burst {
     this.#intervalMinMs = intervalMinMs;
   }
 
-  observe(nowMs: number, bytes: number, intervalMs: number): void {
+  observe(nowMs: number, bytes: number, intervalMs: number, mayAct = true): void {
     this.#lowestBytes = Math.min(this.#lowestBytes, bytes);
     this.#recentBytes = Math.min(this.#recentBytes, bytes);
     if (bytes - this.#recentBytes >= BURST_BYTES) {
@@ -80,7 +81,7 @@ class Burst {
       this.#burstMs = nowMs;
     }
     if (bytes - this.#lowestBytes < BURST_BYTES || nowMs - this.#burstMs > AFTER_BURST_MS) return;
-    if (nowMs - this.#actedMs < Math.max(this.#intervalMinMs, intervalMs)) return;
+    if (!mayAct || nowMs - this.#actedMs < Math.max(this.#intervalMinMs, intervalMs)) return;
     this.#actedMs = nowMs;
     this.#action();
   }
