@@ -89,3 +89,17 @@ test('the pages of compacted data are returned without the memory reducer', () =
     console.log(before, resident());`);
   expect(before - after).toBeGreaterThan(80);
 });
+
+test('the buffer that begins a collection does not look like another burst', () => {
+  const [grownMiB] = numbers(`
+    let look = null;
+    process.cpuUsage = () => ({ user: 600_000, system: 0 });
+    new IdleMemory({ ...nodeClock, after: (ms, fn) => (look = fn) });
+    look();
+    const { memoryUsage } = process;
+    const before = memoryUsage();
+    process.memoryUsage = () => ({ ...before, rss: before.rss + 200 * MIB });
+    look();
+    console.log((memoryUsage().external - before.external) / MIB);`);
+  expect(grownMiB).toBeLessThan(1);
+});

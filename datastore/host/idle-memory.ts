@@ -83,12 +83,12 @@ function collectSoon(): void {
  * Begins a collection that marks in small steps and returns V8's free pages. The memory reducer cannot be
  * relied on for that: once it has run, it waits until the heap has become larger than it was then. Node has
  * no call for such a collection, but with this flag a large buffer causes one. The buffer is never written
- * to, so it takes no memory.
+ * to, so it takes no memory. It is freed at once, because it would otherwise count as the next burst.
  */
 function shrinkHeap(): void {
   optimizeForSize(true);
   try {
-    Buffer.allocUnsafeSlow(COLLECTION_TRIGGER_BYTES);
+    Buffer.allocUnsafeSlow(COLLECTION_TRIGGER_BYTES).buffer.transfer(0);
   } catch {
     // The system does not allow overcommitted memory.
   }
