@@ -84,6 +84,7 @@ async function work(
     else pairs.isolate(command.isolate, true);
     return 0;
   };
+  process.on('disconnect', () => process.exit());
   process.on('message', (command: Command) => void execute(command).then(respond));
   respond(0);
 }
