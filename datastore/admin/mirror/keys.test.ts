@@ -1,5 +1,5 @@
 import { status } from '@grpc/grpc-js';
-import { expect, test } from '@jest/globals';
+import { expect, jest, test } from '@jest/globals';
 import { KeyValue } from '../../api/generated/mvccpb/kv.ts';
 import { keysOf, pairs, withPrefix } from './keys.ts';
 import { StoreError } from './store-client.ts';
@@ -74,4 +74,21 @@ test('a page that takes too long is requested again with fewer keys', async () =
 
 test('a single key that takes too long is an error', async () => {
   await expect(keysOf(slowStore(0), withPrefix(''), 0n).next()).rejects.toThrow('x:1: late');
+});
+
+test('on a slow link, pages do not grow again until they take too long', async () => {
+  const store = slowStore(20);
+  let nowMs = 0;
+  let timeouts = 0;
+  const range = async (request: { limit: bigint }) => {
+    const tookMs = 3_000 * Number(request.limit);
+    nowMs += Math.min(tookMs, 60_000);
+    if (tookMs > 60_000) timeouts++;
+    return store.range(request);
+  };
+  const clock = jest.spyOn(Date, 'now').mockImplementation(() => nowMs);
+  const found: KeyValue[] = [];
+  for await (const kv of keysOf({ range } as unknown as StoreClient, withPrefix(''), 0n)) found.push(kv);
+  clock.mockRestore();
+  expect([found.length, timeouts]).toEqual([200, 1]);
 });

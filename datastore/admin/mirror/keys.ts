@@ -11,8 +11,9 @@ export interface KeyBounds {
   readonly range_end: Buffer;
 }
 
-/** The size of a page that is aimed at. */
+/** The size of a page that is aimed at, unless it takes longer than `PAGE_MS`. */
 const PAGE_BYTES = 2 * 1_048_576;
+const PAGE_MS = 20_000;
 /** Large values may follow small ones: Helm's releases have up to 1 MiB. */
 const PAGE_KEYS_MAX = 500;
 /**
@@ -67,6 +68,7 @@ export async function* keysOf(
   let limit = 100;
   for (;;) {
     const request = { ...bounds, key, revision, limit: BigInt(limit) };
+    const startMs = Date.now();
     let page;
     try {
       page = await store.range(request, limit > 1 ? PAGE_TIMEOUT_MS : undefined);
@@ -76,6 +78,7 @@ export async function* keysOf(
       continue;
     }
     const { kvs, more } = page;
+    const tookMs = Date.now() - startMs;
     let bytes = 1;
     for (const kv of kvs) {
       checkBounds(store, { ...bounds, key }, kv.key);
@@ -85,7 +88,8 @@ export async function* keysOf(
     const last = kvs.at(-1);
     if (!more || last === undefined) return;
     key = Buffer.concat([last.key, AFTER]);
-    limit = Math.max(1, Math.min(PAGE_KEYS_MAX, 4 * limit, Math.floor((PAGE_BYTES / bytes) * kvs.length)));
+    const growth = Math.min(PAGE_BYTES / bytes, PAGE_MS / tookMs);
+    limit = Math.max(1, Math.min(PAGE_KEYS_MAX, 4 * limit, Math.floor(growth * kvs.length)));
   }
 }
 
