@@ -2,6 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseExposition } from '../../../datastore/admin/exposition.ts';
 import { ControlPlane } from '../../kubernetes/control-plane.ts';
+import type { KubeApi } from '../../kubernetes/kube-api.ts';
 import { createDeployment, createNodes, scale, until } from '../../kubernetes/scenario.ts';
 import { Rpc } from '../../robustness/shared/rpc.ts';
 import { etcdLauncher } from '../../support/etcd.ts';
@@ -18,6 +19,7 @@ const MANY: BenchCase = { id: 'many', op: 'put', clients: 1_000, conns: 100, tot
 const SINGLE_PUTS = 110;
 const WARM_UP_PUTS = 5_000;
 const CATCH_UP_S = 600;
+const BINDING_LIMIT_MS = 3_600_000;
 export const PARTITION = { cutS: 5, healS: 20, endS: 30, pauseMs: 100 } as const;
 
 /** Waits until every member holds what all members have acknowledged. @returns the seconds that it took */
@@ -76,22 +78,30 @@ async function partition(sites: Sites, follower: number): Promise<Outcomes['part
   return { cutOff, connected };
 }
 
+async function allBound(api: KubeApi, pods: number): Promise<void> {
+  const path = '/api/v1/namespaces/experiment/pods?watch=1&fieldSelector=spec.nodeName!%3D';
+  const late = AbortSignal.timeout(BINDING_LIMIT_MS);
+  const bound = new Set<string>();
+  try {
+    // The apiserver may end a watch at any time.
+    for (;;)
+      for await (const { type, object } of api.watch(path, late))
+        if (type !== 'ERROR' && bound.add(object.metadata.name).size >= pods) return;
+  } catch (cause) {
+    throw new Error(`only ${bound.size} of ${pods} pods were bound`, { cause });
+  }
+}
+
 async function kubernetes(dir: TempDir, etcd: string, run: KubernetesRun): Promise<Outcomes['kubernetes']> {
-  await using plane = await ControlPlane.create({ dir, name: 'plane', etcd });
+  await using plane = await ControlPlane.create({ dir, name: 'plane', etcd, restart: true });
   await plane.start();
   const { api } = plane;
   await createNodes(api, run.nodes);
   await createDeployment(api, 'experiment', 'app', 0);
-  const done = new AbortController();
-  const bound = new Set<string>();
   const startMs = performance.now();
   await scale(api, 'experiment', 'app', run.pods);
-  const path = '/api/v1/namespaces/experiment/pods?watch=1&fieldSelector=spec.nodeName!%3D';
-  while (bound.size < run.pods)
-    for await (const { object } of api.watch(path, done.signal))
-      if (bound.add(object.metadata.name).size >= run.pods) break;
+  await allBound(api, run.pods);
   const boundS = (performance.now() - startMs) / 1_000;
-  done.abort();
   const series = parseExposition(await api.text('/metrics')).filter(
     ({ labels }) => labels['resource'] === 'pods',
   );
