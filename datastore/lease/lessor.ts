@@ -378,6 +378,8 @@ export class Lessor implements Leases {
 
   /** @returns false if the replica cannot write now */
   #commitExpiry({ id, keeper }: Lease, takenOver: boolean, deletions: readonly Write[]): boolean {
+    // A rescue that still waits would bring the lease back, and nothing would end it again.
+    this.#rescue.cancel(id);
     this.#expiring = true;
     try {
       this.#ports.commit([markExpired(id), deleteRecord(id), ...deletions]).durable.catch(() => {});

@@ -46,7 +46,7 @@ export class Rescue {
     return this.#rescued.has(id);
   }
 
-  /** For a lease that is revoked in the meantime. */
+  /** For a lease that is revoked or ends in the meantime. */
   cancel(id: bigint): void {
     for (const end of this.#rescued.get(id) ?? []) end();
     this.#rescued.delete(id);
