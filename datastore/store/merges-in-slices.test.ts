@@ -34,10 +34,10 @@ async function twoStores(onConflict: ConflictListener = () => {}) {
   const simulated = new SimClock();
   const random = new SimRandom(1);
   /** Each comparison or merge takes a whole slice. */
-  const work = { ms: 0, inTurn: 0, inTurnMax: 0, turnMs: 0 };
+  const work = { ms: 0, inTurn: 0, inTurnMax: 0, turnMs: 0, readingMs: 0 };
   const clock = {
     wallMs: () => simulated.wallMs(),
-    monotonicMs: () => simulated.monotonicMs() + work.ms,
+    monotonicMs: () => simulated.monotonicMs() + (work.ms += work.readingMs),
     after: (delayMs: number, fn: () => void) => simulated.after(delayMs, fn),
     soon(fn: () => void) {
       const turn = () => ((work.inTurn = 0), fn());
@@ -94,12 +94,17 @@ async function twoStores(onConflict: ConflictListener = () => {}) {
     });
   };
   /** Three clients update a large object without a pause. @returns what `look` sees while they still do */
-  const duringUpdates = async <T>(store: Store, ms: number, look: () => T): Promise<T> => {
+  const duringUpdates = async <T>(
+    store: Store,
+    ms: number,
+    look: () => T,
+    update = (client: number): Promise<unknown> => store.kv.put(put({ text, client })),
+  ): Promise<T> => {
     slowDownSteps(store, 'metadataForWriteInSteps');
     work.turnMs = 50;
     let isOver = false;
     const clients = [1, 2, 3].map(async (client) => {
-      while (!isOver) await store.kv.put(put({ text, client }));
+      while (!isOver) await update(client);
     });
     await simulated.run(ms);
     const seen = look();
@@ -303,6 +308,32 @@ test('a merge record is written while one large object after another is compared
   const { heads } = a.keyspace.siblings!.get('/registry/bars/0')!;
   expect(heads.map(({ record }) => a.replica.isKnownToAll(record))).toEqual([true, true]);
   expect(await duringUpdates(a, 3_000, () => a.keyspace.siblings!.size)).toBe(0);
+});
+
+test('a sync batch is applied under a stream of transactions in time slices', async () => {
+  const { a, b, wait, duringUpdates, work } = await twoStores();
+  const objects = (client: number) => updates(prefix, 2, { text, client });
+  await wait(a.replica.commit([...objects(0), ...updates('/many/', 3_000, {})]).durable);
+  await wait(b.replica.commit(updates('/of-b/', 3_000, {})).durable);
+  const response = b.replica.sync.createResponse(a.replica.durable.vector);
+  const pieces: Frame[] = [];
+  for (let piece = await wait(response.next()); piece !== null; piece = await wait(response.next()))
+    pieces.push(decodeFrame(piece));
+  // Every step takes a whole slice: of the evaluation, the comparison, and the commit.
+  work.readingMs = 5;
+  const range = { start: '/many/', end: '/many0' };
+  const update = (client: number) =>
+    a.kv.txn({
+      compare: [{ range, target: 'version', result: 'equal', number: 1, lease: 0n, value: Buffer.alloc(0) }],
+      success: objects(client).map(({ key, value }) => ({
+        type: 'put',
+        request: { ...put({}), key, value },
+      })),
+      failure: [],
+    });
+  const isApplied = duringUpdates(a, 10_000, () => a.keyspace.get('/of-b/0') !== null, update);
+  void a.replica.sync.applyResponse(pieces);
+  expect(await isApplied).toBe(true);
 });
 
 test.each(['slices', 'finishNow'])('writes cannot overtake a comparison that ends by %s', async (end) => {

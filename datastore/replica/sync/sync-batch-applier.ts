@@ -285,9 +285,11 @@ export class SyncBatchApplier {
    * wait until `#resumeWrites`, but never for a full disk.
    */
   async #quiesce(): Promise<void> {
-    for (let round = 1; this.#isBusy; round++) {
+    for (let round = 1; this.#isBusy;) {
       if (round % (QUIET_ROUNDS + 1) === 0 || this.#ports.diskFull()) this.#resumeWrites();
       else this.#quiescing ??= Promise.withResolvers<void>();
+      // One write can be several changes in a row. If they counted, the next write would always get a turn.
+      if (!this.applying || this.#quiescing === null) round++;
       await (this.#change.pending ?? this.#ports.flushed());
     }
   }
