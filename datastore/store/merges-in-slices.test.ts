@@ -336,6 +336,20 @@ test('a sync batch is applied under a stream of transactions in time slices', as
   expect(await isApplied).toBe(true);
 });
 
+test('a response to a peer ends while one large object after another is compared', async () => {
+  const { a, b, wait, duringUpdates } = await twoStores();
+  await wait(a.replica.commit(updates(prefix, 4, { text })).durable);
+  const response = a.replica.sync.createResponse(b.replica.durable.vector, text.length);
+  let isComplete = false;
+  const update = (client: number) => a.kv.put({ ...put({ text, client }), key: `${prefix}${client}` });
+  const wasComplete = duringUpdates(a, 10_000, () => isComplete, update);
+  void (async () => {
+    while ((await response.next()) !== null);
+    isComplete = true;
+  })();
+  expect(await wasComplete).toBe(true);
+});
+
 test.each(['slices', 'finishNow'])('writes cannot overtake a comparison that ends by %s', async (end) => {
   const { a, wait, slowDownSteps } = await twoStores();
   const { id } = await wait(a.leases.grant(0n, 100));

@@ -231,7 +231,7 @@ export class PeerSync {
       {
         clock,
         docs: logs.docs,
-        pendingBatch: () => batches.pending,
+        pendingBatch: () => batches.partlyApplied,
         flushed,
         ownLog: () => state.ownLog.log,
         encode: (updates, isLast) =>

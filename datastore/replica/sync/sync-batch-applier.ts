@@ -101,6 +101,11 @@ export class SyncBatchApplier {
     return this.#change.pending !== null;
   }
 
+  /** Those who only read the logs wait for this promise; null if the logs hold no part of a change. */
+  get partlyApplied(): Promise<void> | null {
+    return this.#change.isPartlyApplied ? this.#change.pending : null;
+  }
+
   /**
    * Writes should wait for this promise; null if no batch or large transaction is being applied, and no batch
    * is about to be.
