@@ -132,7 +132,7 @@ export const gossipLimits = {
   pull_interval_ms: 50,
   /** After this long without progress a pull no longer blocks the next one. */
   pull_stall_ms: 3_000,
-  /** Shortest interval between two exchanges of the whole state with the same peer. */
+  /** Shortest interval between two exchanges of the whole state with a peer, unless the link is new. */
   full_sync_interval_ms: 60_000,
   /** One piece of an anti-entropy response. */
   answer_chunk_bytes: 65_536,

@@ -22,6 +22,14 @@ import { MADE_VERSION } from './wire.ts';
 export const namesPresentLog = (session: Session, replica: ReplicaPort): boolean =>
   session.mine.log === replica.log;
 
+/** A request for everything, because digests differed. */
+interface RepairRequest {
+  /** Monotonic. */
+  readonly atMs: number;
+  readonly pull: Pull;
+  readonly isRepeated: boolean;
+}
+
 /**
  * Sets up what runs on a link once the peer is admitted: pushing and responding to it, and pulling from it.
  */
@@ -31,8 +39,8 @@ export class LinkFactory {
   readonly #intake: Intake;
   readonly #antiEntropy: AntiEntropy;
   readonly #bootstrap: Bootstrap;
-  /** When everything was last requested from a peer because digests differed; monotonic. */
-  readonly #lastFullMs = new Map<string, number>();
+  /** By the name of the peer. */
+  readonly #lastRepairs = new Map<string, RepairRequest>();
   readonly #unfinished = new UnfinishedResponse();
 
   constructor(
@@ -116,16 +124,20 @@ export class LinkFactory {
 
   /**
    * Equal vectors with different contents: a bug, or damage that no checksum has found. Each side requests
-   * everything from the other, but not more often than once in `full_sync_interval_ms`.
+   * everything from the other, but only once in `full_sync_interval_ms`, and once more on a new link: the
+   * request may have been lost with the old one. That is common after a restart, when both sides dial.
    */
   #digestsDiffer(peer: Peer): void {
     const { clock, log, alarm } = this.#options;
     peer.stats.digestMismatches++;
     log.error('peer holds the same logs with different contents', { peer: peer.name });
     alarm?.({ type: 'digestMismatch', peer: peer.name });
-    const now = clock.monotonicMs();
-    if (now - (this.#lastFullMs.get(peer.name) ?? -Infinity) < limits.full_sync_interval_ms) return;
-    this.#lastFullMs.set(peer.name, now);
-    peer.link?.pull.request(true);
+    const pull = peer.link?.pull;
+    const atMs = clock.monotonicMs();
+    const last = this.#lastRepairs.get(peer.name);
+    const isRepeated = last !== undefined && atMs - last.atMs < limits.full_sync_interval_ms;
+    if (pull === undefined || (isRepeated && (last.isRepeated || last.pull === pull))) return;
+    this.#lastRepairs.set(peer.name, { atMs, pull, isRepeated });
+    pull.request(true);
   }
 }

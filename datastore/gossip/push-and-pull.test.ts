@@ -242,6 +242,22 @@ describe('anti-entropy', () => {
     expect(cluster.stats('m0', 'm1').fullSyncs).toBeGreaterThanOrEqual(2);
     await cluster.stop();
   });
+
+  test('a repair whose link breaks is requested again on the next link, but only once', async () => {
+    const cluster = new GossipCluster(toys, 5, 2, { delayMs: 20, jitterMs: 0 });
+    const [a, b] = await cluster.startAll();
+    a!.replica.put('x', '1');
+    await cluster.clock.run(3_000);
+    b!.replica.damage = 'a flipped bit';
+    await cluster.clock.until(() => b!.alarms.length > 0, limits.anti_entropy_ms * 3);
+    for (const expected of ['', 'another flipped bit']) {
+      cluster.net.breakLinks('m0', 'm1');
+      await cluster.clock.run(limits.full_sync_interval_ms / 4);
+      expect(b!.replica.damage).toBe(expected);
+      b!.replica.damage = 'another flipped bit';
+    }
+    await cluster.stop();
+  });
 });
 
 describe('pushes', () => {
