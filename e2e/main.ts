@@ -28,6 +28,7 @@ const KILL_GRACE_MS = 15_000;
 
 const startedAt = Date.now();
 const running = new Set<ChildProcess>();
+let isInterrupted = false;
 
 /** Sends a signal to a suite and to everything in its process group. */
 function signalGroup(child: ChildProcess, signal: NodeJS.Signals): void {
@@ -51,6 +52,8 @@ async function run(
   args: readonly string[],
   { limitMinutes, env, output }: RunOptions,
 ): Promise<string> {
+  // It would outlive this process.
+  if (isInterrupted) return 'not started, because the run was interrupted';
   const to = output === undefined ? ('inherit' as const) : openSync(output, 'w');
   const child = spawn(command, args, {
     cwd: ROOT,
@@ -249,6 +252,7 @@ async function main(): Promise<number> {
 
 for (const signal of ['SIGINT', 'SIGTERM'] as const) {
   process.once(signal, () => {
+    isInterrupted = true;
     for (const child of running) signalGroup(child, 'SIGTERM');
     setTimeout(() => process.exit(1), 2_000).unref();
     process.exitCode = 1;
