@@ -10,16 +10,19 @@ export function measureDelay(
   replica: ReplicaPort,
   onConverged: ((seconds: number) => void) | undefined,
 ): void {
+  if (log === null) return;
+  const samples = delay.arrived(replica.clockOf(log), clock.wallMs() + stats.clockSkewMs);
   // The difference between the clocks is unknown before the first pong.
-  if (log === null || link === null || link.session.answeredMs === -Infinity) return;
-  for (const seconds of delay.arrived(replica.clockOf(log), clock.wallMs() + stats.clockSkewMs))
-    onConverged?.(seconds);
+  if (link === null || link.session.answeredMs === -Infinity) return;
+  for (const seconds of samples) onConverged?.(seconds);
 }
 
 /** Age of the oldest write of a connected peer that is not durable here. */
-export function behindMs(linked: readonly Peer[], clock: Clock): number {
+export function behindMs(linked: readonly Peer[], clock: Clock, replica: ReplicaPort): number {
   const wallMs = clock.wallMs();
-  return Math.max(0, ...linked.map(({ delay, stats }) => delay.behindMs(wallMs + stats.clockSkewMs)));
+  const behind = ({ delay, log, stats }: Peer): number =>
+    log === null ? 0 : delay.behindMs(replica.clockOf(log), wallMs + stats.clockSkewMs);
+  return Math.max(0, ...linked.map(behind));
 }
 
 /** Wall clocks of the connected peers that have answered a ping. */

@@ -252,7 +252,7 @@ export class Gossip {
 
   /** Age of the oldest write of a connected peer that is not durable here. */
   behindMs(): number {
-    return behindMs(this.#peers.linked, this.#options.clock);
+    return behindMs(this.#peers.linked, this.#options.clock, this.#options.replica);
   }
 
   /** How many peers durably hold this replica's log up to `clock`. */

@@ -29,9 +29,9 @@ export class ReplicationDelay {
     this.#pending.push(sample);
   }
 
-  /** How long ago the peer made its oldest known write that is not durable here. */
-  behindMs(peerWallMs: number): number {
-    const oldest = this.#pending[0];
+  /** How long ago the peer made its oldest known write above `held`. */
+  behindMs(held: number, peerWallMs: number): number {
+    const oldest = this.#pending.find(({ clock }) => clock > held);
     return oldest === undefined ? 0 : Math.max(0, peerWallMs - oldest.wallMs);
   }
 
