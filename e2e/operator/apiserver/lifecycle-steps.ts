@@ -159,6 +159,9 @@ async function withoutVolume(stores: EdgeStores): Promise<void> {
   await stores.create('lost', { replicas: 2 });
   await stores.ready('lost', 2);
   const claim = (await api.get(claimPath)) as KubeObject & { readonly spec: { readonly volumeName: string } };
+  // The operator must not act before there is a new pod, which it then has to delete.
+  await stores.patch('lost', { spec: { paused: true } });
+  await until('it is paused', 60, async () => (await stores.get('lost')).status?.phase === 'Paused');
   const volume = `/api/v1/persistentvolumes/${claim.spec.volumeName}`;
   await api.remove(volume);
   await api.patch(volume, { metadata: { finalizers: null } }).catch(() => undefined);
@@ -166,7 +169,12 @@ async function withoutVolume(stores: EdgeStores): Promise<void> {
     const { status } = (await api.get(claimPath)) as KubeObject & { readonly status: { phase: string } };
     return status.phase === 'Lost';
   });
-  await api.remove(`/api/v1/namespaces/${namespace}/pods/lost-1`);
+  const podPath = `/api/v1/namespaces/${namespace}/pods/lost-1`;
+  const podUid = async () => ((await api.get(podPath)) as KubeObject).metadata.uid;
+  const firstUid = await podUid();
+  await api.remove(podPath);
+  await until('there is another pod', 60, async () => (await podUid().catch(() => firstUid)) !== firstUid);
+  await stores.patch('lost', { spec: { paused: false } });
   await until('there is another claim', 60, async () => {
     const { metadata } = (await api.get(claimPath)) as KubeObject;
     return metadata.uid !== claim.metadata.uid;
