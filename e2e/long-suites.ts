@@ -171,14 +171,14 @@ export const longSuites: readonly Suite[] = [
     { tools: ['etcd'], long: true },
   ),
   suite(
-    'kubernetes/soak-long',
-    'kubernetes/soak with etcd, then EdgeStore, 16 min each, including the cache consistency checker',
+    'kubernetes/soak',
+    'Deployments, updates and deletions of namespaces for 16 min each with etcd and with EdgeStore',
     ['e2e/kubernetes/soak/main.ts', '--minutes', '16'],
     60,
     { tools: ['etcd', 'k8s', 'kwok'], long: true },
   ),
   suite(
-    'kubernetes/soak-long-3',
+    'kubernetes/soak-3',
     'kubernetes/soak with one of three replicas for 16 min',
     ['e2e/kubernetes/soak/main.ts', '--only', 'edgestore', '--minutes', '16', '--replicas', '3'],
     40,

@@ -64,14 +64,7 @@ export const suites: readonly Suite[] = [
     'The codecs encode objects of every kind to the same bytes as a real apiserver',
     ['e2e/kubernetes/corpus/main.ts'],
     4,
-    { tools: ['k8s'], lane: 'second' },
-  ),
-  suite(
-    'kubernetes/soak',
-    'Deployments, rolling updates and deletions of namespaces with an unmodified control plane',
-    ['e2e/kubernetes/soak/main.ts', '--only', 'edgestore', '--minutes', '1', '--pods', '500'],
-    8,
-    { tools: ['etcd', 'k8s', 'kwok'] },
+    { tools: ['k8s'] },
   ),
   suite(
     'kubernetes/failover',
