@@ -10,7 +10,7 @@ import { expect } from '../steps.ts';
 import type { Steps } from '../steps.ts';
 import { DeployedStore } from '../store.ts';
 import { Traffic } from '../traffic/traffic.ts';
-import { output } from './output.ts';
+import { output } from '../../support/output.ts';
 
 /** The commit of the last release, 0.2.0. Change it after each release. */
 const LAST_RELEASE = '0970bf28ab4542bb508c5af8343313494e619473';

@@ -17,7 +17,7 @@ import { until } from '../real-cluster.ts';
 import { Steps, expect } from '../steps.ts';
 import { CleanRoot } from './clean-root.ts';
 import { fleetUpgrade } from './fleet-upgrade.ts';
-import { output } from './output.ts';
+import { output } from '../../support/output.ts';
 
 const { values } = parseArgs({ options: { dist: { type: 'string' } } });
 const steps = new Steps('operator/release');

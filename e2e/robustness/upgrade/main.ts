@@ -10,7 +10,7 @@ import assert from 'node:assert/strict';
 import { existsSync, readdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { flagsOf } from '../../../hack/image/executables.ts';
-import { output } from '../../operator/release/output.ts';
+import { output } from '../../support/output.ts';
 import { Steps } from '../../operator/steps.ts';
 import { edgestoreMain, ROOT } from '../../support/edgestore.ts';
 import { Cluster } from '../../support/member.ts';
