@@ -31,3 +31,23 @@ test('a kubelet that is faster than the node authorizer is no problem', () => {
   const message = "failed to fetch PVC: no relationship found between node 'a' and this object";
   expect(tellingWarning([{ type: 'Warning', reason: 'FailedMount', message, metadata: {} }])).toBeNull();
 });
+
+test('a failed probe of a container that has just started is no problem, but that of a sidecar is', () => {
+  const mount = event(1, 'Warning', 'FailedMount', 'secret "s" not found');
+  const probe = (fieldPath: string) => ({
+    ...event(2, 'Warning', 'Unhealthy', 'Startup probe failed: connection refused'),
+    involvedObject: { fieldPath },
+  });
+  expect(tellingWarning([mount, probe('spec.containers{edgestore}')])).toBeNull();
+  expect(tellingWarning([mount, probe('spec.initContainers{proxy}')])).toBe(
+    'Unhealthy: Startup probe failed: connection refused',
+  );
+});
+
+test('a warning does not count if the pod has made progress within the same second', () =>
+  expect(
+    tellingWarning([event(2, 'Warning', 'FailedMount', 'timed out'), event(2, 'Normal', 'Pulled', 'x')]),
+  ).toBeNull());
+
+test('a pod that has found a node is not reported for having waited for one', () =>
+  expect(tellingWarning([event(1, 'Warning', 'FailedScheduling', '0/3 nodes are available')])).toBeNull());

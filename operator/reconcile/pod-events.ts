@@ -18,6 +18,7 @@ interface PodEvent {
   readonly message?: string;
   readonly lastTimestamp?: string | null;
   readonly eventTime?: string | null;
+  readonly involvedObject?: { readonly fieldPath?: string };
   readonly metadata: { readonly creationTimestamp?: string };
 }
 
@@ -29,15 +30,26 @@ const REPETITION = /^(Error: |Back-off )/;
 /** The kubelet has asked for a volume before the apiserver knew the node of the pod. It tries again. */
 const TOO_EARLY = 'no relationship found between node';
 
+/**
+ * Whether an Event is about a step that the pod has completed. An Event can arrive before the status of the pod
+ * does, and a probe shows that a container runs. Only the probe of a sidecar can keep a pod from starting.
+ */
+const isOutdated = ({ reason, involvedObject }: PodEvent): boolean =>
+  reason === 'FailedScheduling' ||
+  (reason === 'Unhealthy' && involvedObject?.fieldPath?.startsWith('spec.initContainers') !== true);
+
 /** The warning that explains why a pod does not start, as "Reason: text"; null if there is none. */
 export function tellingWarning(events: readonly PodEvent[]): string | null {
+  // Events have times in whole seconds. Within a second, the apiserver lists the oldest first.
   const newestFirst = events
     .filter(({ message = '' }) => !REPETITION.test(message) && !message.includes(TOO_EARLY))
-    .sort((a, b) => timeOf(b) - timeOf(a));
+    .sort((a, b) => timeOf(a) - timeOf(b))
+    .reverse();
   // While the image is pulled again, the newest Event is a normal one.
   const found =
     newestFirst.find(({ message = '' }) => message.startsWith('Failed to pull')) ?? newestFirst[0];
-  return found?.type === 'Warning' ? `${found.reason ?? 'Warning'}: ${found.message ?? ''}` : null;
+  if (found?.type !== 'Warning' || isOutdated(found)) return null;
+  return `${found.reason ?? 'Warning'}: ${found.message ?? ''}`;
 }
 
 /** Quotas, Pod Security, webhooks and validation. Other failures, such as a claim being deleted, pass. */
