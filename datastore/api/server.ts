@@ -1,7 +1,7 @@
 /** Serves the clients of a replica: gRPC, the JSON gateway, version, health and metrics. */
 import type { Duplex } from 'node:stream';
 import type { Address } from '../config/urls.ts';
-import { errClientMemory, errStopped } from '../base/errors.ts';
+import { errClientMemory, errLockMemory, errStopped } from '../base/errors.ts';
 import type { EtcdError } from '../base/errors.ts';
 import { limits } from '../base/limits.ts';
 import type { Clock } from '../host/host.ts';
@@ -91,10 +91,19 @@ export interface ListenAddresses {
 const differOnlyInTls = (a: Address, b: Address): boolean =>
   a.tls !== b.tls && a.port !== 0 && a.port === b.port && a.host === b.host && a.path === b.path;
 
+/**
+ * These calls may wait for ever, so they have a budget of their own. In that of the other waiting requests
+ * they could get all writes refused, even the Unlock that they wait for.
+ */
+const waitsForTurn = ({ name }: Method): boolean => name === 'Lock' || name === 'Campaign';
+/** Its size, as a part of the other budget. */
+const LOCK_BUDGET = 0.25;
+
 export class ApiServer {
   readonly #options: ApiOptions;
   readonly #memory: MemoryBudget;
   readonly #waiting: WaitingRequests;
+  readonly #waitingLocks: WaitingRequests;
   readonly #turns: TurnBudget;
   readonly #grpc: GrpcServer;
   readonly #http: ReturnType<typeof router>;
@@ -113,9 +122,11 @@ export class ApiServer {
     const context = serviceContext(backend, versions, requestBytesMax, slices, memory);
     const { messageBytesMax } = context;
     this.#waiting = new WaitingRequests(memory.limitBytes);
-    const methods = allMethods(context).map((method) =>
-      alwaysServed.has(method.service) ? method : this.#waiting.limit(method),
-    );
+    this.#waitingLocks = new WaitingRequests(LOCK_BUDGET * memory.limitBytes, errLockMemory);
+    const methods = allMethods(context).map((method) => {
+      if (alwaysServed.has(method.service)) return method;
+      return (waitsForTurn(method) ? this.#waitingLocks : this.#waiting).limit(method);
+    });
     const get = new Map<string, HttpHandler>([
       ['/health', healthHandler(context)],
       ...probeHandlers(context),
@@ -175,7 +186,7 @@ export class ApiServer {
 
   /** Memory that incomplete requests, waiting requests and unread responses take. */
   get memoryBytes(): number {
-    return this.#memory.usedBytes + this.#waiting.usedBytes;
+    return this.#memory.usedBytes + this.#waiting.usedBytes + this.#waitingLocks.usedBytes;
   }
 
   /**

@@ -1,10 +1,12 @@
 /** Requests that wait stay in memory, whether their clients are still there or not. */
 import { request as httpRequest } from 'node:http';
 import { afterEach, describe, expect, test } from '@jest/globals';
-import { Code, errClientMemory } from '../base/errors.ts';
+import { Code, errClientMemory, errLockMemory } from '../base/errors.ts';
 import { limits } from '../base/limits.ts';
 import { PutRequest, PutResponse, RangeRequest, RangeResponse } from './generated/etcdserverpb/rpc.ts';
 import { HealthCheckRequest, HealthCheckResponse } from './generated/grpc/health/v1/health.ts';
+import { CampaignRequest, CampaignResponse } from './generated/v3electionpb/v3election.ts';
+import { LockRequest, LockResponse, UnlockRequest, UnlockResponse } from './generated/v3lockpb/v3lock.ts';
 import type { Method, RpcCall } from './grpc/types.ts';
 import { Harness, call, until } from './testing/harness.ts';
 import { WaitingRequests } from './waiting-requests.ts';
@@ -72,6 +74,48 @@ describe('while the disk stalls', () => {
       await call(patient, put, PutRequest.create({ key, value }));
     },
   );
+});
+
+describe('while calls wait for their turn', () => {
+  const name = Buffer.from('m');
+  const put = { path: '/etcdserverpb.KV/Put', request: PutRequest, response: PutResponse };
+  const lock = { path: '/v3lockpb.Lock/Lock', request: LockRequest, response: LockResponse };
+  const unlock = { path: '/v3lockpb.Lock/Unlock', request: UnlockRequest, response: UnlockResponse };
+  const campaign = {
+    path: '/v3electionpb.Election/Campaign',
+    request: CampaignRequest,
+    response: CampaignResponse,
+  };
+  let h: Harness;
+  afterEach(() => h.close());
+
+  test('locks and elections cannot take the memory that Unlock and writes need', async () => {
+    h = await Harness.start({ memoryBytes: 100_000 });
+    const [holder, greedy] = [h.client(), h.client({ 'grpc.use_local_subchannel_pool': 1 })];
+    for (const id of [1n, 2n]) await h.backend.leases.grant(id, 60);
+    const { key } = await call(holder, lock, LockRequest.create({ name, lease: 1n }));
+    const refusals: unknown[] = [];
+    const calls: Promise<unknown>[] = [];
+    const refused = (error: unknown) => refusals.push(error);
+    // More than may wait without counting. With one lease, it is the turn of all at the same time.
+    while (calls.length < 2_200) {
+      // A larger burst would exceed the memory for input.
+      for (let i = 0; i < 25; i++)
+        calls.push(
+          call(greedy, lock, LockRequest.create({ name, lease: 2n })).catch(refused),
+          call(greedy, campaign, CampaignRequest.create({ name, lease: 2n })).catch(refused),
+        );
+      await until(() => h.backend.streams.size + refusals.length === calls.length);
+    }
+    expect(h.server.memoryBytes).toBeGreaterThan(0);
+
+    await call(holder, put, PutRequest.create({ key: name, value: Buffer.alloc(30_000) }));
+    await call(holder, unlock, UnlockRequest.create({ key }));
+    await Promise.all(calls);
+    expect(refusals[0]).toMatchObject({ code: Code.RESOURCE_EXHAUSTED, details: errLockMemory().message });
+    await until(() => h.server.memoryBytes === 0);
+    await call(greedy, lock, LockRequest.create({ name, lease: 2n }));
+  });
 });
 
 function stalledMethod(limitBytes: number) {

@@ -5,7 +5,7 @@
  * reason they have a budget of their own: in that of memory-budget.ts a slow disk would get clients
  * disconnected, which would free nothing. When this one is used up, new requests are refused.
  */
-import { errClientMemory } from '../base/errors.ts';
+import { type EtcdError, errClientMemory } from '../base/errors.ts';
 import type { GrpcResponse } from './codec/grpc-frame.ts';
 import type { Method, RpcCall, UnaryHandler } from './grpc/types.ts';
 import { HOST_SHARE } from './memory-budget.ts';
@@ -22,13 +22,15 @@ const SHARE_RESERVE = 0.5;
 
 export class WaitingRequests {
   readonly #limitBytes: number;
+  readonly #refusal: () => EtcdError;
   readonly #bytesByHost = new Map<string, number>();
   #usedBytes = 0;
   #unmeasured = 0;
   readonly #unmeasuredDone = (): void => void this.#unmeasured--;
 
-  constructor(limitBytes: number) {
+  constructor(limitBytes: number, refusal = errClientMemory) {
     this.#limitBytes = limitBytes;
+    this.#refusal = refusal;
   }
 
   get usedBytes(): number {
@@ -51,12 +53,12 @@ export class WaitingRequests {
     return { ...method, handle };
   }
 
-  /** @throws errClientMemory before the request has had any effect */
+  /** @throws EtcdError before the request has had any effect */
   #measure(handle: UnaryHandler, request: Buffer, call: RpcCall): GrpcResponse | Promise<GrpcResponse> {
     const host = call.memory.host.name;
     const hasShareLeft = (this.#bytesByHost.get(host) ?? 0) < HOST_SHARE * this.#limitBytes;
     const reserve = (request.length > SMALL_BYTES ? 0 : SMALL_RESERVE) + (hasShareLeft ? SHARE_RESERVE : 0);
-    if (this.#usedBytes > (1 + reserve) * this.#limitBytes) throw errClientMemory();
+    if (this.#usedBytes > (1 + reserve) * this.#limitBytes) throw this.#refusal();
     // A view would keep the socket's whole chunk.
     const response = handle(request.buffer.byteLength > 2 * request.length ? copyOf(request) : request, call);
     if (response instanceof Promise) {

@@ -82,6 +82,10 @@ export const errClientMemory = error(
   Code.RESOURCE_EXHAUSTED,
   'the memory for client requests is used up, try again later',
 );
+export const errLockMemory = error(
+  Code.RESOURCE_EXHAUSTED,
+  'too many calls wait for a lock or an election, try again later',
+);
 export const errTooManyRequests = error(Code.RESOURCE_EXHAUSTED, 'too many requests');
 export const errLeaseNotFound = error(Code.NOT_FOUND, 'requested lease not found');
 export const errLeaseExist = error(Code.FAILED_PRECONDITION, 'lease already exists');
