@@ -47,6 +47,7 @@ export class Acknowledgements {
     const { log } = session.hello!;
     if (peer.log !== log) peer.ackedClock = 0;
     peer.log = log;
+    peer.delay.follow(log);
     peer.draining = false;
     if (this.#draining) this.#sendDrain(session);
   }

@@ -65,3 +65,20 @@ test('records that have arrived before are not counted, nor those of an earlier 
   convergence.expect(2, { clock: 3, wallMs: 1_500 }, 0);
   expect(convergence.arrived(20, 2_000)).toEqual([0.5]);
 });
+
+test('a write that was lost with the disk of the peer does not leave this replica behind', async () => {
+  const { cluster, m0 } = await pair(4, 0);
+  const { gossip, replica } = cluster.nodes.get('m1')!;
+  // As with a full disk.
+  Object.defineProperty(replica.port, 'writable', { value: false, configurable: true });
+  m0.replica.put('k', 'lost');
+  await cluster.clock.run(2_000);
+  expect(gossip.behindMs()).toBeGreaterThan(1_000);
+  cluster.crash('m0');
+  Object.defineProperty(replica.port, 'writable', { value: true });
+  await cluster.start('m0', { incarnation: 2_000 });
+  await cluster.clock.run(30_000);
+  expect(cluster.stats('m1', 'm0').connected).toBe(true);
+  expect(gossip.behindMs()).toBe(0);
+  await cluster.stop();
+});

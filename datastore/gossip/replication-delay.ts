@@ -20,10 +20,15 @@ export class ReplicationDelay {
   #log: LogId | null = null;
   #pending: CommitTime[] = [];
 
-  /** The peer's log reached `sample.clock` at `sample.wallMs`. `held`: the clock of that log here. */
-  expect(log: LogId, sample: CommitTime, held: number): void {
+  /** The peer writes this log now. Clocks of an earlier one cannot be compared with it. */
+  follow(log: LogId): void {
     if (log !== this.#log) this.#pending = [];
     this.#log = log;
+  }
+
+  /** The peer's log reached `sample.clock` at `sample.wallMs`. `held`: the clock of that log here. */
+  expect(log: LogId, sample: CommitTime, held: number): void {
+    this.follow(log);
     // It has arrived before, at an unknown time.
     if (sample.clock <= held || this.#pending.length >= PENDING_MAX) return;
     this.#pending.push(sample);
