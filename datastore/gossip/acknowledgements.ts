@@ -38,6 +38,7 @@ export class Acknowledgements {
 
   /** Counts what the log held before this process started: perhaps no other replica has it. */
   start(): void {
+    this.#followLog();
     const { clock } = this.#replica;
     if (clock > 0) this.#unacked.add(clock, clock, 0, this.#clock.monotonicMs());
   }
