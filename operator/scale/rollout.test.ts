@@ -35,6 +35,14 @@ test('the next replica is updated when the previous one has caught up', () => {
     waitingFor: null,
   });
 });
+test('a replica that is being replaced keeps its turn if the previous one lags, but not if it fails', () => {
+  const after = (previous: Partial<RolloutPod>) =>
+    plan([pod(0, 'a'), pod(1, 'a', { ready: false }), pod(2, 'b', previous)], {
+      live: { ...live, partition: 1 },
+    }).partition;
+  expect(after({ caughtUp: false })).toBe(1);
+  expect(after({ ready: false, caughtUp: false })).toBe(2);
+});
 test('the update waits for a pod that is being replaced', () => {
   expect(plan([pod(0, 'a'), pod(1, 'a')], { replicas: 3, live: { ...live, partition: 2 } })).toMatchObject({
     partition: 2,

@@ -61,7 +61,12 @@ export function planRollout({ templateChanges, live, replicas, pods, draining }:
   for (let ordinal = next.ordinal + 1; ordinal < replicas; ordinal++) {
     if (!pods.some((pod) => pod.ordinal === ordinal)) return wait(`replica ${ordinal} is being replaced`);
   }
-  const behind = pods.find((pod) => pod.revision === live.updateRevision && !(pod.ready && pod.caughtUp));
+  // Once the next pod is being replaced, raising the partition only brings it back with the old template.
+  // That is right if an updated replica has failed, but not if it lags, or has missed one request.
+  const isReplacing = live.partition === next.ordinal;
+  const behind = pods.find(
+    (pod) => pod.revision === live.updateRevision && !(pod.ready && (pod.caughtUp || isReplacing)),
+  );
   if (behind !== undefined)
     return wait(`replica ${behind.ordinal} has been updated and is still catching up`);
   // A replica that is not ready can always be replaced: the update may be what repairs it.
