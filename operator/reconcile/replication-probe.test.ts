@@ -85,6 +85,18 @@ test('writes that do not reach another replica: the second failure in a row coun
   });
 });
 
+test('a failure that was due to a replica that has been removed since does not count', async () => {
+  const { connected, pods, check } = setUp();
+  await check();
+  connected.refusal = 'draining';
+  pods.set(2, { metadata: { name: 'shop-2', uid: 'u2' } });
+  await check();
+  pods.delete(2);
+  connected.refusal = 'timeout';
+  expect(await check()).toMatchObject({ result: 'passed' });
+  expect(await check()).toMatchObject({ result: 'failed' });
+});
+
 test('while a write does not arrive, further tests only read, until probeInterval is over', async () => {
   const { clock, connected, writes, deliver, check } = setUp();
   connected.all = false;

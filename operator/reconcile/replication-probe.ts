@@ -171,7 +171,8 @@ export function replicationProbe(
         if (running.get(key) !== id) return;
         running.delete(key);
         if (addresses === null) return;
-        const failures = failure === null ? 0 : (before?.failures ?? 0) + 1;
+        // An earlier test may have failed because of a pod that was about to go.
+        const failures = failure === null ? 0 : (before?.pods === uids ? before.failures : 0) + 1;
         const state = stateAfter(failure, failures, known);
         last.set(key, {
           pods: uids,
