@@ -16,6 +16,8 @@ import type { LiveStatefulSet } from './stateful-set.ts';
 export interface Observed {
   readonly live: LiveStatefulSet | null;
   readonly pods: ReadonlyMap<number, KubeObject>;
+  /** UIDs of the claims, read together with the pods: a later claim is not that of a pod seen as ready. */
+  readonly volumes: ReadonlyMap<number, string>;
   readonly reports: ReadonlyMap<number, ReplicaReport>;
   readonly desired: number;
   readonly autoscaler: AutoscalerStatus | undefined;

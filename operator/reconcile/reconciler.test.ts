@@ -342,6 +342,16 @@ test('if the identity Secret cannot be written, the status keeps the cluster and
   expect([status()?.phase, statefulSetSize()]).toEqual(['ScalingIn', 3]);
 });
 
+test('a claim that is created during a run is not recorded as the volume of the pod before it', async () => {
+  const { informers, reconcile, status } = await ready(edgestore());
+  const labels = { 'app.kubernetes.io/instance': 'shop' };
+  const metadata = { name: 'data-shop-1', namespace: 'edge', labels, uid: 'new' };
+  const run = reconcile();
+  informers.cacheOf(kinds.claim)?.set({ metadata, spec: { resources: { requests: { storage: '1Ti' } } } });
+  await run;
+  expect(status()?.replicaStatus?.[1]?.volume).toBeUndefined();
+});
+
 test('a hibernated EdgeStore has no replicas, and keeps their volumes and Services', async () => {
   const { change, reconcile, statefulSetSize, informers } = await ready(edgestore());
   for (const ordinal of [0, 1, 2])

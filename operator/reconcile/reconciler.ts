@@ -214,12 +214,7 @@ export class Reconciler {
       current: live === null ? null : scale.replicas,
       hibernated: store.spec.hibernated && clusterId !== null && scale.drain === null && scale.replicas === 0,
       pods: await podStates(pods, this.#options.podEvents, clock.wallMs()),
-      volumes: new Map(
-        [...informers.byOrdinal('claim', key)].map(([ordinal, { metadata }]) => [
-          ordinal,
-          metadata.uid ?? '',
-        ]),
-      ),
+      volumes: observed.volumes,
       reports,
       drain: scale.drain,
       scaleInBlocked: scale.scaleInBlocked,
@@ -284,6 +279,9 @@ export class Reconciler {
     const live = liveStatefulSet(statefulSet);
     const autoscaler = informers.of('autoscaler', key).get(name)?.['status'] as AutoscalerStatus | undefined;
     const pods = informers.byOrdinal('pod', key);
+    const volumes = new Map(
+      [...informers.byOrdinal('claim', key)].map(([ordinal, { metadata }]) => [ordinal, metadata.uid ?? '']),
+    );
     const isResting = identity.clusterId !== null && store.status?.phase === 'Ready';
     const { reports, problem } = await poller.poll(
       store,
@@ -298,7 +296,7 @@ export class Reconciler {
     }
     // A hibernated EdgeStore has no replicas, but keeps its number.
     const current = live === null || live.replicas === 0 ? null : live.replicas;
-    return { live, pods, reports, autoscaler, desired: desiredReplicas(store, autoscaler, current) };
+    return { live, pods, volumes, reports, autoscaler, desired: desiredReplicas(store, autoscaler, current) };
   }
 
   #planScale(

@@ -53,6 +53,7 @@ test('the operator itself measures the wait for a volume, whatever the scheduler
         }),
       ],
     ]),
+    volumes: new Map<number, string>(),
     reports: new Map([[0, report(0, [0, 1])]]),
     desired: 2,
     autoscaler: undefined,
