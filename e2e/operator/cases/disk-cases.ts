@@ -26,6 +26,10 @@ export async function disks({ cluster, store, step }: CaseContext): Promise<void
         (await claims(cluster, store)) === '0,1',
         `there are the claims ${await claims(cluster, store)}; expected: 0,1`,
       );
+      // The operator writes its Events in order, and each after the status.
+      await until('there is an Event about the last replica that was removed', 30, async () =>
+        (await store.events()).some((event) => event.startsWith(`ScaledIn: Deleted ${name}-2 `)),
+      );
       // The Events show the complete order, including drains that were too short to be observed.
       const story = (await store.events())
         .filter((event) => /^(DrainStarted|ReplicaRemoved|ScaledIn):/.test(event))
