@@ -8,7 +8,8 @@ import type { CaseContext } from './case.ts';
 import { waitUntilClaimDeleted, claims, copyDisk, deleteClaim, putBack } from './disks.ts';
 import type { DiskCopy } from './disks.ts';
 
-export async function disks({ cluster, store, step }: CaseContext): Promise<void> {
+/** @param onScaledIn called when the Events of scaling in have been checked */
+export async function disks({ cluster, store, step }: CaseContext, onScaledIn: () => void): Promise<void> {
   const { name } = store;
   let copy: DiskCopy | undefined;
   await step(
@@ -41,6 +42,7 @@ export async function disks({ cluster, store, step }: CaseContext): Promise<void
         story.join() === expected.join(),
         `the Events are ${story.join(', ')}; expected: ${expected.join(', ')}`,
       );
+      onScaledIn();
       await sleep(2_000);
       await store.scale(5);
       await store.ready(5, 240);

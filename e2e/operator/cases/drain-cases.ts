@@ -22,7 +22,8 @@ async function requests(pod: Pod, method: string): Promise<number> {
     .reduce((sum, line) => sum + Number(line.slice(line.lastIndexOf(' '))), 0);
 }
 
-export async function drains({ cluster, store, step }: CaseContext): Promise<void> {
+/** @param mayKill resolves when the operator may be killed, which loses its unsent Events */
+export async function drains({ cluster, store, step }: CaseContext, mayKill: Promise<void>): Promise<void> {
   await step('lease', 'of two operators, one holds the Lease and the other one writes nothing', async () => {
     const { holder, pods } = await operators(cluster, SYSTEM);
     const [leader] = pods.filter((pod) => leads(pod, holder));
@@ -118,6 +119,7 @@ export async function drains({ cluster, store, step }: CaseContext): Promise<voi
     },
   );
 
+  await mayKill;
   await step(
     'successor',
     'if the operator is killed during a drain, its successor continues the same drain',

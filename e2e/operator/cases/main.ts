@@ -158,6 +158,10 @@ const runUpgrade = async (oldest: CaseContext | undefined): Promise<void> => {
   await closeCase(oldest);
 };
 
+// `drains` kills the operator, but not while `disks` needs each of its Events.
+let onScaledIn = (): void => undefined;
+const scaledIn = new Promise<void>((resolve) => (onScaledIn = resolve));
+
 let oldest: CaseContext | undefined;
 await Promise.all([
   guarded(
@@ -169,8 +173,11 @@ await Promise.all([
       if (parts.includes('outpost')) await outpost(oldest);
     })(),
   ),
-  guarded('shop', runPart('drains', 'shop', 3, drains)),
-  guarded('depot', runPart('disks', 'depot', 5, disks)),
+  guarded(
+    'shop',
+    runPart('drains', 'shop', 3, (context) => drains(context, scaledIn)),
+  ),
+  guarded('depot', runPart('disks', 'depot', 5, (context) => disks(context, onScaledIn)).finally(onScaledIn)),
   guarded(
     'kiosk',
     (async () => {
