@@ -30,3 +30,23 @@ test('with an older CRD, the status is written without the fields that it does n
     replicaStatus: [{ name: 'shop-0', slot: 0, ready: true, lag: 'CaughtUp' }],
   });
 });
+
+test('a conflict does not lose the Event of a step that has been taken', async () => {
+  const api = new FakeApiserver();
+  api.answer = () => {
+    throw new ApiError(409, 'Conflict', 'the object has been modified');
+  };
+  const recorded: string[] = [];
+  const recorder = {
+    record: (_: unknown, { reason }: { reason: string }) => void recorded.push(reason),
+    flush: () => Promise.resolve(),
+  };
+  const written = statusWriter(new Applier(api), new Cache(), recorder).write(
+    edgestore(),
+    { phase: 'ScalingOut' },
+    ['ScalingOut', 'DrainCancelled'].map((reason) => ({ type: 'Normal' as const, reason, note: '' })),
+  );
+  await expect(written).rejects.toThrow('the object has been modified');
+  // The drain is still in the status, so the next run cancels it again.
+  expect(recorded).toEqual(['ScalingOut']);
+});

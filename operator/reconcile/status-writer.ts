@@ -41,6 +41,17 @@ export const eventSubject = (store: EdgeStore): KubeObject => ({
   kind: KIND,
 });
 
+/** Events about writes to other objects. If the status cannot be written, no later run repeats them. */
+const UNREPEATED: ReadonlySet<string> = new Set([
+  'VolumesAdopted',
+  'ClusterCreated',
+  'CertificateIssued',
+  'UpdatingReplica',
+  'ScalingOut',
+  'Hibernating',
+  'WakingUp',
+]);
+
 export interface StatusWriter {
   /** Writes the status if it has changed. @throws ApiError 409 if the EdgeStore has changed meanwhile */
   write(store: EdgeStore, status: EdgeStoreStatus, events: readonly PendingEvent[]): Promise<void>;
@@ -49,6 +60,10 @@ export interface StatusWriter {
 export const statusWriter = (applier: Applier, cache: Cache, recorder: EventRecorder): StatusWriter => ({
   async write(store, status, events) {
     const { name, namespace, resourceVersion } = store.metadata;
+    const record = (some: readonly PendingEvent[]): void => {
+      for (const { type, reason, note } of some)
+        recorder.record(eventSubject(store), { type, reason, note, action: 'Reconcile' });
+    };
     if (canonical(status) !== canonical(store.status ?? {})) {
       const apply = (fields: EdgeStoreStatus): Promise<KubeObject> =>
         applier.forceApply(
@@ -61,14 +76,18 @@ export const statusWriter = (applier: Applier, cache: Cache, recorder: EventReco
           },
           'status',
         );
-      const written = await apply(status).catch((error: unknown) => {
-        // The CRD is older than the operator, for example while Helm rolls back a release.
-        if (!(error instanceof ApiError) || !error.message.includes('not declared in schema')) throw error;
-        return apply(forOlderCrd(status));
-      });
+      const written = await apply(status)
+        .catch((error: unknown) => {
+          // The CRD is older than the operator, for example while Helm rolls back a release.
+          if (!(error instanceof ApiError) || !error.message.includes('not declared in schema')) throw error;
+          return apply(forOlderCrd(status));
+        })
+        .catch((error: unknown) => {
+          record(events.filter(({ reason }) => UNREPEATED.has(reason)));
+          throw error;
+        });
       cache.setFromWrite(written);
     }
-    for (const { type, reason, note } of events)
-      recorder.record(eventSubject(store), { type, reason, note, action: 'Reconcile' });
+    record(events);
   },
 });

@@ -58,7 +58,7 @@ export interface Problem {
   readonly message: string;
 }
 
-/** An Event to be recorded once the status has been written. */
+/** An Event to be recorded after the write of the status. */
 export interface PendingEvent {
   readonly type: 'Normal' | 'Warning';
   readonly reason: string;
