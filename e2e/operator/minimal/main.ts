@@ -131,8 +131,13 @@ await steps.run('helm test passes', async () => {
   expect(/Succeeded/.test(text), text);
 });
 
-await steps.run('kubectl edgestore status shows what the user may see, and names missing permissions', () =>
-  checkPermissions(cluster, store),
+await steps.run(
+  'kubectl edgestore status shows what the user may see, and names missing permissions',
+  async () => {
+    // The status may still have the lags from the start of the restored replicas.
+    await store.waitFor('Synced', 'True', 60);
+    return checkPermissions(cluster, store);
+  },
 );
 
 await steps.run(
