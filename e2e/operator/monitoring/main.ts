@@ -23,6 +23,7 @@ import { TempDir } from '../../support/temp.ts';
 import { tool } from '../../tools/tools.ts';
 import { Load } from './load.ts';
 import { Prometheus } from './prometheus.ts';
+import type { Series } from './prometheus.ts';
 
 /** Names from etcd and prom-client that `promtool check metrics` criticizes. */
 const FOREIGN_NAMES = new RegExp(
@@ -126,17 +127,20 @@ await prometheus.until(
 );
 
 await post('/v3/maintenance/alarm', { action: 'ACTIVATE', alarm: 'NOSPACE', memberID: member_id });
-await prometheus.until(
-  'the alarm has been scraped',
-  30,
-  async () => (await prometheus.query('edgestore_alarm{instance="n1"}')).length > 0,
-);
+// A scrape that takes more than a second fails, and hides all series of its target until the next one. So the
+// checks look at one moment, whose scrapes have ended and succeeded.
+let moment = 0;
+const valuesOf = (expr: string): Promise<Series[]> => prometheus.query(expr, moment);
+await prometheus.until('the alarm and all four targets have been scraped', 60, async () => {
+  moment = Math.floor(Date.now() / 1000) - 3;
+  // A rate needs several samples.
+  const scraped = await valuesOf('up == 1 and sum_over_time(up[10s]) >= 3');
+  return scraped.length === 4 && (await valuesOf('edgestore_alarm{instance="n1"}')).length > 0;
+});
 
 const missing = async (expr: string): Promise<string[]> => {
   const there = await Promise.all(
-    metricsOf(expr).map(
-      async (name) => [name, (await prometheus.query(`count(${name})`)).length > 0] as const,
-    ),
+    metricsOf(expr).map(async (name) => [name, (await valuesOf(`count(${name})`)).length > 0] as const),
   );
   return there.filter(([, found]) => !found).map(([name]) => name);
 };
@@ -154,7 +158,7 @@ for (const [name, definition] of Object.entries(dashboards)) {
       for (const { expr } of targets) {
         const query = withVariables(expr, { ...VARIABLES, job });
         const absent = await missing(query);
-        const answer = await prometheus.query(query).catch((error: unknown) => String(error));
+        const answer = await valuesOf(query).catch((error: unknown) => String(error));
         if (absent.length > 0) problems.push(`${title}: these metrics do not exist: ${absent.join(', ')}`);
         if (typeof answer === 'string') problems.push(`${title}: ${answer}`);
         else if (answer.length === 0) problems.push(`${title}: no value for ${query}`);
@@ -172,7 +176,7 @@ for (const [name, definition] of Object.entries(dashboards)) {
       ({ type }) => type === 'query',
     )) {
       const [, selector, label] = /^label_values\((.*), (\w+)\)$/.exec(withVariables(query, VARIABLES)) ?? [];
-      const values = (await prometheus.query(`count by (${label}) (${selector})`)).map(
+      const values = (await valuesOf(`count by (${label}) (${selector})`)).map(
         ({ metric }) => metric[label ?? ''],
       );
       assert.ok(
@@ -188,7 +192,7 @@ await check('all metrics of every alert exist, and its value can be computed', a
   for (const alert of alerts) {
     const absent = await missing(expressionOf(alert));
     if (absent.length > 0) problems.push(`${alert.name}: these metrics do not exist: ${absent.join(', ')}`);
-    else if ((await prometheus.query(alert.value)).length === 0)
+    else if ((await valuesOf(alert.value)).length === 0)
       problems.push(`${alert.name}: no value for ${alert.value}`);
   }
   assert.deepEqual(problems, []);

@@ -98,12 +98,15 @@ export class Prometheus implements AsyncDisposable {
     }));
   }
 
-  /** The newest value of each series. Throws if Prometheus refuses the expression. */
-  async query(expr: string): Promise<Series[]> {
+  /**
+   * The value of each series. Throws if Prometheus refuses the expression.
+   * @param at in seconds since 1970; undefined: now
+   */
+  async query(expr: string, at?: number): Promise<Series[]> {
     const { data } = await this.get<{
       resultType: string;
       result: { metric: Record<string, string>; value: [number, string] }[] | [number, string];
-    }>(`/api/v1/query?query=${encodeURIComponent(expr)}`);
+    }>(`/api/v1/query?query=${encodeURIComponent(expr)}${at === undefined ? '' : `&time=${at}`}`);
     if (data.resultType === 'scalar')
       return [{ metric: {}, value: Number((data.result as [number, string])[1]) }];
     return (data.result as { metric: Record<string, string>; value: [number, string] }[]).map(
