@@ -95,8 +95,14 @@ export class ChartServer implements AsyncDisposable {
     return mustHelm([...args, '--kubeconfig', this.kubeconfig, '--namespace', NAMESPACE]);
   }
 
+  /** Without --wait, Helm may end before the apiserver serves a new CRD. */
+  private async untilServed(): Promise<void> {
+    await until('the apiserver serves EdgeStores', 60, () => this.plane.api.list(STORES).then(() => true));
+  }
+
   private async install(): Promise<void> {
     await this.helm(['install', 'first', CHART, '--set', 'operator.replicas=0']);
+    await this.untilServed();
     await this.plane.api.create(STORES, {
       apiVersion: 'edgestore.dev/v1alpha1',
       kind: 'EdgeStore',
@@ -240,6 +246,7 @@ export class ChartServer implements AsyncDisposable {
     }
     await this.helm(['install', 'third', this.olderChart(), '--set', 'operator.replicas=0']);
     assert.ok(!(await columns()).includes('Image'));
+    await this.untilServed();
     await this.plane.api.create(STORES, {
       apiVersion: 'edgestore.dev/v1alpha1',
       kind: 'EdgeStore',
