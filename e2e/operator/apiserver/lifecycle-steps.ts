@@ -86,6 +86,8 @@ export async function lifecycleSteps(
       replicas: 1,
       podTemplate: { spec: { schedulingGates: [{ name: 'example.com/gate' }] } },
     });
+    await until('the pod exists', 60, () => api.get(`/api/v1/namespaces/${stores.namespace}/pods/gated-0`));
+    // The operator reads them when the pod is ten seconds old.
     await sleep(15_000);
     const { status } = await stores.get('gated');
     expect(status?.phase === 'Starting', `the status is ${JSON.stringify(status)}`);
