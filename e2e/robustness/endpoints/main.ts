@@ -8,6 +8,7 @@
  * With `--linearizable-reads local` it fails, and says how many reads miss a write without the waiting.
  */
 import { parseArgs } from 'node:util';
+import { until } from '../../kubernetes/scenario.ts';
 import { writeResults } from '../../results.ts';
 import type { Result } from '../../results.ts';
 import { edgestoreCluster } from '../../support/edgestore.ts';
@@ -70,6 +71,12 @@ const reads = values['linearizable-reads'];
 const flags = reads === undefined ? [] : [`--linearizable-reads=${reads}`];
 await using cluster = await edgestoreCluster({ dir, members: 3, flags });
 await cluster.start();
+// A replica is ready with one link, and reads only wait for connected replicas.
+for (const endpoint of cluster.endpoints)
+  await until(`${endpoint} is connected to both other replicas`, 60, async () => {
+    const metrics = await (await fetch(`${endpoint}/metrics`)).text();
+    return metrics.match(/^edgestore_peer_connected\{.*\} 1$/gm)?.length === 2;
+  });
 await expectNoneMissed('a client that uses three replicas in turn sees its own writes', cluster.endpoints);
 const frozen = cluster.members[2]!.pid!;
 process.kill(frozen, 'SIGSTOP');
