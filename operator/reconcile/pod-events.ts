@@ -31,8 +31,8 @@ const REPETITION = /^(Error: |Back-off )/;
 const TOO_EARLY = 'no relationship found between node';
 
 /**
- * Whether an Event is about a step that the pod has completed. An Event can arrive before the status of the pod
- * does, and a probe shows that a container runs. Only the probe of a sidecar can keep a pod from starting.
+ * Whether an Event is about a step that the pod has completed. An Event can arrive before the pod's status,
+ * and a probe shows that a container runs. Only the probe of a sidecar can keep a pod from starting.
  */
 const isOutdated = ({ reason, involvedObject }: PodEvent): boolean =>
   reason === 'FailedScheduling' ||
