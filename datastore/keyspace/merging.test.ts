@@ -127,7 +127,7 @@ class MergingReplica {
         value: result.value,
         lease: siblings.leaseOf(result),
         merged: true,
-        ...(mergeMetadata === null ? {} : { mergeMetadata }),
+        mergeMetadata,
       };
       return new TestRecord(++this.lamport, this.log, [write], new Map(this.context));
     }

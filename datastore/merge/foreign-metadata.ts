@@ -57,3 +57,11 @@ export function decodeDeletions(bytes: Uint8Array | null, own: Stamp): readonly 
     return orAbsent(error, []);
   }
 }
+
+export function decodeReplaced(bytes: Uint8Array | null, own: Stamp): readonly Stamp[] {
+  try {
+    return bytes === null ? [] : metadata.decodeReplaced(bytes, own);
+  } catch (error) {
+    return orAbsent(error, []);
+  }
+}

@@ -13,7 +13,10 @@
  *
  * An index is 0 for the stamp of the record itself, 1 for a stable dot, and from 2 on a stamp of the list.
  *
- * There are two other kinds of metadata. Earlier versions of the program ignore them, and take the value for
+ * In a merge record, which has no exceptions, the siblings that it replaces follow: a varuint for their
+ * number, and their stamps. Earlier versions of the program do not read that far.
+ *
+ * There are three other kinds of metadata. Earlier versions of the program ignore them, and take the value for
  * one that does not merge by field:
  *
  *     u8       3: the write knows deletions that not all members hold (known-deletions.ts)
@@ -22,6 +25,9 @@
  *
  *     u8       4: the value does not merge by field, and the write is not the one that created its key
  *              the stamp of the creation; nothing if all members know it
+ *
+ *     u8       5: a merge record of a deletion, or of a value that does not merge by field
+ *              the siblings that it replaces
  *
  * Such a stamp is a varuint Lamport counter, and unless that is 0, for the record itself, u8 slot · u32
  * incarnation. Integers are little-endian, varuints LEB128.
@@ -35,6 +41,7 @@ import { Dots, sameStamp, STABLE_DOT } from './dots.ts';
 const VERSION = 2;
 const WITH_DELETIONS = 3;
 const CREATION_ONLY = 4;
+const SIBLINGS_ONLY = 5;
 const OWN_INDEX = 0;
 const STABLE_INDEX = 1;
 const FIRST_LISTED_INDEX = 2;
@@ -182,7 +189,7 @@ export function decodeCreation(bytes: Uint8Array, own: Stamp): Stamp | null {
 
 /** Whether the value merges by field. */
 export const isObjectMetadata = (bytes: Uint8Array | null): boolean =>
-  bytes !== null && bytes[0] !== CREATION_ONLY;
+  bytes !== null && bytes[0] !== CREATION_ONLY && bytes[0] !== SIBLINGS_ONLY;
 
 /** The metadata of a value that does not merge by field. @param created null: all members know it */
 export function encodeCreation(created: Stamp | null): Uint8Array {
@@ -215,6 +222,34 @@ function readDeletions(r: Reader, own: Stamp): KnownDeletion[] {
   for (let left = r.count(2); left > 0; left--)
     deletions.push({ created: readStamp(r, own), deletion: readStamp(r, own) });
   return deletions;
+}
+
+/**
+ * The metadata of a merge record.
+ * @param metadata of the object, without exceptions; null if the value is none
+ */
+export function encodeReplaced(siblings: readonly Stamp[], metadata: Uint8Array | null): Uint8Array {
+  writer.reset();
+  if (metadata === null) writer.u8(SIBLINGS_ONLY);
+  else writer.raw(metadata);
+  writer.varuint(siblings.length);
+  for (const stamp of siblings) writeStamp(writer, stamp);
+  return writer.take();
+}
+
+/** The siblings that a merge record replaces. None for other writes, and for those of earlier versions. */
+export function decodeReplaced(bytes: Uint8Array, own: Stamp): readonly Stamp[] {
+  const r = new Reader(bytes);
+  if (bytes[0] === SIBLINGS_ONLY) r.u8();
+  else {
+    const stamps = readStamps(r, own, null);
+    if (stamps === null) return [];
+    // The creation, the default dot, and the number of exceptions.
+    readDot(r, stamps);
+    readDot(r, stamps);
+    if (r.varuint() > 0 || r.left === 0) return [];
+  }
+  return Array.from({ length: r.count(1) }, () => readStamp(r, own));
 }
 
 function readStamp(r: Reader, own: Stamp): Stamp {

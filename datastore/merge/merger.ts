@@ -7,7 +7,7 @@ import type { DecodedObject } from './codec/codec.ts';
 import { decodeBoth, decodeVersionPair } from './diff/pair.ts';
 import { diffObjects, newObjectDots } from './diff/tree.ts';
 import { Dots, sameStamp, STABLE_DOT } from './dots.ts';
-import { DELETED, MERGED, resolveHeads } from './resolve/resolve.ts';
+import { DELETED, MERGED, resolveHeads, resolveWrites } from './resolve/resolve.ts';
 import type { DecodedHead, Resolution } from './resolve/resolve.ts';
 import { deletionsOf, stillToName } from './known-deletions.ts';
 import {
@@ -15,8 +15,9 @@ import {
   decodeDeletions,
   decodeForOverwrite,
   decodeMetadata,
+  decodeReplaced,
 } from './foreign-metadata.ts';
-import { encodeDeletions, encodeMetadata, OWN_DOT } from './merge-metadata.ts';
+import { encodeDeletions, encodeMetadata, encodeReplaced, OWN_DOT } from './merge-metadata.ts';
 import { detectKind } from './detect-kind.ts';
 import { CompiledPolicy } from './policy/compiled-policy.ts';
 import { defaultPolicy } from './policy/default-policy.ts';
@@ -25,7 +26,11 @@ import { FastDiff } from './diff/fast-path.ts';
 import { schemaTable } from './schema/schema.ts';
 import type { Steps } from './steps.ts';
 
-/** Part of the hash of the merge tables. Raise it whenever the same heads may merge to different bytes. */
+/**
+ * Part of the hash of the merge tables. Raise it whenever the same heads may merge to different bytes. Merge
+ * records that name their siblings did not need that: if an earlier version lets one win over a client's
+ * write, the next merge record corrects it.
+ */
 const RULES_VERSION = 5;
 /** Raise it whenever the paths in merge metadata get another meaning. Older metadata is ignored then. */
 const PATHS_VERSION = 2;
@@ -270,11 +275,16 @@ export class Merger {
     return yield* diffObjects(before, dots, after, this.#policy.forObject(after), isStable);
   }
 
-  /** The merge metadata of a merge record, whose dots are all stable. Null if it needs none. */
-  metadataForMergeRecord({ dots, value }: MergeResult): Uint8Array | null {
-    return value === null || dots === null
-      ? null
-      : encodeMetadata(new Dots(dots.created, STABLE_DOT, new Map()), this.#tables);
+  /** The merge metadata of a merge record, whose dots are all stable. */
+  metadataForMergeRecord({ dots, value, heads }: MergeResult): Uint8Array {
+    const metadata =
+      value === null || dots === null
+        ? null
+        : encodeMetadata(new Dots(dots.created, STABLE_DOT, new Map()), this.#tables);
+    return encodeReplaced(
+      heads.map(({ stamp }) => stamp),
+      metadata,
+    );
   }
 
   /**
@@ -313,7 +323,9 @@ export class Merger {
   *decodeInSteps(head: EncodedHead): Steps<DecodedHead> {
     const { stamp, value } = head;
     const knownDeletions = decodeDeletions(head.mergeMetadata, stamp);
-    if (value === null) return { stamp, context: head.context(), object: null, dots: null, knownDeletions };
+    const replaced = decodeReplaced(head.mergeMetadata, stamp);
+    if (value === null)
+      return { stamp, context: head.context(), object: null, dots: null, knownDeletions, replaced };
     const dots = this.#dotsOf(head);
     const object = dots === null ? null : yield* decodeInSteps(value);
     return {
@@ -322,6 +334,7 @@ export class Merger {
       object: object ?? 'opaque',
       dots: object === null ? null : dots,
       knownDeletions,
+      replaced,
     };
   }
 
@@ -338,7 +351,9 @@ export class Merger {
     const compared: readonly DecodedHead[] = this.lastWriterWins
       ? heads.map((head) => (head.object === null ? head : { ...head, object: 'opaque', dots: null }))
       : heads;
-    const resolution = yield* resolveHeads(compared, this.#policy);
+    // Members that do not merge take a merge record for a write like any other.
+    const resolve = this.lastWriterWins ? resolveWrites : resolveHeads;
+    const resolution = yield* resolve(compared, this.#policy);
     if (resolution.from === MERGED) yield;
     const value =
       resolution.from === DELETED

@@ -84,7 +84,6 @@ export class MergeRecords implements Service {
 
 function recordOf({ merger }: SiblingIndex, key: Key, siblings: Siblings): Write {
   const result = siblings.merged(merger);
-  const mergeMetadata = merger.metadataForMergeRecord(result);
   const value = result.value === null ? null : new Uint8Array(result.value);
   return {
     space: Space.client,
@@ -92,6 +91,6 @@ function recordOf({ merger }: SiblingIndex, key: Key, siblings: Siblings): Write
     value,
     lease: siblings.leaseOf(result),
     merged: true,
-    ...(mergeMetadata === null ? {} : { mergeMetadata }),
+    mergeMetadata: merger.metadataForMergeRecord(result),
   };
 }

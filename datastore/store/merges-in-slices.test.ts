@@ -1,25 +1,15 @@
 /** Large objects are compared and merged in steps, and those of one transaction not all in the same turn. */
 import { expect, jest, test } from '@jest/globals';
-import { silent } from '../host/log.ts';
 import type { ConflictListener } from '../keyspace/conflict.ts';
 import { removing } from '../membership/configuration.ts';
 import { limits } from '../merge/codec/limits.ts';
-import { defaultMergerOptions } from '../merge/merger.ts';
 import type { Steps } from '../merge/steps.ts';
 import { decodeFrame } from '../replica/log/frame.ts';
 import type { Frame } from '../replica/log/frame.ts';
 import { Space } from '../replica/types.ts';
-import { MemoryDisk } from '../testing/memory-disk.ts';
-import { MemoryNames } from '../testing/memory-names.ts';
-import { MemoryNet } from '../testing/memory-net.ts';
 import { SalvageCluster } from '../testing/salvage-cluster.ts';
-import { SimClock } from '../testing/sim-clock.ts';
-import { SimRandom } from '../testing/sim-random.ts';
-import { plainMembers, plainStoreOptions } from '../testing/store-options.ts';
-import { openStore } from './open-store.ts';
+import { twoStores } from '../testing/two-stores.ts';
 import type { Store } from './store.ts';
-
-const members = plainMembers(2);
 
 const updates = (prefix: string, count: number, spec: object, uid = '1') =>
   Array.from({ length: count }, (_, i) => {
@@ -30,44 +20,8 @@ const updates = (prefix: string, count: number, spec: object, uid = '1') =>
 const prefix = '/registry/foos/';
 const text = 'x'.repeat(40_000);
 
-async function twoStores(onConflict: ConflictListener = () => {}) {
-  const simulated = new SimClock();
-  const random = new SimRandom(1);
-  /** Each comparison or merge takes a whole slice. */
-  const work = { ms: 0, inTurn: 0, inTurnMax: 0, turnMs: 0, readingMs: 0 };
-  const clock = {
-    wallMs: () => simulated.wallMs(),
-    monotonicMs: () => simulated.monotonicMs() + (work.ms += work.readingMs),
-    after: (delayMs: number, fn: () => void) => simulated.after(delayMs, fn),
-    soon(fn: () => void) {
-      const turn = () => ((work.inTurn = 0), fn());
-      // Timers fire between the turns only if these take simulated time.
-      if (work.turnMs > 0) simulated.after(work.turnMs, turn);
-      else simulated.soon(turn);
-    },
-  };
-  const stores: Store[] = [];
-  for (const self of members) {
-    const net = new MemoryNet({ clock: simulated, random }).machine(self.name);
-    const host = { clock, random, net, disk: new MemoryDisk({ random }), names: new MemoryNames() };
-    const options = { dataDir: 'data', clusterId: 1n, self, members, sequentialRevisions: false };
-    const merging = defaultMergerOptions;
-    const store = await simulated.wait(
-      openStore(host, { ...options, ...plainStoreOptions, merging, onConflict }, silent, null),
-      10_000,
-    );
-    await simulated.wait(store.becomeReady(false), 10_000);
-    stores.push(store);
-  }
-  const wait = <T>(promise: Promise<T>): Promise<T> => simulated.wait(promise, 10_000);
-  const pull = async (to: Store, from: Store): Promise<void> => {
-    const response = from.replica.sync.createResponse(to.replica.durable.vector);
-    const pieces = [];
-    for (let piece = await wait(response.next()); piece !== null; piece = await wait(response.next()))
-      pieces.push(decodeFrame(piece));
-    await wait(to.replica.sync.applyResponse(pieces));
-    await wait(to.replica.flushed());
-  };
+async function slowStores(onConflict?: ConflictListener) {
+  const { a, b, wait, pull, simulated, work } = await twoStores(onConflict);
   const slowDown = (store: Store, method: 'metadataForWrite' | 'decodeInSteps' | 'resolveInSteps'): void => {
     const { merger } = store.keyspace.siblings!;
     const original = merger[method].bind(merger) as (...args: unknown[]) => never;
@@ -112,13 +66,13 @@ async function twoStores(onConflict: ConflictListener = () => {}) {
     await wait(Promise.all(clients));
     return seen;
   };
-  return { a: stores[0]!, b: stores[1]!, wait, pull, slowDown, slowDownSteps, duringUpdates, work };
+  return { a, b, wait, pull, slowDown, slowDownSteps, duringUpdates, work };
 }
 
 test.each(['author', 'peer'])(
   'large objects of one transaction take a turn each at its %s',
   async (where) => {
-    const { a, b, wait, pull, slowDown, work } = await twoStores();
+    const { a, b, wait, pull, slowDown, work } = await slowStores();
     await wait(a.replica.commit(updates(prefix, 4, { text })).durable);
     await pull(b, a);
     await wait(b.replica.commit(updates(prefix, 4, { text, b: 1 })).durable);
@@ -146,7 +100,7 @@ test.each([
 ])(
   'objects that one record %s are decoded and merged in steps where they are large',
   async (_, writes, steps) => {
-    const { a, b, wait, pull, slowDown, work } = await twoStores();
+    const { a, b, wait, pull, slowDown, work } = await slowStores();
     await wait(a.replica.commit(updates(prefix, 4, {})).durable);
     await pull(b, a);
     await wait(
@@ -168,7 +122,7 @@ test.each([
 );
 
 test('a frame with large objects is applied at once if nothing is concurrent with them', async () => {
-  const { a, b, wait, pull } = await twoStores();
+  const { a, b, wait, pull } = await slowStores();
   await wait(b.replica.commit(updates(prefix, 1, { text })).durable);
   await pull(a, b);
   await pull(b, a);
@@ -194,7 +148,7 @@ test('an update of a large object from a retired log is not taken for a conflict
 });
 
 test('new objects, values that do not merge, and a single large object stay in one record', async () => {
-  const { a, wait } = await twoStores();
+  const { a, wait } = await slowStores();
   const [objects, others] = [updates('/registry/foos/', 4, { text }), updates('/other/', 4, { text })];
   expect(a.replica.isLarge(objects)).toBe(false);
   await wait(a.replica.commit([...objects, ...others]).durable);
@@ -209,7 +163,7 @@ const specAt = (store: Store): unknown =>
   (JSON.parse(Buffer.from(store.keyspace.get(`${prefix}0`)!.value).toString()) as { spec: unknown }).spec;
 
 test.each(['put', 'txn'])('a %s compares a large object in steps, while later writes wait', async (how) => {
-  const { a, b, wait, pull, slowDownSteps, work } = await twoStores();
+  const { a, b, wait, pull, slowDownSteps, work } = await slowStores();
   await wait(a.kv.put(put({ text, x: 1 })));
   await pull(b, a);
   await wait(b.kv.put(put({ text, x: 1, z: 1 })));
@@ -230,7 +184,7 @@ test.each(['put', 'txn'])('a %s compares a large object in steps, while later wr
 });
 
 test('a large object that replaces siblings is compared in steps', async () => {
-  const { a, b, wait, pull, slowDownSteps, work } = await twoStores();
+  const { a, b, wait, pull, slowDownSteps, work } = await slowStores();
   await wait(a.kv.put(put({ text, x: 1 })));
   await wait(b.kv.put(put({ text, x: 2 })));
   await pull(a, b);
@@ -242,7 +196,7 @@ test('a large object that replaces siblings is compared in steps', async () => {
 });
 
 test('a small object is compared and applied before the put returns', async () => {
-  const { a, wait } = await twoStores();
+  const { a, wait } = await slowStores();
   await wait(a.kv.put(put({ x: 1 })));
   expect(a.replica.writer.prepare(updates(prefix, 1, { x: 2 }))).toBeNull();
   const done = a.kv.put(put({ x: 2 }));
@@ -252,7 +206,7 @@ test('a small object is compared and applied before the put returns', async () =
 
 test('the conflicts of one record are listed in steps, each once', async () => {
   const listed: string[] = [];
-  const { a, b, wait, pull, work } = await twoStores(({ key, path }) => {
+  const { a, b, wait, pull, work } = await slowStores(({ key, path }) => {
     listed.push(`${key} ${path}`);
     work.ms += 0.1;
     work.inTurnMax = Math.max(work.inTurnMax, ++work.inTurn);
@@ -272,7 +226,7 @@ test('the conflicts of one record are listed in steps, each once', async () => {
 });
 
 test('garbage is collected while one large object after another is compared', async () => {
-  const { a, wait, duringUpdates } = await twoStores();
+  const { a, wait, duringUpdates } = await slowStores();
   await wait(a.kv.put(put({ text })));
   const { segments } = a.replica.logs.docs.get(a.replica.log)!;
   const stored = await duringUpdates(a, 30_000, () => [...segments.values()].flatMap((s) => s.records));
@@ -280,7 +234,7 @@ test('garbage is collected while one large object after another is compared', as
 });
 
 test('a lease expires while one large object after another is compared', async () => {
-  const { a, wait, duringUpdates } = await twoStores();
+  const { a, wait, duringUpdates } = await slowStores();
   await wait(a.kv.put(put({ text })));
   const { id } = await wait(a.leases.grant(0n, 2));
   await wait(a.kv.put({ ...put({}), key: 'lock', lease: id }));
@@ -288,14 +242,14 @@ test('a lease expires while one large object after another is compared', async (
 });
 
 test('a key without its lease is deleted while one large object after another is compared', async () => {
-  const { a, wait, duringUpdates } = await twoStores();
+  const { a, wait, duringUpdates } = await slowStores();
   await wait(a.kv.put(put({ text })));
   await wait(a.replica.commit([{ ...updates('orphan', 1, {})[0]!, lease: 7n }]).durable);
   expect(await duringUpdates(a, 13_000, () => a.keyspace.get('orphan0') !== null)).toBe(false);
 });
 
 test('a merge record is written while one large object after another is compared', async () => {
-  const { a, b, wait, pull, duringUpdates } = await twoStores();
+  const { a, b, wait, pull, duringUpdates } = await slowStores();
   const logs = [a, b].map(({ self, replica }) => ({ slot: self.slot, log: replica.log }));
   for (const { replica } of [a, b]) replica.setMembers(logs);
   await wait(b.replica.commit(updates('/registry/bars/', 1, { b: 1 })).durable);
@@ -311,7 +265,7 @@ test('a merge record is written while one large object after another is compared
 });
 
 test('a sync batch is applied under a stream of transactions in time slices', async () => {
-  const { a, b, wait, duringUpdates, work } = await twoStores();
+  const { a, b, wait, duringUpdates, work } = await slowStores();
   const objects = (client: number) => updates(prefix, 2, { text, client });
   await wait(a.replica.commit([...objects(0), ...updates('/many/', 3_000, {})]).durable);
   await wait(b.replica.commit(updates('/of-b/', 3_000, {})).durable);
@@ -337,7 +291,7 @@ test('a sync batch is applied under a stream of transactions in time slices', as
 });
 
 test('a response to a peer ends while one large object after another is compared', async () => {
-  const { a, b, wait, duringUpdates } = await twoStores();
+  const { a, b, wait, duringUpdates } = await slowStores();
   await wait(a.replica.commit(updates(prefix, 4, { text })).durable);
   const response = a.replica.sync.createResponse(b.replica.durable.vector, text.length);
   let isComplete = false;
@@ -351,7 +305,7 @@ test('a response to a peer ends while one large object after another is compared
 });
 
 test.each(['slices', 'finishNow'])('writes cannot overtake a comparison that ends by %s', async (end) => {
-  const { a, wait, slowDownSteps } = await twoStores();
+  const { a, wait, slowDownSteps } = await slowStores();
   const { id } = await wait(a.leases.grant(0n, 100));
   await wait(a.kv.put(put({ text })));
   slowDownSteps(a, 'metadataForWriteInSteps');

@@ -103,6 +103,7 @@ function headOf(write: ModelWrite): DecodedHead {
       context,
       object: value === null ? null : mustDecode(value),
       dots: value === null || mergeMetadata === null ? null : decodeMetadata(mergeMetadata, stamp, 1),
+      replaced: [],
       knownDeletions: decodeDeletions(mergeMetadata, stamp),
     };
     decodedOnce.set(write, head);

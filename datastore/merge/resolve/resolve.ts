@@ -30,6 +30,8 @@ export interface DecodedHead {
   readonly dots: Dots | null;
   /** Deletions that the author knew but that other members may not hold yet (known-deletions.ts). */
   readonly knownDeletions: readonly KnownDeletion[];
+  /** If it is a merge record: the siblings that it replaces. */
+  readonly replaced: readonly Stamp[];
 }
 
 export interface Resolution {
@@ -53,8 +55,31 @@ interface LiveHead extends ObjectHead {
   readonly index: number;
 }
 
+/**
+ * Whether a head is a merge record of siblings that a client has overwritten meanwhile. The record only
+ * repeats their value, so it must not win over that write, even if it has the higher stamp.
+ */
+const isOverwritten = ({ replaced }: DecodedHead, heads: readonly DecodedHead[]): boolean =>
+  replaced.length > 0 &&
+  heads.some(
+    (other) => other.replaced.length === 0 && replaced.every((stamp) => inContext(other.context, stamp)),
+  );
+
 /** @param heads at least one, in any order */
 export function* resolveHeads(heads: readonly DecodedHead[], policy: CompiledPolicy): Steps<Resolution> {
+  const kept = [...heads.keys()].filter((index) => !isOverwritten(heads[index]!, heads));
+  if (kept.length === heads.length) return yield* resolveWrites(heads, policy);
+  if (kept.length === 1) return highestOf(heads, kept, 'last-writer', 'opaque', []);
+  const result = yield* resolveWrites(
+    kept.map((index) => heads[index]!),
+    policy,
+  );
+  const original = (index: number): number => (index < 0 ? index : kept[index]!);
+  return { ...result, from: original(result.from), leaseFrom: original(result.leaseFrom) };
+}
+
+/** The same, but merge records count as writes like any other. */
+export function* resolveWrites(heads: readonly DecodedHead[], policy: CompiledPolicy): Steps<Resolution> {
   const live: LiveHead[] = [];
   let opaque = false;
   heads.forEach(({ object, dots, stamp, context }, index) => {
