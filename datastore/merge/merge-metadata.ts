@@ -16,8 +16,8 @@
  * In a merge record, which has no exceptions, the siblings that it replaces follow: a varuint for their
  * number, and their stamps. Earlier versions of the program do not read that far.
  *
- * There are three other kinds of metadata. Earlier versions of the program ignore them, and take the value for
- * one that does not merge by field:
+ * There are three other kinds of metadata. Earlier versions of the program ignore them, and take the value
+ * for one that does not merge by field:
  *
  *     u8       3: the write knows deletions that not all members hold (known-deletions.ts)
  *     varuint  number of deletions; for each: the stamps of the object's creation and of the deletion
