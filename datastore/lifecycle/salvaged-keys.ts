@@ -144,9 +144,9 @@ export class OldKeys {
     const heads = this.#headsHere(entry.key);
     if (!heads.every(isDeletion)) return false;
     // The deletion is still here, but may be about to be forgotten. Of writes that do not merge by field, the
-    // later one wins.
+    // later one wins, but a merge record loses against a deletion that it has not seen (protocol rule 4).
     if (heads.length > 0 && !this.#mergesByField(entry.key, head))
-      return heads.some(({ record }) => compareStamps(record, head.record) > 0);
+      return head.write.merged === true || heads.some(({ record }) => compareStamps(record, head.record) > 0);
     return !this.#isCreation(entry, head);
   }
 
