@@ -61,7 +61,7 @@ test.each([
   expectLast();
 });
 
-test('a merge record on a returning disk does not undo a deletion that is about to be forgotten', async () => {
+test('a merge record on a returning disk does not undo a deletion that is still stored', async () => {
   const cluster = new SalvageCluster();
   await cluster.start();
   const [r0, r1, r2] = cluster.stores as [Store, Store, Store];
