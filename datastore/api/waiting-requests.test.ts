@@ -11,10 +11,11 @@ import type { Method, RpcCall } from './grpc/types.ts';
 import { Harness, call, until } from './testing/harness.ts';
 import { WaitingRequests } from './waiting-requests.ts';
 
+const put = { path: '/etcdserverpb.KV/Put', request: PutRequest, response: PutResponse };
+
 describe('while the disk stalls', () => {
   const key = Buffer.from('k');
   const value = Buffer.alloc(30_000);
-  const put = { path: '/etcdserverpb.KV/Put', request: PutRequest, response: PutResponse };
   const range = { path: '/etcdserverpb.KV/Range', request: RangeRequest, response: RangeResponse };
   const health = {
     path: '/grpc.health.v1.Health/Check',
@@ -78,7 +79,6 @@ describe('while the disk stalls', () => {
 
 describe('while calls wait for their turn', () => {
   const name = Buffer.from('m');
-  const put = { path: '/etcdserverpb.KV/Put', request: PutRequest, response: PutResponse };
   const lock = { path: '/v3lockpb.Lock/Lock', request: LockRequest, response: LockResponse };
   const unlock = { path: '/v3lockpb.Lock/Unlock', request: UnlockRequest, response: UnlockResponse };
   const campaign = {
