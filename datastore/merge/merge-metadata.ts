@@ -226,7 +226,7 @@ function readDeletions(r: Reader, own: Stamp): KnownDeletion[] {
 
 /**
  * The metadata of a merge record.
- * @param metadata of the object, without exceptions; null if the value is none
+ * @param metadata of the object, without exceptions; null if the value is no object
  */
 export function encodeReplaced(siblings: readonly Stamp[], metadata: Uint8Array | null): Uint8Array {
   writer.reset();

@@ -351,7 +351,7 @@ export class Merger {
     const compared: readonly DecodedHead[] = this.lastWriterWins
       ? heads.map((head) => (head.object === null ? head : { ...head, object: 'opaque', dots: null }))
       : heads;
-    // Members that do not merge take a merge record for a write like any other.
+    // Members that do not merge treat a merge record like any other write.
     const resolve = this.lastWriterWins ? resolveWrites : resolveHeads;
     const resolution = yield* resolve(compared, this.#policy);
     if (resolution.from === MERGED) yield;
