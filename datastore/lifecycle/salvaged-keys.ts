@@ -5,6 +5,7 @@ import { valueOf } from '../keyspace/version.ts';
 import { decodeRecord, recordKey } from '../lease/record.ts';
 import { decodeCreation } from '../merge/foreign-metadata.ts';
 import { isObjectMetadata } from '../merge/merge-metadata.ts';
+import type { Merger } from '../merge/merger.ts';
 import { mergeMetadataOf } from '../replica/log/record.ts';
 import { compareStamps } from '../replica/types.ts';
 import type { Context, Key, LogRecord, RecordWrite, Stamp } from '../replica/types.ts';
@@ -115,20 +116,33 @@ export class OldKeys {
   /** The unseen heads of a key that lose, as a whole or in a field, when they meet the heads here. */
   #losers(key: Key, unseen: readonly Head[]): Head[] {
     if (unseen.length === 0) return [];
+    const siblings = this.#siblingsWith(key, unseen);
+    const { heads, highest } = siblings;
+    if (heads.length < 2 || heads.every(isDeletion)) return [];
+    const merger = this.#mergerOf(key);
+    const losers: readonly Stamp[] =
+      merger === null
+        ? heads.filter((head) => head !== highest).map(({ record }) => record)
+        : siblings.merged(merger).decisions.map(({ loser }) => loser);
+    return unseen.filter((head) => losers.some((loser) => hasStamp(head, loser)));
+  }
+
+  /** The heads that a key will have here when the unseen ones have arrived. */
+  #siblingsWith(key: Key, unseen: readonly Head[]): Siblings {
     const here = this.#headsHere(key);
     // A peer may have sent some of them since the comparison began.
     const all = [...here, ...unseen.filter((head) => !here.some(({ record }) => hasStamp(head, record)))];
     const heads = all.filter((head) => !all.some(({ record }) => supersedes(record, head.record)));
-    if (heads.length < 2 || heads.every(isDeletion)) return [];
-    const siblings = new Siblings(
+    return new Siblings(
       key,
       heads.map(({ record, write }) => ({ record, write, decoded: null })),
     );
+  }
+
+  /** null if the write with the highest stamp wins. */
+  #mergerOf(key: Key): Merger | null {
     const merger = this.#store.keyspace.siblings?.merger;
-    if (merger?.appliesTo(key) !== true)
-      return unseen.filter((head) => heads.includes(head) && !hasStamp(head, siblings.highest.record));
-    const { decisions } = siblings.merged(merger);
-    return unseen.filter((head) => decisions.some(({ loser }) => hasStamp(head, loser)));
+    return merger?.appliesTo(key) === true ? merger : null;
   }
 
   /** Whether a lease has ended here, and the directory does not bring it back. Its keys will be deleted. */
@@ -143,21 +157,15 @@ export class OldKeys {
   #wasDeleted(entry: KeyEntry, head: Head): boolean {
     const heads = this.#headsHere(entry.key);
     if (!heads.every(isDeletion)) return false;
-    // The deletion is still here, but may be about to be forgotten. Of writes that do not merge by field, the
-    // later one wins, but a merge record loses against a deletion that it has not seen (protocol rule 4).
-    if (heads.length > 0 && !this.#mergesByField(entry.key, head))
-      return head.write.merged === true || heads.some(({ record }) => compareStamps(record, head.record) > 0);
-    return !this.#isCreation(entry, head);
+    if (heads.length === 0 || this.#mergesByField(entry.key, head)) return !this.#isCreation(entry, head);
+    // The deletion is still here. If it wins, it must be repeated, because it may be about to be forgotten.
+    const siblings = this.#siblingsWith(entry.key, [head]);
+    const merger = this.#mergerOf(entry.key);
+    return merger === null ? isDeletion(siblings.highest) : siblings.merged(merger).value === null;
   }
 
   #mergesByField(key: Key, { record, write }: Head): boolean {
-    const merger = this.#store.keyspace.siblings?.merger;
-    return (
-      merger !== undefined &&
-      merger.appliesTo(key) &&
-      !merger.lastWriterWins &&
-      isObjectMetadata(mergeMetadataOf(record, write))
-    );
+    return this.#mergerOf(key)?.lastWriterWins === false && isObjectMetadata(mergeMetadataOf(record, write));
   }
 
   /**
