@@ -7,7 +7,6 @@ import type { Replication } from '../../lifecycle/replication.ts';
 import type { Report } from '../../replica/log/frame.ts';
 import { Space } from '../../replica/types.ts';
 import type { Store } from '../../store/store.ts';
-import type { WatchHub } from '../../watch/types.ts';
 import type { PlantedBug } from './cluster/planted-bug.ts';
 
 function withFiles(disk: Disk, change: (file: DiskFile) => DiskFile): Disk {
@@ -74,7 +73,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'tombstones are collected at once',
-    firstSeed: 2,
+    firstSeed: 4,
     store({ replica }) {
       replica.stability.isStable = () => true;
     },
@@ -82,6 +81,16 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'conflicts are not reported',
     conflict: () => false,
+  },
+  {
+    name: 'merge records do not name the siblings that they replace',
+    firstSeed: 7,
+    seeds: 60,
+    store({ keyspace }) {
+      const { merger } = keyspace.siblings!;
+      const metadataOf = merger.metadataForMergeRecord.bind(merger);
+      merger.metadataForMergeRecord = (result) => metadataOf({ ...result, heads: [] });
+    },
   },
   {
     name: 'a transaction is split into two revisions',
@@ -96,23 +105,19 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a resumed watch skips events',
-    store(store) {
-      const hub = store.watch;
+    store({ watch: hub, keyspace }) {
       const open = hub.open.bind(hub);
-      (store as Patchable<Store>).watch = Object.assign(Object.create(hub) as WatchHub, {
-        open: (output: Parameters<WatchHub['open']>[0]) => {
-          const stream = open(output);
-          const create = stream.create.bind(stream);
-          stream.create = (request) =>
-            create(
-              request.startRevision > 0 && request.startRevision <= store.keyspace.visibleRevision
-                ? { ...request, startRevision: store.keyspace.visibleRevision }
-                : request,
-            );
-          return stream;
-        },
-        closeAll: () => hub.closeAll(),
-      });
+      hub.open = (output) => {
+        const stream = open(output);
+        const create = stream.create.bind(stream);
+        stream.create = (request) =>
+          create(
+            request.startRevision > 0 && request.startRevision <= keyspace.visibleRevision
+              ? { ...request, startRevision: keyspace.visibleRevision }
+              : request,
+          );
+        return stream;
+      };
     },
   },
   {
@@ -150,7 +155,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'clients raise the revision counter at will',
     seeds: 60,
-    firstSeed: 12,
+    firstSeed: 66,
     store({ replica }) {
       Object.defineProperty(replica.counterLimit, 'clientLimit', { get: () => Infinity });
     },
@@ -184,7 +189,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'the writes of quarantined data directories are not salvaged',
     seeds: 60,
-    firstSeed: 14,
+    firstSeed: 15,
     disk: (disk) => ({
       ...withFiles(disk, (file) => file),
       exists: (path) => (path.endsWith('/offered') ? Promise.resolve(true) : disk.exists(path)),
@@ -216,7 +221,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'a log is retired without the reports of the other members',
     seeds: 60,
-    firstSeed: 583,
+    firstSeed: 3,
     store(store) {
       changeReports(store, (report) => {
         const { membership, replica } = store;

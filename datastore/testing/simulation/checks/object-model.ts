@@ -1,9 +1,12 @@
-/** The value that a Kubernetes object must have, computed from all of its writes without any merge record. */
+/**
+ * The value that a key under the merge prefix must have. It is computed from the writes of clients, because a
+ * merge record must not change it (protocol rule 4).
+ */
 import type { EncodedHead, MergeResult } from '../../../merge/merger.ts';
 import { defaultMergerOptions, Merger } from '../../../merge/merger.ts';
 import { inContext } from '../../../replica/types.ts';
 import type { LogId } from '../../../replica/types.ts';
-import type { KeyName, KnownVersion } from './registry.ts';
+import type { KeyName, KnownRecord, KnownVersion } from './registry.ts';
 
 // The simulated objects have only a few fields and would fail the checks of a pod template.
 const policy = {
@@ -13,16 +16,31 @@ const policy = {
 export const merging = { ...defaultMergerOptions, policy };
 const merger = new Merger(merging);
 
-/** Whether a key belongs to an object that is merged field by field. */
+/** Whether a key is under the merge prefix. */
 export const isObject = (name: KeyName): boolean => name.startsWith(`0${merging.prefix}`);
 
 export interface ExpectedObject {
   /** null if the object does not exist. */
   readonly value: Buffer | null;
   readonly lease: bigint;
-  /** The number of heads, merge records left out. */
+  /** The number of heads that the value was computed from. */
   readonly heads: number;
 }
+
+const headsOf = (versions: readonly KnownVersion[]): KnownVersion[] =>
+  versions.filter(
+    ({ record }) =>
+      !versions.some((other) => other.record !== record && inContext(other.record.context, record)),
+  );
+
+/**
+ * Whether a write was concurrent with the siblings of a merge record, and the record's author could not wait
+ * for it, because its log belonged to no member. A copy of a disk can make such a write.
+ */
+const isLate = ({ record }: KnownVersion, merge: KnownRecord, writes: readonly KnownVersion[]): boolean =>
+  !merge.memberLogs.includes(record.log) &&
+  !inContext(merge.context, record) &&
+  writes.some((other) => inContext(merge.context, other.record) && !inContext(record.context, other.record));
 
 /**
  * The object at a replica that holds the records up to these Lamport counters.
@@ -32,13 +50,14 @@ export function expectedObject(
   versions: readonly KnownVersion[],
   held: ReadonlyMap<LogId, number>,
 ): ExpectedObject {
-  const known = versions.filter(
-    ({ record, write }) => !write.merged && (held.get(record.log) ?? 0) >= record.lamport,
+  const known = versions.filter(({ record }) => (held.get(record.log) ?? 0) >= record.lamport);
+  const writes = known.filter(({ write }) => !write.merged);
+  const written = headsOf(writes);
+  // A late write finds only the merge record. What the siblings have lost to each other stays lost.
+  const mergeRecords = known.filter(
+    ({ record, write }) => write.merged && written.some((head) => isLate(head, record, writes)),
   );
-  const heads = known.filter(
-    ({ record }) =>
-      !known.some((other) => other.record !== record && inContext(other.record.context, record)),
-  );
+  const heads = headsOf([...written, ...mergeRecords]);
   const [only] = heads;
   if (only === undefined) return { value: null, lease: 0n, heads: 0 };
   if (heads.length === 1) return { value: only.write.value, lease: only.write.lease, heads: 1 };

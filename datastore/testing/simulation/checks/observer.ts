@@ -183,7 +183,6 @@ export class Observer {
     const { changes, conflicts, objects } = this.#expect(record, known);
     this.#conflicts = [];
     const { keyspace } = this.#store;
-    const before = keyspace.appliedRevision;
     const used = apply();
     const bytes = own ? known.bytes : record.bytes.slice();
     // The records of a large transaction share one revision.
@@ -201,7 +200,7 @@ export class Observer {
     for (const key of objects) {
       const entry = keyspace.state.keys.get(key);
       for (const version of [...(entry?.older ?? []), ...(entry?.latest == null ? [] : [entry.latest])]) {
-        if (version.modRevision <= before) continue;
+        if (version.modRevision < revision) continue;
         const value = version.deleted ? null : Buffer.from(version.value);
         const change = { key, value, lease: version.lease };
         changes.push(change);
@@ -222,6 +221,8 @@ export class Observer {
 
   #committed(record: LogRecord): KnownRecord {
     const known = this.#options.registry.add(record);
+    if (known.writes.some(({ merged }) => merged))
+      known.memberLogs = this.#store.membership.configuration.members.map(({ log }) => log);
     this.#lastOwn = known;
     this.#options.onCommit(known);
     return known;

@@ -27,6 +27,8 @@ export interface KnownWrite {
 export interface KnownRecord extends Stamp {
   readonly context: Context;
   readonly originRevision: number;
+  /** Of a merge record: the logs of the members, as its author knew them. */
+  memberLogs: readonly (LogId | null)[];
   readonly writes: readonly KnownWrite[];
   /** As they are in the author's document and journal. */
   readonly bytes: Uint8Array;
@@ -85,6 +87,7 @@ export class Registry {
       log: record.log,
       context: record.context(),
       originRevision: record.originRevision,
+      memberLogs: [],
       writes: record.writes.map((write) => ({
         name: nameOf(write),
         value:

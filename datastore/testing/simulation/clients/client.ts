@@ -1,10 +1,14 @@
 /** A client of the KV, Lease and Maintenance services that sends random requests. */
 import { EtcdError } from '../../../base/errors.ts';
+import { Space } from '../../../replica/types.ts';
+import { nameOf } from '../checks/registry.ts';
+import type { KnownWrite } from '../checks/registry.ts';
 import { checkSize } from '../checks/sizes.ts';
 import type { SimCluster } from '../cluster/cluster.ts';
 import type { SimNode } from '../cluster/node.ts';
 import { LONG_MS } from '../cluster/simulation.ts';
 import { grantLease, readLease, renewLease, revokeLease } from './leases.ts';
+import { MERGED_KEYS } from './objects.ts';
 import { compact, range, rangeAtForeignRevision, rangeAtInventedRevision, rangeAtRevision } from './reads.ts';
 import { ClientSession, targetOf } from './session.ts';
 import type { RequestTarget } from './session.ts';
@@ -14,8 +18,8 @@ type Operation = (client: ClientSession, to: RequestTarget) => Promise<void> | v
 
 /** The operations with their shares in percent. */
 const OPERATIONS: readonly (readonly [name: string, percent: number, operation: Operation])[] = [
-  ['put', 20, put],
-  ['put object', 10, putObject],
+  ['put', 18, put],
+  ['put object', 12, putObject],
   ['delete range', 10, deleteRange],
   ['txn', 16, txn],
   ['range', 12, range],
@@ -55,24 +59,43 @@ export class Client {
 
   run(): void {
     const { cluster, random } = this.#session;
+    cluster.onWrite((node, write) => this.#race(node, write));
     cluster.background(async () => {
       while (cluster.busy) {
         await cluster.sleep(random.chance(0.3) ? 0 : random.float() * 2 * this.#paceMs);
         if (random.chance(0.03) || (!this.#node.serving && random.chance(0.2)))
           this.#node = random.pick(cluster.reachable);
-        if (this.#node.serving) this.#send();
+        if (this.#node.serving) this.#sendAny();
       }
     });
   }
 
+  /**
+   * Sometimes writes an object that another replica is writing at this moment. By chance alone, hardly any
+   * write would fall into the few milliseconds in which a merge record is on its way.
+   */
+  #race(author: SimNode, { name, merged }: KnownWrite): void {
+    const { cluster, random } = this.#session;
+    const object = MERGED_KEYS.find(({ key }) => name === nameOf({ space: Space.client, key }));
+    if (object === undefined || author === this.#node || !random.chance(merged ? 0.4 : 0.08)) return;
+    cluster.clock.soon(() => {
+      if (cluster.busy && this.#node.serving)
+        this.#send('put object', (client, to) => putObject(client, to, object));
+    });
+  }
+
+  #sendAny(): void {
+    let draw = this.#session.random.float() * 100;
+    const [name, , operation] = OPERATIONS.find(([, percent]) => (draw -= percent) < 0) ?? OPERATIONS.at(-1)!;
+    this.#send(name, operation);
+  }
+
   /** Sends a request without waiting for the response, so that requests overlap. */
-  #send(): void {
+  #send(name: string, operation: Operation): void {
     const session = this.#session;
-    const { cluster, random } = session;
+    const { cluster } = session;
     const to = targetOf(this.#node);
     const { process } = to;
-    let draw = random.float() * 100;
-    const [name, , operation] = OPERATIONS.find(([, percent]) => (draw -= percent) < 0) ?? OPERATIONS.at(-1)!;
     const { counters } = cluster;
     counters.add(`op ${name}`);
     cluster.background(async () => {

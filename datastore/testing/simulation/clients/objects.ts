@@ -1,18 +1,37 @@
-/** The Kubernetes objects of the simulation, and random updates of them. */
+/** The values of the simulation under the merge prefix, and random updates of them. */
 import { encode } from '../../../merge/codec/codec.ts';
 import { deployment, fieldsOf, mustDecode } from '../../../merge/testing/objects.ts';
 import type { SimRandom } from '../../sim-random.ts';
 
-export const OBJECT_KEYS = Array.from({ length: 4 }, (_, i) => `/registry/o${i}`);
+/**
+ * @param before null to create the value
+ * @param uniqueValue returns another value at each call
+ */
+type Update = (random: SimRandom, before: Uint8Array | null, uniqueValue: () => string) => Buffer;
+
+export interface MergedKey {
+  readonly key: string;
+  readonly update: Update;
+  /** Whether clients attach it to leases, as kube-apiserver does with Events. */
+  readonly expires?: boolean;
+}
+
+/** A value for each way of merging. */
+export const MERGED_KEYS: readonly MergedKey[] = [
+  ...[0, 1, 2].map((i) => ({ key: `/registry/o${i}`, update: updateObject })),
+  { key: '/registry/claim', update: updateWhole('v1', 'PersistentVolumeClaim', 'volumeName') },
+  {
+    key: '/registry/lease',
+    update: updateWhole('coordination.k8s.io/v1', 'Lease', 'holderIdentity'),
+    expires: true,
+  },
+  { key: '/registry/opaque', update: (_, __, uniqueValue) => Buffer.from(uniqueValue()), expires: true },
+];
 
 /** Fields in the short form of merge/testing/objects.ts. */
 const FIELDS = ['l', 'a', 's', 'n', 'E:x', 'E:y', 'E:x.i', 'E:x.w', 'F:f', 'F:g'] as const;
 
-/**
- * Returns an object with one or two fields set or removed.
- * @param before null to create the object
- * @param uniqueValue returns another value at each call
- */
+/** Returns a Deployment with one or two fields set or removed. */
 export function updateObject(
   random: SimRandom,
   before: Uint8Array | null,
@@ -46,7 +65,31 @@ export function updateObject(
               : uniqueValue(),
       );
   }
-  // Objects must be encoded as kube-apiserver does it, with `kind` first. Merge records are written in that
-  // form; with another order of names a merge record would change the bytes of an equal object.
-  return Buffer.from(encode(mustDecode(deployment(fields))));
+  return asStored(deployment(fields));
 }
+
+interface Metadata {
+  readonly uid: string;
+  readonly finalizers?: readonly string[] | undefined;
+}
+
+/** For a kind that merges as a whole: changes a field of the spec, and sometimes the finalizer. */
+function updateWhole(apiVersion: string, kind: string, field: string): Update {
+  return (random, before, uniqueValue) => {
+    const old: Metadata =
+      before === null
+        ? { uid: `u${uniqueValue()}` }
+        : (JSON.parse(Buffer.from(before).toString()) as { metadata: Metadata }).metadata;
+    const finalizers = random.chance(0.2) ? random.pick([undefined, ['f'], ['g']]) : old.finalizers;
+    const metadata = { name: 'w', uid: old.uid, finalizers };
+    return asStored(
+      Buffer.from(JSON.stringify({ apiVersion, kind, metadata, spec: { [field]: uniqueValue() } })),
+    );
+  };
+}
+
+/**
+ * Objects must be encoded as kube-apiserver does it, with `kind` first. Merge records are written in that
+ * form; with another order of names a merge record would change the bytes of an equal object.
+ */
+const asStored = (json: Uint8Array): Buffer => Buffer.from(encode(mustDecode(json)));

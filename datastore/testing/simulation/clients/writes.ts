@@ -3,7 +3,8 @@ import type { TxnRequest } from '../../../txn/types.ts';
 import { sameVersion } from '../checks/history.ts';
 import { check } from '../checks/violation.ts';
 import { checkAcknowledged } from './acknowledgement.ts';
-import { OBJECT_KEYS, updateObject } from './objects.ts';
+import { MERGED_KEYS } from './objects.ts';
+import type { MergedKey } from './objects.ts';
 import { KEYS, putRequest, randomRange, rangeRequest } from './requests.ts';
 import type { ClientSession, RequestTarget } from './session.ts';
 import { expectedWrites, randomTxn } from './transactions.ts';
@@ -23,15 +24,19 @@ export async function put(client: ClientSession, to: RequestTarget): Promise<voi
 }
 
 /** Updates an object as kube-apiserver does: reads it, and writes it if it has not changed since. */
-export async function putObject(client: ClientSession, to: RequestTarget): Promise<void> {
+export async function putObject(
+  client: ClientSession,
+  to: RequestTarget,
+  { key, update, expires = false }: MergedKey = client.random.pick(MERGED_KEYS),
+): Promise<void> {
   const { store, node } = to;
   const { random } = client;
-  const key = random.pick(OBJECT_KEYS);
   const [current] = store.kv.range(rangeRequest({ start: key })).kvs;
   const value =
     current !== undefined && random.chance(0.15)
       ? null
-      : updateObject(random, current?.value ?? null, () => client.uniqueText());
+      : update(random, current?.value ?? null, () => client.uniqueText());
+  const lease = expires && value !== null ? client.randomLease() : 0n;
   const request: TxnRequest = {
     compare: [
       {
@@ -46,13 +51,13 @@ export async function putObject(client: ClientSession, to: RequestTarget): Promi
     success: [
       value === null
         ? { type: 'delete', request: { range: { start: key }, prevKv: false } }
-        : { type: 'put', request: putRequest(key, value) },
+        : { type: 'put', request: putRequest(key, value, lease) },
     ],
     failure: [],
   };
   const { succeeded, revision } = await to.kv.txn(request);
   if (!succeeded || to.process.dead) return;
-  checkAcknowledged(client, to, revision, [{ key, value, lease: 0n }]);
+  checkAcknowledged(client, to, revision, [{ key, value, lease }]);
   check(
     node.history.changesOf(revision).length === 1,
     () => `${node.name} does not show the write of ${key} at revision ${revision}`,

@@ -2,6 +2,7 @@
 import type { Configuration } from '../../../membership/configuration.ts';
 import { slotOf } from '../../../replica/types.ts';
 import { Contacts } from '../checks/contact.ts';
+import type { KnownRecord, KnownWrite } from '../checks/registry.ts';
 import { SimNode } from './node.ts';
 import type { NodeCluster } from './node.ts';
 import type { NodeConfig } from './node-settings.ts';
@@ -19,6 +20,7 @@ export class SimCluster extends Simulation implements NodeCluster {
   removing = false;
   readonly contacts = new Contacts(this.net, () => this.allNodes);
   readonly #historyListeners: ((node: SimNode) => void)[] = [];
+  readonly #writeListeners: ((node: SimNode, write: KnownWrite) => void)[] = [];
   #newest: Configuration | null = null;
 
   constructor(config: SimulationConfig, replicas: number) {
@@ -106,6 +108,15 @@ export class SimCluster extends Simulation implements NodeCluster {
 
   historyCleared(node: SimNode): void {
     for (const listener of this.#historyListeners) listener(node);
+  }
+
+  /** Registers a callback for each write, at the moment at which a replica commits it. */
+  onWrite(listener: (node: SimNode, write: KnownWrite) => void): void {
+    this.#writeListeners.push(listener);
+  }
+
+  committed(node: SimNode, { writes }: KnownRecord): void {
+    for (const write of writes) for (const listener of this.#writeListeners) listener(node, write);
   }
 
   configurationSeen(configuration: Configuration): void {

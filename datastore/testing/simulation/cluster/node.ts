@@ -17,6 +17,7 @@ import { createApiServer } from '../api/server.ts';
 import type { Contacts } from '../checks/contact.ts';
 import { History } from '../checks/history.ts';
 import { Observer } from '../checks/observer.ts';
+import type { KnownRecord } from '../checks/registry.ts';
 import type { DiskContent } from '../checks/restart-check.ts';
 import { merging } from '../checks/object-model.ts';
 import { check, Violation } from '../checks/violation.ts';
@@ -37,6 +38,7 @@ export interface NodeCluster {
   nodeLeft(node: SimNode): void;
   /** The machine runs on another disk now, from which no client has read yet. */
   historyCleared(node: SimNode): void;
+  committed(node: SimNode, record: KnownRecord): void;
   configurationSeen(configuration: Configuration): void;
   /** Which machines are in touch. */
   readonly contacts: Contacts;
@@ -393,6 +395,7 @@ export class SimNode {
       onCommit: (record) => {
         // The log changes while the process runs if no other member could verify the disk.
         this.#addLog(record.log);
+        this.#cluster.committed(this, record);
         leaseModel.checkExpiry(record, process, this.name, clock.monotonicMs(), ({ id, renewedBy }) => {
           const renewer = this.#cluster.findProcess(renewedBy);
           return {
