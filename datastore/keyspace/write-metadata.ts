@@ -2,8 +2,8 @@
  * What a write says about the versions that it replaces, so that it can be merged (protocol rules 1 and 17).
  */
 import { runAtOnce } from '../host/time-slices.ts';
+import { creationOfHead, creationOfResult } from '../merge/merger.ts';
 import type { EncodedHead } from '../merge/merger.ts';
-import { decodeCreation } from '../merge/foreign-metadata.ts';
 import { encodeCreation } from '../merge/merge-metadata.ts';
 import type { Steps } from '../merge/steps.ts';
 import { mergeMetadataOf } from '../replica/log/record.ts';
@@ -27,7 +27,7 @@ export function metadataOfWrite(
     const metadata = metadataOfObject(siblings, key, value, head, isKnownToAll);
     if (metadata !== null) return metadata;
   }
-  return value === null || head === undefined ? null : creationOfKey(head, isKnownToAll);
+  return value === null || head === undefined ? null : creationOfKey(key, head, siblings, isKnownToAll);
 }
 
 /** The size of an updated object, before and after. A new object is not compared with anything. */
@@ -54,7 +54,7 @@ export function* metadataInSteps(
   const metadata = yield* current === undefined
     ? merger.metadataForWriteInSteps(onlyHead(head), value, isKnownToAll)
     : merger.metadataForWriteOverMerge(yield* current.mergedInSteps(merger), value, isKnownToAll);
-  return metadata ?? (head === undefined ? null : creationOfKey(head, isKnownToAll));
+  return metadata ?? (head === undefined ? null : creationOfKey(key, head, siblings, isKnownToAll));
 }
 
 const onlyHead = (head: KeyHead | undefined): EncodedHead | null =>
@@ -83,11 +83,17 @@ function metadataOfObject(
  * was deleted while it was away, or is unknown to the others (protocol rule 16).
  */
 function creationOfKey(
+  key: string,
   { record, write }: KeyHead,
+  siblings: SiblingIndex | null,
   isKnownToAll: (stamp: Stamp) => boolean,
 ): Uint8Array | null {
-  if (record === null || write === null || write.valueLength < 0) return null;
-  const metadata = mergeMetadataOf(record, write);
-  const created = (metadata === null ? null : decodeCreation(metadata, record)) ?? record;
+  // Of several heads, the one with the highest stamp may have lost.
+  const merged = siblings?.get(key)?.merged(siblings.merger);
+  let created: Stamp | null = null;
+  if (merged !== undefined) created = creationOfResult(merged);
+  else if (record !== null && write !== null && write.valueLength >= 0)
+    created = creationOfHead({ mergeMetadata: mergeMetadataOf(record, write), stamp: record });
+  if (created === null) return null;
   return encodeCreation(created.lamport === 0 || isKnownToAll(created) ? null : created);
 }

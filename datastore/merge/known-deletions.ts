@@ -34,7 +34,9 @@ export function deletionsOf(
 ): KnownDeletion[] {
   const deleted = heads
     .filter(({ object }) => object !== null)
-    .map(({ stamp, dots }) => ({ created: dots?.created ?? stamp, deletion: OWN_DOT }));
+    .map(({ stamp, dots }) => ({ created: dots?.created ?? stamp, deletion: OWN_DOT }))
+    // A stable creation does not identify an object.
+    .filter(({ created }) => created.lamport > 0);
   return [...stillToName(heads, null, isKnownToAll), ...deleted].slice(-NAMED_MAX);
 }
 

@@ -68,7 +68,7 @@ const PATH_PREFIXES = [
 export const OWN_DOT: Stamp = { lamport: Number.MAX_SAFE_INTEGER, log: -1 };
 
 /** Of a write that counts as a change of every field. */
-const replacedObjectDots = (created: Stamp): Dots => new Dots(created, OWN_DOT, NONE);
+export const replacedObjectDots = (created: Stamp): Dots => new Dots(created, OWN_DOT, NONE);
 
 /** An object that was deleted. */
 export interface KnownDeletion {
@@ -179,6 +179,8 @@ const nameOf = ({ lamport, log }: Stamp): string => `${log}/${lamport}`;
  */
 export function decodeCreation(bytes: Uint8Array, own: Stamp): Stamp | null {
   const r = new Reader(bytes);
+  // A merge record is only written when all members know its siblings.
+  if (bytes[0] === SIBLINGS_ONLY) return STABLE_DOT;
   if (bytes[0] === CREATION_ONLY) {
     r.u8();
     return bytes.length === KNOWN_CREATION.length ? STABLE_DOT : readStamp(r, own);

@@ -11,13 +11,20 @@ import { DELETED, MERGED, resolveHeads, resolveWrites } from './resolve/resolve.
 import type { DecodedHead, Resolution } from './resolve/resolve.ts';
 import { deletionsOf, stillToName } from './known-deletions.ts';
 import {
+  decodeCreation,
   decodeCreationDot,
   decodeDeletions,
   decodeForOverwrite,
   decodeMetadata,
   decodeReplaced,
 } from './foreign-metadata.ts';
-import { encodeDeletions, encodeMetadata, encodeReplaced, OWN_DOT } from './merge-metadata.ts';
+import {
+  encodeDeletions,
+  encodeMetadata,
+  encodeReplaced,
+  OWN_DOT,
+  replacedObjectDots,
+} from './merge-metadata.ts';
 import { detectKind } from './detect-kind.ts';
 import { CompiledPolicy } from './policy/compiled-policy.ts';
 import { defaultPolicy } from './policy/default-policy.ts';
@@ -89,8 +96,21 @@ function tablesOf(options: MergerOptions): CompiledTables {
 }
 
 /** The dots of a value that continues no object; null if it is none itself. */
-function* dotsIfObject(value: Uint8Array): Steps<Dots | null> {
-  return (yield* decodeInSteps(value)) === null ? null : newObjectDots;
+function* dotsIfObject(value: Uint8Array, dots = newObjectDots): Steps<Dots | null> {
+  return (yield* decodeInSteps(value)) === null ? null : dots;
+}
+
+/** The write that created the key or object that a head changes. Without metadata, it is the head itself. */
+export const creationOfHead = ({
+  mergeMetadata,
+  stamp,
+}: Pick<EncodedHead, 'mergeMetadata' | 'stamp'>): Stamp =>
+  (mergeMetadata === null ? null : decodeCreation(mergeMetadata, stamp)) ?? stamp;
+
+/** The same for what several heads merge to; null if the key is deleted. */
+export function creationOfResult({ dots, heads, from }: MergeResult): Stamp | null {
+  if (from === DELETED) return null;
+  return (dots ?? heads[from]!.dots)?.created ?? heads[from]!.keyCreated!;
 }
 
 export class Merger {
@@ -227,13 +247,18 @@ export class Merger {
     value: Uint8Array,
     isStable: (stamp: Stamp) => boolean,
   ): Steps<Dots | null> {
+    // An object that replaces an opaque value is no new object: it may only have been decrypted.
     const kind = detectKind(value);
-    if (this.#policy.isLight(kind))
-      return detectKind(old) === kind ? new Dots(dots.created, STABLE_DOT, new Map()) : newObjectDots;
+    if (this.#policy.isLight(kind)) {
+      const oldKind = detectKind(old);
+      return oldKind === kind || oldKind === ''
+        ? new Dots(dots.created, STABLE_DOT, new Map())
+        : newObjectDots;
+    }
     yield;
     const pair = yield* decodeVersionPair(old, value, (object) => this.#policy.forObject(object).root);
     yield;
-    if (pair === null) return yield* dotsIfObject(value);
+    if (pair === null) return yield* dotsIfObject(value, replacedObjectDots(dots.created));
     const changed = yield* this.#dotsOfChange(pair.before, dots, pair.after, isStable);
     // The unchanged fields are listed instead of the changed ones, so none may be left out.
     const whole = pair.isIncomplete && changed.defaultDot === OWN_DOT ? yield* decodeBoth(old, value) : null;
@@ -242,10 +267,11 @@ export class Merger {
   }
 
   /** The dots of a head that is about to be replaced. */
-  #dotsForOverwrite({ mergeMetadata, stamp }: EncodedHead, isStable: (stamp: Stamp) => boolean): Dots {
+  #dotsForOverwrite(head: EncodedHead, isStable: (stamp: Stamp) => boolean): Dots {
+    const { mergeMetadata, stamp } = head;
     const dots =
       mergeMetadata === null ? null : decodeForOverwrite(mergeMetadata, stamp, this.#tables, isStable);
-    return dots ?? new Dots(stamp, isStable(stamp) ? STABLE_DOT : stamp, new Map());
+    return dots ?? new Dots(creationOfHead(head), isStable(stamp) ? STABLE_DOT : stamp, new Map());
   }
 
   /** The merge metadata of a write that replaces several heads. */
@@ -259,7 +285,7 @@ export class Merger {
     yield;
     const dots =
       before.object === null || before.dots === null
-        ? newObjectDots
+        ? replacedObjectDots(creationOfResult(before) ?? OWN_DOT)
         : yield* this.#dotsOfChange(before.object, before.dots, after, isStable);
     yield;
     return this.#withDeletions(before.heads, encodeMetadata(dots, this.#tables), isStable);
@@ -328,14 +354,10 @@ export class Merger {
       return { stamp, context: head.context(), object: null, dots: null, knownDeletions, replaced };
     const dots = this.#dotsOf(head);
     const object = dots === null ? null : yield* decodeInSteps(value);
-    return {
-      stamp,
-      context: head.context(),
-      object: object ?? 'opaque',
-      dots: object === null ? null : dots,
-      knownDeletions,
-      replaced,
-    };
+    const common = { stamp, context: head.context(), knownDeletions, replaced };
+    return object === null
+      ? { ...common, object: 'opaque', dots: null, keyCreated: creationOfHead(head) }
+      : { ...common, object, dots };
   }
 
   /**

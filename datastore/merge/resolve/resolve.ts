@@ -28,6 +28,8 @@ export interface DecodedHead {
   readonly object: DecodedObject | 'opaque' | null;
   /** null unless there is an object. */
   readonly dots: Dots | null;
+  /** Of an opaque value: the write that created its key. */
+  readonly keyCreated?: Stamp;
   /** Deletions that the author knew but that other members may not hold yet (known-deletions.ts). */
   readonly knownDeletions: readonly KnownDeletion[];
   /** If it is a merge record: the siblings that it replaces. */
@@ -57,13 +59,16 @@ interface LiveHead extends ObjectHead {
 
 /**
  * Whether a head is a merge record of siblings that a client has overwritten meanwhile. The record only
- * repeats their value, so it must not win over that write, even if it has the higher stamp.
+ * repeats their value, so it must not win over that write or over a merge record that contains it, even if
+ * it has the higher stamp.
  */
-const isOverwritten = ({ replaced }: DecodedHead, heads: readonly DecodedHead[]): boolean =>
-  replaced.length > 0 &&
-  heads.some(
-    (other) => other.replaced.length === 0 && replaced.every((stamp) => inContext(other.context, stamp)),
-  );
+const isOverwritten = (head: DecodedHead, heads: readonly DecodedHead[]): boolean =>
+  isMergeRecord(head) &&
+  heads.some((other) => sawSiblingsOf(other, head) && !(isMergeRecord(other) && sawSiblingsOf(head, other)));
+
+const isMergeRecord = ({ replaced }: DecodedHead): boolean => replaced.length > 0;
+const sawSiblingsOf = ({ context }: DecodedHead, { replaced }: DecodedHead): boolean =>
+  replaced.every((stamp) => inContext(context, stamp));
 
 /** @param heads at least one, in any order */
 export function* resolveHeads(heads: readonly DecodedHead[], policy: CompiledPolicy): Steps<Resolution> {
