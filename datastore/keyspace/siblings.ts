@@ -296,22 +296,40 @@ export class SiblingIndex {
   }
 
   /**
-   * The log's owner has dropped a sibling: it does not merge this key (merging is off there, or it has raised
-   * the alarm MERGE-TABLES), so to the owner a later stamp has simply won. The key's value stays as it is:
-   * with different merge rules the later write wins here, too.
+   * The log's owner has dropped a sibling. The key's value stays as it is, in both of these cases:
+   *
+   * - The owner does not merge this key (merging is off there, or it has raised the alarm MERGE-TABLES), so
+   *   to the owner a later stamp has simply won. With different merge rules the later write wins here, too.
+   * - It is a deletion that the owner had collected before a returning replica brought the other siblings.
+   *   If it had won over them, that replica would have deleted the key again (protocol rule 16), or the
+   *   deletion would be gone already (collected-deletions.ts).
+   *
+   * @throws ForgottenDeletionError
    */
-  dropHead(key: Key, record: LogRecord): void {
+  dropHead(entry: KeyHead, key: Key, record: LogRecord): void {
     const siblings = this.get(key);
     if (siblings === undefined) return;
     const index = siblings.heads.findIndex((head) => head.record === record);
     if (index < 0) return;
-    // An owner that does not merge keeps the highest head. If that one was dropped, this disk lacks a
-    // deletion that the others have forgotten.
-    if (siblings.highest.record === record) throw new ForgottenDeletionError();
+    // If neither case applies, this disk lacks a deletion that the others have forgotten.
+    if (siblings.highest.record === record && !this.#isCollectedDeletion(siblings, index))
+      throw new ForgottenDeletionError();
     siblings.heads.splice(index, 1);
     siblings.result = null;
     record.currentWrites--;
+    const { highest } = siblings;
+    setHead(entry, highest.record, highest.write);
     if (siblings.heads.length === 1) this.#keys.delete(key);
+  }
+
+  /** Whether a head is a deletion without which the others merge to the same value. */
+  #isCollectedDeletion(siblings: Siblings, index: number): boolean {
+    if (siblings.heads[index]!.write.valueLength >= 0) return false;
+    // The journal may have been written with other merge tables.
+    if (this.merger.lastWriterWins) return true;
+    const before = siblings.merged(this.merger).value;
+    const after = new Siblings(siblings.key, siblings.heads.toSpliced(index, 1)).merged(this.merger).value;
+    return before === null || after === null ? before === after : Buffer.compare(before, after) === 0;
   }
 
   /** Forgets the siblings of a key that is written locally from now on. The entry keeps the highest head. */

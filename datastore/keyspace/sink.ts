@@ -5,9 +5,11 @@ import { assert } from '../replica/assert.ts';
 import type { LogRecord, RecordSink, RecordWrite, Stamp, Write } from '../replica/types.ts';
 import { Space } from '../replica/types.ts';
 import type { ChangeFeed } from './change-feed.ts';
+import { forgetCollectedDeletions } from './collected-deletions.ts';
 import type { Compactor } from './compactor.ts';
 import type { ConflictListener } from './conflict.ts';
 import { addCopy, applyLastWriter, currentCopy, dropFromHead, isHead, moveHead } from './head.ts';
+import type { KeyHead } from './head.ts';
 import type { KeyEntry } from './key-entry.ts';
 import { PreparedMetadata } from './prepared-metadata.ts';
 import { encodedHead } from './siblings.ts';
@@ -234,6 +236,17 @@ export class KeyspaceSink implements RecordSink {
     return this.#siblings?.reportPreparedConflicts() ?? [];
   }
 
+  forgetCollected(
+    arriving: Iterable<LogRecord>,
+    isLeaving: (record: LogRecord, write: RecordWrite) => boolean,
+  ): Iterable<void> {
+    const onlyHead = ({ space, key }: RecordWrite): KeyHead | undefined => {
+      if (space !== Space.client) return this.#system.heads.get(key);
+      return this.#siblings?.get(key) === undefined ? this.#state.keys.get(key) : undefined;
+    };
+    return forgetCollectedDeletions(arriving, onlyHead, isLeaving);
+  }
+
   #siblingsWith(record: LogRecord, write: RecordWrite): readonly Sibling[] {
     if (write.space !== Space.client || this.#siblings?.merger.appliesTo(write.key) !== true) return [];
     return this.#siblings.siblingsWith(this.#state.keys.get(write.key), record, write);
@@ -299,8 +312,12 @@ export class KeyspaceSink implements RecordSink {
       const entry = this.#state.keys.get(write.key);
       // A faulty owner has moved a record and added a write to it.
       if (entry === undefined) continue;
-      this.#siblings?.dropHead(write.key, record);
+      const wasHighest = entry.record === record;
+      this.#siblings?.dropHead(entry, write.key, record);
       dropFromHead(entry, record, write);
+      // At a replay with other merge tables, a deletion may have hidden a write that had won over it at first.
+      if (wasHighest && entry.live === null && entry.record !== null && entry.write!.valueLength >= 0)
+        this.#state.amendAppliedRevision(entry, entry.record, entry.write!);
       if (entry.empty) this.#state.removeEntry(entry);
     }
   }

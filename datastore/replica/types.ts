@@ -103,6 +103,14 @@ export interface RecordSink {
   prepareMerges?(record: LogRecord): Iterable<void>;
   /** `applyRecord` leaves the conflicts of prepared merges to this, which must follow it. */
   reportPreparedConflicts?(): Iterable<void>;
+  /**
+   * Precedes the records of a batch that also removes deletions (keyspace/collected-deletions.ts).
+   * @param isLeaving whether the batch removes a write from its place, and no log has a copy
+   */
+  forgetCollected?(
+    arriving: Iterable<LogRecord>,
+    isLeaving: (record: LogRecord, write: RecordWrite) => boolean,
+  ): Iterable<void>;
   /** Applies writes that are never sent to other replicas. */
   applyLocal(writes: readonly Write[], revision: number): void;
 

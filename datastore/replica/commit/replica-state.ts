@@ -9,7 +9,14 @@ import { decodeEntry } from './journal-entry.ts';
 import type { LogDoc } from '../log/log-doc.ts';
 import type { LogUpdate } from '../log/log-update.ts';
 import { Logs } from '../log/logs.ts';
-import { isInSink, reportCopy, reportRelocations } from '../log/relocations.ts';
+import type { LogChanges } from '../log/logs.ts';
+import {
+  hasCurrentDeletion,
+  isInSink,
+  reportCollected,
+  reportCopy,
+  reportRelocations,
+} from '../log/relocations.ts';
 import { Revisions } from './revisions.ts';
 import type { LogLayout } from '../log/segment.ts';
 import { encodeSnapshot, SnapshotLoader } from './snapshot.ts';
@@ -106,10 +113,18 @@ export class ReplicaState implements Recovery {
    */
   applyUpdates(updates: readonly LogUpdate[], recorded?: readonly number[]): number[] {
     const changes = this.logs.applyToDocs(updates);
+    if (changes.added.length > 0) this.#reportCollected(changes);
     // First what supersedes, then what is removed because of it, in the order in which the owner did it.
     const revisions = changes.added.map((record, i) => this.assignRevision(record, recorded?.[i]));
     reportRelocations(this.#sink, changes, (record) => this.logs.findCopy(record));
     return revisions;
+  }
+
+  #reportCollected({ added, copied, moved, removed }: LogChanges): void {
+    if (moved.length + removed.length === 0) return;
+    const arriving = [...added, ...copied, ...moved.map(([, to]) => to)];
+    const leaving = new Set([...removed, ...moved.map(([from]) => from)].filter(hasCurrentDeletion));
+    for (const _ of reportCollected(this.#sink, arriving, leaving, (record) => this.logs.findCopy(record)));
   }
 
   /**

@@ -19,7 +19,14 @@ import type { LogUpdate } from '../log/log-update.ts';
 import { cutDeletions } from '../log/log-walk.ts';
 import type { Logs, Move } from '../log/logs.ts';
 import type { StoredRecord } from '../log/record.ts';
-import { isInSink, replaceCurrentCopy, reportCopy, reportMove } from '../log/relocations.ts';
+import {
+  hasCurrentDeletion,
+  isInSink,
+  replaceCurrentCopy,
+  reportCollected,
+  reportCopy,
+  reportMove,
+} from '../log/relocations.ts';
 import type { Retirement } from '../log/retirements.ts';
 import { StampOrder } from './stamp-order.ts';
 import { compareStamps } from '../types.ts';
@@ -81,6 +88,16 @@ class BatchChanges {
     this.#leftInOrder.add(left);
   }
 
+  /** All records that were added and are still there, in no particular order. */
+  get added(): Iterable<StoredRecord> {
+    return this.#added.keys();
+  }
+
+  /** All records that have been moved or removed. Only valid before the arrivals. */
+  get left(): Iterable<StoredRecord> {
+    return this.#left.values();
+  }
+
   /** All records that were added and are still there, in the order of stamps. */
   *arrivals(): IterableIterator<Arrival> {
     let previous: StoredRecord | null = null;
@@ -133,6 +150,8 @@ export function* applySyncBatch(
   yield* replaceDocs(logs, replacements, changes);
   for (const log of updated) logs.noteLamport(log, logs.open(log).lamport);
   logs.invalidateIndex();
+  const leaving = yield* leavingDeletions(logs, batch, changes);
+  yield* reportCollected(sink, changes.added, leaving, (record) => logs.findCopy(record, batch.retired));
 
   let writes = 0;
   const isStepOver = (record: StoredRecord): boolean => {
@@ -193,6 +212,25 @@ export function* applySyncBatch(
     yield;
   }
   return revisions;
+}
+
+/** The records with a current deletion that leave their place, by themselves or with their retired log. */
+function* leavingDeletions(
+  logs: Logs,
+  { retired }: SyncBatch,
+  changes: BatchChanges,
+): Generator<void, Set<StoredRecord>> {
+  const groups = [changes.left];
+  for (const log of retired.keys())
+    for (const { records } of logs.docs.get(log)?.segments.values() ?? []) groups.push(records);
+  const leaving = new Set<StoredRecord>();
+  let visited = 0;
+  for (const records of groups)
+    for (const record of records) {
+      if (hasCurrentDeletion(record)) leaving.add(record);
+      if (++visited % STEP_CLOCKS === 0) yield;
+    }
+  return leaving;
 }
 
 /**

@@ -32,6 +32,28 @@ export function reportRelocations(
   }
 }
 
+/** Whether the sink may have to forget a deletion in this record when the record leaves its place. */
+export const hasCurrentDeletion = (record: StoredRecord): boolean =>
+  record.currentWrites > 0 && record.writes.some(({ valueLength }) => valueLength < 0);
+
+/**
+ * Tells the sink in advance which deletions are about to be dropped.
+ * @param leaving the records that have left their place, of those for which `hasCurrentDeletion` is true
+ */
+export function reportCollected(
+  sink: RecordSink,
+  arriving: Iterable<LogRecord>,
+  leaving: ReadonlySet<LogRecord>,
+  findCopy: FindCopy,
+): Iterable<void> {
+  if (leaving.size === 0) return [];
+  const isLeaving = (record: LogRecord, { space, key }: RecordWrite): boolean =>
+    leaving.has(record) &&
+    findCopy(record as StoredRecord)?.writes.some((copy) => copy.space === space && copy.key === key) !==
+      true;
+  return sink.forgetCollected?.(arriving, isLeaving) ?? [];
+}
+
 /** A record is in another place of its log. @returns the writes that it has lost, which must be dropped */
 export function reportMove(sink: RecordSink, from: StoredRecord, to: StoredRecord): RecordWrite[] {
   sink.moved(from, to);

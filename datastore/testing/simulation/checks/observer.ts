@@ -146,6 +146,14 @@ export class Observer {
       this.#applyLocal(writes, revision);
       applyLocal(writes, revision);
     };
+    const forgetCollected = sink.forgetCollected?.bind(sink);
+    if (forgetCollected !== undefined)
+      sink.forgetCollected = (arriving, isLeaving) =>
+        forgetCollected(arriving, (record, write) => {
+          const leaves = isLeaving(record, write);
+          if (leaves) this.#heads.delete(nameOf(write));
+          return leaves;
+        });
     const dropped = sink.dropped.bind(sink);
     sink.dropped = (record, writes) => {
       dropped(record, writes);

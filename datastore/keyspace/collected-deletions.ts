@@ -1,0 +1,44 @@
+/**
+ * A returning replica may bring a write that is older than a deletion of its key which the others have
+ * collected (protocol rule 16). Where the deletion is gone, the write takes effect. A replica that learns of
+ * the collection and of the write in one batch must come to the same result, although the writes of a batch
+ * are applied before its removals.
+ */
+import type { Steps } from '../merge/steps.ts';
+import { StepCounter } from '../merge/steps.ts';
+import { compareStamps } from '../replica/types.ts';
+import type { LogRecord, RecordWrite } from '../replica/types.ts';
+import type { KeyHead } from './head.ts';
+
+const WRITES_PER_STEP = 256;
+
+/**
+ * Takes the collected deletions out of the heads of their keys, if they would hide an arriving write.
+ * @param arriving all records that the batch adds to a log, including moved ones and copies
+ * @param onlyHead of the key of a write; undefined if it has none, or siblings
+ * @param isLeaving whether the batch removes a write from its place, and no log has a copy
+ */
+export function* forgetCollectedDeletions(
+  arriving: Iterable<LogRecord>,
+  onlyHead: (write: RecordWrite) => KeyHead | undefined,
+  isLeaving: (record: LogRecord, write: RecordWrite) => boolean,
+): Steps<void> {
+  const step = new StepCounter(WRITES_PER_STEP);
+  // If the deletion itself or a later write arrives, the deletion has been moved or superseded instead.
+  const hidesAll = new Map<KeyHead, boolean>();
+  for (const record of arriving)
+    for (const write of record.writes) {
+      const head = onlyHead(write);
+      if (head?.record != null && head.write!.valueLength < 0)
+        hidesAll.set(head, hidesAll.get(head) !== false && compareStamps(record, head.record) < 0);
+      if (step.isOverAfter(1)) yield;
+    }
+  for (const [head, hides] of hidesAll) {
+    if (hides && isLeaving(head.record!, head.write!)) {
+      head.record!.currentWrites--;
+      head.record = null;
+      head.write = null;
+    }
+    if (step.isOverAfter(1)) yield;
+  }
+}
