@@ -3,8 +3,8 @@
  * merge record must not change it (protocol rule 4).
  */
 import type { EncodedHead, MergeResult } from '../../../merge/merger.ts';
-import { defaultMergerOptions, Merger } from '../../../merge/merger.ts';
-import { inContext } from '../../../replica/types.ts';
+import { creationOfHead, defaultMergerOptions, Merger } from '../../../merge/merger.ts';
+import { inContext, slotOf } from '../../../replica/types.ts';
 import type { LogId } from '../../../replica/types.ts';
 import type { KeyName, KnownRecord, KnownVersion } from './registry.ts';
 
@@ -76,4 +76,23 @@ export function expectedObject(
     lease: result.leaseFrom < 0 ? 0n : heads[result.leaseFrom]!.write.lease,
     heads: heads.length,
   };
+}
+
+/**
+ * What a deleted key may show instead: a value that a replica created while it was away, if the deletions did
+ * not know that creation, and had been forgotten when the replica returned.
+ */
+export function survivingObject(
+  versions: readonly KnownVersion[],
+  held: ReadonlyMap<LogId, number>,
+  awaySlots: ReadonlySet<number>,
+): ExpectedObject {
+  const deletions = headsOf(versions.filter(({ record }) => (held.get(record.log) ?? 0) >= record.lamport))
+    .filter(({ write }) => write.value === null)
+    .map(({ record }) => record);
+  const survives = ({ record, write }: KnownVersion): boolean => {
+    const created = creationOfHead({ mergeMetadata: write.mergeMetadata, stamp: record });
+    return awaySlots.has(slotOf(record.log)) && !deletions.some(({ context }) => inContext(context, created));
+  };
+  return expectedObject(versions.filter(survives), held);
 }

@@ -5,7 +5,7 @@ import { COMPACT_KEY } from '../../../store/compact-key.ts';
 import type { Store } from '../../../store/store.ts';
 import type { Counters } from '../counters.ts';
 import { textOf } from './history.ts';
-import { expectedObject, isObject } from './object-model.ts';
+import { expectedObject, isObject, survivingObject } from './object-model.ts';
 import { stampName } from './registry.ts';
 import type { Registry } from './registry.ts';
 import { check } from './violation.ts';
@@ -42,13 +42,15 @@ export function checkState({ replica, keyspace }: Store, options: StateCheckOpti
   }
   for (const [key, versions] of registry.keys) {
     if (isObject(key) && !mergesAlike) continue;
-    const object = isObject(key) ? expectedObject(versions, held) : null;
-    const winner = object === null ? registry.winner(key, held) : null;
-    if (object !== null && object.heads > 1) counters.add('check merged object');
     const clientKey = key.slice(1);
     const inClientSpace = key.startsWith(`${Space.client}`);
     const version = inClientSpace ? keyspace.get(clientKey, keyspace.appliedRevision) : null;
     const actual = inClientSpace ? (version?.value ?? null) : keyspace.system.get(clientKey);
+    let object = isObject(key) ? expectedObject(versions, held) : null;
+    if (object !== null && object.heads > 1) counters.add('check merged object');
+    if (object?.value === null && actual !== null)
+      object = survivingObject(versions, held, registry.awaySlots);
+    const winner = object === null ? registry.winner(key, held) : null;
     const survivor =
       actual !== null && winner !== null && winner.write.value === null
         ? registry.survivor(key, held, winner.record)

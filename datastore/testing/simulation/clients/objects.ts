@@ -25,7 +25,11 @@ export const MERGED_KEYS: readonly MergedKey[] = [
     update: updateWhole('coordination.k8s.io/v1', 'Lease', 'holderIdentity'),
     expires: true,
   },
-  { key: '/registry/opaque', update: (_, __, uniqueValue) => Buffer.from(uniqueValue()), expires: true },
+  {
+    key: '/registry/volume',
+    update: mostlyEncrypted(updateWhole('v1', 'PersistentVolume', 'storageClassName')),
+    expires: true,
+  },
 ];
 
 /** Fields in the short form of merge/testing/objects.ts. */
@@ -85,6 +89,16 @@ function updateWhole(apiVersion: string, kind: string, field: string): Update {
     return asStored(
       Buffer.from(JSON.stringify({ apiVersion, kind, metadata, spec: { [field]: uniqueValue() } })),
     );
+  };
+}
+
+/** As during a change of encryption at rest. An encrypted value is opaque to EdgeStore. */
+function mostlyEncrypted(update: Update): Update {
+  const prefix = 'k8s:enc:';
+  return (random, before, uniqueValue) => {
+    const old = before === null ? null : Buffer.from(Buffer.from(before).toString().replace(prefix, ''));
+    const plain = update(random, old, uniqueValue);
+    return random.chance(0.8) ? Buffer.concat([Buffer.from(prefix), plain]) : plain;
   };
 }
 
