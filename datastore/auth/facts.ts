@@ -41,6 +41,9 @@ export interface FactsPort {
 
 const write = (key: Key, value: Uint8Array | null): Write => ({ space: Space.system, key, value, lease: 0n });
 
+/** Whether a system key holds a version or a removal of a fact. */
+export const isFactKey = (key: Key): boolean => key.startsWith(FACT) || key.startsWith(REMOVED);
+
 /** Whether a write sets a fact, and does not only remove something. */
 export const setsFact = ({ key, value }: Write): boolean => value !== null && key.startsWith(FACT);
 

@@ -25,7 +25,7 @@ import { FrameKind } from '../replica/log/frame.ts';
 import type { LogDoc } from '../replica/log/log-doc.ts';
 import type { LogUpdate } from '../replica/log/log-update.ts';
 import { logName, Space } from '../replica/types.ts';
-import type { Write } from '../replica/types.ts';
+import type { Key, Write } from '../replica/types.ts';
 import { StateMachine } from '../store/state-machine.ts';
 import type { Store } from '../store/store.ts';
 import {
@@ -162,7 +162,7 @@ export class Salvage {
       });
       return this.#repeatCreations(keys, dir);
     }
-    const { deleted, expired, lost } = await keys.compare(() => this.#pause());
+    const { deleted, deletedSystem, replaced, expired, lost } = await keys.compare(() => this.#pause());
     // Before anything is applied: after that, and a crash, the writes would count as known.
     await listWrites(host.disk, join(dir, CONFLICTS_FILE), lost).catch((error: unknown) => {
       if ((error as { code?: unknown }).code !== 'ENOSPC') throw error;
@@ -171,15 +171,9 @@ export class Salvage {
     for (const { key, value, stamp } of expired) store.conflicts.addUnsalvaged(key, value, stamp);
     // The deletions must win over the writes in the directory that do not merge.
     if (deleted.length > 0) replica.revisionAdvancer.advanceLamport(old.replica.logs.lamport);
-    for (let at = 0; at < deleted.length; at += KEYS_PER_WRITE) {
-      const part = deleted.slice(at, at + KEYS_PER_WRITE);
-      await this.#commit(() =>
-        part
-          // Keys that have been created again in the meantime stay.
-          .filter((key) => !this.#exists(key))
-          .map((key) => ({ space: Space.client, key, value: null, lease: 0n })),
-      );
-    }
+    await this.#deleteAgain(Space.client, deleted, (key) => this.#exists(key));
+    await this.#deleteAgain(Space.system, deletedSystem, (key) => store.keyspace.system.get(key) !== null);
+    for (const key of replaced) await this.#writeAgain(key);
     const updates = await this.#missingUpdates(old);
     if (updates.length > 0) {
       const result = await replica.sync.applyResponse([
@@ -210,6 +204,26 @@ export class Salvage {
     });
     this.#checkRunning();
     await new Promise<void>((resolve) => host.clock.soon(resolve));
+  }
+
+  /** @param exists keys that have been created again in the meantime stay */
+  async #deleteAgain(space: Space, keys: readonly Key[], exists: (key: Key) => boolean): Promise<void> {
+    for (let at = 0; at < keys.length; at += KEYS_PER_WRITE) {
+      const part = keys.slice(at, at + KEYS_PER_WRITE);
+      await this.#commit(() =>
+        part.filter((key) => !exists(key)).map((key) => ({ space, key, value: null, lease: 0n })),
+      );
+    }
+  }
+
+  /** The new write has seen every object that was created under this key, and so wins over the deleted ones. */
+  async #writeAgain(key: Key): Promise<void> {
+    const { keyspace } = this.#options.store;
+    await this.#commit(() => {
+      const current = keyspace.get(key, keyspace.appliedRevision);
+      const value = current === null ? null : new Uint8Array(current.value);
+      return [{ space: Space.client, key, value, lease: current?.lease ?? 0n }];
+    });
   }
 
   /** Whether the cluster has retired a log at a lower clock than the directory holds. */
@@ -293,7 +307,12 @@ export class Salvage {
       unmerged.push(write);
       await this.#pause();
     }
-    await listWrites(host.disk, join(dir, UNMERGED_FILE), unmerged);
+    // Their values are left out, because they include the hashes of passwords.
+    const facts = (await keys.unseenFacts(() => this.#pause())).map((key) => ({
+      key,
+      value: new Uint8Array(),
+    }));
+    await listWrites(host.disk, join(dir, UNMERGED_FILE), [...unmerged, ...facts]);
     log.warn('created keys again that only a quarantined directory had; see the conflict log for the rest', {
       dir,
       found: writes.length,

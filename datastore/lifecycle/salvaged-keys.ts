@@ -1,13 +1,15 @@
 /** Compares the keys of a quarantined data directory with those of this replica (protocol rule 16). */
+import { isFactKey } from '../auth/facts.ts';
 import type { KeyEntry } from '../keyspace/key-entry.ts';
+import { KeyMap } from '../keyspace/key-map.ts';
 import { Siblings, supersedes } from '../keyspace/siblings.ts';
 import { valueOf } from '../keyspace/version.ts';
 import { decodeRecord, recordKey } from '../lease/record.ts';
-import { decodeCreation } from '../merge/foreign-metadata.ts';
 import { isObjectMetadata } from '../merge/merge-metadata.ts';
+import { creationOfHead } from '../merge/merger.ts';
 import type { Merger } from '../merge/merger.ts';
 import { mergeMetadataOf } from '../replica/log/record.ts';
-import { compareStamps } from '../replica/types.ts';
+import { compareStamps, inContext, Space } from '../replica/types.ts';
 import type { Context, Key, LogRecord, RecordWrite, Stamp } from '../replica/types.ts';
 import type { StateMachine } from '../store/state-machine.ts';
 import type { Store } from '../store/store.ts';
@@ -24,7 +26,10 @@ export interface OldWrite {
   readonly value: Uint8Array | null;
   readonly lease: bigint;
   readonly stamp: Stamp;
-  /** Whether this replica does not know the creation of the key either. */
+}
+
+export interface UnseenWrite extends OldWrite {
+  /** Whether this replica does not know the creation of the key either, and has no deletion that is newer. */
   readonly isCreation: boolean;
 }
 
@@ -34,6 +39,13 @@ interface Comparison {
    * they were deleted, and the deletion may have been forgotten.
    */
   readonly deleted: Key[];
+  /** The same for system keys, as long as the deletion is still here. */
+  readonly deletedSystem: Key[];
+  /**
+   * Keys with another object here than the one that the directory has changed, which was deleted. The object
+   * here came from another returning replica, and knows nothing of that one.
+   */
+  readonly replaced: Key[];
   /**
    * Keys that are gone here because their lease expired, while clients went on renewing it at the replica
    * that was away.
@@ -48,6 +60,15 @@ type Pause = () => Promise<void> | undefined;
 
 const isDeletion = ({ write }: Head): boolean => write.valueLength < 0;
 const hasStamp = ({ record }: Head, stamp: Stamp): boolean => compareStamps(record, stamp) === 0;
+const creationOf = ({ record, write }: Head): Stamp =>
+  creationOfHead({ mergeMetadata: mergeMetadataOf(record, write), stamp: record });
+
+const oldWrite = ({ record, write }: Head): OldWrite => ({
+  key: write.key,
+  value: write.valueLength < 0 ? null : valueOf(record, write),
+  lease: write.lease,
+  stamp: { lamport: record.lamport, log: record.log },
+});
 
 export class OldKeys {
   readonly #old: StateMachine;
@@ -62,46 +83,95 @@ export class OldKeys {
   }
 
   async compare(pause: Pause): Promise<Comparison> {
-    const { deleted, expired, lost }: Comparison = { deleted: [], expired: [], lost: [] };
+    const comparison: Comparison = { deleted: [], deletedSystem: [], replaced: [], expired: [], lost: [] };
+    const { deleted, replaced, expired, lost } = comparison;
     for (const entry of this.#old.keyspace.state.keys.values()) {
       const heads = headsOf(this.#old, entry);
       const unseen = heads.filter((head) => !this.#knows(head.record));
       const puts = unseen.filter((head) => !isDeletion(head));
-      const isDeleted = puts.some((head) => this.#wasDeleted(entry, head));
+      const isDeleted = puts.some((head) => this.#wasDeleted(entry.key, head));
       if (isDeleted) deleted.push(entry.key);
-      const losers = isDeleted ? puts : this.#losers(entry.key, unseen);
+      const gone = isDeleted ? puts : puts.filter((head) => this.#wasReplaced(entry.key, head));
+      if (!isDeleted && gone.length > 0) replaced.push(entry.key);
+      const losers = isDeleted ? puts : [...gone, ...this.#losers(entry.key, unseen)];
       for (const head of unseen)
-        if (losers.includes(head) || this.#hasEnded(head.write.lease)) lost.push(this.#oldWrite(entry, head));
+        if (losers.includes(head) || this.#hasEnded(head.write.lease)) lost.push(oldWrite(head));
       if (puts.length === 0 && this.#hasExpired(entry)) {
-        const write = this.#oldWrite(entry, heads[0]!);
+        const write = oldWrite(heads[0]!);
         expired.push(write);
         lost.push(write);
       }
       await pause();
     }
-    return { deleted, expired, lost };
+    await this.#compareOtherPuts(comparison, pause);
+    return comparison;
+  }
+
+  /**
+   * Unseen puts of system keys, and those that have lost in the directory, but are still in its logs. They
+   * would take effect where the winner has been deleted and the deletion forgotten.
+   */
+  async #compareOtherPuts({ deleted, deletedSystem, lost }: Comparison, pause: Pause): Promise<void> {
+    const [clientKeys, systemKeys] = [new KeyMap<Head>(), new KeyMap<Head>()];
+    for (const doc of this.#old.replica.logs.docs.values())
+      for (const { records } of doc.segments.values()) {
+        for (const put of this.#unseenPuts(records)) {
+          const { space, key } = put.write;
+          const keys = space === Space.client ? clientKeys : systemKeys;
+          if (compareStamps(put.record, keys.get(key)?.record ?? put.record) >= 0) keys.set(key, put);
+        }
+        await pause();
+      }
+    for (const put of clientKeys.values()) {
+      const { key } = put.write;
+      const heads = headsOf(this.#old, this.#old.keyspace.state.keys.get(key));
+      const hasLost = heads.length > 0 && heads.every(({ record }) => this.#knows(record));
+      if (hasLost && this.#headsHere(key).every(isDeletion)) {
+        deleted.push(key);
+        lost.push(oldWrite(put));
+      }
+      await pause();
+    }
+    for (const { record, write } of systemKeys.values()) {
+      const here = this.#store.keyspace.system.heads.get(write.key);
+      if (here?.record != null && here.write!.valueLength < 0 && compareStamps(here.record, record) > 0)
+        deletedSystem.push(write.key);
+      await pause();
+    }
+  }
+
+  *#unseenPuts(records: readonly LogRecord[]): Iterable<Head> {
+    for (const record of records)
+      if (!this.#knows(record))
+        for (const write of record.writes) if (write.valueLength >= 0) yield { record, write };
   }
 
   /** The writes that are heads in the directory, but unknown here. */
-  async unseen(pause: Pause): Promise<OldWrite[]> {
-    const writes: OldWrite[] = [];
+  async unseen(pause: Pause): Promise<UnseenWrite[]> {
+    const writes: UnseenWrite[] = [];
     for (const entry of this.#old.keyspace.state.keys.values()) {
-      for (const head of headsOf(this.#old, entry))
-        if (!this.#knows(head.record)) writes.push(this.#oldWrite(entry, head));
+      for (const head of headsOf(this.#old, entry)) {
+        if (this.#knows(head.record)) continue;
+        // Another returning replica may have created the key again, and a client deleted it.
+        const isUndisputed = this.#headsHere(entry.key).every(({ record }) =>
+          supersedes(head.record, record),
+        );
+        writes.push({ ...oldWrite(head), isCreation: isUndisputed && this.#isCreation(head) });
+      }
       await pause();
     }
     return writes;
   }
 
-  #oldWrite(entry: KeyEntry, head: Head): OldWrite {
-    const { record, write } = head;
-    return {
-      key: entry.key,
-      value: isDeletion(head) ? null : valueOf(record, write),
-      lease: write.lease,
-      stamp: { lamport: record.lamport, log: record.log },
-      isCreation: this.#isCreation(entry, head),
-    };
+  /** The keys of the changes of users and roles that are unknown here. */
+  async unseenFacts(pause: Pause): Promise<Key[]> {
+    const keys: Key[] = [];
+    for (const [key, { record, write }] of this.#old.keyspace.system.heads) {
+      if (isFactKey(key) && record !== null && write!.valueLength >= 0 && !this.#knows(record))
+        keys.push(key);
+      await pause();
+    }
+    return keys;
   }
 
   #knows({ log, lamport }: Stamp): boolean {
@@ -109,8 +179,7 @@ export class OldKeys {
   }
 
   #headsHere(key: Key): readonly Head[] {
-    const entry = this.#store.keyspace.state.keys.get(key);
-    return entry === undefined ? [] : headsOf(this.#store, entry);
+    return headsOf(this.#store, this.#store.keyspace.state.keys.get(key));
   }
 
   /** The unseen heads of a key that lose, as a whole or in a field, when they meet the heads here. */
@@ -154,29 +223,42 @@ export class OldKeys {
     return !there || this.#knows(there) || (!!here && compareStamps(here, there) > 0);
   }
 
-  #wasDeleted(entry: KeyEntry, head: Head): boolean {
-    const heads = this.#headsHere(entry.key);
+  #wasDeleted(key: Key, head: Head): boolean {
+    const heads = this.#headsHere(key);
     if (!heads.every(isDeletion)) return false;
-    if (heads.length === 0 || this.#mergesByField(entry.key, head)) return !this.#isCreation(entry, head);
+    if (heads.length === 0 || this.#mergesByField(key, head)) return !this.#isCreation(head);
     // The deletion is still here. If it wins, it must be repeated, because it may be about to be forgotten.
-    const siblings = this.#siblingsWith(entry.key, [head]);
-    const merger = this.#mergerOf(entry.key);
+    // It must win over a merge record, which has only values that all members knew. The merger cannot tell
+    // that if the record is of an earlier release, or while merge tables differ.
+    if (head.write.merged === true) return true;
+    const siblings = this.#siblingsWith(key, [head]);
+    const merger = this.#mergerOf(key);
     return merger === null ? isDeletion(siblings.highest) : siblings.merged(merger).value === null;
+  }
+
+  /** Whether the creation of an object is known here, but not to the author of any value that the key has. */
+  #wasReplaced(key: Key, head: Head): boolean {
+    if (!this.#mergesByField(key, head) || this.#isCreation(head)) return false;
+    const created = creationOf(head);
+    const values = this.#headsHere(key).filter((here) => !isDeletion(here));
+    return (
+      values.length > 0 &&
+      values.every((here) => !hasStamp(here, created) && !inContext(here.record.context(), created))
+    );
   }
 
   #mergesByField(key: Key, { record, write }: Head): boolean {
     return this.#mergerOf(key)?.lastWriterWins === false && isObjectMetadata(mergeMetadataOf(record, write));
   }
 
-  /**
-   * Whether the key was created by a write that is unknown here. Earlier versions of the program did not name
-   * the creation of opaque values; then only the first version of a key counts as created there.
-   */
-  #isCreation({ live }: KeyEntry, { record, write }: Head): boolean {
-    const metadata = mergeMetadataOf(record, write);
-    const created = metadata === null ? null : decodeCreation(metadata, record);
-    if (created === null) return live?.version === 1;
-    return created.lamport > 0 && !this.#knows(created);
+  /** Whether the key was created by a write that is unknown here. */
+  #isCreation(head: Head): boolean {
+    const { record, write } = head;
+    if (write.merged === true) return false;
+    // Release 0.1.0, whose journals have no note of the clock, did not name the creation of opaque values.
+    if (this.#old.notes.get('clock') === undefined && mergeMetadataOf(record, write) === null)
+      return this.#old.keyspace.state.keys.get(write.key)?.live?.version === 1;
+    return !this.#knows(creationOf(head));
   }
 
   #hasExpired({ key, live }: KeyEntry): boolean {
@@ -189,9 +271,8 @@ export class OldKeys {
 }
 
 /** The heads of a key; none if it is written locally only, or its deletion has been collected. */
-function headsOf(
-  { keyspace }: Pick<StateMachine, 'keyspace'>,
-  { key, record, write }: KeyEntry,
-): readonly Head[] {
+function headsOf({ keyspace }: Pick<StateMachine, 'keyspace'>, entry: KeyEntry | undefined): readonly Head[] {
+  if (entry === undefined) return [];
+  const { key, record, write } = entry;
   return keyspace.siblings?.get(key)?.heads ?? (record === null || write === null ? [] : [{ record, write }]);
 }

@@ -1,8 +1,6 @@
 /** Merge records change nothing that clients see (protocol rule 4). */
 import { expect, test } from '@jest/globals';
-import { evicting } from '../membership/configuration.ts';
 import { Space } from '../replica/types.ts';
-import { put, SalvageCluster } from '../testing/salvage-cluster.ts';
 import { twoStores } from '../testing/two-stores.ts';
 import type { Store } from './store.ts';
 
@@ -59,63 +57,4 @@ test.each([
   await simulated.run(3_000);
   await exchange();
   expectLast();
-});
-
-test('a merge record on a returning disk does not undo a deletion that is still stored', async () => {
-  const cluster = new SalvageCluster();
-  await cluster.start();
-  const [r0, r1, r2] = cluster.stores as [Store, Store, Store];
-  const raiseStamps = async (): Promise<void> => {
-    for (let n = 0; n < 20; n++) await cluster.write(2, put('pad2', String(n)));
-  };
-  await cluster.write(0, put(key, 'a'));
-  await raiseStamps();
-  await cluster.write(2, put(key, 'b'));
-  await cluster.pull(r0, r2);
-  await cluster.pull(r1, r0);
-  await raiseStamps();
-  await cluster.pull(r2, r0);
-  await cluster.pull(r2, r1);
-  expect([r0, r2].map(({ keyspace }) => keyspace.siblings!.size)).toEqual([1, 0]);
-
-  await cluster.write(0, put(key, null));
-  await cluster.decide(evicting(3n), 0, 1);
-  await cluster.exchange(3, 0, 1);
-  await cluster.joinAgain();
-  expect(cluster.stores[2]!.keyspace.state.keys.get(key)?.record ?? null).not.toBeNull();
-  await cluster.salvage();
-  await cluster.serve();
-  expect(cluster.get(key)).toBeNull();
-  // The key was deleted again, so the result does not depend on how long the first deletion is kept.
-  expect(r0.keyspace.state.keys.get(key)?.record?.log).toBe(cluster.stores[2]!.replica.log);
-});
-
-test('a merge record of a deletion does not undo a later write on a returning disk', async () => {
-  const cluster = new SalvageCluster();
-  await cluster.start();
-  const [r0, r1, r2] = cluster.stores as [Store, Store, Store];
-  const raiseStamps = async (): Promise<void> => {
-    for (let n = 0; n < 20; n++) await cluster.write(0, put('pad0', String(n)));
-  };
-  await cluster.write(0, put(key, 'first'));
-  await cluster.exchange(1, 0, 1, 2);
-  await cluster.write(2, put(key, 'loses'));
-  await raiseStamps();
-  await cluster.write(0, put(key, null));
-  await cluster.pull(r2, r0);
-  await cluster.pull(r1, r2);
-  await raiseStamps();
-  await cluster.pull(r0, r2);
-  await cluster.pull(r0, r1);
-  await cluster.clock.run(3_000);
-  expect([r0, r2].map(({ keyspace }) => keyspace.siblings!.size)).toEqual([0, 1]);
-
-  await cluster.write(2, put(key, 'created again'));
-  await cluster.decide(evicting(3n), 0, 1);
-  await cluster.exchange(1, 0, 1);
-  await cluster.joinAgain();
-  expect(cluster.stores[2]!.keyspace.state.keys.get(key)?.write?.merged).toBe(true);
-  await cluster.salvage();
-  await cluster.serve();
-  expect(cluster.get(key)).toBe('created again');
 });

@@ -24,7 +24,6 @@ import { QuarantineKeeper } from '../lifecycle/quarantine-keeper.ts';
 import { Salvage } from '../lifecycle/salvage.ts';
 import { plainMembers, plainStoreOptions, tinyLogLayout } from './store-options.ts';
 
-const members = plainMembers(3);
 export const put = (key: string, value: string | null): Write => ({
   space: Space.client,
   key,
@@ -36,13 +35,26 @@ export const CONFLICTS = 'data/aside-1/conflicts.jsonl';
 export const configMap = (data: Record<string, string>, uid = 'u'): Write =>
   put(MAP, JSON.stringify({ apiVersion: 'v1', kind: 'ConfigMap', metadata: { name: 'c', uid }, data }));
 
-/** Three replicas, of which the last is cut off, evicted, and returns. */
+/** Replicas of which all but r0 and r1 are cut off, evicted, and return. */
 export class SalvageCluster {
   readonly clock = new SimClock();
   readonly random = new SimRandom(1);
-  readonly #disks = members.map(() => new MemoryDisk({ random: this.random }));
+  readonly #members: ReturnType<typeof plainMembers>;
+  readonly #disks: MemoryDisk[];
   readonly failures: unknown[] = [];
   stores: Store[] = [];
+  /** The slot of the replica that returns next. Those before it have returned already. */
+  returning = 2;
+
+  constructor(size = 3) {
+    this.#members = plainMembers(size);
+    this.#disks = this.#members.map(() => new MemoryDisk({ random: this.random }));
+  }
+
+  /** The slots up to that of the returning replica. */
+  get #present(): number[] {
+    return [...this.stores.keys()].slice(0, this.returning + 1);
+  }
 
   host(slot: number): Host {
     const { clock, random } = this;
@@ -54,8 +66,8 @@ export class SalvageCluster {
     const given: StoreOptions = {
       dataDir: 'data',
       clusterId: 1n,
-      self: members[slot]!,
-      members,
+      self: this.#members[slot]!,
+      members: this.#members,
       sequentialRevisions: false,
       ...plainStoreOptions,
       merging: defaultMergerOptions,
@@ -71,12 +83,12 @@ export class SalvageCluster {
   }
 
   async start(): Promise<void> {
-    for (const { slot } of members) this.stores.push(await this.open(slot));
+    for (const { slot } of this.#members) this.stores.push(await this.open(slot));
     for (const store of this.stores) {
       await this.wait(store.becomeReady(false));
       for (const [slot, { replica }] of this.stores.entries()) store.membership.bindLog(slot, replica.log);
     }
-    await this.exchange(3, 0, 1, 2);
+    await this.exchange(3, ...this.stores.keys());
   }
 
   async write(slot: number, ...writes: Write[]): Promise<void> {
@@ -118,9 +130,9 @@ export class SalvageCluster {
     await this.clock.run(1_000);
   }
 
-  /** The others evict r2 and forget all deletions that they can. */
+  /** r0 and r1 evict the others and forget all deletions that they can. */
   async evict(): Promise<void> {
-    await this.decide(evicting(3n), 0, 1);
+    for (const { id } of this.#members.slice(2)) await this.decide(evicting(id), 0, 1);
     for (let n = 0; n < 12; n++) {
       await this.write(0, put('pad0', String(n)));
       await this.write(1, put('pad1', String(n)));
@@ -128,8 +140,23 @@ export class SalvageCluster {
     }
   }
 
+  /** Writes another key, so that the next write of the replica has a higher stamp. */
+  async raiseStamps(slot: number, writes: number): Promise<void> {
+    for (let n = 0; n < writes; n++) await this.write(slot, put(`pad${slot}`, String(n)));
+  }
+
+  /** r0 and r1 write and exchange until a deletion has been forgotten, and not any longer. */
+  async collectUntil(isForgotten: () => boolean): Promise<void> {
+    for (let turn = 0; turn < 30 && !isForgotten(); turn++) {
+      const slot = 1 - (turn % 2);
+      await this.pull(this.stores[slot]!, this.stores[1 - slot]!);
+      await this.raiseStamps(slot, 10);
+    }
+    expect(isForgotten()).toBe(true);
+  }
+
   /**
-   * r2 quarantines its disk, joins with an empty one, and salvages the old writes.
+   * The returning replica quarantines its disk, joins with an empty one, and salvages the old writes.
    * @param damagedText a text in the old journal, of which one byte changes
    * @param catchUp gives the new store the cluster's data
    */
@@ -143,38 +170,45 @@ export class SalvageCluster {
     damagedText?: string,
     catchUp = (store: Store) => this.pull(store, this.stores[0]!),
   ): Promise<void> {
-    await this.wait(this.stores[2]!.stop());
-    await this.wait(quarantineDataDir(this.#disks[2]!, 'data', []));
+    const slot = this.returning;
+    const self = this.#members[slot]!;
+    await this.wait(this.stores[slot]!.stop());
+    await this.wait(quarantineDataDir(this.disk, 'data', []));
     if (damagedText !== undefined) {
       const path = 'data/aside-1/0000000000000001.journal';
-      const bytes = this.#disks[2]!.peek(path);
+      const bytes = this.disk.peek(path);
       bytes[Buffer.from(bytes).indexOf(damagedText)]! ^= 0xff;
-      this.#disks[2]!.poke(path, bytes);
+      this.disk.poke(path, bytes);
     }
-    const { peerURLs } = members[2]!;
-    const join = joining({ id: 3n, name: 'r2', slot: 2, incarnation: 77, peerURLs, earlier: [] });
-    await this.decide(join, 0, 1);
+    const { id, name, peerURLs } = self;
+    const join = joining({ id, name, slot, incarnation: 77, peerURLs, earlier: [] });
+    await this.decide(join, ...this.#present.slice(0, -1));
     const { configuration, clusterId } = this.stores[0]!.membership;
     const identify = (): ReturnType<NonNullable<StoreOptions['identify']>> =>
       Promise.resolve({
-        self: members[2]!,
-        membership: { clusterId, id: 3n, configuration, vote: null },
+        self,
+        membership: { clusterId, id, configuration, vote: null },
         incarnation: 77,
       });
-    const store = await this.open(2, { identify });
-    this.stores[2] = store;
+    const store = await this.open(slot, { identify });
+    this.stores[slot] = store;
     await this.findQuarantined();
     await catchUp(store);
   }
 
   async findQuarantined(): Promise<Salvage> {
-    const salvage = new Salvage({ host: this.host(2), dataDir: 'data', store: this.stores[2]!, log: silent });
+    const salvage = new Salvage({
+      host: this.host(this.returning),
+      dataDir: 'data',
+      store: this.stores[this.returning]!,
+      log: silent,
+    });
     await this.wait(salvage.find());
     return salvage;
   }
 
   async salvage(): Promise<Salvage> {
-    const { replica } = this.stores[2]!;
+    const { replica } = this.stores[this.returning]!;
     const salvage = await this.findQuarantined();
     expect(replica.sync.report().configNumber).toBe(REPORT_IGNORED);
     await this.wait(salvage.run());
@@ -183,16 +217,16 @@ export class SalvageCluster {
   }
 
   async serve(): Promise<void> {
-    await this.wait(this.stores[2]!.becomeReady(true));
-    expect(await this.#disks[2]!.exists('data/aside-1/offered')).toBe(true);
-    await this.exchange(4, 0, 1, 2);
+    await this.wait(this.stores[this.returning]!.becomeReady(true));
+    expect(await this.disk.exists('data/aside-1/offered')).toBe(true);
+    await this.exchange(4, ...this.#present);
     expect(this.failures).toEqual([]);
   }
 
-  /** The value of a key, which must be the same at all replicas. */
+  /** The value of a key, which must be the same at all replicas that are not away. */
   get(key: string): string | null {
-    const values = this.stores.map(({ keyspace }) => {
-      const version = keyspace.get(key);
+    const values = this.#present.map((slot) => {
+      const version = this.stores[slot]!.keyspace.get(key);
       return version === null ? null : Buffer.from(version.value).toString();
     });
     expect(values).toEqual(values.map(() => values[0]));
@@ -201,7 +235,7 @@ export class SalvageCluster {
 
   /** The disk of the replica that returns. */
   get disk(): MemoryDisk {
-    return this.#disks[2]!;
+    return this.#disks[this.returning]!;
   }
 
   /** `key=value` of each line of the list of conflicts, sorted. */
