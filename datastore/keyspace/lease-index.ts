@@ -6,17 +6,9 @@ interface LeasedKey {
   readonly key: Key;
 }
 
-interface Recording {
-  readonly lease: bigint;
-  readonly left: KeyValue[];
-  /** Keys that were attached after the recording began. */
-  readonly joined: Set<LeasedKey>;
-}
-
 /** The keys attached to each lease, in the applied state. */
 export class LeaseIndex {
   readonly #entries = new Map<bigint, Set<LeasedKey>>();
-  readonly #recordings = new Set<Recording>();
 
   /**
    * Moves a key from the lease of its previous version to another; 0n: no lease.
@@ -25,11 +17,6 @@ export class LeaseIndex {
   move(entry: LeasedKey, before: KeyValue | null, to: bigint): void {
     const from = before?.lease ?? 0n;
     if (from === to) return;
-    if (this.#recordings.size > 0)
-      for (const { lease, left, joined } of this.#recordings) {
-        if (lease === to) joined.add(entry);
-        else if (lease === from && !joined.has(entry)) left.push(before!);
-      }
     if (from !== 0n) {
       const entries = this.#entries.get(from);
       entries?.delete(entry);
@@ -40,19 +27,6 @@ export class LeaseIndex {
       if (entries === undefined) this.#entries.set(to, new Set([entry]));
       else entries.add(entry);
     }
-  }
-
-  /**
-   * Records which of the keys that a lease has now leave it, without visiting the others.
-   * @returns a function that ends the recording, and returns their last versions with the lease
-   */
-  recordLeaving(lease: bigint): () => KeyValue[] {
-    const recording: Recording = { lease, left: [], joined: new Set() };
-    this.#recordings.add(recording);
-    return () => {
-      this.#recordings.delete(recording);
-      return recording.left;
-    };
   }
 
   has(lease: bigint, entry: LeasedKey): boolean {

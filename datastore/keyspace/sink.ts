@@ -44,6 +44,7 @@ export class KeyspaceSink implements RecordSink {
   /** Objects that replace a deleted one: they are added at the second revision of the record at hand. */
   readonly #replacements: ((revision: number) => void)[] = [];
   readonly #prepared = new PreparedMetadata();
+  readonly #recordListeners: ((record: LogRecord) => void)[] = [];
 
   constructor(parts: KeyspaceSinkParts) {
     this.#state = parts.state;
@@ -55,7 +56,13 @@ export class KeyspaceSink implements RecordSink {
     this.#localVersionBase = parts.localVersionBase;
   }
 
+  /** Calls a listener with each record just before it is applied. The listener must not write. */
+  beforeRecord(listener: (record: LogRecord) => void): void {
+    this.#recordListeners.push(listener);
+  }
+
   applyRecord(record: LogRecord, revision: number, again?: () => number, recorded?: number): boolean {
+    for (const listener of this.#recordListeners) listener(record);
     const state = this.#state;
     const siblings = this.#siblings;
     const { writes } = record;

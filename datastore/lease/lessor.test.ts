@@ -284,6 +284,8 @@ describe('several replicas', () => {
     await cluster.time.run(9_500);
     await renewer.lessor.keepAlive(1n);
     await cluster.time.run(1_000);
+    // A real replica gets the expiry as several records, and applies them in steps.
+    cluster.deliver(0, 1);
     const readsByStep: number[] = [];
     const get = renewer.get.bind(renewer);
     renewer.get = (key) => {

@@ -94,7 +94,14 @@ export class Lessor implements Leases {
         ports.commit(writes).durable.catch(() => {});
       },
     });
-    this.#rescue = new Rescue(ports, host.clock, (lease) => this.#leases.remove(lease.id));
+    this.#rescue = new Rescue({
+      ports,
+      clock: host.clock,
+      leaseClock: this.#clock,
+      leases: this.#leases,
+      log,
+      ended: (id) => this.#remove(id),
+    });
     this.#slices = new TimeSlices(host.clock);
     this.#checkpoints = new Checkpoints({
       clock: host.clock,
@@ -130,6 +137,9 @@ export class Lessor implements Leases {
       );
     }
     runAtOnce(this.#findOrphans());
+    this.#ports.beforeRecord((record) => {
+      if (!this.#expiring) this.#rescue.beforeRecord(record);
+    });
     this.#ports.onSystem((key, value) => this.#onSystem(key, value));
     this.#ports.onVisible((changes) => {
       if (changes.length > limits.watch_batch_changes) void this.#slices.run(this.#findOrphans());
@@ -309,14 +319,17 @@ export class Lessor implements Leases {
 
   #onSystem(key: Key, value: Uint8Array | null): void {
     const named = parseKey(key);
-    if (named === null) return;
-    if (named.expired) this.#onExpired(named.id);
-    else if (value !== null) this.#onRecord(named.id, decodeRecord(value));
-    else if (!this.#rescue.pending(named.id) && this.#leases.remove(named.id)) {
-      this.#checkpoints.changed();
-      // Another replica may have put a key with this lease in the meantime.
-      if (!this.#expiring) this.#orphanedKeys.scheduleCheck(named.id);
-    }
+    if (named === null || named.expired) return;
+    const isRescued = this.#rescue.noteRecord(named.id, value === null);
+    if (value !== null) this.#onRecord(named.id, decodeRecord(value));
+    else if (!isRescued) this.#remove(named.id);
+  }
+
+  #remove(id: bigint): void {
+    if (!this.#leases.remove(id)) return;
+    this.#checkpoints.changed();
+    // Another replica may have put a key with this lease in the meantime.
+    if (!this.#expiring) this.#orphanedKeys.scheduleCheck(id);
   }
 
   #onRecord(id: bigint, record: LeaseRecord): void {
@@ -329,23 +342,6 @@ export class Lessor implements Leases {
     if (record.keeper !== slot) lease.renewedHere = false;
     this.#checkpoints.changed();
     this.#expiry.track(lease);
-  }
-
-  /** A record has the marker of an expiry; its deletions follow. */
-  #onExpired(id: bigint): void {
-    const lease = this.#leases.get(id);
-    if (
-      this.#expiring ||
-      lease === undefined ||
-      !lease.renewedHere ||
-      lease.keeper !== this.#ports.slot() ||
-      lease.deadline <= this.#clock.nowMs()
-    )
-      return;
-    this.#log.warn('another replica expired a lease that was renewed here; granting it again', {
-      lease: id.toString(16),
-    });
-    this.#rescue.begin(lease);
   }
 
   /**

@@ -1,5 +1,9 @@
 import type { KeyValue } from '../keyspace/types.ts';
-import type { Key, Write } from '../replica/types.ts';
+import type { Key, LogRecord, RecordWrite, Stamp, Write } from '../replica/types.ts';
+
+export interface IncomingRecord extends Pick<LogRecord, 'log' | 'originRevision' | 'context'> {
+  readonly writes: readonly Pick<RecordWrite, 'space' | 'key' | 'valueLength' | 'merged'>[];
+}
 
 export interface VisibleLeaseChanges extends Iterable<{
   readonly type: 'put' | 'delete';
@@ -37,15 +41,14 @@ export interface LeasePorts {
   saveCheckpoint(body: Uint8Array): Promise<void>;
   /** The keys of a lease in the applied state. */
   keysOfLease(id: bigint): Iterable<Key>;
-  /**
-   * Records which of the keys that a lease has now are deleted or lose it.
-   * @returns a function that ends the recording, and returns their last versions with the lease
-   */
-  recordLeaving(id: bigint): () => KeyValue[];
   /** The ids of all leases that have keys in the applied state, whether the leases exist or not. */
   leasesWithKeys(): Iterable<bigint>;
   /** A key in the applied state. */
   get(key: Key): KeyValue | null;
+  /** The highest stamp among the current writes of a key; null: no log has one. */
+  stampOf(key: Key): Stamp | null;
+  /** Calls a listener with each record, this replica's included, just before it is applied. */
+  beforeRecord(listener: (record: IncomingRecord) => void): void;
   /** All system keys and their values. */
   systemEntries(): Iterable<[Key, Uint8Array]>;
   /**

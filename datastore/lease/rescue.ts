@@ -1,108 +1,193 @@
 import { limits } from '../base/limits.ts';
 import { sortInSteps } from '../base/sort.ts';
 import type { Clock } from '../host/host.ts';
+import type { Logger } from '../host/log.ts';
+import { KeyMap } from '../keyspace/key-map.ts';
 import type { KeyValue } from '../keyspace/types.ts';
-import type { Write } from '../replica/types.ts';
-import { Space } from '../replica/types.ts';
-import type { Lease } from './lease-table.ts';
-import type { LeasePorts } from './ports.ts';
-import { putRecord } from './record.ts';
+import type { Key, LogId, Write } from '../replica/types.ts';
+import { inContext, Space } from '../replica/types.ts';
+import type { LeaseClock } from './lease-clock.ts';
+import type { Lease, LeaseTable } from './lease-table.ts';
+import type { IncomingRecord, LeasePorts } from './ports.ts';
+import { parseKey, putRecord } from './record.ts';
 
-type RescuePorts = Pick<
-  LeasePorts,
-  'commit' | 'changeInProgress' | 'runExclusively' | 'recordLeaving' | 'get' | 'slot'
->;
+export interface RescueOptions {
+  readonly ports: Pick<
+    LeasePorts,
+    'commit' | 'changeInProgress' | 'runExclusively' | 'get' | 'stampOf' | 'slot'
+  >;
+  readonly clock: Clock;
+  readonly leaseClock: LeaseClock;
+  readonly leases: LeaseTable;
+  readonly log: Logger;
+  /** Called for a lease whose record is deleted, and will not be written again after all. */
+  readonly ended: (id: bigint) => void;
+}
+
+interface DeletedKey {
+  /** The version that an expiry has deleted. */
+  readonly kv: KeyValue;
+  /** False once something else has deleted the key, too, or an expiry has deleted a newer version. */
+  isWanted: boolean;
+}
+
+interface PendingRescue {
+  readonly lease: Lease;
+  readonly keys: DeletedKey[];
+  isRecordDeleted: boolean;
+}
 
 /**
  * Undoes the expiry of a lease that was renewed at this replica at the same time: the renewal wins.
  *
- * An expiry is one record of deletions: first the marker `lease-expired/<id>` (see `record.ts`), then the
- * lease and its keys. When it arrives at a replica whose clients have renewed the lease, that replica writes
- * the lease and its keys again, with the values that they had before the deletions. The new record has seen
- * the expiry, so it supersedes the expiry at all replicas. Watchers see the keys deleted and created again.
+ * An expiry is one transaction of deletions: first the marker `lease-expired/<id>` (see `record.ts`), then
+ * the lease and its keys. When it arrives at a replica whose clients have renewed the lease, that replica
+ * writes again what the expiry has deleted there. The new record has seen the expiry, so it supersedes the
+ * expiry at all replicas. Watchers see the keys deleted and created again.
  *
- * A revocation has no marker and is never undone. After a restart a replica does not know which leases its
- * clients have renewed, so it undoes no expiry of them.
+ * Revocations and the deletions of clients have no marker. If they arrive before the rescue is written, what
+ * they delete stays deleted. After a restart a replica does not know which leases its clients have renewed,
+ * so it undoes no expiry of them.
  */
 export class Rescue {
-  readonly #ports: RescuePorts;
-  readonly #clock: Clock;
-  /** Called if the lease could not be written again. */
-  readonly #failed: (lease: Lease) => void;
-  /** For each expiry of a lease, the function that returns the keys which have left the lease since. */
-  readonly #rescued = new Map<bigint, readonly (() => KeyValue[])[]>();
+  readonly #options: RescueOptions;
+  readonly #pending = new Map<bigint, PendingRescue>();
+  /** The keys of all pending rescues. */
+  #deleted = new KeyMap<DeletedKey>();
+  /** The last expiry in each log. If it has several records, they share its revision. */
+  readonly #expiries = new Map<LogId, { readonly revision: number; readonly id: bigint }>();
   count = 0;
 
-  constructor(ports: RescuePorts, clock: Clock, failed: (lease: Lease) => void) {
-    this.#ports = ports;
-    this.#clock = clock;
-    this.#failed = failed;
+  constructor(options: RescueOptions) {
+    this.#options = options;
   }
 
   /**
-   * Whether the lease is about to be written again. It then stays in the table, though its record is deleted.
+   * Must be called when the record of a lease is deleted or written.
+   * @returns whether a rescue is pending. The lease then stays in the table, though its record is deleted
    */
-  pending(id: bigint): boolean {
-    return this.#rescued.has(id);
+  noteRecord(id: bigint, isDeleted: boolean): boolean {
+    const rescue = this.#pending.get(id);
+    if (rescue !== undefined) rescue.isRecordDeleted = isDeleted;
+    return rescue !== undefined;
   }
 
-  /** For a lease that is revoked or ends in the meantime. */
+  /** For a lease that this replica ends in the meantime. */
   cancel(id: bigint): void {
-    for (const end of this.#rescued.get(id) ?? []) end();
-    this.#rescued.delete(id);
+    if (!this.#pending.delete(id) || this.#pending.size > 0) return;
+    this.#deleted = new KeyMap();
+    this.#expiries.clear();
   }
 
-  /** Called for the marker of an expiry, when the lease's keys are not deleted yet. */
-  begin(lease: Lease): void {
-    const earlier = this.#rescued.get(lease.id) ?? [];
-    this.#rescued.set(lease.id, [...earlier, this.#ports.recordLeaving(lease.id)]);
-    // The record of the expiry is still being applied: write after it.
-    if (earlier.length === 0) this.#clock.soon(() => this.#finish(lease));
+  /** Must be called before a record is applied, whether its writes win or lose. */
+  beforeRecord(record: IncomingRecord): void {
+    const first = record.writes[0];
+    const named = first?.space === Space.system && first.valueLength < 0 ? parseKey(first.key) : null;
+    if (named?.expired === true) this.#onExpiry(named.id, record);
+    else if (named !== null) this.#onRevocation(named.id);
+    if (this.#pending.size === 0) return;
+    const expiry = this.#expiries.get(record.log);
+    const rescue = expiry?.revision === record.originRevision ? this.#pending.get(expiry.id) : undefined;
+    for (const { space, key, valueLength, merged } of record.writes) {
+      // A merge record only repeats what other records have done.
+      if (space !== Space.client || valueLength >= 0 || merged === true) continue;
+      if (rescue === undefined) this.#forget(key);
+      else this.#remember(rescue, key, record);
+    }
   }
 
-  #finish(lease: Lease): void {
+  #onExpiry(id: bigint, { log, originRevision }: IncomingRecord): void {
+    const { leases, leaseClock, clock, ports } = this.#options;
+    if (!this.#pending.has(id)) {
+      const lease = leases.get(id);
+      if (lease?.renewedHere !== true || lease.keeper !== ports.slot()) return;
+      if (lease.deadline <= leaseClock.nowMs()) return;
+      const rescue: PendingRescue = { lease, keys: [], isRecordDeleted: false };
+      this.#pending.set(id, rescue);
+      clock.soon(() => this.#finish(rescue));
+    }
+    this.#expiries.set(log, { revision: originRevision, id });
+  }
+
+  #onRevocation(id: bigint): void {
+    const rescue = this.#pending.get(id);
+    if (rescue !== undefined) this.#giveUp(rescue);
+  }
+
+  #giveUp({ lease, isRecordDeleted }: PendingRescue): void {
+    this.cancel(lease.id);
+    if (isRecordDeleted) this.#options.ended(lease.id);
+  }
+
+  #forget(key: Key): void {
+    const deleted = this.#deleted.get(key);
+    if (deleted !== undefined) deleted.isWanted = false;
+  }
+
+  #remember(rescue: PendingRescue, key: Key, expiry: IncomingRecord): void {
+    const { ports } = this.#options;
+    const kv = ports.get(key);
+    if (kv === null) return;
+    this.#forget(key);
+    if (kv.lease !== rescue.lease.id) {
+      // If the expiry's author knew this version, a newer one had the lease, and has been collected.
+      const stamp = ports.stampOf(key);
+      if (stamp === null || inContext(expiry.context(), stamp)) return;
+    }
+    const deleted = { kv, isWanted: true };
+    this.#deleted.set(key, deleted);
+    rescue.keys.push(deleted);
+  }
+
+  #finish(rescue: PendingRescue): void {
+    const { ports } = this.#options;
     // The rest of a sync batch may delete more of the lease's keys, or contain newer values of them.
-    const change = this.#ports.changeInProgress?.() ?? null;
+    const change = ports.changeInProgress?.() ?? null;
     if (change !== null) {
       change.then(
-        () => this.#finish(lease),
+        () => this.#finish(rescue),
         () => {},
       );
       return;
     }
-    const recordings = this.#rescued.get(lease.id);
-    if (recordings === undefined) return;
-    const kvs = ([] as KeyValue[]).concat(...recordings.map((end) => end()));
+    if (this.#pending.get(rescue.lease.id) !== rescue) return;
     const writes: Write[] = [];
-    const steps = this.#collectWrites(kvs, writes);
-    if (steps.next().done === true) this.#commit(lease, writes);
-    else this.#ports.runExclusively(steps, () => this.#commit(lease, writes));
+    const steps = this.#collectWrites(rescue.keys, writes);
+    if (steps.next().done === true) this.#commit(rescue, writes);
+    else ports.runExclusively(steps, () => this.#commit(rescue, writes));
   }
 
-  /** Adds the last version of each key to `writes`, in the order of the keys. */
-  *#collectWrites(kvs: KeyValue[], writes: Write[]): Generator<undefined, void> {
-    const byKey = (a: KeyValue, b: KeyValue): number => (a.key < b.key ? -1 : a.key > b.key ? 1 : 0);
-    const sorted = kvs.length < limits.step_keys ? kvs.sort(byKey) : yield* sortInSteps(kvs, byKey);
-    for (const [i, kv] of sorted.entries()) {
+  /** Adds the keys that are to be restored to `writes`, in their order. */
+  *#collectWrites(keys: DeletedKey[], writes: Write[]): Generator<undefined, void> {
+    const { ports, leases } = this.#options;
+    const byKey = ({ kv: a }: DeletedKey, { kv: b }: DeletedKey): number =>
+      a.key < b.key ? -1 : a.key > b.key ? 1 : 0;
+    const sorted = keys.length < limits.step_keys ? keys.sort(byKey) : yield* sortInSteps(keys, byKey);
+    for (const [i, { kv, isWanted }] of sorted.entries()) {
       // Keep keys that were put in the meantime.
-      if (sorted[i + 1]?.key !== kv.key && this.#ports.get(kv.key) === null)
+      if (isWanted && ports.get(kv.key) === null && (kv.lease === 0n || leases.has(kv.lease)))
         writes.push({ space: Space.client, key: kv.key, value: kv.value, lease: kv.lease });
       if ((i + 1) % limits.step_keys === 0) yield;
     }
   }
 
-  #commit(lease: Lease, writes: readonly Write[]): void {
+  #commit(rescue: PendingRescue, keys: readonly Write[]): void {
+    const { ports, log } = this.#options;
+    const { id, epoch, ttl } = rescue.lease;
+    // A record that has won over the expiry here wins everywhere.
+    const record = rescue.isRecordDeleted
+      ? [putRecord(id, { keeper: ports.slot(), epoch: epoch + 1, ttl })]
+      : [];
+    if (record.length + keys.length === 0) return this.cancel(id);
+    log.warn('another replica expired a lease that was renewed here; granting it again', {
+      lease: id.toString(16),
+    });
     try {
       this.count++;
-      const { durable } = this.#ports.commit([
-        putRecord(lease.id, { keeper: this.#ports.slot(), epoch: lease.epoch + 1, ttl: lease.ttl }),
-        ...writes,
-      ]);
-      durable.catch(() => {});
-      this.#rescued.delete(lease.id);
+      ports.commit([...record, ...keys]).durable.catch(() => {});
+      this.cancel(id);
     } catch {
-      this.#rescued.delete(lease.id);
-      this.#failed(lease);
+      this.#giveUp(rescue);
     }
   }
 }

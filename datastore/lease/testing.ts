@@ -3,12 +3,12 @@ import { silent } from '../host/log.ts';
 import { errNoSpace } from '../base/errors.ts';
 import type { KeyValue } from '../keyspace/types.ts';
 import { Space } from '../replica/types.ts';
-import type { Key, Write } from '../replica/types.ts';
+import type { Key, Stamp, Write } from '../replica/types.ts';
 import { SimClock } from '../testing/sim-clock.ts';
 import type { MachineClock } from '../testing/sim-clock.ts';
 import { SimRandom } from '../testing/sim-random.ts';
 import { Lessor } from './lessor.ts';
-import type { LeasePorts, VisibleLeaseChanges } from './ports.ts';
+import type { IncomingRecord, LeasePorts, VisibleLeaseChanges } from './ports.ts';
 
 interface FakeRecord {
   readonly lamport: number;
@@ -29,6 +29,7 @@ export class FakeLeaseReplica implements LeasePorts {
     [Space.client]: new Map<Key, LatestWrite>(),
     [Space.system]: new Map<Key, LatestWrite>(),
   };
+  #recordListeners: ((record: IncomingRecord) => void)[] = [];
   #systemListeners: ((key: Key, value: Uint8Array | null) => void)[] = [];
   #visibleListeners: ((changes: VisibleLeaseChanges) => void)[] = [];
   lamport = 1;
@@ -53,6 +54,7 @@ export class FakeLeaseReplica implements LeasePorts {
   }
 
   #start(checkpoint: Uint8Array | null): Lessor {
+    this.#recordListeners = [];
     this.#systemListeners = [];
     this.#visibleListeners = [];
     this.#machine = this.time.machine();
@@ -104,12 +106,12 @@ export class FakeLeaseReplica implements LeasePorts {
     for (const [key, { write }] of this.#current[Space.client])
       if (write.value !== null && write.lease === id) yield key;
   }
-  recordLeaving(id: bigint): () => KeyValue[] {
-    const keys = this.#current[Space.client];
-    const hasLease = ({ write }: LatestWrite): boolean => write.value !== null && write.lease === id;
-    const before = [...keys.values()].filter(hasLease);
-    return () =>
-      before.filter(({ write }) => !hasLease(keys.get(write.key)!)).map((w) => asKv(w.write, w.revision));
+  stampOf(key: Key): Stamp | null {
+    const record = this.#current[Space.client].get(key)?.record;
+    return record === undefined ? null : { lamport: record.lamport, log: record.slot };
+  }
+  beforeRecord(listener: (record: IncomingRecord) => void): void {
+    this.#recordListeners.push(listener);
   }
   leasesWithKeys(): Iterable<bigint> {
     return new Set(
@@ -164,6 +166,9 @@ export class FakeLeaseReplica implements LeasePorts {
 
   #apply(record: FakeRecord): void {
     this.records.push(record);
+    const writes = record.writes.map((write) => ({ ...write, valueLength: write.value?.length ?? -1 }));
+    for (const listener of this.#recordListeners)
+      listener({ log: record.slot, originRevision: record.lamport, context: () => new Map(), writes });
     const changes: { type: 'put' | 'delete'; kv: KeyValue }[] = [];
     const revision = this.revision + 1;
     for (const write of record.writes) {
