@@ -13,8 +13,11 @@ export interface Lease {
    * record plus the TTL: renewals at the keeper are not replicated.
    */
   deadline: number;
-  /** A client of this process has granted or renewed the lease, and relies on it until `deadline`. */
-  renewedHere: boolean;
+  /**
+   * Until when the clients of this process rely on the lease: their last grant or renewal plus the TTL; 0 if
+   * there was none. Records of other keepers do not change it, because they may be older than that renewal.
+   */
+  promisedUntil: number;
   /** Resolves when the record that makes this replica the keeper is durable; null: it is. */
   pending: Promise<void> | null;
   /** The time of the lease's valid entry in `Deadlines`; Infinity: it has none. */
@@ -56,7 +59,7 @@ export class LeaseTable {
         keeper: record.keeper,
         epoch: record.epoch,
         deadline,
-        renewedHere: false,
+        promisedUntil: 0,
         pending: null,
         scheduledAt: Infinity,
       };

@@ -287,11 +287,13 @@ export class Lessor implements Leases {
     for (let at = 0; at < kept.length; at += limits.lease_expire_batch) {
       if (at > 0) await new Promise<void>((resolve) => this.#host.clock.soon(resolve));
       await this.#whenComplete(() => {
-        const writes = kept
+        const leases = kept
           .slice(at, at + limits.lease_expire_batch)
-          .filter((lease) => this.#leases.get(lease.id) === lease && lease.keeper === slot)
-          .map(({ id, epoch, ttl }) => putRecord(id, { keeper, epoch: epoch + 1, ttl }));
+          .filter((lease) => this.#leases.get(lease.id) === lease && lease.keeper === slot);
+        const writes = leases.map(({ id, epoch, ttl }) => putRecord(id, { keeper, epoch: epoch + 1, ttl }));
         if (writes.length > 0) durable = this.#ports.commit(writes).durable;
+        // A replica that is leaving must not become the keeper again by a rescue.
+        for (const lease of leases) lease.promisedUntil = 0;
       });
     }
     await durable;
@@ -311,8 +313,7 @@ export class Lessor implements Leases {
   #renewedHere(id: bigint): Lease | undefined {
     const lease = this.#leases.get(id);
     if (lease === undefined) return undefined;
-    lease.renewedHere = true;
-    lease.deadline = this.#clock.nowMs() + lease.ttl * 1000;
+    lease.deadline = lease.promisedUntil = this.#clock.nowMs() + lease.ttl * 1000;
     this.#checkpoints.changed();
     return lease;
   }
@@ -321,7 +322,7 @@ export class Lessor implements Leases {
     const named = parseKey(key);
     if (named === null || named.expired) return;
     const isRescued = this.#rescue.noteRecord(named.id, value === null);
-    if (value !== null) this.#onRecord(named.id, decodeRecord(value));
+    if (value !== null) this.#onRecord(named.id, decodeRecord(value), isRescued);
     else if (!isRescued) this.#remove(named.id);
   }
 
@@ -332,14 +333,14 @@ export class Lessor implements Leases {
     if (!this.#expiring) this.#orphanedKeys.scheduleCheck(id);
   }
 
-  #onRecord(id: bigint, record: LeaseRecord): void {
+  #onRecord(id: bigint, record: LeaseRecord, isRescued: boolean): void {
     const before = this.#leases.get(id);
     const now = this.#clock.nowMs();
     const slot = this.#ports.slot();
-    // When this replica writes a lease again that it keeps already (see `Rescue`), that is no renewal.
-    const keeps = before !== undefined && before.keeper === slot && record.keeper === slot;
-    const lease = this.#leases.applyRecord(id, record, keeps ? before.deadline : now + record.ttl * 1000);
-    if (record.keeper !== slot) lease.renewedHere = false;
+    // When this replica writes a lease again (see `Rescue`), that is no renewal.
+    const keeps = before !== undefined && record.keeper === slot && (before.keeper === slot || isRescued);
+    const deadline = keeps ? Math.max(before.deadline, before.promisedUntil) : now + record.ttl * 1000;
+    const lease = this.#leases.applyRecord(id, record, deadline);
     this.#checkpoints.changed();
     this.#expiry.track(lease);
   }

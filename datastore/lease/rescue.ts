@@ -97,11 +97,10 @@ export class Rescue {
   }
 
   #onExpiry(id: bigint, { log, originRevision }: IncomingRecord): void {
-    const { leases, leaseClock, clock, ports } = this.#options;
+    const { leases, leaseClock, clock } = this.#options;
     if (!this.#pending.has(id)) {
       const lease = leases.get(id);
-      if (lease?.renewedHere !== true || lease.keeper !== ports.slot()) return;
-      if (lease.deadline <= leaseClock.nowMs()) return;
+      if (lease === undefined || lease.promisedUntil <= leaseClock.nowMs()) return;
       const rescue: PendingRescue = { lease, keys: [], isRecordDeleted: false };
       this.#pending.set(id, rescue);
       clock.soon(() => this.#finish(rescue));
@@ -110,6 +109,9 @@ export class Rescue {
   }
 
   #onRevocation(id: bigint): void {
+    // Even if it loses to a change of the keeper, an expiry that follows is not undone.
+    const lease = this.#options.leases.get(id);
+    if (lease !== undefined) lease.promisedUntil = 0;
     const rescue = this.#pending.get(id);
     if (rescue !== undefined) this.#giveUp(rescue);
   }

@@ -161,3 +161,30 @@ test('an expiry of several records is undone, but not the deletion that follows 
   await cluster.heal();
   expect(keys.filter((key) => cluster.get(key) !== null)).toEqual(keys.slice(1));
 });
+
+test('a renewal wins over the expiry by a replica that became the keeper in a partition', async () => {
+  await start([leased(put('k', '1'))]);
+  await cluster.renew(1, 5);
+  await cluster.renew(KEEPER, 70);
+  expect(cluster.hasLease()).toEqual([true, false, true]);
+  await cluster.send(1, KEEPER);
+  await cluster.heal();
+  expect(cluster.get('k')).toBe('1');
+  // Without further renewals it ends once, and for good.
+  await cluster.clock.run(50_000);
+  await cluster.heal();
+  expect(cluster.hasLease()).toEqual([false, false, false]);
+  expect(cluster.stores.map(({ leases }) => leases.stats.rescued)).toEqual([0, 0, 1]);
+});
+
+test('the lease of a client that moved to another replica and stopped there is not rescued', async () => {
+  await start([leased(put('k', '1'))]);
+  await cluster.renew(KEEPER, 5);
+  await cluster.renew(1, 5);
+  await cluster.send(1, KEEPER);
+  await cluster.clock.run(55_000);
+  await cluster.send(1, KEEPER);
+  await cluster.heal();
+  expect(cluster.get('k')).toBeNull();
+  expect(cluster.stores.map(({ leases }) => leases.stats.rescued)).toEqual([0, 0, 0]);
+});
