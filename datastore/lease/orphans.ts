@@ -1,7 +1,7 @@
 import { limits } from '../base/limits.ts';
 import type { Clock, Timer } from '../host/host.ts';
 import type { Key, Write } from '../replica/types.ts';
-import { deleteKey } from './record.ts';
+import { deleteKey, markSwept } from './record.ts';
 
 const DELETED_AT_ONCE = 512;
 
@@ -16,7 +16,8 @@ export interface OrphanedKeysOptions {
 /**
  * Deletes keys whose lease no longer exists. They appear when one replica puts a key while another one,
  * without knowing it, ends the lease. All replicas notice them, but each waits for another time, so that
- * usually one deletes them. Deleting them twice does no harm.
+ * usually one deletes them. Deleting them twice does no harm. The record has a marker, because a rescue of
+ * the lease may be on its way.
  */
 export class OrphanedKeys {
   readonly #options: OrphanedKeysOptions;
@@ -62,7 +63,7 @@ export class OrphanedKeys {
           if (deletions.length === DELETED_AT_ONCE) break;
         }
         try {
-          if (deletions.length > 0) commit(deletions);
+          if (deletions.length > 0) commit([markSwept(id), ...deletions]);
         } catch {
           // The replica cannot write now.
           return this.#sweepAfter(limits.lease_retry_ms);

@@ -10,7 +10,13 @@
  *     f64  granted TTL, seconds
  *
  * `lease-expired/<id>` never has a value. The record of an expiry deletes it first, and that distinguishes an
- * expiry from a revocation. The tombstone is collected like any other. Integers are little-endian.
+ * expiry from a revocation. The tombstone is collected like any other.
+ *
+ * `lease-swept/<id>` marks the deletion of orphaned keys in the same way. It is a key of its own, because it
+ * must not supersede the marker of the expiry: once that was collected, the expiry would look like a
+ * revocation. Release 0.3.0 and earlier ones ignore it.
+ *
+ * Integers are little-endian.
  */
 import { limits } from '../base/limits.ts';
 import type { Key, Write } from '../replica/types.ts';
@@ -20,6 +26,7 @@ const VERSION = 1;
 const BYTES = 16;
 const RECORD_PREFIX = 'lease/';
 const EXPIRED_PREFIX = 'lease-expired/';
+const SWEPT_PREFIX = 'lease-swept/';
 
 export interface LeaseRecord {
   readonly keeper: number;
@@ -37,10 +44,16 @@ export const expiredKey = (id: bigint): Key => EXPIRED_PREFIX + hex(id);
 export function parseKey(key: Key): { id: bigint; expired: boolean } | null {
   const expired = key.startsWith(EXPIRED_PREFIX);
   if (!expired && !key.startsWith(RECORD_PREFIX)) return null;
-  const digits = key.slice(expired ? EXPIRED_PREFIX.length : RECORD_PREFIX.length);
-  if (!/^[0-9a-f]{16}$/.test(digits)) return null;
-  return { id: BigInt.asIntN(64, BigInt(`0x${digits}`)), expired };
+  const id = parseId(key.slice(expired ? EXPIRED_PREFIX.length : RECORD_PREFIX.length));
+  return id === null ? null : { id, expired };
 }
+
+/** The lease whose orphaned keys are deleted after this marker; null: the key is no such marker. */
+export const parseSweptKey = (key: Key): bigint | null =>
+  key.startsWith(SWEPT_PREFIX) ? parseId(key.slice(SWEPT_PREFIX.length)) : null;
+
+const parseId = (digits: string): bigint | null =>
+  /^[0-9a-f]{16}$/.test(digits) ? BigInt.asIntN(64, BigInt(`0x${digits}`)) : null;
 
 export function encodeRecord(record: LeaseRecord): Uint8Array {
   const bytes = new Uint8Array(BYTES);
@@ -81,4 +94,5 @@ export const markExpired = (id: bigint): Write => ({
   value: null,
   lease: 0n,
 });
+export const markSwept = (id: bigint): Write => ({ ...markExpired(id), key: SWEPT_PREFIX + hex(id) });
 export const deleteKey = (key: Key): Write => ({ space: Space.client, key, value: null, lease: 0n });

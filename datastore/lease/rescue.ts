@@ -9,7 +9,7 @@ import { inContext, Space } from '../replica/types.ts';
 import type { LeaseClock } from './lease-clock.ts';
 import type { Lease, LeaseTable } from './lease-table.ts';
 import type { IncomingRecord, LeasePorts } from './ports.ts';
-import { parseKey, putRecord } from './record.ts';
+import { parseKey, parseSweptKey, putRecord } from './record.ts';
 
 export interface RescueOptions {
   readonly ports: Pick<
@@ -43,7 +43,8 @@ interface PendingRescue {
  * An expiry is one transaction of deletions: first the marker `lease-expired/<id>` (see `record.ts`), then
  * the lease and its keys. When it arrives at a replica whose clients have renewed the lease, that replica
  * writes again what the expiry has deleted there. The new record has seen the expiry, so it supersedes the
- * expiry at all replicas. Watchers see the keys deleted and created again.
+ * expiry at all replicas. Watchers see the keys deleted and created again. A sweep of orphaned keys counts
+ * as an expiry.
  *
  * Revocations and the deletions of clients have no marker. If they arrive before the rescue is written, what
  * they delete stays deleted. After a restart a replica does not know which leases its clients have renewed,
@@ -82,9 +83,7 @@ export class Rescue {
   /** Must be called before a record is applied, whether its writes win or lose. */
   beforeRecord(record: IncomingRecord): void {
     const first = record.writes[0];
-    const named = first?.space === Space.system && first.valueLength < 0 ? parseKey(first.key) : null;
-    if (named?.expired === true) this.#onExpiry(named.id, record);
-    else if (named !== null) this.#onRevocation(named.id);
+    if (first?.space === Space.system && first.valueLength < 0) this.#onSystemDeletion(first.key, record);
     if (this.#pending.size === 0) return;
     const expiry = this.#expiries.get(record.log);
     const rescue = expiry?.revision === record.originRevision ? this.#pending.get(expiry.id) : undefined;
@@ -94,6 +93,15 @@ export class Rescue {
       if (rescue === undefined) this.#forget(key);
       else this.#remember(rescue, key, record);
     }
+  }
+
+  /** @param key that of the record's first write */
+  #onSystemDeletion(key: Key, record: IncomingRecord): void {
+    const swept = parseSweptKey(key);
+    if (swept !== null) return this.#onExpiry(swept, record);
+    const named = parseKey(key);
+    if (named?.expired === true) this.#onExpiry(named.id, record);
+    else if (named !== null) this.#onRevocation(named.id);
   }
 
   #onExpiry(id: bigint, { log, originRevision }: IncomingRecord): void {

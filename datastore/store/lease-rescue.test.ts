@@ -188,3 +188,15 @@ test('the lease of a client that moved to another replica and stopped there is n
   expect(cluster.get('k')).toBeNull();
   expect(cluster.stores.map(({ leases }) => leases.stats.rescued)).toEqual([0, 0, 0]);
 });
+
+test('keys that are swept as orphans before the rescue arrives are restored', async () => {
+  await start([]);
+  await cluster.write(KEEPER, leased(put('k', '1')));
+  await cluster.takeOver(0);
+  await cluster.send(KEEPER, 0);
+  await cluster.send(0, KEEPER);
+  await cluster.renew(KEEPER, 15);
+  expect(cluster.stores[0]!.keyspace.get('k')).toBeNull();
+  await cluster.heal();
+  expect(cluster.get('k')).toBe('1');
+});
