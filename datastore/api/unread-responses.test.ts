@@ -42,7 +42,9 @@ async function startWatching(streams: number): Promise<Harness> {
   const request_union = { $case: 'create_request', value: { key: Buffer.from('k') } } as const;
   const request = pb.WatchRequest.encode(pb.WatchRequest.fromPartial({ request_union })).finish();
   open(port, '/etcdserverpb.Watch/Watch', request, streams);
-  await until(() => backend.streams.size === streams && server.memoryBytes >= streams * 512);
+  // On a busy machine, a stream may be open some turns before its request is handled.
+  const watching = (): number => [...backend.streams].filter(({ watchers }) => watchers.size > 0).length;
+  await until(() => watching() === streams && server.memoryBytes >= streams * 512);
   return h;
 }
 
