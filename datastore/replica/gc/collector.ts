@@ -200,10 +200,23 @@ export class Collector {
 
   /** What must be kept of a record, as a new record to append. */
   rewrite(from: StoredRecord): RewrittenRecord {
-    const { retired } = this.#ports;
     const kept = from.writes.filter((write) => this.mustKeep(from, write));
-    if (kept.length === 0) return { from, to: null };
-    if (kept.length === from.writes.length) return { from, to: decodeRecord(from.bytes, retired) };
-    return { from, to: decodeRecord(encodeSubset(from, kept), retired) };
+    return { from, to: kept.length === 0 ? null : this.#withWrites(from, kept) };
+  }
+
+  /**
+   * A record of a removed log, as a new record to append; null if nothing of it must be kept. A copy has all
+   * current writes, even deletions that could be dropped: the original stays, and may be copied again when
+   * they are not stable. Snapshots and new members read only one copy of a record.
+   */
+  copy(from: StoredRecord): StoredRecord | null {
+    if (!from.writes.some((write) => this.mustKeep(from, write))) return null;
+    const current = from.writes.filter((write) => this.#ports.sink.currentCopy(from, write) !== null);
+    return this.#withWrites(from, current);
+  }
+
+  #withWrites(from: StoredRecord, writes: readonly RecordWrite[]): StoredRecord {
+    const bytes = writes.length === from.writes.length ? from.bytes : encodeSubset(from, writes);
+    return decodeRecord(bytes, this.#ports.retired);
   }
 }

@@ -31,15 +31,11 @@ interface Adoption {
 export class LogAdoption {
   readonly #logs: Logs;
   readonly #sink: Pick<RecordSink, 'moved'>;
-  readonly #collector: Pick<Collector, 'rewrite' | 'mustKeep'>;
+  readonly #collector: Pick<Collector, 'copy' | 'mustKeep'>;
   #configNumber = -1;
   readonly #adoptions = new Map<LogId, Adoption>();
 
-  constructor(
-    logs: Logs,
-    sink: Pick<RecordSink, 'moved'>,
-    collector: Pick<Collector, 'rewrite' | 'mustKeep'>,
-  ) {
+  constructor(logs: Logs, sink: Pick<RecordSink, 'moved'>, collector: Pick<Collector, 'copy' | 'mustKeep'>) {
     this.#logs = logs;
     this.#sink = sink;
     this.#collector = collector;
@@ -97,7 +93,7 @@ export class LogAdoption {
             this.#sink.moved(record, existing);
             continue;
           }
-          const { to } = this.#collector.rewrite(record);
+          const to = this.#collector.copy(record);
           if (to === null) continue;
           copies.push([record, to]);
           bytes += to.bytes.length;
