@@ -1,4 +1,4 @@
-/** Salvage of writes whose keys were deleted meanwhile, with the deletion forgotten at some or all replicas. */
+/** Salvage of writes whose keys were deleted meanwhile, when replicas have forgotten the deletion. */
 import { describe, expect, test } from '@jest/globals';
 import { recordKey } from '../lease/record.ts';
 import { evicting, removing } from '../membership/configuration.ts';
@@ -82,7 +82,7 @@ describe('a deletion that r0 has forgotten, and r1 has not', () => {
     expect(cluster.stores.map(({ leases }) => leases.exists(5n))).toEqual([false, false, false]);
   });
 
-  test('an object that has won over it is still there after a restart with another merge policy', async () => {
+  test('an object that has won over it survives a restart with another merge policy', async () => {
     const cluster = await halfForgotten(configMap({ a: 'new' }, 'new'), configMap({ a: 'old' }, 'old'));
     await returnThrough(cluster, 1);
     await cluster.wait(cluster.stores[1]!.stop());
@@ -145,7 +145,24 @@ describe('two replicas that return one after the other', () => {
     expect(cluster.listed()).toEqual([expect.stringContaining('edited')]);
   });
 
-  test('do not create a key twice if their logs are retired, and a client deletes it in between', async () => {
+  test('do not bring back an object that one has deleted while the other edited it', async () => {
+    const cluster = await started(4);
+    await cluster.write(2, configMap({ a: 'created' }, 'site'));
+    await cluster.exchange(1, 2, 3);
+    await cluster.write(3, put(MAP, null));
+    await cluster.raiseStamps(2, 2);
+    await cluster.write(2, configMap({ a: 'edited' }, 'site'));
+    await cluster.exchange(1, 2, 3);
+    // The highest sibling will be a deletion that r0 has collected.
+    await cluster.raiseStamps(0, 10);
+    await cluster.write(0, configMap({ a: 'x' }, 'main'), put(MAP, null));
+    for (const id of [3n, 4n]) await cluster.decide(evicting(id), 0, 1);
+    await cluster.collectUntil(() => !hasHead(cluster, 0, put(MAP, null)));
+    await cluster.returnWithOldDisk(undefined, (store) => cluster.pull(store, cluster.stores[1]!));
+    expect(cluster.get(MAP)).toBeNull();
+  });
+
+  test('do not create a key again from a retired log if a client deletes it in between', async () => {
     const cluster = await started(4);
     await cluster.write(2, put('k', 'created'));
     await cluster.exchange(1, 2, 3);

@@ -216,7 +216,7 @@ export class Salvage {
     }
   }
 
-  /** The new write has seen every object that was created under this key, and so wins over the deleted ones. */
+  /** The new write has seen the creation of the deleted object, and so wins over it. */
   async #writeAgain(key: Key): Promise<void> {
     const { keyspace } = this.#options.store;
     await this.#commit(() => {

@@ -6,7 +6,7 @@ import { Siblings, supersedes } from '../keyspace/siblings.ts';
 import { valueOf } from '../keyspace/version.ts';
 import { decodeRecord, recordKey } from '../lease/record.ts';
 import { isObjectMetadata } from '../merge/merge-metadata.ts';
-import { creationOfHead } from '../merge/merger.ts';
+import { creationOfHead } from '../merge/heads.ts';
 import type { Merger } from '../merge/merger.ts';
 import { mergeMetadataOf } from '../replica/log/record.ts';
 import { compareStamps, inContext, Space } from '../replica/types.ts';
