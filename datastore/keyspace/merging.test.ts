@@ -5,7 +5,7 @@
  */
 import { expect, test } from '@jest/globals';
 import { defaultMergerOptions, Merger } from '../merge/merger.ts';
-import type { EncodedHead } from '../merge/merger.ts';
+import type { EncodedHead } from '../merge/heads.ts';
 import { deployment, fieldsOf, mustDecode } from '../merge/testing/objects.ts';
 import type { Stamp, Write } from '../replica/types.ts';
 import { compareStamps, inContext, logId, Space } from '../replica/types.ts';

@@ -2,7 +2,8 @@ import { runAtOnce } from '../host/time-slices.ts';
 import { limits } from '../merge/codec/limits.ts';
 import type { Decision } from '../merge/resolve/decision.ts';
 import type { DecodedHead } from '../merge/resolve/resolve.ts';
-import type { Merger, EncodedHead, MergeResult } from '../merge/merger.ts';
+import type { EncodedHead, MergeResult } from '../merge/heads.ts';
+import type { Merger } from '../merge/merger.ts';
 import { StepCounter } from '../merge/steps.ts';
 import type { Steps } from '../merge/steps.ts';
 import { assert } from '../replica/assert.ts';
@@ -252,6 +253,15 @@ export class SiblingIndex {
       }
     }
     runAtOnce(this.#reportConflicts(siblings));
+    return siblings.merged(this.merger);
+  }
+
+  /**
+   * What siblings merge to for good. Those from a snapshot may have been merged under other merge tables
+   * before, so their conflicts are reported again.
+   */
+  finalResult(siblings: Siblings): MergeResult {
+    if (siblings.result === null) runAtOnce(this.#reportConflicts(siblings));
     return siblings.merged(this.merger);
   }
 

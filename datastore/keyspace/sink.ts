@@ -1,5 +1,6 @@
 import { limits } from '../base/limits.ts';
-import type { MergeResult } from '../merge/merger.ts';
+import { hasDifferentUid, writesDifferentUid } from '../merge/heads.ts';
+import type { MergeResult } from '../merge/heads.ts';
 import type { Steps } from '../merge/steps.ts';
 import { assert } from '../replica/assert.ts';
 import type { LogRecord, RecordSink, RecordWrite, Stamp, Write } from '../replica/types.ts';
@@ -16,7 +17,8 @@ import { encodedHead } from './siblings.ts';
 import type { Sibling, SiblingIndex, Siblings } from './siblings.ts';
 import type { KeyspaceState } from './state.ts';
 import type { SystemSpace } from './system.ts';
-import { DetachedRecord, LOCAL_LOG, valueOf } from './version.ts';
+import { DetachedRecord, LOCAL_LOG } from './version.ts';
+import { differs, sharesBytes } from './visible-value.ts';
 import { mergeBytesOf, metadataInSteps, metadataOfWrite } from './write-metadata.ts';
 
 export interface KeyspaceSinkParts {
@@ -126,7 +128,7 @@ export class KeyspaceSink implements RecordSink {
         hasSecondRevision &&
         entry.live !== null &&
         result.value !== null &&
-        merger.hasDifferentUid(entry.live.value, result, earlier);
+        hasDifferentUid(entry.live.value, result, earlier);
       this.#showMerged(entry, siblings, result, revision, replaces);
       return true;
     }
@@ -138,12 +140,13 @@ export class KeyspaceSink implements RecordSink {
       return false;
     }
     const replaced =
-      !hadSiblings &&
       hasSecondRevision &&
       oldRecord !== null &&
       entry.live !== null &&
       write.valueLength >= 0 &&
-      merger.isDifferentObject(encodedHead(oldRecord, oldWrite!), encodedHead(record, write));
+      (hadSiblings
+        ? writesDifferentUid(entry.live.value, encodedHead(record, write), earlier)
+        : merger.isDifferentObject(encodedHead(oldRecord, oldWrite!), encodedHead(record, write)));
     if (!replaced) return state.addVersion(entry, record, write, revision, 0);
     // The object was deleted and created again elsewhere, and the deletion did not come here.
     state.addComputedVersion(entry, null, 0n, revision);
@@ -319,11 +322,11 @@ export class KeyspaceSink implements RecordSink {
       const entry = this.#state.keys.get(write.key);
       // A faulty owner has moved a record and added a write to it.
       if (entry === undefined) continue;
-      const wasHighest = entry.record === record;
+      const hadWon = entry.record === record && this.#siblings?.merger.lastWriterWins === true;
       this.#siblings?.dropHead(entry, write.key, record);
       dropFromHead(entry, record, write);
-      // At a replay with other merge tables, a deletion may have hidden a write that had won over it at first.
-      if (wasHighest && entry.live === null && entry.record !== null && entry.write!.valueLength >= 0)
+      // At a replay with other merge tables, a deletion may have hidden a write that had won at first.
+      if (hadWon && entry.live === null && entry.record !== null && entry.write!.valueLength >= 0)
         this.#state.amendAppliedRevision(entry, entry.record, entry.write!);
       if (entry.empty) this.#state.removeEntry(entry);
     }
@@ -367,29 +370,4 @@ export class KeyspaceSink implements RecordSink {
   durable(revision: number): void {
     this.#feed.publish(revision);
   }
-}
-
-/** True if the merged value or its lease is not what the key shows now. */
-function differs({ live }: KeyEntry, lease: bigint, { value }: MergeResult): boolean {
-  if (live === null || value === null) return live !== null || value !== null;
-  return live.lease !== lease || Buffer.compare(live.value, value) !== 0;
-}
-
-/**
- * A merge record normally holds what the key shows already: then the latest version refers to the record's
- * bytes from now on, and nothing changes for readers. @returns false if the record holds something else
- */
-function sharesBytes(entry: KeyEntry, record: LogRecord, write: RecordWrite): boolean {
-  const { latest, live } = entry;
-  if (write.valueLength < 0) return live === null;
-  if (
-    live === null ||
-    latest === null ||
-    live.lease !== write.lease ||
-    Buffer.compare(live.value, valueOf(record, write)) !== 0
-  )
-    return false;
-  latest.record = record;
-  latest.write = write;
-  return true;
 }

@@ -2,8 +2,8 @@
  * What a write says about the versions that it replaces, so that it can be merged (protocol rules 1 and 17).
  */
 import { runAtOnce } from '../host/time-slices.ts';
-import { creationOfHead, creationOfResult } from '../merge/merger.ts';
-import type { EncodedHead } from '../merge/merger.ts';
+import { creationOfHead, creationOfResult } from '../merge/heads.ts';
+import type { EncodedHead } from '../merge/heads.ts';
 import { encodeCreation } from '../merge/merge-metadata.ts';
 import type { Steps } from '../merge/steps.ts';
 import { mergeMetadataOf } from '../replica/log/record.ts';

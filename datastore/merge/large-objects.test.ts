@@ -9,7 +9,7 @@ import { readStruct } from './codec/protobuf.ts';
 import { readWithinBudget, ValueBudget } from './codec/value-budget.ts';
 import { decodeJsonVersionPair } from './diff/pair-json.ts';
 import { Merger } from './merger.ts';
-import type { EncodedHead, MergeResult } from './merger.ts';
+import type { EncodedHead, MergeResult } from './heads.ts';
 import { builtinKinds } from './schema/schema.ts';
 import { testdata } from './testing/corpus.ts';
 import { isFolded } from './tree.ts';

@@ -9,7 +9,7 @@ import { isCbor } from './codec/cbor.ts';
 import { jsonToCbor } from './codec/json-to-cbor.ts';
 import { comparable } from './codec/codec.ts';
 import { Merger } from './merger.ts';
-import type { EncodedHead, MergeResult } from './merger.ts';
+import type { EncodedHead, MergeResult } from './heads.ts';
 
 const merger = new Merger();
 const [A, B, C] = [logId(0, 1), logId(1, 2), logId(2, 3)] as const;

@@ -2,16 +2,17 @@
 import { createHash } from 'node:crypto';
 import type { Context, Stamp } from '../base/stamp.ts';
 import { runAtOnce } from '../host/time-slices.ts';
-import { comparable, comparableInSteps, decode, decodeInSteps, encodeInSteps } from './codec/codec.ts';
+import { comparable, comparableInSteps, decodeInSteps, encodeInSteps } from './codec/codec.ts';
 import type { DecodedObject } from './codec/codec.ts';
 import { decodeBoth, decodeVersionPair } from './diff/pair.ts';
 import { diffObjects, newObjectDots } from './diff/tree.ts';
 import { Dots, sameStamp, STABLE_DOT } from './dots.ts';
 import { DELETED, MERGED, resolveHeads, resolveWrites } from './resolve/resolve.ts';
-import type { DecodedHead, Resolution } from './resolve/resolve.ts';
+import type { DecodedHead } from './resolve/resolve.ts';
+import { creationOfHead, creationOfResult } from './heads.ts';
+import type { EncodedHead, MergeResult } from './heads.ts';
 import { deletionsOf, stillToName } from './known-deletions.ts';
 import {
-  decodeCreation,
   decodeCreationDot,
   decodeDeletions,
   decodeForOverwrite,
@@ -50,24 +51,6 @@ export interface MergerOptions {
 
 export const defaultMergerOptions: MergerOptions = { prefix: '/registry/', policy: defaultPolicy };
 
-/** A head of a key as its record has it. */
-export interface EncodedHead {
-  readonly stamp: Stamp;
-  context(): Context;
-  /** null: a deletion. */
-  readonly value: Uint8Array | null;
-  readonly mergeMetadata: Uint8Array | null;
-}
-
-/** What the heads of a key merge to. */
-export interface MergeResult extends Resolution {
-  /** null: the key is deleted. */
-  readonly value: Uint8Array | null;
-  readonly heads: readonly DecodedHead[];
-  /** Of the heads, in the same order. */
-  readonly values: readonly (Uint8Array | null)[];
-}
-
 const NO_CONTEXT: Context = new Map();
 
 interface CompiledTables {
@@ -98,19 +81,6 @@ function tablesOf(options: MergerOptions): CompiledTables {
 /** The dots of a value that continues no object; null if it is none itself. */
 function* dotsIfObject(value: Uint8Array, dots = newObjectDots): Steps<Dots | null> {
   return (yield* decodeInSteps(value)) === null ? null : dots;
-}
-
-/** The write that created the key or object that a head changes. Without metadata, it is the head itself. */
-export const creationOfHead = ({
-  mergeMetadata,
-  stamp,
-}: Pick<EncodedHead, 'mergeMetadata' | 'stamp'>): Stamp =>
-  (mergeMetadata === null ? null : decodeCreation(mergeMetadata, stamp)) ?? stamp;
-
-/** The same for what several heads merge to; null if the key is deleted. */
-export function creationOfResult({ dots, heads, from }: MergeResult): Stamp | null {
-  if (from === DELETED) return null;
-  return (dots ?? heads[from]!.dots)?.created ?? heads[from]!.keyCreated!;
 }
 
 export class Merger {
@@ -321,25 +291,6 @@ export class Merger {
     if (before === null || before.value === null || after.value === null) return false;
     const [a, b] = [this.#creationDotOf(before), this.#creationDotOf(after)];
     return a !== null && b !== null && !sameStamp(a, b);
-  }
-
-  /**
-   * Whether the result has another uid than the value that was visible before.
-   * @param earlier what the heads merged to before the last one came
-   */
-  hasDifferentUid(
-    before: Uint8Array,
-    { object, heads, values }: MergeResult,
-    earlier: MergeResult | null,
-  ): boolean {
-    if (object === null) return false;
-    // The visible value has nearly always been decoded already.
-    const isVisible = (value: Uint8Array | null): boolean =>
-      value?.length === before.length && Buffer.compare(value, before) === 0;
-    if (earlier?.object?.uid === object.uid && isVisible(earlier.value)) return false;
-    const known = heads[values.findIndex(isVisible)]?.object;
-    const visible = known == null || known === 'opaque' ? decode(before) : known;
-    return visible !== null && visible.uid !== object.uid;
   }
 
   decode(head: EncodedHead): DecodedHead {

@@ -82,8 +82,8 @@ export class MergeRecords implements Service {
   }
 }
 
-function recordOf({ merger }: SiblingIndex, key: Key, siblings: Siblings): Write {
-  const result = siblings.merged(merger);
+function recordOf(index: SiblingIndex, key: Key, siblings: Siblings): Write {
+  const result = index.finalResult(siblings);
   const value = result.value === null ? null : new Uint8Array(result.value);
   return {
     space: Space.client,
@@ -91,6 +91,6 @@ function recordOf({ merger }: SiblingIndex, key: Key, siblings: Siblings): Write
     value,
     lease: siblings.leaseOf(result),
     merged: true,
-    mergeMetadata: merger.metadataForMergeRecord(result),
+    mergeMetadata: index.merger.metadataForMergeRecord(result),
   };
 }

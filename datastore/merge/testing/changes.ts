@@ -1,7 +1,8 @@
 /** Changes stored objects by path, as a client would, and merges the versions of several replicas. */
 import { runAtOnce } from '../../host/time-slices.ts';
 import { encode } from '../codec/codec.ts';
-import type { Merger, EncodedHead, MergeResult } from '../merger.ts';
+import type { EncodedHead, MergeResult } from '../heads.ts';
+import type { Merger } from '../merger.ts';
 import { detectKind } from '../detect-kind.ts';
 import type { FieldsNode, LeafNode, ListNode, TreeNode } from '../tree.ts';
 import { bool, bytes, fields, list, number, string, NULL } from '../tree.ts';

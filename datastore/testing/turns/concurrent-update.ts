@@ -1,5 +1,5 @@
 import { Merger } from '../../merge/merger.ts';
-import type { EncodedHead } from '../../merge/merger.ts';
+import type { EncodedHead } from '../../merge/heads.ts';
 import { encodedHead } from '../../keyspace/siblings.ts';
 import { FrameKind } from '../../replica/log/frame.ts';
 import type { Frame } from '../../replica/log/frame.ts';

@@ -3,7 +3,7 @@ import { runAtOnce } from '../../../host/time-slices.ts';
 import { jsonToCbor } from '../../../merge/codec/json-to-cbor.ts';
 import { comparable, decode } from '../../../merge/codec/codec.ts';
 import { Merger } from '../../../merge/merger.ts';
-import type { EncodedHead } from '../../../merge/merger.ts';
+import type { EncodedHead } from '../../../merge/heads.ts';
 import { corpus } from '../../../merge/testing/corpus.ts';
 import { logId } from '../../../replica/types.ts';
 import type { SimRandom } from '../../sim-random.ts';

@@ -2,8 +2,9 @@
  * The value that a key under the merge prefix must have. It is computed from the writes of clients, because a
  * merge record must not change it (protocol rule 4).
  */
-import type { EncodedHead, MergeResult } from '../../../merge/merger.ts';
-import { creationOfHead, defaultMergerOptions, Merger } from '../../../merge/merger.ts';
+import type { EncodedHead, MergeResult } from '../../../merge/heads.ts';
+import { creationOfHead } from '../../../merge/heads.ts';
+import { defaultMergerOptions, Merger } from '../../../merge/merger.ts';
 import { inContext, slotOf } from '../../../replica/types.ts';
 import type { LogId } from '../../../replica/types.ts';
 import type { KeyName, KnownRecord, KnownVersion } from './registry.ts';

@@ -1,0 +1,77 @@
+/** The heads of a key, what they merge to, and which object that is. */
+import type { Context, Stamp } from '../base/stamp.ts';
+import { decode } from './codec/codec.ts';
+import { sameStamp } from './dots.ts';
+import { decodeCreation } from './foreign-metadata.ts';
+import { DELETED } from './resolve/resolve.ts';
+import type { DecodedHead, Resolution } from './resolve/resolve.ts';
+
+/** A head of a key as its record has it. */
+export interface EncodedHead {
+  readonly stamp: Stamp;
+  context(): Context;
+  /** null: a deletion. */
+  readonly value: Uint8Array | null;
+  readonly mergeMetadata: Uint8Array | null;
+}
+
+/** What the heads of a key merge to. */
+export interface MergeResult extends Resolution {
+  /** null: the key is deleted. */
+  readonly value: Uint8Array | null;
+  readonly heads: readonly DecodedHead[];
+  /** Of the heads, in the same order. */
+  readonly values: readonly (Uint8Array | null)[];
+}
+
+/** The write that created the key or object that a head changes. Without metadata, it is the head itself. */
+export const creationOfHead = ({
+  mergeMetadata,
+  stamp,
+}: Pick<EncodedHead, 'mergeMetadata' | 'stamp'>): Stamp =>
+  (mergeMetadata === null ? null : decodeCreation(mergeMetadata, stamp)) ?? stamp;
+
+/** The same for what several heads merge to; null if the key is deleted. */
+export function creationOfResult({ dots, heads, from }: MergeResult): Stamp | null {
+  if (from === DELETED) return null;
+  return (dots ?? heads[from]!.dots)?.created ?? heads[from]!.keyCreated!;
+}
+
+/**
+ * Whether the result has another uid than the value that was visible before.
+ * @param earlier what the heads merged to before the last one came
+ */
+export function hasDifferentUid(
+  before: Uint8Array,
+  result: MergeResult,
+  earlier: MergeResult | null,
+): boolean {
+  const { heads, values, from } = result;
+  // While merge tables differ, only the head that has won has the object.
+  const object = result.object ?? heads[from]?.object;
+  if (object == null || object === 'opaque') return false;
+  // The visible value has nearly always been decoded already.
+  const isVisible = (value: Uint8Array | null): boolean =>
+    value?.length === before.length && Buffer.compare(value, before) === 0;
+  if (earlier?.object?.uid === object.uid && isVisible(earlier.value)) return false;
+  const known = heads[values.findIndex(isVisible)]?.object;
+  const visible = known == null || known === 'opaque' ? decode(before) : known;
+  return visible !== null && visible.uid !== object.uid;
+}
+
+/**
+ * The same for a write that supersedes all siblings.
+ * @param earlier what they merged to; null if they come from a snapshot
+ */
+export function writesDifferentUid(
+  before: Uint8Array,
+  write: EncodedHead,
+  earlier: MergeResult | null,
+): boolean {
+  if (write.value === null) return false;
+  // Nearly always the write continues the same object, and nothing has to be decoded.
+  const created = earlier === null ? null : creationOfResult(earlier);
+  if (created !== null && created.lamport > 0 && sameStamp(created, creationOfHead(write))) return false;
+  const [a, b] = [earlier?.object ?? decode(before), decode(write.value)];
+  return a !== null && b !== null && a.uid !== b.uid;
+}
