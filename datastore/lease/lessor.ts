@@ -85,6 +85,7 @@ export class Lessor implements Leases {
     });
     this.#orphanedKeys = new OrphanedKeys({
       clock,
+      random: host.random,
       slot,
       exists: (id) => this.#leases.has(id),
       keysOfLease: (id) => ports.keysOfLease(id),

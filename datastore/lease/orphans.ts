@@ -1,5 +1,5 @@
 import { limits } from '../base/limits.ts';
-import type { Clock, Timer } from '../host/host.ts';
+import type { Clock, Random, Timer } from '../host/host.ts';
 import type { Key, Write } from '../replica/types.ts';
 import { deleteKey, markSwept } from './record.ts';
 
@@ -7,6 +7,7 @@ const DELETED_AT_ONCE = 512;
 
 export interface OrphanedKeysOptions {
   readonly clock: Clock;
+  readonly random: Random;
   readonly slot: () => number;
   readonly exists: (id: bigint) => boolean;
   readonly keysOfLease: (id: bigint) => Iterable<Key>;
@@ -51,7 +52,7 @@ export class OrphanedKeys {
   }
 
   #sweep(): void {
-    const { clock, exists, keysOfLease, commit } = this.#options;
+    const { clock, random, exists, keysOfLease, commit } = this.#options;
     const now = clock.monotonicMs();
     for (const [id, due] of this.#checks) {
       if (due > now) return this.#sweepAfter(due - now);
@@ -63,7 +64,7 @@ export class OrphanedKeys {
           if (deletions.length === DELETED_AT_ONCE) break;
         }
         try {
-          if (deletions.length > 0) commit([markSwept(id), ...deletions]);
+          if (deletions.length > 0) commit([markSwept(id, random), ...deletions]);
         } catch {
           // The replica cannot write now.
           return this.#sweepAfter(limits.lease_retry_ms);

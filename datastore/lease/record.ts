@@ -12,13 +12,14 @@
  * `lease-expired/<id>` never has a value. The record of an expiry deletes it first, and that distinguishes an
  * expiry from a revocation. The tombstone is collected like any other.
  *
- * `lease-swept/<id>` marks the deletion of orphaned keys in the same way. It is a key of its own, because it
- * must not supersede the marker of the expiry: once that was collected, the expiry would look like a
- * revocation. Release 0.3.0 and earlier ones ignore it.
+ * `lease-swept/<id>/<16 random hex digits>` marks the deletion of orphaned keys in the same way. Each record
+ * has a key of its own, because it must not supersede the marker of the expiry or of another sweep: once that
+ * was collected, its deletions would look like those of a client. Release 0.3.0 and earlier ones ignore it.
  *
  * Integers are little-endian.
  */
 import { limits } from '../base/limits.ts';
+import type { Random } from '../host/host.ts';
 import type { Key, Write } from '../replica/types.ts';
 import { Space } from '../replica/types.ts';
 
@@ -27,6 +28,7 @@ const BYTES = 16;
 const RECORD_PREFIX = 'lease/';
 const EXPIRED_PREFIX = 'lease-expired/';
 const SWEPT_PREFIX = 'lease-swept/';
+const SWEPT_RANDOM_BYTES = 8;
 
 export interface LeaseRecord {
   readonly keeper: number;
@@ -50,7 +52,7 @@ export function parseKey(key: Key): { id: bigint; expired: boolean } | null {
 
 /** The lease whose orphaned keys are deleted after this marker; null: the key is no such marker. */
 export const parseSweptKey = (key: Key): bigint | null =>
-  key.startsWith(SWEPT_PREFIX) ? parseId(key.slice(SWEPT_PREFIX.length)) : null;
+  key.startsWith(SWEPT_PREFIX) ? parseId(key.slice(SWEPT_PREFIX.length).split('/', 1)[0]!) : null;
 
 const parseId = (digits: string): bigint | null =>
   /^[0-9a-f]{16}$/.test(digits) ? BigInt.asIntN(64, BigInt(`0x${digits}`)) : null;
@@ -94,5 +96,8 @@ export const markExpired = (id: bigint): Write => ({
   value: null,
   lease: 0n,
 });
-export const markSwept = (id: bigint): Write => ({ ...markExpired(id), key: SWEPT_PREFIX + hex(id) });
+export const markSwept = (id: bigint, random: Random): Write => ({
+  ...markExpired(id),
+  key: `${SWEPT_PREFIX}${hex(id)}/${Buffer.from(random.bytes(SWEPT_RANDOM_BYTES)).toString('hex')}`,
+});
 export const deleteKey = (key: Key): Write => ({ space: Space.client, key, value: null, lease: 0n });

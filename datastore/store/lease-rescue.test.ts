@@ -200,3 +200,19 @@ test('keys that are swept as orphans before the rescue arrives are restored', as
   await cluster.heal();
   expect(cluster.get('k')).toBe('1');
 });
+
+test('a sweep of several records is undone, even after its replica has collected what it could', async () => {
+  const keys = Array.from({ length: 600 }, (_, i) => `k${i}`);
+  await start([]);
+  await cluster.wait(
+    cluster.stores[KEEPER]!.replica.commit(keys.map((key) => leased(put(key, '1')))).durable,
+  );
+  await cluster.takeOver(0);
+  await cluster.send(KEEPER, 0);
+  await cluster.renew(KEEPER, 15);
+  expect(keys.filter((key) => cluster.stores[0]!.keyspace.get(key) !== null)).toEqual([]);
+  await cluster.raiseStamps(0, 8_000);
+  await cluster.renew(KEEPER, 40);
+  await cluster.heal();
+  expect(keys.filter((key) => cluster.get(key) === null).length).toBe(0);
+});

@@ -92,7 +92,16 @@ function damageFields(random: SimRandom, frame: Frame, own: number): Frame {
   }
 }
 
-const SYSTEM_KEYS = ['lease/', 'lease-expired/', 'alarm/', 'member/', 'merge/', 'setting/', ''].concat(
+const SYSTEM_KEYS = [
+  'lease/',
+  'lease-expired/',
+  'lease-swept/',
+  'alarm/',
+  'member/',
+  'merge/',
+  'setting/',
+  '',
+].concat(
   ['fact/user//root/', 'fact/role//root/', 'fact/enabled///', 'removed/user//root/'].map(
     (key) => `auth/${key}`,
   ),
