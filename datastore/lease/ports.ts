@@ -1,7 +1,7 @@
 import type { KeyValue } from '../keyspace/types.ts';
 import type { Key, LogRecord, RecordWrite, Stamp, Write } from '../replica/types.ts';
 
-export interface IncomingRecord extends Pick<LogRecord, 'log' | 'originRevision' | 'context'> {
+export interface IncomingRecord extends Pick<LogRecord, 'log' | 'lamport' | 'originRevision' | 'context'> {
   readonly writes: readonly Pick<RecordWrite, 'space' | 'key' | 'valueLength' | 'merged'>[];
 }
 

@@ -4,8 +4,9 @@ import type { Clock } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
 import { KeyMap } from '../keyspace/key-map.ts';
 import type { KeyValue } from '../keyspace/types.ts';
+import { Revisions } from '../replica/commit/revisions.ts';
 import type { Key, LogId, Write } from '../replica/types.ts';
-import { inContext, Space } from '../replica/types.ts';
+import { inContext, slotOf, Space } from '../replica/types.ts';
 import type { LeaseClock } from './lease-clock.ts';
 import type { Lease, LeaseTable } from './lease-table.ts';
 import type { IncomingRecord, LeasePorts } from './ports.ts';
@@ -104,7 +105,7 @@ export class Rescue {
     else if (named !== null) this.#onRevocation(named.id);
   }
 
-  #onExpiry(id: bigint, { log, originRevision }: IncomingRecord): void {
+  #onExpiry(id: bigint, { log, lamport, originRevision }: IncomingRecord): void {
     const { leases, leaseClock, clock } = this.#options;
     if (!this.#pending.has(id)) {
       const lease = leases.get(id);
@@ -113,7 +114,9 @@ export class Rescue {
       this.#pending.set(id, rescue);
       clock.soon(() => this.#finish(rescue));
     }
-    this.#expiries.set(log, { revision: originRevision, id });
+    // A record whose revision follows from its stamp loses it when all its client writes are collected.
+    const revision = originRevision > 0 ? originRevision : Revisions.initial(slotOf(log), true).of(lamport);
+    this.#expiries.set(log, { revision, id });
   }
 
   #onRevocation(id: bigint): void {

@@ -168,7 +168,13 @@ export class FakeLeaseReplica implements LeasePorts {
     this.records.push(record);
     const writes = record.writes.map((write) => ({ ...write, valueLength: write.value?.length ?? -1 }));
     for (const listener of this.#recordListeners)
-      listener({ log: record.slot, originRevision: record.lamport, context: () => new Map(), writes });
+      listener({
+        log: record.slot,
+        lamport: record.lamport,
+        originRevision: record.lamport,
+        context: () => new Map(),
+        writes,
+      });
     const changes: { type: 'put' | 'delete'; kv: KeyValue }[] = [];
     const revision = this.revision + 1;
     for (const write of record.writes) {

@@ -216,3 +216,17 @@ test('a sweep of several records is undone, even after its replica has collected
   await cluster.heal();
   expect(keys.filter((key) => cluster.get(key) === null).length).toBe(0);
 });
+
+test('an expiry of several records is undone if only the marker is left of its first record', async () => {
+  const keys = Array.from({ length: 12 }, (_, i) => `k${String(i).padStart(2, '0')}`);
+  await start(
+    keys.map((key) => leased(put(key, '1'))),
+    { ...defaultLayout, recordWrites: 4 },
+  );
+  await cluster.takeOver(0);
+  await cluster.write(0, ...keys.slice(0, 4).map((key) => put(key, '2')));
+  await cluster.raiseStamps(0, 5_000);
+  await cluster.renew(KEEPER, 40);
+  await cluster.heal();
+  expect(keys.map((key) => cluster.get(key)).join('')).toBe('222211111111');
+});
