@@ -284,6 +284,8 @@ export class Lessor implements Leases {
   async handOver(keeper: number): Promise<number> {
     const slot = this.#ports.slot();
     const kept = await this.#whenComplete(() => [...this.#leases.all()].filter((l) => l.keeper === slot));
+    // A replica that is leaving must not become the keeper by a rescue, whoever keeps the lease now.
+    for (const lease of this.#leases.all()) lease.promisedUntil = 0;
     let durable = Promise.resolve();
     for (let at = 0; at < kept.length; at += limits.lease_expire_batch) {
       if (at > 0) await new Promise<void>((resolve) => this.#host.clock.soon(resolve));
@@ -293,7 +295,6 @@ export class Lessor implements Leases {
           .filter((lease) => this.#leases.get(lease.id) === lease && lease.keeper === slot);
         const writes = leases.map(({ id, epoch, ttl }) => putRecord(id, { keeper, epoch: epoch + 1, ttl }));
         if (writes.length > 0) durable = this.#ports.commit(writes).durable;
-        // A replica that is leaving must not become the keeper again by a rescue.
         for (const lease of leases) lease.promisedUntil = 0;
       });
     }

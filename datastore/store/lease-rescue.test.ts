@@ -230,3 +230,15 @@ test('an expiry of several records is undone if only the marker is left of its f
   await cluster.heal();
   expect(keys.map((key) => cluster.get(key)).join('')).toBe('222211111111');
 });
+
+test('a drained replica does not rescue a lease that it no longer kept when it was drained', async () => {
+  await start([leased(put('k', '1'))]);
+  await cluster.renew(1, 5);
+  await cluster.renew(KEEPER, 30);
+  await cluster.send(1, KEEPER);
+  expect(await cluster.wait(cluster.stores[KEEPER]!.leases.handOver(0))).toBe(0);
+  await cluster.clock.run(30_000);
+  expect(cluster.hasLease()).toEqual([true, false, true]);
+  await cluster.heal();
+  expect(cluster.stores.map(({ leases }) => leases.stats.rescued)).toEqual([0, 0, 0]);
+});
