@@ -324,7 +324,7 @@ export class Lessor implements Leases {
     const named = parseKey(key);
     if (named === null || named.expired) return;
     const isRescued = this.#rescue.noteRecord(named.id, value === null);
-    if (value !== null) this.#onRecord(named.id, decodeRecord(value), isRescued);
+    if (value !== null) this.#onRecord(named.id, decodeRecord(value));
     else if (!isRescued) this.#remove(named.id);
   }
 
@@ -335,13 +335,14 @@ export class Lessor implements Leases {
     if (!this.#expiring) this.#orphanedKeys.scheduleCheck(id);
   }
 
-  #onRecord(id: bigint, record: LeaseRecord, isRescued: boolean): void {
+  #onRecord(id: bigint, record: LeaseRecord): void {
     const before = this.#leases.get(id);
-    const now = this.#clock.nowMs();
-    const slot = this.#ports.slot();
-    // When this replica writes a lease again (see `Rescue`), that is no renewal.
-    const keeps = before !== undefined && record.keeper === slot && (before.keeper === slot || isRescued);
-    const deadline = keeps ? Math.max(before.deadline, before.promisedUntil) : now + record.ttl * 1000;
+    let deadline = this.#clock.nowMs() + record.ttl * 1000;
+    if (before !== undefined && record.keeper === this.#ports.slot()) {
+      // A rescue is no renewal. The deadline of a lease that another replica kept is only an estimate.
+      if (before.keeper === record.keeper) deadline = before.deadline;
+      else if (this.#rescue.isWriting) deadline = before.promisedUntil;
+    }
     const lease = this.#leases.applyRecord(id, record, deadline);
     this.#checkpoints.changed();
     this.#expiry.track(lease);

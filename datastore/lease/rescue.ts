@@ -59,6 +59,8 @@ export class Rescue {
   /** The last expiry in each log. If it has several records, they share its revision. */
   readonly #expiries = new Map<LogId, { readonly revision: number; readonly id: bigint }>();
   count = 0;
+  /** True while a rescue is committed. */
+  isWriting = false;
 
   constructor(options: RescueOptions) {
     this.#options = options;
@@ -197,10 +199,13 @@ export class Rescue {
     });
     try {
       this.count++;
+      this.isWriting = true;
       ports.commit([...record, ...keys]).durable.catch(() => {});
       this.cancel(id);
     } catch {
       this.#giveUp(rescue);
+    } finally {
+      this.isWriting = false;
     }
   }
 }

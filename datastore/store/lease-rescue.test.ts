@@ -12,11 +12,11 @@ const leased = (write: Write, lease = LEASE): Write => ({ ...write, lease });
 
 class LeaseCluster extends SalvageCluster {
   /** The slot of the replica that hears nothing of the others. */
-  #isolated: number | null = null;
+  isolated: number | null = null;
   layout = defaultLayout;
 
   override open(slot: number): Promise<Store> {
-    const awayMs = (): number => (this.#isolated === slot ? Infinity : 0);
+    const awayMs = (): number => (this.isolated === slot ? Infinity : 0);
     return super.open(slot, { logLayout: this.layout, awayMs });
   }
 
@@ -29,9 +29,9 @@ class LeaseCluster extends SalvageCluster {
 
   /** The replica expires the lease, while a client renews it at the keeper. */
   async takeOver(slot: number): Promise<void> {
-    this.#isolated = slot;
+    this.isolated = slot;
     await this.renew(KEEPER, 80);
-    this.#isolated = null;
+    this.isolated = null;
     expect(this.stores[slot]!.leases.exists(LEASE)).toBe(false);
   }
 
@@ -241,4 +241,37 @@ test('a drained replica does not rescue a lease that it no longer kept when it w
   expect(cluster.hasLease()).toEqual([true, false, true]);
   await cluster.heal();
   expect(cluster.stores.map(({ leases }) => leases.stats.rescued)).toEqual([0, 0, 0]);
+});
+
+test('a rescued lease ends one TTL after its last renewal, not after the last record', async () => {
+  await start([leased(put('k', '1'))]);
+  await cluster.renew(1, 5);
+  await cluster.renew(KEEPER, 30);
+  await cluster.clock.run(20_000);
+  await cluster.send(1, KEEPER);
+  await cluster.clock.run(5_000);
+  await cluster.send(1, KEEPER);
+  expect(cluster.stores[KEEPER]!.leases.stats.rescued).toBe(1);
+  // The last renewal was 32 s ago.
+  await cluster.clock.run(27_000);
+  expect(cluster.hasLease()[KEEPER]).toBe(true);
+  await cluster.clock.run(2_000);
+  expect(cluster.hasLease()[KEEPER]).toBe(false);
+});
+
+test('a lease that is handed over together with an expiry gets its full TTL', async () => {
+  await start([leased(put('k', '1'))]);
+  await cluster.renew(1, 5);
+  await cluster.renew(KEEPER, 30);
+  await cluster.send(1, KEEPER);
+  await cluster.renew(1, 5);
+  cluster.isolated = 0;
+  await cluster.renew(1, 35);
+  expect(cluster.hasLease()).toEqual([false, true, true]);
+  await cluster.raiseStamps(1);
+  await cluster.wait(cluster.stores[1]!.leases.handOver(KEEPER));
+  await cluster.send(0, 1);
+  await cluster.send(1, KEEPER);
+  expect(cluster.stores[KEEPER]!.leases.stats.rescued).toBe(1);
+  expect(cluster.stores[KEEPER]!.leases.timeToLive(LEASE, false).ttl).toBeGreaterThan(55);
 });
