@@ -16,6 +16,7 @@ export interface Lease {
   /**
    * Until when the clients of this process rely on the lease: their last grant or renewal plus the TTL; 0 if
    * there was none. Records of other keepers do not change it, because they may be older than that renewal.
+   * A record with another TTL, a revocation and a drain set it to 0.
    */
   promisedUntil: number;
   /** Resolves when the record that makes this replica the keeper is durable; null: it is. */
@@ -69,6 +70,8 @@ export class LeaseTable {
     }
     this.#count(lease.keeper, -1);
     this.#count(record.keeper, 1);
+    // With another TTL it is another lease that has got the same id.
+    if (lease.ttl !== record.ttl) lease.promisedUntil = 0;
     lease.ttl = record.ttl;
     lease.keeper = record.keeper;
     lease.epoch = record.epoch;

@@ -338,7 +338,7 @@ export class Lessor implements Leases {
   #onRecord(id: bigint, record: LeaseRecord): void {
     const before = this.#leases.get(id);
     let deadline = this.#clock.nowMs() + record.ttl * 1000;
-    if (before !== undefined && record.keeper === this.#ports.slot()) {
+    if (before?.ttl === record.ttl && record.keeper === this.#ports.slot()) {
       // A rescue is no renewal. The deadline of a lease that another replica kept is only an estimate.
       if (before.keeper === record.keeper) deadline = before.deadline;
       else if (this.#rescue.isWriting) deadline = before.promisedUntil;

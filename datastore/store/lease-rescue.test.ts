@@ -275,3 +275,26 @@ test('a lease that is handed over together with an expiry gets its full TTL', as
   expect(cluster.stores[KEEPER]!.leases.stats.rescued).toBe(1);
   expect(cluster.stores[KEEPER]!.leases.timeToLive(LEASE, false).ttl).toBeGreaterThan(55);
 });
+
+test.each([
+  ['after a revocation', true],
+  ['at the same time', false],
+])('a grant does not protect a shorter lease that got its id %s', async (_, isRevoked) => {
+  cluster = new LeaseCluster();
+  await cluster.start();
+  const { leases } = cluster.stores[0]!;
+  await cluster.wait(cluster.stores[KEEPER]!.leases.grant(LEASE, 3_600));
+  if (isRevoked) {
+    await cluster.heal();
+    await cluster.wait(leases.revoke(LEASE));
+  } else await cluster.raiseStamps(0);
+  await cluster.wait(leases.grant(LEASE, 30));
+  await cluster.write(0, leased(put('k', '1')));
+  // The revocation is collected.
+  if (isRevoked) await cluster.raiseStamps(0, 5_000);
+  await cluster.heal();
+  await cluster.clock.run(30_000);
+  await cluster.heal();
+  expect(cluster.hasLease()).toEqual([false, false, false]);
+  expect(cluster.get('k')).toBeNull();
+});
