@@ -35,11 +35,6 @@ class LeaseCluster extends SalvageCluster {
     expect(this.stores[slot]!.leases.exists(LEASE)).toBe(false);
   }
 
-  /** Gives the next writes of the replica higher stamps than those of the others. */
-  async raiseStamps(slot: number, writes = 20): Promise<void> {
-    for (let i = 0; i < writes; i++) await this.write(slot, put(`pad${slot}`, String(i)));
-  }
-
   send(from: number, to: number): Promise<void> {
     return this.pull(this.stores[to]!, this.stores[from]!);
   }
@@ -87,7 +82,7 @@ test.each(kinds)(
   async (_, key, of) => {
     await start([leased(of('1')), leased(put('other', '1'))]);
     await cluster.takeOver(0);
-    await cluster.raiseStamps(1);
+    await cluster.raiseStamps(1, 20);
     await cluster.write(1, put(key, null));
     await cluster.send(1, 0);
     await cluster.heal();
@@ -108,7 +103,7 @@ test('a key that was detached before the expiry and deleted after it stays delet
 test('a revocation that arrives with the expiry is not undone', async () => {
   await start([leased(put('k', '1'))]);
   await cluster.takeOver(0);
-  await cluster.raiseStamps(1);
+  await cluster.raiseStamps(1, 20);
   await cluster.wait(cluster.stores[1]!.leases.revoke(LEASE));
   await cluster.send(1, 0);
   await cluster.heal();
@@ -120,7 +115,7 @@ test('a second expiry with a lower stamp is undone, too', async () => {
   await start([]);
   await cluster.write(KEEPER, leased(put('k', '1')));
   await cluster.send(KEEPER, 1);
-  await cluster.raiseStamps(0);
+  await cluster.raiseStamps(0, 20);
   await cluster.takeOver(0);
   await cluster.takeOver(1);
   await cluster.heal();
@@ -133,7 +128,7 @@ test.each(kinds.flatMap((kind) => [0n, OTHER_LEASE].map((lease) => [kind[0], lea
     await start([leased(of('1'))]);
     await cluster.wait(cluster.stores[KEEPER]!.leases.grant(OTHER_LEASE, 9_999));
     await cluster.write(KEEPER, leased(of('2'), lease));
-    await cluster.raiseStamps(0);
+    await cluster.raiseStamps(0, 20);
     await cluster.takeOver(0);
     await cluster.heal();
     expect(cluster.get(key)).toBe(Buffer.from(of('2').value!).toString());
@@ -268,7 +263,7 @@ test('a lease that is handed over together with an expiry gets its full TTL', as
   cluster.isolated = 0;
   await cluster.renew(1, 35);
   expect(cluster.hasLease()).toEqual([false, true, true]);
-  await cluster.raiseStamps(1);
+  await cluster.raiseStamps(1, 20);
   await cluster.wait(cluster.stores[1]!.leases.handOver(KEEPER));
   await cluster.send(0, 1);
   await cluster.send(1, KEEPER);
@@ -287,7 +282,7 @@ test.each([
   if (isRevoked) {
     await cluster.heal();
     await cluster.wait(leases.revoke(LEASE));
-  } else await cluster.raiseStamps(0);
+  } else await cluster.raiseStamps(0, 20);
   await cluster.wait(leases.grant(LEASE, 30));
   await cluster.write(0, leased(put('k', '1')));
   // The revocation is collected.
