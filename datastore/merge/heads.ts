@@ -37,6 +37,9 @@ export function creationOfResult({ dots, heads, from }: MergeResult): Stamp | nu
   return (dots ?? heads[from]!.dots)?.created ?? heads[from]!.keyCreated!;
 }
 
+const areEqual = (a: Uint8Array | null, b: Uint8Array): boolean =>
+  a?.length === b.length && Buffer.compare(a, b) === 0;
+
 /**
  * Whether the result has another uid than the value that was visible before.
  * @param earlier what the heads merged to before the last one came
@@ -47,12 +50,12 @@ export function hasDifferentUid(
   earlier: MergeResult | null,
 ): boolean {
   const { heads, values, from } = result;
-  // While merge tables differ, only the head that has won has the object.
-  const object = result.object ?? heads[from]?.object;
-  if (object == null || object === 'opaque') return false;
+  // While merge tables differ, an object wins as a whole, and may not have been decoded.
+  const won = result.object ?? heads[from]?.object;
+  const object = won === 'opaque' ? decode(result.value!) : won;
+  if (object == null) return false;
   // The visible value has nearly always been decoded already.
-  const isVisible = (value: Uint8Array | null): boolean =>
-    value?.length === before.length && Buffer.compare(value, before) === 0;
+  const isVisible = (value: Uint8Array | null): boolean => areEqual(value, before);
   if (earlier?.object?.uid === object.uid && isVisible(earlier.value)) return false;
   const known = heads[values.findIndex(isVisible)]?.object;
   const visible = known == null || known === 'opaque' ? decode(before) : known;
@@ -69,9 +72,11 @@ export function writesDifferentUid(
   earlier: MergeResult | null,
 ): boolean {
   if (write.value === null) return false;
+  // After a restart with other merge tables, the siblings may merge to something else than is visible.
+  const visible = earlier !== null && areEqual(earlier.value, before) ? earlier : null;
   // Nearly always the write continues the same object, and nothing has to be decoded.
-  const created = earlier === null ? null : creationOfResult(earlier);
+  const created = visible === null ? null : creationOfResult(visible);
   if (created !== null && created.lamport > 0 && sameStamp(created, creationOfHead(write))) return false;
-  const [a, b] = [earlier?.object ?? decode(before), decode(write.value)];
+  const [a, b] = [visible?.object ?? decode(before), decode(write.value)];
   return a !== null && b !== null && a.uid !== b.uid;
 }

@@ -51,9 +51,9 @@ test('an update of an object with siblings is one event', async () => {
   expect(await eventsOfPull(cluster)).toEqual(['put']);
 });
 
-test('while merge tables differ, an object is deleted before the one that wins appears', async () => {
+test.each([1, 2])('while r%i has other merge tables, an object that loses is deleted first', async (slot) => {
   const cluster = await started();
-  await restart(cluster, 2, otherTables);
+  await restart(cluster, slot, otherTables);
   await cluster.exchange(1, 0, 1, 2);
   await cluster.write(0, configMap({}, 'loses'));
   await cluster.raiseStamps(1, 5);
