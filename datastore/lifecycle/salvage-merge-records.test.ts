@@ -53,7 +53,7 @@ test('a merge record on a returning disk does not undo a deletion that is still 
 test.each([
   ['puts', 'later'],
   ['deletions', null],
-])('a merge record on a returning disk does not undo the merge record of later %s', async (_, value) => {
+])('a merge record on a returning disk does not undo later concurrent %s', async (_, value) => {
   await conflict(0, 2, 'wins', 40);
   for (const slot of [0, 1]) await cluster.write(slot, put(key, value));
   await pull(2, 0);
@@ -62,7 +62,6 @@ test.each([
   for (const slot of [0, 1]) store(slot).replica.stability.learnReport(store(2).replica.sync.report());
   await cluster.decide(evicting(3n), 0, 1);
   await cluster.exchange(3, 0, 1);
-  expect(head(0)?.merged).toBe(true);
   await cluster.returnWithOldDisk();
   expect(cluster.get(key)).toBe(value);
 });

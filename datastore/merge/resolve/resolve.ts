@@ -59,16 +59,13 @@ interface LiveHead extends ObjectHead {
 
 /**
  * Whether a head is a merge record of siblings that a client has overwritten meanwhile. The record only
- * repeats their value, so it must not win over that write or over a merge record that contains it, even if
- * it has the higher stamp.
+ * repeats their value, so it must not win over that write, even if it has the higher stamp.
  */
-const isOverwritten = (head: DecodedHead, heads: readonly DecodedHead[]): boolean =>
-  isMergeRecord(head) &&
-  heads.some((other) => sawSiblingsOf(other, head) && !(isMergeRecord(other) && sawSiblingsOf(head, other)));
-
-const isMergeRecord = ({ replaced }: DecodedHead): boolean => replaced.length > 0;
-const sawSiblingsOf = ({ context }: DecodedHead, { replaced }: DecodedHead): boolean =>
-  replaced.every((stamp) => inContext(context, stamp));
+const isOverwritten = ({ replaced }: DecodedHead, heads: readonly DecodedHead[]): boolean =>
+  replaced.length > 0 &&
+  heads.some(
+    (other) => other.replaced.length === 0 && replaced.every((stamp) => inContext(other.context, stamp)),
+  );
 
 /** @param heads at least one, in any order */
 export function* resolveHeads(heads: readonly DecodedHead[], policy: CompiledPolicy): Steps<Resolution> {

@@ -39,13 +39,15 @@ export class RemovedLogs {
 
   /**
    * Whether the evicted members that have not returned held a write when they last reported. False if no
-   * report is known, which is so after a restart until a peer passes the report on.
+   * report is known, which is so after a restart until a peer passes the report on. Also false if a member
+   * had written something by then that is missing here: that may have been before it received the write.
    */
   heldByEvicted({ log, lamport }: Stamp): boolean {
     if (this.#evicted.length === 0) return true;
     const retiredAt = this.#retired.get(log)?.at;
     const held = (report: Report | undefined): boolean =>
       report !== undefined &&
+      this.#stability.holdsAllOf(report) &&
       (retiredAt === undefined
         ? (report.held.get(log)?.lamport ?? 0) >= lamport
         : report.newestRetirement >= retiredAt);

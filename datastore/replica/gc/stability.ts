@@ -95,6 +95,11 @@ export class Stability {
     this.#stableLamports = null;
   }
 
+  /** Whether this replica durably holds everything that a member held when it reported. */
+  holdsAllOf({ held }: Report): boolean {
+    return this.#ports.covers(held);
+  }
+
   /** The durable state of this replica has changed. */
   invalidate(): void {
     this.#stableLamports = null;
@@ -124,7 +129,7 @@ export class Stability {
         report === undefined ||
         report.configNumber !== configNumber ||
         report.newestRetirement > newestRetirement ||
-        !this.#ports.covers(report.held)
+        !this.holdsAllOf(report)
       )
         return null;
       reports.push(report);
