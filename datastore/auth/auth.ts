@@ -26,6 +26,7 @@ import { noTokens } from './tokens.ts';
 import type { Tokens } from './tokens.ts';
 import { ROOT } from './types.ts';
 import type { AuthPorts, Identity, LeaseKeys } from './types.ts';
+import { withWholeBatches } from './whole-batches.ts';
 
 /** A user name in the log: clients can send names of any length. */
 const LOGGED_CHARACTERS = 200;
@@ -63,7 +64,8 @@ export class Auth {
   #failureLoggedMs = -Infinity;
 
   constructor(options: AuthOptions) {
-    const { random, log, ports } = options;
+    const { random, log } = options;
+    const ports = withWholeBatches(options.ports);
     this.#options = options;
     this.leases = ports.leases;
     this.#revision = new AuthRevision(ports.space);

@@ -1,0 +1,53 @@
+/**
+ * Users and roles change only between sync batches. A large batch is applied over many turns of the event
+ * loop, in which clients are served, and its parts are no state that any replica has had: the old password of
+ * root may be deleted long before the new one arrives. Authentication would be disabled in between.
+ */
+import type { Key } from '../replica/types.ts';
+import type { AuthPorts, FactSpace } from './types.ts';
+
+const PREFIX = 'auth/';
+
+type Listener = Parameters<FactSpace['onChange']>[0];
+
+/** The same ports, but they pass on the changes of a batch together, at its end. */
+export function withWholeBatches(ports: AuthPorts): AuthPorts {
+  const { space } = ports;
+  const listeners: Listener[] = [];
+  const held: [Key, Uint8Array | null][] = [];
+  /** The batch that `held` belongs to. */
+  let heldOf: Promise<void> | null = null;
+
+  /** Passes on what is held, unless its batch is still being applied. */
+  const changeInProgress = (): Promise<void> | null => {
+    const batch = ports.changeInProgress();
+    if (batch !== heldOf)
+      for (const [key, value] of held.splice(0)) for (const listener of listeners) listener(key, value);
+    return batch;
+  };
+
+  space.onChange((key, value) => {
+    if (!key.startsWith(PREFIX)) return;
+    const batch = changeInProgress();
+    if (batch === null) return listeners.forEach((listener) => listener(key, value));
+    // If the batch fails, the process ends.
+    if (held.length === 0)
+      batch.then(
+        () => void changeInProgress(),
+        () => {},
+      );
+    held.push([key, value]);
+    heldOf = batch;
+  });
+
+  return {
+    ...ports,
+    changeInProgress,
+    space: {
+      entries: () => space.entries(),
+      onChange: (listener) => void listeners.push(listener),
+      stampOf: (key) => space.stampOf(key),
+      isKnownToAll: (stamp) => space.isKnownToAll(stamp),
+    },
+  };
+}
