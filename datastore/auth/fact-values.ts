@@ -71,6 +71,8 @@ export interface StoredFact<K extends FactKind = FactKind> {
   readonly value: FactValues[K];
   /** The slots of the replicas that were not connected to the author. */
   readonly disconnected: readonly number[];
+  /** If the fact was removed and then set again: the Lamport counter of that removal. */
+  readonly afterRemoval?: number;
 }
 
 export const encodeFact = (fact: StoredFact): Uint8Array => new Uint8Array(Buffer.from(JSON.stringify(fact)));
@@ -80,7 +82,7 @@ export function decodeFact(kind: string, bytes: Uint8Array): StoredFact | null {
   try {
     const fact: unknown = JSON.parse(Buffer.from(bytes).toString());
     if (!(kind in checks) || !isObject(fact) || !isObject(fact['value'])) return null;
-    if (!Array.isArray(fact['disconnected'])) return null;
+    if (!Array.isArray(fact['disconnected']) || typeof (fact['afterRemoval'] ?? 0) !== 'number') return null;
     return checks[kind as FactKind](fact['value']) ? (fact as unknown as StoredFact) : null;
   } catch {
     return null;

@@ -136,3 +136,16 @@ test('replicas agree, whatever the order in which changes arrive', () => {
     expect([seed, late.granted]).toEqual([seed, results[0]]);
   }
 });
+
+test('a grant after a revocation wins over a later change that has not seen the revocation', () => {
+  const [a, b] = pair();
+  a.grant('1');
+  exchange(a, b);
+  for (let i = 0; i < 10; i++) b.grant('unaware');
+  a.revoke();
+  a.grant('2');
+  a.grant('3');
+  exchange(a, b);
+  expect([a.granted, b.granted]).toEqual(['3', '3']);
+  expect(b.conflicts.at(-1)).toMatchObject({ rule: 'last-writer', loser: { log: 1 } });
+});

@@ -9,7 +9,8 @@
  * all versions and removals that it knows. So several of them remain only after concurrent changes:
  *
  * - If there is a removal, the fact does not exist: a removal wins over all concurrent changes.
- * - Of several versions, the latest one counts.
+ * - A version that was written after a removal wins over those whose authors had not seen it.
+ * - Of the other versions, the latest one counts.
  *
  * The result depends only on the keys, so it is the same at all replicas, in whatever order changes arrive.
  */
@@ -29,6 +30,8 @@ interface Fact {
   readonly versions: Map<Key, StoredFact>;
   readonly removals: Set<Key>;
 }
+
+type Version = readonly [Key, StoredFact];
 
 export interface FactsPort {
   readonly space: FactSpace;
@@ -84,11 +87,21 @@ export class Facts {
   /** The writes that set a fact. */
   set<K extends FactKind>(kind: K, owner: string, name: string, value: FactValues[K]): Write[] {
     const key = FACT + path(kind, owner, name) + this.#port.newId();
+    const afterRemoval = this.#lastRemoval(kind, owner, name);
+    const disconnected = this.#port.unreachable();
+    const version = encodeFact({ value, disconnected, ...(afterRemoval > 0 ? { afterRemoval } : {}) });
     // The new version comes last: it must not seem to be concurrent with what it replaces.
-    return [
-      ...this.#forget(kind, owner, name),
-      write(key, encodeFact({ value, disconnected: this.#port.unreachable() })),
-    ];
+    return [...this.#forget(kind, owner, name), write(key, version)];
+  }
+
+  /** The Lamport counter of the last removal of a fact that is known here; 0 if there is none. */
+  #lastRemoval(kind: FactKind, owner: string, name: string): number {
+    const fact = this.#groups.get(`${kind}/${owner}`)?.get(name);
+    let last = 0;
+    for (const key of fact?.removals ?? [])
+      last = Math.max(last, this.#port.space.stampOf(key)?.lamport ?? 0);
+    for (const { afterRemoval } of fact?.versions.values() ?? []) last = Math.max(last, afterRemoval ?? 0);
+    return last;
   }
 
   /** The writes that remove a fact. The removal wins over concurrent changes. */
@@ -133,12 +146,14 @@ export class Facts {
 
   #current({ versions, removals }: Fact): StoredFact | undefined {
     if (removals.size > 0) return undefined;
-    let latest: Key | undefined;
-    for (const key of versions.keys()) if (latest === undefined || this.#isLater(key, latest)) latest = key;
-    return latest === undefined ? undefined : versions.get(latest);
+    let best: Version | undefined;
+    for (const version of versions) if (best === undefined || this.#wins(version, best)) best = version;
+    return best?.[1];
   }
 
-  #isLater(key: Key, other: Key): boolean {
+  #wins([key, stored]: Version, [other, otherStored]: Version): boolean {
+    const order = (stored.afterRemoval ?? 0) - (otherStored.afterRemoval ?? 0);
+    if (order !== 0) return order > 0;
     const a = this.#port.space.stampOf(key);
     const b = this.#port.space.stampOf(other);
     return a !== null && b !== null && compareStamps(a, b) > 0;
@@ -185,7 +200,8 @@ export class Facts {
     const [removal] = removals;
     if (removal !== undefined) return this.#report('delete', removal, key, version);
     for (const [other, otherVersion] of versions) {
-      if (this.#isLater(key, other)) this.#report('last-writer', key, other, otherVersion);
+      if (this.#wins([key, version], [other, otherVersion]))
+        this.#report('last-writer', key, other, otherVersion);
       else this.#report('last-writer', other, key, version);
     }
     if (version.disconnected.includes(this.#port.slot())) this.#report('disconnected', null, key, version);
