@@ -15,6 +15,7 @@
  * The result depends only on the keys, so it is the same at all replicas, in whatever order changes arrive.
  */
 import { compareStamps } from '../base/stamp.ts';
+import type { Stamp } from '../base/stamp.ts';
 import type { Key, Write } from '../replica/types.ts';
 import { Space } from '../replica/types.ts';
 import { decodeFact, describeFact, encodeFact } from './fact-values.ts';
@@ -25,13 +26,19 @@ const FACT = 'auth/fact/';
 const REMOVED = 'auth/removed/';
 const PRESENT = new Uint8Array([1]);
 
+interface Version extends StoredFact {
+  /** Of its write. The system space may be ahead of the facts, and have the stamp of a deletion. */
+  readonly stamp: Stamp;
+}
+
 interface Fact {
   /** By system key. */
-  readonly versions: Map<Key, StoredFact>;
+  readonly versions: Map<Key, Version>;
   readonly removals: Set<Key>;
 }
 
-type Version = readonly [Key, StoredFact];
+const wins = (a: Version, b: Version): boolean =>
+  ((a.afterRemoval ?? 0) - (b.afterRemoval ?? 0) || compareStamps(a.stamp, b.stamp)) > 0;
 
 export interface FactsPort {
   readonly space: FactSpace;
@@ -97,9 +104,13 @@ export class Facts {
   /** The Lamport counter of the last removal of a fact that is known here; 0 if there is none. */
   #lastRemoval(kind: FactKind, owner: string, name: string): number {
     const fact = this.#groups.get(`${kind}/${owner}`)?.get(name);
+    const { space } = this.#port;
     let last = 0;
-    for (const key of fact?.removals ?? [])
-      last = Math.max(last, this.#port.space.stampOf(key)?.lamport ?? 0);
+    for (const key of fact?.removals ?? []) {
+      const stamp = space.stampOf(key);
+      // No concurrent version can have missed a removal that all know.
+      if (stamp !== null && !space.isKnownToAll(stamp)) last = Math.max(last, stamp.lamport);
+    }
     for (const { afterRemoval } of fact?.versions.values() ?? []) last = Math.max(last, afterRemoval ?? 0);
     return last;
   }
@@ -147,16 +158,8 @@ export class Facts {
   #current({ versions, removals }: Fact): StoredFact | undefined {
     if (removals.size > 0) return undefined;
     let best: Version | undefined;
-    for (const version of versions) if (best === undefined || this.#wins(version, best)) best = version;
-    return best?.[1];
-  }
-
-  #wins([key, stored]: Version, [other, otherStored]: Version): boolean {
-    const order = (stored.afterRemoval ?? 0) - (otherStored.afterRemoval ?? 0);
-    if (order !== 0) return order > 0;
-    const a = this.#port.space.stampOf(key);
-    const b = this.#port.space.stampOf(other);
-    return a !== null && b !== null && compareStamps(a, b) > 0;
+    for (const version of versions.values()) if (best === undefined || wins(version, best)) best = version;
+    return best;
   }
 
   /** The writes that delete everything that is known here of a fact. */
@@ -189,19 +192,20 @@ export class Facts {
       if (isNews) for (const [lost, version] of fact.versions) this.#report('delete', key, lost, version);
       return true;
     }
-    const version = decodeFact(kind, value);
-    if (version === null) return false;
+    const stored = decodeFact(kind, value);
+    if (stored === null) return false;
+    const { lamport, log } = this.#port.space.stampOf(key) ?? { lamport: 0, log: 0 };
+    const version = { ...stored, stamp: { lamport, log } };
     if (isNews) this.#reportNews(fact, key, version);
     fact.versions.set(key, version);
     return true;
   }
 
-  #reportNews({ versions, removals }: Fact, key: Key, version: StoredFact): void {
+  #reportNews({ versions, removals }: Fact, key: Key, version: Version): void {
     const [removal] = removals;
     if (removal !== undefined) return this.#report('delete', removal, key, version);
     for (const [other, otherVersion] of versions) {
-      if (this.#wins([key, version], [other, otherVersion]))
-        this.#report('last-writer', key, other, otherVersion);
+      if (wins(version, otherVersion)) this.#report('last-writer', key, other, otherVersion);
       else this.#report('last-writer', other, key, version);
     }
     if (version.disconnected.includes(this.#port.slot())) this.#report('disconnected', null, key, version);

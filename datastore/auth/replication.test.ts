@@ -1,5 +1,8 @@
 /** Users and roles on real stores, which exchange data when a test says so. */
+import { buffer } from 'node:stream/consumers';
 import { expect, jest, test } from '@jest/globals';
+import type { Backup } from '../backup/backup.ts';
+import { accountsOf } from '../backup/users.ts';
 import { limits } from '../base/limits.ts';
 import { systemCommitter } from '../store/committer.ts';
 import type { Store } from '../store/store.ts';
@@ -18,6 +21,7 @@ function authOf({ replica, keyspace: { system }, self }: Store): Auth {
       },
       commit: systemCommitter(replica),
       changeInProgress: () => replica.sync.pendingBatch(),
+      partlyApplied: () => replica.change.partlyApplied,
       slot: () => self.slot,
     },
   }).auth;
@@ -33,30 +37,76 @@ async function withAuthEnabled(): Promise<{ cluster: SalvageCluster; auths: Auth
   return { cluster, auths };
 }
 
-// Two changes of root's password look the same if the first new password has been collected.
-test('authentication stays enabled during a catch-up that disables and enables it', async () => {
-  const { cluster, auths } = await withAuthEnabled();
-  const { administration } = auths[0]!;
-  await cluster.wait(administration.disable());
-  await cluster.write(0, ...Array.from({ length: 30 }, (_, i) => put(`k${i}`, 'x'.repeat(50_000))));
-  await cluster.wait(administration.changePassword('root', 'new', ''));
-  await cluster.wait(administration.enable());
+const largeWrites = Array.from({ length: 30 }, (_, i) => put(`k${i}`, 'x'.repeat(50_000)));
 
+/** r1 catches up with r0 in many turns. @returns what `probe` says in each of them */
+async function duringCatchUp<T>(cluster: SalvageCluster, probe: () => T): Promise<T[]> {
   const { clock, stores } = cluster;
   const response = await cluster.response(stores[1]!, stores[0]!);
   // Every step of the batch takes a whole time slice.
   let nowMs = clock.monotonicMs();
-  jest.spyOn(clock, 'monotonicMs').mockImplementation(() => (nowMs += limits.slice_ms));
-  const enabled: boolean[] = [];
+  const slow = jest.spyOn(clock, 'monotonicMs').mockImplementation(() => (nowMs += limits.slice_ms));
+  const results: T[] = [];
   const soon = clock.soon.bind(clock);
-  jest.spyOn(clock, 'soon').mockImplementation((callback) => {
-    enabled.push(auths[1]!.enabled);
-    soon(callback);
-  });
+  const probing = jest.spyOn(clock, 'soon').mockImplementation((callback) =>
+    soon(() => {
+      results.push(probe());
+      callback();
+    }),
+  );
   await cluster.wait(stores[1]!.replica.sync.applyResponse(response));
-  expect(enabled.length).toBeGreaterThan(10);
-  expect(enabled).not.toContain(false);
+  for (const spy of [slow, probing]) spy.mockRestore();
+  expect(results.length).toBeGreaterThan(10);
+  return results;
+}
+
+/** Two changes of root's password look the same to r1 if the first new password has been collected. */
+async function disableAndEnable(cluster: SalvageCluster, { administration }: Auth): Promise<void> {
+  await cluster.wait(administration.disable());
+  await cluster.write(0, ...largeWrites);
+  await cluster.wait(administration.changePassword('root', 'new', ''));
+  await cluster.wait(administration.enable());
+}
+
+test('authentication stays enabled during a catch-up that disables and enables it', async () => {
+  const { cluster, auths } = await withAuthEnabled();
+  await disableAndEnable(cluster, auths[0]!);
+  expect(await duringCatchUp(cluster, () => auths[1]!.enabled)).not.toContain(false);
   expect(auths[1]!.accounts.user('root')?.hash).toBe('plain:new');
+});
+
+test('a backup that is asked for during such a catch-up has authentication enabled', async () => {
+  const { cluster, auths } = await withAuthEnabled();
+  await disableAndEnable(cluster, auths[0]!);
+  const { keyspace, maintenance } = cluster.stores[1]!;
+  let begun: Promise<Backup> | undefined;
+  await duringCatchUp(cluster, () => {
+    if (!accountsOf(keyspace.system).enabled) begun ??= maintenance.snapshot();
+  });
+  const backup = await cluster.wait(begun!);
+  const file = await cluster.wait(buffer(backup.chunks));
+  backup.release();
+  expect(file.includes('authEnabled\x01')).toBe(true);
+});
+
+test('a password that has lost a conflict is not valid during a catch-up that replaces it', async () => {
+  const { cluster, auths } = await withAuthEnabled();
+  await cluster.wait(auths[1]!.administration.changePassword('alice', 'loser', ''));
+  await cluster.raiseStamps(0, 5);
+  await cluster.wait(auths[0]!.administration.changePassword('alice', 'winner', ''));
+  await cluster.exchange(1, 0, 1);
+  await cluster.wait(auths[0]!.administration.changePassword('alice', 'third', ''));
+  await cluster.write(0, ...largeWrites);
+  const hashes = await duringCatchUp(cluster, () => auths[1]!.accounts.user('alice')?.hash);
+  expect(hashes).not.toContain('plain:loser');
+});
+
+test('a change from a peer takes effect at once while writes wait for something else', async () => {
+  const peer = memoryAuth();
+  await enableAuth(peer.auth);
+  const { auth, space } = memoryAuth({ ports: { changeInProgress: () => new Promise(() => {}) } });
+  for (const record of peer.space.records) space.apply(record);
+  expect(auth.enabled).toBe(true);
 });
 
 test('a user stays deleted if an evicted replica had reported a change of it, but not sent it', async () => {

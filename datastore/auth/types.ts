@@ -63,8 +63,10 @@ export interface AuthPorts {
   checkQuota(bytes: number): void;
   /** Resolves when the writes are durable. They take effect at once. */
   commit(writes: readonly Write[]): Promise<void>;
-  /** While a sync batch is being applied: resolves at its end. */
+  /** While writes must wait, as for a sync batch: resolves at the end of that. */
   changeInProgress(): Promise<void> | null;
+  /** While a sync batch is applied in part: resolves at its end. */
+  partlyApplied(): Promise<void> | null;
   /** Resolves when all connected members hold everything that was committed, or after some time. */
   replicated(): Promise<void>;
   /** The slot of this replica. */

@@ -18,31 +18,32 @@ export function withWholeBatches(ports: AuthPorts): AuthPorts {
   /** The batch that `held` belongs to. */
   let heldOf: Promise<void> | null = null;
 
-  /** Passes on what is held, unless its batch is still being applied. */
-  const changeInProgress = (): Promise<void> | null => {
-    const batch = ports.changeInProgress();
-    if (batch !== heldOf)
-      for (const [key, value] of held.splice(0)) for (const listener of listeners) listener(key, value);
-    return batch;
+  const passOn = (key: Key, value: Uint8Array | null): void => {
+    for (const listener of listeners) listener(key, value);
+  };
+  /** Does nothing while the batch of the held changes is still being applied. */
+  const release = (): void => {
+    if (ports.partlyApplied() !== heldOf) for (const [key, value] of held.splice(0)) passOn(key, value);
   };
 
   space.onChange((key, value) => {
     if (!key.startsWith(PREFIX)) return;
-    const batch = changeInProgress();
-    if (batch === null) return listeners.forEach((listener) => listener(key, value));
+    release();
+    const batch = ports.partlyApplied();
+    if (batch === null) return passOn(key, value);
     // If the batch fails, the process ends.
-    if (held.length === 0)
-      batch.then(
-        () => void changeInProgress(),
-        () => {},
-      );
+    if (held.length === 0) batch.then(release, () => {});
     held.push([key, value]);
     heldOf = batch;
   });
 
   return {
     ...ports,
-    changeInProgress,
+    changeInProgress() {
+      // A change that has waited for the batch may continue before `release` has had its turn.
+      release();
+      return ports.changeInProgress();
+    },
     space: {
       entries: () => space.entries(),
       onChange: (listener) => void listeners.push(listener),

@@ -74,6 +74,7 @@ function authPorts(store: Store, replication: Replication): AuthPorts {
     checkQuota: (bytes) => quota.checkAuth(bytes),
     commit: systemCommitter(replica),
     changeInProgress: () => replica.sync.pendingBatch(),
+    partlyApplied: () => replica.change.partlyApplied,
     replicated: () => replication.waitForConnected(limits.auth_replicated_ms),
     slot: () => self.slot,
     unreachable: () =>

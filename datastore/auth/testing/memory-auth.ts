@@ -39,6 +39,7 @@ export function memoryAuth(
       checkQuota: () => {},
       commit: async (writes) => space.commit(writes),
       changeInProgress: () => null,
+      partlyApplied: () => null,
       replicated: () => Promise.resolve(),
       slot: () => space.slot,
       unreachable: () => [],

@@ -35,6 +35,11 @@ export class SlicedChange {
     return this.#current !== null && !this.#current.onlyReads;
   }
 
+  /** Like `pending`, but null for a change that only reads. */
+  get partlyApplied(): Promise<void> | null {
+    return this.isPartlyApplied ? this.pending : null;
+  }
+
   /** Begins a change; the first step is done when this returns. Resolves when the change is complete. */
   run(steps: Iterator<void, void>): Promise<void> {
     return this.#begin({ steps, completed: () => {}, done: Promise.withResolvers(), onlyReads: false });

@@ -103,7 +103,7 @@ export class SyncBatchApplier {
 
   /** Those who only read the logs wait for this promise; null if the logs hold no part of a change. */
   get partlyApplied(): Promise<void> | null {
-    return this.#change.isPartlyApplied ? this.#change.pending : null;
+    return this.#change.partlyApplied;
   }
 
   /**
