@@ -270,6 +270,8 @@ export const limits = {
   /** Interval at which siblings are merged for good, and how many in one turn (protocol rule 4). */
   merge_look_ms: 500,
   merge_batch: 256,
+  /** How long stable siblings wait for their merge record before another member writes it, at least. */
+  merge_takeover_ms: 600_000,
   /** The conflict log: entries, total size, and the longest value that is stored with its entry. */
   conflict_entries: 1_024,
   conflict_bytes: 2_097_152,

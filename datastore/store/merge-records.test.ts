@@ -1,8 +1,10 @@
 /** Merge records change nothing that clients see (protocol rule 4). */
 import { expect, test } from '@jest/globals';
 import { Space } from '../replica/types.ts';
+import { configMap, SalvageCluster } from '../testing/salvage-cluster.ts';
 import { twoStores } from '../testing/two-stores.ts';
 import type { Store } from './store.ts';
+import type { StoreOptions } from './types.ts';
 
 const key = '/registry/things/x';
 const object = (apiVersion: string, kind: string, metadata: object, spec: object): string =>
@@ -57,4 +59,30 @@ test.each([
   await simulated.run(3_000);
   await exchange();
   expectLast();
+});
+
+test('another member writes the merge record if the owner of the highest sibling does not', async () => {
+  const cluster = new SalvageCluster();
+  await cluster.start();
+  const restartR1 = async (options: Partial<StoreOptions>): Promise<void> => {
+    await cluster.wait(cluster.stores[1]!.maintenance.defragment());
+    await cluster.wait(cluster.stores[1]!.stop());
+    cluster.stores[1] = await cluster.open(1, options);
+    await cluster.wait(cluster.stores[1].resume());
+  };
+  // With merging turned off, r1 keeps only the highest of the two writes.
+  await restartR1({ merging: null });
+  await cluster.write(0, configMap({ a: '1' }));
+  await cluster.raiseStamps(1, 5);
+  await cluster.write(1, configMap({ b: '1' }));
+  await cluster.exchange(1, 0, 1);
+  await restartR1({});
+  await cluster.exchange(2, 0, 1, 2);
+  const pending = (): number[] => cluster.stores.map(({ keyspace }) => keyspace.siblings!.size);
+  expect(pending()).toEqual([1, 0, 1]);
+
+  await cluster.clock.run(700_000);
+  await cluster.exchange(2, 0, 1, 2);
+  expect(pending()).toEqual([0, 0, 0]);
+  expect(cluster.data()).toEqual({ b: '1' });
 });

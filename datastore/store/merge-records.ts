@@ -4,7 +4,8 @@
  *
  * All heads must be stable first. Otherwise another head could still arrive, and the merge record would
  * change what they merge to. The owner of the highest head writes the record or, if it is no longer a member,
- * the member with the lowest log.
+ * the member with the lowest log. If that does not happen for long, another member does: the owner has no
+ * siblings if its merging was turned off when they arrived.
  */
 import { limits } from '../base/limits.ts';
 import type { Service } from '../base/service.ts';
@@ -32,6 +33,8 @@ export class MergeRecords implements Service {
   #timer: Timer | null = null;
   /** Where the next turn continues: not all siblings can be looked at in one. */
   #position: Iterator<[Key, Siblings]> | null = null;
+  /** Since when another member could have written the merge record. */
+  readonly #dueSinceMs = new WeakMap<Siblings, number>();
   #stopped = false;
 
   constructor(clock: Clock, port: MergeRecordsPort) {
@@ -74,11 +77,25 @@ export class MergeRecords implements Service {
       }
       const [key, siblings] = next.value;
       const { log } = siblings.highest.record;
-      if ((members.includes(log) ? log : lowest) !== self) continue;
-      if (!siblings.heads.every(({ record }) => this.#port.stable(record))) continue;
+      if (!siblings.heads.every(({ record }) => this.#port.stable(record))) {
+        this.#dueSinceMs.delete(siblings);
+        continue;
+      }
+      const isOwn = (members.includes(log) ? log : lowest) === self;
+      // A member that does not merge would let the record win over a write of its clients.
+      if (!isOwn && (index.merger.lastWriterWins || !this.#isOverdue(siblings, members.indexOf(self))))
+        continue;
       this.#port.commit(recordOf(index, key, siblings));
       written++;
     }
+  }
+
+  /** @param rank each member waits for another time, so that usually only one writes the record */
+  #isOverdue(siblings: Siblings, rank: number): boolean {
+    const nowMs = this.#clock.monotonicMs();
+    const sinceMs = this.#dueSinceMs.get(siblings) ?? nowMs;
+    this.#dueSinceMs.set(siblings, sinceMs);
+    return nowMs - sinceMs >= limits.merge_takeover_ms * (1 + rank / 4);
   }
 }
 
