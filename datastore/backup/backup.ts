@@ -52,7 +52,7 @@ export class Backups {
       compactor.closeView(view);
     };
     try {
-      const buckets = await this.#slices.run(collectContents(this.#keyspace, view));
+      const buckets = await this.#slices.begin(collectContents(this.#keyspace, view));
       const plan = await this.#slices.run(planDatabase(withEmptyBuckets(buckets)));
       return { revision, sizeBytes: plan.sizeBytes, chunks: this.#chunksOf(plan, onStalled), release };
     } catch (error) {

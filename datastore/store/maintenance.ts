@@ -1,5 +1,6 @@
 /** etcd's Maintenance service for one replica: alarms, sizes, hashes, backups and defragmentation. */
 import { errMemberNotFound } from '../base/errors.ts';
+import { whenComplete } from '../base/when-complete.ts';
 import { Backups } from '../backup/backup.ts';
 import type { Backup } from '../backup/backup.ts';
 import type { Clock } from '../host/host.ts';
@@ -18,6 +19,8 @@ export interface MaintenanceParts {
   readonly memberId: bigint;
   readonly isMember: (id: bigint) => boolean;
   readonly quotaBytes: number;
+  /** While a sync batch is applied in part: resolves at its end. */
+  readonly partlyApplied: () => Promise<void> | null;
 }
 
 export class Maintenance {
@@ -79,7 +82,8 @@ export class Maintenance {
 
   /** Begins a backup of the visible state. @param onStalled see `Backups.begin` */
   snapshot(onStalled?: () => void): Promise<Backup> {
-    return this.#backups.begin(onStalled);
+    // Users and roles have no history, and a part of a batch may even disable authentication.
+    return whenComplete(this.#parts.partlyApplied, () => this.#backups.begin(onStalled));
   }
 
   async hash(): Promise<{ hash: number; revision: number }> {

@@ -39,6 +39,13 @@ export class SharedSetting {
     this.#listeners.push(listener);
   }
 
+  /** Calls the listener when the value of a slot is deleted, while that record is applied. */
+  onDeleted(slot: number, listener: () => void): void {
+    this.#space.onChange((key, published) => {
+      if (published === null && key === this.#prefix + slot) listener();
+    });
+  }
+
   /** Slots of the replicas whose value differs from this replica's. */
   get differing(): number[] {
     return [...this.#published]

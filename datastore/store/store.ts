@@ -32,6 +32,7 @@ import type { MergeTables } from './merge-tables.ts';
 import { problemsOf, raisedAlarms } from './problems.ts';
 import { Quota } from './quota.ts';
 import { RevisionFloor } from './revision-floor.ts';
+import { SettingsPublisher } from './settings-publisher.ts';
 import { revisionPolicy, watchRevisionCheck } from './revision-policy.ts';
 import type { StateMachine } from './state-machine.ts';
 import type { Identified, StoreOptions, StoreStats } from './types.ts';
@@ -79,6 +80,7 @@ export class Store implements Service {
   readonly #compaction: AutoCompaction;
   readonly #mergeRecords: MergeRecords;
   readonly #incarnation: number;
+  readonly #settings: SettingsPublisher;
   #started = false;
 
   constructor({ host, options, identified, log, machine, journal, conflicts }: StoreParts) {
@@ -158,6 +160,14 @@ export class Store implements Service {
       memberId: self.id,
       isMember: (id) => this.membership.configuration.members.some((member) => member.id === id),
       quotaBytes: options.quotaBytes,
+      partlyApplied: () => replica.change.partlyApplied,
+    });
+    this.#settings = new SettingsPublisher({
+      clock: host.clock,
+      replica,
+      settings: [this.mergeTables, this.localKeys],
+      slot: self.slot,
+      slots: () => this.membership.configuration.members.flatMap(({ slot }) => slot ?? []),
     });
     this.floor = new RevisionFloor({ replica, keyspace, log, compactTo: (to) => this.#compactTo(to) });
     this.#mergeRecords = this.#createMergeRecords();
@@ -306,7 +316,7 @@ export class Store implements Service {
       this.replica.commitLocal([compactKeyWrite(this.keyspace.compactedRevision)]);
     await this.cluster.publish();
     this.#forgetSettings();
-    if (!this.sequentialRevisions) await this.#publishSettings();
+    if (!this.sequentialRevisions) await this.#settings.publish();
     await this.floor.run();
     this.counter.run();
     await this.replica.flushed();
@@ -314,20 +324,10 @@ export class Store implements Service {
     this.#mergeRecords.run();
   }
 
-  /** Publishes the settings that must be the same on all replicas. */
-  async #publishSettings(): Promise<void> {
-    const { mergeTables, localKeys, replica, self } = this;
-    const writes = [mergeTables, localKeys].flatMap((setting) => setting.publication(self.slot));
-    if (writes.length > 0) await replica.commit(writes).durable;
-  }
-
   /** Removes the settings of former members, once this replica may write. */
   #forgetSettings(): void {
-    const { mergeTables, localKeys, replica, membership } = this;
-    if (!this.#started || this.readiness !== 'ready' || replica.writesSuspended) return;
-    const slots = new Set(membership.configuration.members.map(({ slot }) => slot));
-    const writes = [mergeTables, localKeys].flatMap((setting) => setting.removals(slots));
-    if (writes.length > 0) replica.commit(writes).durable.catch(() => {});
+    if (this.#started && this.readiness === 'ready' && !this.replica.writesSuspended)
+      this.#settings.deleteFormer();
   }
 
   /** Tells the replica who the members are. */
@@ -343,7 +343,7 @@ export class Store implements Service {
     if (this.#started && !this.sequentialRevisions && !this.replica.revisions.striding)
       this.replica.revisionAdvancer
         .stride()
-        .then(() => this.#publishSettings())
+        .then(() => this.#settings.publish())
         .catch(() => {});
   }
 
