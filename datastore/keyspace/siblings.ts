@@ -273,7 +273,9 @@ export class SiblingIndex {
 
   /** Reports what is lost by merging the siblings, each loss once. */
   *#reportConflicts(siblings: Siblings, step?: StepCounter): Steps<void> {
-    const { kind, decisions } = siblings.merged(this.merger);
+    const { kind, decisions, value, values } = siblings.merged(this.merger);
+    // Members that cannot reach each other may each have written the same merge record.
+    if (siblings.heads.every(({ write }, i) => write.merged === true && isSame(values[i]!, value))) return;
     let previous: Decision | undefined;
     let reported!: Set<string>;
     for (const decision of decisions) {
@@ -339,7 +341,7 @@ export class SiblingIndex {
     if (this.merger.lastWriterWins) return true;
     const before = siblings.merged(this.merger).value;
     const after = new Siblings(siblings.key, siblings.heads.toSpliced(index, 1)).merged(this.merger).value;
-    return before === null || after === null ? before === after : Buffer.compare(before, after) === 0;
+    return isSame(before, after);
   }
 
   /** Forgets the siblings of a key that is written locally from now on. The entry keeps the highest head. */
@@ -351,6 +353,9 @@ export class SiblingIndex {
     this.#keys.delete(key);
   }
 }
+
+const isSame = (a: Uint8Array | null, b: Uint8Array | null): boolean =>
+  a === null || b === null ? a === b : Buffer.compare(a, b) === 0;
 
 function setHead(entry: KeyHead, record: LogRecord, write: RecordWrite): void {
   entry.record = record;

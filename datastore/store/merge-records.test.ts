@@ -1,7 +1,7 @@
 /** Merge records change nothing that clients see (protocol rule 4). */
 import { expect, test } from '@jest/globals';
 import { Space } from '../replica/types.ts';
-import { configMap, SalvageCluster } from '../testing/salvage-cluster.ts';
+import { configMap, put, SalvageCluster } from '../testing/salvage-cluster.ts';
 import { twoStores } from '../testing/two-stores.ts';
 import type { Store } from './store.ts';
 import type { StoreOptions } from './types.ts';
@@ -85,4 +85,18 @@ test('another member writes the merge record if the owner of the highest sibling
   await cluster.exchange(2, 0, 1, 2);
   expect(pending()).toEqual([0, 0, 0]);
   expect(cluster.data()).toEqual({ b: '1' });
+});
+
+test('the merge records of members that cannot reach each other are no conflict', async () => {
+  const cluster = new SalvageCluster();
+  await cluster.start();
+  await cluster.write(0, put(key, 'a'));
+  await cluster.write(1, put(key, 'b'));
+  for (let round = 0; round < 2; round++)
+    for (const to of cluster.stores)
+      for (const from of cluster.stores)
+        if (to !== from) await cluster.wait(to.replica.sync.applyResponse(await cluster.response(to, from)));
+  await cluster.clock.run(1_000_000);
+  await cluster.exchange(2, 0, 1, 2);
+  expect(cluster.stores[0]!.conflicts.entries).toHaveLength(1);
 });

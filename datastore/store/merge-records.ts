@@ -90,8 +90,9 @@ export class MergeRecords implements Service {
     }
   }
 
-  /** @param rank each member waits for another time, so that usually only one writes the record */
+  /** @param rank among the members. Each waits longer than the one before, so that usually only one writes */
   #isOverdue(siblings: Siblings, rank: number): boolean {
+    if (rank < 0) return false;
     const nowMs = this.#clock.monotonicMs();
     const sinceMs = this.#dueSinceMs.get(siblings) ?? nowMs;
     this.#dueSinceMs.set(siblings, sinceMs);
