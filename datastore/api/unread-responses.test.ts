@@ -100,8 +100,8 @@ test('the keys that a RangeStream has yet to send count until it ends', async ()
   const { port, backend, server } = (h = await Harness.start());
   for (let i = 0; i < 1_000; i++) await backend.kv.put(putRequest(`k${i}`, Buffer.from('v'), 0n));
   open(port, '/etcdserverpb.KV/RangeStream', allKeys, 1);
-  await until(() => server.memoryBytes > 0);
-  expect(server.memoryBytes).toBeGreaterThan(8_000);
+  // The request itself counts first, with far less.
+  await until(() => server.memoryBytes > 8_000);
   socket.write(frameBytes(FrameType.RST_STREAM, 0, 1, uint32(8)));
   await until(() => server.memoryBytes === 0);
 });
