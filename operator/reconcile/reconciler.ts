@@ -174,7 +174,6 @@ export class Reconciler {
     const scale = this.#planScale(key, store, identity, clusterId, observed);
     if (paused) this.#repairs.forget(key);
     const repair = paused ? NO_REPAIR : this.#repairs.plan(key, store, clusterId !== null, observed, scale);
-    events.push(...repair.events);
     if (scale.scaleOutBlocked !== null) problems.push(scale.scaleOutBlocked);
     if (repair.problem !== null) problems.push(repair.problem);
 
@@ -224,6 +223,8 @@ export class Reconciler {
       refused: null,
       problems,
     });
+    // After a failure, the repair waits for the next run, which would announce it again.
+    if (failure === null) events.push(...repair.events);
     return this.#finish(key, store, status, {
       events: [...events, ...transitionEvents(store.status, status, problems, rollout.updating)],
       scale,

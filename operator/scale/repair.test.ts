@@ -79,6 +79,13 @@ describe('a replica is replaced', () => {
     expect(plan(interrupted({}))).toMatchObject({ action: { ordinal: 2, podUid: 'pod' }, events: [] });
     expect(plan(interrupted({ deleting: true }))).toEqual(nothing);
   });
+  test('not again if its new claim is seen before the old pod is gone', () => {
+    const pods = new Map([
+      [0, ready],
+      [2, pod({ saysRemoved: true, deleting: true })],
+    ]);
+    expect(plan({ pods, claims: new Map([[2, claim('new')]]), reports: reports([0, 1]) })).toEqual(nothing);
+  });
   test('only while a ready one has the data', () => {
     const pods = new Map([
       [0, pod()],

@@ -100,7 +100,8 @@ function causeToReplace(input: RepairInput, ordinal: number): string | null {
   // A replica that is being drained is not ready, but still hands over its writes.
   if (ordinal === drainingOrdinal && pod !== undefined && !pod.unschedulable) return null;
   if (claim.lost) return 'its PersistentVolume no longer exists';
-  if (pod === undefined) return null;
+  // What a pod says while it is deleted may concern the claim before this one: the caches are not in step.
+  if (pod === undefined || pod.deleting) return null;
   const configuration = newestConfiguration([...reports.values()].filter((report) => report.serving));
   const isMember = configuration?.members.some((member) => member.name === podName(name, ordinal)) === true;
   if (pod.saysRemoved && !isMember) return 'it was removed from the cluster, and the EdgeStore needs it';

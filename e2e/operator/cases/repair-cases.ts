@@ -53,7 +53,8 @@ export async function repairs({ cluster, store, step }: CaseContext): Promise<vo
       ...['edgestore', 'member', 'remove', removed?.memberId ?? ''],
     ]);
     await replaced(store, before, [2], 3);
-    expect((await eventCount(store, 'ReplacingReplica')) === 1, 'expected one Event ReplacingReplica');
+    const count = await eventCount(store, 'ReplacingReplica');
+    expect(count === 1, `expected one Event ReplacingReplica: ${JSON.stringify(await store.eventDetails())}`);
   });
 
   await step(
