@@ -2,6 +2,7 @@ import { runAtOnce } from '../host/time-slices.ts';
 import { limits } from '../merge/codec/limits.ts';
 import type { Decision } from '../merge/resolve/decision.ts';
 import type { DecodedHead } from '../merge/resolve/resolve.ts';
+import { sameValue } from '../merge/heads.ts';
 import type { EncodedHead, MergeResult } from '../merge/heads.ts';
 import type { Merger } from '../merge/merger.ts';
 import { StepCounter } from '../merge/steps.ts';
@@ -275,7 +276,7 @@ export class SiblingIndex {
   *#reportConflicts(siblings: Siblings, step?: StepCounter): Steps<void> {
     const { kind, decisions, value, values } = siblings.merged(this.merger);
     // Members that cannot reach each other may each have written the same merge record.
-    if (siblings.heads.every(({ write }, i) => write.merged === true && isSame(values[i]!, value))) return;
+    if (siblings.heads.every(({ write }, i) => write.merged === true && sameValue(values[i]!, value))) return;
     let previous: Decision | undefined;
     let reported!: Set<string>;
     for (const decision of decisions) {
@@ -341,7 +342,7 @@ export class SiblingIndex {
     if (this.merger.lastWriterWins) return true;
     const before = siblings.merged(this.merger).value;
     const after = new Siblings(siblings.key, siblings.heads.toSpliced(index, 1)).merged(this.merger).value;
-    return isSame(before, after);
+    return sameValue(before, after);
   }
 
   /** Forgets the siblings of a key that is written locally from now on. The entry keeps the highest head. */
@@ -353,9 +354,6 @@ export class SiblingIndex {
     this.#keys.delete(key);
   }
 }
-
-const isSame = (a: Uint8Array | null, b: Uint8Array | null): boolean =>
-  a === null || b === null ? a === b : Buffer.compare(a, b) === 0;
 
 function setHead(entry: KeyHead, record: LogRecord, write: RecordWrite): void {
   entry.record = record;

@@ -37,8 +37,9 @@ export function creationOfResult({ dots, heads, from }: MergeResult): Stamp | nu
   return (dots ?? heads[from]!.dots)?.created ?? heads[from]!.keyCreated!;
 }
 
-const areEqual = (a: Uint8Array | null, b: Uint8Array): boolean =>
-  a?.length === b.length && Buffer.compare(a, b) === 0;
+/** Whether two values have the same bytes, or both are deletions. */
+export const sameValue = (a: Uint8Array | null, b: Uint8Array | null): boolean =>
+  a === null || b === null ? a === b : a.length === b.length && Buffer.compare(a, b) === 0;
 
 /**
  * Whether the result has another uid than the value that was visible before.
@@ -55,7 +56,7 @@ export function hasDifferentUid(
   const object = won === 'opaque' ? decode(result.value!) : won;
   if (object == null) return false;
   // The visible value has nearly always been decoded already.
-  const isVisible = (value: Uint8Array | null): boolean => areEqual(value, before);
+  const isVisible = (value: Uint8Array | null): boolean => sameValue(value, before);
   if (earlier?.object?.uid === object.uid && isVisible(earlier.value)) return false;
   const known = heads[values.findIndex(isVisible)]?.object;
   const visible = known == null || known === 'opaque' ? decode(before) : known;
@@ -73,7 +74,7 @@ export function writesDifferentUid(
 ): boolean {
   if (write.value === null) return false;
   // After a restart with other merge tables, the siblings may merge to something else than is visible.
-  const visible = earlier !== null && areEqual(earlier.value, before) ? earlier : null;
+  const visible = earlier !== null && sameValue(earlier.value, before) ? earlier : null;
   // Nearly always the write continues the same object, and nothing has to be decoded.
   const created = visible === null ? null : creationOfResult(visible);
   if (created !== null && created.lamport > 0 && sameStamp(created, creationOfHead(write))) return false;
