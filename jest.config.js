@@ -1,12 +1,17 @@
-/** Jest runs the sources as they are: ES modules, types stripped by Node itself. */
+/**
+ * Jest runs the sources as they are: ES modules, types stripped by Node itself. The V8 flags of `npm test`
+ * save a seventh of the time: fewer garbage collections, and no cache of code that is never used again.
+ */
+import { availableParallelism } from 'node:os';
+
 export default {
   testEnvironment: '<rootDir>/hack/jest-fast-globals.js',
   testMatch: ['<rootDir>/(datastore|operator|crds|hack|charts)/**/*.test.ts'],
   extensionsToTreatAsEsm: ['.ts'],
   transform: { '\\.ts$': '<rootDir>/hack/jest-strip-types.js' },
   testTimeout: 60_000,
-  // By default, one processor would be left idle.
-  maxWorkers: '100%',
+  // Some tests mostly wait for processes, and would leave a processor idle.
+  maxWorkers: availableParallelism() + 1,
   // Cases that start processes and then mostly wait (test.concurrent).
   maxConcurrency: 4,
 };

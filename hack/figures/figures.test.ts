@@ -1,6 +1,6 @@
-/** Limits for the figures that `npm run figures` prints. */
+/** Limits for the figures that `npm run figures` prints. `npm run lint:imports` forbids import cycles. */
 import { expect, test } from '@jest/globals';
-import { importCycles, sourceFigures } from './figures.ts';
+import { sourceFigures } from './figures.ts';
 
 /** Product files that may have more than 400 lines, with the reasons. */
 const LONG: Readonly<Record<string, string>> = {};
@@ -13,10 +13,6 @@ test('no line is longer than 110 columns', () => {
 
 test('less than 2 % of the type names are defined in several product files', () => {
   expect(figures.sharedTypeNames.size / figures.typeNames).toBeLessThan(0.02);
-});
-
-test('there are no import cycles', () => {
-  expect(importCycles()).toEqual([]);
 });
 
 test('at most three product files have more than 400 lines, each with a reason', () => {

@@ -241,7 +241,12 @@ test('every other rule of the default policy makes a difference to some example'
   const withoutEffect: string[] = [];
   const without = (what: string, policy: Policy, of: (name: string) => boolean): void => {
     const other = new Merger({ ...defaultMergerOptions, policy });
-    if (json.every((example) => !of(example.name) || outcome(other, example) === expected.get(example)))
+    // The search ends sooner if it begins with the examples that name the field.
+    const field = what.match(/\w+/g)!.at(-1)!;
+    const namesField = ({ here, there }: (typeof json)[number]): number =>
+      Number(JSON.stringify([here, there]).includes(field));
+    const candidates = json.filter(({ name }) => of(name)).sort((a, b) => namesField(b) - namesField(a));
+    if (candidates.every((example) => outcome(other, example) === expected.get(example)))
       withoutEffect.push(what);
   };
   for (const path of Object.keys(defaultPolicy.common))

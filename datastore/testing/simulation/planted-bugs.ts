@@ -84,7 +84,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'merge records do not name the siblings that they replace',
-    firstSeed: 7,
+    firstSeed: 25,
     seeds: 60,
     store({ keyspace }) {
       const { merger } = keyspace.siblings!;

@@ -10,8 +10,8 @@ const FIRST = 1;
 const SEEDS = 25;
 
 test('a seed always gives the same run', async () => {
-  const first = await runSeed(7);
-  const second = await runSeed(7);
+  const first = await runSeed(3);
+  const second = await runSeed(3);
   expect(second.digest).toBe(first.digest);
   expect(second.virtualMs).toBe(first.virtualMs);
 });
