@@ -6,12 +6,12 @@ import { type HttpHandler, sendError, sendJson, sendText } from './types.ts';
 
 type HealthCheck = () => void;
 
-/** Reads at most one key. Throws while the replica does not serve. */
+/** Reads one key, because a range would visit deleted keys. Throws while the replica does not serve. */
 function readCheck({ kv, serving }: Backend): HealthCheck {
   return () => {
     const refusal = serving.refusal();
     if (refusal !== null) throw refusal;
-    kv.range(rangeRequest({ start: '\0', end: '\0' }, { limit: 1, serializable: true, keysOnly: true }));
+    kv.range(rangeRequest({ start: '\0' }, { serializable: true, keysOnly: true }));
   };
 }
 
