@@ -17,6 +17,8 @@ export interface Backend {
    * for. `kv` does so by itself. Absent: there are no other replicas.
    */
   readonly readBarrier?: () => Promise<void> | null;
+  /** Reads leases or alarms, and resolves when what was read is durable. */
+  readonly readDurable: <T>(read: () => T | Promise<T>) => Promise<T>;
   readonly auth: Auth;
   readonly cluster: ClusterOperations;
   readonly maintenance: MaintenanceOperations;

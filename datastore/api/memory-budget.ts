@@ -182,6 +182,12 @@ export class ClientMemory {
     return this.#budget.usedBytes > this.#budget.limitBytes && this.exceedsShare;
   }
 
+  /** Like `full`, for all clients of its host together. A new connection holds nothing yet. */
+  get hostFull(): boolean {
+    const { usedBytes, limitBytes } = this.#budget;
+    return usedBytes > limitBytes && this.host.bytes > HOST_SHARE * limitBytes;
+  }
+
   /** All its requests are refused, except health checks. */
   get exhausted(): boolean {
     return this.#budget.usedBytes > EXHAUSTED * this.#budget.limitBytes && this.exceedsShare;

@@ -170,15 +170,16 @@ export class Keyspace {
   /**
    * As `range`, in steps. The keyspace may change between them: the revision is kept until the end, even if
    * it is compacted meanwhile. The generator must be run to its end.
-   * @param visited called after each step with the number of keys visited in it. It may throw to end the read
+   * @param onStep called after each step with how many keys it has visited, and added to the result.
+   *   It may throw to end the read
    */
   rangeInSteps(
     options: RangeOptions,
     revision: number,
-    visited: (keys: number) => void = () => {},
+    onStep: (visited: number, added: number) => void = () => {},
   ): Generator<undefined, RangeRead> {
     this.#checkKept(revision);
-    return this.#readInSteps(options, revision, visited, this.compactor.hold(revision));
+    return this.#readInSteps(options, revision, onStep, this.compactor.hold(revision));
   }
 
   /** As `checkReadable`, but a revision that is being read stays readable. */
@@ -189,7 +190,7 @@ export class Keyspace {
   *#readInSteps(
     { range, limit, countOnly }: RangeOptions,
     revision: number,
-    visited: (keys: number) => void,
+    onStep: (visited: number, added: number) => void,
     release: () => void,
   ): Generator<undefined, RangeRead> {
     try {
@@ -203,6 +204,7 @@ export class Keyspace {
           if (rest !== null) return { kvs, count: count + rest };
         }
         let left = limits.step_keys;
+        const before = kvs.length;
         this.state.index.walk(start, bound, (entry) => {
           start = entry.key;
           const version = entry.at(revision);
@@ -212,7 +214,7 @@ export class Keyspace {
           }
           return --left === 0;
         });
-        visited(limits.step_keys - left);
+        onStep(limits.step_keys - left, kvs.length - before);
         if (left > 0) return { kvs, count };
         yield;
       }

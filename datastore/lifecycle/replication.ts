@@ -132,8 +132,7 @@ export class Replication implements Service {
     await this.#services.start(gossip);
     // The store must not stop before these writes are durable.
     this.#services.add({
-      stop: () =>
-        Promise.race([this.#becomingReady, this.#store.replica.whenBlocked()]).catch(() => undefined),
+      stop: () => this.#store.replica.untilBlocked(this.#becomingReady).catch(() => undefined),
     });
     await this.#services.start({
       run: () =>
@@ -229,7 +228,7 @@ export class Replication implements Service {
     const { clock } = this.#host;
     const { replica } = this.#store;
     const deadline = clock.monotonicMs() + withinMs;
-    await Promise.race([replica.flushed(), replica.whenBlocked()]);
+    await replica.untilBlocked(replica.flushed());
     const held = replica.durable.vector;
     if (this.#controller.laggingMembers(held).length > 0) this.gossip.requestReports();
     for (;;) {

@@ -206,7 +206,7 @@ export class Replica {
     this.#tick?.cancel();
     this.#batches.finishNow();
     try {
-      await Promise.race([this.flushed(), this.whenBlocked()]);
+      await this.untilBlocked(this.flushed());
     } finally {
       this.#tick?.cancel();
       this.#groupCommit.stop();
@@ -319,9 +319,9 @@ export class Replica {
     return this.#groupCommit.diskFull;
   }
 
-  /** Resolves as soon as this replica is blocked, for callers that must not wait for disk space. */
-  whenBlocked(): Promise<void> {
-    return this.#groupCommit.whenDiskFull();
+  /** Waits for `work`, but only until this replica is blocked: for callers that must not wait for space. */
+  untilBlocked(work: Promise<void>): Promise<void> {
+    return this.#groupCommit.untilDiskFull(work);
   }
 
   /** True if nothing is partly applied or waits for stable storage. */

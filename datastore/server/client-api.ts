@@ -68,6 +68,7 @@ export function backendOf(
     watch: store.watch,
     leases: store.leases,
     readBarrier,
+    readDurable: store.readDurable,
     auth,
     cluster: store.cluster,
     maintenance: store.maintenance,

@@ -31,6 +31,7 @@ import { MergeRecords } from './merge-records.ts';
 import type { MergeTables } from './merge-tables.ts';
 import { problemsOf, raisedAlarms } from './problems.ts';
 import { Quota } from './quota.ts';
+import { readDurable } from './read-durable.ts';
 import { RevisionFloor } from './revision-floor.ts';
 import { SettingsPublisher } from './settings-publisher.ts';
 import { revisionPolicy, watchRevisionCheck } from './revision-policy.ts';
@@ -72,6 +73,7 @@ export class Store implements Service {
   readonly counter: CounterGuard;
   readonly floor: RevisionFloor;
   readonly written: WrittenBytes;
+  readonly readDurable = <T>(read: () => T | Promise<T>): Promise<T> => readDurable(this.replica, read);
   readonly #host: Host;
   readonly #options: StoreOptions;
   readonly #log: Logger;

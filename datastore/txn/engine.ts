@@ -8,17 +8,19 @@ import type { Key, Write } from '../replica/types.ts';
 import { Space } from '../replica/types.ts';
 import { Evaluation } from './evaluation.ts';
 import type { EvaluationPorts } from './evaluation.ts';
-import { assembleInSteps, assembleRange, readLimit } from './range.ts';
+import { assembleInSteps, assembleRange, cancellable, readLimit } from './range.ts';
 import type {
   Committer,
   DeleteRangeRequest,
   DeleteRangeResult,
   Kv,
   KvOptions,
+  OnCollected,
   PutRequest,
   PutResult,
   RangeRequest,
   RangeResult,
+  Recheck,
   RevisionPolicy,
   TxnRequest,
   TxnResult,
@@ -100,18 +102,29 @@ export class Engine implements Kv {
   }
 
   /** @throws as `range` */
-  read(request: RangeRequest): RangeResult | Promise<RangeResult> {
+  read(
+    request: RangeRequest,
+    _recheck?: Recheck,
+    collected?: OnCollected,
+  ): RangeResult | Promise<RangeResult> {
     const slices = this.#slices;
     if (slices === undefined) return this.range(request);
     const current = this.#keyspace.visibleRevision;
     const read = this.#readWithin(request, current, limits.range_keys_at_once);
-    if (read !== null) return slices.begin(assembleInSteps(request, read.kvs, read.count, current));
+    if (read !== null) {
+      const assembling = assembleInSteps(request, read.kvs, read.count, current);
+      const first = assembling.next();
+      if (first.done === true) return first.value;
+      collected?.(read.kvs.length);
+      return slices.run(cancellable(assembling, collected));
+    }
     const { range, revision, countOnly } = request;
     const steps = this.#keyspace.rangeInSteps(
       { range, limit: readLimit(request), countOnly },
       revision > 0 ? revision : current,
+      (_visited, added) => collected?.(added),
     );
-    return slices.run(assembleAfter(steps, request, current));
+    return slices.run(assembleAfter(steps, request, current, collected));
   }
 
   /** @returns null if more than `keysMax` keys would have to be visited */
@@ -158,10 +171,10 @@ export class Engine implements Kv {
     return this.#commit(evaluation, evaluation.deleteRange(request));
   }
 
-  async txn(request: TxnRequest): Promise<TxnResult> {
+  async txn(request: TxnRequest, _recheck?: Recheck, collected?: OnCollected): Promise<TxnResult> {
     validateTxn(request, this.#txnOps);
     if (isReadOnly(request)) {
-      const evaluation = this.#evaluation(this.#keyspace.visibleRevision, limits.txn_keys);
+      const evaluation = this.#evaluation(this.#keyspace.visibleRevision, limits.txn_keys, collected);
       return this.#readInSlices(evaluation.txn(request), request);
     }
     for (let sync = this.#syncInProgress(); sync !== null; sync = this.#syncInProgress()) await sync;
@@ -169,7 +182,7 @@ export class Engine implements Kv {
     this.#checkWritable(
       addedBytes(request, (key) => keyspace.get(key, keyspace.appliedRevision)?.valueLength ?? 0),
     );
-    const evaluation = this.#evaluation(this.#keyspace.appliedRevision, limits.txn_keys);
+    const evaluation = this.#evaluation(this.#keyspace.appliedRevision, limits.txn_keys, collected);
     return this.#commit(evaluation, evaluation.txn(request));
   }
 
@@ -192,8 +205,8 @@ export class Engine implements Kv {
     return this.#committer.syncInProgress?.() ?? null;
   }
 
-  #evaluation(base: number, keysMax: number): Evaluation {
-    return new Evaluation(this.#evaluationPorts, base, this.#committer.nextRevision(), keysMax);
+  #evaluation(base: number, keysMax: number, collected?: OnCollected): Evaluation {
+    return new Evaluation(this.#evaluationPorts, base, this.#committer.nextRevision(), keysMax, collected);
   }
 
   /** Evaluates a request that does not write. What it reads is kept until the end. */
@@ -302,9 +315,10 @@ function* assembleAfter(
   reading: Generator<undefined, RangeRead>,
   request: RangeRequest,
   revision: number,
+  collected?: OnCollected,
 ): Generator<undefined, RangeResult> {
   const { kvs, count } = yield* reading;
-  return yield* assembleInSteps(request, kvs, count, revision);
+  return yield* cancellable(assembleInSteps(request, kvs, count, revision), collected);
 }
 
 /** Runs steps that may fail, and reports the outcome. */

@@ -10,11 +10,12 @@ import { assert } from '../replica/assert.ts';
 import type { Key, Write } from '../replica/types.ts';
 import { Space } from '../replica/types.ts';
 import { succeeds } from './compare.ts';
-import { assembleInSteps, comparingCost, readLimit, valueBytes } from './range.ts';
+import { assembleInSteps, cancellable, comparingCost, readLimit, valueBytes } from './range.ts';
 import type {
   Compare,
   DeleteRangeRequest,
   DeleteRangeResult,
+  OnCollected,
   PutRequest,
   PutResult,
   RangeRequest,
@@ -48,6 +49,7 @@ export class Evaluation {
   readonly #ports: EvaluationPorts;
   readonly #base: number;
   readonly #next: number;
+  readonly #collected: OnCollected | undefined;
   /** How many more keys may be visited, in all and in this step; */
   #keysLeft: number;
   #keysLeftInStep: number = limits.range_keys_at_once;
@@ -65,11 +67,12 @@ export class Evaluation {
    * @param next the revision that the writes get
    * @param keysMax how many keys may be visited
    */
-  constructor(ports: EvaluationPorts, base: number, next: number, keysMax: number) {
+  constructor(ports: EvaluationPorts, base: number, next: number, keysMax: number, collected?: OnCollected) {
     this.#ports = ports;
     this.#base = base;
     this.#next = next;
     this.#keysLeft = keysMax;
+    this.#collected = collected;
   }
 
   /** The revision at this point of the transaction. */
@@ -204,7 +207,7 @@ export class Evaluation {
     // To sort large values takes much longer than to read their keys.
     if (request.sortTarget === SortTarget.VALUE)
       this.#visited(comparingCost(valueBytes(kvs) * Math.log2(kvs.length + 1)));
-    return yield* assembleInSteps(request, kvs, count, this.revision);
+    return yield* cancellable(assembleInSteps(request, kvs, count, this.revision), this.#collected);
   }
 
   #put(request: PutRequest): PutResult {
@@ -267,8 +270,12 @@ export class Evaluation {
     const { keyspace } = this.#ports;
     const budget = { keysLeft: limits.range_keys_at_once };
     const read = keyspace.rangeWithin(options, revision, budget);
-    if (read === null) return yield* keyspace.rangeInSteps(options, revision, (keys) => this.#visited(keys));
-    this.#visited(limits.range_keys_at_once - budget.keysLeft);
+    const onStep = (visited: number, added: number): void => {
+      this.#visited(visited);
+      this.#collected?.(added);
+    };
+    if (read === null) return yield* keyspace.rangeInSteps(options, revision, onStep);
+    onStep(limits.range_keys_at_once - budget.keysLeft, read.kvs.length);
     return read;
   }
 

@@ -2,6 +2,7 @@ import type {
   DeleteRangeRequest,
   DeleteRangeResult,
   Kv,
+  OnCollected,
   PutRequest,
   PutResult,
   RangeRequest,
@@ -45,12 +46,16 @@ export class LinearizableKv implements Kv {
     return this.#kv.range(request);
   }
 
-  read(request: RangeRequest, recheck?: Recheck): RangeResult | Promise<RangeResult> {
+  read(
+    request: RangeRequest,
+    recheck?: Recheck,
+    collected?: OnCollected,
+  ): RangeResult | Promise<RangeResult> {
     // Only this replica issues its revisions, so a read of an earlier one has nothing to wait for.
     const barrier = request.serializable || request.revision > 0 ? null : this.#barrier();
     return barrier === null
-      ? this.#kv.read(request)
-      : barrier.then(recheck).then(() => this.#kv.read(request));
+      ? this.#kv.read(request, undefined, collected)
+      : barrier.then(recheck).then(() => this.#kv.read(request, undefined, collected));
   }
 
   put(request: PutRequest, recheck?: Recheck): Promise<PutResult> {
@@ -62,11 +67,11 @@ export class LinearizableKv implements Kv {
     return after(this.#orderedWrites ? this.#barrier() : null, recheck, () => this.#kv.deleteRange(request));
   }
 
-  txn(request: TxnRequest, recheck?: Recheck): Promise<TxnResult> {
+  txn(request: TxnRequest, recheck?: Recheck, collected?: OnCollected): Promise<TxnResult> {
     const waits = isReadOnly(request)
       ? !isSerializable(request)
       : this.#orderedWrites || this.#txnLacksLease(request);
-    return after(waits ? this.#barrier() : null, recheck, () => this.#kv.txn(request));
+    return after(waits ? this.#barrier() : null, recheck, () => this.#kv.txn(request, undefined, collected));
   }
 
   compact(revision: number, physical: boolean): Promise<{ revision: number }> {

@@ -6,7 +6,7 @@ import { sortInSteps } from '../base/sort.ts';
 import { runAtOnce } from '../host/time-slices.ts';
 import type { KeyValue } from '../keyspace/types.ts';
 import { valueLengthOf } from '../keyspace/version.ts';
-import type { RangeRequest, RangeResult } from './types.ts';
+import type { OnCollected, RangeRequest, RangeResult } from './types.ts';
 import { SortOrder, SortTarget } from './types.ts';
 
 const EMPTY = new Uint8Array(0);
@@ -138,3 +138,16 @@ const plain = (kv: KeyValue): KeyValue => ({
   lease: kv.lease,
   value: kv.value,
 });
+
+/** Lets the caller end the steps, which hold a list of keys but add nothing to it. */
+export function* cancellable<T>(
+  steps: Iterator<undefined, T>,
+  collected?: OnCollected,
+): Generator<undefined, T> {
+  for (;;) {
+    const next = steps.next();
+    if (next.done === true) return next.value;
+    yield;
+    collected?.(0);
+  }
+}

@@ -90,22 +90,25 @@ export interface TxnResult {
   readonly responses: readonly (RangeResult | PutResult | DeleteRangeResult | TxnResult)[];
 }
 
-/**
- * The KV service of one replica. All methods fail with `EtcdError`, and a failed request has changed nothing.
- * The promise of a write resolves when the write is on stable storage and visible.
- */
 /** Checks once more whether a client may do something, because it has waited. Throws or rejects if not. */
 export type Recheck = () => Promise<void> | null;
 
-/** @param recheck called before a request that has waited for other replicas is executed */
+/** Told how many more keys a request has collected in memory. Throws to end the request. */
+export type OnCollected = (keys: number) => void;
+
+/**
+ * The KV service of one replica. All methods fail with `EtcdError`, and a failed request has changed nothing.
+ * The promise of a write resolves when the write is on stable storage and visible.
+ * @param recheck called before a request that has waited for other replicas is executed
+ */
 export interface Kv {
   /** Reads at the visible revision or the requested one. */
   range(request: RangeRequest): RangeResult;
   /** As `range`. What takes long is done in slices between other work, all at the same revision. */
-  read(request: RangeRequest, recheck?: Recheck): RangeResult | Promise<RangeResult>;
+  read(request: RangeRequest, recheck?: Recheck, collected?: OnCollected): RangeResult | Promise<RangeResult>;
   put(request: PutRequest, recheck?: Recheck): Promise<PutResult>;
   deleteRange(request: DeleteRangeRequest, recheck?: Recheck): Promise<DeleteRangeResult>;
-  txn(request: TxnRequest, recheck?: Recheck): Promise<TxnResult>;
+  txn(request: TxnRequest, recheck?: Recheck, collected?: OnCollected): Promise<TxnResult>;
   /** @param physical wait until memory has been freed */
   compact(revision: number, physical: boolean): Promise<{ revision: number }>;
 }

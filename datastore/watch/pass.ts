@@ -138,6 +138,7 @@ export class Pass {
       else {
         const read = yield* this.#read();
         if (read !== null) yield* this.#send(read.changes, read.end);
+        this.owner?.output.holdChanges?.(0);
       }
     }
   }
@@ -171,6 +172,7 @@ export class Pass {
       changes.push(change);
       bytes += encodedBytes(change, true);
       if (changes.length % CHANGES_PER_STEP !== 0) continue;
+      this.owner?.output.holdChanges?.(changes.length);
       yield;
       if (hub.compactedRevision > this.#position) return null;
     }

@@ -46,6 +46,8 @@ export interface WatchOutput {
   readonly bufferedBytes: number;
   /** Calls `fn` once when the output has drained, in a later turn of the event loop. */
   onDrain(fn: () => void): void;
+  /** How many changes are in memory for this stream alone, and have not been passed to `send` yet. */
+  holdChanges?(count: number): void;
   /**
    * Called last, when the replica drains or shuts down: the api closes the RPC with Unavailable, and the
    * client resumes at another replica.

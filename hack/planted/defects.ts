@@ -193,7 +193,7 @@ export const plantedDefects: readonly PlantedDefect[] = [
   {
     name: 'a replica that stops waits for space on its disk',
     file: 'datastore/replica/replica.ts',
-    edit: ['await Promise.race([this.flushed(), this.whenBlocked()]);', 'await this.flushed();'],
+    edit: ['await this.untilBlocked(this.flushed());', 'await this.flushed();'],
     test: [FULL_DISK, 'stops within seconds'],
   },
   {

@@ -9,7 +9,7 @@ const itemsPerStep = 512;
 /** Items are encoded together up to this size. */
 const partBytes = 65_536;
 /** Memory that one item takes until it is encoded. */
-const itemOverheadBytes = 8;
+export const itemOverheadBytes = 8;
 
 const w = new ProtobufWriter();
 

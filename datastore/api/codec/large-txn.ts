@@ -26,10 +26,11 @@ const partBytes = 65_536;
 const w = new ProtobufWriter();
 
 /** Whether the response must not be encoded at once. */
-export function isLargeTxn({ responses }: TxnResult): boolean {
-  const left = { keys: limits.step_keys, bytes: bytesAtOnce };
-  return exceeds(responses, left);
-}
+export const isLargeTxn = (result: TxnResult): boolean => exceedsBytes(result, bytesAtOnce);
+
+/** Whether a result has more bytes than that, or more keys than are encoded in one step. */
+export const exceedsBytes = (result: OpResult, bytes: number): boolean =>
+  exceeds(result.type === 'txn' ? result.responses : [result], { keys: limits.step_keys, bytes });
 
 function exceeds(responses: readonly OpResult[], left: { keys: number; bytes: number }): boolean {
   for (const result of responses) {

@@ -26,16 +26,19 @@ import {
   keysUnder,
   oldestRequest,
   queuePrefix,
+  readQueue,
   relayErrors,
   sessionLease,
   waitForTurn,
   watchUntil,
 } from './lease-queue.ts';
-import { encodeFrame, serverStream, toSafeInteger, unary } from './rpc.ts';
+import { ResponseEncoder } from './response-encoder.ts';
+import { decodeRequest, encodeFrame, serverStream, toSafeInteger, unary } from './rpc.ts';
 
 const service = 'v3electionpb.Election';
 
 export function electionService(context: ServiceContext): Method[] {
+  const encoder = new ResponseEncoder(context.slices);
   return [
     unary(
       service,
@@ -56,11 +59,22 @@ export function electionService(context: ServiceContext): Method[] {
         return ProclaimResponse.fromPartial({ header: headerOf(context, revision) });
       }),
     ),
-    unary(service, 'Leader', LeaderRequest, LeaderResponse, async ({ name }) => {
-      const { revision, kvs } = await context.kv.read(oldestRequest(queuePrefix(name)));
-      if (kvs[0] === undefined) throw errElectionNoLeader();
-      return leaderResponse(context, revision, kvs[0]);
-    }),
+    {
+      service,
+      name: 'Leader',
+      type: 'unary',
+      handle: async (bytes, call) => {
+        const { name } = decodeRequest(LeaderRequest, 'Leader request', bytes);
+        const { revision, kvs } = await readQueue(context, call, oldestRequest(queuePrefix(name)));
+        const [leader] = kvs;
+        if (leader === undefined) throw errElectionNoLeader();
+        return encoder.encode(
+          call,
+          (most) => leader.key.length + leader.value.length > most,
+          () => encodeFrame(LeaderResponse, leaderResponse(context, revision, leader)),
+        );
+      },
+    },
     serverStream(
       service,
       'Observe',
@@ -98,7 +112,12 @@ async function campaign(
       throw error;
     }
   }
-  if (!(await waitForTurn(context, call, prefix, created))) await resign(context, leader);
+  let isElected = false;
+  try {
+    isElected = await waitForTurn(context, call, prefix, created);
+  } finally {
+    if (!isElected) await resign(context, leader);
+  }
   return CampaignResponse.fromPartial({ header: headerOf(context, revision), leader });
 }
 
@@ -139,7 +158,7 @@ async function observe(context: ServiceContext, prefix: string, call: StreamCall
   const isFull = (): boolean => call.bufferedBytes > limits.watch_buffer_bytes || call.memory.congested;
   const room = (): Promise<void> => new Promise((resolve) => onRoom(call, resolve));
   while (!call.ended) {
-    const first = await context.kv.read(oldestRequest(prefix));
+    const first = await readQueue(context, call, oldestRequest(prefix));
     let leader = first.kvs[0];
     let seen = first.revision;
     if (leader === undefined) {
@@ -153,6 +172,7 @@ async function observe(context: ServiceContext, prefix: string, call: StreamCall
     }
     const { key } = leader;
     if (isFull()) await room();
+    if (call.ended) return;
     send(seen, leader);
     // A client that does not read gets the changes from history later, as a watcher does.
     for (let isLeader = true; isLeader && !call.ended;) {

@@ -18,6 +18,7 @@ import {
   SortOrder,
   SortTarget,
   type TxnRequest,
+  type TxnResult,
 } from '../../txn/types.ts';
 import { checkRequest } from '../authorization/guard.ts';
 import type { ServiceContext } from '../context.ts';
@@ -28,14 +29,24 @@ import {
   encodePut,
   encodeRange,
   encodeTxn,
+  type OpResult,
 } from '../codec/kv-responses.ts';
-import type { GrpcResponse, LargeFrame } from '../codec/grpc-frame.ts';
-import { encodeLargeDeleteRange, encodeLargeRange, isLarge } from '../codec/large-responses.ts';
-import { encodeLargeTxn, isLargeTxn } from '../codec/large-txn.ts';
+import type { GrpcFrame, GrpcResponse, LargeFrame } from '../codec/grpc-frame.ts';
+import {
+  encodeLargeDeleteRange,
+  encodeLargeRange,
+  isLarge,
+  keyOverheadBytes,
+} from '../codec/large-responses.ts';
+import { encodeLargeTxn, exceedsBytes, isLargeTxn } from '../codec/large-txn.ts';
 import { decodeDeleteRange, decodePut, decodeRange, decodeTxn } from '../codec/kv-requests.ts';
+import type { HeaderWriter } from '../codec/response-header.ts';
 import type { Method, RpcCall, StreamCall } from '../grpc/types.ts';
+import { countingKeys, holdUntilEnd } from './held-memory.ts';
 import { streamRange } from './range-stream.ts';
+import { ResponseEncoder } from './response-encoder.ts';
 import { decodeRequest, toSafeInteger } from './rpc.ts';
+import { SerialJobs } from './serial-jobs.ts';
 
 /** What etcd's Raft log adds to a request. etcd compares the sum with --max-request-bytes. */
 const raftOverheadBytes = 18;
@@ -47,15 +58,51 @@ export function kvService(context: ServiceContext): Method[] {
   const inSlices = (
     frame: LargeFrame | Generator<undefined, LargeFrame>,
   ): LargeFrame | Promise<LargeFrame> => ('next' in frame ? slices.run(frame) : frame);
+  const encoder = new ResponseEncoder(slices);
+  const encodeAtOnce = <R extends OpResult>(
+    call: RpcCall,
+    result: R,
+    encode: (header: HeaderWriter, result: R) => GrpcFrame,
+  ) =>
+    encoder.encode(
+      call,
+      (bytes) => exceedsBytes(result, bytes),
+      () => encode(header, result),
+    );
+  const largeTxns = new SerialJobs();
   const respond = (result: RangeResult, call: RpcCall): GrpcResponse | Promise<GrpcResponse> => {
-    if (!isLarge(result.kvs, result.keysOnly, memory.responseBytesAtOnce)) return encodeRange(header, result);
+    if (!isLarge(result.kvs, result.keysOnly, memory.responseBytesAtOnce))
+      return encodeAtOnce(call, result, encodeRange);
     if (call.memory.full) throw errClientMemory();
+    holdUntilEnd(call, keyOverheadBytes * result.kvs.length);
     return inSlices(encodeLargeRange(header, result));
+  };
+  const respondToTxn = (request: TxnRequest, result: TxnResult, call: RpcCall) => {
+    if (!isLargeTxn(result)) return encodeAtOnce(call, result, encodeTxn);
+    return largeTxns.run<GrpcResponse>(call, () => {
+      // A transaction that has written must get its response.
+      if (call.memory.full && !writes(request)) throw errClientMemory();
+      return slices.run(encodeLargeTxn(header, result));
+    });
   };
   const recheck =
     (call: RpcCall, bytes: Buffer): Recheck =>
     () =>
       checkRequest(context, call, bytes);
+  const rewriting = new SerialJobs();
+  /**
+   * A tiny request with `ignore_value` writes a stored value again, so its size does not limit its cost. The
+   * next one begins when this one is on the disk, and does not wait for acknowledgements of other replicas.
+   */
+  const rewrite = async <T>(call: RpcCall, bytes: Buffer, write: () => Promise<T>): Promise<T> => {
+    const { written } = await rewriting.run(call, async () => {
+      await checkRequest(context, call, bytes);
+      const result = write();
+      await Promise.race([result, context.readDurable(() => null)]);
+      return { written: result };
+    });
+    return written;
+  };
   const tooLarge = (bytes: Buffer) => bytes.length + raftOverheadBytes > requestBytesMax;
   return [
     {
@@ -63,7 +110,8 @@ export function kvService(context: ServiceContext): Method[] {
       name: 'Range',
       type: 'unary',
       handle: (bytes, call) => {
-        const result = kv.read(decodeRange(bytes), recheck(call, bytes));
+        const request = decodeRange(bytes);
+        const result = countingKeys(call, (collected) => kv.read(request, recheck(call, bytes), collected));
         return result instanceof Promise ? result.then((read) => respond(read, call)) : respond(result, call);
       },
     },
@@ -80,7 +128,10 @@ export function kvService(context: ServiceContext): Method[] {
       handle: (bytes, call) => {
         const request = decodePut(bytes);
         if (tooLarge(bytes)) throw errRequestTooLarge();
-        return kv.put(request, recheck(call, bytes)).then((result) => encodePut(header, result));
+        const put = () => kv.put(request, recheck(call, bytes));
+        return (request.ignoreValue ? rewrite(call, bytes, put) : put()).then((result) =>
+          encodeAtOnce(call, result, encodePut),
+        );
       },
     },
     {
@@ -107,11 +158,12 @@ export function kvService(context: ServiceContext): Method[] {
         const request = decodeTxn(bytes);
         // In etcd, transactions that only read do not enter the Raft log, so their size is not limited.
         if (tooLarge(bytes) && writes(request)) throw errRequestTooLarge();
-        return kv
-          .txn(request, recheck(call, bytes))
-          .then((result): GrpcResponse | Promise<GrpcResponse> =>
-            isLargeTxn(result) ? slices.run(encodeLargeTxn(header, result)) : encodeTxn(header, result),
+        return countingKeys(call, (collected) => {
+          const txn = () => kv.txn(request, recheck(call, bytes), collected);
+          return (hasOp(request, ignoresValue) ? rewrite(call, bytes, txn) : txn()).then<GrpcResponse>(
+            (result) => respondToTxn(request, result, call),
           );
+        });
       },
     },
     {
@@ -127,11 +179,14 @@ export function kvService(context: ServiceContext): Method[] {
   ];
 }
 
-function writes({ success, failure }: TxnRequest): boolean {
-  const op = (each: RequestOp): boolean =>
-    each.type === 'put' || each.type === 'delete' || (each.type === 'txn' && writes(each.request));
-  return success.some(op) || failure.some(op);
+function hasOp({ success, failure }: TxnRequest, matches: (op: RequestOp) => boolean): boolean {
+  const has = (op: RequestOp): boolean => (op.type === 'txn' ? hasOp(op.request, matches) : matches(op));
+  return success.some(has) || failure.some(has);
 }
+
+const writes = (request: TxnRequest): boolean =>
+  hasOp(request, ({ type }) => type === 'put' || type === 'delete');
+const ignoresValue = (op: RequestOp): boolean => op.type === 'put' && op.request.ignoreValue;
 
 /** Checks the request as etcd 3.7 does (v3rpc/key.go, checkRangeStreamRequest), then streams the range. */
 function rangeStream(

@@ -15,6 +15,7 @@ import {
 import type { WatchMessage, WatchStream } from '../../watch/types.ts';
 import type { Backend } from '../backend.ts';
 import type { RpcCall } from '../grpc/types.ts';
+import { countingKeys } from './held-memory.ts';
 import { putRequest, rangeRequest } from './internal-requests.ts';
 
 /** etcd: defaultSessionTTL. */
@@ -86,6 +87,10 @@ export async function enqueue(
 const firstOf = (result: TxnResult['responses'][number] | undefined): KeyValue | undefined =>
   result?.type === 'range' ? result.kvs[0] : undefined;
 
+/** Reads from a queue. The result is a single entry, but all are collected and sorted to find it. */
+export const readQueue = ({ kv }: Backend, call: RpcCall, request: RangeRequest) =>
+  countingKeys(call, (collected) => kv.read(request, undefined, collected));
+
 /** Resolves with true once no entry is older than `created`, or with false if the call ends before. */
 export async function waitForTurn(
   backend: Backend,
@@ -99,7 +104,7 @@ export async function waitForTurn(
     maxCreateRevision: created - 1,
   };
   for (;;) {
-    const { kvs, revision } = await backend.kv.read(previous);
+    const { kvs, revision } = await readQueue(backend, call, previous);
     if (kvs[0] === undefined) return true;
     const range = { start: kvs[0].key };
     if (!(await watchUntil(backend, call, range, revision, ({ type }) => type === 'delete'))) return false;

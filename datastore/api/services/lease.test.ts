@@ -1,7 +1,7 @@
 import { afterEach, expect, test } from '@jest/globals';
 import { Code } from '../../base/errors.ts';
 import * as pb from '../generated/etcdserverpb/rpc.ts';
-import { deserialize, Harness, serialize, until } from '../testing/harness.ts';
+import { call, deserialize, Harness, serialize, until } from '../testing/harness.ts';
 
 let h: Harness;
 afterEach(() => h.close());
@@ -23,4 +23,48 @@ test('a client cannot fill the memory with renewals that wait for other replicas
   expect(await failed).toMatchObject({ code: Code.RESOURCE_EXHAUSTED });
   barrier.resolve();
   await until(() => h.server.memoryBytes === 0);
+});
+
+const leaseLeases = {
+  path: '/etcdserverpb.Lease/LeaseLeases',
+  request: pb.LeaseLeasesRequest,
+  response: pb.LeaseLeasesResponse,
+};
+const timeToLive = {
+  path: '/etcdserverpb.Lease/LeaseTimeToLive',
+  request: pb.LeaseTimeToLiveRequest,
+  response: pb.LeaseTimeToLiveResponse,
+};
+
+test('long lists of leases and of their keys are collected one at a time', async () => {
+  h = await Harness.start();
+  let arrived = 0;
+  let [collecting, most] = [0, 0];
+  h.backend.barrier = () => (arrived++, null);
+  h.backend.leases.listInSteps = h.backend.leases.keysInSteps = function* () {
+    yield;
+    most = Math.max(most, ++collecting);
+    do yield;
+    while (arrived < responses.length);
+    collecting--;
+    return [];
+  };
+  const client = h.client();
+  const responses = Array.from({ length: 5 }, () => [
+    call(client, leaseLeases, {}),
+    call(client, timeToLive, { ID: 1n, keys: true }),
+  ]).flat();
+  await Promise.all(responses);
+  expect(most).toBe(1);
+});
+
+test('the end of a lease is reported when it is durable', async () => {
+  h = await Harness.start();
+  h.backend.flush = async () => void h.backend.revision++;
+  const client = h.client();
+  expect(await call(client, timeToLive, { ID: 1n, keys: false })).toMatchObject({
+    TTL: -1n,
+    header: { revision: 2n },
+  });
+  expect(await call(client, leaseLeases, {})).toMatchObject({ leases: [], header: { revision: 3n } });
 });

@@ -1,4 +1,5 @@
 /** The Lease service. */
+import { errClientMemory } from '../../base/errors.ts';
 import { type ServiceContext, headerOf } from '../context.ts';
 import {
   LeaseGrantRequest,
@@ -13,16 +14,58 @@ import {
   LeaseTimeToLiveResponse,
 } from '../generated/etcdserverpb/rpc.ts';
 import { checkCaller, checkRequest } from '../authorization/guard.ts';
-import type { Method, StreamCall } from '../grpc/types.ts';
-import { encodeLargeList, keyItems, leaseItems } from '../codec/large-lists.ts';
+import type { Method, RpcCall, StreamCall } from '../grpc/types.ts';
+import { encodeLargeList, itemOverheadBytes, keyItems, leaseItems } from '../codec/large-lists.ts';
 import { WaitingMessages } from '../memory-budget.ts';
+import { holdUntilEnd } from './held-memory.ts';
 import { bidiStream, decodeRequest, encodeFrame, toSafeInteger, unary } from './rpc.ts';
+import { SerialJobs } from './serial-jobs.ts';
 
 const service = 'etcdserverpb.Lease';
 
 export function leaseService(context: ServiceContext): Method[] {
-  const { leases, maintenance, slices, readBarrier } = context;
+  const { leases, maintenance, slices, readBarrier, readDurable } = context;
   const header = () => headerOf(context, maintenance.revision());
+  const listing = new SerialJobs();
+
+  /** Collects a list. A long one waits for its turn, and then counts as memory of the client. */
+  async function collect<T>(
+    call: RpcCall,
+    bytes: Buffer,
+    steps: () => Iterator<undefined, T[]>,
+  ): Promise<T[]> {
+    const first = steps().next();
+    if (first.done === true) return first.value;
+    return listing.run(call, async () => {
+      if (call.memory.full) throw errClientMemory();
+      const list = await slices.run(steps());
+      await checkRequest(context, call, bytes);
+      holdUntilEnd(call, itemOverheadBytes * list.length);
+      return list;
+    });
+  }
+
+  async function timeToLive(call: RpcCall, bytes: Buffer, ID: bigint, withKeys: boolean) {
+    const { keys, ttl, grantedTTL } = await readDurable(async () => {
+      await checkRequest(context, call, bytes);
+      const attached = withKeys ? await collect(call, bytes, () => leases.keysInSteps(ID)) : [];
+      // Read last: the lease may have been revoked meanwhile.
+      return { ...leases.timeToLive(ID, false), keys: attached };
+    });
+    const response = { header: header(), ID, TTL: ttl, grantedTTL };
+    const frame = encodeFrame(LeaseTimeToLiveResponse, LeaseTimeToLiveResponse.fromPartial(response));
+    return ttl < 0 || keys.length === 0 ? frame : slices.begin(encodeLargeList(frame, keys, keyItems));
+  }
+
+  async function allLeases(call: RpcCall, bytes: Buffer) {
+    const ids = await readDurable(async () => {
+      await checkRequest(context, call, bytes);
+      return collect(call, bytes, () => leases.listInSteps());
+    });
+    const response = LeaseLeasesResponse.fromPartial({ header: header() });
+    return slices.begin(encodeLargeList(encodeFrame(LeaseLeasesResponse, response), ids, leaseItems));
+  }
+
   return [
     unary(service, 'LeaseGrant', LeaseGrantRequest, LeaseGrantResponse, async ({ ID, TTL }) => {
       const { id, ttl } = await leases.grant(ID, toSafeInteger(TTL));
@@ -43,13 +86,7 @@ export function leaseService(context: ServiceContext): Method[] {
       handle: async (bytes, call) => {
         const { ID, keys: wanted } = decodeRequest(LeaseTimeToLiveRequest, 'LeaseTimeToLive request', bytes);
         await readBarrier?.();
-        await checkRequest(context, call, bytes);
-        const keys = wanted ? await slices.begin(leases.keysInSteps(ID)) : [];
-        // Read last: the lease may have been revoked meanwhile.
-        const { ttl, grantedTTL } = leases.timeToLive(ID, false);
-        const response = { header: header(), ID, TTL: ttl, grantedTTL };
-        const frame = encodeFrame(LeaseTimeToLiveResponse, LeaseTimeToLiveResponse.fromPartial(response));
-        return ttl < 0 || keys.length === 0 ? frame : slices.begin(encodeLargeList(frame, keys, keyItems));
+        return timeToLive(call, bytes, ID, wanted);
       },
     },
     {
@@ -59,10 +96,7 @@ export function leaseService(context: ServiceContext): Method[] {
       handle: async (bytes, call) => {
         decodeRequest(LeaseLeasesRequest, 'LeaseLeases request', bytes);
         await readBarrier?.();
-        await checkRequest(context, call, bytes);
-        const ids = await slices.begin(leases.listInSteps());
-        const response = LeaseLeasesResponse.fromPartial({ header: header() });
-        return slices.begin(encodeLargeList(encodeFrame(LeaseLeasesResponse, response), ids, leaseItems));
+        return allLeases(call, bytes);
       },
     },
   ];

@@ -32,12 +32,14 @@ import {
 import type { Method, StreamCall } from '../grpc/types.ts';
 import type { Alarm, AlarmType as AlarmName } from '../../store/alarms.ts';
 import { encodeFrame, serverStream, toSafeInteger, unary } from './rpc.ts';
+import { SerialJobs } from './serial-jobs.ts';
 
 const service = 'etcdserverpb.Maintenance';
 
 export function maintenanceService(context: ServiceContext): Method[] {
   const { maintenance, cluster } = context;
   const header = () => headerOf(context, maintenance.revision());
+  const hashing = new SerialJobs();
   return [
     unary(service, 'Alarm', AlarmRequest, AlarmResponse, async (request) =>
       AlarmResponse.fromPartial({
@@ -50,12 +52,14 @@ export function maintenanceService(context: ServiceContext): Method[] {
       await maintenance.defragment();
       return DefragmentResponse.fromPartial({});
     }),
-    unary(service, 'Hash', HashRequest, HashResponse, async () => {
-      const { hash, revision } = await maintenance.hash();
+    unary(service, 'Hash', HashRequest, HashResponse, async (_request, call) => {
+      const { hash, revision } = await hashing.run(call, () => maintenance.hash());
       return HashResponse.fromPartial({ header: headerOf(context, revision), hash });
     }),
-    unary(service, 'HashKV', HashKVRequest, HashKVResponse, async ({ revision }) => {
-      const { hash, compactRevision, hashRevision } = await maintenance.hashKv(toSafeInteger(revision));
+    unary(service, 'HashKV', HashKVRequest, HashKVResponse, async ({ revision }, call) => {
+      const { hash, compactRevision, hashRevision } = await hashing.run(call, () =>
+        maintenance.hashKv(toSafeInteger(revision)),
+      );
       return HashKVResponse.fromPartial({
         header: header(),
         hash,
@@ -88,10 +92,11 @@ function alarmMessage({ memberId, type }: Alarm) {
 }
 
 /** As in etcd, type NONE selects all alarms when reading, and none when activating or deactivating. */
-async function alarm({ maintenance }: ServiceContext, request: AlarmRequest): Promise<readonly Alarm[]> {
+async function alarm(context: ServiceContext, request: AlarmRequest): Promise<readonly Alarm[]> {
+  const { maintenance, readDurable } = context;
   const type = alarmNames[request.alarm];
   if (request.action === AlarmRequest_AlarmAction.GET)
-    return maintenance.alarms().filter((each) => type === undefined || each.type === type);
+    return readDurable(() => maintenance.alarms().filter((each) => type === undefined || each.type === type));
   if (type === undefined) return [];
   const given: Alarm = { memberId: request.memberID, type };
   const changed =

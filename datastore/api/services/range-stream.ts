@@ -16,6 +16,7 @@ import { encodeRangeChunk } from '../codec/kv-responses.ts';
 import { keyOverheadBytes } from '../codec/large-responses.ts';
 import type { StreamCall } from '../grpc/types.ts';
 import { onRoom } from './backpressure.ts';
+import { countingKeys } from './held-memory.ts';
 
 /** etcd: initialStreamChunkLimit. */
 const firstChunkKeys = 10;
@@ -43,7 +44,9 @@ export async function streamRange(
 ): Promise<void> {
   // `keysOnly` comes from the result: it can differ from the request, because sorting by value needs the
   // values.
-  const { revision, more, count, kvs, keysOnly } = await kv.read(request, recheck);
+  const { revision, more, count, kvs, keysOnly } = await countingKeys(call, (collected) =>
+    kv.read(request, recheck, collected),
+  );
   const heldBytes = keyOverheadBytes * kvs.length;
   call.memory.add(heldBytes);
   call.onEnded(() => call.memory.add(-heldBytes));

@@ -30,7 +30,7 @@ function open(context: ServiceContext, call: StreamCall): Receiver {
   let keyBytes = 0;
   call.onEnded(() => {
     memory.add(-keyBytes);
-    output.forgetWatchers();
+    output.releaseMemory();
     stream.close();
   });
   /** A watcher keeps its range. Long keys count until the stream ends. */
@@ -79,6 +79,8 @@ const bytesOf = (message: WatchMessage): number => (message.type === 'events' ? 
 const shortKeysBytes = 4_096;
 /** … but each watcher takes this much memory, while a request to create one may have 10 bytes. */
 const watcherBytes = 512;
+/** What a change takes that has been read from history, besides its key and values. */
+const changeBytes = 80;
 
 /** Encodes the messages of a watch stream, in order. */
 class CallOutput implements WatchOutput {
@@ -91,6 +93,7 @@ class CallOutput implements WatchOutput {
   #sentBytes = 0;
   #onDrain: (() => void)[] = [];
   #watchers = 0;
+  #heldChanges = 0;
 
   constructor(context: ServiceContext, call: StreamCall) {
     this.#context = context;
@@ -113,10 +116,16 @@ class CallOutput implements WatchOutput {
     this.#call.memory.add(by * watcherBytes);
   }
 
+  holdChanges(count: number): void {
+    if (this.#call.ended || count === this.#heldChanges) return;
+    this.#call.memory.add((count - this.#heldChanges) * changeBytes);
+    this.#heldChanges = count;
+  }
+
   /** The call has ended. */
-  forgetWatchers(): void {
-    this.#call.memory.add(-this.#watchers * watcherBytes);
-    this.#watchers = 0;
+  releaseMemory(): void {
+    this.#call.memory.add(-this.#watchers * watcherBytes - this.#heldChanges * changeBytes);
+    this.#watchers = this.#heldChanges = 0;
   }
 
   get bufferedBytes(): number {

@@ -57,6 +57,13 @@ export class FakeBackend implements Backend {
   /** Waited for by requests that concern leases. */
   barrier: () => Promise<void> | null = () => null;
   readonly readBarrier = (): Promise<void> | null => this.barrier();
+  /** Waited for after each read of leases or alarms. */
+  flush: () => Promise<void> = () => Promise.resolve();
+  readonly readDurable = async <T>(read: () => T | Promise<T>): Promise<T> => {
+    const result = await read();
+    await this.flush();
+    return result;
+  };
 
   readonly kv: Kv = {
     range: (request) => this.range(request),

@@ -41,8 +41,8 @@ export class GroupCommit {
   #writing: Completion | null = null;
   #scheduled = false;
   #diskFull = false;
-  /** Resolves when a write waits for space on a full disk. */
-  #full = newCompletion();
+  /** Callers of `untilDiskFull`. */
+  readonly #untilFull = new Set<() => void>();
   #retry: Timer | null = null;
   #failure: unknown = null;
   #stopped = false;
@@ -97,9 +97,14 @@ export class GroupCommit {
     return (this.#next ?? this.#writing)?.promise ?? Promise.resolve();
   }
 
-  /** Resolves as soon as a write waits for space on a full disk, at once if one does. */
-  whenDiskFull(): Promise<void> {
-    return this.#full.promise;
+  /** Waits for `work`, but only until a write waits for space on a full disk. */
+  untilDiskFull(work: Promise<void>): Promise<void> {
+    // Not a race with one promise for all callers, which would keep them in memory.
+    return new Promise((resolve, reject) => {
+      if (this.#diskFull) resolve();
+      else this.#untilFull.add(resolve);
+      void work.then(resolve, reject).then(() => this.#untilFull.delete(resolve));
+    });
   }
 
   /** Stops all writing because of an error, which the callers and `onFatal` receive. */
@@ -158,7 +163,6 @@ export class GroupCommit {
   #write(group: CommitGroup): void {
     this.#journal!.append(group.entries).then(
       () => {
-        if (this.#diskFull) this.#full = newCompletion();
         this.#diskFull = false;
         try {
           this.#written(group);
@@ -169,7 +173,7 @@ export class GroupCommit {
       (error: unknown) => {
         if (!(error instanceof DiskFullError)) return this.fail(error);
         this.#diskFull = true;
-        this.#full.resolve();
+        for (const resolve of this.#untilFull) resolve();
         this.#onDiskFull();
         this.#retry = this.#clock.after(RETRY_MS, () => this.#write(group));
       },

@@ -94,3 +94,13 @@ test('a replica with a full disk stops within seconds', async () => {
     () => 'the replica has not stopped',
   );
 }, 60_000);
+
+test('a question about leases or alarms is answered if the disk fills up while it waits', async () => {
+  const cluster = await ScriptedCluster.start();
+  await cluster.synchronize();
+  const store = cluster.store(0);
+  cluster.node(0).diskFault = (kind) => (kind === 'writeDurable' ? 'ENOSPC' : undefined);
+  store.leases.grant(7n, 60).catch(() => {});
+  await cluster.answer(store.readDurable(() => store.maintenance.alarms()));
+  expect(store.replica.blocked).toBe(true);
+});

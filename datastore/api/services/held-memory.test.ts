@@ -1,0 +1,139 @@
+/** Many small requests must not hold memory in proportion to the store without being counted. */
+import { expect, test } from '@jest/globals';
+import { memoryAuth } from '../../auth/testing/memory-auth.ts';
+import { limits } from '../../base/limits.ts';
+import { silent } from '../../host/log.ts';
+import { TimeSlices } from '../../host/time-slices.ts';
+import { ServingState } from '../../lifecycle/serving.ts';
+import { FakeCall, Lab } from '../../testing/turns/lab.ts';
+import { twoStores } from '../../testing/two-stores.ts';
+import { LinearizableKv } from '../../txn/linearizable-kv.ts';
+import { serviceContext } from '../context.ts';
+import * as pb from '../generated/etcdserverpb/rpc.ts';
+import { LeaderRequest } from '../generated/v3electionpb/v3election.ts';
+import { MemoryBudget } from '../memory-budget.ts';
+import { allMethods } from './all.ts';
+
+const KEYS = 10_000;
+const BUDGET_BYTES = 1_000_000;
+const CALLS = 40;
+const ALL = { key: Buffer.from('k/'), range_end: Buffer.from('k0') };
+const ONE = { key: Buffer.from('large/1') };
+const get = (range: typeof ONE) => ({ request: { $case: 'request_range' as const, value: range } });
+const txn = (request: Parameters<typeof pb.TxnRequest.fromPartial>[0]) =>
+  pb.TxnRequest.encode(pb.TxnRequest.fromPartial(request)).finish();
+const range = (request: Partial<pb.RangeRequest>) =>
+  pb.RangeRequest.encode(pb.RangeRequest.fromPartial(request)).finish();
+
+/** A store, and one client whose calls all wait for the same read barrier. */
+async function start(keys: number) {
+  const { a, wait, simulated } = await twoStores();
+  const lab = new Lab(a);
+  await wait(Promise.all([lab.fill('k/', keys, 0n, 1), lab.put('large/1', Buffer.alloc(200_000))]));
+  const budget = new MemoryBudget(BUDGET_BYTES, silent, simulated);
+  const kv = new LinearizableKv(a.kv, {
+    barrier: () => Promise.resolve(),
+    leaseExists: () => true,
+    orderedWrites: false,
+  });
+  const backend = { ...a, kv, auth: memoryAuth().auth, serving: new ServingState(null) };
+  const versions = { etcd: '3.7.3', cluster: '3.7.0', edgestore: '0' };
+  const slices = new TimeSlices(simulated);
+  const methods = allMethods(serviceContext(backend, versions, limits.request_bytes, slices, budget));
+  const memory = budget.open('client', () => {});
+  const open = (name: string) =>
+    Object.assign(new FakeCall(methods.find((m) => m.name === name)!), { memory });
+
+  /** @returns 'ok', or the error */
+  async function send(call: FakeCall, request: Uint8Array): Promise<string> {
+    if (call.method.type !== 'unary') throw new Error('not a unary method');
+    try {
+      await call.method.handle(Buffer.from(request), call);
+      return 'ok';
+    } catch (error) {
+      return (error as Error).message;
+    }
+  }
+  return { store: a, wait, simulated, memory, open, send };
+}
+
+test.each([
+  ['Range', 'all keys', range(ALL)],
+  ['Range', 'the last of all keys', range({ ...ALL, limit: 1n, sort_order: 2 })],
+  ['Txn', 'all keys', txn({ success: [get(ALL)] })],
+  ['Txn', 'a compare of all keys', txn({ compare: [{ ...ALL, result: 1 }] })],
+  ['Leader', 'all keys', LeaderRequest.encode({ name: Buffer.from('k') }).finish()],
+])('of many calls of %s for %s, those beyond the budget are refused', async (name, _, request) => {
+  const { wait, memory, open, send } = await start(KEYS);
+  const calls = Array.from({ length: CALLS }, () => open(name));
+  const outcomes = await wait(
+    Promise.all(calls.map((call) => send(call, request).finally(() => call.end()))),
+  );
+  expect(new Set(outcomes)).toEqual(new Set(['ok', expect.stringContaining('memory')]));
+  expect(memory.bytes).toBe(0);
+});
+
+test('a sort ends when its client has left', async () => {
+  const { wait, open, send } = await start(limits.range_keys_at_once - 1);
+  const call = open('Range');
+  const outcome = send(call, range({ ...ALL, serializable: true, sort_order: 2, sort_target: 4 }));
+  call.end();
+  expect(await wait(outcome)).not.toBe('ok');
+});
+
+test('a read of many keys ends when its client has left', async () => {
+  const { wait, open, send } = await start(KEYS);
+  const call = open('Range');
+  const outcome = send(call, range({ ...ALL, limit: 1n, sort_order: 2 }));
+  call.end();
+  expect(await wait(outcome)).not.toBe('ok');
+});
+
+test.each([
+  ['Range', range(ONE)],
+  ['Leader', LeaderRequest.encode({ name: Buffer.from('large') }).finish()],
+  ['Txn', txn({ success: [get(ONE)] })],
+  ['Txn', txn({ success: Array.from({ length: 8 }, () => get(ONE)) })],
+])('responses to %s that become ready together are not all encoded in one turn', async (name, request) => {
+  const { wait, simulated, open, send } = await start(0);
+  let [inTurn, most] = [0, 0];
+  const count = (): void => {
+    if (inTurn === 0) simulated.soon(() => (inTurn = 0));
+    most = Math.max(most, ++inTurn);
+  };
+  await wait(Promise.all(Array.from({ length: CALLS }, () => send(open(name), request).then(count))));
+  expect(most).toBeLessThan(CALLS / 4);
+});
+
+test('a large revision counts for a stream that reads it on its own', async () => {
+  const { store, wait, simulated, memory, open } = await start(KEYS);
+  const call = open('Watch');
+  if (call.method.type !== 'bidi_stream') throw new Error('not a stream');
+  const receiver = call.method.handle(call);
+  const create = pb.WatchRequest.fromPartial({ request_union: { $case: 'create_request', value: ONE } });
+  for (let i = 0; i <= limits.watch_crowd; i++)
+    receiver.message(Buffer.from(pb.WatchRequest.encode(create).finish()));
+  const idleBytes = memory.bytes;
+  let most = 0;
+  const add = memory.add.bind(memory);
+  memory.add = (bytes) => (add(bytes), void (most = Math.max(most, memory.bytes)));
+  await wait(store.kv.deleteRange({ range: { start: 'k/', end: 'k0' }, prevKv: false }));
+  await simulated.run(1_000);
+  expect(most - idleBytes).toBeGreaterThan(KEYS * 50);
+  expect(memory.bytes).toBe(idleBytes);
+});
+
+test('a stored value is written again by one request at a time', async () => {
+  const { store, wait, open, send } = await start(0);
+  const again = pb.PutRequest.fromPartial({ ...ONE, ignore_value: true });
+  const inTxn = txn({ success: [{ request: { $case: 'request_put', value: again } }] });
+  let [pending, most] = [0, 0];
+  store.keyspace.sink.beforeRecord(() => (most = Math.max(most, ++pending)));
+  store.keyspace.onVisible(() => (pending = 0));
+  const puts = [1, 2, 3].flatMap(() => [
+    send(open('Put'), pb.PutRequest.encode(again).finish()),
+    send(open('Txn'), inTxn),
+  ]);
+  expect(new Set(await wait(Promise.all(puts)))).toEqual(new Set(['ok']));
+  expect(most).toBe(1);
+});
