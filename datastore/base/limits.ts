@@ -231,6 +231,8 @@ export const limits = {
    * of a new incarnation.
    */
   disk_verification_ms: 2_000,
+  /** A replica that has received changes for this long without writing anything appends a record. */
+  log_marker_ms: 300_000,
   /** Interval at which a drain checks whether the other members hold everything. */
   drain_look_ms: 50,
   /** Interval at which the quarantined data directories are looked at. */

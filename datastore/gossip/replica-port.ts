@@ -92,6 +92,13 @@ export class ReplicaAdapter implements ReplicaPort {
     return (held.get(log)?.clock ?? 0) > (logs.docs.get(log)?.clock ?? 0);
   }
 
+  #exceedsFormerLogs(held: Vector): boolean {
+    const { formerOwn, retired, docs } = this.#replica.logs;
+    return [...held].some(
+      ([log, { clock }]) => formerOwn.has(log) && !retired.has(log) && clock > (docs.get(log)?.clock ?? 0),
+    );
+  }
+
   /** The rest of the frame counts: an honest peer passes on the reports of others. */
   #withoutUnprovenReports(frame: Frame): Frame {
     if (frame.reports.length === 0 || this.#replica.writesSuspended) return frame;
@@ -103,12 +110,15 @@ export class ReplicaAdapter implements ReplicaPort {
 
   /**
    * Whether the reports show that this data directory is an old copy: a member holds more of the current log
-   * than it does, or this replica itself, with an earlier log, once held more than it does now.
+   * or of an earlier one than it does, or this replica itself once held more than it does now.
    */
-  #isStale({ reports }: Frame): boolean {
+  #isStale({ sender, reports }: Frame): boolean {
     const own = this.#replica.log;
     for (const report of reports) {
       if (this.#exceedsOwnLog(report.held)) return true;
+      // Only a peer's first report is believed without the record that proves it (protocol rule 25).
+      if (report.log === sender && !this.#verifiedBy.has(sender) && this.#exceedsFormerLogs(report.held))
+        return true;
       if (
         (report.log === own || this.#replica.logs.formerOwn.has(report.log)) &&
         !this.#replica.durable.covers(report.held)

@@ -19,6 +19,7 @@ import type { ReplicationFigures } from '../telemetry/peers.ts';
 import type { BlockedPeers } from './blocked-peers.ts';
 import { DiskVerification } from './disk-verification.ts';
 import { requestAdmission } from './join-cluster.ts';
+import { LogMarker } from './log-marker.ts';
 import { MembershipController } from './membership-controller.ts';
 import { describeCounterAhead, describeUnprovenReport, PeerAlarm } from './peer-alarm.ts';
 import { Salvage } from './salvage.ts';
@@ -60,6 +61,7 @@ export class Replication implements Service {
   readonly #salvage: Salvage;
   readonly #controller: MembershipController;
   readonly #frontier: Frontier;
+  readonly #marker: LogMarker;
   readonly #counterAhead: PeerAlarm;
   readonly #unprovenReport: PeerAlarm;
   readonly #initialState: MemberState;
@@ -115,6 +117,7 @@ export class Replication implements Service {
       },
       isStable: (stamp) => store.replica.stability.isStable(stamp),
     });
+    this.#marker = new LogMarker(store, clock, () => this.gossip.stats().some(({ connected }) => connected));
     this.ready = this.#connected.promise.then(() => this.#becomeReady());
     this.ready.catch(() => {});
   }
@@ -148,6 +151,7 @@ export class Replication implements Service {
     if (soleMember && this.#initialState !== 'existing') await this.ready;
     await this.#services.start(this.#controller);
     await this.#services.start(this.#frontier);
+    await this.#services.start(this.#marker);
     await this.#services.start(new StrangerSearch(this.#host.clock, this.gossip, this.#store.forcedRemovals));
   }
 
@@ -177,8 +181,11 @@ export class Replication implements Service {
 
   /** Figures that belong to no single peer. */
   figures(): ReplicationFigures {
+    const single = this.gossip.singleCopy();
+    // Nothing is lost with a record that changes nothing.
+    const isHarmless = single !== null && single.records > 0 && single.records <= this.#marker.trailing;
     return {
-      singleCopy: this.gossip.singleCopy(),
+      singleCopy: isHarmless ? { records: 0, ageMs: 0 } : single,
       frontierAgeMs: this.#frontier.ageMs,
       behindMs: this.gossip.behindMs(),
       tombstones: countTombstones(this.#store.replica.logs.docs.values()),

@@ -8,6 +8,7 @@ import type { Configuration } from '../membership/configuration.ts';
 import type { ForcedRemovals } from '../membership/forced-removals.ts';
 import type { Membership } from '../membership/membership.ts';
 import { Space } from '../replica/types.ts';
+import type { Write } from '../replica/types.ts';
 import type { CommitSystem, SystemSpacePort } from './system.ts';
 
 export interface MemberInfo {
@@ -33,6 +34,10 @@ interface Published {
 }
 
 const PREFIX = 'member/';
+
+/** Whether a write publishes the attributes of a member. */
+export const isPublication = ({ space, key }: Pick<Write, 'space' | 'key'>): boolean =>
+  space === Space.system && key.startsWith(PREFIX);
 
 export class Members {
   readonly clusterId: bigint;
@@ -70,11 +75,20 @@ export class Members {
 
   /** Publishes the name and client URLs of this replica, if they have changed. */
   async publish(): Promise<void> {
+    const { key, value } = this.#publication();
+    const known = this.#space.get(key);
+    if (known === null || !value.equals(known)) await this.publishAgain();
+  }
+
+  /** Publishes them even if they have not changed. */
+  publishAgain(): Promise<void> {
+    return this.#commit([this.#publication()]);
+  }
+
+  #publication(): Write & { readonly value: Buffer } {
     const { id, name, clientURLs } = this.#self;
     const value = Buffer.from(JSON.stringify({ name, clientURLs } satisfies Published));
-    const known = this.#space.get(PREFIX + id.toString(16));
-    if (known !== null && value.equals(known)) return;
-    await this.#commit([{ space: Space.system, key: PREFIX + id.toString(16), value, lease: 0n }]);
+    return { space: Space.system, key: PREFIX + id.toString(16), value, lease: 0n };
   }
 
   /** Adds a member before its replica starts. It is no learner: it becomes a voter once it has caught up. */

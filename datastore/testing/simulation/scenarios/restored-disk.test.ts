@@ -1,5 +1,6 @@
 /** Protocol rule 13: an old copy of a disk must not continue a log of which another replica holds more. */
 import { expect, test } from '@jest/globals';
+import { limits } from '../../../base/limits.ts';
 import { memberId } from '../cluster/node-settings.ts';
 import { knownDefect } from './known-defect.ts';
 import { ScriptedCluster } from './scripted-cluster.ts';
@@ -95,4 +96,66 @@ test('a crash during the verification does not make a disk forget to ask an evic
     cluster.node(0).kill('process');
     cluster.node(0).start();
   });
+});
+
+const isStored = (cluster: ScriptedCluster, index: number): boolean =>
+  (cluster.store(index).keyspace.state.keys.get('deleted')?.storedWrites ?? 0) > 0;
+
+test('an old copy that wrote nothing brings back no deleted key after all others restarted', async () => {
+  const cluster = await ScriptedCluster.start();
+  await cluster.write(1, 'deleted', 'old');
+  await cluster.synchronize();
+  await cluster.advance(20_000);
+  cluster.node(0).backUpDisk();
+  await cluster.write(1, 'deleted', null);
+  for (let round = 0; round < 60 && (isStored(cluster, 1) || isStored(cluster, 2)); round++) {
+    for (let i = 0; i < 20; i++) await cluster.write(1, 'other', String(i));
+    await cluster.advance(1_500);
+  }
+  expect([isStored(cluster, 1), isStored(cluster, 2)]).toEqual([false, false]);
+  await cluster.advance(limits.log_marker_ms);
+  cluster.node(0).restoreDisk();
+  for (const node of cluster.nodes.slice(1)) node.kill('power');
+  cluster.net.partition(['r0'], ['r1', 'r2']);
+  for (const node of cluster.nodes) node.start();
+  await cluster.advance(5_000);
+  await cluster.write(0, 'deleted', 'updated');
+  cluster.net.partition(['r0', 'r1', 'r2']);
+  await cluster.advance(40_000);
+  await cluster.synchronize();
+  cluster.expectEverywhere('deleted', null);
+});
+
+test('a replica that restarts every few minutes appends to its log all the same', async () => {
+  const cluster = await ScriptedCluster.start();
+  await cluster.synchronize();
+  await cluster.write(1, 'key', 'value');
+  const { log, logs } = cluster.store(0).replica;
+  const clock = logs.docs.get(log)!.clock;
+  cluster.node(0).kill('process');
+  cluster.node(0).start();
+  await cluster.advance(limits.log_marker_ms / 2);
+  expect(cluster.store(1).replica.durable.vector.get(log)!.clock).toBeGreaterThan(clock);
+});
+
+test('a record that only marks the log is not reported as a write on a single disk', async () => {
+  const cluster = await ScriptedCluster.start({ replicas: 2 });
+  await cluster.synchronize();
+  await cluster.advance(1_000);
+  cluster.net.partition(['r0'], ['r1']);
+  await cluster.answer(cluster.store(0).cluster.publishAgain());
+  await cluster.advance(1_000);
+  const singleCopy = () => cluster.node(0).process!.replication!.figures().singleCopy;
+  expect(singleCopy()).toEqual({ records: 0, ageMs: 0 });
+  await cluster.write(0, 'key', 'value');
+  expect(singleCopy()!.records).toBeGreaterThan(0);
+});
+
+test('the records that show a copy to be old do not keep an idle cluster writing', async () => {
+  const cluster = await ScriptedCluster.start({ replicas: 2 });
+  await cluster.synchronize();
+  await cluster.advance(limits.log_marker_ms + 10_000);
+  const { vector } = cluster.store(0).replica.durable;
+  await cluster.advance(limits.log_marker_ms + 10_000);
+  expect(cluster.store(0).replica.durable.vector).toEqual(vector);
 });
