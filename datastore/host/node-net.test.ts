@@ -1,6 +1,7 @@
 import { createConnection } from 'node:net';
 import type { AddressInfo } from 'node:net';
 import { createServer } from 'node:net';
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { once } from 'node:events';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { get } from 'node:http';
@@ -197,6 +198,19 @@ describe('a peer that has not proven anything', () => {
     const end = closed(accepted[0]!);
     dialled.send(Buffer.alloc(limits.frame_bytes));
     expect(await end).toEqual([1_006, 'peer sent too much before the handshake was over']);
+  });
+
+  test('may send only a few HTTP requests', async () => {
+    const { connect } = await strangers();
+    const socket = await connect();
+    let parsed = 0;
+    const count = (): void => void parsed++;
+    subscribe('http.server.request.start', count);
+    stops.push(() => unsubscribe('http.server.request.start', count));
+    socket.end('GET / HTTP/1.1\r\nHost: x\r\n\r\n'.repeat(1_000));
+    await new Promise((resolve) => socket.once('close', resolve));
+    expect(parsed).toBeGreaterThan(0);
+    expect(parsed).toBeLessThan(30);
   });
 
   test('has a limited time, also for the HTTP request', async () => {

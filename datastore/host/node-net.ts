@@ -14,6 +14,7 @@ import { parsePeerUrl } from '../base/peer-url.ts';
 import type { Clock, Link, Network, PeerCertificate, Resolver } from './host.ts';
 import { NodeLink } from './node-link.ts';
 import { nodeResolver } from './node-resolver.ts';
+import { limitRequestHead } from './request-head.ts';
 import { removeSocket } from './socket-file.ts';
 import { UnprovenSockets } from './unproven-sockets.ts';
 
@@ -180,6 +181,10 @@ export function nodeNetwork(options: NodeNetworkOptions): NodeNetwork {
       const unproven = new UnprovenSockets(options.clock);
       // The permissions of a socket file keep strangers out, and its connections have no addresses.
       if (socketPath === null) server.on('connection', (socket: Socket) => unproven.add(socket));
+      const liftLimit = new WeakMap<Socket, () => void>();
+      server.on(secure ? 'secureConnection' : 'connection', (socket: Socket) =>
+        liftLimit.set(socket, limitRequestHead(socket)),
+      );
       const sockets = new WebSocketServer({
         noServer: true,
         perMessageDeflate: false,
@@ -187,6 +192,7 @@ export function nodeNetwork(options: NodeNetworkOptions): NodeNetwork {
         clientTracking: true,
       });
       server.on('upgrade', (request: IncomingMessage, socket: Socket, head: Buffer) => {
+        liftLimit.get(socket)?.();
         if (!isAccepted(socket)) return rejectCertificate(socket, errors.get(socket) ?? null);
         sockets.handleUpgrade(request, socket, head, (webSocket) => {
           const link = new NodeLink(webSocket, {
