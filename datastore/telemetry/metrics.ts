@@ -82,6 +82,8 @@ let processRegistry: Registry | undefined;
 /** The metrics of one replica. */
 export class MetricRegistry {
   readonly #registry = new Registry();
+  #scrape: Promise<string> | null = null;
+  #scrapes = 0;
 
   /** Adds the metrics of the process (CPU, memory, event loop). */
   withProcess(): this {
@@ -105,9 +107,19 @@ export class MetricRegistry {
     return this.#registry.contentType;
   }
 
-  /** The exposition text. */
+  /** The exposition text. Requests that arrive together share one. */
   text(): Promise<string> {
-    return this.#registry.metrics();
+    if (this.#scrape === null) this.#scrapes++;
+    return (this.#scrape ??= this.#registry.metrics().finally(() => (this.#scrape = null)));
+  }
+
+  /** For figures that several metrics read: `compute` is called once in each scrape. */
+  oncePerScrape<T>(compute: () => T): () => T {
+    let computed: { readonly scrape: number; readonly value: T } | null = null;
+    return () => {
+      if (computed?.scrape !== this.#scrapes) computed = { scrape: this.#scrapes, value: compute() };
+      return computed.value;
+    };
   }
 
   /** Provides a metric without labels. `value` is called at each scrape. */

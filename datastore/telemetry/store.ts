@@ -59,7 +59,6 @@ const storeMetricValues: Partial<Record<MetricName, (figures: StoreFigures) => n
   etcd_server_has_leader: ({ serving }) => (serving ? 1 : 0),
 };
 
-/** @param figures called for each metric of a scrape, so it should be cheap */
 export function storeMetrics(metrics: MetricRegistry, figures: () => StoreFigures): void {
   for (const [name, value] of Object.entries(storeMetricValues))
     metrics.read(name as MetricName, () => value(figures()));

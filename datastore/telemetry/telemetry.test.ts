@@ -154,6 +154,17 @@ describe('a scrape', () => {
     expect(series.get('process_resident_memory_bytes')).toBeGreaterThan(0);
   });
 
+  test('computes shared figures once, also for requests that arrive together', async () => {
+    const metrics = new MetricRegistry();
+    let computed = 0;
+    const figure = metrics.oncePerScrape(() => ++computed);
+    metrics.read('edgestore_client_connections', figure);
+    metrics.read('edgestore_calls_in_flight', figure);
+    await Promise.all([metrics.text(), metrics.text()]);
+    expect(await metrics.text()).toContain('edgestore_calls_in_flight 2');
+    expect(computed).toBe(2);
+  });
+
   test('provides exactly the metrics of the table', () => {
     const own = telemetry().metrics.provided.filter((name) => !/^(process|nodejs)_/.test(name));
     expect(own.toSorted()).toEqual(Object.keys(metricDefinitions).toSorted());

@@ -37,11 +37,14 @@ export class Telemetry {
   }
 
   attachStore(figures: () => StoreFigures): void {
-    storeMetrics(this.metrics, figures);
+    storeMetrics(this.metrics, this.metrics.oncePerScrape(figures));
   }
 
   attachPeers(peers: () => Iterable<PeerStats>, figures: () => ReplicationFigures): void {
-    peerMetrics(this.metrics, peers);
+    peerMetrics(
+      this.metrics,
+      this.metrics.oncePerScrape(() => [...peers()]),
+    );
     replicationMetrics(this.metrics, figures);
   }
 }
