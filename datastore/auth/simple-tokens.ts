@@ -20,8 +20,8 @@ import type { Identity } from './types.ts';
 interface IssuedToken {
   readonly identity: Identity;
   endMs: number;
-  /** The token is checked again after each change of users. */
-  checked: boolean;
+  /** The number of changes of users when the token was last checked. */
+  checkedAt: number;
 }
 
 export class SimpleTokens implements Tokens {
@@ -30,6 +30,7 @@ export class SimpleTokens implements Tokens {
   readonly #accounts: Accounts;
   readonly #sessions = new Map<string, IssuedToken>();
   #sweepMs = 0;
+  #changes = 0;
 
   constructor(clock: Clock, ttlMs: number, accounts: Accounts) {
     this.#clock = clock;
@@ -39,7 +40,7 @@ export class SimpleTokens implements Tokens {
 
   /** Users have changed. */
   recheck(): void {
-    for (const session of this.#sessions.values()) session.checked = false;
+    this.#changes++;
   }
 
   issue(user: string): string {
@@ -51,10 +52,11 @@ export class SimpleTokens implements Tokens {
     const nowMs = this.#clock.monotonicMs();
     const session = this.#sessions.get(token);
     if (session === undefined) return this.#begin(token, nowMs);
-    if (session.endMs < nowMs || !(session.checked ||= this.#userOf(token) !== null)) {
+    if (session.endMs < nowMs || (session.checkedAt !== this.#changes && this.#userOf(token) === null)) {
       this.#sessions.delete(token);
       return null;
     }
+    session.checkedAt = this.#changes;
     session.endMs = nowMs + this.#ttlMs;
     return session.identity;
   }
@@ -68,7 +70,7 @@ export class SimpleTokens implements Tokens {
     this.#sweep(nowMs);
     const text = textToKeep(token);
     if (text !== null && this.#sessions.size < limits.auth_sessions)
-      this.#sessions.set(text, { identity, endMs: nowMs + this.#ttlMs, checked: true });
+      this.#sessions.set(text, { identity, endMs: nowMs + this.#ttlMs, checkedAt: this.#changes });
     return identity;
   }
 
