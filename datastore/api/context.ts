@@ -3,6 +3,7 @@ import type { TimeSlices } from '../host/time-slices.ts';
 import type { Backend } from './backend.ts';
 import { HeaderWriter } from './codec/response-header.ts';
 import type { MemoryBudget } from './memory-budget.ts';
+import { SerialJobs } from './serial-jobs.ts';
 
 /** The versions that clients are told. */
 export interface Versions {
@@ -29,6 +30,8 @@ export interface ServiceContext extends Backend {
   /** Runs what takes long. */
   readonly slices: TimeSlices;
   readonly memory: MemoryBudget;
+  /** Runs checks of permissions that take many steps. */
+  readonly longChecks: SerialJobs;
 }
 
 /** How much larger than --max-request-bytes a gRPC message may be (etcd: grpcOverheadBytes). */
@@ -48,6 +51,7 @@ export function serviceContext(
     ...backend,
     slices,
     memory,
+    longChecks: new SerialJobs(),
     versions,
     requestBytesMax,
     messageBytesMax: requestBytesMax + grpcOverheadBytes,

@@ -231,6 +231,30 @@ test('a client that holds twice the memory budget with incomplete requests is di
   await until(() => h.server.memoryBytes === 0);
 });
 
+test('open HTTP/2 streams count as memory, even without a request', async () => {
+  h = await Harness.start();
+  const socket = connect().resume();
+  socket.write(Buffer.concat([preface, frameBytes(FrameType.SETTINGS, 0, 0, Buffer.alloc(0))]));
+  for (let i = 0; i < 200; i++)
+    socket.write(
+      frameBytes(FrameType.HEADERS, Flag.END_HEADERS, 2 * i + 1, headers('/etcdserverpb.Watch/Watch')),
+    );
+  await until(() => h.backend.streams.size === 200);
+  expect(h.server.memoryBytes).toBeGreaterThan(200_000);
+  socket.destroy();
+  await until(() => h.server.memoryBytes === 0);
+});
+
+test('pipelined watches of the JSON gateway count as memory, even without a request', async () => {
+  h = await Harness.start();
+  const socket = connect().resume();
+  socket.write('POST /v3/watch HTTP/1.1\r\nHost: localhost\r\nContent-Length: 0\r\n\r\n'.repeat(200));
+  await until(() => h.backend.streams.size === 200);
+  expect(h.server.memoryBytes).toBeGreaterThan(200_000);
+  socket.destroy();
+  await until(() => h.server.memoryBytes === 0);
+});
+
 /** Opens all streams first, then sends 64,000 bytes of a larger request on each. */
 function holdIncompleteRequests(count: number): net.Socket {
   const socket = connect();

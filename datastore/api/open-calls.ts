@@ -7,6 +7,10 @@ import type { ClientMemory } from './memory-budget.ts';
 
 /** Requests and headers up to this size do not count. */
 export const SMALL_BYTES = 4_096;
+/** What an open call takes besides its request and headers, about. */
+export const OPEN_CALL_BYTES = 2_048;
+/** So many streams of a connection do not count, which keeps the usual case fast. */
+const FREE_STREAMS = 32;
 /** What a header field takes besides its name and value (RFC 7541, 4.1). */
 const FIELD_BYTES = 32;
 /** A waiting lock or election has its request, and its name in a prefix, a key and the end of a range. */
@@ -36,10 +40,20 @@ export function holdRequest(request: Buffer, call: RpcCall): Buffer {
   return request;
 }
 
-/** Counts the headers of a stream until it is closed. @returns the handler to use */
-export function holdHeaders(headers: Headers, handler: StreamHandler, memory: ClientMemory): StreamHandler {
-  const bytes = headerBytes(headers);
-  if (bytes <= SMALL_BYTES) return handler;
+/**
+ * Counts an HTTP/2 stream and its headers until it is closed.
+ * @param streams how many are open on its connection
+ * @returns the handler to use
+ */
+export function holdStream(
+  headers: Headers,
+  streams: number,
+  handler: StreamHandler,
+  memory: ClientMemory,
+): StreamHandler {
+  const ofHeaders = headerBytes(headers);
+  if (ofHeaders <= SMALL_BYTES && streams <= FREE_STREAMS) return handler;
+  const bytes = OPEN_CALL_BYTES + ofHeaders;
   memory.add(bytes);
   return {
     data: (chunk) => handler.data(chunk),

@@ -90,7 +90,8 @@ describe('while calls wait for their turn', () => {
   afterEach(() => h.close());
 
   test('locks and elections cannot take the memory that Unlock and writes need', async () => {
-    h = await Harness.start({ memoryBytes: 100_000 });
+    // Enough for the open streams, which count against the first budget.
+    h = await Harness.start({ memoryBytes: 6_000_000 });
     const [holder, greedy] = [h.client(), h.client({ 'grpc.use_local_subchannel_pool': 1 })];
     for (const id of [1n, 2n]) await h.backend.leases.grant(id, 60);
     const { key } = await call(holder, lock, LockRequest.create({ name, lease: 1n }));
@@ -98,7 +99,7 @@ describe('while calls wait for their turn', () => {
     const calls: Promise<unknown>[] = [];
     const refused = (error: unknown) => refusals.push(error);
     // More than may wait without counting. With one lease, it is the turn of all at the same time.
-    while (calls.length < 2_200) {
+    while (calls.length < 3_000) {
       // A larger burst would exceed the memory for input.
       for (let i = 0; i < 25; i++)
         calls.push(

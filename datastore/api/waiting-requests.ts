@@ -9,12 +9,10 @@ import { type EtcdError, errClientMemory } from '../base/errors.ts';
 import type { GrpcResponse } from './codec/grpc-frame.ts';
 import type { Method, RpcCall, UnaryHandler } from './grpc/types.ts';
 import { HOST_SHARE } from './memory-budget.ts';
-import { SMALL_BYTES, copyOf, headerBytes } from './open-calls.ts';
+import { OPEN_CALL_BYTES, SMALL_BYTES, copyOf, headerBytes } from './open-calls.ts';
 
 /** So many small requests may wait without being measured, which keeps the usual case fast. */
 const UNMEASURED_MAX = 2_048;
-/** What a waiting call takes besides its request and headers, about. */
-const CALL_BYTES = 2_048;
 /** In multiples of the budget: how far it may be exceeded by small requests, */
 const SMALL_RESERVE = 0.25;
 /** … and how much further by hosts that hold less than their share. */
@@ -62,7 +60,7 @@ export class WaitingRequests {
     // A view would keep the socket's whole chunk.
     const response = handle(request.buffer.byteLength > 2 * request.length ? copyOf(request) : request, call);
     if (response instanceof Promise) {
-      const bytes = CALL_BYTES + request.length + headerBytes(call.metadata);
+      const bytes = OPEN_CALL_BYTES + request.length + headerBytes(call.metadata);
       const done = (): void => this.#count(host, -bytes);
       this.#count(host, bytes);
       response.then(done, done);

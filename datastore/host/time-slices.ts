@@ -42,6 +42,11 @@ export class TimeSlices {
     });
   }
 
+  /** Calls `job` as one step in a later turn. */
+  later<T>(job: () => T): Promise<T> {
+    return this.run({ next: () => ({ done: true, value: job() }) });
+  }
+
   /** As `run`, but the first step is done at once. What ends with it needs no promise. */
   begin<T>(steps: Iterator<undefined, T>): T | Promise<T> {
     const first = steps.next();

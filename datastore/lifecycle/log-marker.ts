@@ -18,7 +18,7 @@ export class LogMarker implements Service {
   readonly #hasPeer: () => boolean;
   /**
    * Checks since the first change that no record of this replica follows; null if there is no such change.
-   * The last process may have received one long ago.
+   * It starts as due, because the previous process may have received such a change.
    */
   #checks: number | null = CHECKS;
   #trailing = 0;

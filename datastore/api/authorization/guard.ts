@@ -10,6 +10,7 @@ import { holdRequest } from '../open-calls.ts';
 import type { Method, Receiver, RpcCall, StreamCall } from '../grpc/types.ts';
 import { Caller, identityOf, longRunningIdentity } from './caller.ts';
 import type { Identify } from './caller.ts';
+import { recheckAfterChanges } from './recheck.ts';
 import { ruleOf } from './rules.ts';
 
 /** These calls can run for a long time. They end when the user loses the permission for them. */
@@ -28,16 +29,23 @@ export const guardMethods = (methods: readonly Method[], context: ServiceContext
  * @returns null: it may @throws EtcdError
  */
 export function checkCaller(
-  { auth, slices }: Pick<ServiceContext, 'auth' | 'slices'>,
+  { auth, slices, longChecks }: ServiceContext,
   call: RpcCall,
   rule: (caller: Caller) => void,
   identify: Identify = () => identityOf(auth, call),
 ): Promise<void> | null {
   if (!auth.enabled) return null;
-  const caller = new Caller(auth, identify);
-  rule(caller);
-  const rest = caller.rest();
-  return rest === null ? null : slices.run(rest);
+  const begin = (): Generator<undefined, void> | null => {
+    const caller = new Caller(auth, identify);
+    rule(caller);
+    return caller.rest();
+  };
+  if (begin() === null) return null;
+  // It begins anew in its turn, because permissions may have changed by then.
+  return longChecks.run(call, async () => {
+    const rest = auth.enabled ? begin() : null;
+    if (rest !== null) await slices.run(rest);
+  });
 }
 
 /** `checkCaller` by the rule of the method. */
@@ -61,19 +69,13 @@ function checkOf(method: Method, context: ServiceContext): Check {
   };
 }
 
-function guard(method: Method, check: Check, { auth }: ServiceContext): Method {
+function guard(method: Method, check: Check, { auth, slices }: ServiceContext): Method {
   const isLongRunning = longRunningCalls.has(method.name);
   /** Calls `end` if the user loses the permission for a call that is running. */
   const follow = (request: Buffer, call: RpcCall, end: (error: unknown) => void): void => {
     const identify = longRunningIdentity(auth, call);
-    call.onEnded(
-      auth.onChange(() => {
-        try {
-          check(request, call, identify)?.catch(end);
-        } catch (error) {
-          end(error);
-        }
-      }),
+    recheckAfterChanges(auth, call, () =>
+      slices.later(() => check(request, call, identify)).then(() => {}, end),
     );
   };
   if (method.type === 'unary')

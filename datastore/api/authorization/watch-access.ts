@@ -6,6 +6,7 @@ import type { ServiceContext } from '../context.ts';
 import type { RpcCall } from '../grpc/types.ts';
 import { identityOf, longRunningIdentity } from './caller.ts';
 import type { Identify } from './caller.ts';
+import { recheckAfterChanges } from './recheck.ts';
 
 /** Go's names of the codes. etcd's client compares the whole text, and may then create the watch again. */
 const codeNames: Readonly<Partial<Record<Code, string>>> = {
@@ -37,21 +38,8 @@ export class WatchAccess {
   /** From now on, cancels the watches of the stream that are no longer permitted. */
   follow(stream: WatchStream): void {
     const { auth, slices } = this.#context;
-    let isChanged = false;
-    let isRunning = false;
-    const recheck = async (): Promise<void> => {
-      isRunning = true;
-      while (isChanged && !this.#call.ended) {
-        isChanged = false;
-        await slices.run(stream.cancelWhere((range) => this.#refusal(range, this.#identify)));
-      }
-      isRunning = false;
-    };
-    this.#call.onEnded(
-      auth.onChange(() => {
-        isChanged = true;
-        if (!isRunning) void recheck();
-      }),
+    recheckAfterChanges(auth, this.#call, () =>
+      slices.run(stream.cancelWhere((range) => this.#refusal(range, this.#identify))),
     );
   }
 

@@ -11,6 +11,7 @@ import { errMessageTooLarge } from '../grpc/deframer.ts';
 import { logUnexpected } from '../grpc/status.ts';
 import type { CallObserver, Method, Receiver } from '../grpc/types.ts';
 import { type HttpHandler, type HttpRequest, type HttpResponse, sendJson } from '../http/types.ts';
+import { headerBytes, OPEN_CALL_BYTES } from '../open-calls.ts';
 import type { TurnBudget } from '../turn-budget.ts';
 import { GatewayCall } from './call.ts';
 import { methodDescriptor } from './json-fields.ts';
@@ -70,6 +71,8 @@ function serveCall(
     onEnded: ({ code }) => observer.handled(method, code, (clock.monotonicMs() - startMs) / 1_000, client),
     onUnexpected: (error) => logUnexpected(log, method, error),
   });
+  // HTTP/1.1 has no limit for the number of requests on a connection.
+  memory.add(2 * OPEN_CALL_BYTES + headerBytes(call.metadata));
   const refused = refusal(method, memory);
   if (refused !== null) return call.end(refused);
 

@@ -12,7 +12,7 @@ import { Http2Connection } from '../http2/connection.ts';
 import type { Headers } from '../http2/hpack.ts';
 import type { Http2Stream, StreamHandler } from '../http2/stream.ts';
 import type { ClientMemory, MemoryBudget } from '../memory-budget.ts';
-import { holdHeaders } from '../open-calls.ts';
+import { holdStream } from '../open-calls.ts';
 import type { TurnBudget } from '../turn-budget.ts';
 import { type CallEnvironment, GrpcCall, trailersOnly } from './call.ts';
 import { clientInfoOf, hostOfClient } from './client-info.ts';
@@ -113,7 +113,8 @@ export class GrpcServer {
       queue: this.#options.turns.queueOf(socket),
       onRequest: (stream, headers) => {
         sheddable ??= this.#options.shedder?.add(headers[':authority'] ?? '', shed);
-        return holdHeaders(headers, this.#open(stream, headers, client, memory, socket), memory);
+        const handler = this.#open(stream, headers, client, memory, socket);
+        return holdStream(headers, connection.streams, handler, memory);
       },
       onClose: (error) => {
         memory.end();

@@ -1,5 +1,5 @@
 /** Many small requests must not hold memory in proportion to the store without being counted. */
-import { expect, test } from '@jest/globals';
+import { expect, jest, test } from '@jest/globals';
 import { memoryAuth } from '../../auth/testing/memory-auth.ts';
 import { limits } from '../../base/limits.ts';
 import { silent } from '../../host/log.ts';
@@ -13,6 +13,7 @@ import * as pb from '../generated/etcdserverpb/rpc.ts';
 import { LeaderRequest } from '../generated/v3electionpb/v3election.ts';
 import { MemoryBudget } from '../memory-budget.ts';
 import { allMethods } from './all.ts';
+import { putRequest } from './internal-requests.ts';
 
 const KEYS = 10_000;
 const BUDGET_BYTES = 1_000_000;
@@ -34,7 +35,7 @@ async function start(keys: number) {
   const kv = new LinearizableKv(a.kv, {
     barrier: () => Promise.resolve(),
     leaseExists: () => true,
-    orderedWrites: false,
+    orderedWrites: true,
   });
   const backend = { ...a, kv, auth: memoryAuth().auth, serving: new ServingState(null) };
   const versions = { etcd: '3.7.3', cluster: '3.7.0', edgestore: '0' };
@@ -123,6 +124,13 @@ test('a large revision counts for a stream that reads it on its own', async () =
   expect(memory.bytes).toBe(idleBytes);
 });
 
+test('the keys of a response that waits to be encoded count', async () => {
+  const { wait, memory, open, send } = await start(1_000);
+  memory.add(BUDGET_BYTES + 1);
+  expect(await wait(send(open('Range'), range(ALL)))).toBe('ok');
+  expect(memory.bytes).toBeGreaterThan(BUDGET_BYTES + 8_000);
+});
+
 test('a stored value is written again by one request at a time', async () => {
   const { store, wait, open, send } = await start(0);
   const again = pb.PutRequest.fromPartial({ ...ONE, ignore_value: true });
@@ -136,4 +144,20 @@ test('a stored value is written again by one request at a time', async () => {
   ]);
   expect(new Set(await wait(Promise.all(puts)))).toEqual(new Set(['ok']));
   expect(most).toBe(1);
+});
+
+test('Observe keeps nothing of earlier leaders', async () => {
+  const { store, wait, simulated, open } = await start(0);
+  const call = open('Observe');
+  if (call.method.type !== 'server_stream') throw new Error('not a stream');
+  const onEnded = jest.spyOn(call, 'onEnded');
+  call.method.handle(Buffer.from(LeaderRequest.encode({ name: Buffer.from('e') }).finish()), call);
+  for (let leader = 0; leader < 10; leader++) {
+    await simulated.run(100);
+    await wait(store.kv.put(putRequest(`e/${leader}`, Buffer.of(1), 0n)));
+    await simulated.run(100);
+    await wait(store.kv.deleteRange({ range: { start: `e/${leader}` }, prevKv: false }));
+  }
+  expect(call.frames).toBe(10);
+  expect(onEnded.mock.calls.length).toBeLessThan(3);
 });

@@ -8,8 +8,8 @@ import { SMALL_BYTES } from '../open-calls.ts';
 const KEY_BYTES = 24;
 
 /**
- * Counts the keys that `work` collects, until it is done. Ends it with an error if the client holds too much
- * memory, or has left.
+ * Counts the keys that `work` collects, until it is done. If they are more than a few, ends it with an error
+ * when the client holds too much memory, or has left.
  */
 export function countingKeys<R>(call: RpcCall, work: (collected: OnCollected) => R): R {
   let bytes = 0;

@@ -46,7 +46,7 @@ import { countingKeys, holdUntilEnd } from './held-memory.ts';
 import { streamRange } from './range-stream.ts';
 import { ResponseEncoder } from './response-encoder.ts';
 import { decodeRequest, toSafeInteger } from './rpc.ts';
-import { SerialJobs } from './serial-jobs.ts';
+import { SerialJobs } from '../serial-jobs.ts';
 
 /** What etcd's Raft log adds to a request. etcd compares the sum with --max-request-bytes. */
 const raftOverheadBytes = 18;
@@ -71,10 +71,10 @@ export function kvService(context: ServiceContext): Method[] {
     );
   const largeTxns = new SerialJobs();
   const respond = (result: RangeResult, call: RpcCall): GrpcResponse | Promise<GrpcResponse> => {
+    holdUntilEnd(call, keyOverheadBytes * result.kvs.length);
     if (!isLarge(result.kvs, result.keysOnly, memory.responseBytesAtOnce))
       return encodeAtOnce(call, result, encodeRange);
     if (call.memory.full) throw errClientMemory();
-    holdUntilEnd(call, keyOverheadBytes * result.kvs.length);
     return inSlices(encodeLargeRange(header, result));
   };
   const respondToTxn = (request: TxnRequest, result: TxnResult, call: RpcCall) => {
@@ -90,19 +90,12 @@ export function kvService(context: ServiceContext): Method[] {
     () =>
       checkRequest(context, call, bytes);
   const rewriting = new SerialJobs();
-  /**
-   * A tiny request with `ignore_value` writes a stored value again, so its size does not limit its cost. The
-   * next one begins when this one is on the disk, and does not wait for acknowledgements of other replicas.
-   */
-  const rewrite = async <T>(call: RpcCall, bytes: Buffer, write: () => Promise<T>): Promise<T> => {
-    const { written } = await rewriting.run(call, async () => {
+  /** A tiny request with `ignore_value` writes a stored value again, so its size does not limit its cost. */
+  const rewrite = <T>(call: RpcCall, bytes: Buffer, write: () => Promise<T>): Promise<T> =>
+    rewriting.run(call, async () => {
       await checkRequest(context, call, bytes);
-      const result = write();
-      await Promise.race([result, context.readDurable(() => null)]);
-      return { written: result };
+      return write();
     });
-    return written;
-  };
   const tooLarge = (bytes: Buffer) => bytes.length + raftOverheadBytes > requestBytesMax;
   return [
     {

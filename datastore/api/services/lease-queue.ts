@@ -111,6 +111,16 @@ export async function waitForTurn(
   }
 }
 
+const lastWait = new WeakMap<RpcCall, () => void>();
+
+/** Like `onEnded`, but replaces the earlier callback: a call may wait any number of times, once at a time. */
+function onEndedInstead(call: RpcCall, fn: () => void): void {
+  const isFirst = !lastWait.has(call);
+  lastWait.set(call, fn);
+  if (call.ended) fn();
+  else if (isFirst) call.onEnded(() => lastWait.get(call)!());
+}
+
 /**
  * Watches `range` from `startRevision` (0: from now) until `onChange` returns true. Resolves with false if
  * the call ends before, and rejects if the watch cannot continue.
@@ -144,7 +154,7 @@ export function watchUntil(
       onDrain: () => {},
       end: () => finish(() => reject(errStopped())),
     });
-    call.onEnded(() => finish(() => resolve(false)));
+    onEndedInstead(call, () => finish(() => resolve(false)));
     if (done) stream.close();
     else
       stream.create({

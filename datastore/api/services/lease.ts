@@ -19,7 +19,7 @@ import { encodeLargeList, itemOverheadBytes, keyItems, leaseItems } from '../cod
 import { WaitingMessages } from '../memory-budget.ts';
 import { holdUntilEnd } from './held-memory.ts';
 import { bidiStream, decodeRequest, encodeFrame, toSafeInteger, unary } from './rpc.ts';
-import { SerialJobs } from './serial-jobs.ts';
+import { SerialJobs } from '../serial-jobs.ts';
 
 const service = 'etcdserverpb.Lease';
 
@@ -45,9 +45,13 @@ export function leaseService(context: ServiceContext): Method[] {
     });
   }
 
+  /** Checks the permissions again, and reads in the same moment unless the check takes several steps. */
+  function readPermitted<T>(call: RpcCall, bytes: Buffer, read: () => Promise<T>): Promise<T> {
+    return readDurable(() => checkRequest(context, call, bytes)?.then(read) ?? read());
+  }
+
   async function timeToLive(call: RpcCall, bytes: Buffer, ID: bigint, withKeys: boolean) {
-    const { keys, ttl, grantedTTL } = await readDurable(async () => {
-      await checkRequest(context, call, bytes);
+    const { keys, ttl, grantedTTL } = await readPermitted(call, bytes, async () => {
       const attached = withKeys ? await collect(call, bytes, () => leases.keysInSteps(ID)) : [];
       // Read last: the lease may have been revoked meanwhile.
       return { ...leases.timeToLive(ID, false), keys: attached };
@@ -58,10 +62,7 @@ export function leaseService(context: ServiceContext): Method[] {
   }
 
   async function allLeases(call: RpcCall, bytes: Buffer) {
-    const ids = await readDurable(async () => {
-      await checkRequest(context, call, bytes);
-      return collect(call, bytes, () => leases.listInSteps());
-    });
+    const ids = await readPermitted(call, bytes, () => collect(call, bytes, () => leases.listInSteps()));
     const response = LeaseLeasesResponse.fromPartial({ header: header() });
     return slices.begin(encodeLargeList(encodeFrame(LeaseLeasesResponse, response), ids, leaseItems));
   }

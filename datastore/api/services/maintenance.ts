@@ -32,7 +32,7 @@ import {
 import type { Method, StreamCall } from '../grpc/types.ts';
 import type { Alarm, AlarmType as AlarmName } from '../../store/alarms.ts';
 import { encodeFrame, serverStream, toSafeInteger, unary } from './rpc.ts';
-import { SerialJobs } from './serial-jobs.ts';
+import { SerialJobs } from '../serial-jobs.ts';
 
 const service = 'etcdserverpb.Maintenance';
 

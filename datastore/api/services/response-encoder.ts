@@ -4,7 +4,7 @@ import type { GrpcFrame } from '../codec/grpc-frame.ts';
 import type { RpcCall } from '../grpc/types.ts';
 import { SMALL_BYTES } from '../open-calls.ts';
 import { holdUntilEnd } from './held-memory.ts';
-import { SerialJobs } from './serial-jobs.ts';
+import { SerialJobs } from '../serial-jobs.ts';
 
 /**
  * Encodes responses that are made in one step. Thousands of calls that have waited for the same flush or peer
@@ -27,9 +27,7 @@ export class ResponseEncoder {
   ): GrpcFrame | Promise<GrpcFrame> {
     if (call.ended) throw errTimeout();
     if (call.memory.hostFull && exceeds(SMALL_BYTES))
-      return this.#deferred.run(call, () =>
-        this.#slices.run({ next: () => ({ done: true, value: encode() }) }),
-      );
+      return this.#deferred.run(call, () => this.#slices.later(encode));
     const frame = encode();
     holdUntilEnd(call, frame.length);
     return frame;
