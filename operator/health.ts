@@ -1,7 +1,9 @@
 /** HTTP server for /metrics, /healthz and /readyz. */
 import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
 
 export interface HealthServer {
+  readonly port: number;
   close(): Promise<void>;
 }
 
@@ -13,7 +15,7 @@ export async function serveHealth(
   const server = createServer((request, response) => {
     const respond = (code: number, text: string): void =>
       void response.writeHead(code, { 'content-type': 'text/plain; version=0.0.4; charset=utf-8' }).end(text);
-    const { pathname } = new URL(request.url ?? '/', 'http://localhost');
+    const [pathname] = (request.url ?? '/').split('?');
     if (request.method !== 'GET') return respond(405, 'GET only\n');
     if (pathname === '/healthz') return respond(200, 'ok\n');
     if (pathname === '/readyz')
@@ -29,6 +31,7 @@ export async function serveHealth(
     server.listen({ port, ...(host === '' ? {} : { host }) }, resolve);
   });
   return {
+    port: (server.address() as AddressInfo).port,
     close: () =>
       new Promise((resolve) => {
         server.close(() => resolve());

@@ -1,4 +1,4 @@
-import { expect, test } from '@jest/globals';
+import { expect, jest, test } from '@jest/globals';
 import { silent } from '../../datastore/host/log.ts';
 import { SimClock } from '../../datastore/testing/sim-clock.ts';
 import { SimRandom } from '../../datastore/testing/sim-random.ts';
@@ -64,6 +64,15 @@ test.each([
   operator('a', api, clock, `e30.${Buffer.from(JSON.stringify(claims)).toString('base64url')}.x`);
   await clock.run(5_000);
   expect((await api.call({ method: 'GET', path: '' })).metadata.ownerReferences).toEqual(owners);
+});
+
+test('renewals make no combined signals, which Node would keep for ever', async () => {
+  const any = jest.spyOn(AbortSignal, 'any');
+  const clock = new SimClock();
+  const { log } = operator('a', leases().api(), clock);
+  await clock.run(10_000);
+  expect([log, any.mock.calls.length]).toEqual([['gained'], 0]);
+  any.mockRestore();
 });
 
 test('one of two leads; the other takes over only after the lease has expired', async () => {

@@ -101,7 +101,7 @@ export class Election {
     while (!this.#stop.signal.aborted) {
       let held = false;
       try {
-        held = await this.#tryHold();
+        held = await this.#withDeadline((signal) => this.#tryHold(signal));
       } catch (error) {
         if (!this.#stop.signal.aborted && !isConflict(error))
           log.warn('failed to acquire or renew the lease', { error });
@@ -126,12 +126,25 @@ export class Election {
     }
   }
 
+  /** Not `AbortSignal.any`: Node 24 never frees its result if that is passed to `AbortSignal.any` again. */
+  async #withDeadline<T>(attempt: (signal: AbortSignal) => Promise<T>): Promise<T> {
+    const controller = new AbortController();
+    const abort = (): void => controller.abort(new Error('the apiserver did not answer in time'));
+    const timer = this.#options.clock.after(this.#renewDeadlineMs / 2, abort);
+    this.#stop.signal.addEventListener('abort', abort);
+    try {
+      return await attempt(controller.signal);
+    } finally {
+      timer.cancel();
+      this.#stop.signal.removeEventListener('abort', abort);
+    }
+  }
+
   /** Acquires or renews the lease. Returns false if another process holds it. */
-  async #tryHold(): Promise<boolean> {
+  async #tryHold(signal: AbortSignal): Promise<boolean> {
     const { client, clock, namespace, name, identity } = this.#options;
     const now = formatMicroTime(clock.wallMs());
     const leaseDurationSeconds = Math.ceil(this.#leaseDurationMs / 1_000);
-    const signal = AbortSignal.any([this.#stop.signal, AbortSignal.timeout(this.#renewDeadlineMs / 2)]);
     let found: KubeObject;
     try {
       found = await client.call({ method: 'GET', path: pathOf(LEASE, namespace, name), signal });
