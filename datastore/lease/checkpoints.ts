@@ -29,6 +29,7 @@ export class Checkpoints {
   #saved: ReadonlySet<bigint> = new Set();
   #collected: ReadonlySet<bigint> = new Set();
   #saving: Promise<void> | null = null;
+  #next: Promise<void> | null = null;
   #timer: Timer | null = null;
   #stopped = false;
 
@@ -61,13 +62,16 @@ export class Checkpoints {
     return this.#saved.has(id) || this.#collected.has(id);
   }
 
-  /** Makes checkpoints one after the other, so that the latest one counts. Resolves when it is durable. */
+  /**
+   * Makes checkpoints one after the other, so that the latest one counts. Those who ask while one is being
+   * made share the next. Resolves when it is durable.
+   */
   save(): Promise<void> {
-    const saved = this.#saving === null ? this.#save() : this.#saving.then(() => this.#save());
-    this.#saving = saved;
-    return saved.finally(() => {
-      if (this.#saving === saved) this.#saving = null;
-    });
+    if (this.#saving === null) return (this.#saving = this.#save().finally(() => (this.#saving = null)));
+    return (this.#next ??= this.#saving.then(() => {
+      this.#next = null;
+      return this.save();
+    }));
   }
 
   #schedule(): void {
@@ -117,11 +121,13 @@ export class Checkpoints {
     const kept: Lease[] = [];
     const ids = new Set<bigint>();
     this.#collected = ids;
+    let visited = 0;
     for (const lease of leases.all()) {
-      if (lease.keeper !== own) continue;
-      kept.push(lease);
-      ids.add(lease.id);
-      if (kept.length % LEASES_PER_STEP === 0) yield;
+      if (lease.keeper === own) {
+        kept.push(lease);
+        ids.add(lease.id);
+      }
+      if (++visited % LEASES_PER_STEP === 0) yield;
     }
     const body = yield* encodeCheckpoint(now, kept);
     this.#saved = ids;

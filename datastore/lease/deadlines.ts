@@ -1,70 +1,51 @@
 import type { Lease } from './lease-table.ts';
 
-export interface ScheduledCheck {
-  readonly lease: Lease;
-  readonly at: number;
-}
-
 /**
- * When to check which lease next, as a binary heap. A renewal does not change the heap: when the lease's
- * entry comes up, the caller finds the new deadline and adds another entry. An entry is valid only if its
- * time is the lease's `scheduledAt`.
+ * When to check which lease next, as a binary heap by `scheduledAt`. A renewal does not change the heap: when
+ * the lease comes up, the caller finds the new deadline and schedules it again.
  */
 export class Deadlines {
-  #heap: ScheduledCheck[] = [];
+  readonly #heap: Lease[] = [];
 
-  get size(): number {
-    return this.#heap.length;
-  }
-
-  /** The time of the earliest entry; Infinity: there is none. */
+  /** The earliest time; Infinity: no lease is scheduled. */
   get earliest(): number {
-    return this.#heap[0]?.at ?? Infinity;
+    return this.#heap[0]?.scheduledAt ?? Infinity;
   }
 
-  push(lease: Lease, at: number): void {
-    const heap = this.#heap;
-    const item = { lease, at };
-    let i = heap.push(item) - 1;
-    while (i > 0) {
-      const parent = (i - 1) >> 1;
-      const above = heap[parent] as ScheduledCheck;
-      if (above.at <= at) break;
-      heap[i] = above;
-      i = parent;
-    }
-    heap[i] = item;
+  /** Adds a lease, or moves it. */
+  schedule(lease: Lease, at: number): void {
+    lease.scheduledAt = at;
+    this.#place(lease, lease.heapIndex >= 0 ? lease.heapIndex : this.#heap.push(lease) - 1);
   }
 
-  /** Removes the earliest entry; there must be one. */
-  pop(): ScheduledCheck {
-    const heap = this.#heap;
-    const first = heap[0];
-    const last = heap.pop();
-    if (first === undefined || last === undefined) throw new Error('there is no deadline');
-    if (heap.length > 0) this.#sink(last);
+  /** Removes the earliest lease; there must be one. */
+  pop(): Lease {
+    const first = this.#heap[0]!;
+    this.remove(first);
     return first;
   }
 
-  /** Removes all entries that are not valid. */
-  retain(isValid: (item: ScheduledCheck) => boolean): void {
-    // A sorted array is a heap.
-    this.#heap = this.#heap.filter(isValid).sort((a, b) => a.at - b.at);
+  remove(lease: Lease): void {
+    const { heapIndex } = lease;
+    if (heapIndex < 0) return;
+    lease.heapIndex = -1;
+    const last = this.#heap.pop()!;
+    if (last !== lease) this.#place(last, heapIndex);
   }
 
-  #sink(item: ScheduledCheck): void {
+  /** Moves a lease up or down from position `i` to where it belongs. */
+  #place(lease: Lease, i: number): void {
     const heap = this.#heap;
-    let i = 0;
-    for (;;) {
-      let child = 2 * i + 1;
-      if (child >= heap.length) break;
-      const right = heap[child + 1];
-      if (right !== undefined && right.at < (heap[child] as ScheduledCheck).at) child++;
-      const below = heap[child] as ScheduledCheck;
-      if (below.at >= item.at) break;
-      heap[i] = below;
-      i = child;
+    const takeFrom = (from: number): void => {
+      (heap[i] = heap[from]!).heapIndex = i;
+      i = from;
+    };
+    while (i > 0 && heap[(i - 1) >> 1]!.scheduledAt > lease.scheduledAt) takeFrom((i - 1) >> 1);
+    for (let child = 2 * i + 1; child < heap.length; child = 2 * i + 1) {
+      if (child + 1 < heap.length && heap[child + 1]!.scheduledAt < heap[child]!.scheduledAt) child++;
+      if (heap[child]!.scheduledAt >= lease.scheduledAt) break;
+      takeFrom(child);
     }
-    heap[i] = item;
+    (heap[i] = lease).heapIndex = i;
   }
 }

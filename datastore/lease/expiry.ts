@@ -55,18 +55,18 @@ export class Expiry {
   track(lease: Lease): void {
     const at = this.#endOf(lease);
     if (at >= lease.scheduledAt) return;
-    this.#schedule(lease, at);
-    const { leases } = this.#options;
-    if (this.#deadlines.size > 2 * leases.size + 64)
-      this.#deadlines.retain(
-        (check) => leases.get(check.lease.id) === check.lease && check.at === check.lease.scheduledAt,
-      );
+    this.#deadlines.schedule(lease, at);
     this.#setTimer();
+  }
+
+  /** Must be called for a lease that has ended. */
+  forget(lease: Lease): void {
+    this.#deadlines.remove(lease);
   }
 
   /** The lease could not be ended after all. */
   tryAgain(lease: Lease): void {
-    this.#schedule(lease, this.#options.leaseClock.nowMs() + limits.lease_retry_ms);
+    this.#deadlines.schedule(lease, this.#options.leaseClock.nowMs() + limits.lease_retry_ms);
     this.#setTimer();
   }
 
@@ -78,11 +78,6 @@ export class Expiry {
     const awayMs = this.#options.awayMs(lease.keeper);
     if (awayMs < limits.lease_takeover_grace_ms) return ttlMs;
     return ttlMs - Math.max(0, Math.min(awayMs, now - (lease.deadline - ttlMs)));
-  }
-
-  #schedule(lease: Lease, at: number): void {
-    lease.scheduledAt = at;
-    this.#deadlines.push(lease, at);
   }
 
   /** The earliest time at which this replica may end the lease. */
@@ -120,12 +115,12 @@ export class Expiry {
     for (let ended = 0; this.#deadlines.earliest <= now;) {
       if (ended >= limits.lease_expire_batch || clock.monotonicMs() > sliceEnd)
         return this.#setTimerIn(limits.lease_expire_pause_ms, now);
-      const { lease, at } = this.#deadlines.pop();
-      if (leases.get(lease.id) !== lease || at !== lease.scheduledAt) continue;
+      const lease = this.#deadlines.pop();
+      if (leases.get(lease.id) !== lease) continue;
       const end = this.#endOf(lease);
-      if (end > now) this.#schedule(lease, end);
+      if (end > now) this.#deadlines.schedule(lease, end);
       else if (this.#options.expire(lease, lease.keeper !== slot())) ended++;
-      else this.#schedule(lease, now + limits.lease_retry_ms);
+      else this.#deadlines.schedule(lease, now + limits.lease_retry_ms);
     }
     this.#setTimer();
   }

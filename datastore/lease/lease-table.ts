@@ -21,8 +21,10 @@ export interface Lease {
   promisedUntil: number;
   /** Resolves when the record that makes this replica the keeper is durable; null: it is. */
   pending: Promise<void> | null;
-  /** The time of the lease's valid entry in `Deadlines`; Infinity: it has none. */
+  /** When the lease is checked next, or was checked last; Infinity: it has never been scheduled. */
   scheduledAt: number;
+  /** Its position in `Deadlines`; -1: it is not there. */
+  heapIndex: number;
 }
 
 /** All leases of the applied state, and how many each replica keeps. */
@@ -63,6 +65,7 @@ export class LeaseTable {
         promisedUntil: 0,
         pending: null,
         scheduledAt: Infinity,
+        heapIndex: -1,
       };
       this.#leases.set(id, lease);
       this.#count(record.keeper, 1);
@@ -79,12 +82,13 @@ export class LeaseTable {
     return lease;
   }
 
-  remove(id: bigint): boolean {
+  /** @returns the lease; undefined if there was none */
+  remove(id: bigint): Lease | undefined {
     const lease = this.#leases.get(id);
-    if (lease === undefined) return false;
+    if (lease === undefined) return undefined;
     this.#leases.delete(id);
     this.#count(lease.keeper, -1);
-    return true;
+    return lease;
   }
 
   #count(keeper: number, by: number): void {

@@ -189,6 +189,17 @@ describe('restart', () => {
     expect(replica.lessor.timeToLive(1n, false).ttl).toBeGreaterThanOrEqual(3_595);
   });
 
+  test('leases that are granted again at the same time share their checkpoints', async () => {
+    const { cluster, replica } = one();
+    const ids = Array.from({ length: 20 }, (_, i) => BigInt(i + 1));
+    await Promise.all(ids.map((id) => replica.lessor.grant(id, 60)));
+    await cluster.time.run(limits.lease_checkpoint_ms + 1_000);
+    await Promise.all(ids.flatMap((id) => [replica.lessor.revoke(id), replica.lessor.grant(id, 3_600)]));
+    expect(replica.checkpoints.length).toBeLessThanOrEqual(3);
+    replica.restart();
+    for (const id of ids) expect(replica.lessor.timeToLive(id, false).ttl).toBeGreaterThanOrEqual(3_595);
+  });
+
   test('checkpoints are rare while no deadline changes', async () => {
     const { cluster, replica } = one();
     await replica.lessor.grant(1n, 3_600);

@@ -191,9 +191,8 @@ export class Lessor implements Leases {
     }
     if (this.#leases.has(id)) throw errLeaseExist();
     const granted = Math.max(ttl, limits.lease_ttl_min_s);
-    const { durable } = this.#ports.commit([
-      putRecord(id, { keeper: this.#ports.slot(), epoch: 1, ttl: granted }),
-    ]);
+    const record = putRecord(id, { keeper: this.#ports.slot(), epoch: 1, ttl: granted });
+    const { durable } = this.#ports.commit([record]);
     this.#counts.granted++;
     this.#renewedHere(id);
     // If the last checkpoint has an earlier lease with this id, the new lease would get its deadline after a
@@ -329,7 +328,9 @@ export class Lessor implements Leases {
   }
 
   #remove(id: bigint): void {
-    if (!this.#leases.remove(id)) return;
+    const lease = this.#leases.remove(id);
+    if (lease === undefined) return;
+    this.#expiry.forget(lease);
     this.#checkpoints.changed();
     // Another replica may have put a key with this lease in the meantime.
     if (!this.#expiring) this.#orphanedKeys.scheduleCheck(id);
