@@ -30,8 +30,8 @@ export interface ServiceContext extends Backend {
   /** Runs what takes long. */
   readonly slices: TimeSlices;
   readonly memory: MemoryBudget;
-  /** Runs checks of permissions that take many steps. */
-  readonly longChecks: SerialJobs;
+  /** Run checks of permissions that take many steps. Renewals of leases must not wait behind the others. */
+  readonly longChecks: { readonly ofRenewals: SerialJobs; readonly ofOthers: SerialJobs };
 }
 
 /** How much larger than --max-request-bytes a gRPC message may be (etcd: grpcOverheadBytes). */
@@ -51,7 +51,7 @@ export function serviceContext(
     ...backend,
     slices,
     memory,
-    longChecks: new SerialJobs(),
+    longChecks: { ofRenewals: new SerialJobs(), ofOthers: new SerialJobs() },
     versions,
     requestBytesMax,
     messageBytesMax: requestBytesMax + grpcOverheadBytes,

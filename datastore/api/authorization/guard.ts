@@ -42,10 +42,11 @@ export function checkCaller(
   };
   if (begin() === null) return null;
   // It begins anew in its turn, because permissions may have changed by then.
-  return longChecks.run(call, async () => {
-    const rest = auth.enabled ? begin() : null;
-    if (rest !== null) await slices.run(rest);
-  });
+  function* steps(): Generator<undefined, void> {
+    if (auth.enabled) yield* begin() ?? [];
+  }
+  const queue = call.method.name === 'LeaseKeepAlive' ? longChecks.ofRenewals : longChecks.ofOthers;
+  return queue.run(call, () => slices.run(steps()));
 }
 
 /** `checkCaller` by the rule of the method. */

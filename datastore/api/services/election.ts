@@ -5,6 +5,8 @@
 import { limits } from '../../base/limits.ts';
 import { errElectionNoLeader, errElectionNotLeader, errMissingLeaderKey } from '../../base/errors.ts';
 import type { KeyValue } from '../../keyspace/types.ts';
+import { longRunningIdentity } from '../authorization/caller.ts';
+import { checkCaller, checkRequest } from '../authorization/guard.ts';
 import { type ServiceContext, headerOf } from '../context.ts';
 import {
   CampaignRequest,
@@ -65,7 +67,9 @@ export function electionService(context: ServiceContext): Method[] {
       type: 'unary',
       handle: async (bytes, call) => {
         const { name } = decodeRequest(LeaderRequest, 'Leader request', bytes);
-        const { revision, kvs } = await readQueue(context, call, oldestRequest(queuePrefix(name)));
+        const { revision, kvs } = await readQueue(context, call, oldestRequest(queuePrefix(name)), () =>
+          checkRequest(context, call, bytes),
+        );
         const [leader] = kvs;
         if (leader === undefined) throw errElectionNoLeader();
         return encoder.encode(
@@ -153,8 +157,16 @@ async function resign(
 
 /** Sends the value of the leader, every change of it, and then those of the next leader. */
 async function observe(context: ServiceContext, prefix: string, call: StreamCall): Promise<void> {
-  const send = (revision: number, kv: KeyValue) =>
+  const identify = longRunningIdentity(context.auth, call);
+  const send = (revision: number, kv: KeyValue): void => {
+    try {
+      // The guard checks again only some turns after a change of permissions.
+      void checkCaller(context, call, (caller) => caller.reads(keysUnder(prefix)), identify);
+    } catch (error) {
+      return call.end(error);
+    }
     call.send(encodeFrame(LeaderResponse, leaderResponse(context, revision, kv)));
+  };
   const isFull = (): boolean => call.bufferedBytes > limits.watch_buffer_bytes || call.memory.congested;
   const room = (): Promise<void> => new Promise((resolve) => onRoom(call, resolve));
   while (!call.ended) {

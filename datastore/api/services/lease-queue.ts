@@ -7,6 +7,7 @@ import { Code, EtcdError, errCompacted, errStopped, errUnavailable } from '../..
 import type { KeyChange, KeyRange, KeyValue } from '../../keyspace/types.ts';
 import {
   type RangeRequest,
+  type Recheck,
   SortOrder,
   SortTarget,
   type TxnRequest,
@@ -88,8 +89,8 @@ const firstOf = (result: TxnResult['responses'][number] | undefined): KeyValue |
   result?.type === 'range' ? result.kvs[0] : undefined;
 
 /** Reads from a queue. The result is a single entry, but all are collected and sorted to find it. */
-export const readQueue = ({ kv }: Backend, call: RpcCall, request: RangeRequest) =>
-  countingKeys(call, (collected) => kv.read(request, undefined, collected));
+export const readQueue = ({ kv }: Backend, call: RpcCall, request: RangeRequest, recheck?: Recheck) =>
+  countingKeys(call, (collected) => kv.read(request, recheck, collected));
 
 /** Resolves with true once no entry is older than `created`, or with false if the call ends before. */
 export async function waitForTurn(
