@@ -46,6 +46,14 @@ describe('settings', () => {
     expect(settings().listenClientUrls).toMatchObject([{ host: 'localhost', port: 2379, tls: false }]);
   });
 
+  test('the small memory profile lowers the memory for clients, and the quota unless one is given', () => {
+    const small = (...more: string[]) => settings('--memory-profile=small', ...more);
+    expect(settings().clientMemoryBytes).toBe(256 * 2 ** 20);
+    expect(small()).toMatchObject({ clientMemoryBytes: 64 * 2 ** 20, quotaBytes: 64 * 2 ** 20 });
+    expect(small('--quota-backend-bytes=300000000').quotaBytes).toBe(300_000_000);
+    expect(small('--quota-backend-bytes=-1').quotaBytes).toBe(-1);
+  });
+
   test("the ids of etcd's default cluster are etcd's", () => {
     // As etcd 3.7.3 prints them when it is started without flags.
     expect(settings().memberId.toString(16)).toBe('8e9e05c52164694d');

@@ -222,6 +222,14 @@ export const edgestoreOptions = {
   }),
 
   ...grouped('Limits', {
+    memoryProfile: {
+      name: 'memory-profile',
+      type: oneOf('default', 'small'),
+      default: 'default',
+      help: `
+        'small' is for devices with about 1 GB of memory. The requests and responses of clients may take a
+        quarter as much memory, and the default of --quota-backend-bytes is 64 MiB.`,
+    },
     /** 0: no limit. */
     maxConnectionAgeMs: {
       name: 'max-connection-age',

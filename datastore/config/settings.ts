@@ -8,6 +8,7 @@ import type { InitialMember } from './cluster.ts';
 import { usesDiscoveryService } from './discovery-options.ts';
 import { ConfigError } from './errors.ts';
 import { parseDuration, parseInteger } from './go-syntax.ts';
+import { memoryProfiles } from './memory-profiles.ts';
 import { parseOptions } from './options.ts';
 import type { OptionValues } from './options.ts';
 import { tlsSettings } from './tls.ts';
@@ -31,6 +32,8 @@ interface DerivedSettings extends InitialClusterSettings {
   readonly dataDir: string;
   /** Never 0. Negative: no limit. */
   readonly quotaBytes: number;
+  /** The budget for requests and responses in progress. */
+  readonly clientMemoryBytes: number;
   /** Where to look for other replicas. */
   readonly discovery: {
     readonly urls: readonly string[];
@@ -92,6 +95,7 @@ export function settingsFrom(given: ReadonlyMap<string, string>): Settings {
     services.length === 0 &&
     discoveryUrls.length === 0 &&
     !values.stridedRevisions;
+  const memory = memoryProfiles[values.memoryProfile];
   const bootstrap = services.length > 0 && !joining;
   const numbered = ordinalOf(name) !== null;
   // A restart does not discover the other names, so only a slot that does not depend on them counts as given.
@@ -103,7 +107,8 @@ export function settingsFrom(given: ReadonlyMap<string, string>): Settings {
     ...initialCluster(members, { ...values, joining }),
     initialClusterToken,
     dataDir,
-    quotaBytes: values.quotaBytes || limits.quota_bytes,
+    quotaBytes: values.quotaBytes || memory.quotaBytes,
+    clientMemoryBytes: memory.clientMemoryBytes,
     discovery: { urls: discoveryUrls, services, bootstrap },
     joining,
     slotGiven,

@@ -42,6 +42,7 @@ export function createClientApi(parts: ReplicaParts, telemetry: Telemetry): ApiS
     webAccess: { origins: settings.corsOrigins, hosts: settings.hostWhitelist },
     gateway: settings.gateway,
     requestBytesMax: settings.maxRequestBytes,
+    memoryBytes: settings.clientMemoryBytes,
     concurrentStreamsMax: settings.maxConcurrentStreams,
     keepaliveIntervalMs: settings.keepaliveIntervalMs,
     keepaliveTimeoutMs: settings.keepaliveTimeoutMs,

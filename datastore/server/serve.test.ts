@@ -12,7 +12,7 @@ import {
   rmSync,
   writeFileSync,
 } from 'node:fs';
-import { createServer } from 'node:net';
+import { connect, createServer } from 'node:net';
 import type { Server } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -129,6 +129,23 @@ test('SIGTERM shuts the replica down in order, and a restart finds all data', as
 
   const second = await ready(await serve());
   expect(await get(second.url, 'a')).toEqual(['1']);
+});
+
+test('with the small memory profile, clients that send half a request may hold 64 MiB', async () => {
+  const replica = await ready(await serve('--memory-profile=small'));
+  const half = Buffer.from('{"value":"'.padEnd(2 ** 20, 'A'));
+  const sockets = Array.from({ length: 80 }, () => {
+    const socket = connect(Number(new URL(replica.url).port), '127.0.0.1').on('error', () => undefined);
+    socket.write(`POST /v3/kv/put HTTP/1.1\r\nHost: localhost\r\nContent-Length: ${2 * half.length}\r\n\r\n`);
+    socket.write(half);
+    return socket;
+  });
+  try {
+    await until(() => replica.log().includes(`"limitBytes":${64 * 2 ** 20}`), replica.log);
+    expect((await put(replica.url, 'a', '1')).status).toBe(200);
+  } finally {
+    for (const socket of sockets) socket.destroy();
+  }
 });
 
 test('kill -9 loses no acknowledged write', async () => {

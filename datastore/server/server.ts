@@ -124,7 +124,10 @@ async function start(
       localKeys: settings.localKeys,
       quotaBytes: settings.quotaBytes,
       txnOps: settings.maxTxnOps,
-      watchProgressMs: settings.watchProgressNotifyMs,
+      watch: {
+        progressIntervalMs: settings.watchProgressNotifyMs,
+        clientMemoryBytes: settings.clientMemoryBytes,
+      },
       autoCompaction: settings.autoCompaction,
       merging: await mergerOptions(settings),
       mergePrefix: settings.mergePrefix,

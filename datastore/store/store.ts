@@ -143,9 +143,7 @@ export class Store implements Service {
       txnOps: options.txnOps,
       slices: new TimeSlices(host.clock),
     });
-    this.watch = createWatchHub(host, keyspace, watchRevisionCheck(replica, keyspace), {
-      progressIntervalMs: options.watchProgressMs,
-    });
+    this.watch = createWatchHub(host, keyspace, watchRevisionCheck(replica, keyspace), options.watch);
     this.cluster = new Members(
       this.membership,
       this.forcedRemovals,

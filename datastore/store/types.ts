@@ -6,6 +6,7 @@ import type { MergerOptions } from '../merge/merger.ts';
 import type { SavedMembership } from '../membership/saved-membership.ts';
 import type { LogLayout } from '../replica/log/segment.ts';
 import type { LogId } from '../replica/types.ts';
+import type { WatchOptions } from '../watch/hub.ts';
 import type { AutoCompactionOptions } from './auto-compaction.ts';
 import type { MemberInfo } from './members.ts';
 
@@ -31,7 +32,7 @@ export interface StoreOptions {
   /** Negative: no quota. */
   readonly quotaBytes: number;
   readonly txnOps: number;
-  readonly watchProgressMs: number;
+  readonly watch: WatchOptions;
   readonly autoCompaction: AutoCompactionOptions;
   /** How long nothing has been heard of the replica with this slot. Absent: there are no other replicas. */
   readonly awayMs?: (slot: number) => number;

@@ -5,7 +5,7 @@ export const plainStoreOptions = {
   localKeys: [],
   quotaBytes: -1,
   txnOps: 128,
-  watchProgressMs: 60_000,
+  watch: { progressIntervalMs: 60_000 },
   autoCompaction: { mode: 'off', retention: 0 },
 } as const satisfies Partial<StoreOptions>;
 

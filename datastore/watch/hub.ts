@@ -19,6 +19,8 @@ export interface WatchOptions {
   readonly progressIntervalMs: number;
   /** Absent: `limits.watch_crowd`. */
   readonly crowd?: number;
+  /** The events of one revision must fit into it. Absent: `limits.client_memory_bytes`. */
+  readonly clientMemoryBytes?: number;
 }
 export const defaultWatchOptions: WatchOptions = { progressIntervalMs: 600_000 };
 
@@ -294,7 +296,8 @@ export class Hub implements WatchHub, StreamHub, CatchUpHub {
 
   send(watcher: Watcher, batches: readonly EventBatch[]): void {
     // Its client would be disconnected, resume at the same revision, and never get past it.
-    const tooLarge = batches.find(({ bytes }) => bytes > limits.client_memory_bytes);
+    const bytesMax = this.#options.clientMemoryBytes ?? limits.client_memory_bytes;
+    const tooLarge = batches.find(({ bytes }) => bytes > bytesMax);
     if (tooLarge !== undefined)
       return this.cancelCompacted(watcher, tooLarge.changes.at(-1)!.revision + 1, TOO_LARGE);
     for (const batch of batches) this.#eventsSent += batch.changes.length;

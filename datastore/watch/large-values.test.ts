@@ -1,17 +1,17 @@
 import { expect, test } from '@jest/globals';
 import { limits } from '../base/limits.ts';
 import { SimRandom } from '../testing/sim-random.ts';
-import { createWatchHub } from './hub.ts';
+import { createWatchHub, defaultWatchOptions } from './hub.ts';
 import { FakeHistory, FakeOutput, StepClock, watchOf } from './testing.ts';
 
 const KEYS = Array.from({ length: 20 }, (_, i) => `k${i}`);
 const size = limits.watch_buffer_bytes;
 
 /** A store with large values, and a client whose buffer is full after one of them. */
-function withLargeValues() {
+function withLargeValues(options = defaultWatchOptions) {
   const history = new FakeHistory();
   const clock = new StepClock();
-  const hub = createWatchHub({ clock, random: new SimRandom(1) }, history, () => 'ok');
+  const hub = createWatchHub({ clock, random: new SimRandom(1) }, history, () => 'ok', options);
   const output = new FakeOutput();
   output.bytesPerEvent = size + 1;
   for (const key of KEYS) history.write([{ key, size }]);
@@ -72,17 +72,14 @@ test('deletions of large values that become visible together are sent as the cli
 
 test('a revision whose events exceed the memory for clients makes only those watchers list again', () => {
   const [withValues, withoutValues] = [true, false].map((prevKv) => {
-    const { history, watch, read } = withLargeValues();
+    const { history, watch, read } = withLargeValues({
+      ...defaultWatchOptions,
+      clientMemoryBytes: 10 * size,
+    });
     watch(0, prevKv);
-    const before = limits.client_memory_bytes;
-    Object.assign(limits, { client_memory_bytes: 10 * size });
-    try {
-      history.write(KEYS.map((key) => ({ key, delete: true })));
-      history.show();
-      return read().flat().slice(1);
-    } finally {
-      Object.assign(limits, { client_memory_bytes: before });
-    }
+    history.write(KEYS.map((key) => ({ key, delete: true })));
+    history.show();
+    return read().flat().slice(1);
   });
   const revision = KEYS.length + 2;
   expect(withValues!.map(({ type }) => type)).toEqual(['canceled']);

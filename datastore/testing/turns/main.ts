@@ -43,7 +43,7 @@ for (const { name, keys = 0, run } of cases) {
       localKeys: [],
       quotaBytes: -1,
       txnOps: 128,
-      watchProgressMs: 600_000,
+      watch: { progressIntervalMs: 600_000 },
       autoCompaction: { mode: 'off', retention: 0 },
       merging: defaultMergerOptions,
       // Another process makes the snapshots of a real replica.

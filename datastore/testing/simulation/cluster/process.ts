@@ -85,7 +85,7 @@ export class SimProcess {
         localKeys: settings.localKeys,
         quotaBytes: settings.quotaBytes,
         txnOps: 128,
-        watchProgressMs: 5_000,
+        watch: { progressIntervalMs: 5_000 },
         autoCompaction: { mode: 'periodic', retention: 30_000 },
         ...(settings.writeAcks > 1 ? { acknowledged: (clock: number) => acks.wait(clock) } : {}),
         awayMs: (slot) => this.replication?.awayMs(slot) ?? 0,
