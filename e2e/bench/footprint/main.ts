@@ -11,14 +11,13 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { ROOT } from '../../support/edgestore.ts';
 import { etcdLauncher } from '../../support/etcd.ts';
-import { Cluster } from '../../support/member.ts';
 import type { EtcdLike, Launcher } from '../../support/member.ts';
-import { run } from '../../support/process.ts';
+import { output } from '../../support/output.ts';
 import { TempDir } from '../../support/temp.ts';
-import { tool } from '../../tools/tools.ts';
 import { releaseLauncher } from '../release-launcher.ts';
 import { median } from '../table.ts';
-import { memoryMiB } from './memory.ts';
+import { memoryMiB, peakMiB } from './memory.ts';
+import { compact, put, withServer } from './server.ts';
 
 const { values } = parseArgs({
   options: {
@@ -32,34 +31,10 @@ const starts = Number(values.starts);
 /** A server is measured when it has been idle for this time. */
 const SETTLE_MS = 30_000;
 
-async function must(command: string, args: readonly string[]): Promise<string> {
-  const { code, stdout, stderr } = await run(command, args, { timeoutMs: 900_000 });
-  if (code !== 0) throw new Error(`${command}: ${stdout}${stderr}`);
-  return stdout;
-}
-
-/** Puts `total` times, over `keys` keys. */
-function put(member: EtcdLike, total: number, keys: number, bytes: number): Promise<string> {
-  return must(tool('benchmark'), [
-    ...['--endpoints', member.endpoint, '--conns', '20', '--clients', '100', 'put', '--sequential-keys'],
-    ...['--total', String(total), '--key-space-size', String(keys), '--val-size', String(bytes)],
-  ]);
-}
-
-async function compact({ endpoint }: EtcdLike): Promise<void> {
-  const status = await must(tool('etcdctl'), ['--endpoints', endpoint, 'endpoint', 'status', '-w', 'json']);
-  const revision = /"revision":(\d+)/.exec(status)?.[1] ?? '';
-  await must(tool('etcdctl'), ['--endpoints', endpoint, 'compact', revision]);
-}
-
-/** One server with a directory of its own. */
-async function withServer<T>(launcher: Launcher, use: (member: EtcdLike) => Promise<T>): Promise<T> {
-  await using dir = TempDir.create('footprint');
-  await using cluster = await Cluster.create(launcher, { dir });
-  const [member] = cluster.members;
-  if (member === undefined) throw new Error('the cluster has no member');
-  return await use(member);
-}
+const MIB_PER_MB = 1e6 / 2 ** 20;
+/** The most that EdgeStore should need, given etcd's figure. */
+type Goal = (etcd: number) => number;
+type Row = readonly [name: string, value: number, goal?: Goal];
 
 async function startMs(member: EtcdLike): Promise<number> {
   const from = performance.now();
@@ -72,26 +47,26 @@ async function idleMiB(member: EtcdLike): Promise<number> {
   return memoryMiB(member.pid ?? 0);
 }
 
-/** Yields the name and the value of each row. */
-async function* measure(launcher: Launcher): AsyncGenerator<[string, number]> {
+async function* measure(launcher: Launcher): AsyncGenerator<Row> {
   const times: number[] = [];
   for (let i = 0; i < starts; i++) times.push(await withServer(launcher, startMs));
-  yield ['startup of an empty store, ms', median(times)];
+  yield ['startup of an empty store, ms', median(times), () => 250];
 
-  const rows: [string, number][] = [];
+  const rows: Row[] = [];
   await withServer(launcher, async (member) => {
     await member.start();
-    rows.push(['empty, MiB', await idleMiB(member)]);
-    for (const objects of [10_000, 100_000]) {
-      await put(member, objects, objects, 1_024);
-      rows.push([`${objects.toLocaleString('en-US')} objects of 1 KiB, MiB`, await idleMiB(member)]);
-    }
+    rows.push(['empty, MiB', await idleMiB(member), () => 75 * MIB_PER_MB]);
+    await put(member, 10_000, 10_000, 1_024);
+    rows.push(['10,000 objects of 1 KiB, MiB', await idleMiB(member), (etcd) => 1.5 * etcd]);
+    const peak = await peakMiB(member.pid!, () => put(member, 100_000, 100_000, 1_024));
+    rows.push(['100,000 objects of 1 KiB, MiB', await idleMiB(member), (etcd) => 1.2 * etcd]);
+    rows.push(['the most while they were written, MiB', peak]);
     const again: number[] = [];
     for (let i = 0; i < starts; i++) {
       await member.kill();
       again.push(await startMs(member));
     }
-    rows.push(['startup with 100,000 objects after kill -9, ms', median(again)]);
+    rows.push(['startup with 100,000 objects after kill -9, ms', median(again), () => 1_000]);
   });
   yield* rows;
 
@@ -104,6 +79,7 @@ async function* measure(launcher: Launcher): AsyncGenerator<[string, number]> {
       await compact(member);
       return idleMiB(member);
     }),
+    () => 130 * MIB_PER_MB,
   ];
 }
 
@@ -111,18 +87,25 @@ await using programs = TempDir.create('footprint-program');
 const launchers: Launcher[] = [];
 if (values.systems.includes('etcd')) launchers.push(etcdLauncher());
 if (values.systems.includes('edgestore')) launchers.push(releaseLauncher(programs));
-const table = new Map<string, Partial<Record<Launcher['kind'], number>>>();
+const table = new Map<string, Partial<Record<Launcher['kind'], number>> & { goal: Goal | undefined }>();
 for (const launcher of launchers) {
-  for await (const [row, value] of measure(launcher)) {
+  for await (const [row, value, goal] of measure(launcher)) {
     console.error(`${launcher.kind}: ${row}: ${value.toFixed(0)}`);
-    table.set(row, { ...table.get(row), [launcher.kind]: value });
+    table.set(row, { ...table.get(row), [launcher.kind]: value, goal });
   }
 }
-const rows = [...table].map(([row, { etcd = NaN, edgestore = NaN }]) => {
+const rows = [...table].map(([row, { etcd = NaN, edgestore = NaN, goal }]) => {
+  const most = goal?.(etcd);
+  const excess = Math.round(100 * (edgestore / (most ?? NaN) - 1));
+  const result = most === undefined ? '' : edgestore <= most ? 'reached' : `**missed by ${excess} %**`;
   const cells = [row, etcd.toFixed(0), edgestore.toFixed(0), (edgestore / etcd).toFixed(2)];
-  return `| ${cells.join(' | ')} |`;
+  return `| ${[...cells, most?.toFixed(0) ?? '', result].join(' | ')} |`;
 });
-const markdown = ['| | etcd | EdgeStore | ratio |', '|---|---|---|---|', ...rows].join('\n');
+const markdown = [
+  '| | etcd | EdgeStore | ratio | goal | result |',
+  '|---|--:|--:|--:|--:|---|',
+  ...rows,
+].join('\n');
 console.log(markdown);
 
 if (values.report) {
@@ -130,12 +113,13 @@ if (values.report) {
   // What follows the table is written by hand.
   const notes = existsSync(path) ? (/\n## .*/s.exec(readFileSync(path, 'utf8'))?.[0] ?? '') : '';
   const machine = `${cpus().length} × ${cpus()[0]?.model.trim()}, ${Math.round(totalmem() / 2 ** 30)} GiB`;
+  const commit = (await output('git', ['rev-parse', '--short=7', 'HEAD'])).trim();
   writeFileSync(
     path,
     `# Memory and startup time
 
 Written by \`npm run bench:footprint -- --report\` on ${machine}, with Node ${process.versions.node} and
-etcd 3.7.3. One server, without load.
+etcd 3.7.3, on ${new Date().toISOString().slice(0, 10)} at commit ${commit}. Each system has one member.
 
 Memory is the proportional set size (PSS) of all processes of the server, after 30 s without requests.
 The startup time ends when the server is ready for clients; the table shows the median of ${starts}.

@@ -1,5 +1,6 @@
 /** The memory of a process and of all processes that it has started. */
 import { readFileSync, readdirSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
 
 function withChildren(pid: number): number[] {
   const children = readdirSync(`/proc/${pid}/task`).flatMap((thread) =>
@@ -17,4 +18,23 @@ export function memoryMiB(pid: number): number {
     Number(/^Pss:\s+(\d+)/m.exec(readFileSync(`/proc/${one}/smaps_rollup`, 'utf8'))?.[1]),
   );
   return sizes.reduce((sum, kib) => sum + kib, 0) / 1_024;
+}
+
+/** The most memory that was seen during `work`, and for some seconds more, in which a snapshot may follow. */
+export async function peakMiB(pid: number, work: () => Promise<unknown>): Promise<number> {
+  let peak = 0;
+  const timer = setInterval(() => {
+    try {
+      peak = Math.max(peak, memoryMiB(pid));
+    } catch {
+      // A helper process has ended meanwhile.
+    }
+  }, 250);
+  try {
+    await work();
+    await sleep(5_000);
+  } finally {
+    clearInterval(timer);
+  }
+  return peak;
 }
