@@ -13,6 +13,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { ROOT } from '../../support/edgestore.ts';
+import { output } from '../../support/output.ts';
 import { TempDir } from '../../support/temp.ts';
 import { releaseLauncher } from '../release-launcher.ts';
 import { report, SYSTEMS } from './report.ts';
@@ -55,10 +56,11 @@ const results = new Results(join(values.dir, 'runs.jsonl'));
 const endMs = performance.now() + Number(values.minutes) * 60_000;
 await using dir = TempDir.create('cluster-size-program');
 const edgestore = releaseLauncher(dir);
+const commit = (await output('git', ['rev-parse', '--short=7', 'HEAD'])).trim();
 for (const run of plan()) {
   if (results.find(run) !== undefined || performance.now() >= endMs) continue;
   console.log(JSON.stringify(run));
-  results.add({ run, outcome: await execute(run, edgestore), machine: MACHINE });
+  results.add({ run, outcome: await execute(run, edgestore), machine: MACHINE, commit });
 }
 const finished = [...plan()].flatMap((run) => results.find(run) ?? []);
 for (const [name, content] of report(finished)) writeFileSync(join(values.dir, name), content);

@@ -93,26 +93,41 @@ function partitionPicture(results: readonly RunResult<'partition'>[]): string {
   ]);
 }
 
-function kubernetesTable(results: readonly RunResult<'kubernetes'>[]): string {
-  const verbs = distinct(results.flatMap(({ outcome }) => Object.keys(outcome.meanMsByVerb)));
-  const rows = results.map(({ run, outcome: { boundS, meanMsByVerb } }) => [
+type KubernetesResult = RunResult<'kubernetes'>;
+
+function bindingTable(results: readonly KubernetesResult[]): string {
+  const programs = distinct(results.flatMap(({ outcome }) => Object.keys(outcome.cpuS)));
+  const rows = results.map(({ run, outcome: { boundS, restarts, cpuS } }) => [
     NAMES[run.system],
-    run.nodes,
-    run.pods,
     show(boundS),
-    ...verbs.map((verb) => (verb in meanMsByVerb ? show(meanMsByVerb[verb]!) : '–')),
+    restarts,
+    ...programs.map((program) => show(cpuS[program] ?? 0)),
   ]);
+  return table(['system', 'all bound after, s', 'restarts', ...programs], rows);
+}
+
+function requestsTable(results: readonly KubernetesResult[]): string {
+  const requests = distinct(results.flatMap(({ outcome }) => Object.keys(outcome.requests))).sort();
+  const cell = ({ outcome }: KubernetesResult, request: string): string => {
+    const times = outcome.requests[request];
+    if (times === undefined) return '–';
+    return `${show(times.p50Ms)} / ${show(times.p99Ms)} (${times.count.toLocaleString('en-US')})`;
+  };
   return table(
-    ['system', 'nodes', 'pods', 'all bound after, s', ...verbs.map((verb) => `${verb}, ms`)],
-    rows,
+    ['request', ...results.map(({ run }) => NAMES[run.system])],
+    requests.map((request) => [request, ...results.map((result) => cell(result, request))]),
   );
 }
+
+const commitsOf = (results: readonly { commit: string }[]): string =>
+  `EdgeStore's commit: ${distinct(results.map(({ commit }) => commit)).join(', ')}.`;
 
 /** @returns the files by name */
 export function report(all: readonly RunResult[]): Map<string, string> {
   const of = <P extends keyof Outcomes>(part: P) =>
     all.filter(({ run }) => run.part === part) as unknown as RunResult<P>[];
   const load = of('load');
+  const kubernetes = of('kubernetes');
   const machines = distinct(all.map(({ machine }) => machine));
   const text = [
     '# Results',
@@ -120,11 +135,14 @@ export function report(all: readonly RunResult[]): Map<string, string> {
       `${machines.join(', ')}. [The overview](README.md) explains them.`,
     '## Load',
     `Medians of all runs, each with ${show(load[0]?.run.operations ?? 0)} operations by 1,000 clients.\n` +
-      'In brackets: the lowest and the highest run.',
+      `In brackets: the lowest and the highest run. ${commitsOf(load)}`,
     loadTable(load),
     '## Kubernetes',
-    "The times by verb are the apiserver's means for requests about pods.",
-    kubernetesTable(of('kubernetes')),
+    `Each run binds ${show(kubernetes[0]?.run.pods ?? 0)} pods on ${show(kubernetes[0]?.run.nodes ?? 0)} ` +
+      `nodes. ${commitsOf(kubernetes)}\nThe last columns are each program's processor time in seconds.`,
+    bindingTable(kubernetes),
+    "The latencies of requests meanwhile, from the apiserver's histograms: p50 / p99 in ms, and their number.",
+    requestsTable(kubernetes),
   ];
   return new Map([
     ['results.md', `${text.join('\n\n')}\n`],
@@ -132,6 +150,7 @@ export function report(all: readonly RunResult[]): Map<string, string> {
       'latency.svg',
       loadPicture(load, 'Median latency of a put by one client, ms', FIGURES['one client: put p50, ms']),
     ],
+    ['p99.svg', loadPicture(load, '99th percentile of puts by 1,000 clients, ms', FIGURES['put p99, ms'])],
     ['throughput.svg', loadPicture(load, 'Puts per second by 1,000 clients', FIGURES['puts/s'])],
     ['ranges.svg', loadPicture(load, 'Linearizable reads per second by 1,000 clients', FIGURES['ranges/s'])],
     ['partition.svg', partitionPicture(of('partition'))],

@@ -3,6 +3,7 @@ import { appendFileSync, existsSync, readFileSync } from 'node:fs';
 import { cpus } from 'node:os';
 import type { Measurement } from '../benchmark.ts';
 import type { System } from '../round.ts';
+import type { RequestTimes } from './request-times.ts';
 
 export const MACHINE = `${cpus().length} × ${cpus()[0]!.model}`;
 
@@ -34,14 +35,17 @@ export interface Outcomes {
     readonly singlePuts: Measurement;
   };
   readonly partition: {
-    /** Acknowledged puts in each second. */
+    /** The puts whose acknowledgement arrived in each second. */
     readonly cutOff: readonly number[];
     readonly connected: readonly number[];
   };
   readonly kubernetes: {
     readonly boundS: number;
-    /** The apiserver's mean time for requests about pods. */
-    readonly meanMsByVerb: Readonly<Record<string, number>>;
+    /** The processor time of each program meanwhile. */
+    readonly cpuS: Readonly<Record<string, number>>;
+    /** Of the scheduler and the controller manager, which end when they cannot renew their Leases. */
+    readonly restarts: number;
+    readonly requests: Readonly<Record<string, RequestTimes>>;
   };
 }
 
@@ -50,6 +54,8 @@ export interface RunResult<P extends Part = Part> {
   readonly run: Extract<ExperimentRun, { part: P }>;
   readonly outcome: Outcomes[P];
   readonly machine: string;
+  /** Of EdgeStore. */
+  readonly commit: string;
 }
 
 export class Results {

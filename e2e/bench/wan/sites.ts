@@ -19,12 +19,12 @@ export class Sites implements AsyncDisposable {
   readonly links: Links;
   /** The client URLs. */
   readonly endpoints: readonly string[];
-  readonly #programs: readonly Program[];
+  readonly programs: readonly Program[];
 
   private constructor(links: Links, endpoints: readonly string[], programs: readonly Program[]) {
     this.links = links;
     this.endpoints = endpoints;
-    this.#programs = programs;
+    this.programs = programs;
   }
 
   /** Starts `count` sites with a one-way delay of `delayMs` between them, and waits until all are ready. */
@@ -84,7 +84,7 @@ export class Sites implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await Promise.all(this.#programs.map((program) => program.stop()));
+    await Promise.all(this.programs.map((program) => program.stop()));
     await this.links[Symbol.asyncDispose]();
   }
 }
