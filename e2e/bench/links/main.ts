@@ -5,7 +5,7 @@
  *
  *   npm run bench:links -- [--seconds 120] [--nodes 3] [--profile]
  *
- * --profile runs only the metered link, and prints what its bytes are spent on.
+ * --profile runs only the metered link, and prints what its bytes are spent on, and what compression costs.
  * The exit code is 1 if a node has looked dead or a leader has changed.
  */
 import { readFileSync } from 'node:fs';
@@ -20,7 +20,7 @@ import { until } from '../../kubernetes/scenario.ts';
 import { run } from '../../support/process.ts';
 import { TempDir } from '../../support/temp.ts';
 import { printRow, sum } from '../rows.ts';
-import { bytesByPart } from './profile.ts';
+import { bytesByPart, compressionCost } from './profile.ts';
 
 const { values } = parseArgs({
   options: {
@@ -120,9 +120,15 @@ async function measure(name: string, flags: readonly string[]): Promise<void> {
     ),
     (used('cpuMs') / seconds / 10 / 2).toFixed(2),
   );
-  if (values.profile)
+  if (values.profile) {
     for (const [part, bytes] of bytesByPart(bundles, fromMs, fromMs + seconds * 1_000))
       console.log(`${(bytes / heartbeats).toFixed(1).padStart(6)} bytes for each heartbeat: ${part}`);
+    const cost = compressionCost(bundles);
+    console.log(
+      `compressing and inflating ${cost.bundles} bundles with ${cost.bytes} bytes takes ` +
+        `${cost.cpuMs.toFixed(0)} ms of processor time`,
+    );
+  }
   for (const problem of problems) console.log(`PROBLEM: ${problem}`);
   if (problems.size > 0) process.exitCode = 1;
 }

@@ -48,16 +48,40 @@ function partsOf(message: Buffer): Uint8Array {
   return parts;
 }
 
+/** The bundles of each replica. */
+function recorded(directory: string): { readonly sentMs: number; readonly messages: Buffer[] }[][] {
+  return readdirSync(directory).map((file) =>
+    readFileSync(join(directory, file), 'utf8')
+      .trimEnd()
+      .split('\n')
+      .map((line) => {
+        const { sentMs, messages } = JSON.parse(line) as RecordedBundle;
+        return { sentMs, messages: messages.map((text) => Buffer.from(text, 'base64')) };
+      }),
+  );
+}
+
+/** The processor time for compressing and inflating all recorded bundles, and their number and size. */
+export function compressionCost(directory: string): { cpuMs: number; bundles: number; bytes: number } {
+  const replicas = recorded(directory);
+  const before = process.cpuUsage();
+  for (const bundles of replicas) {
+    const [sender, receiver] = [new BundleCodec(), new BundleCodec()];
+    for (const { messages } of bundles) receiver.decode(sender.encode(messages));
+  }
+  const { user, system } = process.cpuUsage(before);
+  const all = replicas.flat();
+  const bytes = all.flatMap(({ messages }) => messages).reduce((sum, { length }) => sum + length, 0);
+  return { cpuMs: (user + system) / 1_000, bundles: all.length, bytes };
+}
+
 /** The compressed bytes of each part, in the bundles that all replicas have sent in this period. */
 export function bytesByPart(directory: string, fromMs: number, toMs: number): Map<string, number> {
   const totals = PARTS.map(() => 0);
-  for (const file of readdirSync(directory)) {
+  for (const bundles of recorded(directory)) {
     const codecs = PARTS.map(() => new BundleCodec());
-    for (const line of readFileSync(join(directory, file), 'utf8').trimEnd().split('\n')) {
-      const { sentMs, messages } = JSON.parse(line) as RecordedBundle;
-      const labelled = messages
-        .map((text) => Buffer.from(text, 'base64'))
-        .map((bytes) => ({ bytes, parts: partsOf(bytes) }));
+    for (const { sentMs, messages } of bundles) {
+      const labelled = messages.map((bytes) => ({ bytes, parts: partsOf(bytes) }));
       for (const [last, codec] of codecs.entries()) {
         const kept = labelled.map(({ bytes, parts }) => bytes.filter((_, i) => parts[i]! <= last));
         const { length } = codec.encode(kept.filter((bytes) => bytes.length > 0));
