@@ -212,6 +212,7 @@ export function openPage(
   timeoutMs: number,
   method: 'GET' | 'POST' = 'GET',
   headers: Readonly<Record<string, string>> = {},
+  body?: string,
 ): Promise<IncomingMessage> {
   return new Promise((resolve, reject) => {
     const options = {
@@ -226,6 +227,6 @@ export function openPage(
     const request = (endpoint.tls ? httpsRequest : httpRequest)(url, options, resolve);
     request.on('timeout', () => request.destroy(new Error(`no response within ${timeoutMs} ms`)));
     request.on('error', reject);
-    request.end();
+    request.end(body);
   });
 }

@@ -116,7 +116,9 @@ export function controlPlane(site: SiteSettings): CellProgram[] {
         // The controller manager's own user may not create pods.
         '--use-service-account-credentials',
         '--leader-elect=false',
-        '--secure-port=0',
+        // Without a lease, only this port tells `site status` where the controller runs.
+        `--secure-port=${PORTS.statefulSets}`,
+        ...serving('health'),
       ]),
       name: 'kube-statefulset-controller',
       disabled: !site.statefulSets,

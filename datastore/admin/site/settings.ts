@@ -28,7 +28,14 @@ export interface SiteSettings extends SiteMember {
   readonly peers: readonly SiteMember[];
 }
 
-export const PORTS = { client: 2379, peer: 2380, apiserver: 6443, controllers: 10257, scheduler: 10259 };
+export const PORTS = {
+  client: 2379,
+  peer: 2380,
+  apiserver: 6443,
+  controllers: 10257,
+  scheduler: 10259,
+  statefulSets: 10261,
+};
 const NODE_PORTS = { first: 30_000, count: 2_768 };
 
 const matches = (pattern: RegExp, value: unknown): boolean =>

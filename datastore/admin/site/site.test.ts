@@ -22,7 +22,7 @@ import { acceptInvitation, openInvitation } from './invitation.ts';
 import { DAY_MS, readCertificate } from './keys.ts';
 import { replicaFlags } from './programs.ts';
 import { LAYOUTS, rangesOf, settingsOfGuest, withPeer } from './settings.ts';
-import { reasonToKeep } from './status.ts';
+import { reasonToKeep, siteStatus } from './status.ts';
 import type { LocalReplica } from './status.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'edgestore-site-'));
@@ -348,5 +348,61 @@ describe('a machine may die', () => {
 
   test.each(['NOSPACE', 'CORRUPT'])('not if the only other one has the alarm %s', (alarm) => {
     expect(mayDie({ alarms: [alarm] })).toEqual(['a']);
+  });
+});
+
+describe('status', () => {
+  const members = [A, B].map((member) => ({ ...member, peerURLs: [`https://${member.address}:2380`] }));
+  const replica = {
+    ...{ serving: true, why: null, behindSeconds: 0, alarms: [], problems: [] },
+    peers: [{ name: 'b', lagSeconds: 0 }],
+    configuration: { members },
+  };
+  const CONTROLLER_AT = { a: 'GET 127.0.0.1:10261/healthz', b: 'GET 192.0.2.2:10261/healthz' };
+
+  /** @param pages those that differ from two healthy machines */
+  async function statusAtA(
+    pages: Record<string, { status: number; body?: string }>,
+    fetchLocalReplica = async (): Promise<LocalReplica> => replica,
+  ): Promise<string> {
+    const a = await TestMachine.first();
+    const all: typeof pages = { [CONTROLLER_AT.b]: { status: 503 }, ...pages };
+    const lines: string[] = [];
+    const code = await siteStatus(a.root, a.settings(), (text) => lines.push(text), {
+      fetchLocalReplica,
+      fetchPage: async ({ address }, _files, path, _timeoutMs, method = 'GET') => ({
+        status: method === 'POST' ? 201 : 200,
+        body: '',
+        ...all[`${method} ${address}${path}`],
+      }),
+    });
+    return [...lines, `exit ${code}`].join('\n');
+  }
+
+  test('says what it has not checked, and where the StatefulSet controller runs', async () => {
+    expect(await statusAtA({})).toMatch(/may die now.\nNot checked: .*\n.* runs on a\..*\nexit 0/);
+  });
+
+  test('says no if the other machine is ready, but refuses writes', async () => {
+    const pages = { 'POST 192.0.2.2:6443/api/v1/namespaces/kube-system/events': { status: 500 } };
+    expect(await statusAtA(pages)).toMatch(/no other machine is ready.*no writes.*not safe.*exit 1/s);
+  });
+
+  test('says no if the other machine has the alarm CORRUPT', async () => {
+    const health = { status: 503, body: '{"health":"false","reason":"ALARM CORRUPT"}' };
+    expect(await statusAtA({ 'GET 127.0.0.1:2379/health': health })).toMatch(
+      /another machine: CORRUPT.*not safe.*exit 1/s,
+    );
+  });
+
+  test('fails if no machine runs the StatefulSet controller, or two do', async () => {
+    expect(await statusAtA({ [CONTROLLER_AT.a]: { status: 503 } })).toMatch(/No StatefulSet.*\nexit 1/);
+    expect(await statusAtA({ [CONTROLLER_AT.b]: { status: 200 } })).toMatch(/runs on a and b.*\nexit 1/);
+  });
+
+  test('gives a verdict and names the log if the local replica is down', async () => {
+    expect(await statusAtA({}, () => Promise.reject(new Error('refused')))).toMatch(
+      /refused.*journalctl -u edgestore-replica.*not safe.*exit 1/s,
+    );
   });
 });

@@ -1,8 +1,10 @@
 /** `edgestore site status`: whether the cluster would go on, with all data, if one machine died now. */
 import { join } from 'node:path';
 import { fetchPage } from '../client.ts';
+import type { Page } from '../client.ts';
 import { textTable } from '../table.ts';
 import { requestAdmin } from '../target.ts';
+import type { AdminTarget } from '../target.ts';
 import {
   DAY_MS,
   KUBERNETES_PKI,
@@ -22,6 +24,20 @@ const RENEWAL_LATE_DAYS = 7;
 /** A replica with one of these refuses writes, but its apiserver may still report that it is ready. */
 const READ_ONLY_ALARMS = ['NOSPACE', 'CORRUPT'];
 const K3S_PKI = '/var/lib/rancher/k3s/server/tls';
+const UNSAFE = 'It is not safe to lose a machine now.';
+
+/**
+ * Only a write shows that the disk of another machine is not full. It must add data, because a full replica
+ * accepts other writes. An Event does, and expires by itself.
+ */
+const EVENTS = '/api/v1/namespaces/kube-system/events';
+const TRIAL_EVENT = JSON.stringify({
+  metadata: { generateName: 'edgestore-status-' },
+  involvedObject: { kind: 'Namespace', namespace: 'kube-system', name: 'kube-system' },
+  type: 'Normal',
+  reason: 'TrialWrite',
+  message: 'Written by "edgestore site status"',
+});
 
 /** The part of GET /admin/status that is used here. */
 export interface LocalReplica {
@@ -36,16 +52,18 @@ export interface LocalReplica {
   };
 }
 
-export function fetchLocalReplica(root: string): Promise<LocalReplica> {
+function localTarget(root: string): AdminTarget {
   const pem = join(root, STORE_PKI, 'client.pem');
   const credentials = { caFile: join(root, STORE_PKI, 'ca.crt'), certFile: pem, keyFile: pem };
   const endpoint = { address: `127.0.0.1:${PORTS.client}`, tls: true };
-  return requestAdmin(
-    { endpoint, credentials, tokenFile: '', timeoutMs: TIMEOUT_MS },
-    'GET',
-    '/admin/status',
-  );
+  return { endpoint, credentials, tokenFile: '', timeoutMs: TIMEOUT_MS };
 }
+
+export const fetchLocalReplica = (root: string): Promise<LocalReplica> =>
+  requestAdmin(localTarget(root), 'GET', '/admin/status');
+
+/** Tests replace these. */
+const network = { fetchLocalReplica, fetchPage };
 
 export const membersOf = ({ configuration }: LocalReplica): (SiteMember & { connected: boolean })[] =>
   configuration.members.map(({ name, slot, connected, peerURLs: [url = ''] }) => ({
@@ -55,24 +73,48 @@ export const membersOf = ({ configuration }: LocalReplica): (SiteMember & { conn
     address: URL.parse(url)?.hostname ?? '',
   }));
 
-/** The programs of the control plane at `address` that are not healthy, or cannot be reached. */
-async function failingPrograms(root: string, { layout }: SiteSettings, address: string): Promise<string[]> {
-  const k3s = (file: string): string => join(root, K3S_PKI, file);
-  const credentials =
+interface ControlPlane {
+  /** The programs that are not healthy or cannot be reached, and "writes" if the apiserver takes none. */
+  readonly failing: readonly string[];
+  readonly runsStatefulSets: boolean;
+}
+
+async function probeControlPlane(
+  root: string,
+  { layout }: SiteSettings,
+  address: string,
+  fetch: typeof fetchPage,
+): Promise<ControlPlane> {
+  const [ca, cert, key] =
     layout === 'k3s'
-      ? { caFile: k3s('server-ca.crt'), certFile: k3s('client-admin.crt'), keyFile: k3s('client-admin.key') }
-      : { caFile: join(root, KUBERNETES_PKI, 'ca.crt'), certFile: '', keyFile: '' };
-  // K3s runs all three in one process.
-  const programs =
-    layout === 'k3s' ? (['apiserver'] as const) : (['apiserver', 'controllers', 'scheduler'] as const);
-  const pages = await Promise.all(
-    programs.map((program) => {
-      const endpoint = { address: `${address}:${PORTS[program]}`, tls: true };
-      const path = program === 'apiserver' ? '/readyz' : '/healthz';
-      return fetchPage(endpoint, credentials, path, TIMEOUT_MS).catch(() => null);
-    }),
-  );
-  return programs.filter((_, i) => pages[i]?.status !== 200);
+      ? (['server-ca.crt', 'client-admin.crt', 'client-admin.key'] as const)
+      : (['ca.crt', 'admin.pem', 'admin.pem'] as const);
+  const pki = join(root, layout === 'k3s' ? K3S_PKI : KUBERNETES_PKI);
+  const credentials = { caFile: join(pki, ca), certFile: join(pki, cert), keyFile: join(pki, key) };
+  const request = (program: keyof typeof PORTS, path: string, body?: string): Promise<Page | null> =>
+    fetch(
+      { address: `${address}:${PORTS[program]}`, tls: true },
+      credentials,
+      path,
+      TIMEOUT_MS,
+      body === undefined ? 'GET' : 'POST',
+      { 'content-type': 'application/json' },
+      body,
+    ).catch(() => null);
+  // K3s runs all of them in one process.
+  const isHealthy = async (program: keyof typeof PORTS): Promise<boolean> =>
+    layout === 'k3s' || (await request(program, '/healthz'))?.status === 200;
+  const [ready, written, controllers, scheduler, runsStatefulSets] = await Promise.all([
+    request('apiserver', '/readyz'),
+    request('apiserver', EVENTS, TRIAL_EVENT),
+    isHealthy('controllers'),
+    isHealthy('scheduler'),
+    isHealthy('statefulSets'),
+  ]);
+  const apiserver = ready?.status === 200;
+  const checks = { apiserver, controllers, scheduler, writes: !apiserver || written?.status === 201 };
+  const failing = Object.entries(checks).flatMap(([name, passed]) => (passed ? [] : [name]));
+  return { failing, runsStatefulSets };
 }
 
 /**
@@ -102,11 +144,52 @@ export function reasonToKeep(
   return lagSeconds > MAX_LAG_S ? `replication is ${Math.round(lagSeconds)} s behind` : null;
 }
 
+/** Asks the local replica, and the control planes of the machines that it is connected to. */
+async function survey(
+  root: string,
+  site: SiteSettings,
+  { fetchLocalReplica, fetchPage }: typeof network,
+): Promise<{ replica: LocalReplica; planes: Map<string, ControlPlane>; problems: string[] }> {
+  const connected = membersOf(await fetchLocalReplica(root)).filter((member) => member.connected);
+  const planes = await Promise.all(
+    connected.map(
+      async ({ name, address }) =>
+        [name, await probeControlPlane(root, site, name === site.name ? '127.0.0.1' : address, fetchPage)] as const,
+    ),
+  );
+  // Again, because the probes take seconds if a link has just failed.
+  const replica = await fetchLocalReplica(root);
+  const problems = [...replica.alarms.map((alarm) => `Alarm: ${alarm}`), ...replica.problems];
+  // Unlike /admin/status, this page also has etcd's alarms of the other members.
+  const { endpoint, credentials } = localTarget(root);
+  const { body } = await fetchPage(endpoint, credentials, '/health', TIMEOUT_MS);
+  const alarm = /ALARM (\w+)/.exec(body)?.[1];
+  if (alarm !== undefined && !replica.alarms.includes(alarm))
+    problems.push(`Alarm at another machine: ${alarm}. "etcdctl alarm list" names the member.`);
+  return { replica, planes: new Map(planes), problems };
+}
+
+/** @returns whether exactly one machine runs the controller */
+function printStatefulSets(planes: ReadonlyMap<string, ControlPlane>, print: (text: string) => void): boolean {
+  const names = [...planes].filter(([, plane]) => plane.runsStatefulSets).map(([name]) => name);
+  const found =
+    names.length === 0
+      ? `No StatefulSet controller answers on port ${PORTS.statefulSets} of a connected machine`
+      : `The StatefulSet controller runs on ${names.join(' and ')}`;
+  print(
+    names.length === 1
+      ? `${found}. StatefulSets wait while that machine is down.`
+      : `Warning: ${found}. It must run at exactly one site: see docs/operations/sites.md#status`,
+  );
+  return names.length === 1;
+}
+
 /** @returns the exit code */
 export async function siteStatus(
   root: string,
   site: SiteSettings,
   print: (text: string) => void,
+  requests = network,
 ): Promise<number> {
   const expiries = certificatesOf(site).map(
     ({ path }) => readCertificate(join(root, path))?.validToDate.getTime() ?? 0,
@@ -115,19 +198,22 @@ export async function siteStatus(
   const isLate = days < RENEW_DAYS_LEFT - RENEWAL_LATE_DAYS;
   print(`The certificates of ${site.name} are valid for ${days} days.`);
   if (isLate) print('Their renewal is overdue: run "edgestore site renew", and check edgestore-renew.timer.');
-  if (site.layout !== 'k3s')
-    print(`The StatefulSet controller is ${site.statefulSets ? '' : 'not '}on this machine.`);
 
-  const failing = new Map<string, string[]>();
-  await Promise.all(
-    membersOf(await fetchLocalReplica(root))
-      .filter(({ connected }) => connected)
-      .map(async ({ name, address }) => {
-        failing.set(name, await failingPrograms(root, site, name === site.name ? '127.0.0.1' : address));
-      }),
-  );
-  // Again, because the probes take seconds if a link has just failed.
-  const replica = await fetchLocalReplica(root);
+  const found = await survey(root, site, requests).catch((error: Error) => error);
+  if (found instanceof Error) {
+    const log =
+      site.layout === 'static-pods'
+        ? '/var/log/pods/kube-system_edgestore-*, and "journalctl -u kubelet"'
+        : '"journalctl -u edgestore-replica"';
+    print(`\nThe replica of ${site.name} does not answer (${found.message}).`);
+    print(`Look at ${log}.`);
+    print('It may be starting, or waiting for the data of another site.');
+    print('The other machines were not checked: run this command there.');
+    print(UNSAFE);
+    return 1;
+  }
+  const { replica, planes, problems } = found;
+  const failing = new Map([...planes].map(([name, plane]) => [name, plane.failing]));
   const members = membersOf(replica);
   const reasons = members.map(({ name }) => reasonToKeep(name, site.name, replica, failing));
   const rows = members.map(({ name, address, connected }, i) => {
@@ -141,9 +227,10 @@ export async function siteStatus(
     ];
   });
   print(`\n${textTable(['NAME', 'ADDRESS', 'REPLICA', 'CONTROL PLANE', 'MAY DIE'], rows)}\n`);
-  const problems = [...replica.alarms.map((alarm) => `Alarm: ${alarm}`), ...replica.problems];
   for (const problem of problems) print(problem);
   const isSafe = members.length > 1 && reasons.every((reason) => reason === null) && problems.length === 0;
-  print(isSafe ? 'Any one machine may die now.' : 'It is not safe to lose a machine now.');
-  return isSafe && !isLate ? 0 : 1;
+  print(isSafe ? 'Any one machine may die now.' : UNSAFE);
+  if (isSafe) print('Not checked: your workloads, and warnings that other machines show only in their own status.');
+  const hasOneController = site.layout === 'k3s' || printStatefulSets(planes, print);
+  return isSafe && hasOneController && !isLate ? 0 : 1;
 }
