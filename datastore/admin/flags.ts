@@ -5,6 +5,7 @@ import { oneLine, wrapText } from '../base/text.ts';
 export interface CommandFlag {
   readonly type: 'string' | 'boolean';
   readonly short?: string;
+  readonly multiple?: boolean;
   readonly default?: string | boolean;
   /** What the help calls the value. */
   readonly value?: string;

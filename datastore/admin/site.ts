@@ -61,6 +61,15 @@ const flags = {
     value: 'TAG',
     help: `init, apply: version of the other static pods. Default: ${defaults.kubernetesVersion}.`,
   },
+  'replica-flag': {
+    type: 'string',
+    multiple: true,
+    value: 'FLAG',
+    help: `
+      init, join, apply: a further flag of the replica, as in --replica-flag=--peer-bandwidth=10M. Repeat it
+      for several. They replace all earlier ones; --replica-flag= removes them. Default of join: those of the
+      inviting site.`,
+  },
   statefulsets: {
     type: 'string',
     value: 'on|off',
@@ -107,13 +116,16 @@ const fields = {
 const settingFlags = Object.keys(fields) as (keyof typeof fields)[];
 
 const flagsOfCommands = new Map<string, readonly string[]>([
-  ['init', [...settingFlags, 'alone', 'dry-run']],
+  ['init', [...settingFlags, 'replica-flag', 'alone', 'dry-run']],
   ['invite', []],
-  ['join', ['name', 'address', 'dry-run']],
+  ['join', ['name', 'address', 'replica-flag', 'dry-run']],
   ['status', []],
-  ['apply', ['image', 'kubernetes-version', 'statefulsets', 'new-keys', 'dry-run']],
+  ['apply', ['image', 'kubernetes-version', 'replica-flag', 'statefulsets', 'new-keys', 'dry-run']],
   ['renew', ['dry-run']],
 ]);
+
+const withReplicaFlags = (settings: SiteSettings, { 'replica-flag': given }: SiteFlags): SiteSettings =>
+  given === undefined ? settings : { ...settings, replicaFlags: given.filter((flag) => flag !== '') };
 
 function withFlags(settings: SiteSettings, values: SiteFlags): SiteSettings {
   if (
@@ -130,7 +142,7 @@ function withFlags(settings: SiteSettings, values: SiteFlags): SiteSettings {
   if (![undefined, 'on', 'off'].includes(values.statefulsets))
     throw new ConfigError(`--statefulsets must be on or off, not ${values.statefulsets}`);
   return checkSettings({
-    ...settings,
+    ...withReplicaFlags(settings, values),
     ...Object.fromEntries(settingFlags.map((flag) => [fields[flag], values[flag] ?? settings[fields[flag]]])),
     maxSites: Number(values['max-sites'] ?? settings.maxSites),
     statefulSets: values.statefulsets === undefined ? settings.statefulSets : values.statefulsets === 'on',
@@ -163,7 +175,7 @@ function resume(installation: SiteInstallation, values: SiteFlags): Promise<void
   if (changed !== undefined)
     throw new ConfigError(`this machine is a site already, with --${changed} ${saved[fields[changed]]}`);
   installation.print(`This machine is the site ${saved.name} already.`);
-  return installation.install(saved, installation.keys());
+  return installation.install(withReplicaFlags(saved, values), installation.keys());
 }
 
 async function init(installation: SiteInstallation, values: SiteFlags): Promise<void> {
@@ -188,11 +200,12 @@ async function join(installation: SiteInstallation, line: string, values: SiteFl
   }
   const machine = thisMachine(values);
   // A trial with keys that are thrown away, so that a mistake does not use up the line.
-  const trial = [await previewInvitation(line, machine), await createClusterKeys(Date.now())] as const;
+  const preview = withReplicaFlags(await previewInvitation(line, machine), values);
+  const trial = [preview, await createClusterKeys(Date.now())] as const;
   await installation.preflight(...trial);
   if (installation.dryRun) return installation.install(...trial);
   const welcome = await acceptInvitation(line, machine);
-  await installation.install(welcome.site, welcome.keys);
+  await installation.install(withReplicaFlags(welcome.site, values), welcome.keys);
   installation.print('"edgestore site status" shows when the site is ready.');
 }
 

@@ -75,10 +75,13 @@ export class SiteInstallation {
   install(site: SiteSettings, keys: ClusterKeys): Promise<void> {
     return this.#update(async () => {
       if (this.exists() && this.settings().statefulSets) this.#checkRemovals(site);
-      const certificates = await keyFiles(this.root, site, keys, Date.now());
+      // Before anything is saved, because this checks the flags of the replica.
+      const files = [...(await keyFiles(this.root, site, keys, Date.now())), ...layoutFiles(site)];
+      if (site.replicaFlags !== undefined)
+        this.print(`Further flags of the replica: ${site.replicaFlags.join(' ') || 'none'}`);
       await this.#save(KEYS, keys);
       await this.#save(SETTINGS, site);
-      return [...certificates, ...layoutFiles(site)];
+      return files;
     }, true);
   }
 

@@ -1,4 +1,7 @@
 /** The flags of the programs of a cell. docs/guides/cells.md gives the reasons. */
+import { ConfigError } from '../../config/errors.ts';
+import { settingsFrom } from '../../config/settings.ts';
+import { fromFlags } from '../../config/sources.ts';
 import { KUBERNETES_PKI, STORE_PKI } from './keys.ts';
 import { PORTS, rangesOf } from './settings.ts';
 import type { SiteMember, SiteSettings } from './settings.ts';
@@ -23,7 +26,26 @@ export const TOLERATIONS = ['unreachable', 'not-ready'].map(
 
 export const kubeconfigPath = (user: string): string => `/etc/kubernetes/${user}.conf`;
 
+/** @throws ConfigError if the replica would not start with them */
 export function replicaFlags(site: SiteSettings): string[] {
+  const own = ownFlags(site);
+  const further = site.replicaFlags ?? [];
+  const reserved = [...fromFlags(own).values.keys(), 'config-file', 'help', 'version'];
+  for (const flag of further) {
+    // It may come from another machine. In a unit, spaces, quotes, $ and % have a meaning.
+    if (!/^--[a-z][a-z0-9-]*(=[\w.,:/=*@+-]*)?$/.test(flag))
+      throw new ConfigError(
+        '--replica-flag must be like --NAME=VALUE, with letters, digits and _.,:/=*@+- only, not ' +
+          JSON.stringify(flag),
+      );
+    const name = reserved.find((one) => fromFlags([flag]).values.has(one));
+    if (name !== undefined) throw new ConfigError(`--replica-flag cannot set --${name} of a site`);
+  }
+  settingsFrom(fromFlags([...own, ...further]).values);
+  return [...own, ...further];
+}
+
+function ownFlags(site: SiteSettings): string[] {
   const peerUrl = ({ address }: SiteMember): string => `https://${address}:${PORTS.peer}`;
   return [
     `--name=${site.name}`,

@@ -24,6 +24,8 @@ export interface SiteSettings extends SiteMember {
   readonly image: string;
   readonly kubernetesVersion: string;
   readonly statefulSets: boolean;
+  /** Further flags of the replica. A guest gets those of the site that invites it. */
+  readonly replicaFlags?: readonly string[];
   /** Whom a replica with an empty disk asks for the data. Without any, it creates the cluster. */
   readonly peers: readonly SiteMember[];
 }

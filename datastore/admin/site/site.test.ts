@@ -198,6 +198,52 @@ describe('files', () => {
   });
 });
 
+describe('further flags of the replica', () => {
+  const METERED = '--peer-bandwidth=b*=10M';
+  const QUOTA = '--quota-backend-bytes=100000000';
+  const given = (...flags: string[]): string[] => flags.map((flag) => `--replica-flag=${flag}`);
+  const written = (machine: TestMachine): string[] => {
+    const files = machine.files();
+    const text =
+      files['etc/systemd/system/edgestore-replica.service'] ?? files['etc/kubernetes/manifests/edgestore.yaml']!;
+    return [METERED, QUOTA].filter((flag) => text.includes(flag));
+  };
+
+  test.each(LAYOUTS)('%s: are kept until others are given', async (layout) => {
+    const a = await TestMachine.first(`--layout=${layout}`, ...given(METERED, QUOTA));
+    await a.run('apply');
+    expect(written(a)).toEqual([METERED, QUOTA]);
+    await a.run('apply', ...given(QUOTA));
+    expect(written(a)).toEqual([QUOTA]);
+    await a.run('apply', ...given(''));
+    expect(written(a)).toEqual([]);
+  });
+
+  test('are passed on to a guest that has none of its own, and a mistake does not use up the line', async () => {
+    const [a, b, c] = [await TestMachine.first(...given(METERED)), new TestMachine(), new TestMachine()];
+    await b.run('join', (await a.invite()).line, ...AS_B);
+    expect(written(b)).toEqual([METERED]);
+    const { line } = await a.invite();
+    await expect(c.run('join', line, ...AS_B, ...given('--quota'))).rejects.toThrow('not defined');
+    await c.run('join', line, ...AS_B, ...given(QUOTA));
+    expect(written(c)).toEqual([QUOTA]);
+  });
+
+  test.each([
+    ['--peer-bandwith=10M', 'did you mean --peer-bandwidth'],
+    ['--peer-bandwidth=fast', 'bytes per second'],
+    ['--peer-bandwidth', 'needs an argument'],
+    ['--data-dir=/tmp', 'cannot set --data-dir'],
+    ['--config-file=/etc/x', 'cannot set --config-file'],
+    ['--log-level=info\nExecStartPre=evil', 'must be like'],
+  ])('%j is refused before anything is written', async (flag, message) => {
+    const a = await TestMachine.first();
+    const before = a.files();
+    await expect(a.run('apply', ...given(flag))).rejects.toThrow(message);
+    expect(a.files()).toEqual(before);
+  });
+});
+
 describe('certificates', () => {
   test.each([126, 20 * 365])('are renewed without any other site after %d days', async (days) => {
     const a = await TestMachine.first();
