@@ -79,7 +79,7 @@ const flags = {
     type: 'boolean',
     help: 'apply: replace the CAs and the key of service accounts. Read docs/operations/sites.md first.',
   },
-  'dry-run': { type: 'boolean', help: 'Show the files that would be written, and change nothing.' },
+  'dry-run': { type: 'boolean', help: 'Show the files and commands of a real run, and change nothing.' },
   root: { type: 'string', value: 'DIR', help: 'Keep all files below this directory, and start nothing.' },
   ...helpFlag,
 } as const;
@@ -187,8 +187,14 @@ async function init(installation: SiteInstallation, values: SiteFlags): Promise<
     await installation.preflight(settings, keys);
     await installation.install(settings, keys);
   }
-  if (installation.dryRun || values.alone === true || installation.root !== '/') return;
-  if (installation.settings().peers.length === 0) await invite(installation);
+  if (values.alone === true || installation.root !== '/') return;
+  if (installation.exists() && installation.settings().peers.length > 0) return;
+  if (!installation.dryRun) await invite(installation);
+  else
+    installation.print(
+      `A real run then listens on port ${INVITATION_PORT} of all addresses for up to ${INVITATION_MINUTES} ` +
+        'minutes, until one machine has joined.',
+    );
 }
 
 async function join(installation: SiteInstallation, line: string, values: SiteFlags): Promise<void> {

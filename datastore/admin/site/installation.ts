@@ -64,8 +64,8 @@ export class SiteInstallation {
           'Move them away. To keep an existing cluster, see docs/guides/moving-from-etcd.md',
       );
     const programs = new Set(files.flatMap(({ text }) => text?.match(/(?<=^ExecStart=)\S+/m) ?? []));
-    const missing = [...programs].filter((name) => !SYSTEMD_PATH.some((dir) => existsSync(join(dir, name))));
-    if (missing.length > 0 && this.#hasSystemd() && !this.dryRun)
+    const missing = [...programs].filter((name) => !SYSTEMD_PATH.some((dir) => existsSync(join(this.root, dir, name))));
+    if (missing.length > 0 && this.hasSystemd())
       throw new ConfigError(`nothing was changed. First install in /usr/local/bin: ${missing.join(', ')}`);
     // Fails for a user who is not root, before `join` has used up the line.
     if (!this.dryRun) await (await this.#lock()).unlock();
@@ -109,7 +109,7 @@ export class SiteInstallation {
       .then((files) => this.#write(files))
       .finally(() => lock?.unlock());
     // Without the lock, because systemd runs `site renew` first.
-    if (start && !this.dryRun) this.#start();
+    if (start) this.#start();
     if (this.dryRun) this.print('This was a dry run: nothing was changed.');
     if (conflicts.length > 0)
       throw new EditedFilesError(
@@ -125,14 +125,11 @@ export class SiteInstallation {
     for (const change of changes) {
       const { action, path, text, secret } = change;
       this.print(`${action} ${path}`);
-      if (this.dryRun) {
-        if (text !== null && secret !== true && !text.startsWith('-----BEGIN'))
-          this.print(text.replace(/^(?=.)/gm, '    '));
-        continue;
-      }
-      if (action === 'remove' && path.endsWith('.service') && this.#hasSystemd())
-        run('systemctl', 'stop', basename(path));
-      await applyChange(this.root, change);
+      if (action === 'remove' && path.endsWith('.service') && this.hasSystemd())
+        this.#run('systemctl', 'stop', basename(path));
+      if (!this.dryRun) await applyChange(this.root, change);
+      else if (text !== null && secret !== true && !text.startsWith('-----BEGIN'))
+        this.print(text.replace(/^(?=.)/gm, '    '));
     }
     return changes.filter(({ action }) => action === 'conflict').map(({ path }) => path);
   }
@@ -150,18 +147,25 @@ export class SiteInstallation {
     });
   }
 
-  #hasSystemd(): boolean {
+  protected hasSystemd(): boolean {
     return this.root === '/' && existsSync('/run/systemd/system');
   }
 
   #start(): void {
-    if (!this.#hasSystemd())
+    if (!this.hasSystemd())
       return this.print(`systemd is not running. To start the site: systemctl enable --now ${TARGET}`);
-    run('systemctl', 'daemon-reload');
-    run('systemctl', 'enable', '--now', TARGET);
+    this.#run('systemctl', 'daemon-reload');
+    this.#run('systemctl', 'enable', '--now', TARGET);
     // systemctl does not flush the link that starts the site after a power failure.
-    run('sync');
-    this.print(`Started ${TARGET}. Services that were running already keep their flags until a restart.`);
+    this.#run('sync');
+    this.print('Services that were running already keep their flags until a restart.');
+  }
+
+  #run(program: string, ...args: string[]): void {
+    const command = [program, ...args].join(' ');
+    this.print(`run ${command}`);
+    if (!this.dryRun && spawnSync(program, args, { stdio: 'inherit' }).status !== 0)
+      throw new ConfigError(`"${command}" failed. "edgestore site apply" tries again`);
   }
 
   #read<T>(path: string, remedy: string): T {
@@ -185,9 +189,4 @@ export class SiteInstallation {
     if (present !== null && path === KEYS) await replaceFile(`${target}.${Date.now()}`, present, 0o600);
     await replaceFile(target, text, 0o600);
   }
-}
-
-function run(program: string, ...args: string[]): void {
-  if (spawnSync(program, args, { stdio: 'inherit' }).status !== 0)
-    throw new ConfigError(`"${[program, ...args].join(' ')}" failed. "edgestore site apply" tries again`);
 }

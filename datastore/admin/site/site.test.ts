@@ -108,6 +108,24 @@ describe('files', () => {
     expect(readdirSync(a.root)).toEqual([]);
   });
 
+  test('a dry run under systemd shows the commands, and refuses if programs are missing', async () => {
+    const a = await TestMachine.first();
+    const lines: string[] = [];
+    const dry = new (class extends SiteInstallation {
+      protected override hasSystemd(): boolean {
+        return true;
+      }
+    })(a.root, true, (text) => lines.push(text));
+    await expect(dry.preflight(a.settings(), a.keys())).rejects.toThrow('kube-apiserver');
+    await dry.install({ ...a.settings(), statefulSets: false }, a.keys());
+    expect(lines.filter((line) => line.startsWith('run '))).toEqual([
+      'run systemctl stop kube-statefulset-controller.service',
+      'run systemctl daemon-reload',
+      'run systemctl enable --now edgestore-site.target',
+      'run sync',
+    ]);
+  });
+
   test('an interrupted run is finished with the same keys', async () => {
     const a = new TestMachine();
     const obstacle = 'etc/kubernetes/pki/.admin.pem.new';
