@@ -35,6 +35,10 @@ const flags = {
     value: 'IP',
     help: 'init, join: where the other sites reach this machine. Default: its only IPv4 address.',
   },
+  'skip-address-check': {
+    type: 'boolean',
+    help: 'init, join: accept an --address that this machine does not have now, as behind NAT.',
+  },
   layout: {
     type: 'string',
     value: 'LAYOUT',
@@ -116,9 +120,9 @@ const fields = {
 const settingFlags = Object.keys(fields) as (keyof typeof fields)[];
 
 const flagsOfCommands = new Map<string, readonly string[]>([
-  ['init', [...settingFlags, 'replica-flag', 'alone', 'dry-run']],
+  ['init', [...settingFlags, 'skip-address-check', 'replica-flag', 'alone', 'dry-run']],
   ['invite', []],
-  ['join', ['name', 'address', 'replica-flag', 'dry-run']],
+  ['join', ['name', 'address', 'skip-address-check', 'replica-flag', 'dry-run']],
   ['status', []],
   ['apply', ['image', 'kubernetes-version', 'replica-flag', 'statefulsets', 'new-keys', 'dry-run']],
   ['renew', ['dry-run']],
@@ -152,17 +156,22 @@ function withFlags(settings: SiteSettings, values: SiteFlags): SiteSettings {
 function thisMachine({
   name = hostname().toLowerCase().replace(/\..*/, ''),
   address,
+  root,
+  'skip-address-check': skipCheck = root !== undefined,
 }: SiteFlags): Omit<SiteMember, 'slot'> {
-  const addresses = Object.values(networkInterfaces())
-    .flatMap((list) => list ?? [])
+  const all = Object.values(networkInterfaces()).flatMap((list) => list ?? []);
+  const addresses = all
     .filter(({ family, internal }) => family === 'IPv4' && !internal)
     .map((one) => one.address);
-  if (address === undefined && addresses.length !== 1)
-    throw new ConfigError(
-      `--address is missing. This machine has ${addresses.join(', ') || 'no IPv4 address'}`,
-    );
+  const present = `This machine has ${addresses.join(', ') || 'no IPv4 address'}`;
+  if (address === undefined && addresses.length !== 1) throw new ConfigError(`--address is missing. ${present}`);
   const machine = { name, address: address ?? addresses[0]! };
   checkMachine(machine);
+  if (!skipCheck && !all.some((one) => one.address === machine.address))
+    throw new ConfigError(
+      `--address ${address} is not an address of this machine, and cannot be changed later. ${present}. ` +
+        'If it is right, as behind NAT, add --skip-address-check',
+    );
   return machine;
 }
 

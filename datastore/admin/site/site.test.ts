@@ -209,6 +209,13 @@ describe('files', () => {
     expect(a.files()).toEqual({});
   });
 
+  test('an address that the machine does not have is refused, unless the check is skipped', async () => {
+    // Without --root, which turns the check off. The layout ends the command after the check.
+    const init = ['init', '--name=a', '--address=203.0.113.77', '--layout=x', '--dry-run'];
+    await expect(site(init, () => {})).rejects.toThrow('not an address of this machine');
+    await expect(site([...init, '--skip-address-check'], () => {})).rejects.toThrow('--layout');
+  });
+
   test('a site cannot become another one', async () => {
     const a = await TestMachine.first();
     await expect(a.run('init', '--name=b')).rejects.toThrow('with --name a');
