@@ -51,6 +51,9 @@ const replicaService = (site: SiteSettings): SiteFile =>
   service(REPLICA, ['edgestore serve', ...replicaFlags(site)], RENEW, [
     `StateDirectory=${basename(DATA_DIR)}`,
     'StateDirectoryMode=0700',
+    // The directory of the program, where the cache is by default, is read-only here.
+    'CacheDirectory=edgestore-replica',
+    'Environment=NODE_COMPILE_CACHE=/var/cache/edgestore-replica',
     'ProtectSystem=strict',
     'PrivateTmp=yes',
     'PrivateDevices=yes',

@@ -161,6 +161,11 @@ describe('files', () => {
     expect(a.files()[pod]).toContain('# mine');
   });
 
+  test('the unit of the replica has a compile cache that it may write', async () => {
+    const unit = (await TestMachine.first()).files()['etc/systemd/system/edgestore-replica.service'];
+    expect(unit).toMatch(/^CacheDirectory=(\S+)$.*^Environment=NODE_COMPILE_CACHE=\/var\/cache\/\1$/ms);
+  });
+
   test('the StatefulSet controller can be turned off', async () => {
     const a = await TestMachine.first();
     await a.run('apply', '--statefulsets=off');
