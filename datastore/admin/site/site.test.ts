@@ -81,6 +81,10 @@ class TestMachine extends SiteInstallation {
   }
 }
 
+let shared: Promise<TestMachine> | undefined;
+/** One for all tests that change nothing, because its certificates take time. */
+const unchangedMachine = (): Promise<TestMachine> => (shared ??= TestMachine.first());
+
 describe('files', () => {
   test.each(LAYOUTS)('%s: keys are private, and a second run changes nothing', async (layout) => {
     const a = await TestMachine.first(`--layout=${layout}`);
@@ -109,7 +113,7 @@ describe('files', () => {
   });
 
   test('a dry run under systemd shows the commands, and refuses if programs are missing', async () => {
-    const a = await TestMachine.first();
+    const a = await unchangedMachine();
     const lines: string[] = [];
     const dry = new (class extends SiteInstallation {
       protected override hasSystemd(): boolean {
@@ -162,7 +166,7 @@ describe('files', () => {
   });
 
   test('the unit of the replica has a compile cache that it may write', async () => {
-    const unit = (await TestMachine.first()).files()['etc/systemd/system/edgestore-replica.service'];
+    const unit = (await unchangedMachine()).files()['etc/systemd/system/edgestore-replica.service'];
     expect(unit).toMatch(/^CacheDirectory=(\S+)$.*^Environment=NODE_COMPILE_CACHE=\/var\/cache\/\1$/ms);
   });
 
@@ -267,7 +271,7 @@ describe('further flags of the replica', () => {
     ['--config-file=/etc/x', 'cannot set --config-file'],
     ['--log-level=info\nExecStartPre=evil', 'must be like'],
   ])('%j is refused before anything is written', async (flag, message) => {
-    const a = await TestMachine.first();
+    const a = await unchangedMachine();
     const before = a.files();
     await expect(a.run('apply', ...given(flag))).rejects.toThrow(message);
     expect(a.files()).toEqual(before);
@@ -441,7 +445,7 @@ describe('status', () => {
     pages: Record<string, { status: number; body?: string }>,
     fetchLocalReplica = async (): Promise<LocalReplica> => replica,
   ): Promise<string> {
-    const a = await TestMachine.first();
+    const a = await unchangedMachine();
     const all: typeof pages = { [CONTROLLER_AT.b]: { status: 503 }, ...pages };
     const lines: string[] = [];
     const code = await siteStatus(a.root, a.settings(), (text) => lines.push(text), {
