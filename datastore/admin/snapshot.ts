@@ -27,8 +27,16 @@ const flags = {
     value: 'N',
     default: '0',
     help: `
-      For restore: the slot of the replica that will use the directory. It is the number at the end of the
-      replica's name, if there is one, as in store-2.`,
+      For restore: the slot of the replica that will use the directory. It is the replica's --slot, or else
+      the number at the end of its name, as in store-2.`,
+  },
+  'local-keys': {
+    type: 'string',
+    value: 'PREFIX,...',
+    default: '',
+    help: `
+      For restore: the --local-keys of the replicas. These keys are left out. Otherwise all replicas get those
+      of the one that made the backup.`,
   },
   'bump-revision': {
     type: 'string',
@@ -110,7 +118,9 @@ export async function snapshot(
   if (bump !== undefined && !/^\d{1,13}$/.test(bump))
     throw new ConfigError(`--bump-revision must be a number of at most 13 digits, not ${bump}`);
   const bumpRevision = bump === undefined ? undefined : Number(bump);
-  await restore({ file, dataDir, slot, skipHashCheck: values['skip-hash-check'], bumpRevision }, print);
+  const localKeys = values['local-keys'].split(',').filter((prefix) => prefix !== '');
+  const skipHashCheck = values['skip-hash-check'];
+  await restore({ file, dataDir, slot, skipHashCheck, bumpRevision, localKeys }, print);
   return 0;
 }
 

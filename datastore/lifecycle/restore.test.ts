@@ -104,9 +104,10 @@ function makeEtcdSnapshot(
   disk.poke('in/backup', Buffer.concat([bytes, createHash('sha256').update(bytes).digest()]));
 }
 
-const restore = (host: Fixture, slot = 0, bumpRevision?: number) =>
+const restore = (host: Fixture, slot = 0, bumpRevision?: number, localKeys: string[] = []) =>
   restoreBackup(host, {
     bumpRevision,
+    localKeys,
     file: 'in/backup',
     dataDir: 'data',
     slot,
@@ -144,6 +145,16 @@ function start(host: Fixture, more: Partial<Settings> = {}): Promise<Store> {
     null,
   );
 }
+
+test('local keys are left out of a restore, because it would replicate them', async () => {
+  const host = fixture();
+  await makeBackup(host);
+  expect(await restore(host, 0, undefined, ['a', 'other/'])).toMatchObject({ keys: 1 });
+  const store = await start(host);
+  const { kvs } = store.keyspace.range({ range: { start: '\0', end: '\0' }, limit: 0, countOnly: false });
+  expect(kvs.map(({ key }) => key)).toEqual(['\xff\0']);
+  await store.stop();
+});
 
 test('a restored store has the keys and leases of the backup, and old revisions are compacted', async () => {
   const host = fixture();

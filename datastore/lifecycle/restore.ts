@@ -33,6 +33,11 @@ export interface RestoreOptions {
   readonly skipHashCheck: boolean;
   /** How far the new revision is above the backup's. Absent: above all that clients can know. */
   readonly bumpRevision?: number | undefined;
+  /**
+   * Prefixes of keys to leave out. Every restored key is replicated, so other replicas would get the local
+   * keys of the one that made the backup.
+   */
+  readonly localKeys?: readonly string[];
   readonly progress: (step: 'checking' | 'restoring', ...numbers: Parameters<Progress>) => void;
 }
 
@@ -101,7 +106,7 @@ export async function restoreBackup(
 async function convert(
   host: Pick<Host, 'clock' | 'disk' | 'random'>,
   backup: BackupReader,
-  { file, dataDir, slot, bumpRevision, progress }: RestoreOptions,
+  { file, dataDir, slot, bumpRevision, localKeys = [], progress }: RestoreOptions,
 ): Promise<RestoredBackup> {
   const { clock, random } = host;
   const summary = await backup.summarize();
@@ -123,15 +128,18 @@ async function convert(
 
   let keysRead = 0;
   let keysWithoutLease = 0;
+  let keysLeftOut = 0;
   async function* contents(): AsyncGenerator<readonly (Write | KeyValue)[], void> {
     for await (const leases of backup.leases())
       yield leases.map(({ id, ttl }) => {
         const seconds = Math.min(Math.max(ttl, limits.lease_ttl_min_s), limits.lease_ttl_max_s);
         return putRecord(id, { keeper: slot, epoch: 1, ttl: seconds });
       });
-    keysWithoutLease = 0;
+    keysWithoutLease = keysLeftOut = 0;
     for await (const keys of backup.keys()) {
-      yield keys.map((kv) => {
+      const kept = keys.filter(({ key }) => !localKeys.some((prefix) => key.startsWith(prefix)));
+      keysLeftOut += keys.length - kept.length;
+      yield kept.map((kv) => {
         if (kv.lease === 0n || includes(leaseIds, kv.lease)) return kv;
         keysWithoutLease++;
         return { ...kv, lease: 0n };
@@ -151,7 +159,7 @@ async function convert(
     if (!(error instanceof ContentsChangedError)) throw error;
     throw new ConfigError(`${file} changed during the restore: restore a file that nothing writes to`);
   }
-  return { ...summary, newRevision: revision, keysWithoutLease };
+  return { ...summary, keys: summary.keys - keysLeftOut, newRevision: revision, keysWithoutLease };
 }
 
 function includes(ascending: BigInt64Array, id: bigint): boolean {
