@@ -147,6 +147,7 @@ export const suites: readonly Suite[] = [
     10,
     {
       tools: ['etcd', 'k8s', 'kwok'],
+      debian: ['systemd'],
       root: true,
       lane: 'second',
     },

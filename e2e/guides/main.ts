@@ -17,6 +17,7 @@ import { nodeImages, startNode } from './node.ts';
 import { Machine, connect } from './machine.ts';
 import { carryLine, podCommand, siteLogs, startSite } from './site.ts';
 import { runTwoMachines } from './two-machines.ts';
+import { verifyUnits } from './units.ts';
 
 const { values } = parseArgs({
   options: { only: { type: 'string' }, show: { type: 'boolean', default: false } },
@@ -46,6 +47,7 @@ async function twoSites(
           cut: () => one.mustRun('ip link set eth0 down'),
           heal: () => one.mustRun('ip link set eth0 up'),
           start: (at) => startSite(machines[at]!),
+          units: (at) => verifyUnits(machines[at]!),
           line: (from, to) => carryLine(machines[from]!, machines[to]!),
           // The guide asks for real nodes. KWOK simulates them here.
           nodes: () => Promise.all([one, other].map((machine) => simulateNodes(machine, 2))),

@@ -7,6 +7,7 @@
 #   monitoring   prometheus: scrapes a running server, with the rules of this project
 #   browser      chromium: pictures of dashboards
 #   images       pdftoppm: pages of reports as pictures
+#   systemd      systemd-analyze: checks the units of a site
 #   python       Python with venv: client libraries and their tests
 set -euo pipefail
 
@@ -15,6 +16,7 @@ declare -A packages=(
   [monitoring]="prometheus"
   [browser]="chromium fonts-dejavu-core"
   [python]="python3-venv"
+  [systemd]="systemd"
   [images]="poppler-utils"
 )
 
