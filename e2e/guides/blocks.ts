@@ -10,6 +10,7 @@
  *   ```yaml from=PATH                 an exact copy of a file in this repository
  *   ```text, ```mermaid               ignored by the test
  *   <!-- test: NAME ARGUMENTS -->     an action of the test itself, such as cutting a link
+ *   <!-- test: guide NAME -->         runs another guide at this point
  */
 export type Block =
   | { readonly kind: 'run'; readonly line: number; readonly at: string; readonly text: string }

@@ -31,6 +31,7 @@ export class GuideError extends Error {}
 /** Returns the number of blocks. Throws a GuideError with the line of the block that failed. */
 export async function runGuide({ name, machines, actions = {}, show }: GuideOptions): Promise<number> {
   const blocks = blocksOf(readFileSync(join(ROOT, `docs/guides/${name}.md`), 'utf8'));
+  let count = blocks.length;
   for (const block of blocks) {
     const from = Date.now();
     await runBlock(block).catch((error: unknown) => {
@@ -40,11 +41,16 @@ export async function runGuide({ name, machines, actions = {}, show }: GuideOpti
     });
     if (show) console.log(`    line ${block.line}: ${((Date.now() - from) / 1000).toFixed(1)} s`);
   }
-  return blocks.length;
+  return count;
 
   async function runBlock(block: Block): Promise<void> {
     if (block.kind === 'action') {
       const [action = '', ...words] = block.words;
+      // Another guide, which continues on the same machines.
+      if (action === 'guide') {
+        count += await runGuide({ name: words[0] ?? '', machines, actions, show });
+        return;
+      }
       if (actions[action] === undefined) throw new Error(`unknown action "${action}"`);
       await actions[action](...words);
       return;
