@@ -164,7 +164,8 @@ function thisMachine({
     .filter(({ family, internal }) => family === 'IPv4' && !internal)
     .map((one) => one.address);
   const present = `This machine has ${addresses.join(', ') || 'no IPv4 address'}`;
-  if (address === undefined && addresses.length !== 1) throw new ConfigError(`--address is missing. ${present}`);
+  if (address === undefined && addresses.length !== 1)
+    throw new ConfigError(`--address is missing. ${present}`);
   const machine = { name, address: address ?? addresses[0]! };
   checkMachine(machine);
   if (!skipCheck && !all.some((one) => one.address === machine.address))

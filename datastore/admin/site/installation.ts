@@ -64,7 +64,9 @@ export class SiteInstallation {
           'Move them away. To keep an existing cluster, see docs/guides/moving-from-etcd.md',
       );
     const programs = new Set(files.flatMap(({ text }) => text?.match(/(?<=^ExecStart=)\S+/m) ?? []));
-    const missing = [...programs].filter((name) => !SYSTEMD_PATH.some((dir) => existsSync(join(this.root, dir, name))));
+    const missing = [...programs].filter(
+      (name) => !SYSTEMD_PATH.some((dir) => existsSync(join(this.root, dir, name))),
+    );
     if (missing.length > 0 && this.hasSystemd())
       throw new ConfigError(`nothing was changed. First install in /usr/local/bin: ${missing.join(', ')}`);
     // Fails for a user who is not root, before `join` has used up the line.

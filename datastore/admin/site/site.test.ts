@@ -239,7 +239,8 @@ describe('further flags of the replica', () => {
   const written = (machine: TestMachine): string[] => {
     const files = machine.files();
     const text =
-      files['etc/systemd/system/edgestore-replica.service'] ?? files['etc/kubernetes/manifests/edgestore.yaml']!;
+      files['etc/systemd/system/edgestore-replica.service'] ??
+      files['etc/kubernetes/manifests/edgestore.yaml']!;
     return [METERED, QUOTA].filter((flag) => text.includes(flag));
   };
 
@@ -253,7 +254,7 @@ describe('further flags of the replica', () => {
     expect(written(a)).toEqual([]);
   });
 
-  test('are passed on to a guest that has none of its own, and a mistake does not use up the line', async () => {
+  test('are passed on to a guest without any, and a mistake does not use up the line', async () => {
     const [a, b, c] = [await TestMachine.first(...given(METERED)), new TestMachine(), new TestMachine()];
     await b.run('join', (await a.invite()).line, ...AS_B);
     expect(written(b)).toEqual([METERED]);

@@ -154,7 +154,10 @@ async function survey(
   const planes = await Promise.all(
     connected.map(
       async ({ name, address }) =>
-        [name, await probeControlPlane(root, site, name === site.name ? '127.0.0.1' : address, fetchPage)] as const,
+        [
+          name,
+          await probeControlPlane(root, site, name === site.name ? '127.0.0.1' : address, fetchPage),
+        ] as const,
     ),
   );
   // Again, because the probes take seconds if a link has just failed.
@@ -170,7 +173,10 @@ async function survey(
 }
 
 /** @returns whether exactly one machine runs the controller */
-function printStatefulSets(planes: ReadonlyMap<string, ControlPlane>, print: (text: string) => void): boolean {
+function printStatefulSets(
+  planes: ReadonlyMap<string, ControlPlane>,
+  print: (text: string) => void,
+): boolean {
   const names = [...planes].filter(([, plane]) => plane.runsStatefulSets).map(([name]) => name);
   const found =
     names.length === 0
@@ -230,7 +236,8 @@ export async function siteStatus(
   for (const problem of problems) print(problem);
   const isSafe = members.length > 1 && reasons.every((reason) => reason === null) && problems.length === 0;
   print(isSafe ? 'Any one machine may die now.' : UNSAFE);
-  if (isSafe) print('Not checked: your workloads, and warnings that other machines show only in their own status.');
+  if (isSafe)
+    print('Not checked: your workloads, and warnings that other machines show only in their own status.');
   const hasOneController = site.layout === 'k3s' || printStatefulSets(planes, print);
   return isSafe && hasOneController && !isLate ? 0 : 1;
 }
