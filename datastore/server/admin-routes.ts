@@ -225,6 +225,7 @@ function statusBody(parts: ReplicaParts): object {
       unackedBytes,
     })),
     behindSeconds: replication.gossip.behindMs() / 1_000,
+    writeAcks: parts.settings.writeAcks,
     alarms: alarmsOf(parts),
     problems: problemsOf(parts),
     quarantined: quarantine.dirs.map(({ path, bytes, sinceMs, salvaged }) => ({

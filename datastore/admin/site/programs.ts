@@ -30,7 +30,14 @@ export const kubeconfigPath = (user: string): string => `/etc/kubernetes/${user}
 export function replicaFlags(site: SiteSettings): string[] {
   const own = ownFlags(site);
   const further = site.replicaFlags ?? [];
-  const reserved = [...fromFlags(own).values.keys(), 'config-file', 'help', 'version'];
+  // With --listen-client-http-urls, the client port would not answer `site status`.
+  const reserved = [
+    ...fromFlags(own).values.keys(),
+    'listen-client-http-urls',
+    'config-file',
+    'help',
+    'version',
+  ];
   for (const flag of further) {
     // It may come from another machine. In a unit, spaces, quotes, $ and % have a meaning.
     if (!/^--[a-z][a-z0-9-]*(=[\w.,:/=*@+-]*)?$/.test(flag))

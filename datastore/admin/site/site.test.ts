@@ -269,6 +269,7 @@ describe('further flags of the replica', () => {
     ['--peer-bandwidth=fast', 'bytes per second'],
     ['--peer-bandwidth', 'needs an argument'],
     ['--data-dir=/tmp', 'cannot set --data-dir'],
+    ['--listen-client-http-urls=http://0.0.0.0:2378', 'cannot set --listen-client-http-urls'],
     ['--config-file=/etc/x', 'cannot set --config-file'],
     ['--log-level=info\nExecStartPre=evil', 'must be like'],
   ])('%j is refused before anything is written', async (flag, message) => {
@@ -445,11 +446,12 @@ describe('status', () => {
   async function statusAtA(
     pages: Record<string, { status: number; body?: string }>,
     fetchLocalReplica = async (): Promise<LocalReplica> => replica,
+    statefulSets = true,
   ): Promise<string> {
     const a = await unchangedMachine();
     const all: typeof pages = { [CONTROLLER_AT.b]: { status: 503 }, ...pages };
     const lines: string[] = [];
-    const code = await siteStatus(a.root, a.settings(), (text) => lines.push(text), {
+    const code = await siteStatus(a.root, { ...a.settings(), statefulSets }, (text) => lines.push(text), {
       fetchLocalReplica,
       fetchPage: async ({ address }, _files, path, _timeoutMs, method = 'GET') => ({
         status: method === 'POST' ? 201 : 200,
@@ -477,8 +479,20 @@ describe('status', () => {
   });
 
   test('fails if no machine runs the StatefulSet controller, or two do', async () => {
-    expect(await statusAtA({ [CONTROLLER_AT.a]: { status: 503 } })).toMatch(/No StatefulSet.*\nexit 1/);
+    const silent = { [CONTROLLER_AT.a]: { status: 503 } };
+    expect(await statusAtA(silent, undefined, false)).toMatch(/No StatefulSet.*\nexit 1/);
     expect(await statusAtA({ [CONTROLLER_AT.b]: { status: 200 } })).toMatch(/runs on a and b.*\nexit 1/);
+  });
+
+  test('fails if its own StatefulSet controller opens no port, even if another one answers', async () => {
+    const pages = { [CONTROLLER_AT.a]: { status: 503 }, [CONTROLLER_AT.b]: { status: 200 } };
+    expect(await statusAtA(pages)).toMatch(/is on this machine, but does not answer.*\nexit 1/);
+  });
+
+  test('says no if the other machines would be too few for --write-acks', async () => {
+    expect(await statusAtA({}, async () => ({ ...replica, writeAcks: 2 }))).toMatch(
+      /writes need 2 replicas.*not safe.*exit 1/s,
+    );
   });
 
   test('gives a verdict and names the log if the local replica is down', async () => {

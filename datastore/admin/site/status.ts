@@ -44,6 +44,8 @@ export interface LocalReplica {
   readonly serving: boolean;
   readonly why: string | null;
   readonly behindSeconds: number;
+  /** Absent in release 0.3.0. */
+  readonly writeAcks?: number;
   readonly alarms: readonly string[];
   readonly problems: readonly string[];
   readonly peers: readonly { name: string; lagSeconds: number }[];
@@ -136,6 +138,8 @@ export function reasonToKeep(
     (other) => other !== name && failing.get(other)?.length === 0 && (other !== self || isWritable),
   );
   if (survivors.length === 0) return 'no other machine is ready';
+  const { writeAcks = 1 } = replica;
+  if (connected.length - 1 < writeAcks) return `writes need ${writeAcks} replicas (--write-acks)`;
   const lagsOf = (names: readonly string[]): number[] =>
     replica.peers.filter((peer) => names.includes(peer.name)).map((peer) => peer.lagSeconds);
   // A stalled link brings no news of the peer's writes. Only the missing acknowledgements show it.
@@ -174,9 +178,17 @@ async function survey(
 
 /** @returns whether exactly one machine runs the controller */
 function printStatefulSets(
+  site: SiteSettings,
   planes: ReadonlyMap<string, ControlPlane>,
   print: (text: string) => void,
 ): boolean {
+  if (site.statefulSets && planes.get(site.name)?.runsStatefulSets !== true) {
+    print(
+      `Warning: The StatefulSet controller is on this machine, but does not answer on port ` +
+        `${PORTS.statefulSets}. Run "edgestore site apply", and restart kube-statefulset-controller.`,
+    );
+    return false;
+  }
   const names = [...planes].filter(([, plane]) => plane.runsStatefulSets).map(([name]) => name);
   const found =
     names.length === 0
@@ -238,6 +250,6 @@ export async function siteStatus(
   print(isSafe ? 'Any one machine may die now.' : UNSAFE);
   if (isSafe)
     print('Not checked: your workloads, and warnings that other machines show only in their own status.');
-  const hasOneController = site.layout === 'k3s' || printStatefulSets(planes, print);
+  const hasOneController = site.layout === 'k3s' || printStatefulSets(site, planes, print);
   return isSafe && hasOneController && !isLate ? 0 : 1;
 }
