@@ -6,6 +6,7 @@ import { BackupReader } from '../backup/read.ts';
 import type { Progress } from '../backup/read.ts';
 import { limits } from '../base/limits.ts';
 import { ConfigError } from '../config/errors.ts';
+import { keyPrefixes } from '../config/value-types.ts';
 import { nodeClock } from '../host/node-clock.ts';
 import { nodeDisk } from '../host/node-disk.ts';
 import { isFlocked } from '../host/node-lock.ts';
@@ -118,7 +119,7 @@ export async function snapshot(
   if (bump !== undefined && !/^\d{1,13}$/.test(bump))
     throw new ConfigError(`--bump-revision must be a number of at most 13 digits, not ${bump}`);
   const bumpRevision = bump === undefined ? undefined : Number(bump);
-  const localKeys = values['local-keys'].split(',').filter((prefix) => prefix !== '');
+  const localKeys = keyPrefixes.parse(values['local-keys'], 'local-keys');
   const skipHashCheck = values['skip-hash-check'];
   await restore({ file, dataDir, slot, skipHashCheck, bumpRevision, localKeys }, print);
   return 0;
