@@ -16,6 +16,13 @@ export const longSuites: readonly Suite[] = [
     },
   ),
   suite(
+    'operator/release-from-0.2.0',
+    'A fleet upgrade from 0.2.0, whose objects and data may still be in use',
+    ['e2e/operator/release/main.ts', '--from', '0970bf28ab4542bb508c5af8343313494e619473'],
+    15,
+    { tools: ['etcd', 'k8s', 'kubelet', 'cluster', 'helm'], debian: ['containers'], root: true, long: true },
+  ),
+  suite(
     'operator/image',
     'hack/image/Dockerfile, built without Docker: the image is complete and works',
     ['e2e/operator/image/main.ts'],

@@ -1,45 +1,18 @@
 /** Upgrades a real cluster with several EdgeStores from the last release to the files of a new one. */
-import { readFileSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { load } from '../../../hack/cluster/lifecycle.ts';
 import { defaultName, versionOf } from '../../../hack/image/main.ts';
 import type { TempDir } from '../../support/temp.ts';
 import { RELEASE, SYSTEM, createStore, installChart, restrictedNamespace } from '../install.ts';
-import { ROOT, RealCluster, until } from '../real-cluster.ts';
+import { RealCluster, until } from '../real-cluster.ts';
 import { expect } from '../steps.ts';
 import type { Steps } from '../steps.ts';
 import { DeployedStore } from '../store.ts';
 import { Traffic } from '../traffic/traffic.ts';
-import { output } from '../../support/output.ts';
+import { buildRelease, isShallowClone } from './last-release.ts';
 
-/** The commit of the last release, 0.2.0. Change it after each release. */
-const LAST_RELEASE = '0970bf28ab4542bb508c5af8343313494e619473';
 const NAMESPACE = 'fleet';
 const LEASES = `/apis/coordination.k8s.io/v1/namespaces/${SYSTEM}/leases`;
-
-/** PATH@VERSION of each package that the programs of a checkout need. */
-function productionPackages(root: string): string[] {
-  const { packages } = JSON.parse(readFileSync(join(root, 'package-lock.json'), 'utf8')) as {
-    packages: Record<string, { version: string; dev?: boolean }>;
-  };
-  return Object.entries(packages).flatMap(([path, { version, dev }]) =>
-    path === '' || dev ? [] : `${path}@${version}`,
-  );
-}
-
-/** Builds the image of the last release with its own script and dependencies, and installs its chart. */
-async function installLastRelease(cluster: RealCluster, folder: string): Promise<void> {
-  await output('git', ['archive', '-o', join(folder, 'source.tar'), LAST_RELEASE]);
-  await output('tar', ['-xf', 'source.tar'], folder);
-  expect(versionOf(folder) !== versionOf(ROOT), 'raise the version: with the same tag, no pod is updated');
-  const installed = new Set(productionPackages(ROOT));
-  if (productionPackages(folder).every((one) => installed.has(one)))
-    symlinkSync(join(ROOT, 'node_modules'), join(folder, 'node_modules'));
-  else await output('npm', ['ci', '--omit=dev', '--prefer-offline', '--no-audit', '--no-fund'], folder);
-  await output(process.execPath, ['hack/image/main.ts'], folder);
-  load(cluster.settings, join(folder, 'dist/edgestore-image.tar'));
-  await installChart(cluster, join(folder, 'charts/edgestore'));
-}
 
 /** Changes if a replica has not been able to use its disk. */
 async function identityOf(store: DeployedStore): Promise<string> {
@@ -86,21 +59,29 @@ async function upgrade(cluster: RealCluster, dist: string, version: string): Pro
 
 async function uninstall(cluster: RealCluster): Promise<void> {
   const leases = async (): Promise<number> => (await cluster.api.list(LEASES)).items.length;
-  // The Lease of the last release has no owner. The operator creates another one.
+  // The Lease of 0.2.0 has no owner. The operator creates another one.
   await cluster.kubectl(['delete', 'leases', '--all', '-n', SYSTEM]);
   await until('there is a Lease', 60, async () => (await leases()) === 1);
   await cluster.helm(['uninstall', RELEASE, '-n', SYSTEM, '--wait']);
   await until('the Lease is deleted', 60, async () => (await leases()) === 0);
 }
 
-export async function fleetUpgrade(steps: Steps, dir: TempDir, dist: string, version: string): Promise<void> {
+/** @param from the commit of the release that is installed first */
+export async function fleetUpgrade(
+  steps: Steps,
+  dir: TempDir,
+  dist: string,
+  version: string,
+  from: string,
+): Promise<void> {
   const name = 'a fleet is upgraded from the last release under load, and no write or event is lost';
-  if ((await output('git', ['rev-parse', '--is-shallow-repository'])).trim() === 'true')
-    return steps.skip(name, 'a shallow clone does not have the last release');
+  if (await isShallowClone()) return steps.skip(name, 'a shallow clone does not have the last release');
   await using cluster = await RealCluster.start('e2e-rel');
   const upgraded = await steps.run(name, async () => {
-    await installLastRelease(cluster, dir.mkdir('last-release'));
-    return upgrade(cluster, dist, version);
+    const folder = dir.mkdir('last-release');
+    load(cluster.settings, await buildRelease(from, folder));
+    await installChart(cluster, join(folder, 'charts/edgestore'));
+    return `from ${versionOf(folder)}; ${await upgrade(cluster, dist, version)}`;
   });
   if (!upgraded) return await cluster.diagnose(NAMESPACE);
   await steps.run('helm uninstall leaves no Lease for which the next operator would wait', () =>

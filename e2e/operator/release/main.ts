@@ -1,7 +1,9 @@
 /**
  * Builds a release for this machine's architecture, and uses each file as docs/operations/install.md says.
  *
- *   node e2e/operator/release/main.ts [--dist DIRECTORY]   # an existing release
+ *   node e2e/operator/release/main.ts [--dist DIRECTORY] [--from COMMIT]
+ *
+ * --dist uses an existing release. --from upgrades the fleet from another release than the last one.
  */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -17,9 +19,12 @@ import { until } from '../real-cluster.ts';
 import { Steps, expect } from '../steps.ts';
 import { CleanRoot } from './clean-root.ts';
 import { fleetUpgrade } from './fleet-upgrade.ts';
+import { LAST_RELEASE } from './last-release.ts';
 import { output } from '../../support/output.ts';
 
-const { values } = parseArgs({ options: { dist: { type: 'string' } } });
+const { values } = parseArgs({
+  options: { dist: { type: 'string' }, from: { type: 'string', default: LAST_RELEASE } },
+});
 const steps = new Steps('operator/release');
 await using dir = TempDir.create('release');
 const dist = values.dist ?? dir.join('dist');
@@ -130,7 +135,7 @@ await steps.run('Helm reads the chart, and install.yaml has the same objects', a
   expect(manifest.endsWith(text), 'install.yaml differs from the output of helm template');
 });
 
-await fleetUpgrade(steps, dir, dist, version);
+await fleetUpgrade(steps, dir, dist, version, values.from);
 await dir[Symbol.asyncDispose]();
 // Connections to pods that no longer exist would keep the process alive.
 process.exit(steps.failed ? 1 : 0);
