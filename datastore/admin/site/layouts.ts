@@ -1,4 +1,5 @@
 /** The files that run the programs of a site: systemd units, static pods, or a configuration of K3s. */
+import { createHash } from 'node:crypto';
 import { basename } from 'node:path';
 import { dump } from 'js-yaml';
 import { staticPod } from '../manifest.ts';
@@ -107,13 +108,26 @@ function kubernetesFiles(site: SiteSettings, fileOf: (program: CellProgram) => S
 
 const REPLICA_POD = { name: 'edgestore', namespace: 'kube-system', user: 0, cpu: '100m', memory: '256Mi' };
 
+/**
+ * The kubelet replaces a pod whose uid has changed, which stops the site's apiserver for about a minute. By
+ * default the uid is a hash of the whole pod. This one leaves out the peers, which only matter at a start
+ * with an empty disk, so that a site goes on while another one joins.
+ */
+function replicaPod(site: SiteSettings): object {
+  const podOf = (settings: SiteSettings): { metadata?: object } =>
+    staticPod(replicaFlags(settings), { ...REPLICA_POD, image: site.image });
+  const hash = createHash('sha256').update(JSON.stringify(podOf({ ...site, peers: [] })));
+  const whole = podOf(site);
+  return { ...whole, metadata: { ...whole.metadata, uid: hash.digest('hex').slice(0, 32) } };
+}
+
 const layouts: Record<SiteSettings['layout'], (site: SiteSettings) => SiteFile[]> = {
   systemd: (site) => [
     replicaService(site),
     ...kubernetesFiles(site, ({ name, command }) => service(`${name}.service`, command, REPLICA)),
   ],
   'static-pods': (site) => [
-    yaml(`${MANIFESTS}/edgestore.yaml`, staticPod(replicaFlags(site), { ...REPLICA_POD, image: site.image })),
+    yaml(`${MANIFESTS}/edgestore.yaml`, replicaPod(site)),
     ...kubernetesFiles(site, (one) =>
       yaml(`${MANIFESTS}/${one.name}.yaml`, pod(one, site.kubernetesVersion)),
     ),

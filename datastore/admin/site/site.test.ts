@@ -402,6 +402,16 @@ test('once it has a peer, the first site never creates an empty cluster', async 
   expect(replicaFlags(withPeer(a, B))).toContain('--initial-cluster-state=existing');
 });
 
+test("the replica's static pod is replaced for another image, but not for another peer", async () => {
+  const a = await TestMachine.first('--layout=static-pods');
+  const uid = (): string => /uid: (.*)/.exec(a.files()['etc/kubernetes/manifests/edgestore.yaml']!)![1]!;
+  const first = uid();
+  await a.install(withPeer(a.settings(), B), a.keys());
+  expect(uid()).toBe(first);
+  await a.run('apply', '--image=edgestore:other');
+  expect(uid()).not.toBe(first);
+});
+
 describe('a machine may die', () => {
   const mayDie = (changes: Partial<LocalReplica>, failingAtB: string[] = [], connected = true): string[] => {
     const members = [A, { ...B, connected }].map((member) => ({ ...member, peerURLs: [] }));
