@@ -65,7 +65,7 @@ async function twoSites(
   });
 }
 
-/** Simulates the nodes of a cell with KWOK. */
+/** Creates `count` nodes, and starts KWOK, which simulates all nodes of the cell. */
 async function simulateNodes(machine: Machine, count: number): Promise<void> {
   await machine.write('/etc/kwok.yaml', kwokCellConfig(machine.name, 40));
   for (let i = 0; i < count; i++) {
@@ -153,9 +153,10 @@ if (wanted('federation'))
 if (wanted('cells')) await twoSites('cells', ['a', addresses(1)], ['b', addresses(2)]);
 if (wanted('moving-from-etcd')) await movingFromEtcd();
 if (chosen?.includes('static-pods') === true) await staticPods();
+if (chosen?.includes('site-pods') === true) await runSitePods(steps);
 if (chosen?.includes('two-machines') === true)
   await steps.run('docs/guides/two-machines.md', async () => {
     await using dir = TempDir.create('guide-two');
-    return await runTwoMachines(dir.path, values.show, (machine) => simulateNodes(machine, 1));
+    return await runTwoMachines(dir.path, values.show, simulateNodes);
   });
 process.exit(steps.failed ? 1 : 0);

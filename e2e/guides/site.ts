@@ -1,6 +1,8 @@
 /** Actions for the guides that use `edgestore site`. */
+import { readFileSync } from 'node:fs';
 import { load } from 'js-yaml';
 import { MANIFESTS, TARGET, UNITS } from '../../datastore/admin/site/layouts.ts';
+import { expect } from '../operator/steps.ts';
 import { BACKGROUND_OUTPUT } from './blocks.ts';
 import type { Machine } from './machine.ts';
 
@@ -38,6 +40,38 @@ export async function podCommand(machine: Machine, file: string): Promise<string
 export async function carryLine(from: Machine, to: Machine): Promise<void> {
   const printed = await from.mustRun(`cat ${BACKGROUND_OUTPUT}`);
   await to.mustRun(`LINE=${/site join (\S+)/.exec(printed)![1]}`);
+}
+
+/**
+ * Creates ConfigMaps until the process $writer ends, and appends the name and time of those that were
+ * acknowledged to a file. Returns after the first `count` of them.
+ */
+export async function startWriter(
+  machine: Machine,
+  file: string,
+  pauseSeconds: number,
+  count: number,
+): Promise<void> {
+  await machine.mustRun(`
+pki=/etc/kubernetes/pki; : >${file}
+for i in $(seq 5000); do
+  curl -sf -o /dev/null --cacert $pki/ca.crt --cert $pki/admin.pem -H 'Content-Type: application/json' \\
+    -d '{"metadata":{"name":"${machine.name}-'$i'"}}' \\
+    https://127.0.0.1:6443/api/v1/namespaces/kube-public/configmaps &&
+    echo configmap/${machine.name}-$i $EPOCHSECONDS >>${file}
+  sleep ${pauseSeconds}
+done &
+writer=$!
+until [ $(wc -l <${file}) -ge ${count} ]; do sleep 0.2; done`);
+}
+
+/** Checks that the machine has all writes in the file of a writer. @returns their number */
+export async function expectWrites(machine: Machine, file: string): Promise<number> {
+  const acknowledged = readFileSync(file, 'utf8').match(/^\S+/gm) ?? [];
+  const listed = await machine.mustRun('kubectl get configmaps -n kube-public -o name');
+  const lost = acknowledged.filter((write) => !listed.includes(`${write}\n`));
+  expect(lost.length === 0, `${machine.name} lacks acknowledged writes: ${lost.join(', ')}`);
+  return acknowledged.length;
 }
 
 /** The last lines of each program's log. */

@@ -1,39 +1,33 @@
 /** Runs the guide to two machines. They have disks of their own, so that their power can be cut. */
-import { mkdtempSync, readFileSync } from 'node:fs';
+import { mkdtempSync } from 'node:fs';
 import { join } from 'node:path';
 import { sh } from '../../hack/cluster/shell.ts';
+import { until } from '../operator/real-cluster.ts';
 import { expect } from '../operator/steps.ts';
 import { runGuide } from './guide.ts';
 import { Machine, connect } from './machine.ts';
-import { carryLine, siteLogs, startSite } from './site.ts';
+import { carryLine, expectWrites, siteLogs, startSite, startWriter } from './site.ts';
 
 const WRITES_BEFORE_CUT = 50;
 /** Written just before the power is cut, and never flushed. */
 const UNFLUSHED = '/var/lib/unflushed';
-
-/** Creates ConfigMaps until the machine dies, and appends those that were acknowledged to a file. */
-const writer = (file: string): string => `
-pki=/etc/kubernetes/pki; : >${file}
-for i in $(seq 5000); do
-  curl -sf -o /dev/null --cacert $pki/ca.crt --cert $pki/admin.pem -H 'Content-Type: application/json' \\
-    -d '{"metadata":{"name":"write-'$i'"}}' https://127.0.0.1:6443/api/v1/namespaces/kube-public/configmaps &&
-    echo configmap/write-$i >>${file}
-done &
-until [ $(wc -l <${file}) -ge ${WRITES_BEFORE_CUT} ]; do sleep 0.2; done`;
+const WORKLOADS =
+  'kubectl get nodes,pods -o custom-columns=NAME:.metadata.name,UID:.metadata.uid,NODE:.spec.nodeName';
 
 /**
- * @param simulateNodes starts the nodes of a machine
+ * @param simulateNodes creates `count` nodes, and starts what stands for the kubelets of a machine
  * @returns a summary
  */
 export async function runTwoMachines(
   folder: string,
   show: boolean,
-  simulateNodes: (machine: Machine) => Promise<void>,
+  simulateNodes: (machine: Machine, count: number) => Promise<void>,
 ): Promise<string> {
   const machines: Record<string, Machine> = {};
   const disks = new Map<string, string>();
   const acknowledgedFile = join(folder, 'acknowledged');
-  const acknowledged = (): string[] => readFileSync(acknowledgedFile, 'utf8').trim().split('\n');
+  let writes = 0;
+  let workloads = '';
   const plugIn = (): Promise<void> => connect(machines['a']!, ['192.0.2.1'], machines['b']!, ['192.0.2.2']);
   const unplug = (name: string): Promise<string> => machines[name]!.mustRun('ip link delete eth0 || true');
 
@@ -50,10 +44,25 @@ export async function runTwoMachines(
   const actions: Record<string, (name: string, other: string) => Promise<unknown>> = {
     start: (name) => startSite(machines[name]!),
     line: (from, to) => carryLine(machines[from]!, machines[to]!),
-    nodes: (name) => simulateNodes(machines[name]!),
+    nodes: (name) => simulateNodes(machines[name]!, 1),
+    kubelets: async (name) => {
+      const holder = (): Promise<string> =>
+        machines[name]!.mustRun(
+          `kubectl get lease -n kube-node-lease node-${name}-0 -o jsonpath={.spec.holderIdentity}`,
+        );
+      const before = await holder();
+      await simulateNodes(machines[name]!, 0);
+      // Unlike a kubelet, KWOK waits until the old lease has ended, and skips changes of pods meanwhile.
+      await until('KWOK has taken over the node', 120, async () => (await holder()) !== before, 2_000);
+    },
+    'note-pods': async (name) => (workloads = await machines[name]!.mustRun(WORKLOADS)),
+    'same-pods': async (name) => {
+      const found = await machines[name]!.mustRun(WORKLOADS);
+      expect(found === workloads, `${name} has other nodes or pods:\n${found}instead of:\n${workloads}`);
+    },
     unplug,
     'plug-in': plugIn,
-    write: (name) => machines[name]!.mustRun(writer(acknowledgedFile)),
+    write: (name) => startWriter(machines[name]!, acknowledgedFile, 0, WRITES_BEFORE_CUT),
     'power-cut': async (name) => {
       await unplug(name);
       await machines[name]!.mustRun(`echo data >${UNFLUSHED}`);
@@ -66,18 +75,14 @@ export async function runTwoMachines(
       await startSite(machine);
     },
     'new-machine': (name) => turnOn(name).then(plugIn),
-    'has-writes': async (name) => {
-      const listed = await machines[name]!.mustRun('kubectl get configmaps -n kube-public -o name');
-      const lost = acknowledged().filter((write) => !listed.includes(`${write}\n`));
-      expect(lost.length === 0, `${name} lacks acknowledged writes: ${lost.join(', ')}`);
-    },
+    'has-writes': async (name) => (writes = await expectWrites(machines[name]!, acknowledgedFile)),
   };
   try {
     await turnOn('a');
     await turnOn('b');
     await plugIn();
     const count = await runGuide({ name: 'two-machines', machines, actions, show });
-    return `${count} blocks; all ${acknowledged().length} writes before the power cut were kept`;
+    return `${count} blocks; all ${writes} writes before the power cut were kept`;
   } catch (error) {
     for (const machine of Object.values(machines)) console.log(await siteLogs(machine).catch(String));
     throw error;
