@@ -87,6 +87,13 @@ export const longSuites: readonly Suite[] = [
     },
   ),
   suite(
+    'docs/site-pods',
+    'The static pods of edgestore site with real kubelets: init, join, and an upgrade from the last release',
+    ['e2e/guides/main.ts', '--only', 'site-pods'],
+    15,
+    { tools: ['k8s', 'kubelet'], debian: ['containers'], root: true, long: true },
+  ),
+  suite(
     'compatibility/common-long',
     "All of etcd's own black-box tests, including those for users, roles and snapshots",
     ['e2e/compatibility/common/main.ts'],

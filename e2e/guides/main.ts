@@ -16,6 +16,7 @@ import { KubeadmNode } from './kubeadm.ts';
 import { nodeImages, startNode } from './node.ts';
 import { Machine, connect } from './machine.ts';
 import { carryLine, podCommand, siteLogs, startSite } from './site.ts';
+import { runSitePods } from './site-pods.ts';
 import { runTwoMachines } from './two-machines.ts';
 import { verifyUnits } from './units.ts';
 

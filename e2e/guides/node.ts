@@ -73,7 +73,7 @@ export function kubernetesImage(program: string, name: string): Buffer {
 }
 
 /**
- * Starts containerd, imports the images and starts the kubelet.
+ * Starts containerd and imports the images. The kubelet starts when it has a kubeconfig, as under systemd.
  * @param folder must be on a file system that overlayfs supports
  */
 export async function startNode(
@@ -95,13 +95,14 @@ export async function startNode(
     'for n in $(seq 100); do ctr version >/dev/null 2>&1 && break; sleep 0.2; done; ctr version >/dev/null',
   );
   for (const [i, archive] of images.entries()) {
-    const file = join(folder, `image-${i}.tar`);
+    const file = join(folder, `${machine.name}-image-${i}.tar`);
     writeFileSync(file, archive);
     await machine.mustRun(`ctr -n k8s.io image import '${file}'`);
   }
   await machine.mustRun(
-    `kubelet --config /etc/kubelet.yaml --kubeconfig /etc/kubernetes/kubelet.conf ` +
-      `--hostname-override ${machine.name} --node-ip ${address} >/var/log/kubelet.log 2>&1 &`,
+    '(until [ -e /etc/kubernetes/kubelet.conf ]; do sleep 0.2; done; ' +
+      `kubelet --config /etc/kubelet.yaml --kubeconfig /etc/kubernetes/kubelet.conf ` +
+      `--hostname-override ${machine.name} --node-ip ${address}) >/var/log/kubelet.log 2>&1 &`,
   );
 }
 
