@@ -15,7 +15,10 @@ import { kubernetesImage, nodeImages, startNode } from './node.ts';
 import { carryLine, expectWrites, startWriter } from './site.ts';
 
 const WITHIN_S = 120;
-const SAFE = /Any one machine may die now/;
+/** The exit code also covers the StatefulSet controller, which the verdict does not. */
+const STATUS = 'edgestore site status; echo "exit $?"';
+const SAFE = /Any one machine may die now.*exit 0/s;
+const REPLICA = "pgrep -af 'edgestore serve'";
 const imageOf = (program: string): string => `registry.k8s.io/${program}:v1.36.3`;
 
 /** A pod at b. It needs all programs of the control plane, but no network plugin. */
@@ -38,7 +41,7 @@ const STATEFUL_SET = {
 };
 
 /** Repeats a command until its output matches. @returns the output */
-const prints = (machine: Machine, command: string, expected: RegExp): Promise<string> =>
+const untilPrints = (machine: Machine, command: string, expected: RegExp): Promise<string> =>
   until(
     `${machine.name}: "${command}" prints ${String(expected)}`,
     WITHIN_S,
@@ -50,12 +53,12 @@ const prints = (machine: Machine, command: string, expected: RegExp): Promise<st
     2_000,
   );
 
-const isReady = (machine: Machine, pod: string): Promise<string> =>
-  prints(machine, `kubectl get pod -n kube-system ${pod}`, / 1\/1 +Running /);
+const untilReady = (machine: Machine, pod: string): Promise<string> =>
+  untilPrints(machine, `kubectl get pod -n kube-system ${pod}`, / 1\/1 +Running /);
 
 async function init(a: Machine): Promise<void> {
   await a.mustRun(`edgestore site init --name a --layout static-pods >${BACKGROUND_OUTPUT} 2>&1 &`);
-  await prints(a, `cat ${BACKGROUND_OUTPUT}`, /site join /);
+  await untilPrints(a, `cat ${BACKGROUND_OUTPUT}`, /site join /);
   await a.mustRun('. /etc/edgestore/env');
 }
 
@@ -63,13 +66,13 @@ async function join(a: Machine, b: Machine): Promise<void> {
   await carryLine(a, b);
   const { code, text } = await b.run('edgestore site join $LINE --name b && . /etc/edgestore/env', WITHIN_S);
   expect(code === 0, text);
-  for (const machine of [b, a]) await prints(machine, 'edgestore site status', SAFE);
+  for (const machine of [b, a]) await untilPrints(machine, STATUS, SAFE);
 }
 
 /** Starts a pod at b. @returns a function that fails if its container has been restarted since */
 async function startWorkload(a: Machine, b: Machine): Promise<() => Promise<void>> {
   await a.mustRun(`echo '${JSON.stringify(STATEFUL_SET)}' | kubectl create -f -`);
-  await prints(a, 'kubectl get statefulset db', / 1\/1 /);
+  await untilPrints(a, 'kubectl get statefulset db', / 1\/1 /);
   const pid = (): Promise<string> => b.mustRun("pgrep -f '^/bin/sleep 1d'");
   const before = await pid();
   return async () => expect((await pid()) === before, 'the container of the workload has been restarted');
@@ -93,32 +96,51 @@ const haveWrites = (machines: readonly Machine[], file: string): Promise<boolean
     return true;
   });
 
+/** @returns the longest time without an acknowledged write, in seconds */
+async function changeImage(site: Machine, other: Machine, writes: string): Promise<number> {
+  const image = defaultName(versionOf(ROOT));
+  const pod = `kubectl get pod -n kube-system edgestore-${site.name} -o jsonpath={.metadata.uid}`;
+  const podBefore = await site.mustRun(pod);
+  const pid = parseInt(await site.mustRun(REPLICA), 10);
+  const pause = await whileWriting(site, writes, async () => {
+    await site.mustRun(
+      `ctr -n k8s.io image tag ${image} ${image}-next && edgestore site apply --image ${image}-next`,
+    );
+    await untilPrints(site, REPLICA, new RegExp(`^(?!${pid} )\\d+ `));
+    await untilPrints(site, STATUS, SAFE);
+  });
+  expect((await site.mustRun(pod)) === podBefore, `the pod was replaced: no write for ${pause} s`);
+  await haveWrites([site, other], writes);
+  return pause;
+}
+
 async function initAndJoin(a: Machine, b: Machine, dir: TempDir): Promise<string> {
   await init(a);
   for (const pod of ['edgestore', 'kube-apiserver', 'kube-controller-manager', 'kube-scheduler'])
-    await isReady(a, `${pod}-a`);
-  const replica = "pgrep -af 'edgestore serve'";
-  const before = await prints(a, replica, /--initial-cluster-state=new/);
+    await untilReady(a, `${pod}-a`);
+  const before = await untilPrints(a, REPLICA, /--initial-cluster-state=new/);
   const writes = dir.join('acknowledged');
   const pause = await whileWriting(a, writes, () => join(a, b));
-  expect((await a.mustRun(replica)) === before, `the replica of a was restarted: no write for ${pause} s`);
+  expect((await a.mustRun(REPLICA)) === before, `the replica of a was restarted: no write for ${pause} s`);
   await haveWrites([a, b], writes);
   for (const { name } of [a, b]) {
-    await isReady(b, `edgestore-${name}`);
-    await prints(b, `kubectl logs -n kube-system edgestore-${name}`, /serving client traffic/);
+    await untilReady(b, `edgestore-${name}`);
+    await untilPrints(b, `kubectl logs -n kube-system edgestore-${name}`, /serving client traffic/);
   }
-  // With its old flags, it would create another cluster if its disk were empty.
+  // After a crash it must have the new flags: the old ones would create a new cluster on an empty disk.
   await a.mustRun(`kill -9 ${parseInt(before, 10)}`);
-  await prints(a, replica, /--initial-cluster-state=existing/);
-  await prints(a, 'edgestore site status', SAFE);
+  await untilPrints(a, REPLICA, /--initial-cluster-state=existing/);
+  await untilPrints(a, STATUS, SAFE);
+  const imagePause = await changeImage(b, a, dir.join('acknowledged-image'));
   await startWorkload(a, b);
 
   await a.mustRun('edgestore site apply --statefulsets off');
   await b.mustRun('edgestore site apply --statefulsets on');
-  await prints(a, "pgrep -cf -- '--controllers=statefulset-controller'", /^0\n/);
+  await untilPrints(a, "pgrep -cf -- '--controllers=statefulset-controller'", /^0\n/);
   await a.mustRun('kubectl scale statefulset db --replicas 2');
-  await prints(a, 'kubectl get statefulset db', / 2\/2 /);
-  return `at most ${pause} s between two writes at a during the join`;
+  await untilPrints(a, 'kubectl get statefulset db', / 2\/2 /);
+  await untilPrints(a, STATUS, SAFE);
+  return `no write for at most ${pause} s at a during the join, ${imagePause} s at b for a new image`;
 }
 
 /** The procedure of docs/operations/upgrades.md. */
@@ -126,11 +148,11 @@ async function upgrade(a: Machine, b: Machine, dir: TempDir, release: string): P
   for (const machine of [a, b])
     await machine.mustRun(`edgestore() { '${process.execPath}' '${release}/datastore/main.ts' "$@"; }`);
   await init(a);
-  // With 0.3.0, the kubelet replaces the only replica while b asks it for the data.
+  // With 0.3.0, the kubelet replaces the only replica while b asks it for the data, so this join is slow.
   await join(a, b);
   const keptRunning = await startWorkload(a, b);
   const hasVersion = (machine: Machine, version: string): Promise<string> =>
-    prints(
+    untilPrints(
       machine,
       'curl -s --cacert $ETCDCTL_CACERT --cert $ETCDCTL_CERT https://127.0.0.1:2379/version',
       new RegExp(`"${version}"`),
@@ -144,13 +166,13 @@ async function upgrade(a: Machine, b: Machine, dir: TempDir, release: string): P
         `unset -f edgestore; edgestore site apply --image ${defaultName(versionOf(ROOT))}`,
       );
       await hasVersion(machine, versionOf(ROOT));
-      const status = await prints(machine, 'edgestore site status', /^a .* yes\s+^b .* yes *$/m);
+      const status = await untilPrints(machine, 'edgestore site status', /^a .* yes\s+^b .* yes *$/m);
       expect(!/^Alarm: (?!MERGE-TABLES)/m.test(status), status);
     });
     pauses.push(pause);
     await haveWrites([a, b], writes);
   }
-  for (const machine of [a, b]) await prints(machine, 'edgestore site status', SAFE);
+  for (const machine of [a, b]) await untilPrints(machine, STATUS, SAFE);
   await keptRunning();
   return `from ${versionOf(release)}; the sites accepted no write for ${pauses.join(' and ')} s`;
 }

@@ -111,12 +111,12 @@ const REPLICA_POD = { name: 'edgestore', namespace: 'kube-system', user: 0, cpu:
 /**
  * The kubelet replaces a pod whose uid has changed, which stops the site's apiserver for about a minute. By
  * default the uid is a hash of the whole pod. This one leaves out the peers, which only matter at a start
- * with an empty disk, so that a site goes on while another one joins.
+ * with an empty disk, and the image, for which the kubelet restarts only the container.
  */
 function replicaPod(site: SiteSettings): object {
   const podOf = (settings: SiteSettings): { metadata?: object } =>
-    staticPod(replicaFlags(settings), { ...REPLICA_POD, image: site.image });
-  const hash = createHash('sha256').update(JSON.stringify(podOf({ ...site, peers: [] })));
+    staticPod(replicaFlags(settings), { ...REPLICA_POD, image: settings.image });
+  const hash = createHash('sha256').update(JSON.stringify(podOf({ ...site, peers: [], image: '' })));
   const whole = podOf(site);
   return { ...whole, metadata: { ...whole.metadata, uid: hash.digest('hex').slice(0, 32) } };
 }

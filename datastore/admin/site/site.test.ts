@@ -402,13 +402,18 @@ test('once it has a peer, the first site never creates an empty cluster', async 
   expect(replicaFlags(withPeer(a, B))).toContain('--initial-cluster-state=existing');
 });
 
-test("the replica's static pod is replaced for another image, but not for another peer", async () => {
+test("the replica's static pod is replaced for other flags, but not for another peer or image", async () => {
   const a = await TestMachine.first('--layout=static-pods');
   const uid = (): string => /uid: (.*)/.exec(a.files()['etc/kubernetes/manifests/edgestore.yaml']!)![1]!;
+  await a.install({ ...a.settings(), cluster: '0123456789abcdef' }, a.keys());
   const first = uid();
+  // If this changes, the next upgrade stops each site for over a minute. Say so in the changelog.
+  expect(first).toBe('96978bfb936db776810a5d6ad158090d');
   await a.install(withPeer(a.settings(), B), a.keys());
   expect(uid()).toBe(first);
   await a.run('apply', '--image=edgestore:other');
+  expect(uid()).toBe(first);
+  await a.run('apply', '--replica-flag=--peer-bandwidth=10M');
   expect(uid()).not.toBe(first);
 });
 
