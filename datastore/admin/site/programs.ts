@@ -30,9 +30,9 @@ export const kubeconfigPath = (user: string): string => `/etc/kubernetes/${user}
 export function replicaFlags(site: SiteSettings): string[] {
   const own = ownFlags(site);
   const further = site.replicaFlags ?? [];
-  // With --listen-client-http-urls, the client port would not answer `site status`.
   const reserved = [
     ...fromFlags(own).values.keys(),
+    // With it, the client port would not answer `site status`.
     'listen-client-http-urls',
     'config-file',
     'help',

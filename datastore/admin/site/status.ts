@@ -185,7 +185,8 @@ function printStatefulSets(
   if (site.statefulSets && planes.get(site.name)?.runsStatefulSets !== true) {
     print(
       `Warning: The StatefulSet controller is on this machine, but does not answer on port ` +
-        `${PORTS.statefulSets}. Run "edgestore site apply", and restart kube-statefulset-controller.`,
+        `${PORTS.statefulSets}. Run "edgestore site apply"` +
+        (site.layout === 'systemd' ? ' and "systemctl restart kube-statefulset-controller".' : '.'),
     );
     return false;
   }
