@@ -1,6 +1,6 @@
 /**
  * Jest runs the sources as they are: ES modules, types stripped by Node itself. The V8 flags of `npm test`
- * save a seventh of the time: fewer garbage collections, and no cache of code that is never used again.
+ * save processor time: fewer garbage collections, and no cache of code that is never used again.
  */
 import { availableParallelism } from 'node:os';
 

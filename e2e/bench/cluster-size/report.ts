@@ -139,9 +139,11 @@ export function report(all: readonly RunResult[]): Map<string, string> {
     loadTable(load),
     '## Kubernetes',
     `Each run binds ${show(kubernetes[0]?.run.pods ?? 0)} pods on ${show(kubernetes[0]?.run.nodes ?? 0)} ` +
-      `nodes. ${commitsOf(kubernetes)}\nThe last columns are each program's processor time in seconds.`,
+      `nodes. ${commitsOf(kubernetes)}\nThe last columns are each program's processor time in ` +
+      'seconds, without its helper processes.\nAfter a restart it counts from zero.',
     bindingTable(kubernetes),
-    "The latencies of requests meanwhile, from the apiserver's histograms: p50 / p99 in ms, and their number.",
+    "The requests during that time, from the apiserver's histograms: p50 / p99 in ms (count).\n" +
+      'The lists of pods are those of the experiment itself.',
     requestsTable(kubernetes),
   ];
   return new Map([

@@ -43,7 +43,7 @@ export interface Outcomes {
     readonly boundS: number;
     /** The processor time of each program meanwhile. */
     readonly cpuS: Readonly<Record<string, number>>;
-    /** Of the scheduler and the controller manager, which end when they cannot renew their Leases. */
+    /** Restarts of the scheduler and the controller manager in the whole run: they end with their Leases. */
     readonly restarts: number;
     readonly requests: Readonly<Record<string, RequestTimes>>;
   };
@@ -54,7 +54,7 @@ export interface RunResult<P extends Part = Part> {
   readonly run: Extract<ExperimentRun, { part: P }>;
   readonly outcome: Outcomes[P];
   readonly machine: string;
-  /** Of EdgeStore. */
+  /** The commit of EdgeStore that was measured. */
   readonly commit: string;
 }
 

@@ -48,6 +48,8 @@ async function idleMiB(member: EtcdLike): Promise<number> {
 }
 
 async function* measure(launcher: Launcher): AsyncGenerator<Row> {
+  // A start flushes the disk, and must not wait for what the system before has written.
+  await output('sync', []);
   const times: number[] = [];
   for (let i = 0; i < starts; i++) times.push(await withServer(launcher, startMs));
   yield ['startup of an empty store, ms', median(times), () => 250];
@@ -60,7 +62,7 @@ async function* measure(launcher: Launcher): AsyncGenerator<Row> {
     rows.push(['10,000 objects of 1 KiB, MiB', await idleMiB(member), (etcd) => 1.5 * etcd]);
     const peak = await peakMiB(member.pid!, () => put(member, 100_000, 100_000, 1_024));
     rows.push(['100,000 objects of 1 KiB, MiB', await idleMiB(member), (etcd) => 1.2 * etcd]);
-    rows.push(['the most while they were written, MiB', peak]);
+    rows.push(['peak while writing 100,000 objects, MiB', peak]);
     const again: number[] = [];
     for (let i = 0; i < starts; i++) {
       await member.kill();
@@ -97,7 +99,7 @@ for (const launcher of launchers) {
 const rows = [...table].map(([row, { etcd = NaN, edgestore = NaN, goal }]) => {
   const most = goal?.(etcd);
   const excess = Math.round(100 * (edgestore / (most ?? NaN) - 1));
-  const result = most === undefined ? '' : edgestore <= most ? 'reached' : `**missed by ${excess} %**`;
+  const result = Number.isNaN(excess) ? '' : edgestore <= most! ? 'reached' : `**missed by ${excess} %**`;
   const cells = [row, etcd.toFixed(0), edgestore.toFixed(0), (edgestore / etcd).toFixed(2)];
   return `| ${[...cells, most?.toFixed(0) ?? '', result].join(' | ')} |`;
 });
@@ -121,7 +123,9 @@ if (values.report) {
 Written by \`npm run bench:footprint -- --report\` on ${machine}, with Node ${process.versions.node} and
 etcd 3.7.3, on ${new Date().toISOString().slice(0, 10)} at commit ${commit}. Each system has one member.
 
-Memory is the proportional set size (PSS) of all processes of the server, after 30 s without requests.
+Memory is the proportional set size (PSS) of all processes of the server, after 30 s without requests,
+except for the peak. The goals are 75 MB when empty, 1.5 and 1.2 times etcd's memory with objects, and 130 MB
+after the overwrites.
 The startup time ends when the server is ready for clients; the table shows the median of ${starts}.
 
 ${markdown}

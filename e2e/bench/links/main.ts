@@ -125,7 +125,7 @@ async function measure(name: string, flags: readonly string[]): Promise<void> {
       console.log(`${(bytes / heartbeats).toFixed(1).padStart(6)} bytes for each heartbeat: ${part}`);
     const cost = compressionCost(bundles);
     console.log(
-      `compressing and inflating ${cost.bundles} bundles with ${cost.bytes} bytes takes ` +
+      `compressing and inflating all ${cost.bundles} bundles (${cost.bytes} bytes) takes ` +
         `${cost.cpuMs.toFixed(0)} ms of processor time`,
     );
   }

@@ -1,6 +1,6 @@
 /**
  * What a replica does while 1,000 clients wait for their puts, under the load of the goals:
- * `node e2e/bench/goals/tail.ts`. Prints shares of the elapsed time, for each replica's main thread.
+ * `node e2e/bench/goals/time-shares.ts`. Prints shares of the elapsed time, for each replica's main thread.
  */
 import { readFileSync } from 'node:fs';
 import { parseExposition } from '../../../datastore/admin/exposition.ts';
@@ -11,7 +11,7 @@ import { benchmark } from '../benchmark.ts';
 import { releaseLauncher } from '../release-launcher.ts';
 import { LOADS } from './goals.ts';
 
-/** Seconds since the replica started. Collecting garbage is a part of the other two. */
+/** Seconds spent in each state so far. Collecting garbage overlaps the other two. */
 async function times({ endpoint, pid }: EtcdLike) {
   const series = parseExposition(await (await fetch(`${endpoint}/metrics`)).text());
   const collections = series.filter(({ name }) => name === 'nodejs_gc_duration_seconds_sum');
@@ -23,10 +23,10 @@ async function times({ endpoint, pid }: EtcdLike) {
   };
 }
 
-await using program = TempDir.create('tail-program');
+await using program = TempDir.create('time-shares-program');
 const launcher = releaseLauncher(program);
 for (const [members, { warmUp, cases }] of Object.entries(LOADS)) {
-  await using dir = TempDir.create('tail');
+  await using dir = TempDir.create('time-shares');
   await using cluster = await Cluster.create(launcher, { dir, members: Number(members) });
   await cluster.start();
   await benchmark(cluster.endpoints, warmUp[0]!, warmUp[0]!.total);
