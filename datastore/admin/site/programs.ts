@@ -32,7 +32,7 @@ export function replicaFlags(site: SiteSettings): string[] {
   const further = site.replicaFlags ?? [];
   const reserved = [
     ...fromFlags(own).values.keys(),
-    // With it, the client port would not answer `site status`.
+    // With this flag, the client port would not answer `site status`.
     'listen-client-http-urls',
     'config-file',
     'help',

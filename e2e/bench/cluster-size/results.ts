@@ -43,7 +43,7 @@ export interface Outcomes {
     readonly boundS: number;
     /** The processor time of each program meanwhile. */
     readonly cpuS: Readonly<Record<string, number>>;
-    /** Restarts of the scheduler and the controller manager in the whole run: they end with their Leases. */
+    /** In the whole run. The scheduler and the controller manager exit if they cannot renew their Leases. */
     readonly restarts: number;
     readonly requests: Readonly<Record<string, RequestTimes>>;
   };

@@ -48,7 +48,7 @@ async function idleMiB(member: EtcdLike): Promise<number> {
 }
 
 async function* measure(launcher: Launcher): AsyncGenerator<Row> {
-  // A start flushes the disk, and must not wait for what the system before has written.
+  // A start flushes the disk, and must not wait for the writes of the previous system.
   await output('sync', []);
   const times: number[] = [];
   for (let i = 0; i < starts; i++) times.push(await withServer(launcher, startMs));
