@@ -41,3 +41,13 @@ test('after a month without stability the age is still exact, with a bounded num
   expect(frontier.ageMs).toBe(99_999_000);
   frontier.stop();
 });
+
+test('once the last write is stable, that is not checked again', () => {
+  const clock = new ManualClock();
+  let checks = 0;
+  const frontier = new Frontier(clock, { log: 7, lamport: 5, isStable: () => ++checks > 0 });
+  frontier.run();
+  clock.advance(60_000);
+  expect([frontier.ageMs, checks]).toEqual([0, 1]);
+  frontier.stop();
+});

@@ -24,6 +24,8 @@ export class Frontier {
   #log: LogId;
   /** When this replica's log reached which Lamport counter, oldest first. */
   #samples: { lamport: number; atMs: number }[] = [];
+  /** The counter at the last sample. Asking for its stability again takes long in a large cluster. */
+  #lamport = 0;
   #timer: Timer | null = null;
 
   constructor(clock: Clock, port: FrontierPort) {
@@ -51,10 +53,14 @@ export class Frontier {
   #sample(): void {
     const { log, lamport } = this.#port;
     // A new incarnation has begun. Writes of the previous one are not counted.
-    if (log !== this.#log) this.#samples = [];
-    this.#log = log;
+    if (log !== this.#log) {
+      this.#log = log;
+      this.#samples = [];
+      this.#lamport = 0;
+    }
     this.#dropStable();
-    if (lamport === 0 || lamport === this.#samples.at(-1)?.lamport) return;
+    if (lamport === this.#lamport) return;
+    this.#lamport = lamport;
     if (this.#samples.length === 0 && this.#port.isStable({ log, lamport })) return;
     this.#samples.push({ lamport, atMs: this.#clock.monotonicMs() });
     // Each pair becomes one sample with the later counter and the earlier time, so the age is never
