@@ -9,6 +9,7 @@ import { Keyspace } from '../keyspace/keyspace.ts';
 import { del, put, TestClock, TestRecord } from '../keyspace/testing/records.ts';
 import type { KeyValue } from '../keyspace/types.ts';
 import type { KeyspaceView } from '../keyspace/view.ts';
+import { putRecord } from '../lease/record.ts';
 import { Backups } from './backup.ts';
 import { Bucket } from './buckets.ts';
 import { collectContents } from './contents.ts';
@@ -73,6 +74,17 @@ test('a key whose lease has expired meanwhile is in the backup with a lease', ()
   expect([...leases.entries()].map((entry) => entry?.key.at(-1))).toEqual([5]);
   const bytes = Buffer.concat([...plan.chunks()].filter((chunk) => chunk !== undefined));
   expect(bytes.length).toBe(plan.sizeBytes);
+});
+
+test('the first step of a backup does not read all leases', () => {
+  const keyspace = new Keyspace({ clock: new StillClock() });
+  const leases = Array.from({ length: 5_000 }, (_, i) =>
+    putRecord(BigInt(i + 1), { keeper: 0, epoch: 1, ttl: 60 }),
+  );
+  keyspace.sink.applyRecord(new TestRecord(1, 1, leases), 1);
+  const get = jest.spyOn(keyspace.system, 'get');
+  collectContents(keyspace, keyspace.compactor.openView()).next();
+  expect(get.mock.calls.length).toBeLessThan(1_000);
 });
 
 test('only a few backups are made at the same time', async () => {

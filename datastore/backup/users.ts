@@ -28,7 +28,7 @@ export const accountsOf = (system: SystemSpace): SavedAccounts =>
 export function accountFacts(system: SystemSpace, random?: Random): Facts {
   return new Facts({
     space: {
-      entries: () => system.entries(),
+      entries: () => system.authEntries(),
       onChange: () => undefined,
       stampOf: (key) => system.heads.get(key)?.record ?? null,
       isKnownToAll: () => false,

@@ -10,6 +10,8 @@ import { valueOf } from './version.ts';
  */
 export type SystemListener = (key: Key, value: Uint8Array | null, revision: number) => void;
 
+/** Of the keys in auth/facts.ts. */
+const AUTH_PREFIX = 'auth/';
 /** Memory that a system key takes besides its own bytes and its value: records, indexes, a lease's timer. */
 const OVERHEAD_BYTES = 1_024;
 
@@ -25,6 +27,8 @@ export class SystemSpace {
   readonly heads = new Map<Key, KeyHead>();
   /** Size of all system keys, deleted ones included until they are collected. */
   bytes = 0;
+  /** The keys of `heads` that hold users and roles. There may be a million others, those of leases. */
+  readonly #authKeys = new Set<Key>();
   readonly #onConflict: ConflictListener;
   readonly #listeners: SystemListener[] = [];
 
@@ -45,8 +49,17 @@ export class SystemSpace {
   }
 
   /** All keys that have a value, in no particular order. */
-  *entries(): IterableIterator<[Key, Uint8Array]> {
-    for (const key of this.heads.keys()) {
+  entries(): IterableIterator<[Key, Uint8Array]> {
+    return this.#entriesOf(this.heads.keys());
+  }
+
+  /** Like `entries`, but only those of users and roles. */
+  authEntries(): IterableIterator<[Key, Uint8Array]> {
+    return this.#entriesOf(this.#authKeys);
+  }
+
+  *#entriesOf(keys: Iterable<Key>): IterableIterator<[Key, Uint8Array]> {
+    for (const key of keys) {
       const value = this.get(key);
       if (value !== null) yield [key, value];
     }
@@ -63,6 +76,7 @@ export class SystemSpace {
   /** For the loader of snapshots. */
   restore(key: Key, head: KeyHead): void {
     this.heads.set(key, head);
+    if (key.startsWith(AUTH_PREFIX)) this.#authKeys.add(key);
     this.bytes += systemKeyBytes(key.length, valueLength(head));
   }
 
@@ -87,6 +101,7 @@ export class SystemSpace {
     dropFromHead(head, record, write);
     if (head.record !== null || head.storedWrites > 0) return;
     this.heads.delete(write.key);
+    this.#authKeys.delete(write.key);
     this.bytes -= systemKeyBytes(write.key.length, 0);
   }
 

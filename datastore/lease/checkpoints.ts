@@ -25,6 +25,8 @@ export class Checkpoints {
   #dirty = false;
   /** On the lease clock. */
   #savedAt = 0;
+  /** Of the leases that this replica keeps, in seconds. Out of date while `#dirty` is set. */
+  #shortestTtl = Infinity;
   /** The leases in the last checkpoint, and in the one that is being made. */
   #saved: ReadonlySet<bigint> = new Set();
   #collected: ReadonlySet<bigint> = new Set();
@@ -39,8 +41,11 @@ export class Checkpoints {
 
   /** @param saved the leases in the checkpoint that was recovered */
   run(saved: ReadonlySet<bigint>): void {
+    const { leaseClock, leases, slot } = this.#options;
     this.#saved = saved;
-    this.#savedAt = this.#options.leaseClock.nowMs();
+    this.#savedAt = leaseClock.nowMs();
+    for (const { keeper, ttl } of leases.all())
+      if (keeper === slot()) this.#shortestTtl = Math.min(this.#shortestTtl, ttl);
     this.#schedule();
   }
 
@@ -89,13 +94,8 @@ export class Checkpoints {
    * its TTL back after a crash.
    */
   #isDue(): boolean {
-    if (this.#dirty) return true;
-    const { leaseClock, leases, slot } = this.#options;
-    const passed = leaseClock.nowMs() - this.#savedAt;
-    const own = slot();
-    for (const lease of leases.all())
-      if (lease.keeper === own && passed > lease.ttl * 1000 * limits.lease_checkpoint_share) return true;
-    return false;
+    const passedMs = this.#options.leaseClock.nowMs() - this.#savedAt;
+    return this.#dirty || passedMs > this.#shortestTtl * 1000 * limits.lease_checkpoint_share;
   }
 
   async #save(): Promise<void> {
@@ -118,6 +118,7 @@ export class Checkpoints {
     const own = slot();
     this.#dirty = false;
     this.#savedAt = now;
+    this.#shortestTtl = Infinity;
     const kept: Lease[] = [];
     const ids = new Set<bigint>();
     this.#collected = ids;
@@ -126,6 +127,7 @@ export class Checkpoints {
       if (lease.keeper === own) {
         kept.push(lease);
         ids.add(lease.id);
+        this.#shortestTtl = Math.min(this.#shortestTtl, lease.ttl);
       }
       if (++visited % LEASES_PER_STEP === 0) yield;
     }

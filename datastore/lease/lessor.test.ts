@@ -1,5 +1,6 @@
-import { describe, expect, test } from '@jest/globals';
+import { describe, expect, jest, test } from '@jest/globals';
 import { limits } from '../base/limits.ts';
+import { LeaseTable } from './lease-table.ts';
 import type { Lessor } from './lessor.ts';
 import { FakeCluster } from './testing.ts';
 
@@ -209,6 +210,27 @@ describe('restart', () => {
     expect(replica.checkpoints).toHaveLength(1);
     await cluster.time.run(20_000);
     expect(replica.checkpoints).toHaveLength(2);
+  });
+
+  test('to decide that no checkpoint is due, the leases are not visited', async () => {
+    const { cluster, replica } = one();
+    await replica.lessor.grant(1n, 3_600);
+    await cluster.time.run(5_000);
+    const all = jest.spyOn(LeaseTable.prototype, 'all');
+    await cluster.time.run(60_000);
+    const visits = all.mock.calls.length;
+    all.mockRestore();
+    expect(visits).toBe(0);
+  });
+
+  test('after a restart, checkpoints continue while no deadline changes', async () => {
+    const { cluster, replica } = one();
+    await replica.lessor.grant(1n, 3_600);
+    await cluster.time.run(5_000);
+    replica.restart();
+    const before = replica.checkpoints.length;
+    await cluster.time.run(190_000);
+    expect(replica.checkpoints).toHaveLength(before + 1);
   });
 
   test('keys whose lease does not exist are deleted', async () => {

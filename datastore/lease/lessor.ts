@@ -1,3 +1,4 @@
+import { mapInSteps } from '../base/map-in-steps.ts';
 import { sortInSteps } from '../base/sort.ts';
 import { whenComplete } from '../base/when-complete.ts';
 import type { Host } from '../host/host.ts';
@@ -211,7 +212,7 @@ export class Lessor implements Leases {
     return new Promise<void>((resolve, reject) =>
       this.#withDeletions(id, (deletions) => {
         try {
-          const { durable } = this.#ports.commit([deleteRecord(id), ...deletions]);
+          const { durable } = this.#ports.commit([deleteRecord(id)].concat(deletions));
           this.#counts.revoked++;
           durable.then(resolve, reject);
         } catch (error) {
@@ -253,10 +254,7 @@ export class Lessor implements Leases {
 
   *keysInSteps(id: bigint): Generator<undefined, Key[]> {
     const keys: Key[] = [];
-    for (const key of this.#ports.keysOfLease(id)) {
-      keys.push(key);
-      if (keys.length % ITEMS_PER_STEP === 0) yield;
-    }
+    for (const key of this.#ports.keysOfLease(id)) if (keys.push(key) % ITEMS_PER_STEP === 0) yield;
     return keys.length < ITEMS_PER_STEP ? keys.sort() : yield* sortInSteps(keys, (a, b) => (a < b ? -1 : 1));
   }
 
@@ -269,7 +267,7 @@ export class Lessor implements Leases {
     const sooner = (a: { left: number }, b: { left: number }): number => a.left - b.left;
     if (leases.length < ITEMS_PER_STEP) leases.sort(sooner);
     else leases = yield* sortInSteps(leases, sooner);
-    return leases.map(({ id }) => id);
+    return yield* mapInSteps(leases, ({ id }) => id);
   }
 
   list(): bigint[] {
@@ -359,7 +357,7 @@ export class Lessor implements Leases {
     if (first.done === true) return commit(first.value.map(deleteKey));
     let deletions: readonly Write[] = [];
     function* collect(): Generator<undefined, void> {
-      deletions = (yield* steps).map(deleteKey);
+      deletions = yield* mapInSteps(yield* steps, deleteKey);
     }
     this.#ports.runExclusively(collect(), () => commit(deletions));
   }
@@ -383,7 +381,7 @@ export class Lessor implements Leases {
     this.#rescue.cancel(id);
     this.#expiring = true;
     try {
-      this.#ports.commit([markExpired(id), deleteRecord(id), ...deletions]).durable.catch(() => {});
+      this.#ports.commit([markExpired(id), deleteRecord(id)].concat(deletions)).durable.catch(() => {});
     } catch (error) {
       if (!(error instanceof EtcdError)) throw error;
       return false;
