@@ -78,6 +78,10 @@ export const errTxnTooLarge = error(
   Code.RESOURCE_EXHAUSTED,
   `transaction reads too many keys: at most ${limits.txn_keys} are allowed`,
 );
+export function errKeyTooLong(key: string, bytesMax: number): EtcdError {
+  const which = `the key that begins with ${JSON.stringify(key.slice(0, 40))} has ${key.length} bytes`;
+  return error(Code.INVALID_ARGUMENT, `key is too long: ${which}, and --max-key-bytes allows ${bytesMax}`)();
+}
 export const errClientMemory = error(
   Code.RESOURCE_EXHAUSTED,
   'the memory for client requests is used up, try again later',

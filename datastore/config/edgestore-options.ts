@@ -231,6 +231,14 @@ export const edgestoreOptions = {
         quarter as much memory, and the default of --quota-backend-bytes is 64 MiB. All data of the cluster
         must fit into the quota.`,
     },
+    maxKeyBytes: {
+      name: 'max-key-bytes',
+      type: integer({ min: 1, max: limits.request_bytes_max }),
+      default: String(limits.key_bytes),
+      help: `
+        Maximum length of a key that a client may put. Longer keys that exist can still be read and deleted,
+        and are replicated. With a higher limit, a single request can noticeably delay all others.`,
+    },
     /** 0: no limit. */
     maxConnectionAgeMs: {
       name: 'max-connection-age',

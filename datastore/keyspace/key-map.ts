@@ -20,7 +20,8 @@ export class KeyMap<V> {
   }
 
   get(key: Key): V | undefined {
-    return isLongKey(key) ? this.#long.get(digestOf(key)) : this.#short.get(key);
+    if (!isLongKey(key)) return this.#short.get(key);
+    return this.#long.size === 0 ? undefined : this.#long.get(digestOf(key));
   }
 
   set(key: Key, value: V): void {

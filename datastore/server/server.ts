@@ -124,6 +124,7 @@ async function start(
       localKeys: settings.localKeys,
       quotaBytes: settings.quotaBytes,
       txnOps: settings.maxTxnOps,
+      keyBytes: settings.maxKeyBytes,
       watch: {
         progressIntervalMs: settings.watchProgressNotifyMs,
         clientMemoryBytes: settings.clientMemoryBytes,

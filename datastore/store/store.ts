@@ -141,6 +141,7 @@ export class Store implements Service {
       isLocal: (key) => !this.sequentialRevisions && isLocal(key),
       checkWritable: (bytes) => quota.check(bytes),
       txnOps: options.txnOps,
+      keyBytes: options.keyBytes,
       slices: new TimeSlices(host.clock),
     });
     this.watch = createWatchHub(host, keyspace, watchRevisionCheck(replica, keyspace), options.watch);

@@ -32,6 +32,8 @@ export interface StoreOptions {
   /** Negative: no quota. */
   readonly quotaBytes: number;
   readonly txnOps: number;
+  /** The longest key that a client may put. Absent: the default of --max-key-bytes. */
+  readonly keyBytes?: number;
   readonly watch: WatchOptions;
   readonly autoCompaction: AutoCompactionOptions;
   /** How long nothing has been heard of the replica with this slot. Absent: there are no other replicas. */

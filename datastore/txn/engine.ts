@@ -71,6 +71,7 @@ export class Engine implements Kv {
   readonly #isLocal: (key: Key) => boolean;
   readonly #checkWritable: (bytes: number) => void;
   readonly #txnOps: number;
+  readonly #keyBytes: number;
   readonly #slices: TimeSlices | undefined;
   readonly #evaluationPorts: EvaluationPorts;
 
@@ -82,6 +83,7 @@ export class Engine implements Kv {
     this.#isLocal = options.isLocal ?? (() => false);
     this.#checkWritable = options.checkWritable ?? (() => {});
     this.#txnOps = options.txnOps ?? limits.txn_ops;
+    this.#keyBytes = options.keyBytes ?? limits.key_bytes;
     this.#slices = options.slices;
     this.#evaluationPorts = {
       keyspace,
@@ -143,7 +145,7 @@ export class Engine implements Kv {
   put(request: PutRequest): Promise<PutResult> {
     const sync = this.#syncInProgress();
     if (sync !== null) return sync.then(() => this.put(request));
-    validatePut(request);
+    validatePut(request, this.#keyBytes);
     this.#checkWritable(putBytes(request));
     const refused = this.#checkPut(request);
     if (refused !== null) return this.#refuse(refused);
@@ -172,7 +174,7 @@ export class Engine implements Kv {
   }
 
   async txn(request: TxnRequest, _recheck?: Recheck, collected?: OnCollected): Promise<TxnResult> {
-    validateTxn(request, this.#txnOps);
+    validateTxn(request, this.#txnOps, this.#keyBytes);
     if (isReadOnly(request)) {
       const evaluation = this.#evaluation(this.#keyspace.visibleRevision, limits.txn_keys, collected);
       return this.#readInSlices(evaluation.txn(request), request);

@@ -173,4 +173,6 @@ export interface KvOptions {
   readonly slices?: TimeSlices;
   /** --max-txn-ops. */
   readonly txnOps?: number;
+  /** --max-key-bytes. */
+  readonly keyBytes?: number | undefined;
 }

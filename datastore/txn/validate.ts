@@ -1,11 +1,13 @@
 /**
  * The checks that etcd does before it proposes a request (server/etcdserver/api/v3rpc/key.go), in its order.
+ * Only the limit for the length of keys is EdgeStore's own.
  */
 import {
   errDuplicateKey,
   errEmptyKey,
   errInvalidSortOption,
   errKeyNotFound,
+  errKeyTooLong,
   errLeaseProvided,
   errTooManyOps,
   errValueProvided,
@@ -25,8 +27,9 @@ export function validateRange(request: RangeRequest): void {
     throw errInvalidSortOption();
 }
 
-export function validatePut(request: PutRequest): void {
+export function validatePut(request: PutRequest, maxKeyBytes: number): void {
   if (request.key === '') throw errEmptyKey();
+  if (request.key.length > maxKeyBytes) throw errKeyTooLong(request.key, maxKeyBytes);
   if (request.ignoreValue && request.value.length !== 0) throw errValueProvided();
   if (request.ignoreLease && request.lease !== 0n) throw errLeaseProvided();
 }
@@ -36,31 +39,31 @@ export function validateDelete(request: DeleteRangeRequest): void {
 }
 
 /** @param maxOps limit for the operations of this level and all nested ones */
-export function validateTxn(request: TxnRequest, maxOps: number): void {
-  validateOps(request, maxOps);
-  // Only now, when the number of operations is known to be limited. A single one cannot overlap.
+export function validateTxn(request: TxnRequest, maxOps: number, maxKeyBytes: number): void {
+  validateOps(request, maxOps, maxKeyBytes);
+  // Only now, when the operations and the keys of puts are known to be limited. A single one cannot overlap.
   if (request.success.length > 1 || request.success[0]?.type === 'txn') validateOverlap(request.success);
   if (request.failure.length > 1 || request.failure[0]?.type === 'txn') validateOverlap(request.failure);
 }
 
-function validateOps(request: TxnRequest, maxOps: number): void {
+function validateOps(request: TxnRequest, maxOps: number, maxKeyBytes: number): void {
   const count = Math.max(request.compare.length, request.success.length, request.failure.length);
   if (count > maxOps) throw errTooManyOps();
   for (const compare of request.compare) if (compare.range.start === '') throw errEmptyKey();
-  for (const op of request.success) validateOp(op, maxOps - count);
-  for (const op of request.failure) validateOp(op, maxOps - count);
+  for (const op of request.success) validateOp(op, maxOps - count, maxKeyBytes);
+  for (const op of request.failure) validateOp(op, maxOps - count, maxKeyBytes);
 }
 
-function validateOp(op: RequestOp, maxOps: number): void {
+function validateOp(op: RequestOp, maxOps: number, maxKeyBytes: number): void {
   switch (op.type) {
     case 'range':
       return validateRange(op.request);
     case 'put':
-      return validatePut(op.request);
+      return validatePut(op.request, maxKeyBytes);
     case 'delete':
       return validateDelete(op.request);
     case 'txn':
-      return validateOps(op.request, maxOps);
+      return validateOps(op.request, maxOps, maxKeyBytes);
     case 'empty':
       throw errKeyNotFound();
   }
@@ -96,8 +99,8 @@ function validateOverlap(ops: readonly RequestOp[]): WrittenKeys {
     for (const key of failure.puts.values()) check(key);
     for (const key of success.puts.values()) puts.set(key, key);
     for (const key of failure.puts.values()) puts.set(key, key);
-    deletes.addAll(success.deletes);
-    deletes.addAll(failure.deletes);
+    deletes.moveFrom(success.deletes);
+    deletes.moveFrom(failure.deletes);
   }
   for (const op of ops) {
     if (op.type !== 'put') continue;
