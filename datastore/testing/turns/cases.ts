@@ -37,6 +37,9 @@ const range = (request: pb.DeepPartial<pb.RangeRequest> = {}): Op => ({
 const put = (name: string): Op => ({
   request: { $case: 'request_put', value: { key: key(name), value: key('v') } },
 });
+const deletion = (name: string): Op => ({
+  request: { $case: 'request_delete_range', value: { key: key(name) } },
+});
 const nested = (success: Op[]): Op => ({ request: { $case: 'request_txn', value: { success } } });
 
 const txn = (name: string, ops: () => Op[], more: pb.DeepPartial<pb.TxnRequest> = {}): Case => ({
@@ -54,6 +57,30 @@ function deep(): Op[] {
   for (let level = 0; level < 50; level++) ops = [nested(ops)];
   return ops;
 }
+
+/** As many keys as fit into a request. They differ only at the end. */
+function longKeys(bytes: number): string[] {
+  const count = Math.min(100, Math.floor(1_500_000 / bytes));
+  return Array.from({ length: count }, (_, i) => String(i).padStart(bytes, 'k'));
+}
+
+const longKeysCase = (bytes: number): Case => ({
+  name: `long keys of ${bytes} bytes`,
+  async run(lab, measure) {
+    const keys = longKeys(bytes);
+    const send = (success: Op[]) => lab.call('KV/Txn', pb.TxnRequest, pb.TxnRequest.fromPartial({ success }));
+    let ops = keys.map(put);
+    // The first request compiles the code.
+    await send(keys.map((name) => put(`a${name.slice(1)}`)))();
+    await measure(send(ops), 'puts');
+    for (let level = 0; level < 25; level++) ops = [nested(ops)];
+    await measure(send(ops), 'puts in nested transactions');
+    await measure(send(keys.map((name) => range({ key: key(name), range_end: key('') }))), 'reads');
+    ops = keys.map(deletion);
+    for (let level = 0; level < 12; level++) ops = [nested(ops), deletion(`b${level}`)];
+    await measure(send(ops), 'deletions in nested transactions');
+  },
+});
 
 const watchers = (name: string, areRanges: boolean): Case => ({
   name,
@@ -169,6 +196,7 @@ export const cases: readonly Case[] = [
   }),
   txn('deleting all keys', () => [{ request: { $case: 'request_delete_range', value: under('/k') } }]),
   txn('nested operations', deep),
+  ...[16_000, 750_000].map(longKeysCase),
   {
     name: 'lock with an empty name',
     keys: 1,
@@ -209,6 +237,7 @@ export const cases: readonly Case[] = [
         lab.call('Lease/LeaseLeases', pb.LeaseLeasesRequest, request),
         `the list (a lease takes about ${each.toFixed(0)} bytes)`,
       );
+      await measure(async () => (await lab.store.maintenance.snapshot()).release(), 'the start of a backup');
       await measure(() => new Promise<void>((resolve) => nodeClock.after(8_000, resolve)), 'a checkpoint');
     },
   },
@@ -281,4 +310,5 @@ export const cases: readonly Case[] = [
       }
     },
   },
+  { name: 'new keys', run: (lab, measure, count) => measure(() => lab.fill('/n/', 6 * count)) },
 ];
