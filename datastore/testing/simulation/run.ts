@@ -151,7 +151,7 @@ async function converge(cluster: SimCluster): Promise<void> {
       node.kill('process');
       node.start();
     }
-    if (cluster.serving.length < cluster.nodes.length) return false;
+    if (cluster.pendingReboots > 0 || cluster.serving.length < cluster.nodes.length) return false;
     if (!cluster.nodes.every(({ process }) => process!.store!.replica.idle)) return false;
     const vectors = cluster.nodes.map(vectorOf);
     return vectors.every((vector) => vector === vectors[0]);

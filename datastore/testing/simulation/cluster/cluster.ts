@@ -18,6 +18,8 @@ export class SimCluster extends Simulation implements NodeCluster {
   clone: SimNode | null = null;
   /** Whether a member is being removed. Only one is at a time, so that a majority remains. */
   removing = false;
+  /** Reboots that are scheduled. They may come after the other faults have ended. */
+  pendingReboots = 0;
   readonly contacts = new Contacts(this.net, () => this.allNodes);
   readonly #historyListeners: ((node: SimNode) => void)[] = [];
   readonly #writeListeners: ((node: SimNode, write: KnownWrite) => void)[] = [];

@@ -224,8 +224,10 @@ export class Nemesis {
     counters.add('fault reboots while cut off');
     net.partition([node.name], others);
     const reboots = 2 + this.#random.below(3);
+    this.#cluster.pendingReboots += reboots;
     for (let i = 0; i < reboots; i++)
       clock.after(i * 3_000, () => {
+        this.#cluster.pendingReboots--;
         if (node.process === null || node.left) return;
         node.kill('process');
         node.start();
