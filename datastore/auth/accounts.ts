@@ -1,7 +1,7 @@
 /** The users and roles that follow from the facts, and what each user may access. */
+import { IntervalSet } from '../keyspace/interval-set.ts';
 import type { EnabledFact, UserFact } from './fact-values.ts';
 import type { Facts } from './facts.ts';
-import { KeyRanges } from './key-ranges.ts';
 import { ROOT } from './types.ts';
 import type { Permission } from './types.ts';
 
@@ -9,8 +9,8 @@ import type { Permission } from './types.ts';
 export interface Access {
   /** The user has the role root: all keys, and all other requests. */
   readonly isRoot: boolean;
-  readonly read: KeyRanges;
-  readonly write: KeyRanges;
+  readonly read: IntervalSet;
+  readonly write: IntervalSet;
 }
 
 const byKey = (a: Permission, b: Permission): number =>
@@ -91,8 +91,8 @@ export class Accounts {
     if (known !== undefined || this.user(name) === undefined) return known;
     const roles = this.rolesOf(name);
     const permissions = roles.flatMap((role) => this.permissionsOf(role));
-    const ranges = (except: Permission['type']): KeyRanges =>
-      new KeyRanges(
+    const ranges = (except: Permission['type']): IntervalSet =>
+      IntervalSet.of(
         permissions
           .filter(({ type }) => type !== except)
           .map(({ key, end }) => ({ start: key, end: end === '' ? undefined : end })),

@@ -12,10 +12,10 @@ import {
   errTooManyOps,
   errValueProvided,
 } from '../base/errors.ts';
+import { IntervalSet } from '../keyspace/interval-set.ts';
 import { KeyMap } from '../keyspace/key-map.ts';
 import { versionBytes } from '../keyspace/version.ts';
 import type { Key } from '../replica/types.ts';
-import { IntervalSet } from './intervals.ts';
 import type { DeleteRangeRequest, PutRequest, RangeRequest, RequestOp, TxnRequest } from './types.ts';
 import { SortOrder, SortTarget } from './types.ts';
 

@@ -1,13 +1,24 @@
-import type { KeyInterval, KeyRange } from '../keyspace/types.ts';
 import type { Key } from '../replica/types.ts';
+import type { KeyInterval, KeyRange } from './types.ts';
+
+/** The first key after a range; null if it is open. */
+const endOf = ({ start, end }: KeyRange): Key | null =>
+  end === undefined ? `${start}\0` : end === '\0' ? null : end;
 
 /** A set of keys, as intervals. It compares as few keys as it can, because they may be very long. */
 export class IntervalSet {
   /** Sorted; no two overlap or touch. */
   #intervals: KeyInterval[] = [];
 
+  static of(ranges: readonly KeyRange[]): IntervalSet {
+    const set = new IntervalSet();
+    // In this order, no insertion has to move the other intervals.
+    for (const range of ranges.toSorted((a, b) => (a.start < b.start ? -1 : 1))) set.add(range);
+    return set;
+  }
+
   add(range: KeyRange): void {
-    const end = range.end === undefined ? range.start + '\0' : range.end === '\0' ? null : range.end;
+    const end = endOf(range);
     if (end === null || range.start < end) this.#insert({ start: range.start, end });
   }
 
@@ -22,6 +33,15 @@ export class IntervalSet {
   has(key: Key): boolean {
     const interval = this.#intervals[this.#startingUpTo(key) - 1];
     return interval !== undefined && (interval.end === null || key < interval.end);
+  }
+
+  /** Whether the set has the start of a range, and all of its other keys. */
+  covers(range: KeyRange): boolean {
+    const interval = this.#intervals[this.#startingUpTo(range.start) - 1];
+    if (interval === undefined) return false;
+    if (interval.end === null) return true;
+    const end = endOf(range);
+    return end !== null && end <= interval.end && range.start < interval.end;
   }
 
   #insert({ start, end }: KeyInterval): void {
