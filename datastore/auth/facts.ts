@@ -16,14 +16,15 @@
  */
 import { compareStamps } from '../base/stamp.ts';
 import type { Stamp } from '../base/stamp.ts';
+import { AUTH_PREFIX } from '../keyspace/system.ts';
 import type { Key, Write } from '../replica/types.ts';
 import { Space } from '../replica/types.ts';
 import { decodeFact, describeFact, encodeFact } from './fact-values.ts';
 import type { FactKind, FactValues, StoredFact } from './fact-values.ts';
 import type { AuthConflict, FactSpace } from './types.ts';
 
-const FACT = 'auth/fact/';
-const REMOVED = 'auth/removed/';
+const FACT = `${AUTH_PREFIX}fact/`;
+const REMOVED = `${AUTH_PREFIX}removed/`;
 const PRESENT = new Uint8Array([1]);
 
 interface Version extends StoredFact {

@@ -1,8 +1,9 @@
+import { AUTH_PREFIX } from '../keyspace/system.ts';
 import type { Write } from '../replica/types.ts';
 import { Space } from '../replica/types.ts';
 import type { FactSpace } from './types.ts';
 
-const PREFIX = 'auth/revision/';
+const PREFIX = `${AUTH_PREFIX}revision/`;
 
 /**
  * The auth revision: 1 plus the number of changes of users and roles. Each replica counts its own changes in

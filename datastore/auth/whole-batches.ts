@@ -3,10 +3,9 @@
  * loop, in which clients are served, and its parts are no state that any replica has had: the old password of
  * root may be deleted long before the new one arrives. Authentication would be disabled in between.
  */
+import { AUTH_PREFIX } from '../keyspace/system.ts';
 import type { Key } from '../replica/types.ts';
 import type { AuthPorts, FactSpace } from './types.ts';
-
-const PREFIX = 'auth/';
 
 type Listener = Parameters<FactSpace['onChange']>[0];
 
@@ -27,7 +26,7 @@ export function withWholeBatches(ports: AuthPorts): AuthPorts {
   };
 
   space.onChange((key, value) => {
-    if (!key.startsWith(PREFIX)) return;
+    if (!key.startsWith(AUTH_PREFIX)) return;
     release();
     const batch = ports.partlyApplied();
     if (batch === null) return passOn(key, value);

@@ -10,8 +10,8 @@ import { valueOf } from './version.ts';
  */
 export type SystemListener = (key: Key, value: Uint8Array | null, revision: number) => void;
 
-/** Of the keys in auth/facts.ts. */
-const AUTH_PREFIX = 'auth/';
+/** All system keys for users and roles start with this. */
+export const AUTH_PREFIX = 'auth/';
 /** Memory that a system key takes besides its own bytes and its value: records, indexes, a lease's timer. */
 const OVERHEAD_BYTES = 1_024;
 

@@ -6,6 +6,7 @@ import { buildSnapshot } from '../journal/build-snapshot.ts';
 import type { SnapshotJob } from '../journal/build-snapshot.ts';
 import { DamagedError } from '../journal/errors.ts';
 import { openJournal } from '../journal/journal.ts';
+import { AUTH_PREFIX } from '../keyspace/system.ts';
 import { firstConfiguration } from '../membership/configuration.ts';
 import { decodeSaved } from '../membership/saved-membership.ts';
 import type { SavedMembership } from '../membership/saved-membership.ts';
@@ -54,7 +55,7 @@ export async function openStore(
     onFatal,
     onConflict(conflict) {
       // auth/facts.ts reports what users and roles have lost.
-      if (conflict.space === Space.system && conflict.key.startsWith('auth/')) return;
+      if (conflict.space === Space.system && conflict.key.startsWith(AUTH_PREFIX)) return;
       conflicts.add(conflict);
       options.onConflict?.(conflict);
     },
