@@ -18,7 +18,7 @@ export const limits = {
 
   // ---- long requests
 
-  /** --max-key-bytes. Longer keys than about this are slow to find (keyspace/key-map.ts). */
+  /** The default of --max-key-bytes. Lookups of much longer keys are slow (see keyspace/key-map.ts). */
   key_bytes: 16_000,
   /** A range that visits more keys than this is read in slices. */
   range_keys_at_once: 4_096,

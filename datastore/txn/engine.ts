@@ -35,6 +35,7 @@ import {
   validateRange,
   validateTxn,
 } from './validate.ts';
+import type { RequestLimits } from './validate.ts';
 
 const NONE: readonly Write[] = [];
 
@@ -70,8 +71,7 @@ export class Engine implements Kv {
   readonly #leaseExists: (id: bigint) => boolean;
   readonly #isLocal: (key: Key) => boolean;
   readonly #checkWritable: (bytes: number) => void;
-  readonly #txnOps: number;
-  readonly #keyBytes: number;
+  readonly #requestLimits: RequestLimits;
   readonly #slices: TimeSlices | undefined;
   readonly #evaluationPorts: EvaluationPorts;
 
@@ -82,8 +82,10 @@ export class Engine implements Kv {
     this.#leaseExists = options.leaseExists;
     this.#isLocal = options.isLocal ?? (() => false);
     this.#checkWritable = options.checkWritable ?? (() => {});
-    this.#txnOps = options.txnOps ?? limits.txn_ops;
-    this.#keyBytes = options.keyBytes ?? limits.key_bytes;
+    this.#requestLimits = {
+      ops: options.txnOps ?? limits.txn_ops,
+      keyBytes: options.keyBytes ?? limits.key_bytes,
+    };
     this.#slices = options.slices;
     this.#evaluationPorts = {
       keyspace,
@@ -145,7 +147,7 @@ export class Engine implements Kv {
   put(request: PutRequest): Promise<PutResult> {
     const sync = this.#syncInProgress();
     if (sync !== null) return sync.then(() => this.put(request));
-    validatePut(request, this.#keyBytes);
+    validatePut(request, this.#requestLimits);
     this.#checkWritable(putBytes(request));
     const refused = this.#checkPut(request);
     if (refused !== null) return this.#refuse(refused);
@@ -174,7 +176,7 @@ export class Engine implements Kv {
   }
 
   async txn(request: TxnRequest, _recheck?: Recheck, collected?: OnCollected): Promise<TxnResult> {
-    validateTxn(request, this.#txnOps, this.#keyBytes);
+    validateTxn(request, this.#requestLimits);
     if (isReadOnly(request)) {
       const evaluation = this.#evaluation(this.#keyspace.visibleRevision, limits.txn_keys, collected);
       return this.#readInSlices(evaluation.txn(request), request);

@@ -23,7 +23,7 @@ test('the keys of deletions are not compared again for each nested transaction',
   const counted = (text: string) => ({ valueOf: () => (comparisons++, text) }) as unknown as string;
   const deletions = [...'cdefghijklmnopqr'].map((key) => op.delete(counted(`${key}0`), counted(`${key}1`)));
   const others = Array.from({ length: 110 }, (_, i) => op.txn([], [op.put(`a${i}`, ''), op.delete(`b${i}`)]));
-  validateTxn(txnRequest([], [op.txn([], deletions), ...others]), 128, 100);
+  validateTxn(txnRequest([], [op.txn([], deletions), ...others]), { ops: 128, keyBytes: 100 });
   expect(comparisons).toBeLessThan(1_000);
 });
 

@@ -10,9 +10,11 @@ import {
   validateTxn,
 } from './validate.ts';
 
+const LIMITS = { ops: 128, keyBytes: 100 };
+
 const verdict = (request: TxnRequest, ops = 128): string => {
   try {
-    validateTxn(request, ops, 100);
+    validateTxn(request, { ...LIMITS, ops });
     return 'ok';
   } catch (error) {
     return (error as Error).message.replace('etcdserver: ', '');
@@ -25,9 +27,9 @@ test('requests with invalid keys, values, leases or sort options are refused', (
   expect(() => validateRange(rangeRequest(''))).toThrow('key is not provided');
   expect(() => validateRange(rangeRequest('a', undefined, { sortOrder: 3 }))).toThrow('invalid sort option');
   expect(() => validateRange(rangeRequest('a', undefined, { sortTarget: 5 }))).toThrow('invalid sort option');
-  expect(() => validatePut(putRequest('', 'x'), 100)).toThrow('key is not provided');
-  expect(() => validatePut(putRequest('a', 'x', { ignoreValue: true }), 100)).toThrow('value is provided');
-  expect(() => validatePut(putRequest('a', 'x', { ignoreLease: true, lease: 1n }), 100)).toThrow(
+  expect(() => validatePut(putRequest('', 'x'), LIMITS)).toThrow('key is not provided');
+  expect(() => validatePut(putRequest('a', 'x', { ignoreValue: true }), LIMITS)).toThrow('value is provided');
+  expect(() => validatePut(putRequest('a', 'x', { ignoreLease: true, lease: 1n }), LIMITS)).toThrow(
     'lease is provided',
   );
   expect(() => validateDelete(deleteRequest('', 'b'))).toThrow('key is not provided');

@@ -19,6 +19,13 @@ import type { Key } from '../replica/types.ts';
 import type { DeleteRangeRequest, PutRequest, RangeRequest, RequestOp, TxnRequest } from './types.ts';
 import { SortOrder, SortTarget } from './types.ts';
 
+export interface RequestLimits {
+  /** Operations of a transaction, including nested ones. */
+  readonly ops: number;
+  /** Length of a key that is put. */
+  readonly keyBytes: number;
+}
+
 export function validateRange(request: RangeRequest): void {
   if (request.range.start === '') throw errEmptyKey();
   if (request.sortOrder < SortOrder.NONE || request.sortOrder > SortOrder.DESCEND)
@@ -27,9 +34,9 @@ export function validateRange(request: RangeRequest): void {
     throw errInvalidSortOption();
 }
 
-export function validatePut(request: PutRequest, maxKeyBytes: number): void {
+export function validatePut(request: PutRequest, { keyBytes }: RequestLimits): void {
   if (request.key === '') throw errEmptyKey();
-  if (request.key.length > maxKeyBytes) throw errKeyTooLong(request.key, maxKeyBytes);
+  if (request.key.length > keyBytes) throw errKeyTooLong(request.key, keyBytes);
   if (request.ignoreValue && request.value.length !== 0) throw errValueProvided();
   if (request.ignoreLease && request.lease !== 0n) throw errLeaseProvided();
 }
@@ -38,32 +45,32 @@ export function validateDelete(request: DeleteRangeRequest): void {
   if (request.range.start === '') throw errEmptyKey();
 }
 
-/** @param maxOps limit for the operations of this level and all nested ones */
-export function validateTxn(request: TxnRequest, maxOps: number, maxKeyBytes: number): void {
-  validateOps(request, maxOps, maxKeyBytes);
+export function validateTxn(request: TxnRequest, limits: RequestLimits): void {
+  validateOps(request, limits);
   // Only now, when the operations and the keys of puts are known to be limited. A single one cannot overlap.
   if (request.success.length > 1 || request.success[0]?.type === 'txn') validateOverlap(request.success);
   if (request.failure.length > 1 || request.failure[0]?.type === 'txn') validateOverlap(request.failure);
 }
 
-function validateOps(request: TxnRequest, maxOps: number, maxKeyBytes: number): void {
+function validateOps(request: TxnRequest, limits: RequestLimits): void {
   const count = Math.max(request.compare.length, request.success.length, request.failure.length);
-  if (count > maxOps) throw errTooManyOps();
+  if (count > limits.ops) throw errTooManyOps();
   for (const compare of request.compare) if (compare.range.start === '') throw errEmptyKey();
-  for (const op of request.success) validateOp(op, maxOps - count, maxKeyBytes);
-  for (const op of request.failure) validateOp(op, maxOps - count, maxKeyBytes);
+  const remaining = { ops: limits.ops - count, keyBytes: limits.keyBytes };
+  for (const op of request.success) validateOp(op, remaining);
+  for (const op of request.failure) validateOp(op, remaining);
 }
 
-function validateOp(op: RequestOp, maxOps: number, maxKeyBytes: number): void {
+function validateOp(op: RequestOp, limits: RequestLimits): void {
   switch (op.type) {
     case 'range':
       return validateRange(op.request);
     case 'put':
-      return validatePut(op.request, maxKeyBytes);
+      return validatePut(op.request, limits);
     case 'delete':
       return validateDelete(op.request);
     case 'txn':
-      return validateOps(op.request, maxOps, maxKeyBytes);
+      return validateOps(op.request, limits);
     case 'empty':
       throw errKeyNotFound();
   }
