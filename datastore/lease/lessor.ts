@@ -16,6 +16,7 @@ import { limits } from '../base/limits.ts';
 import type { Key, Write } from '../replica/types.ts';
 import { LeaseTable } from './lease-table.ts';
 import type { Lease } from './lease-table.ts';
+import { attachedKeys, withKeyDeletions } from './attached-keys.ts';
 import { clockBetweenChanges } from './between-changes.ts';
 import { decodeCheckpoint } from './checkpoint.ts';
 import { Checkpoints } from './checkpoints.ts';
@@ -24,7 +25,7 @@ import { chooseId } from './id.ts';
 import { LeaseClock } from './lease-clock.ts';
 import { OrphanedKeys } from './orphans.ts';
 import type { LeasePorts } from './ports.ts';
-import { decodeRecord, deleteKey, deleteRecord, markExpired, parseKey, putRecord } from './record.ts';
+import { decodeRecord, deleteRecord, markExpired, parseKey, putRecord } from './record.ts';
 import type { LeaseRecord } from './record.ts';
 import { Rescue } from './rescue.ts';
 import type { Leases } from './types.ts';
@@ -210,9 +211,9 @@ export class Lessor implements Leases {
     if (!this.#leases.has(id)) throw errLeaseNotFound();
     this.#rescue.cancel(id);
     return new Promise<void>((resolve, reject) =>
-      this.#withDeletions(id, (deletions) => {
+      withKeyDeletions(this.#ports, id, [deleteRecord(id)], (writes) => {
         try {
-          const { durable } = this.#ports.commit([deleteRecord(id)].concat(deletions));
+          const { durable } = this.#ports.commit(writes);
           this.#counts.revoked++;
           durable.then(resolve, reject);
         } catch (error) {
@@ -252,10 +253,8 @@ export class Lessor implements Leases {
     return { id, ttl: remaining, grantedTTL: lease.ttl, keys: keys ? runAtOnce(this.keysInSteps(id)) : [] };
   }
 
-  *keysInSteps(id: bigint): Generator<undefined, Key[]> {
-    const keys: Key[] = [];
-    for (const key of this.#ports.keysOfLease(id)) if (keys.push(key) % ITEMS_PER_STEP === 0) yield;
-    return keys.length < ITEMS_PER_STEP ? keys.sort() : yield* sortInSteps(keys, (a, b) => (a < b ? -1 : 1));
+  keysInSteps(id: bigint): Generator<undefined, Key[]> {
+    return attachedKeys(this.#ports, id);
   }
 
   *listInSteps(): Generator<undefined, bigint[]> {
@@ -347,28 +346,13 @@ export class Lessor implements Leases {
     this.#expiry.track(lease);
   }
 
-  /**
-   * Collects the deletions of a lease's keys, in order, and passes them on before anything else can change
-   * the state. With many keys that is after this has returned.
-   */
-  #withDeletions(id: bigint, commit: (deletions: readonly Write[]) => void): void {
-    const steps = this.keysInSteps(id);
-    const first = steps.next();
-    if (first.done === true) return commit(first.value.map(deleteKey));
-    let deletions: readonly Write[] = [];
-    function* collect(): Generator<undefined, void> {
-      deletions = yield* mapInSteps(yield* steps, deleteKey);
-    }
-    this.#ports.runExclusively(collect(), () => commit(deletions));
-  }
-
   #expire(lease: Lease, takenOver: boolean): boolean {
     if (this.#ports.changeInProgress?.() != null) return false;
     let ended: boolean | null = null;
-    this.#withDeletions(lease.id, (deletions) => {
+    withKeyDeletions(this.#ports, lease.id, [markExpired(lease.id), deleteRecord(lease.id)], (writes) => {
       // Clients may have renewed the lease while its keys were collected.
       const isDue = takenOver || lease.deadline <= this.#clock.nowMs();
-      const isEnded = isDue && this.#commitExpiry(lease, takenOver, deletions);
+      const isEnded = isDue && this.#commitExpiry(lease, takenOver, writes);
       if (ended === null) ended = isEnded;
       else if (!isEnded) this.#expiry.tryAgain(lease);
     });
@@ -376,12 +360,12 @@ export class Lessor implements Leases {
   }
 
   /** @returns false if the replica cannot write now */
-  #commitExpiry({ id, keeper }: Lease, takenOver: boolean, deletions: readonly Write[]): boolean {
+  #commitExpiry({ id, keeper }: Lease, takenOver: boolean, writes: readonly Write[]): boolean {
     // A rescue that still waits would bring the lease back, and nothing would end it again.
     this.#rescue.cancel(id);
     this.#expiring = true;
     try {
-      this.#ports.commit([markExpired(id), deleteRecord(id)].concat(deletions)).durable.catch(() => {});
+      this.#ports.commit(writes).durable.catch(() => {});
     } catch (error) {
       if (!(error instanceof EtcdError)) throw error;
       return false;
