@@ -12,9 +12,10 @@ import { spawn } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
 import { closeSync, existsSync, openSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { writeProgram } from '../hack/build/program.ts';
-import { countLine, readResults, summary, writeResults } from './results.ts';
+import { countLine, lastError, readResults, summary, writeResults } from './results.ts';
 import type { Result } from './results.ts';
 import { suites } from './suites.ts';
 import type { Suite } from './suite.ts';
@@ -25,6 +26,10 @@ const ROOT = join(import.meta.dirname, '..');
 /** Long enough to build all tools. */
 const SETUP_LIMIT_MINUTES = 40;
 const KILL_GRACE_MS = 15_000;
+/** How much of a program's standard error is kept, to explain a failure in the summary. */
+const STDERR_CHARACTERS = 65_536;
+/** How long to wait for the rest of it, if a process that has left the group keeps the pipe open. */
+const STDERR_WAIT_MS = 1_000;
 
 const startedAt = Date.now();
 const running = new Set<ChildProcess>();
@@ -54,14 +59,20 @@ async function run(
 ): Promise<string> {
   // It would outlive this process.
   if (isInterrupted) return 'not started, because the run was interrupted';
-  const to = output === undefined ? ('inherit' as const) : openSync(output, 'w');
+  const file = output === undefined ? undefined : openSync(output, 'w');
   const child = spawn(command, args, {
     cwd: ROOT,
     env: { ...process.env, ...env },
-    stdio: ['ignore', to, to],
+    stdio: ['ignore', file ?? 'inherit', file ?? 'pipe'],
     detached: true,
   });
-  if (to !== 'inherit') closeSync(to);
+  if (file !== undefined) closeSync(file);
+  let stderr = '';
+  child.stderr?.setEncoding('utf8').on('data', (text: string) => {
+    process.stderr.write(text);
+    stderr = (stderr + text).slice(-STDERR_CHARACTERS);
+  });
+  const closed = new Promise((resolve) => child.once('close', resolve));
   running.add(child);
   let late = false;
   const timers: NodeJS.Timeout[] = [];
@@ -82,7 +93,11 @@ async function run(
   // Processes that the suite has left must not disturb the next one.
   signalGroup(child, 'SIGKILL');
   running.delete(child);
-  return late ? `still running after ${limitMinutes} min` : problem;
+  await Promise.race([closed, sleep(STDERR_WAIT_MS)]);
+  child.stderr?.destroy();
+  if (late) return `still running after ${limitMinutes} min`;
+  if (problem === '') return '';
+  return `${problem}\n${lastError(output === undefined ? stderr : readFileSync(output, 'utf8'))}`.trimEnd();
 }
 
 /** What went wrong, for each group of programs or packages that could not be built or installed. */

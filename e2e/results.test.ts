@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { countLine, fromJest, summary } from './results.ts';
+import { countLine, fromJest, lastError, summary } from './results.ts';
 import type { Result } from './results.ts';
 
 const result = (status: Result['status'], reason = ''): Result => ({
@@ -25,6 +25,13 @@ test('the summary has skipped and failed tests with their reasons', () => {
     summary([result('passed'), result('passed')], new Map([['s', 4.6]])),
     's : 2 passed, 0 failed (2 s, wall 5 s)',
   );
+});
+
+test('the last error of a program is found among its other output', () => {
+  const crash = 'Error: earlier\nfile:///a.ts:1\n  set.uid;\n      ^\n\nTypeError: no set\n  at a.ts:1\n';
+  assert.equal(lastError(crash), '    TypeError: no set\n      at a.ts:1');
+  assert.equal(lastError('go: not found\n'), '    go: not found');
+  assert.equal(lastError(''), '');
 });
 
 test('a jest file that cannot be loaded is a failure', () => {

@@ -77,6 +77,19 @@ export function fromJest(text: string, suite: string, root: string): Result[] {
 
 const firstLine = (text: string): string => text.trim().split('\n')[0] ?? '';
 
+const ERROR_CHARACTERS = 1_500;
+
+/**
+ * What a program that has failed said about it: its last error with the stack trace, or else the end of its
+ * standard error. The lines are indented, to be read below the name of a failed test.
+ */
+export function lastError(stderr: string): string {
+  const start = [...stderr.matchAll(/^\w*Error\b/gm)].at(-1)?.index;
+  const text =
+    start === undefined ? stderr.slice(-ERROR_CHARACTERS) : stderr.slice(start, start + ERROR_CHARACTERS);
+  return text.trim().replace(/^(?=.)/gm, '    ');
+}
+
 /** `N passed, N failed`, and `, N skipped` if tests were skipped. */
 export function countLine(results: readonly Result[]): string {
   const count = (status: Status): number => results.filter((result) => result.status === status).length;
