@@ -21,8 +21,10 @@ import {
   createWorkloads,
   deployments,
   editWorkloads,
+  hasNewImage,
   isLive,
   isReady,
+  ownedBy,
   pods,
   podsOf,
   setsOf,
@@ -54,6 +56,7 @@ async function step(name: string, work: () => Promise<string[]>): Promise<void> 
     reason: problems.slice(0, 5).join('; '),
     seconds,
   });
+  writeResults(results);
 }
 
 await using dir = TempDir.create('partition');
@@ -130,6 +133,8 @@ function watchFewest(app: string): () => Promise<Map<Cell, number>> {
       await sleep(200);
     }
   })();
+  // The returned function throws this error later. Until then, it must not end the process.
+  watched.catch(() => undefined);
   return async () => {
     watching.abort();
     await watched;
@@ -157,19 +162,13 @@ await step('each side evicts pods from the unreachable nodes, except those that 
   return ending.map((pod) => `${pod.metadata.name} was evicted in spite of its toleration`);
 });
 await step('while the link is cut, each side always has enough pods', async () => tooFew(await fewestWeb()));
+const editing = editWorkloads(cells.a.api, cells.b.api);
 await step('while the link is cut, each side can edit, roll out and replace workloads', () =>
-  editWorkloads(cells.a.api, cells.b.api).then(() => []),
+  editing.then(() => []),
 );
-/** The new ReplicaSet of the rollout. */
-const newSet = async (cell: Cell): Promise<KubeObject> =>
-  (await setsOf(cell.api, 'rolled')).find((set) => (set['spec'] as { replicas: number }).replicas === 3)!;
-const [setA, setB] = [await newSet(cells.a), await newSet(cells.b)];
-const owned = async (cell: Cell, set: KubeObject): Promise<KubeObject[]> =>
-  (await podsOf(cell.api, 'rolled')).filter(
-    (pod) => (pod.metadata['ownerReferences'] as { uid: string }[])[0]!.uid === set.metadata.uid,
-  );
-const [podsA, podsB] = [await owned(cells.a, setA), await owned(cells.b, setB)];
-const [idA, idB] = [(await podsOf(cells.a.api, 'ids'))[0]!, (await podsOf(cells.b.api, 'ids'))[0]!];
+// If that has failed, the suite ends here: the other checks depend on it.
+const [{ set: setA, setPods: podsA, statefulPod: idA }, { set: setB, setPods: podsB, statefulPod: idB }] =
+  await editing;
 await step('while the link is cut, each side has its own pod of a StatefulSet', () =>
   Promise.resolve(
     idA.metadata.name === idB.metadata.name && idA.metadata.uid !== idB.metadata.uid
@@ -222,21 +221,21 @@ await step(
 await step(
   'one of two ReplicaSets with the same name remains with its pods, the pods of the other are deleted',
   async () => {
+    const fewest = await fewestRolled();
     if (setA.metadata.name !== setB.metadata.name || setA.metadata.uid === setB.metadata.uid)
       return ['the two sides have not created different ReplicaSets with the same name'];
     const now = await podsOf(cells.b.api, 'rolled');
     const gone = (from: readonly KubeObject[]): string[] =>
       names(from.filter((pod) => !now.some(({ metadata }) => metadata.uid === pod.metadata.uid)));
-    const fewest = await fewestRolled();
     console.log(
       `deleted ${gone(podsA).length} of ${podsA.length} pods of the remaining ReplicaSet and ` +
         `${gone(podsB).length} of ${podsB.length} of the other; ` +
         `fewest pods: ${[...fewest].map(([cell, count]) => `${cell.name} ${count}`).join(', ')}`,
     );
     const problems: string[] = [];
-    if ((await newSet(cells.b)).metadata.uid !== setA.metadata.uid)
+    if ((await setsOf(cells.b.api, 'rolled')).find(hasNewImage)?.metadata.uid !== setA.metadata.uid)
       problems.push('the remaining ReplicaSet is not that of the lowest slot');
-    const others = now.length - (await owned(cells.b, setA)).length;
+    const others = now.length - ownedBy(setA, now).length;
     if (now.length !== 3 || others > 0)
       problems.push(
         `${now.length} pods, ${others} of them without the remaining ReplicaSet: ${names(now).join(' ')}`,
@@ -312,5 +311,4 @@ await step('there is one leading controller manager and one leading scheduler', 
 });
 await step('every informer equals a new list', () => Informer.compareAll(informers, 60));
 await Promise.all(informers.map((informer) => informer.stop()));
-writeResults(results);
 process.exitCode = results.every((result) => result.status === 'passed') ? 0 : 1;

@@ -39,42 +39,72 @@ export const workloads: readonly Workload[] = [
 
 const statefulSets = `/apis/apps/v1/namespaces/${namespace}/statefulsets`;
 
-/** What each side does while the link is cut. */
-export async function editWorkloads(a: KubeApi, b: KubeApi): Promise<void> {
-  const image = (to: string): object => ({
-    spec: { template: { spec: { containers: [{ name: 'c', image: to }] } } },
-  });
-  await a.patchStrategic(`${deployments}/edited`, image('example.test/c:2'));
+const NEW_IMAGE = 'example.test/c:2';
+
+/** What the controllers of one side have created while the link was cut. */
+export interface Created {
+  /** The new ReplicaSet of the rollout, and its pods. */
+  readonly set: KubeObject;
+  readonly setPods: readonly KubeObject[];
+  /** The replacement for the pod of the StatefulSet. */
+  readonly statefulPod: KubeObject;
+}
+
+/** What each side does while the link is cut. Returns when the controllers of both have done their work. */
+export async function editWorkloads(a: KubeApi, b: KubeApi): Promise<[Created, Created]> {
+  const newImage = { spec: { template: { spec: { containers: [{ name: 'c', image: NEW_IMAGE }] } } } };
+  const deleted = (await a.get(`${pods}/ids-0`)) as KubeObject;
+  await a.patchStrategic(`${deployments}/edited`, newImage);
   await b.patchStrategic(`${deployments}/edited`, {
     metadata: { labels: { from: 'b' } },
     spec: { replicas: 4 },
   });
   for (const api of [a, b]) {
-    await api.patchStrategic(`${deployments}/rolled`, image('example.test/c:2'));
+    await api.patchStrategic(`${deployments}/rolled`, newImage);
     // Forced deletion, since the pod's node may be unreachable.
     await api.remove(`${pods}/ids-0`, { gracePeriodSeconds: 0 });
   }
+  let created: (Created | undefined)[] = [];
   await until('each side has its own new ReplicaSet and StatefulSet pod', 90, async () => {
-    for (const api of [a, b]) {
-      const sets = await setsOf(api, 'rolled');
-      if (
-        sets.length !== 2 ||
-        !sets.some((set) => (set['status'] as { readyReplicas?: number } | undefined)?.readyReplicas === 3)
-      )
-        return false;
-      if (
-        !(await podsOf(api, 'ids')).every((pod) => isLive(pod) && isReady(pod)) ||
-        (await podsOf(api, 'ids')).length !== 1
-      )
-        return false;
-    }
-    return true;
+    created = await Promise.all([a, b].map((api) => createdAt(api, deleted)));
+    return !created.includes(undefined);
   });
+  return created as [Created, Created];
 }
 
+/** Undefined until the rollout is complete, and a new pod has replaced `deleted`. */
+async function createdAt(api: KubeApi, deleted: KubeObject): Promise<Created | undefined> {
+  const sets = await setsOf(api, 'rolled');
+  // When the rollout begins, the old ReplicaSet may have three ready pods, too.
+  const set = sets.find(hasNewImage);
+  const old = sets.find((other) => other !== set);
+  if (sets.length !== 2 || set?.status?.readyReplicas !== 3 || old?.spec.replicas !== 0) return undefined;
+  const statefulPod = (await podsOf(api, 'ids')).find(
+    (pod) => pod.metadata.uid !== deleted.metadata.uid && isLive(pod) && isReady(pod),
+  );
+  return statefulPod && { set, setPods: ownedBy(set, await podsOf(api, 'rolled')), statefulPod };
+}
+
+interface ReplicaSet extends KubeObject {
+  readonly spec: {
+    readonly replicas: number;
+    readonly template: { readonly spec: { readonly containers: readonly { readonly image: string }[] } };
+  };
+  readonly status?: { readonly readyReplicas?: number };
+}
+
+export const hasNewImage = ({ spec }: ReplicaSet): boolean =>
+  spec.template.spec.containers[0]!.image === NEW_IMAGE;
+
+export const ownedBy = (owner: KubeObject, all: readonly KubeObject[]): KubeObject[] =>
+  all.filter(
+    ({ metadata }) => (metadata['ownerReferences'] as { uid: string }[])[0]!.uid === owner.metadata.uid,
+  );
+
 /** The ReplicaSets of a Deployment. */
-export const setsOf = async (api: KubeApi, app: string): Promise<KubeObject[]> =>
-  (await api.list(`/apis/apps/v1/namespaces/${namespace}/replicasets?labelSelector=app%3D${app}`)).items;
+export const setsOf = async (api: KubeApi, app: string): Promise<ReplicaSet[]> =>
+  (await api.list(`/apis/apps/v1/namespaces/${namespace}/replicasets?labelSelector=app%3D${app}`))
+    .items as ReplicaSet[];
 
 export async function createWorkloads(api: KubeApi): Promise<void> {
   await api.create('/api/v1/namespaces', {
