@@ -21,6 +21,7 @@ import type { Accounts } from './accounts.ts';
 import { permissionName } from './fact-values.ts';
 import { setsFact } from './facts.ts';
 import type { Facts } from './facts.ts';
+import { checkNameLength, checkPermissionLength } from './lengths.ts';
 import type { Passwords } from './passwords.ts';
 import type { AuthRevision } from './revision.ts';
 import { ROOT } from './types.ts';
@@ -76,6 +77,7 @@ export class Administration {
       if (name === '') throw errUserEmpty();
       if (accounts.user(name) !== undefined) throw errUserAlreadyExist();
     };
+    checkNameLength('user', name);
     check();
     const hash = password === null ? null : await passwords.hash(password);
     await this.#change(true, () => {
@@ -142,6 +144,7 @@ export class Administration {
 
   async addRole(name: string): Promise<void> {
     const { facts, accounts, log } = this.#parts;
+    checkNameLength('role', name);
     await this.#change(true, () => {
       if (name === '') throw errRoleEmpty();
       if (accounts.hasRole(name)) throw errRoleAlreadyExist();
@@ -168,6 +171,7 @@ export class Administration {
   async grantPermission(role: string, { type, key, end }: Permission): Promise<void> {
     const { facts, accounts, log } = this.#parts;
     if (key === '' || !(end === '' || end === '\0' || key < end)) throw errInvalidAuthMgmt();
+    checkPermissionLength(key, end);
     await this.#change(true, () => {
       const roleId = accounts.roleId(role);
       if (roleId === undefined || !accounts.hasRole(role)) throw errRoleNotFound();

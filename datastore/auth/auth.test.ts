@@ -2,6 +2,7 @@
 import { describe, expect, test } from '@jest/globals';
 import { generateKeyPairSync } from 'node:crypto';
 import { errNoSpace } from '../base/errors.ts';
+import { limits } from '../base/limits.ts';
 import { ManualClock } from '../testing/manual-clock.ts';
 import type { Auth } from './auth.ts';
 import { jwtKey } from './jwt-key.ts';
@@ -34,6 +35,27 @@ describe('users and roles', () => {
     auth.requireAccess({ user: 'root', revision: null }, { start: '\0', end: '\0' }, 'write');
     await auth.administration.revokePermission('reader', 'a', 'b');
     refuses(() => auth.requireAccess(alice, key('a'), 'read'), 'permission denied');
+  });
+
+  test('names and permissions are limited, so that their system keys are quick to find', async () => {
+    const { auth, space } = memoryAuth();
+    const { administration: change } = auth;
+    // These characters take the most room in a system key.
+    const [name, start] = ['€'.repeat(256), '\xfe'.repeat(1_024)];
+    await expect(change.addUser(`${name}x`, null)).rejects.toThrow('user name is too long: at most 256');
+    await expect(change.addRole(`${name}x`)).rejects.toThrow('role name is too long: at most 256');
+    await change.addUser(name, null);
+    await change.addRole(name);
+    await change.grantRole(name, name);
+    for (const range of [
+      { key: `${start}x`, end: '' },
+      { key: 'a', end: `${start}x` },
+    ])
+      await expect(change.grantPermission(name, { type: 'READ', ...range })).rejects.toThrow(
+        'key or range end of a permission is too long: at most 1024 bytes',
+      );
+    await change.grantPermission(name, { type: 'READ', key: start, end: '\xff'.repeat(1_024) });
+    expect(Math.max(...[...space.entries()].map(([key]) => key.length))).toBeLessThan(limits.key_bytes);
   });
 
   test("changes that are not possible have etcd's errors", async () => {

@@ -1,4 +1,4 @@
-import { expect, test } from '@jest/globals';
+import { expect, jest, test } from '@jest/globals';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { limits } from '../base/limits.ts';
 import { enableAuth, memoryAuth, plainHasher } from './testing/memory-auth.ts';
@@ -56,6 +56,13 @@ test('logins with huge names or passwords do not wait, so they cannot fill the m
   await expect(auth.authenticate('root', huge)).rejects.toThrow('authentication failed');
   expect(hashed).toEqual([]);
   await guesses;
+  // An earlier version or a backup of etcd may have such a user.
+  const raised = jest.replaceProperty(
+    limits as { auth_name_characters: number },
+    'auth_name_characters',
+    huge.length,
+  );
   await auth.administration.addUser(huge, 'theirs');
+  raised.restore();
   await auth.authenticate(huge, 'theirs');
 });

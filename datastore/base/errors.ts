@@ -82,6 +82,9 @@ export function errKeyTooLong(key: string, bytesMax: number): EtcdError {
   const which = `the key that begins with ${JSON.stringify(key.slice(0, 40))} has ${key.length} bytes`;
   return error(Code.INVALID_ARGUMENT, `key is too long: ${which}, and --max-key-bytes allows ${bytesMax}`)();
 }
+/** @param limit with its unit */
+export const errTooLong = (what: string, limit: string): EtcdError =>
+  error(Code.INVALID_ARGUMENT, `${what} is too long: at most ${limit} are allowed`)();
 export const errClientMemory = error(
   Code.RESOURCE_EXHAUSTED,
   'the memory for client requests is used up, try again later',

@@ -250,6 +250,12 @@ export const limits = {
 
   /** How far users and roles may exceed the quota. */
   auth_extra_bytes: 16 * 1_048_576,
+  /**
+   * Length of a new name of a user or role, and of the keys in a new permission. They become part of system
+   * keys, which are slow to find if they are longer than `key_bytes`.
+   */
+  auth_name_characters: 256,
+  permission_key_bytes: 1_024,
   /** Passwords that wait to be hashed. More are refused. */
   password_queue: 1_000,
   /** Logins that wait for the check of their passwords, from all hosts together. */

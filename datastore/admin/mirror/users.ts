@@ -4,8 +4,10 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Permission_Type } from '../../api/generated/authpb/auth.ts';
+import type { Permission } from '../../api/generated/authpb/auth.ts';
 import * as pb from '../../api/generated/etcdserverpb/rpc.ts';
 import type { MessageCodec } from '../../api/services/rpc.ts';
+import { checkNameLength, checkPermissionLength } from '../../auth/lengths.ts';
 import type { SavedAccounts, SavedRole, SavedUser } from '../../auth/saved-accounts.ts';
 import { BackupReader } from '../../backup/read.ts';
 import { ConfigError } from '../../config/errors.ts';
@@ -14,9 +16,16 @@ import type { StoreClient } from './store-client.ts';
 
 /** Finds the reasons why `copyUsers` would fail, before any key is copied. @throws ConfigError */
 export async function checkUsersCanBeCopied(source: StoreClient, target: StoreClient): Promise<void> {
-  await usersOf(source).catch((error: Error) => {
+  const users = await usersOf(source).catch((error: Error) => {
     throw new ConfigError(`${error.message}. --users needs a user with the role root at that store`);
   });
+  for (const name of users) checkAccount('user', name, []);
+  for (const role of await rolesOf(source)) {
+    const { perm } = await source.call('Auth/RoleGet', pb.AuthRoleGetRequest, pb.AuthRoleGetResponse, {
+      role,
+    });
+    checkAccount('role', role, perm);
+  }
   const { enabled } = await target.call('Auth/AuthStatus', pb.AuthStatusRequest, pb.AuthStatusResponse, {});
   if (enabled)
     throw new ConfigError(
@@ -24,6 +33,22 @@ export async function checkUsersCanBeCopied(source: StoreClient, target: StoreCl
         'Omit --users, or run "etcdctl auth disable" there first',
     );
 }
+
+/** @throws ConfigError if a replica would refuse the user or role */
+function checkAccount(kind: 'user' | 'role', name: string, permissions: readonly Permission[]): void {
+  try {
+    checkNameLength(kind, name);
+    for (const { key, range_end } of permissions) checkPermissionLength(key, range_end);
+  } catch (error) {
+    throw new ConfigError(
+      `--users cannot copy the ${kind} ${JSON.stringify(name)}: ${(error as Error).message}. ` +
+        'Change it in the old store, or restore a snapshot of that store instead',
+    );
+  }
+}
+
+const rolesOf = async (store: StoreClient): Promise<string[]> =>
+  (await store.call('Auth/RoleList', pb.AuthRoleListRequest, pb.AuthRoleListResponse, {})).roles;
 
 export const usersOf = async (store: StoreClient): Promise<string[]> =>
   (await store.call('Auth/UserList', pb.AuthUserListRequest, pb.AuthUserListResponse, {})).users;
@@ -37,8 +62,7 @@ export async function copyUsers(
   target: StoreClient,
 ): Promise<SavedAccounts & { readonly otherUsers: readonly string[] }> {
   const accounts = await accountsInSnapshot(source);
-  const { roles } = await target.call('Auth/RoleList', pb.AuthRoleListRequest, pb.AuthRoleListResponse, {});
-  const [oldRoles, oldUsers] = [new Set(roles), new Set(await usersOf(target))];
+  const [oldRoles, oldUsers] = [new Set(await rolesOf(target)), new Set(await usersOf(target))];
   for (const role of accounts.roles) {
     if (oldRoles.has(role.name))
       await change(target, 'RoleDelete', pb.AuthRoleDeleteRequest, { role: role.name });

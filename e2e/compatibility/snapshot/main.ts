@@ -231,6 +231,15 @@ await steps.run(
     ];
     const refused = await run(process.execPath, [edgestoreMain(), ...args, READER]);
     expect(refused.stderr.includes('needs a user with the role root'), refused.stderr);
+    await etcdctl(etcd.endpoints[0]!, `--user ${ROOT_USER} role add long`);
+    await etcdctl(
+      etcd.endpoints[0]!,
+      `--user ${ROOT_USER} role grant-permission long read ${'k'.repeat(1_025)}`,
+    );
+    const tooLong = await run(process.execPath, [edgestoreMain(), ...args, ROOT_USER]);
+    expect(tooLong.stderr.includes('--users cannot copy the role "long"'), tooLong.stderr);
+    expect((await all(store)).length === 0, 'keys were copied before the role was refused');
+    await etcdctl(etcd.endpoints[0]!, `--user ${ROOT_USER} role delete long`);
     // As an interrupted import leaves it.
     await etcdctl(store.endpoints[0]!, 'user add reader:another');
     await etcdctl(store.endpoints[0]!, 'user add stranger --no-password');
