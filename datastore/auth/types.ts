@@ -52,6 +52,7 @@ export interface FactSpace {
 /** The leases that have keys. */
 export interface LeaseKeys {
   ids(): Iterable<bigint>;
+  /** Must include keys that are attached during the iteration, or their permissions are not checked. */
   keysOf(id: bigint): Iterable<Key>;
 }
 

@@ -6,7 +6,9 @@
  * describe a cluster, and a restore founds a new one. Alarms are left out for the same reason.
  */
 import { Buffer } from 'node:buffer';
+import { hashOfId, LargeMap } from '../base/large-map.ts';
 import { limits } from '../base/limits.ts';
+import { mapInSteps } from '../base/map-in-steps.ts';
 import { sortInSteps } from '../base/sort.ts';
 import type { BucketContents, BucketEntry } from '../bbolt/writer.ts';
 import { ETCD_API_LEVEL } from '../config/version.ts';
@@ -52,8 +54,10 @@ export function withEmptyBuckets(filled: readonly BucketContents[]): BucketConte
   return [...filled, ...empty.map((name) => ({ name, entries: () => [] }))];
 }
 
-function* collectLeases({ system }: Keyspace): Generator<undefined, Map<bigint, BackupLease>> {
-  const leases = new Map<bigint, BackupLease>();
+type Leases = LargeMap<bigint, BackupLease>;
+
+function* collectLeases({ system }: Keyspace): Generator<undefined, Leases> {
+  const leases = new LargeMap<bigint, BackupLease>(hashOfId);
   let count = 0;
   for (const [key, value] of system.entries()) {
     const named = parseKey(key);
@@ -68,7 +72,7 @@ function* collectLeases({ system }: Keyspace): Generator<undefined, Map<bigint, 
 function* keyEntries(
   kvs: Iterable<KeyValue | undefined>,
   revision: number,
-  leases: Map<bigint, BackupLease>,
+  leases: Leases,
 ): Generator<BucketEntry | undefined, void> {
   let last = 0;
   let write = 0;
@@ -93,9 +97,10 @@ function* keyEntries(
   if (last < revision) yield { key: revisionKey(revision, 0, true), valueBytes: 0, writeValue: () => {} };
 }
 
-function* leaseEntries(leases: ReadonlyMap<bigint, BackupLease>): Generator<BucketEntry | undefined, void> {
+function* leaseEntries(leases: Leases): Generator<BucketEntry | undefined, void> {
   const unsigned = (lease: BackupLease): bigint => BigInt.asUintN(64, lease.id);
-  const sorted = yield* sortInSteps([...leases.values()], (a, b) => (unsigned(a) < unsigned(b) ? -1 : 1));
+  const all = yield* mapInSteps(leases.values(), (lease) => lease);
+  const sorted = yield* sortInSteps(all, (a, b) => (unsigned(a) < unsigned(b) ? -1 : 1));
   for (const lease of sorted) {
     const key = Buffer.alloc(8);
     key.writeBigInt64BE(lease.id);

@@ -35,7 +35,7 @@ export class IntervalSet {
     return interval !== undefined && (interval.end === null || key < interval.end);
   }
 
-  /** Whether the set has the start of a range, and all of its other keys. */
+  /** Whether the set has every key of a range. An empty range counts only if the set has its start. */
   covers(range: KeyRange): boolean {
     const interval = this.#intervals[this.#startingUpTo(range.start) - 1];
     if (interval === undefined) return false;

@@ -1,3 +1,4 @@
+import { hashOfId, LargeMap } from '../base/large-map.ts';
 import type { Key } from '../replica/types.ts';
 import type { KeyValue } from './types.ts';
 
@@ -8,7 +9,7 @@ interface LeasedKey {
 
 /** The keys attached to each lease, in the applied state. */
 export class LeaseIndex {
-  readonly #entries = new Map<bigint, Set<LeasedKey>>();
+  readonly #entries = new LargeMap<bigint, Set<LeasedKey>>(hashOfId);
 
   /**
    * Moves a key from the lease of its previous version to another; 0n: no lease.
@@ -33,6 +34,7 @@ export class LeaseIndex {
     return this.#entries.get(lease)?.has(entry) === true;
   }
 
+  /** Includes keys that are attached during the iteration. The check of permissions relies on that. */
   *keysOf(lease: bigint): IterableIterator<Key> {
     for (const { key } of this.#entries.get(lease) ?? []) yield key;
   }

@@ -3,8 +3,7 @@ import { Space } from '../replica/types.ts';
 import { ChangeHistory } from './history.ts';
 import { entriesOfLongKeys, KeyEntry } from './key-entry.ts';
 import { KeyIndex } from './key-index.ts';
-import { isLongKey } from './key-map.ts';
-import { KeyTable } from './key-table.ts';
+import { isLongKey, KeyMap } from './key-map.ts';
 import { LeaseIndex } from './lease-index.ts';
 import { DetachedRecord, LOCAL_LOG } from './version.ts';
 import type { KeyVersion } from './version.ts';
@@ -14,7 +13,7 @@ import type { KeyVersion } from './version.ts';
  * history, and to the index of its lease; the methods below keep the three consistent.
  */
 export class KeyspaceState {
-  readonly keys = new KeyTable<KeyEntry>();
+  readonly keys = KeyMap.large<KeyEntry>();
   /** The entries of `keys` in key order. */
   readonly index = new KeyIndex<KeyEntry>();
   readonly history = new ChangeHistory();
@@ -40,7 +39,7 @@ export class KeyspaceState {
     let entry = this.keys.get(key);
     if (entry === undefined) {
       entry = new KeyEntry(key);
-      this.keys.put(entry);
+      this.keys.set(key, entry);
       this.index.add(entry);
     }
     return entry;

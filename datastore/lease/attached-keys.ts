@@ -18,8 +18,8 @@ export function* attachedKeys(ports: LeasePorts, id: bigint): Generator<undefine
 }
 
 /**
- * Calls `commit` with `writes`, followed by the deletions of a lease's keys. No key changes in between. With
- * many keys, `commit` is called after this has returned.
+ * Calls `commit` with `writes`, followed by the deletions of a lease's keys. No key changes between
+ * their listing and `commit`. With many keys, `commit` is called after this has returned.
  */
 export function withKeyDeletions(
   ports: LeasePorts,

@@ -1,3 +1,4 @@
+import { hashOfId, LargeMap } from '../base/large-map.ts';
 import { limits } from '../base/limits.ts';
 import { runAtOnce } from '../host/time-slices.ts';
 import type { TimeSlices } from '../host/time-slices.ts';
@@ -16,6 +17,9 @@ export interface CheckpointsOptions {
   readonly save: (body: Uint8Array) => Promise<void>;
 }
 
+/** The IDs of the leases in a checkpoint. */
+type LeaseIds = Pick<ReadonlySet<bigint>, 'has'>;
+
 const LEASES_PER_STEP = 1_024;
 
 /** Saves the remaining times of the leases that this replica keeps, regularly and when they must be known. */
@@ -28,8 +32,8 @@ export class Checkpoints {
   /** Of the leases that this replica keeps, in seconds. Out of date while `#dirty` is set. */
   #shortestTtl = Infinity;
   /** The leases in the last checkpoint, and in the one that is being made. */
-  #saved: ReadonlySet<bigint> = new Set();
-  #collected: ReadonlySet<bigint> = new Set();
+  #saved: LeaseIds = new Set();
+  #collected: LeaseIds = new Set();
   #saving: Promise<void> | null = null;
   #next: Promise<void> | null = null;
   #timer: Timer | null = null;
@@ -40,7 +44,7 @@ export class Checkpoints {
   }
 
   /** @param saved the leases in the checkpoint that was recovered */
-  run(saved: ReadonlySet<bigint>): void {
+  run(saved: LeaseIds): void {
     const { leaseClock, leases, slot } = this.#options;
     this.#saved = saved;
     this.#savedAt = leaseClock.nowMs();
@@ -120,13 +124,13 @@ export class Checkpoints {
     this.#savedAt = now;
     this.#shortestTtl = Infinity;
     const kept: Lease[] = [];
-    const ids = new Set<bigint>();
+    const ids = new LargeMap<bigint, true>(hashOfId);
     this.#collected = ids;
     let visited = 0;
     for (const lease of leases.all()) {
       if (lease.keeper === own) {
         kept.push(lease);
-        ids.add(lease.id);
+        ids.set(lease.id, true);
         this.#shortestTtl = Math.min(this.#shortestTtl, lease.ttl);
       }
       if (++visited % LEASES_PER_STEP === 0) yield;

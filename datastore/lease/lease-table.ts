@@ -1,3 +1,4 @@
+import { hashOfId, LargeMap } from '../base/large-map.ts';
 import type { LeaseRecord } from './record.ts';
 
 /** One lease as this replica knows it. Times are in milliseconds of the lease clock. */
@@ -29,7 +30,7 @@ export interface Lease {
 
 /** All leases of the applied state, and how many each replica keeps. */
 export class LeaseTable {
-  readonly #leases = new Map<bigint, Lease>();
+  readonly #leases = new LargeMap<bigint, Lease>(hashOfId);
   /** Number of leases by the slot of their keeper. */
   readonly #kept = new Map<number, number>();
 

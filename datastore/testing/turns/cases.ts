@@ -229,8 +229,10 @@ export const cases: readonly Case[] = [
     name: 'leases',
     async run(lab, measure, count) {
       const before = process.memoryUsage().heapUsed;
-      for (let at = 0; at < count; at += 1_000)
-        await Promise.all(Array.from({ length: 1_000 }, () => lab.store.leases.grant(0n, 3_600)));
+      await measure(async () => {
+        for (let at = 0; at < count; at += 100)
+          await Promise.all(Array.from({ length: 100 }, () => lab.store.leases.grant(0n, 3_600)));
+      }, 'the grants');
       const each = (process.memoryUsage().heapUsed - before) / count;
       const request = pb.LeaseLeasesRequest.fromPartial({});
       await measure(
@@ -245,7 +247,7 @@ export const cases: readonly Case[] = [
     name: 'keys of a lease',
     async run(lab, measure, count) {
       await lab.store.leases.grant(7n, 3_600);
-      await lab.fill('/l/', count, 7n);
+      await measure(() => lab.fill('/l/', count, 7n), 'the puts');
       const read = pb.LeaseTimeToLiveRequest.fromPartial({ ID: 7n, keys: true });
       await measure(lab.call('Lease/LeaseTimeToLive', pb.LeaseTimeToLiveRequest, read), 'the list');
       const revoke = pb.LeaseRevokeRequest.fromPartial({ ID: 7n });

@@ -1,0 +1,39 @@
+import { expect, test } from '@jest/globals';
+import { random } from '../keyspace/testing/records.ts';
+import { hashOfId, hashOfText, LargeMap } from './large-map.ts';
+
+test('holds the same entries as a Map, while it is small and when it is large', () => {
+  const below = random(1);
+  const map = new LargeMap<string, number>(hashOfText);
+  const model = new Map<string, number>();
+  for (let i = 0; i < 30_000; i++) {
+    const n = below(10_000);
+    const key = String(n).padStart(n % 200, 'k');
+    if (map.get(key) !== model.get(key) || map.has(key) !== model.has(key) || map.size !== model.size)
+      throw new Error(`they differ in step ${i}`);
+    const isDeletion = below(4) === 0;
+    for (const each of [map, model])
+      if (isDeletion) each.delete(key);
+      else each.set(key, i);
+  }
+  expect(model.size).toBeGreaterThan(4_096);
+  expect([...map].map(String).sort()).toEqual([...model].map(String).sort());
+  expect([...map.keys()]).toEqual([...map].map(([key]) => key));
+  expect([...map.values()]).toEqual([...map].map(([, value]) => value));
+});
+
+test.each([4_000, 6_000])(
+  'an iteration over %i entries visits each once, while others come and go',
+  (count) => {
+    const map = new LargeMap<bigint, number>(hashOfId);
+    for (let n = 0; n < count; n++) map.set(BigInt(n), n);
+    const visited: number[] = [];
+    for (const n of map.values()) {
+      if (n < 0) continue;
+      visited.push(n);
+      map.set(BigInt(-n - 1), -1);
+      if (n % 2 === 0) map.delete(BigInt(n));
+    }
+    expect([visited.length, new Set(visited).size]).toEqual([count, count]);
+  },
+);
