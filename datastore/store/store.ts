@@ -134,7 +134,8 @@ export class Store implements Service {
     const ports = leasePorts({ replica, keyspace, notes, quota, awayMs: options.awayMs });
     this.leases = new Lessor(host, ports, log);
     const isLocal = localKeys(options.localKeys);
-    this.written = new WrittenBytes(options.mergePrefix);
+    const slices = new TimeSlices(host.clock);
+    this.written = new WrittenBytes(slices, options.mergePrefix);
     const commits = committer(replica, options.acknowledged, this.written);
     this.kv = new Engine(keyspace, commits, revisionPolicy(replica), {
       leaseExists: (id) => this.leases.exists(id),
@@ -142,7 +143,7 @@ export class Store implements Service {
       checkWritable: (bytes) => quota.check(bytes),
       txnOps: options.txnOps,
       keyBytes: options.keyBytes,
-      slices: new TimeSlices(host.clock),
+      slices,
     });
     this.watch = createWatchHub(host, keyspace, watchRevisionCheck(replica, keyspace), options.watch);
     this.cluster = new Members(
