@@ -263,8 +263,8 @@ export class Engine implements Kv {
 
   /** Commits the collected writes. Without any, waits until everything that was read is durable. */
   async #finish(evaluation: Evaluation): Promise<void> {
-    for (const writes of [evaluation.writes, evaluation.local])
-      for (const { value } of writes) this.stats[value === null ? 'deletes' : 'puts']++;
+    this.stats.puts += evaluation.puts;
+    this.stats.deletes += evaluation.writes.length + evaluation.local.length - evaluation.puts;
     if (evaluation.writes.length > 0 || evaluation.local.length > 0)
       await this.#write(evaluation.writes, evaluation.local);
     else await this.#appliedDurable();

@@ -57,8 +57,10 @@ export class Evaluation {
   #bytesLeft: number = limits.txn_response_bytes;
   readonly writes: Write[] = [];
   readonly local: Write[] = [];
+  /** How many of these writes are puts. */
+  puts = 0;
   /** The keys written so far; null: deleted. */
-  readonly #written = new KeyMap<KeyValue | null>();
+  readonly #written = KeyMap.large<KeyValue | null>();
   /** Whether each transaction, the nested ones included, takes its success branch. */
   readonly #choices = new Map<TxnRequest, boolean>();
 
@@ -219,6 +221,7 @@ export class Evaluation {
     const value = request.ignoreValue ? before!.value : request.value;
     const lease = request.ignoreLease ? before!.lease : request.lease;
     this.#write({ space: Space.client, key, value, lease });
+    this.puts++;
     this.#written.set(key, {
       key,
       createRevision: before?.createRevision ?? this.#next,
