@@ -158,15 +158,24 @@ export class Evaluation {
         this.#keysLeftInStep = limits.range_keys_at_once;
       }
       switch (op.type) {
-        case 'range':
-          responses.push(this.#answered(yield* this.#range(op.request)));
+        case 'range': {
+          const result = yield* this.#range(op.request);
+          yield* this.#addAllToResponse(result.kvs, result.keysOnly);
+          responses.push(result);
           break;
-        case 'put':
-          responses.push(this.#answered(this.#put(op.request)));
+        }
+        case 'put': {
+          const result = this.#put(op.request);
+          if (result.prevKv !== null) this.#addToResponse(result.prevKv, false);
+          responses.push(result);
           break;
-        case 'delete':
-          responses.push(this.#answered(yield* this.#deleteRange(op.request)));
+        }
+        case 'delete': {
+          const result = yield* this.#deleteRange(op.request);
+          yield* this.#addAllToResponse(result.prevKvs, false);
+          responses.push(result);
           break;
+        }
         case 'txn':
           responses.push(yield* this.#run(op.request));
           break;
@@ -178,17 +187,16 @@ export class Evaluation {
   }
 
   /** Refuses the transaction if its response gets too large, before memory is taken for it. */
-  #answered<R extends RangeResult | PutResult | DeleteRangeResult>(result: R): R {
-    let left = this.#bytesLeft;
-    if (result.type === 'put') left -= result.prevKv === null ? 0 : responseBytes(result.prevKv, false);
-    else {
-      const keysOnly = result.type === 'range' && result.keysOnly;
-      for (const kv of result.type === 'range' ? result.kvs : result.prevKvs)
-        left -= responseBytes(kv, keysOnly);
+  #addToResponse(kv: KeyValue, keysOnly: boolean): void {
+    this.#bytesLeft -= responseBytes(kv, keysOnly);
+    if (this.#bytesLeft < 0) throw errTxnResponseTooLarge();
+  }
+
+  *#addAllToResponse(kvs: readonly KeyValue[], keysOnly: boolean): Generator<undefined, void> {
+    for (let i = 0; i < kvs.length; i++) {
+      if (i > 0 && i % limits.range_keys_at_once === 0) yield;
+      this.#addToResponse(kvs[i]!, keysOnly);
     }
-    this.#bytesLeft = left;
-    if (left < 0) throw errTxnResponseTooLarge();
-    return result;
   }
 
   *#range(request: RangeRequest): Generator<undefined, RangeResult> {

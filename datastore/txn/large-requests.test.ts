@@ -1,4 +1,4 @@
-import { beforeAll, describe, expect, test } from '@jest/globals';
+import { beforeAll, describe, expect, jest, test } from '@jest/globals';
 import { limits } from '../base/limits.ts';
 import { nodeClock } from '../host/node-clock.ts';
 import { TimeSlices } from '../host/time-slices.ts';
@@ -148,6 +148,21 @@ describe('a transaction holds up other writes, so it must be short', () => {
       op.range('w'),
     );
     expect((await kv.txn(txnRequest([], small))).responses).toHaveLength(small.length);
+  });
+
+  test('the size of a response with many keys is added up in steps', async () => {
+    const keysByStep = new Map<number, number>();
+    const kvs = Array.from({ length: COUNT }, () => ({
+      ...kv.range(rangeRequest(keyOf(1))).kvs[0]!,
+      key: keyOf(1),
+      get value() {
+        keysByStep.set(committer.steps, (keysByStep.get(committer.steps) ?? 0) + 1);
+        return new Uint8Array();
+      },
+    }));
+    jest.spyOn(keyspace, 'rangeWithin').mockReturnValueOnce({ kvs, count: COUNT });
+    await kv.txn(txnRequest([], [op.range('k', 'l'), op.put('y', '1')]));
+    expect(Math.max(...keysByStep.values())).toBe(limits.range_keys_at_once);
   });
 
   test('one that reads many keys again and again is refused', async () => {
