@@ -1,7 +1,7 @@
 /**
  * Measures how long large requests hold the event loop of a replica:
  *
- *   node datastore/testing/turns/main.ts [--keys 100000] [--only txn,watchers]
+ *   npm run bench:turns -- [--keys 100000] [--only txn,watchers]
  *
  * Each case sends requests to the services of a real store in this process. It prints the longest turn in
  * milliseconds of processor time, first without garbage collections and then with them. No request may hold
@@ -11,6 +11,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
+import { collectRarely } from '../../host/heap.ts';
 import { silent } from '../../host/log.ts';
 import { createHost } from '../../host/node-host.ts';
 import { defaultMergerOptions } from '../../merge/merger.ts';
@@ -18,6 +19,9 @@ import { openStore } from '../../store/open-store.ts';
 import { cases } from './cases.ts';
 import { Lab } from './lab.ts';
 import { TurnMeter } from './turn-meter.ts';
+
+// Garbage is collected as in a replica. The script in package.json also limits the young generation.
+collectRarely();
 
 const { values } = parseArgs({
   options: { keys: { type: 'string', default: '100000' }, only: { type: 'string', default: '' } },
