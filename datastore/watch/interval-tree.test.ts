@@ -54,3 +54,38 @@ test('the cost of a search does not grow with the number of other intervals', ()
   expect(found).toBe(100);
   expect(reads / 100).toBeLessThan(100);
 });
+
+/** An earlier tree was balanced by these numbers. A client that knew them could make it a list. */
+function knownPriorities(count: number): number[] {
+  let x = 0x9e3779b9;
+  return Array.from({ length: count }, () => {
+    x ^= x << 13;
+    x ^= x >>> 17;
+    return (x ^= x << 5) + 2 ** 31;
+  });
+}
+
+test.each<[string, number[]]>([
+  ['ascending', Array.from({ length: 2_000 }, (_, i) => i)],
+  ['descending', Array.from({ length: 2_000 }, (_, i) => 2_000 - i)],
+  ['towards the middle', Array.from({ length: 2_000 }, (_, i) => (i % 2 === 0 ? i : 5_000 - i))],
+  ['chosen against a fixed random sequence', knownPriorities(2_000)],
+])('the tree stays balanced if intervals come and go in an order that is %s', (_name, numbers) => {
+  const tree = new IntervalTree<KeyInterval>();
+  let reads = 0;
+  const items = numbers.map((n) => ({
+    get start() {
+      reads++;
+      return String(n).padStart(10, '0');
+    },
+    end: null,
+  }));
+  const mostReads = (present: readonly KeyInterval[]): number =>
+    Math.max(...present.map(({ start }) => ((reads = 0), tree.get(start, null), reads)));
+  // The start is read twice on each level.
+  const allowed = (count: number): number => 2 * 1.45 * Math.log2(count + 2);
+  for (const item of items) tree.add(item);
+  expect(mostReads(items)).toBeLessThan(allowed(items.length));
+  for (const item of items.splice(0, 1_950)) tree.delete(item);
+  expect(mostReads(items)).toBeLessThan(allowed(items.length));
+});

@@ -2,8 +2,9 @@ import type { KeyInterval } from '../keyspace/types.ts';
 import type { Key } from '../replica/types.ts';
 
 interface IntervalNode<T extends KeyInterval> {
-  readonly item: T;
-  readonly priority: number;
+  item: T;
+  /** Of this subtree; 1 for a leaf. */
+  height: number;
   /** The greatest end in this subtree; null: an interval in it is unbounded. */
   maxEnd: Key | null;
   left: IntervalNode<T> | null;
@@ -13,14 +14,12 @@ interface IntervalNode<T extends KeyInterval> {
 /**
  * A set of intervals that finds those containing a key in O(log n) for each match.
  *
- * It is a treap, ordered by (start, end), in which each node knows the greatest end below it. Existing
- * libraries support only numbers, or rebuild the tree for each change. A set of prefixes would be enough for
- * Kubernetes' watches, but not for arbitrary ranges. The priorities only balance the tree; they come from a
- * fixed sequence, so that runs are reproducible.
+ * It is an AVL tree, ordered by (start, end), in which each node knows the greatest end below it. So it is
+ * balanced whatever ranges a client chooses. Existing libraries support only numbers, or rebuild the tree for
+ * each change. A set of prefixes would be enough for Kubernetes' watches, but not for arbitrary ranges.
  */
 export class IntervalTree<T extends KeyInterval> {
   #root: IntervalNode<T> | null = null;
-  #sequence = 0x9e3779b9;
   size = 0;
 
   /** The interval with exactly these bounds. */
@@ -36,13 +35,7 @@ export class IntervalTree<T extends KeyInterval> {
 
   /** Adds an interval whose bounds are not in the set. */
   add(item: T): void {
-    this.#root = insert(this.#root, {
-      item,
-      priority: this.#priority(),
-      maxEnd: item.end,
-      left: null,
-      right: null,
-    });
+    this.#root = insert(this.#root, item);
     this.size++;
   }
 
@@ -56,15 +49,6 @@ export class IntervalTree<T extends KeyInterval> {
   visitContaining(key: Key, visit: (item: T) => boolean | void): void {
     if (this.#root !== null) visitContaining(this.#root, key, visit);
   }
-
-  #priority(): number {
-    let x = this.#sequence;
-    x ^= x << 13;
-    x ^= x >>> 17;
-    x ^= x << 5;
-    this.#sequence = x;
-    return x;
-  }
 }
 
 function compare(start: Key, end: Key | null, item: KeyInterval): number {
@@ -76,63 +60,61 @@ function compare(start: Key, end: Key | null, item: KeyInterval): number {
 
 const later = (a: Key | null, b: Key | null): Key | null => (a === null || b === null ? null : a < b ? b : a);
 
+const heightOf = (node: IntervalNode<KeyInterval> | null): number => node?.height ?? 0;
+
 function update<T extends KeyInterval>(node: IntervalNode<T>): IntervalNode<T> {
   let end = node.item.end;
   if (node.left !== null) end = later(end, node.left.maxEnd);
   if (node.right !== null) end = later(end, node.right.maxEnd);
   node.maxEnd = end;
+  node.height = 1 + Math.max(heightOf(node.left), heightOf(node.right));
   return node;
 }
 
-function insert<T extends KeyInterval>(
-  node: IntervalNode<T> | null,
-  added: IntervalNode<T>,
-): IntervalNode<T> {
-  if (node === null) return added;
-  const order = compare(added.item.start, added.item.end, node.item);
+type Side = 'left' | 'right';
+const opposite = (side: Side): Side => (side === 'left' ? 'right' : 'left');
+
+/** Makes the child on one side the root of the subtree. */
+function rotate<T extends KeyInterval>(node: IntervalNode<T>, side: Side): IntervalNode<T> {
+  const child = node[side]!;
+  node[side] = child[opposite(side)];
+  child[opposite(side)] = update(node);
+  return update(child);
+}
+
+/** Updates a node after a change below it, so that the heights of its children differ by at most 1. */
+function balance<T extends KeyInterval>(node: IntervalNode<T>): IntervalNode<T> {
+  const difference = heightOf(node.left) - heightOf(node.right);
+  if (Math.abs(difference) <= 1) return update(node);
+  const higher = difference > 0 ? 'left' : 'right';
+  const child = node[higher]!;
+  const inner = opposite(higher);
+  if (heightOf(child[inner]) > heightOf(child[higher])) node[higher] = rotate(child, inner);
+  return rotate(node, higher);
+}
+
+function insert<T extends KeyInterval>(node: IntervalNode<T> | null, item: T): IntervalNode<T> {
+  if (node === null) return { item, height: 1, maxEnd: item.end, left: null, right: null };
+  const order = compare(item.start, item.end, node.item);
   if (order === 0) throw new Error('interval is already in the tree');
-  if (order < 0) {
-    const left = insert(node.left, added);
-    node.left = left;
-    if (left.priority > node.priority) {
-      node.left = left.right;
-      left.right = update(node);
-      return update(left);
-    }
-  } else {
-    const right = insert(node.right, added);
-    node.right = right;
-    if (right.priority > node.priority) {
-      node.right = right.left;
-      right.left = update(node);
-      return update(right);
-    }
-  }
-  return update(node);
+  if (order < 0) node.left = insert(node.left, item);
+  else node.right = insert(node.right, item);
+  return balance(node);
 }
 
 function remove<T extends KeyInterval>(node: IntervalNode<T> | null, item: T): IntervalNode<T> | null {
   if (node === null) throw new Error('interval is not in the tree');
   const order = compare(item.start, item.end, node.item);
-  if (order === 0) return join(node.left, node.right);
   if (order < 0) node.left = remove(node.left, item);
-  else node.right = remove(node.right, item);
-  return update(node);
-}
-
-/** Joins two trees; all of `left` comes before all of `right`. */
-function join<T extends KeyInterval>(
-  left: IntervalNode<T> | null,
-  right: IntervalNode<T> | null,
-): IntervalNode<T> | null {
-  if (left === null) return right;
-  if (right === null) return left;
-  if (left.priority > right.priority) {
-    left.right = join(left.right, right);
-    return update(left);
+  else if (order > 0) node.right = remove(node.right, item);
+  else if (node.left === null || node.right === null) return node.left ?? node.right;
+  else {
+    let next = node.right;
+    while (next.left !== null) next = next.left;
+    node.item = next.item;
+    node.right = remove(node.right, next.item);
   }
-  right.left = join(left, right.left);
-  return update(right);
+  return balance(node);
 }
 
 /** @returns true if `visit` has ended the search */
