@@ -1,9 +1,11 @@
 import { expect, jest, test } from '@jest/globals';
 import { limits } from '../base/limits.ts';
 import { KeyMap } from '../keyspace/key-map.ts';
+import type { KeyChange } from '../keyspace/types.ts';
 import { SimRandom } from '../testing/sim-random.ts';
 import { createWatchHub, defaultWatchOptions } from './hub.ts';
 import { FakeHistory, FakeOutput, StepClock, watchOf } from './testing.ts';
+import { WatcherIndex } from './watcher-index.ts';
 
 test('a revision with many changes is read in slices, and arrives in one message', () => {
   const history = new FakeHistory();
@@ -92,4 +94,9 @@ test('each long key is looked up among the watchers in a step of its own', () =>
   get.mockRestore();
   expect(mostAtOnce.lookUps).toBe(1);
   expect(outputs.map(({ messages }) => messages.at(-1)!.type)).toEqual(['events', 'events']);
+});
+
+test('many changes that nobody watches are looked up in steps', () => {
+  const changes = Array.from({ length: 10_000 }, (_, i) => ({ kv: { key: `k${i}` } }) as KeyChange);
+  expect([...new WatcherIndex().group(changes)].length).toBeGreaterThan(8);
 });

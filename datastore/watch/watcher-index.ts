@@ -6,6 +6,7 @@ import type { WatchedRange, Watcher } from './watcher.ts';
 
 /** `group` finds at most this many pairs of a change and a range: it takes a few milliseconds. */
 const PAIRS_MAX = 32_768;
+const CHANGES_PER_STEP = 1_024;
 
 /**
  * Watchers by what they watch: single keys in a map, ranges in an interval tree, and watchers of the same
@@ -56,14 +57,15 @@ export class WatcherIndex {
   }
 
   /**
-   * Groups changes by watched range, in order. Each long key ends a step. A range that is added meanwhile
-   * may miss changes, but its watchers start after them.
+   * Groups changes by watched range, in order and in steps. A range that is added meanwhile may miss
+   * changes, but its watchers start after them.
    * @returns the ranges that have any. The caller must set their `changes` back to null. Null if there are
    *   too many pairs of a change and a range
    */
   *group(changes: Iterable<KeyChange>): Generator<undefined, WatchedRange[] | null> {
     const changed: WatchedRange[] = [];
     let pairs = 0;
+    let seen = 0;
     let change: KeyChange;
     const add = (range: WatchedRange): boolean => {
       if (range.changes === null) {
@@ -77,7 +79,7 @@ export class WatcherIndex {
       const single = this.#keys.get(key);
       if (single !== undefined) add(single);
       if (this.#intervals.size > 0) this.#intervals.visitContaining(key, add);
-      if (isLongKey(key)) yield;
+      if (++seen % CHANGES_PER_STEP === 0 || isLongKey(key)) yield;
       if (pairs < PAIRS_MAX) continue;
       for (const range of changed) range.changes = null;
       return null;
