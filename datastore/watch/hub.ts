@@ -1,5 +1,5 @@
 import { limits } from '../base/limits.ts';
-import type { Host } from '../host/host.ts';
+import type { Host, Random } from '../host/host.ts';
 import { runAtOnce, TimeSlices } from '../host/time-slices.ts';
 import type { VisibleChanges } from '../keyspace/change-feed.ts';
 import type { KeyChange } from '../keyspace/types.ts';
@@ -49,6 +49,7 @@ export function createWatchHub(
 export class Hub implements WatchHub, StreamHub, CatchUpHub {
   readonly checkRevision: CheckRevision;
   readonly slices: TimeSlices;
+  readonly random: Random;
   readonly #host: Pick<Host, 'clock' | 'random'>;
   readonly #source: WatchSource;
   readonly #options: WatchOptions;
@@ -74,6 +75,7 @@ export class Hub implements WatchHub, StreamHub, CatchUpHub {
     options: WatchOptions,
   ) {
     this.#host = host;
+    this.random = host.random;
     this.#source = source;
     this.checkRevision = checkRevision;
     this.#options = options;

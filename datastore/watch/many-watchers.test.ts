@@ -145,3 +145,14 @@ test.each(['are closed', 'want no puts'])('watchers that %s end a step like all 
   expect(filtered).toBeGreaterThan(0);
   expect(filtered).toBeLessThanOrEqual(16 * (limits.watch_fan_out_ms + 1));
 });
+
+test('the search for a free watch ID does not go through all that the client has chosen', () => {
+  for (let id = COUNT; id < 2 * COUNT; id++) stream.create(watchOf('a', { watchId: BigInt(id) }));
+  const has = jest.spyOn(Map.prototype, 'has');
+  stream.create(watchOf('a'));
+  const lookups = has.mock.calls.filter(([key]) => typeof key === 'bigint').length;
+  has.mockRestore();
+  expect(lookups).toBeLessThan(COUNT / 2);
+  const ids = output.take().map(({ watchId }) => watchId);
+  expect(new Set(ids).size).toBe(COUNT + 1);
+});

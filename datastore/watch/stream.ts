@@ -1,15 +1,20 @@
 import { errCompacted } from '../base/errors.ts';
+import type { Random } from '../host/host.ts';
 import type { TimeSlices } from '../host/time-slices.ts';
 import type { KeyRange } from '../keyspace/types.ts';
 import type { CheckRevision } from './source.ts';
 import type { WatchCreate, WatchOutput, WatchStream } from './types.ts';
 import type { EventBatch, HubStream, Watcher } from './watcher.ts';
 
+/** After this many watch IDs that are in use, the search for a free one continues somewhere else. */
+const IDS_TRIED_IN_ORDER = 1_024;
+
 /** What a stream needs from the hub. */
 export interface StreamHub {
   readonly checkRevision: CheckRevision;
   readonly visibleRevision: number;
   readonly slices: TimeSlices;
+  readonly random: Random;
   /** Whether the synced watchers of a stream have received everything visible. */
   isPresent(stream: HubStream): boolean;
   /** Whether all watchers of a stream have received everything visible. If not, `caughtUp` follows. */
@@ -213,7 +218,8 @@ export class ServerWatchStream implements WatchStream, HubStream {
   /** The id for a new watcher; null: the requested one is in use. */
   #claimId(wanted: bigint): bigint | null {
     if (wanted !== 0n) return this.watchers.has(wanted) ? null : wanted;
-    while (this.watchers.has(this.#nextId)) this.#nextId++;
+    for (let tried = 1; this.watchers.has(this.#nextId); tried++)
+      this.#nextId += tried % IDS_TRIED_IN_ORDER === 0 ? BigInt(this.#hub.random.uint32()) : 1n;
     return this.#nextId++;
   }
 
