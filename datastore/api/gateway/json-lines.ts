@@ -94,21 +94,25 @@ export class JsonLines {
 
   *#convert(frame: GrpcFrame): Generator<undefined, void> {
     const message = new MessageText(this.#options.schema);
-    let text = '{"result":';
+    // Not a string: Node would convert all its small parts in one step when it is written.
+    let parts = [Buffer.from('{"result":')];
+    let bytes = 0;
     for (const piece of message.pieces(frame, framePrefixBytes, frame.length)) {
-      text += piece;
-      if (text.length >= chunkLength && frame.length > bytesInOneChunk) {
-        this.#write(text);
-        text = '';
+      parts.push(Buffer.from(piece));
+      bytes += piece.length;
+      if (bytes >= chunkLength && frame.length > bytesInOneChunk) {
+        this.#write(Buffer.concat(parts));
+        parts = [];
+        bytes = 0;
       }
       yield;
     }
     this.#waitingBytes -= frame.length;
     this.#options.memory.addUnread(-frame.length);
-    this.#write(`${text}${message.end()}}\n`);
+    this.#write(Buffer.concat([...parts, Buffer.from(`${message.end()}}\n`)]));
   }
 
-  #write(text: string): void {
+  #write(text: string | Buffer): void {
     const { response, memory } = this.#options;
     if (response.write(text)) return;
     if (this.#unreadBytes === 0) response.once('drain', () => this.#drained());

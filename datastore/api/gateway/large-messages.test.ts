@@ -20,12 +20,15 @@ import { requestBytes } from './json-request.ts';
 
 class SlowResponse extends EventEmitter {
   readonly chunks: string[] = [];
+  /** Node would convert a string in one step. */
+  longestString = 0;
   ended = false;
 
   setHeader(): void {}
-  write(chunk: string): boolean {
+  write(chunk: string | Buffer): boolean {
     if (this.ended) throw new Error('written after the end');
-    this.chunks.push(chunk);
+    if (typeof chunk === 'string') this.longestString = Math.max(this.longestString, chunk.length);
+    this.chunks.push(chunk.toString());
     return false;
   }
   end(): void {
@@ -89,6 +92,13 @@ function watchAll() {
 
 const puts = (count: number, size: number) =>
   Array.from({ length: count }, (_, i) => ({ key: `k${i}`, size }));
+
+test('the text of a large message is converted to bytes in slices, too', () => {
+  const { response, write, read } = watchAll();
+  write(puts(20_000, 10));
+  expect(read()).toEqual([20_000]);
+  expect(response.longestString).toBeLessThan(1_000);
+});
 
 test('a watch continues after a message that was encoded in slices', () => {
   const { call, write, read } = watchAll();
