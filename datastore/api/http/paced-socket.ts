@@ -35,6 +35,9 @@ export class PacedSocket extends Duplex {
   /** Only while input waits: an idle connection must not reduce the shares of its host's other clients. */
   #memory: ClientMemory | null = null;
   #queued = false;
+  #writing = false;
+  /** Like `#endWaits`, but all input has been parsed, and the end waits only for a write. */
+  #endAfterWrite = false;
 
   constructor(socket: Socket, queue: ConnectionQueue, budget: MemoryBudget) {
     super({ decodeStrings: false });
@@ -100,12 +103,14 @@ export class PacedSocket extends Duplex {
 
   /**
    * node:http closes the connection when the input ends, so the jobs of its requests must be done before. It
-   * passes a body on only in the next tick, and that adds a job.
+   * passes a body on only in the next tick, and that adds a job. It also drops the responses that wait behind
+   * the one that is being written.
    */
   readonly #endAfterJobs = (): boolean => {
     process.nextTick(() => {
-      if (this.#queue.idle) this.push(null);
-      else this.#queue.run(this.#endAfterJobs);
+      if (!this.#queue.idle) this.#queue.run(this.#endAfterJobs);
+      else if (this.#writing) this.#endAfterWrite = true;
+      else this.push(null);
     });
     return false;
   };
@@ -113,9 +118,17 @@ export class PacedSocket extends Duplex {
   override _read(): void {}
 
   override _writev(chunks: { chunk: Buffer | string; encoding: BufferEncoding }[], done: Done): void {
+    const written: Done = (error) => {
+      this.#writing = false;
+      done(error);
+      if (!this.#endAfterWrite) return;
+      this.#endAfterWrite = false;
+      this.#endAfterJobs();
+    };
+    this.#writing = true;
     this.socket.cork();
     for (const [i, { chunk, encoding }] of chunks.entries())
-      this.socket.write(chunk, encoding, i === chunks.length - 1 ? done : undefined);
+      this.socket.write(chunk, encoding, i === chunks.length - 1 ? written : undefined);
     this.socket.uncork();
   }
 
