@@ -47,7 +47,7 @@ export const limits = {
    */
   client_memory_bytes: 256 * 1_048_576,
   /** A chunk of RangeStream ends before it exceeds these. */
-  range_chunk_keys: 16_384,
+  range_chunk_keys: 4_096,
   range_chunk_bytes: 4 * 1_048_576,
   /** Backups (Maintenance.Snapshot) that are sent at the same time. */
   backups: 4,
