@@ -224,23 +224,22 @@ export class Keyspace {
   }
 
   /**
-   * The first keys of a range at a revision, at most `limit`, without a count: for reading all keys a page at
-   * a time.
+   * For reading all keys a page at a time: looks at `limit` keys from `start` on, deleted ones included.
+   * @returns those that exist at the revision, and the start of the next page; null after the last one
    * @throws errCompacted; errFutureRev above the applied revision
    */
-  page(
-    { start, end }: { readonly start: Key; readonly end: Key },
-    limit: number,
-    revision: number,
-  ): KeyValue[] {
+  page(start: Key, limit: number, revision: number): { kvs: KeyValue[]; next: Key | null } {
     this.checkReadable(revision, this.state.appliedRevision);
     const kvs: KeyValue[] = [];
-    this.state.index.walk(start, end === '\0' ? undefined : end, (entry) => {
+    let next: Key | null = null;
+    let left = limit;
+    this.state.index.walk(start, undefined, (entry) => {
       const version = entry.at(revision);
       if (version !== null) kvs.push(version);
-      return kvs.length >= limit;
+      if (--left === 0) next = `${entry.key}\0`;
+      return left === 0;
     });
-    return kvs;
+    return { kvs, next };
   }
 
   /**
@@ -272,9 +271,15 @@ export class Keyspace {
     const from = history.position(revision + 1);
     let count = index.count(start, end);
     const changes = history.end - from;
-    budget.keysLeft -= Math.min(changes, count);
+    const walkedMax = Math.min(changes, budget.keysLeft);
+    if (count < walkedMax) {
+      // The range may also have any number of deleted keys, which only the walk finds out.
+      const walk = this.#countByWalking(start, end, revision, walkedMax);
+      budget.keysLeft -= walk.visited;
+      if (walk.visited < walkedMax) return walk.count;
+    }
+    budget.keysLeft -= changes;
     if (budget.keysLeft < 0) return null;
-    if (changes > count) return this.#countByWalking(start, end, revision);
     for (let position = from; position < history.end; position++) {
       const version = history.at(position);
       const { key } = version;
@@ -288,11 +293,14 @@ export class Keyspace {
     return count;
   }
 
-  #countByWalking(start: Key, end: Key | undefined, revision: number): number {
+  /** Stops when it has visited `visitedMax` keys. */
+  #countByWalking(start: Key, end: Key | undefined, revision: number, visitedMax: number) {
     let count = 0;
+    let visited = 0;
     this.state.index.walk(start, end, (entry) => {
       if (entry.at(revision) !== null) count++;
+      return ++visited === visitedMax;
     });
-    return count;
+    return { count, visited };
   }
 }

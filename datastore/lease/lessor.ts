@@ -279,9 +279,7 @@ export class Lessor implements Leases {
    */
   async handOver(keeper: number): Promise<number> {
     const slot = this.#ports.slot();
-    const kept = await this.#whenComplete(() => [...this.#leases.all()].filter((l) => l.keeper === slot));
-    // A replica that is leaving must not become the keeper by a rescue, whoever keeps the lease now.
-    for (const lease of this.#leases.all()) lease.promisedUntil = 0;
+    const kept = await this.#whenComplete(() => this.#slices.begin(this.#withdrawPromises(slot)));
     let durable = Promise.resolve();
     for (let at = 0; at < kept.length; at += limits.lease_expire_batch) {
       if (at > 0) await new Promise<void>((resolve) => this.#host.clock.soon(resolve));
@@ -296,6 +294,21 @@ export class Lessor implements Leases {
     }
     await durable;
     return kept.length;
+  }
+
+  /**
+   * A replica that is leaving must not become the keeper of a lease by a rescue, whoever keeps it now.
+   * @returns the leases that it keeps
+   */
+  *#withdrawPromises(slot: number): Generator<undefined, Lease[]> {
+    const kept: Lease[] = [];
+    let seen = 0;
+    for (const lease of this.#leases.all()) {
+      lease.promisedUntil = 0;
+      if (lease.keeper === slot) kept.push(lease);
+      if (++seen % ITEMS_PER_STEP === 0) yield;
+    }
+    return kept;
   }
 
   /** Requests that commit run in this. What they have read is still true when they commit. */

@@ -25,13 +25,14 @@ async function eachKey(
 ): Promise<void> {
   let start = '\0';
   for (;;) {
-    const page = keyspace.page({ start, end: '\0' }, PAGE_KEYS, revision);
+    const { kvs, next } = keyspace.page(start, PAGE_KEYS, revision);
     let bytes = 0;
-    const cut = page.findIndex((kv) => (bytes += kv.key.length + valueLengthOf(kv)) > PAGE_BYTES);
-    if (cut >= 0) page.length = cut + 1;
-    for (const kv of page) visit(kv);
-    if (cut < 0 && page.length < PAGE_KEYS) return;
-    start = `${page.at(-1)!.key}\0`;
+    const cut = kvs.findIndex((kv) => (bytes += kv.key.length + valueLengthOf(kv)) > PAGE_BYTES);
+    if (cut >= 0) kvs.length = cut + 1;
+    for (const kv of kvs) visit(kv);
+    if (cut >= 0) start = `${kvs[cut]!.key}\0`;
+    else if (next !== null) start = next;
+    else return;
     await new Promise<void>((resolve) => clock.soon(resolve));
   }
 }

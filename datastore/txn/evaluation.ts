@@ -125,6 +125,7 @@ export class Evaluation {
   /** A compare over a range succeeds if it does for each key. */
   *#succeedsForAll(compare: Compare): Generator<undefined, boolean> {
     const { striding } = this.#ports;
+    if (this.#keysLeftInStep <= 0) yield* this.#endStep();
     const { kvs } = yield* this.#readAt({ range: compare.range, limit: 0, countOnly: false }, this.#base);
     if (kvs.length === 0) return succeeds(compare, null, striding);
     const bytes = compare.target === 'value' ? compare.value.length : 0;
@@ -153,10 +154,7 @@ export class Evaluation {
   *#run(request: TxnRequest): Generator<undefined, TxnResult> {
     const responses: (RangeResult | PutResult | DeleteRangeResult | TxnResult)[] = [];
     for (const op of this.#branch(request)) {
-      if (this.#keysLeftInStep <= 0) {
-        yield;
-        this.#keysLeftInStep = limits.range_keys_at_once;
-      }
+      if (this.#keysLeftInStep <= 0) yield* this.#endStep();
       switch (op.type) {
         case 'range': {
           const result = yield* this.#range(op.request);
@@ -216,7 +214,7 @@ export class Evaluation {
     }
     // To sort large values takes much longer than to read their keys.
     if (request.sortTarget === SortTarget.VALUE)
-      this.#visited(comparingCost(valueBytes(kvs) * Math.log2(kvs.length + 1)));
+      this.#visited(comparingCost((yield* valueBytesInSteps(kvs)) * Math.log2(kvs.length + 1)));
     return yield* cancellable(assembleInSteps(request, kvs, count, this.revision), this.#collected);
   }
 
@@ -271,6 +269,11 @@ export class Evaluation {
     return written === undefined ? this.#ports.keyspace.get(key, this.#base) : written;
   }
 
+  *#endStep(): Generator<undefined, void> {
+    yield;
+    this.#keysLeftInStep = limits.range_keys_at_once;
+  }
+
   #visited(keys: number): void {
     this.#keysLeft -= keys;
     this.#keysLeftInStep -= keys;
@@ -318,6 +321,15 @@ export class Evaluation {
       ? merged
       : yield* sortInSteps(merged, (a, b) => (a.key < b.key ? -1 : 1));
   }
+}
+
+function* valueBytesInSteps(kvs: readonly KeyValue[]): Generator<undefined, number> {
+  let bytes = 0;
+  for (let at = 0; at < kvs.length; at += limits.range_keys_at_once) {
+    if (at > 0) yield;
+    bytes += valueBytes(kvs.slice(at, at + limits.range_keys_at_once));
+  }
+  return bytes;
 }
 
 /** Approximately. */
