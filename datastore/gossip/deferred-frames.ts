@@ -3,12 +3,14 @@ import { limits } from '../base/limits.ts';
 
 /** Memory that a frame takes besides its bytes. */
 const FRAME_BYTES = 128;
+/** After this many frames of one peer, those of the other peers get their turn. */
+const FRAMES_PER_RETRY = 64;
 
 /**
  * Frames of a peer that depend on frames of a third member which have not arrived. Members batch and deliver
  * independently, so a frame often arrives a few milliseconds before another that it depends on. Waiting costs
  * less than requesting what is missing each time. Time and size are bounded; after that anti-entropy fetches
- * what is missing.
+ * what is missing. Frames also wait here when a turn of the event loop has no time left for them.
  */
 export class DeferredFrames {
   readonly #clock: Clock;
@@ -46,10 +48,10 @@ export class DeferredFrames {
     });
   }
 
-  /** Tries the frames again after others have been applied. @returns whether one of them is done */
+  /** Tries the first frames again after others have been applied. @returns whether one of them is done */
   retry(): boolean {
     let left = 0;
-    while (left < this.#frames.length && this.#retry(this.#frames[left]!)) left++;
+    while (left < Math.min(this.#frames.length, FRAMES_PER_RETRY) && this.#retry(this.#frames[left]!)) left++;
     if (left === 0) return false;
     for (const frame of this.#frames.splice(0, left)) this.#bytes -= FRAME_BYTES + frame.length;
     this.#timer?.cancel();

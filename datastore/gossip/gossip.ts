@@ -83,6 +83,7 @@ export class Gossip {
     const liveness = (this.liveness = new Liveness(clock, options.self.slot));
     this.#pulses = new Pulses({ clock, random, replica, membership, liveness, members, links });
     this.#intake = new Intake({
+      clock,
       replica,
       log,
       peers: () => this.#peers.values(),

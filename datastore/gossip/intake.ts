@@ -1,9 +1,12 @@
 /**
  * Takes the frames that peers send. A frame is applied, deferred until the frames that it depends on have
- * arrived, or makes this replica request what is missing. A malformed frame ends the link.
+ * arrived or until the next turn, or makes this replica request what is missing. A malformed frame ends the
+ * link.
  */
+import type { Clock } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
 import { MalformedError } from '../base/bytes.ts';
+import { limits } from '../base/limits.ts';
 import type { LogId } from '../replica/types.ts';
 import { closeReasons } from './close-codes.ts';
 import { delayOfFrames } from './metered/heartbeats.ts';
@@ -13,6 +16,7 @@ import type { Session } from './session.ts';
 import type { GossipAlarm, FrameOutcome, ReplicaPort } from './types.ts';
 
 export interface IntakeEnvironment {
+  readonly clock: Pick<Clock, 'monotonicMs' | 'soon'>;
   readonly replica: ReplicaPort;
   readonly log: Logger;
   peers(): Iterable<Peer>;
@@ -24,12 +28,18 @@ export interface IntakeEnvironment {
   alarm(alarm: GossipAlarm): void;
 }
 
+/** The time that the pushed frames of all peers get in one turn: as much as all clients do. */
+const turnMs = (): number => 2 * limits.slice_ms;
+
 export class Intake {
   readonly #env: IntakeEnvironment;
   /** Of peers whose clients wait for acknowledgements. */
   readonly #awaitingAcks = new WeakSet<Session>();
   /** The latest `FrameOutcome.retryAfter`. */
   #awaitedChange: Promise<void> | null = null;
+  /** Spent on pushed frames since `#nextTurn`. */
+  #spentMs = 0;
+  #nextTurnScheduled = false;
 
   constructor(env: IntakeEnvironment) {
     this.#env = env;
@@ -54,7 +64,7 @@ export class Intake {
     // They would wait in memory until the disk has space.
     if (!this.#env.replica.writable) return waiting.clear();
     for (const frame of frames) {
-      const result = waiting.occupied ? 'waiting' : this.receiveFrame(peer, session, frame);
+      const result = waiting.occupied ? 'waiting' : this.receivePushedFrame(peer, session, frame);
       if (result === null) break;
       if (result === 'applied') applied = true;
       if (result !== 'waiting') continue;
@@ -101,6 +111,28 @@ export class Intake {
     // A response does not say whether a client waits for it, and a bundle would come too late for one.
     if (result === 'applied') this.#applied(session.metered !== null || this.#awaitingAcks.has(session));
     return result;
+  }
+
+  /** Like `receiveFrame`, but the result is 'waiting' if this turn has no time left for frames. */
+  receivePushedFrame(peer: Peer, session: Session, frame: Uint8Array): FrameOutcome['result'] | null {
+    if (this.#spentMs >= turnMs()) return 'waiting';
+    const { clock } = this.#env;
+    const startMs = clock.monotonicMs();
+    const result = this.receiveFrame(peer, session, frame);
+    this.#spentMs += clock.monotonicMs() - startMs;
+    // A few frames are not worth a callback.
+    if (this.#spentMs >= turnMs() / 10 && !this.#nextTurnScheduled) {
+      this.#nextTurnScheduled = true;
+      clock.soon(() => this.#nextTurn());
+    }
+    return result;
+  }
+
+  #nextTurn(): void {
+    const ranOut = this.#spentMs >= turnMs();
+    this.#spentMs = 0;
+    this.#nextTurnScheduled = false;
+    if (ranOut && this.#retryDeferred()) this.#applied(true);
   }
 
   /** A single frame. @returns null if the session was closed because of it */

@@ -88,7 +88,7 @@ export class LinkFactory {
     );
     const deferred = new DeferredFrames(
       clock,
-      (frame) => this.#intake.receiveFrame(peer, session, frame) !== 'waiting',
+      (frame) => this.#intake.receivePushedFrame(peer, session, frame) !== 'waiting',
       () => pull.request(),
       () => (session.metered !== null && allLinked() ? limits.frame_wait_metered_ms : limits.frame_wait_ms),
     );

@@ -1,5 +1,5 @@
 /** Pushing frames and anti-entropy over slow, late and missing links. In virtual time. */
-import { describe, expect, test } from '@jest/globals';
+import { describe, expect, jest, test } from '@jest/globals';
 import { silent } from '../host/log.ts';
 import type { Logger } from '../host/log.ts';
 import { limits } from '../base/limits.ts';
@@ -278,6 +278,38 @@ describe('pushes', () => {
     await cluster.clock.run(20);
     expect(c!.replica.state()).toEqual({ cause: '1', effect: '2', more: '3' });
     expect(cluster.stats('m2', 'm1').pulls + cluster.stats('m2', 'm0').pulls).toBe(pulls);
+    await cluster.stop();
+  });
+
+  test.each([
+    ['arrive together', 1],
+    ['have waited for another', 30],
+  ])('many frames that %s are applied in several turns, without a request', async (_name, delayMs) => {
+    const cluster = new GossipCluster(toys, 10, 3, { delayMs: 1, jitterMs: 0 });
+    const [a, b, c] = await cluster.startAll();
+    await cluster.clock.run(3_000);
+    cluster.net.shape('m0', 'm2', { delayMs });
+    const { pulls } = cluster.stats('m2', 'm1');
+    // Each frame takes a millisecond.
+    const framesByTurn = [0];
+    let workMs = 0;
+    const { clock, replica } = c!;
+    const receiveFrame = replica.receiveFrame.bind(replica);
+    const soon = clock.soon.bind(clock);
+    jest.spyOn(clock, 'monotonicMs').mockImplementation(() => cluster.clock.monotonicMs() + workMs);
+    jest.spyOn(clock, 'soon').mockImplementation((fn) => soon(() => (framesByTurn.unshift(0), fn())));
+    jest.spyOn(replica, 'receiveFrame').mockImplementation((frame, from) => {
+      workMs++;
+      framesByTurn[0]!++;
+      return receiveFrame(frame, from);
+    });
+    a!.replica.put('cause', '1');
+    await cluster.clock.run(5);
+    for (let i = 0; i < 100; i++) b!.replica.put(`effect${i}`, '2');
+    await cluster.clock.run(40);
+    expect(replica.state()).toEqual(b!.replica.state());
+    expect(Math.max(...framesByTurn)).toBeLessThan(20);
+    expect(cluster.stats('m2', 'm1').pulls).toBe(pulls);
     await cluster.stop();
   });
 
