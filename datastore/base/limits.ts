@@ -109,9 +109,11 @@ export const limits = {
   /** A log of at least this size counts as shrinking while it loses 0.1 % within so many ticks (seconds). */
   shrinking_bytes_min: 1_048_576,
   shrinking_ticks: 30,
-  /** Records and bytes of removed members' logs that one transaction copies. */
-  adoption_records: 128,
+  /** Writes and bytes of removed members' logs after which a transaction copies no further record. */
+  adoption_writes: 512,
   adoption_bytes: 262_144,
+  /** The same for writes that need no copy. If there are only those, the walk continues a second later. */
+  adoption_visited_writes: 8_192,
   /** Retired logs whose final positions are kept. */
   retired_logs: 1_024,
 

@@ -1,12 +1,14 @@
 /**
  * The log of a removed member is adopted and retired, whatever happens in the meantime (protocol rule 12).
  */
-import { describe, expect, test } from '@jest/globals';
+import { describe, expect, jest, test } from '@jest/globals';
 import { limits } from '../../base/limits.ts';
 import { A, B, C, cluster, D, del, put, rounds, SmallMember, X } from '../../testing/small-cluster.ts';
 import type { Decree } from '../../testing/small-cluster.ts';
+import type { Move } from '../log/logs.ts';
 import { logId } from '../types.ts';
 import type { LogId } from '../types.ts';
+import { LogAdoption } from './log-adoption.ts';
 
 /** A cluster of a, b and x. x has written and was removed; all know that, and nothing has been copied yet. */
 async function removed(
@@ -56,6 +58,21 @@ describe('the log of a removed member', () => {
     // The context still says what b held of it.
     expect(record.context().get(X)).toBe(a.replica.logs.retired.get(X)!.lamport);
     expect(a.replica.logs.find(X, 4)!.context().get(B)).toBeUndefined();
+  });
+
+  test('is copied in commits of limited size, even if one segment has thousands of writes', async () => {
+    const [a, x] = (await cluster(A, X)) as [SmallMember, SmallMember];
+    for (let i = 0; i < 2; i++)
+      await x.write(...Array.from({ length: 1_000 }, (_, n) => put(`x${i}/${n}`, '')));
+    await rounds([a, x], 2);
+    const nextCopies = jest.spyOn(LogAdoption.prototype, 'nextCopies');
+    await a.learn({ number: 2, logs: [A], removed: [X] });
+    await rounds([a], 6);
+    const commits = nextCopies.mock.results.map(({ value }) => value as Move[]);
+    nextCopies.mockRestore();
+    const writes = commits.map((copies) => copies.flatMap(([, copy]) => copy.writes).length);
+    expect(writes.filter((count) => count > 0)).toEqual([1_000, 1_000]);
+    expect([a.replica.logs.retired.has(X), a.sink.state()]).toEqual([true, x.sink.state()]);
   });
 
   test('a joiner decodes contexts with the retirements that arrive in the same sync batch', async () => {

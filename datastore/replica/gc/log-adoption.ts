@@ -11,6 +11,7 @@ import type { Collector } from './collector.ts';
 import type { Report } from '../log/frame.ts';
 import type { LogDoc } from '../log/log-doc.ts';
 import type { Logs, Move } from '../log/logs.ts';
+import type { StoredRecord } from '../log/record.ts';
 import type { Retirement } from '../log/retirements.ts';
 import type { Segment } from '../log/segment.ts';
 import type { LogId, RecordSink } from '../types.ts';
@@ -21,11 +22,18 @@ import type { Vector } from '../log/vector.ts';
 interface Adoption {
   /** Clock of the log when the walk began. If the log grows, the walk starts again. */
   readonly clock: number;
-  readonly segments: Iterator<Segment>;
+  readonly records: Iterator<StoredRecord>;
   /** All live records have been copied. */
   walked: boolean;
   /** What this replica durably held once the copies were durable; null before that. */
   heldWithCopies: Vector | null;
+}
+
+function* liveRecords(segments: Iterable<Segment>): IterableIterator<StoredRecord> {
+  for (const { liveCost, records } of segments) {
+    if (liveCost === 0) continue;
+    for (const record of records) if (record.currentWrites > 0) yield record;
+  }
 }
 
 export class LogAdoption {
@@ -76,28 +84,30 @@ export class LogAdoption {
   /** The next records to copy into this replica's log, as pairs of original and copy. */
   nextCopies(own: LogDoc): Move[] {
     const copies: Move[] = [];
+    let visited = 0;
+    let writes = 0;
     let bytes = 0;
     for (const adoption of this.#adoptions.values()) {
       while (!adoption.walked) {
-        if (copies.length >= limits.adoption_records || bytes >= limits.adoption_bytes) return copies;
-        const next = adoption.segments.next();
+        if (writes >= limits.adoption_writes || bytes >= limits.adoption_bytes) return copies;
+        if (visited >= limits.adoption_visited_writes) return copies;
+        const next = adoption.records.next();
         if (next.done === true) {
           adoption.walked = true;
           break;
         }
-        if (next.value.liveCost === 0) continue;
-        for (const record of next.value.records) {
-          if (record.currentWrites === 0) continue;
-          const existing = own.copies.get(record.log)?.get(record.lamport);
-          if (existing !== undefined) {
-            this.#sink.moved(record, existing);
-            continue;
-          }
-          const to = this.#collector.copy(record);
-          if (to === null) continue;
-          copies.push([record, to]);
-          bytes += to.bytes.length;
+        const record = next.value;
+        visited += record.writes.length;
+        const existing = own.copies.get(record.log)?.get(record.lamport);
+        if (existing !== undefined) {
+          this.#sink.moved(record, existing);
+          continue;
         }
+        const to = this.#collector.copy(record);
+        if (to === null) continue;
+        copies.push([record, to]);
+        writes += to.writes.length;
+        bytes += to.bytes.length;
       }
     }
     return copies;
@@ -127,7 +137,7 @@ export class LogAdoption {
     if (adoption === undefined || adoption.clock !== clock) {
       adoption = {
         clock,
-        segments: (doc?.segments ?? new Map<number, Segment>()).values(),
+        records: liveRecords(doc?.segments.values() ?? []),
         walked: false,
         heldWithCopies: null,
       };

@@ -10,7 +10,7 @@ const SMALL: readonly LimitValues[] = [
   { txn_keys: 12, txn_response_bytes: 2_500 },
   { response_bytes_at_once: 200, response_bytes_when_short: 100 },
   { client_memory_bytes: 4_096, watch_buffer_bytes: 256, watch_message_bytes: 200, watch_batch_bytes: 1_024 },
-  { adoption_records: 2, adoption_bytes: 400 },
+  { adoption_writes: 2, adoption_bytes: 400 },
   { journal_batch_bytes: 600 },
   { watch_buffer_bytes: 256, watch_message_bytes: 200, watch_batch_bytes: 1_024 },
   { watch_slice_changes: 2, watch_batch_changes: 3, watch_short_history: 1 },
