@@ -10,7 +10,7 @@ import { MemoryBudget } from '../memory-budget.ts';
 import { TurnBudget } from '../turn-budget.ts';
 import { PacedSocket } from './paced-socket.ts';
 
-test('responses that wait behind a slow write are sent, although the client has closed its side', async () => {
+test('responses behind a slow write are sent, although the client has closed its side', async () => {
   let text = '';
   const socket = new Duplex({
     read() {},
