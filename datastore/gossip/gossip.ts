@@ -26,6 +26,7 @@ import { Liveness } from './liveness.ts';
 import type { MemberState } from './member-state.ts';
 import { answerJoin, receiveConfiguration } from './membership-messages.ts';
 import type { GossipOptions } from './options.ts';
+import { OwnHello } from './own-hello.ts';
 import { Peer } from './peer.ts';
 import { Peers } from './peers.ts';
 import { Pulses } from './pulses.ts';
@@ -34,7 +35,6 @@ import { ReadBarrier } from './read-barrier.ts';
 import { Reporter } from './reporter.ts';
 import type { Session } from './session.ts';
 import type { PeerAddress, PeerStats } from './types.ts';
-import { WIRE_VERSION, WIRE_VERSION_MIN } from './wire.ts';
 import type { Message } from './wire.ts';
 
 export class Gossip {
@@ -42,9 +42,6 @@ export class Gossip {
   readonly liveness: Liveness;
   readonly #options: GossipOptions;
   readonly #log: Logger;
-  /** Drawn anew at each start: tells a restarted process from a clone. */
-  readonly #processId: string;
-  readonly #startedWallMs: number;
   readonly #peers = new Peers();
   readonly #handshakes: Handshakes;
   readonly #acks: Acknowledgements;
@@ -68,8 +65,7 @@ export class Gossip {
     this.#options = options;
     this.#log = log;
     this.#pushedLog = replica.log;
-    this.#processId = Buffer.from(random.bytes(16)).toString('hex');
-    this.#startedWallMs = Math.max(0, Math.floor(clock.wallMs()));
+    const ownHello = new OwnHello(options);
     this.#acks = new Acknowledgements(clock, replica, this.#peers, (peer, upTo) =>
       options.onAck?.(peer, upTo),
     );
@@ -118,7 +114,7 @@ export class Gossip {
     this.#inbox = new Inbox(options, this.#intake, this.#bootstrap, this.#pulses, this.#readBarrier);
     this.#links = new LinkFactory(options, this.#acks, this.#intake, this.#antiEntropy, this.#bootstrap);
     this.#handshakes = new Handshakes(options, this.#peers, {
-      ownHello: () => this.#ownHello(),
+      ownHello: () => ownHello.current(this.#bootstrap.state),
       admitted: (session, peer) => this.#admitted(session, peer),
       message: (session, message) => this.#receive(session, message),
       config: (session, bytes) => {
@@ -308,22 +304,6 @@ export class Gossip {
    */
   reconnect(): void {
     for (const peer of this.#peers.linked) peer.link!.session.close(closeReasons.duplicateLink);
-  }
-
-  #ownHello(): Hello {
-    const { self, replica, membership } = this.#options;
-    return {
-      ...self,
-      versionMin: WIRE_VERSION_MIN,
-      versionMax: WIRE_VERSION,
-      log: replica.log,
-      run: this.#processId,
-      startedWallMs: this.#startedWallMs,
-      configNumber: replica.configNumber,
-      state: this.#bootstrap.state,
-      proof: new Uint8Array(0),
-      continuedLog: membership?.continuedLog() ?? null,
-    };
   }
 
   /**
