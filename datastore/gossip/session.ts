@@ -78,6 +78,7 @@ export class Session {
   #timer: Timer | null = null;
   readonly #mine: Hello;
   #introduced = false;
+  #askedToJoin = false;
   #answeredMs = -Infinity;
   #pingedMs = -Infinity;
   /** Messages that arrived before this side accepted the peer, which may take time. */
@@ -280,6 +281,8 @@ export class Session {
       return this.close(closeReasons.malformed);
     }
     if (message.type === 'join' && this.hello === null) {
+      if (this.#askedToJoin) return this.close(closeReasons.unexpected);
+      this.#askedToJoin = true;
       this.#link.allow(limits.unproven_bytes);
       return this.#events.join(this, message.bytes);
     }
