@@ -112,8 +112,6 @@ export const limits = {
   /** Writes and bytes of removed members' logs after which a transaction copies no further record. */
   adoption_writes: 512,
   adoption_bytes: 262_144,
-  /** The same for writes that need no copy. If there are only those, the walk continues a second later. */
-  adoption_visited_writes: 8_192,
   /** Retired logs whose final positions are kept. */
   retired_logs: 1_024,
 

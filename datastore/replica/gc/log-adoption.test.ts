@@ -75,6 +75,17 @@ describe('the log of a removed member', () => {
     expect([a.replica.logs.retired.has(X), a.sink.state()]).toEqual([true, x.sink.state()]);
   });
 
+  test('is retired without delay if it has many deletions that need no copy', async () => {
+    const [a, b, x] = (await cluster(A, B, X)) as [SmallMember, SmallMember, SmallMember];
+    for (let i = 0; i < 60; i++) await x.write(...Array.from({ length: 500 }, (_, n) => del(`x${i}/${n}`)));
+    await a.pull(x);
+    await b.pull(x);
+    for (const member of [a, b]) await member.learn({ number: 2, logs: [A, B], removed: [X] });
+    // Any disagreement of the reports restarts the adoption, so one that took many ticks might never end.
+    await rounds([a, b], 3);
+    expect(a.replica.logs.retired.has(X)).toBe(true);
+  });
+
   test('a joiner decodes contexts with the retirements that arrive in the same sync batch', async () => {
     const { members } = await removed();
     const [a, b] = members as [SmallMember, SmallMember];

@@ -84,20 +84,17 @@ export class LogAdoption {
   /** The next records to copy into this replica's log, as pairs of original and copy. */
   nextCopies(own: LogDoc): Move[] {
     const copies: Move[] = [];
-    let visited = 0;
     let writes = 0;
     let bytes = 0;
     for (const adoption of this.#adoptions.values()) {
       while (!adoption.walked) {
         if (writes >= limits.adoption_writes || bytes >= limits.adoption_bytes) return copies;
-        if (visited >= limits.adoption_visited_writes) return copies;
         const next = adoption.records.next();
         if (next.done === true) {
           adoption.walked = true;
           break;
         }
         const record = next.value;
-        visited += record.writes.length;
         const existing = own.copies.get(record.log)?.get(record.lamport);
         if (existing !== undefined) {
           this.#sink.moved(record, existing);
