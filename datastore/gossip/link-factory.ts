@@ -88,11 +88,21 @@ export class LinkFactory {
     );
     const deferred = new DeferredFrames(
       clock,
-      (frame) => this.#intake.receivePushedFrame(peer, session, frame) !== 'waiting',
+      (frame) => this.#retry(peer, session, frame),
       () => pull.request(),
       () => (session.metered !== null && allLinked() ? limits.frame_wait_metered_ms : limits.frame_wait_ms),
     );
     return { session, donor, pull, reports: new ReportStream(session), deferred };
+  }
+
+  /** Deferred frames are applied outside the session's handling of errors. @returns whether it is done */
+  #retry(peer: Peer, session: Session, frame: Uint8Array): boolean {
+    try {
+      return this.#intake.receivePushedFrame(peer, session, frame) !== 'waiting';
+    } catch (error) {
+      session.fail(error);
+      return false;
+    }
   }
 
   /**

@@ -110,6 +110,22 @@ describe('the handshake', () => {
     expect(m0.replica.state()).toEqual({ still: 'alive' });
   });
 
+  test('an unexpected error in a deferred frame closes the link, and nothing else', async () => {
+    const { cluster, m0, link, closed } = await byHand();
+    link.send(encodeMessage({ type: 'hello', hello: hello() }));
+    await cluster.clock.run(100);
+    const port = m0.replica.port as { receiveFrame: unknown };
+    port.receiveFrame = () => {
+      port.receiveFrame = () => {
+        throw new RangeError('not foreseen');
+      };
+      return { result: 'waiting', acks: [], retryAfter: Promise.resolve() };
+    };
+    link.send(encodeMessage({ type: 'frames', ackWanted: false, frames: [Uint8Array.of(1)] }));
+    await cluster.clock.run(100);
+    expect(closed).toEqual([closeReasons.failed.code]);
+  });
+
   test('a gap makes the replica send its vector; a frame of another sender closes the link', async () => {
     const { cluster, m0, link, closed, received } = await byHand();
     link.send(encodeMessage({ type: 'hello', hello: hello() }));

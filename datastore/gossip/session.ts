@@ -238,6 +238,14 @@ export class Session {
     this.#ended(reason, true);
   }
 
+  /** Closes the link because handling the peer's data has caused an unexpected error. */
+  fail(error: unknown): void {
+    // A peer must not be able to end this process. If the state is wrong, however, the replica must stop.
+    if (error instanceof InvariantError) throw error;
+    this.#events.failed(this, error);
+    this.close(closeReasons.failed);
+  }
+
   #transmit(message: Uint8Array): void {
     if (this.stats !== null) this.stats.bytesSent += message.length;
     this.#link.send(message);
@@ -262,10 +270,7 @@ export class Session {
     try {
       this.#decode(bytes);
     } catch (error) {
-      // A peer must not be able to end this process. If the state is wrong, however, the replica must stop.
-      if (error instanceof InvariantError) throw error;
-      this.#events.failed(this, error);
-      this.close(closeReasons.failed);
+      this.fail(error);
     }
   }
 
