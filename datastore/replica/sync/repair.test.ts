@@ -6,15 +6,17 @@ import { expect, test } from '@jest/globals';
 import { GossipCluster } from '../../testing/gossip-cluster.ts';
 import { smallReplicas } from '../../testing/small-replica.ts';
 import type { SmallReplica } from '../../testing/small-replica.ts';
-import { A, B, cluster, put, rounds, SmallMember } from '../../testing/small-cluster.ts';
+import { A, B, cluster, del, put, rounds, SmallMember } from '../../testing/small-cluster.ts';
 import { answerOf } from '../../testing/pulling.ts';
 import { FrameKind } from '../log/frame.ts';
 import { LogDoc } from '../log/log-doc.ts';
 import type { LogUpdate } from '../log/log-update.ts';
-import { StaleDiskError } from '../log/logs.ts';
+import { Logs, StaleDiskError } from '../log/logs.ts';
 import { RecordWriter } from '../log/record.ts';
+import { defaultLayout } from '../log/segment.ts';
 import type { Replica } from '../replica.ts';
 import type { Write } from '../types.ts';
+import { checkReplacement } from './repair.ts';
 
 /** A writable copy of the owner's document. */
 function copyOfOwnLog(owner: Replica): LogDoc {
@@ -144,4 +146,18 @@ test('a different value, or a live one that its owner does not have, cannot be r
     await expect(repair(b, a)).rejects.toThrow(StaleDiskError);
     expect(b.failures).toEqual([]);
   }
+});
+
+test('large records are compared one in each step, although a segment has many', () => {
+  const logs = new Logs(defaultLayout);
+  const owner = logs.createDetached(A);
+  owner.takeOwnership();
+  const records = Array.from({ length: 20 }, (_, n) => {
+    const writes = Array.from({ length: 100 }, (_, i) => del(`${n}/${i}`));
+    return new RecordWriter().encode({ log: A, lamport: n + 1 }, 0, new Map(), writes);
+  });
+  const update = owner.write(records, [], records.length);
+  logs.open(A).apply(update);
+  // Each record is indexed, and then compared.
+  expect([...checkReplacement(logs, A, [update])].length).toBeGreaterThan(2 * records.length);
 });

@@ -30,6 +30,9 @@ export function findDamagedLog(logs: Logs, frame: Frame, own: LogId): LogId | nu
   return sender;
 }
 
+/** A step ends after a record with this many writes: a segment can have hundreds of such records. */
+const MANY_WRITES = 32;
+
 const stampKey = (record: StoredRecord): string => `${record.log}/${record.lamport}`;
 
 /**
@@ -61,6 +64,7 @@ export function* checkReplacement(
         const before = newest.get(key);
         if (before === undefined || compareStamps(before, record) < 0) newest.set(key, record);
       }
+      if (record.writes.length >= MANY_WRITES) yield;
     }
     yield;
   }
@@ -77,8 +81,9 @@ function* compareRecords(
   for (const { records } of doc.segments.values()) {
     for (const record of records) {
       const other = theirs.get(stampKey(record));
+      const otherWrites = new Map(other?.writes.map((write) => [write.space + write.key, write]));
       for (const write of record.writes) {
-        const same = other?.writes.find(({ space, key }) => space === write.space && key === write.key);
+        const same = otherWrites.get(write.space + write.key);
         const successor = newest.get(write.space + write.key) ?? { lamport: 0, log: 0 };
         const isRepairable =
           same === undefined
@@ -90,6 +95,7 @@ function* compareRecords(
             `this disk's copy of ${logName(doc.log)} differs from what its owner has written`,
           );
       }
+      if (record.writes.length >= MANY_WRITES) yield;
     }
     yield;
   }
