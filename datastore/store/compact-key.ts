@@ -18,7 +18,8 @@ export const compactKeyWrite = (revision: number): Write => ({
 });
 
 /** Tells which keys are never replicated: `compact_rev_key`, and those with a prefix of `--local-keys`. */
-export function localKeys(prefixes: readonly string[]): (key: Key) => boolean {
-  if (prefixes.length === 0) return (key) => key === COMPACT_KEY;
-  return (key) => key === COMPACT_KEY || prefixes.some((prefix) => key.startsWith(prefix));
+export function localKeys(prefixes: readonly string[], hasLocalKeys = () => true): (key: Key) => boolean {
+  if (prefixes.length === 0) return (key) => key === COMPACT_KEY && hasLocalKeys();
+  return (key) =>
+    (key === COMPACT_KEY || prefixes.some((prefix) => key.startsWith(prefix))) && hasLocalKeys();
 }

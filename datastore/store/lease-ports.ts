@@ -2,6 +2,8 @@
 import type { Keyspace } from '../keyspace/keyspace.ts';
 import type { LeasePorts } from '../lease/ports.ts';
 import type { Replica } from '../replica/replica.ts';
+import { Space } from '../replica/types.ts';
+import type { Key, Write } from '../replica/types.ts';
 import { errUnverifiedDisk } from './committer.ts';
 import type { Notes } from './notes.ts';
 import type { Quota } from './quota.ts';
@@ -11,6 +13,8 @@ export interface LeaseNeighbours {
   readonly keyspace: Keyspace;
   readonly notes: Notes;
   readonly quota: Quota;
+  /** Whether a key is never sent to other replicas. */
+  readonly isLocal: (key: Key) => boolean;
   /** How long the member in a slot has been away. By default, all others count as lost. */
   readonly awayMs?: ((slot: number) => number) | undefined;
 }
@@ -20,13 +24,22 @@ export function leasePorts({
   keyspace,
   notes,
   quota,
+  isLocal,
   awayMs = () => Infinity,
 }: LeaseNeighbours): LeasePorts {
   return {
     slot: () => replica.revisions.slot,
     commit(writes) {
       if (replica.writesSuspended) throw errUnverifiedDisk();
-      return replica.commit(writes);
+      // Another replica may have its own value of a local key, with another lease or none.
+      const writesLocalKey = ({ space, key }: Write): boolean => space === Space.client && isLocal(key);
+      if (!writes.some(writesLocalKey)) return replica.commit(writes);
+      const local = writes.filter(writesLocalKey);
+      const replicated = writes.filter((write) => !writesLocalKey(write));
+      if (replica.isLarge(replicated) || replica.isLarge(local))
+        return replica.commitLarge(replicated, local);
+      if (replicated.length > 0) replica.commit(replicated).durable.catch(() => {});
+      return replica.commitLocal(local);
     },
     changeInProgress: () => replica.sync.pendingBatch(),
     runExclusively: (steps, completed) => replica.change.prepare(steps, completed),

@@ -131,15 +131,15 @@ export class Store implements Service {
       diskBlocked: () => replica.blocked,
       onError: (error) => log.error('cannot raise the NOSPACE alarm', { error }),
     }));
-    const ports = leasePorts({ replica, keyspace, notes, quota, awayMs: options.awayMs });
+    const isLocal = localKeys(options.localKeys, () => !this.sequentialRevisions);
+    const ports = leasePorts({ replica, keyspace, notes, quota, isLocal, awayMs: options.awayMs });
     this.leases = new Lessor(host, ports, log);
-    const isLocal = localKeys(options.localKeys);
     const slices = new TimeSlices(host.clock);
     this.written = new WrittenBytes(slices, options.mergePrefix);
     const commits = committer(replica, options.acknowledged, this.written);
     this.kv = new Engine(keyspace, commits, revisionPolicy(replica), {
       leaseExists: (id) => this.leases.exists(id),
-      isLocal: (key) => !this.sequentialRevisions && isLocal(key),
+      isLocal,
       checkWritable: (bytes) => quota.check(bytes),
       txnOps: options.txnOps,
       keyBytes: options.keyBytes,

@@ -14,7 +14,7 @@ import { plainMembers, plainStoreOptions } from './store-options.ts';
 
 const members = plainMembers(2);
 
-export async function twoStores(onConflict: ConflictListener = () => {}) {
+export async function twoStores(onConflict: ConflictListener = () => {}, localKeys: readonly string[] = []) {
   const simulated = new SimClock();
   const random = new SimRandom(1);
   /** Time that tests add to the simulated clock, to make work slow. */
@@ -37,7 +37,7 @@ export async function twoStores(onConflict: ConflictListener = () => {}) {
     const options = { dataDir: 'data', clusterId: 1n, self, members, sequentialRevisions: false };
     const merging = defaultMergerOptions;
     const store = await simulated.wait(
-      openStore(host, { ...options, ...plainStoreOptions, merging, onConflict }, silent, null),
+      openStore(host, { ...options, ...plainStoreOptions, merging, onConflict, localKeys }, silent, null),
       10_000,
     );
     await simulated.wait(store.becomeReady(false), 10_000);
