@@ -10,7 +10,7 @@
  * Deletions that they had forgotten before are made again, and writes that will lose are listed in a file
  * (salvaged-keys.ts). If a log has been retired at a lower clock than the directory holds, then nothing in
  * the directory is merged, whichever log it is in: keys created there are created again, and all other writes
- * are listed in the conflict log and in a file.
+ * are listed in the conflict log and in a file. Local keys are copied last (salvage-local-keys.ts).
  */
 import { join } from 'node:path';
 import { limits } from '../base/limits.ts';
@@ -35,9 +35,11 @@ import {
   SALVAGED_MARKER,
   UNMERGED_FILE,
 } from './quarantine.ts';
+import { copyLocalKeys } from './salvage-local-keys.ts';
 import { OldKeys } from './salvaged-keys.ts';
 import type { OldWrite } from './salvaged-keys.ts';
 import { listWrites } from './write-list.ts';
+import type { ListedWrite } from './write-list.ts';
 
 /** A directory that cannot be read is tried this often, then the replica serves without it. */
 const ATTEMPTS = 20;
@@ -94,12 +96,16 @@ export class Salvage {
 
   async #salvageDir(dir: string): Promise<boolean> {
     const { host, log } = this.#options;
+    const salvage = async (old: StateMachine): Promise<void> => {
+      await this.#mergeDirectory(old, dir);
+      await this.#copyLocalKeys(old, dir);
+    };
     for (let attempt = 1; ;) {
       try {
-        await this.#open(dir, (old) => this.#mergeDirectory(old, dir)).catch(async (error: unknown) => {
+        await this.#open(dir, salvage).catch(async (error: unknown) => {
           if (!(error instanceof DamagedError)) throw error;
           await this.#cutDamage(error);
-          await this.#open(dir, (old) => this.#mergeDirectory(old, dir));
+          await this.#open(dir, salvage);
         });
         await createMarker(host.disk, dir, SALVAGED_MARKER);
         return true;
@@ -164,10 +170,7 @@ export class Salvage {
     }
     const { deleted, deletedSystem, replaced, expired, lost } = await keys.compare(() => this.#pause());
     // Before anything is applied: after that, and a crash, the writes would count as known.
-    await listWrites(host.disk, join(dir, CONFLICTS_FILE), lost).catch((error: unknown) => {
-      if ((error as { code?: unknown }).code !== 'ENOSPC') throw error;
-      throw new NoRoomForList(`the disk has no room for ${CONFLICTS_FILE}; waiting for room`);
-    });
+    await this.#listLost(dir, lost);
     for (const { key, value, stamp } of expired) store.conflicts.addUnsalvaged(key, value, stamp);
     // The deletions must win over the writes in the directory that do not merge.
     if (deleted.length > 0) replica.revisionAdvancer.advanceLamport(old.replica.logs.lamport);
@@ -204,6 +207,25 @@ export class Salvage {
     });
     this.#checkRunning();
     await new Promise<void>((resolve) => host.clock.soon(resolve));
+  }
+
+  async #copyLocalKeys(old: StateMachine, dir: string): Promise<void> {
+    const { store, log } = this.#options;
+    const { copied, lost } = await copyLocalKeys(old, store, () => this.#pause());
+    await this.#listLost(dir, lost);
+    if (copied === 0 && lost.length === 0) return;
+    log.warn('copied the local keys of a quarantined data directory', {
+      dir,
+      copied,
+      ...(lost.length === 0 ? {} : { lost: lost.length, listedIn: join(dir, CONFLICTS_FILE) }),
+    });
+  }
+
+  async #listLost(dir: string, lost: readonly ListedWrite[]): Promise<void> {
+    await listWrites(this.#options.host.disk, join(dir, CONFLICTS_FILE), lost).catch((error: unknown) => {
+      if ((error as { code?: unknown }).code !== 'ENOSPC') throw error;
+      throw new NoRoomForList(`the disk has no room for ${CONFLICTS_FILE}; waiting for room`);
+    });
   }
 
   /** @param exists keys that have been created again in the meantime stay */

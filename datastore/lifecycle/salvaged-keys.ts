@@ -56,7 +56,7 @@ interface Comparison {
 }
 
 /** Called between keys. Returns a promise when other work should have its turn. */
-type Pause = () => Promise<void> | undefined;
+export type Pause = () => Promise<void> | undefined;
 
 const isDeletion = ({ write }: Head): boolean => write.valueLength < 0;
 const hasStamp = ({ record }: Head, stamp: Stamp): boolean => compareStamps(record, stamp) === 0;
@@ -96,7 +96,8 @@ export class OldKeys {
       const losers = isDeleted ? puts : [...gone, ...this.#losers(entry.key, unseen)];
       for (const head of unseen)
         if (losers.includes(head) || this.#hasEnded(head.write.lease)) lost.push(oldWrite(head));
-      if (puts.length === 0 && this.#hasExpired(entry)) {
+      // A local key has no heads; salvage-local-keys.ts deals with it.
+      if (heads.length > 0 && puts.length === 0 && this.#hasExpired(entry)) {
         const write = oldWrite(heads[0]!);
         expired.push(write);
         lost.push(write);

@@ -10,7 +10,7 @@ import type { OldWrite } from './salvaged-keys.ts';
 
 const CHUNK_BYTES = 262_144;
 
-type ListedWrite = Pick<OldWrite, 'key' | 'value'>;
+export type ListedWrite = Pick<OldWrite, 'key' | 'value'>;
 
 /**
  * Adds the writes that the file does not list yet. They are durable when the promise resolves. What an

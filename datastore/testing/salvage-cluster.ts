@@ -233,6 +233,11 @@ export class SalvageCluster {
     return values[0]!;
   }
 
+  /** Replaces the disk of the returning replica by a copy of another one. */
+  cloneDisk(from: number): void {
+    this.#disks[this.returning] = this.#disks[from]!.copy();
+  }
+
   /** The disk of the replica that returns. */
   get disk(): MemoryDisk {
     return this.#disks[this.returning]!;
