@@ -1,4 +1,5 @@
 /** Runs one seed, from an empty cluster to the last check. */
+import { LOCAL_KEYS } from './checks/local-keys.ts';
 import { Violation } from './checks/violation.ts';
 import { Client } from './clients/client.ts';
 import { runLeaseHolder } from './clients/lease-holder.ts';
@@ -48,6 +49,7 @@ const CONVERGENCE_MS = 120_000;
 const SETTLE_MS = 15_000;
 /** Clients ask for shorter leases, but one whose keeper is gone has to wait for another keeper. */
 const LEASE_EXPIRY_MS = 60_000;
+const SWEEP_MS = 18_000;
 
 export async function runSeed(
   seed: number,
@@ -185,6 +187,14 @@ async function waitForLeases(cluster: SimCluster): Promise<void> {
     () => cluster.nodes.every((node) => node.serving && node.process!.store!.leases.list().length === 0),
     LEASE_EXPIRY_MS,
     () => `some leases have not expired: ${describeNodes(cluster, leasesOf)}`,
+  );
+  // If another replica has ended a lease, its local keys stay until the sweep of orphaned keys.
+  const hasLeasedLocalKey = ({ process }: SimNode): boolean =>
+    LOCAL_KEYS.some((key) => (process?.store?.keyspace.get(key)?.lease ?? 0n) !== 0n);
+  await cluster.waitUntil(
+    () => !cluster.nodes.some(hasLeasedLocalKey),
+    SWEEP_MS,
+    () => 'some local keys outlive their leases',
   );
 }
 

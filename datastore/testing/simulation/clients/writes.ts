@@ -1,6 +1,7 @@
 /** Requests that write. Each response is compared with the replica's history. */
 import type { TxnRequest } from '../../../txn/types.ts';
 import { sameVersion } from '../checks/history.ts';
+import { LOCAL_KEYS } from '../checks/local-keys.ts';
 import { check } from '../checks/violation.ts';
 import { checkAcknowledged } from './acknowledgement.ts';
 import { MERGED_KEYS } from './objects.ts';
@@ -8,8 +9,6 @@ import type { MergedKey } from './objects.ts';
 import { KEYS, putRequest, randomRange, rangeRequest } from './requests.ts';
 import type { ClientSession, RequestTarget } from './session.ts';
 import { expectedWrites, randomTxn } from './transactions.ts';
-
-const LOCAL_KEYS = ['j0', 'j1'];
 
 export async function put(client: ClientSession, to: RequestTarget): Promise<void> {
   const key = client.random.pick(KEYS);
@@ -108,7 +107,11 @@ export async function txn(client: ClientSession, to: RequestTarget): Promise<voi
   client.cluster.counters.add('check txn');
 }
 
-/** Writes a key that is not replicated. */
+/** None with earlier releases, which replicate the local keys of a lease when it ends. */
+const anyLease = ({ cluster }: ClientSession): bigint =>
+  cluster.mixesReleases ? 0n : ([...cluster.leaseModel.leases.keys()].at(-1) ?? 0n);
+
+/** Writes a key that is not replicated. One of them has a lease, like the address of a kube-apiserver. */
 export async function putLocal(client: ClientSession, to: RequestTarget): Promise<void> {
   const { cluster } = client;
   if (cluster.options.localKeys.length === 0) return;
@@ -117,7 +120,7 @@ export async function putLocal(client: ClientSession, to: RequestTarget): Promis
   const value = client.uniqueValue();
   const { revision } = deletes
     ? await to.kv.deleteRange({ range: { start: key }, prevKv: false })
-    : await to.kv.put(putRequest(key, value));
+    : await to.kv.put(putRequest(key, value, key === 'j1' ? anyLease(client) : 0n));
   if (to.process.dead) return;
   const seen = to.node.history.at(key, revision);
   check(

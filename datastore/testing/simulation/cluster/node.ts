@@ -16,6 +16,7 @@ import type { SimRandom } from '../../sim-random.ts';
 import { createApiServer } from '../api/server.ts';
 import type { Contacts } from '../checks/contact.ts';
 import { History } from '../checks/history.ts';
+import { LocalKeysCheck } from '../checks/local-keys.ts';
 import { Observer } from '../checks/observer.ts';
 import type { KnownRecord } from '../checks/registry.ts';
 import type { DiskContent } from '../checks/restart-check.ts';
@@ -66,6 +67,7 @@ export class SimNode {
   readonly #cluster: NodeCluster;
   readonly #config: NodeConfig;
   readonly #random: SimRandom;
+  readonly #localKeys = new LocalKeysCheck();
   /** --initial-cluster-state existing: also set when a new disk replaces the first one. */
   #joining: boolean;
   /** On a clone: the logs of its original. */
@@ -168,6 +170,7 @@ export class SimNode {
     this.#simulation.trace.add(this.host, 'loses its disk');
     this.#simulation.counters.add('fault lost disk');
     this.disk.replace();
+    this.#localKeys.clear();
     this.#clearHistory();
     this.#joining = true;
   }
@@ -183,6 +186,7 @@ export class SimNode {
     this.#simulation.trace.add(this.host, 'gets an old copy of its disk');
     this.#simulation.counters.add('fault disk restored');
     this.disk.restore();
+    this.#localKeys.clear();
     this.#clearHistory();
   }
 
@@ -236,6 +240,7 @@ export class SimNode {
     end(process);
     this.diskFault = null;
     if (process.observer !== null) this.#lastHeld = process.store!.replica.durable.lamports();
+    if (process.observer !== null && this.served) this.#localKeys.processEnds(process.store!);
     this.#undecided = process.store?.membership.undecided ?? this.#undecided;
     this.#simulation.net.crash(this.host, how === 'power' && this.#random.chance(0.5) ? 'silent' : 'reset');
     if (how === 'power') this.disk.files.powerLoss();
@@ -375,6 +380,8 @@ export class SimNode {
         );
     });
     if (process.dead || process.stopping) return;
+    // Earlier releases do not salvage local keys.
+    if (!simulation.mixesReleases) this.#localKeys.check(this.host, store);
     this.served = true;
     trace.add(this.host, `serves at revision ${store.keyspace.visibleRevision}`);
   }

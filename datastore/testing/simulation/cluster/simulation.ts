@@ -63,6 +63,8 @@ export class Simulation {
   readonly earlierMerging: MergerOptions;
   /** False if these rules differ from the present ones, or the earlier release applies them differently. */
   readonly mergesAlike: boolean;
+  /** Whether some replicas start with an earlier release. */
+  readonly mixesReleases: boolean;
   readonly #earlier: Program | null;
   /** Whether clients send requests and faults are injected. */
   busy = true;
@@ -77,6 +79,7 @@ export class Simulation {
       : 4_000 + this.random.float() * 11_000;
     if (this.random.fork('length').chance(0.04)) this.busyMs = LONG_MS;
     this.#earlier = earlier;
+    this.mixesReleases = earlier !== null;
     const changed = earlier !== null && this.random.fork('merge rules').chance(0.4);
     this.earlierMerging = changed
       ? { ...merging, policy: { ...merging.policy, kinds: merging.policy.kinds.slice(1) } }
