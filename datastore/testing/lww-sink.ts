@@ -108,7 +108,7 @@ export class LwwSink implements RecordSink {
   }
 
   applyLocal(writes: readonly Write[], revision: number): void {
-    assert(revision > this.revision, 'revisions grow');
+    assert(revision >= this.revision, 'revisions never go back');
     this.revision = revision;
     for (const { key, value } of writes)
       this.local.set(key, value === null ? '' : Buffer.from(value).toString('latin1'));

@@ -114,6 +114,16 @@ test('a write that does not wait for a large transaction completes it', async ()
   expect(open(true, a.journal.durable).sink.trace).toEqual(a.sink.trace);
 });
 
+test('a large write of local keys gets one revision, the one that its client is told', async () => {
+  const a = open(true);
+  const { revision, durable } = a.replica.commitLocal(keys.map((key) => put(`local-${key}`, 'v')));
+  await a.clock.settle();
+  await durable;
+  expect([a.replica.currentRevision, a.sink.visible]).toEqual([revision, revision]);
+  const restarted = open(true, a.journal.durable);
+  expect([restarted.replica.currentRevision, restarted.sink.local.size]).toEqual([revision, keys.length]);
+});
+
 test('peers get a transaction that is larger than a message, and all later writes', async () => {
   const cluster = new GossipCluster(smallReplicas, 5, 2);
   const [a, b] = (await cluster.startAll()).map(({ replica }) => replica);

@@ -69,7 +69,7 @@ export interface LargeCommitPorts {
 
 /**
  * Stamps and applies a large transaction, one part with each `next()`.
- * @param local writes that are never sent to other replicas. They get the next revisions.
+ * @param local writes that are never sent to other replicas. They get the next revision.
  */
 export function* commitInSlices(
   { state, durable, queue, partLimits, stampAndApply, requestCommit }: LargeCommitPorts,
@@ -85,10 +85,11 @@ export function* commitInSlices(
     transaction.addRecord(applied);
     yield;
   }
+  let localRevision: number | null = null;
   for (const part of divideWrites(local, partLimits)) {
-    const revision = state.revisions.next(0);
-    transaction.addLocalWrites(revision, part);
-    state.applyLocalWrites(revision, part);
+    localRevision ??= state.revisions.next(0);
+    transaction.addLocalWrites(localRevision, part);
+    state.applyLocalWrites(localRevision, part);
     yield;
   }
   // This replica's log may be written only if no earlier record waits in the queue. Otherwise the next group

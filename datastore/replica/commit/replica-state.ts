@@ -159,9 +159,12 @@ export class ReplicaState implements Recovery {
     return revision;
   }
 
+  /** @param revision the next one; or the current one, for a further part of a large transaction */
   applyLocalWrites(revision: number, writes: readonly Write[]): void {
-    assert(revision === this.revisions.next(0), 'a local write gets the next revision');
-    this.revisions.take(revision);
+    if (revision !== this.revisions.current) {
+      assert(revision === this.revisions.next(0), 'a local write gets the next revision');
+      this.revisions.take(revision);
+    }
     this.#sink.applyLocal(writes, revision);
   }
 

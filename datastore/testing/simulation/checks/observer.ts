@@ -308,6 +308,8 @@ export class Observer {
         lease: write.lease,
       });
     }
+    // The parts of a large transaction share one revision.
+    changes.unshift(...(this.expected.get(revision)?.changes ?? []));
     this.expected.set(revision, { records: [], own: true, bytes: null, changes });
   }
 
