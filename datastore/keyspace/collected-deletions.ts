@@ -8,6 +8,7 @@ import type { Steps } from '../merge/steps.ts';
 import { StepCounter } from '../merge/steps.ts';
 import { compareStamps } from '../replica/types.ts';
 import type { LogRecord, RecordWrite } from '../replica/types.ts';
+import { releaseHead } from './head.ts';
 import type { KeyHead } from './head.ts';
 
 const WRITES_PER_STEP = 256;
@@ -34,11 +35,7 @@ export function* forgetCollectedDeletions(
       if (step.isOverAfter(1)) yield;
     }
   for (const [head, hides] of hidesAll) {
-    if (hides && isLeaving(head.record!, head.write!)) {
-      head.record!.currentWrites--;
-      head.record = null;
-      head.write = null;
-    }
+    if (hides && isLeaving(head.record!, head.write!)) releaseHead(head);
     if (step.isOverAfter(1)) yield;
   }
 }

@@ -88,7 +88,12 @@ export function dropFromHead(head: KeyHead, record: LogRecord, write: RecordWrit
   head.storedWrites--;
   if (head.record !== record) return;
   if (write.valueLength >= 0) throw new ForgottenDeletionError();
-  record.currentWrites--;
+  releaseHead(head);
+}
+
+/** The key has no current write in any log from now on. */
+export function releaseHead(head: KeyHead): void {
+  head.record!.currentWrites--;
   head.record = null;
   head.write = null;
 }

@@ -3,7 +3,7 @@ import type { KeyHead } from './head.ts';
 import { adjustCount } from './key-index.ts';
 import type { Indexed, IndexLeaf } from './key-index.ts';
 import { isLongKey } from './key-map.ts';
-import { KeyVersion } from './version.ts';
+import { KeyVersion, LOCAL_LOG } from './version.ts';
 
 /** The entries of versions with long keys. A field in each version would cost memory for all other keys. */
 export const entriesOfLongKeys = new WeakMap<KeyVersion, KeyEntry>();
@@ -43,6 +43,12 @@ export class KeyEntry implements KeyHead, Indexed {
   get live(): KeyVersion | null {
     const version = this.latest;
     return version === null || version.deleted ? null : version;
+  }
+
+  /** Whether the head is a value, but readers see what a local write or a merge has made of the key. */
+  get isHeadHidden(): boolean {
+    if (this.write === null || this.write.valueLength < 0) return false;
+    return this.live === null || this.live.record.log === LOCAL_LOG;
   }
 
   get counted(): boolean {

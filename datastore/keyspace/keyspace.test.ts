@@ -273,13 +273,13 @@ test('the count at an older revision is the number of keys that a read returns t
   checkInvariants(keyspace);
 });
 
-test('a local write replaces a replicated one, and new local keys start at a high version', () => {
+test('a local write hides a replicated one, and new local keys start at a high version', () => {
   const { keyspace } = make({ localVersionBase: () => 5000 });
   const remote = new TestRecord(1, B, [put('compact_rev_key', 'theirs')]);
   keyspace.sink.applyRecord(remote, 2);
   keyspace.sink.applyLocal([put('compact_rev_key', '7')], 3);
   expect(keyspace.get('compact_rev_key', 3)).toMatchObject({ version: 2, createRevision: 2 });
-  expect(remote.currentWrites).toBe(0);
+  expect(remote.currentWrites).toBe(1);
   keyspace.sink.applyLocal([put('other', '7')], 4);
   keyspace.sink.applyLocal([put('other', '8')], 5);
   expect(keyspace.get('other', 5)).toMatchObject({ version: 5002, createRevision: 4 });

@@ -9,7 +9,15 @@ import type { ChangeFeed } from './change-feed.ts';
 import { forgetCollectedDeletions } from './collected-deletions.ts';
 import type { Compactor } from './compactor.ts';
 import type { ConflictListener } from './conflict.ts';
-import { addCopy, applyLastWriter, currentCopy, dropFromHead, isHead, moveHead } from './head.ts';
+import {
+  addCopy,
+  applyLastWriter,
+  currentCopy,
+  dropFromHead,
+  isHead,
+  moveHead,
+  releaseHead,
+} from './head.ts';
 import type { KeyHead } from './head.ts';
 import type { KeyEntry } from './key-entry.ts';
 import { PreparedMetadata } from './prepared-metadata.ts';
@@ -269,12 +277,8 @@ export class KeyspaceSink implements RecordSink {
       assert(write.space === Space.client, 'only client keys can be local');
       const entry = state.entryOf(write.key);
       this.#siblings?.delete(write.key);
-      // A local write replaces whatever was replicated under the key before the key became local.
-      if (entry.record !== null) {
-        entry.record.currentWrites--;
-        entry.record = null;
-        entry.write = null;
-      }
+      // If the key was replicated before it became local, its head stays and is only hidden. Otherwise it
+      // would be collected, and peers that still show it would take their disks for old copies.
       const record = new DetachedRecord(0, LOCAL_LOG, revision, write);
       if (state.addVersion(entry, record, record.writes[0]!, revision, this.#localVersionBase()))
         changed = true;
@@ -322,6 +326,9 @@ export class KeyspaceSink implements RecordSink {
       const entry = this.#state.keys.get(write.key);
       // A faulty owner has moved a record and added a write to it.
       if (entry === undefined) continue;
+      // Earlier releases collect a value that a local write hides.
+      if (entry.record === record && entry.isHeadHidden && this.#siblings?.get(write.key) === undefined)
+        releaseHead(entry);
       const hadWon = entry.record === record && this.#siblings?.merger.lastWriterWins === true;
       this.#siblings?.dropHead(entry, write.key, record);
       dropFromHead(entry, record, write);

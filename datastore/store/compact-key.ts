@@ -4,6 +4,8 @@
  * have it, because a kube-apiserver that moves to a replica without it crashes. When the replica compacts by
  * itself, it updates the key as another kube-apiserver would, so that its own kube-apiserver waits its turn.
  */
+import type { Keyspace } from '../keyspace/keyspace.ts';
+import { LOCAL_LOG } from '../keyspace/version.ts';
 import type { Key, Write } from '../replica/types.ts';
 import { Space } from '../replica/types.ts';
 
@@ -16,6 +18,10 @@ export const compactKeyWrite = (revision: number): Write => ({
   value: Buffer.from(String(Math.max(0, revision))),
   lease: 0n,
 });
+
+/** False if the key is missing, or still has the value of a restored backup or of a single member. */
+export const hasOwnCompactKey = (keyspace: Keyspace): boolean =>
+  keyspace.state.keys.get(COMPACT_KEY)?.live?.record.log === LOCAL_LOG;
 
 /** Tells which keys are never replicated: `compact_rev_key`, and those with a prefix of `--local-keys`. */
 export function localKeys(prefixes: readonly string[], hasLocalKeys = () => true): (key: Key) => boolean {

@@ -19,7 +19,7 @@ import type { WatchHub } from '../watch/types.ts';
 import { Alarms } from './alarms.ts';
 import { AutoCompaction } from './auto-compaction.ts';
 import { committer, systemCommitter } from './committer.ts';
-import { COMPACT_KEY, compactKeyWrite, localKeys } from './compact-key.ts';
+import { compactKeyWrite, hasOwnCompactKey, localKeys } from './compact-key.ts';
 import type { Conflicts } from './conflicts.ts';
 import { CounterGuard } from './counter-guard.ts';
 import { leasePorts } from './lease-ports.ts';
@@ -314,7 +314,7 @@ export class Store implements Service {
   }
 
   async #startServices(): Promise<void> {
-    if (!this.sequentialRevisions && this.keyspace.get(COMPACT_KEY, this.keyspace.appliedRevision) === null)
+    if (!this.sequentialRevisions && !hasOwnCompactKey(this.keyspace))
       this.replica.commitLocal([compactKeyWrite(this.keyspace.compactedRevision)]);
     await this.cluster.publish();
     this.#forgetSettings();
