@@ -354,6 +354,8 @@ export class Gossip {
     link.reports.send(replica.report());
     // The state may have changed after the hello was sent, when this link did not yet get broadcasts.
     session.send({ type: 'status', state: this.#bootstrap.state });
+    // Where the revisions of a catch-up begin depends on the peer's clock, so its answer must come first.
+    if (this.#bootstrap.state === 'existing') session.ping();
     link.pull.request();
     session.accept(peer.stats, () => this.#peers.size, bandwidthOf(peerBandwidths, peer.name));
   }

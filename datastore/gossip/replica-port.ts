@@ -20,8 +20,12 @@ export class ReplicaAdapter implements ReplicaPort {
   /** Logs of the peers that have reported, in this run, that they hold no more of this replica's log. */
   readonly #verifiedBy = new Set<LogId>();
 
-  constructor(replica: Replica) {
+  readonly #beforeResponse: () => void;
+
+  /** @param beforeResponse called before a response of a peer is applied */
+  constructor(replica: Replica, beforeResponse: () => void = () => {}) {
     this.#replica = replica;
+    this.#beforeResponse = beforeResponse;
   }
 
   get log(): LogId {
@@ -155,6 +159,7 @@ export class ReplicaAdapter implements ReplicaPort {
   }
 
   async receiveResponse(pieces: Uint8Array[], from: LogId, earlier = 0): Promise<FrameOutcome> {
+    this.#beforeResponse();
     const own = this.#replica.log;
     const acks: [LogId, number][] = [];
     const repair = pieces[0]?.[1] === FrameKind.repair;

@@ -23,6 +23,7 @@ export interface RevisionFloorParts {
 export class RevisionFloor {
   readonly #parts: RevisionFloorParts;
   #isRunning = false;
+  #isAboveEarlierIncarnations = false;
   #following = Promise.resolve();
 
   constructor(parts: RevisionFloorParts) {
@@ -40,6 +41,18 @@ export class RevisionFloor {
 
   stop(): void {
     this.#isRunning = false;
+  }
+
+  /**
+   * Call it before an empty replica takes the cluster's data. The keys must not get revisions that an earlier
+   * incarnation gave to other values, or a compare-and-swap with such a revision would succeed.
+   */
+  beforeCatchUp(): void {
+    const { revisions, revisionAdvancer } = this.#parts.replica;
+    if (this.#isAboveEarlierIncarnations || !revisions.striding) return;
+    this.#isAboveEarlierIncarnations = true;
+    // It rejects if the journal has failed, which ends the process.
+    revisionAdvancer.raiseFloor().durable.catch(() => {});
   }
 
   /** @returns the new revision */

@@ -69,3 +69,21 @@ test('a revision of an evicted member is foreign, even if none of its writes has
   replica.setMembers([{ slot: 0, log: replica.log }], 2, [], [evictedSlot]);
   expect(replica.revisions.classify(replica.currentRevision + evictedSlot * 2)).toBe('foreign');
 });
+
+test('a replica that joins again gives no value a revision that it has used before', async () => {
+  const cluster = await ScriptedCluster.start();
+  await cluster.synchronize();
+  // A local write puts the revisions of r2 ahead of the stamps.
+  await cluster.write(2, 'compact_rev_key', '1');
+  let last = 0;
+  for (let i = 0; i < 5; i++) {
+    await cluster.write(0, 'key', String(i));
+    await cluster.advance(100);
+    last = cluster.store(2).keyspace.get('key')!.modRevision;
+  }
+  cluster.node(2).loseDisk();
+  cluster.node(2).start();
+  await cluster.everywhere('', () => true);
+  // Otherwise a compare-and-swap of a client that has read an older value could succeed.
+  expect(cluster.store(2).keyspace.get('key')!.modRevision).toBeGreaterThan(last);
+});
