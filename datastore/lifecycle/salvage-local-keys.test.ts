@@ -8,6 +8,7 @@ import { CONFLICTS, put, SalvageCluster } from '../testing/salvage-cluster.ts';
 
 async function withLocalKeys(...writes: Write[]): Promise<SalvageCluster> {
   const cluster = new SalvageCluster();
+  cluster.localKeys = ['l/'];
   await cluster.start();
   await writeLocally(cluster, ...writes);
   return cluster;
@@ -28,32 +29,32 @@ const grant = (id: bigint): Write => putRecord(id, { keeper: 2, epoch: 0, ttl: 3
 
 test('an evicted replica has its local keys again when it returns, and no other gets them', async () => {
   const cluster = await withLocalKeys(
-    put('kept', 'old'),
-    put('kept', 'new'),
-    put('empty', ''),
-    put('deleted', '1'),
-    put('deleted', null),
+    put('l/kept', 'old'),
+    put('l/kept', 'new'),
+    put('l/empty', ''),
+    put('l/deleted', '1'),
+    put('l/deleted', null),
     put(COMPACT_KEY, '12345'),
   );
   await cluster.evict();
   await cluster.returnWithOldDisk();
-  expect(valuesOf(cluster, 'kept')).toEqual([null, null, 'new']);
-  expect(valuesOf(cluster, 'empty')).toEqual([null, null, '']);
-  expect(valuesOf(cluster, 'deleted')).toEqual([null, null, null]);
+  expect(valuesOf(cluster, 'l/kept')).toEqual([null, null, 'new']);
+  expect(valuesOf(cluster, 'l/empty')).toEqual([null, null, '']);
+  expect(valuesOf(cluster, 'l/deleted')).toEqual([null, null, null]);
   // It names a revision of the old directory.
   expect(valuesOf(cluster, COMPACT_KEY)[2]).not.toBe('12345');
   expect(await cluster.disk.exists(CONFLICTS)).toBe(false);
 });
 
 test('local keys return even if the logs of the directory have been retired', async () => {
-  const cluster = await withLocalKeys(put('local', '1'));
+  const cluster = await withLocalKeys(put('l/local', '1'));
   await cluster.write(2, put('unseen', '1'));
   await cluster.evict();
   await cluster.decide(removing(3n), 0, 1);
   await cluster.exchange(8, 0, 1);
   expect(cluster.stores[0]!.replica.logs.retired.size).toBe(1);
   await cluster.returnWithOldDisk();
-  expect(valuesOf(cluster, 'local')).toEqual([null, null, '1']);
+  expect(valuesOf(cluster, 'l/local')).toEqual([null, null, '1']);
 });
 
 test('a local key returns with its lease, and is listed if the lease has ended', async () => {
@@ -61,20 +62,20 @@ test('a local key returns with its lease, and is listed if the lease has ended',
   await cluster.write(2, grant(7n));
   await cluster.exchange(3, 0, 1, 2);
   await cluster.write(2, grant(8n));
-  await writeLocally(cluster, { ...put('ended', '1'), lease: 7n }, { ...put('leased', '2'), lease: 8n });
+  await writeLocally(cluster, { ...put('l/ended', '1'), lease: 7n }, { ...put('l/leased', '2'), lease: 8n });
   await cluster.write(0, deleteRecord(7n));
   await cluster.evict();
   await cluster.returnWithOldDisk();
-  expect(valuesOf(cluster, 'ended')).toEqual([null, null, null]);
-  expect(cluster.stores[2]!.keyspace.get('leased')?.lease).toBe(8n);
-  expect(cluster.listed()).toEqual(['ended=1']);
+  expect(valuesOf(cluster, 'l/ended')).toEqual([null, null, null]);
+  expect(cluster.stores[2]!.keyspace.get('l/leased')?.lease).toBe(8n);
+  expect(cluster.listed()).toEqual(['l/ended=1']);
 });
 
 test('a local key whose lease has expired does not stop the salvage', async () => {
   const cluster = await withLocalKeys();
   await cluster.write(2, grant(7n));
   await cluster.exchange(3, 0, 1, 2);
-  await writeLocally(cluster, { ...put('/registry/masterleases/10.0.0.2', '1'), lease: 7n });
+  await writeLocally(cluster, { ...put('l/apiserver', '1'), lease: 7n });
   await cluster.write(2, put('unseen', '1'));
   await cluster.write(0, deleteRecord(7n));
   await cluster.evict();
@@ -83,28 +84,74 @@ test('a local key whose lease has expired does not stop the salvage', async () =
 });
 
 test('a salvage that is repeated does not undo later writes of local keys', async () => {
-  const cluster = await withLocalKeys(put('same', '1'), put('changed', 'old'), put('deleted', 'old'));
+  const cluster = await withLocalKeys(put('l/same', '1'), put('l/changed', 'old'), put('l/deleted', 'old'));
   await cluster.evict();
   await cluster.returnWithOldDisk();
-  await writeLocally(cluster, put('changed', 'new'), put('deleted', null));
+  await writeLocally(cluster, put('l/changed', 'new'), put('l/deleted', null));
   await cluster.wait(cluster.disk.remove('data/aside-1/offered'));
   await cluster.salvage();
-  expect(['same', 'changed', 'deleted'].map((key) => valuesOf(cluster, key)[2])).toEqual(['1', 'new', null]);
-  expect(cluster.listed()).toEqual(['changed=old', 'deleted=old']);
+  expect(['l/same', 'l/changed', 'l/deleted'].map((key) => valuesOf(cluster, key)[2])).toEqual([
+    '1',
+    'new',
+    null,
+  ]);
+  expect(cluster.listed()).toEqual(['l/changed=old', 'l/deleted=old']);
 });
 
 test('a replica that was started on a copy of the disk of another does not get its local keys', async () => {
   const cluster = await withLocalKeys();
-  await cluster.wait(cluster.stores[1]!.replica.commitLocal([put('address', 'r1')]).durable);
+  await cluster.wait(cluster.stores[1]!.replica.commitLocal([put('l/address', 'r1')]).durable);
   await cluster.evict();
   cluster.cloneDisk(1);
   await cluster.returnWithOldDisk();
-  expect(valuesOf(cluster, 'address')).toEqual([null, 'r1', null]);
+  expect(valuesOf(cluster, 'l/address')).toEqual([null, 'r1', null]);
+});
+
+test('the holder of a lock under a local prefix is still ahead of those who wait', async () => {
+  const keys = ['l/lock/c', 'l/lock/a', 'l/lock/b'];
+  const cluster = await withLocalKeys(...keys.map((key) => put(key, '')));
+  await cluster.evict();
+  await cluster.returnWithOldDisk();
+  const [c, a, b] = keys.map((key) => cluster.stores[2]!.keyspace.get(key)!.createRevision);
+  expect([c! < a!, a! < b!]).toEqual([true, true]);
+});
+
+test('keys that are no longer local are listed, and do not replace replicated values', async () => {
+  const cluster = await withLocalKeys(put('l/shared', 'stale'));
+  await cluster.evict();
+  await cluster.write(0, put('l/shared', 'new'));
+  cluster.localKeys = [];
+  await cluster.returnWithOldDisk();
+  expect(cluster.get('l/shared')).toBe('new');
+  expect(cluster.listed()).toEqual(['l/shared=stale']);
+});
+
+test('local writes return of keys that were replicated before they became local', async () => {
+  const cluster = await withLocalKeys();
+  await cluster.write(0, put('l/changed', 'replicated'), put('l/deleted', 'replicated'));
+  await cluster.exchange(3, 0, 1, 2);
+  await writeLocally(cluster, put('l/changed', 'local'), put('l/deleted', null));
+  await cluster.evict();
+  await cluster.returnWithOldDisk();
+  expect(valuesOf(cluster, 'l/changed')).toEqual(['replicated', 'replicated', 'local']);
+  expect(valuesOf(cluster, 'l/deleted')).toEqual(['replicated', 'replicated', null]);
+});
+
+test('of two directories that are salvaged together, the newer one has the last word', async () => {
+  const cluster = await withLocalKeys(put('l/changed', 'old'), put('l/deleted', 'old'));
+  await cluster.evict();
+  await cluster.returnWithOldDisk();
+  await writeLocally(cluster, put('l/changed', 'new'), put('l/deleted', null));
+  await cluster.wait(cluster.disk.remove('data/aside-1/offered'));
+  await cluster.evict();
+  cluster.incarnation++;
+  await cluster.returnWithOldDisk();
+  expect(['l/changed', 'l/deleted'].map((key) => valuesOf(cluster, key)[2])).toEqual(['new', null]);
 });
 
 test('thousands of local keys return', async () => {
   const cluster = await withLocalKeys();
-  const writes = Array.from({ length: 2_500 }, (_, n) => put(`local/${n}`, String(n)));
+  const writes = Array.from({ length: 2_500 }, (_, n) => put(`l/${n}`, String(n)));
   await cluster.wait(cluster.stores[2]!.replica.commitLocal(writes).durable);
   await cluster.evict();
   await cluster.returnWithOldDisk();

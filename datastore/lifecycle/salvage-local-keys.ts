@@ -2,10 +2,11 @@
  * Copies the local keys (`--local-keys`) of a quarantined data directory. They are in no log, so neither a
  * peer nor the rest of the salvage brings them back.
  */
+import { sortInSteps } from '../base/sort.ts';
 import { whenComplete } from '../base/when-complete.ts';
 import type { KeyEntry } from '../keyspace/key-entry.ts';
-import type { KeyVersion } from '../keyspace/version.ts';
 import { LOCAL_LOG } from '../keyspace/version.ts';
+import { decodeSaved } from '../membership/saved-membership.ts';
 import { slotOf, Space } from '../replica/types.ts';
 import type { Write } from '../replica/types.ts';
 import { COMPACT_KEY } from '../store/compact-key.ts';
@@ -13,72 +14,90 @@ import type { StateMachine } from '../store/state-machine.ts';
 import type { Store } from '../store/store.ts';
 import type { Pause } from './salvaged-keys.ts';
 
-const KEYS_PER_WRITE = 500;
-const BYTES_PER_WRITE = 262_144;
+/** After so many keys, the copy waits for the disk. */
+const KEYS_PER_FLUSH = 500;
 
 export interface LocalKeysResult {
   /** How many keys were copied. */
   readonly copied: number;
-  /** Keys whose lease has ended, or that have been written here since. */
-  readonly lost: readonly KeyVersion[];
+  /** Keys whose lease has ended, that are no longer local, or that have been written here since. */
+  readonly lost: readonly Write[];
 }
 
-/** Must be called after the logs have been salvaged, because they may bring the leases of these keys. */
-export async function copyLocalKeys(old: StateMachine, store: Store, pause: Pause): Promise<LocalKeysResult> {
-  const lost: KeyVersion[] = [];
+/**
+ * Must be called after the logs have been salvaged, because they may bring the leases of these keys.
+ * @param startRevision that of the store before the first directory was salvaged. Local writes above it come
+ *   from older directories, and are replaced. Those up to it may be a client's, and stay.
+ */
+export async function copyLocalKeys(
+  old: StateMachine,
+  store: Store,
+  startRevision: number,
+  pause: Pause,
+): Promise<LocalKeysResult> {
+  const { replica, keyspace, leases, localKeys } = store;
+  const lost: Write[] = [];
   let copied = 0;
-  // The directory is a copy of another replica's disk, and the keys describe that replica.
-  if (slotOf(old.replica.log) !== store.self.slot) return { copied, lost };
-  let part: KeyVersion[] = [];
-  let bytes = 0;
-  for (const { key, record, live } of old.keyspace.state.keys.values()) {
-    // The value of `compact_rev_key` is a revision of the old directory.
-    if (live !== null && record === null && key !== COMPACT_KEY) {
-      part.push(live);
-      bytes += live.bytes;
-    }
-    if (part.length === KEYS_PER_WRITE || bytes >= BYTES_PER_WRITE) {
-      copied += await copy(part, store, lost);
-      part = [];
-      bytes = 0;
-    }
-    await pause();
+  const copy = (write: Write): void => {
+    const here = keyspace.state.keys.get(write.key);
+    if (isShown(write, here)) return;
+    const isNewerHere = here?.latest?.record.log === LOCAL_LOG && here.latest.modRevision <= startRevision;
+    const hasEnded = write.lease !== 0n && !leases.exists(write.lease);
+    if (isNewerHere || hasEnded || !localKeys.includes(write.key)) return void lost.push(write);
+    // One at a time: the order of the create revisions decides who holds a lock.
+    replica.commitLocal([write]).durable.catch(() => {});
+    copied++;
+  };
+  const entries = isDirectoryOf(store, old) ? await writtenLocally(old, store, pause) : [];
+  for (const [index, entry] of entries.entries()) {
+    await whenComplete(
+      () => replica.sync.pendingBatch(),
+      () => copy(writeOf(entry)),
+    );
+    await (index % KEYS_PER_FLUSH === KEYS_PER_FLUSH - 1 ? replica.flushed() : pause());
   }
-  copied += await copy(part, store, lost);
+  await replica.flushed();
   return { copied, lost };
 }
 
-/** Writes some keys durably, adds those that cannot return to `lost`, and returns how many it has written. */
-async function copy(versions: readonly KeyVersion[], store: Store, lost: KeyVersion[]): Promise<number> {
-  const { replica, keyspace, leases } = store;
-  const wanted: KeyVersion[] = [];
-  const commit = await whenComplete(
-    () => replica.sync.pendingBatch(),
-    () => {
-      for (const version of versions) {
-        // Written by an earlier attempt, or by a client after the replica had to serve without the directory.
-        const here = lastLocalWrite(keyspace.state.keys.get(version.key));
-        if (here === null && (version.lease === 0n || leases.exists(version.lease))) wanted.push(version);
-        else if (here === null || !isSame(here, version)) lost.push(version);
-      }
-      return wanted.length === 0 ? null : replica.commitLocal(wanted.map(writeOf));
-    },
-  );
-  await commit?.durable;
-  return wanted.length;
+/** False for a clone of another member's disk, whose local keys describe that member. */
+function isDirectoryOf({ self }: Store, old: StateMachine): boolean {
+  const note = old.notes.get('membership');
+  const saved = note === undefined ? null : decodeSaved(note);
+  const name = saved?.configuration.members.find(({ id }) => id === saved.id)?.name;
+  // After a forced removal, a replica joins with another id, and perhaps in another slot.
+  return name === self.name || slotOf(old.replica.log) === self.slot;
+}
+
+/** The keys whose last write in the directory was a local one, in the order of their creation. */
+async function writtenLocally(old: StateMachine, { localKeys }: Store, pause: Pause): Promise<KeyEntry[]> {
+  const entries: KeyEntry[] = [];
+  for (const entry of old.keyspace.state.keys.values()) {
+    const { key, record, live, latest } = entry;
+    const isLocal = localKeys.includes(key)
+      ? latest?.record.log === LOCAL_LOG || entry.isHeadHidden
+      : record === null && live !== null;
+    // The value of `compact_rev_key` is a revision of the old directory.
+    if (isLocal && key !== COMPACT_KEY) entries.push(entry);
+    await pause();
+  }
+  const steps = sortInSteps(entries, (a, b) => (a.live?.createRevision ?? 0) - (b.live?.createRevision ?? 0));
+  for (let step = steps.next(); ; step = steps.next()) {
+    if (step.done === true) return step.value;
+    await pause();
+  }
 }
 
 /** The value is copied, so that it does not keep the buffers of the old directory in memory. */
-const writeOf = ({ key, value, lease }: KeyVersion): Write => ({
+const writeOf = ({ key, live }: KeyEntry): Write => ({
   space: Space.client,
   key,
-  value: new Uint8Array(value),
-  lease,
+  value: live === null ? null : new Uint8Array(live.value),
+  lease: live?.lease ?? 0n,
 });
 
-/** It may be a deletion. */
-const lastLocalWrite = (entry: KeyEntry | undefined): KeyVersion | null =>
-  entry?.record === null && entry.latest?.record.log === LOCAL_LOG ? entry.latest : null;
-
-const isSame = (a: KeyVersion, b: KeyVersion): boolean =>
-  !a.deleted && a.lease === b.lease && Buffer.compare(a.value, b.value) === 0;
+function isShown({ value, lease }: Write, entry: KeyEntry | undefined): boolean {
+  const live = entry?.live ?? null;
+  if (live === null || value === null) return live === value;
+  return live.lease === lease && Buffer.compare(live.value, value) === 0;
+}

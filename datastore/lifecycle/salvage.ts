@@ -61,6 +61,7 @@ class NoRoomForList extends Error {}
 export class Salvage {
   readonly #options: SalvageOptions;
   #dirs: string[] = [];
+  #startRevision = 0;
   #failed = false;
   #stopped = false;
 
@@ -86,6 +87,7 @@ export class Salvage {
    * cluster's data. Rejects if the replica stops or its own disk fails.
    */
   async run(): Promise<void> {
+    this.#startRevision = this.#options.store.replica.currentRevision;
     for (const dir of this.#dirs.splice(0)) if (!(await this.#salvageDir(dir))) this.#failed = true;
     this.#options.store.replica.incomplete = false;
   }
@@ -211,7 +213,7 @@ export class Salvage {
 
   async #copyLocalKeys(old: StateMachine, dir: string): Promise<void> {
     const { store, log } = this.#options;
-    const { copied, lost } = await copyLocalKeys(old, store, () => this.#pause());
+    const { copied, lost } = await copyLocalKeys(old, store, this.#startRevision, () => this.#pause());
     await this.#listLost(dir, lost);
     if (copied === 0 && lost.length === 0) return;
     log.warn('copied the local keys of a quarantined data directory', {

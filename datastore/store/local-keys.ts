@@ -4,14 +4,19 @@
  */
 import type { Logger } from '../host/log.ts';
 import type { SystemSpace } from '../keyspace/system.ts';
+import type { Key } from '../replica/types.ts';
 import { SharedSetting } from './shared-setting.ts';
 
 /** The alarm while the settings differ. */
 export const LOCAL_KEYS = 'LOCAL-KEYS';
 
 export class LocalKeysSetting extends SharedSetting {
+  /** Whether a key has one of the prefixes. */
+  readonly includes: (key: Key) => boolean;
+
   constructor(space: SystemSpace, prefixes: readonly string[], log: Logger) {
     super(space, 'local-keys', [...new Set(prefixes)].sort().join(','));
+    this.includes = (key) => prefixes.some((prefix) => key.startsWith(prefix));
     const report = (slots: readonly number[]): void => {
       if (slots.length === 0) return log.info('--local-keys is the same on all replicas again');
       log.error('--local-keys differs between replicas, so their data differs', {

@@ -45,6 +45,10 @@ export class SalvageCluster {
   stores: Store[] = [];
   /** The slot of the replica that returns next. Those before it have returned already. */
   returning = 2;
+  /** The incarnation with which it joins. */
+  incarnation = 77;
+  /** `--local-keys` of the stores that are opened from now on. */
+  localKeys: readonly string[] = [];
 
   constructor(size = 3) {
     this.#members = plainMembers(size);
@@ -70,6 +74,7 @@ export class SalvageCluster {
       members: this.#members,
       sequentialRevisions: false,
       ...plainStoreOptions,
+      localKeys: this.localKeys,
       merging: defaultMergerOptions,
       logLayout: tinyLogLayout,
       onFatal: (error) => this.failures.push(error),
@@ -181,14 +186,14 @@ export class SalvageCluster {
       this.disk.poke(path, bytes);
     }
     const { id, name, peerURLs } = self;
-    const join = joining({ id, name, slot, incarnation: 77, peerURLs, earlier: [] });
+    const join = joining({ id, name, slot, incarnation: this.incarnation, peerURLs, earlier: [] });
     await this.decide(join, ...this.#present.slice(0, -1));
     const { configuration, clusterId } = this.stores[0]!.membership;
     const identify = (): ReturnType<NonNullable<StoreOptions['identify']>> =>
       Promise.resolve({
         self,
         membership: { clusterId, id, configuration, vote: null },
-        incarnation: 77,
+        incarnation: this.incarnation,
       });
     const store = await this.open(slot, { identify });
     this.stores[slot] = store;
