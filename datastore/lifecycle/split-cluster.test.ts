@@ -5,6 +5,7 @@ import type { SimNode } from '../testing/simulation/cluster/node.ts';
 import { Counters } from '../testing/simulation/counters.ts';
 import { putRequest } from '../testing/simulation/clients/requests.ts';
 import { memberId } from '../testing/simulation/cluster/node-settings.ts';
+import { ScriptedCluster } from '../testing/simulation/scenarios/scripted-cluster.ts';
 import type { Store } from '../store/store.ts';
 
 function makeCluster(replicas: number): SimCluster {
@@ -59,6 +60,26 @@ test('two sites that have removed each other by force say so, and one joins the 
       'of b',
     ]);
   }
+});
+
+test('a site of one member brings back no deleted key after a split, and keeps its local keys', async () => {
+  const cluster = await ScriptedCluster.start({ localKeys: ['j'] });
+  await cluster.write(1, 'deleted', 'old');
+  await cluster.write(0, 'j0', 'local');
+  await cluster.synchronize();
+  cluster.net.partition(['r0'], ['r1', 'r2']);
+  await cluster.answer(cluster.store(0).cluster.forceRemove([memberId(1), memberId(2)]));
+  await cluster.answer(cluster.store(1).cluster.forceRemove([memberId(0)]));
+  await cluster.write(0, 'deleted', 'updated');
+  await cluster.write(1, 'deleted', null);
+  for (let i = 0; i < 200; i++) await cluster.write(1 + (i % 2), 'garbage', String(i));
+  cluster.net.partition(['r0', 'r1', 'r2']);
+  await cluster.advance(130_000);
+  await cluster.answer(cluster.store(1).cluster.forceRemove([memberId(0)]));
+  await cluster.advance(130_000);
+  await cluster.synchronize();
+  cluster.expectEverywhere('deleted', null);
+  expect(cluster.store(0).keyspace.get('j0')).not.toBeNull();
 });
 
 test('replicas with different --local-keys raise an alarm that names both values', async () => {

@@ -2,6 +2,7 @@
  * Writes the transactions of this replica: each gets its stamp, context and revision, is applied to the sink,
  * and waits in the queue for the next group commit.
  */
+import { limits } from '../../base/limits.ts';
 import { assert } from '../assert.ts';
 import type { RemovedLogs } from '../gc/removed-logs.ts';
 import type { Stability } from '../gc/stability.ts';
@@ -140,10 +141,14 @@ export class TransactionWriter {
     return { record, revision };
   }
 
-  /** A single member has no concurrent writes, so its writes need no merge metadata. */
+  /**
+   * A single member has no concurrent writes, so its writes need no merge metadata. But members that were
+   * removed by force may still be running, and this replica may have to join them again.
+   */
   get #isAlone(): boolean {
     const { stability, removed } = this.#parts;
-    return stability.members.length < 2 && !removed.awaitingReturn;
+    const wasForced = stability.configNumber >= limits.forced_numbers;
+    return stability.members.length < 2 && !removed.awaitingReturn && !wasForced;
   }
 
   #withMergeMetadata(writes: readonly Write[]): readonly Write[] {
