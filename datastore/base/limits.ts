@@ -286,6 +286,9 @@ export const limits = {
   conflict_entries: 1_024,
   conflict_bytes: 2_097_152,
   conflict_value_bytes: 8_192,
+  /** How many kinds of objects it tells apart, and the longest name of one. The rest counts as `other`. */
+  conflict_kinds: 256,
+  conflict_kind_characters: 320,
 
   /** How long one slice of background work may block the event loop. */
   slice_ms: 5,

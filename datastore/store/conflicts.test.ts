@@ -80,3 +80,16 @@ test('entries with long keys or paths are dropped, and their memory is freed', a
   expect(added.filter((entry) => entry.deref() !== undefined).length).toBeLessThan(5);
   expect([log.entries.length, log.dropped]).toEqual([1, 19]);
 });
+
+test('a client that makes up kinds of objects cannot make the counts grow without bound', () => {
+  const log = new Conflicts({ wallMs: () => 0 });
+  log.recovered();
+  log.add({ ...conflict('k', null), kind: 'x'.repeat(100_000) });
+  expect(log.entries[0]!.kind).toBe('other');
+  for (let i = 0; i < 2_000; i++) log.add({ ...conflict('k', null), kind: `Kind${i}` });
+  log.add({ ...conflict('k', null), kind: 'Kind0' });
+  const counts = [...log.counts];
+  expect(counts.length).toBe(limits.conflict_kinds + 1);
+  expect(counts.find(({ kind }) => kind === 'Kind0')!.count).toBe(2);
+  expect(counts.reduce((sum, { count }) => sum + count, 0)).toBe(2_002);
+});

@@ -57,6 +57,7 @@ const written = ({ lamport, log }: Stamp): LoggedWrite => ({ lamport, log: logNa
 export class Conflicts {
   readonly #clock: Pick<Clock, 'wallMs'>;
   readonly #counts = new Map<string, Count>();
+  readonly #kinds = new Map<string, string>();
   readonly #entries: LoggedConflict[] = [];
   #bytes = 0;
   #dropped = 0;
@@ -71,7 +72,8 @@ export class Conflicts {
     this.#recovering = false;
   }
 
-  add({ key, space, kind, rule, path, winner, loser, value }: Conflict): void {
+  add({ key, space, kind: given, rule, path, winner, loser, value }: Conflict): void {
+    const kind = this.#knownKind(given);
     this.#count(kind, rule);
     this.#keep({
       timeMs: this.#recovering ? null : this.#clock.wallMs(),
@@ -131,6 +133,17 @@ export class Conflicts {
   /** How many entries have been dropped for newer ones. */
   get dropped(): number {
     return this.#dropped;
+  }
+
+  /** Clients choose the kinds, and each one becomes a label of a metric. */
+  #knownKind(kind: string): string {
+    if (kind.length > limits.conflict_kind_characters) return 'other';
+    const known = this.#kinds.get(kind);
+    if (known !== undefined || this.#kinds.size >= limits.conflict_kinds) return known ?? 'other';
+    // A part of a longer string would keep all of that in memory.
+    const copy = Buffer.from(kind).toString();
+    this.#kinds.set(copy, copy);
+    return copy;
   }
 
   #count(kind: string, rule: LoggedRule): void {
