@@ -361,3 +361,15 @@ test('a password of an unknown user costs as much as that of a known one', async
   for (const user of ['root', 'nobody']) await expect(auth.authenticate(user, 'x')).rejects.toThrow();
   expect(compared.map((hash) => hash.slice(4, 6))).toEqual(['12', '12']);
 });
+
+test('thousands of streams are told of changes over several turns, and all hear of the last', async () => {
+  const clock = new ManualClock();
+  const { auth } = memoryAuth({ clock });
+  const heard = new Array<number>(5_000).fill(0);
+  for (const index of heard.keys()) auth.onChange(() => (heard[index] = auth.accounts.roles().length));
+  await auth.administration.addRole('first');
+  expect(heard.filter((roles) => roles > 0).length).toBeLessThanOrEqual(limits.step_keys);
+  await auth.administration.addRole('second');
+  await clock.settle();
+  expect(new Set(heard)).toEqual(new Set([2]));
+});

@@ -61,6 +61,8 @@ export class Auth {
   readonly #tokens: Tokens;
   readonly #logins = new LoginQueue();
   readonly #listeners = new Set<() => void>();
+  #hasNews = false;
+  #isAnnouncing = false;
   #failureLoggedMs = -Infinity;
 
   constructor(options: AuthOptions) {
@@ -88,16 +90,27 @@ export class Auth {
       revision: this.#revision,
       passwords: this.#passwords,
     });
-    let isAnnounced = false;
     facts.onChange(() => {
-      if (isAnnounced) return;
-      isAnnounced = true;
+      this.#hasNews = true;
+      if (this.#isAnnouncing) return;
+      this.#isAnnouncing = true;
       // A change consists of several writes, and between them a user may seem to lack a permission.
-      queueMicrotask(() => {
-        isAnnounced = false;
-        for (const listener of this.#listeners) listener();
-      });
+      queueMicrotask(() => void this.#announce());
     });
+  }
+
+  /** Each stream of a client has a listener, so there may be too many for one turn. */
+  async #announce(): Promise<void> {
+    let told = 0;
+    while (this.#hasNews) {
+      this.#hasNews = false;
+      for (const listener of this.#listeners) {
+        listener();
+        if (++told % limits.step_keys === 0)
+          await new Promise<void>((resolve) => this.#options.clock.soon(resolve));
+      }
+    }
+    this.#isAnnouncing = false;
   }
 
   get enabled(): boolean {
