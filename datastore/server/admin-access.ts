@@ -61,10 +61,7 @@ export class AdminAccess {
     this.#options = options;
   }
 
-  /**
-   * A handler for requests that tell no more than etcd's own API does. It needs no credentials beyond those
-   * of the port.
-   */
+  /** A handler for requests that need no credentials beyond those of the port. */
   open(handler: HttpHandler): HttpHandler {
     return (request, response, url) => {
       const refusal = refuseWebPage(request);

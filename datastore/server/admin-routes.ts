@@ -54,7 +54,7 @@ export function adminRoutes(
   ]);
 }
 
-/** The requests that tell no more than etcd's MemberList, Status and /metrics. */
+/** The requests that show members and their state, but no keys. Like /metrics, they need no user. */
 const openRoutes = (parts: ReplicaParts): Map<string, HttpHandler> =>
   new Map<string, HttpHandler>([
     ['GET /admin/drain', (_request, response) => sendJson(response, 200, drainBody(parts))],
