@@ -14,7 +14,8 @@ export interface PeerUrl {
   readonly target: string;
 }
 
-const UNIX = /^unix(s?):(?:\/\/)?(.+?)(\/\?.*)?$/i;
+/** The lookahead rejects a line break at once. The rest would search for it again from each `/?`. */
+const UNIX = /^(?=.*$)unix(s?):(?:\/\/)?(.+?)(\/\?.*)?$/i;
 const HOST_PORT = /^([\w.-]+):\d+$/;
 
 /** @throws Error if it is not an http, https, unix or unixs URL */

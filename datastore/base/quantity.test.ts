@@ -1,4 +1,5 @@
 import { expect, test } from '@jest/globals';
+import { growth } from '../testing/growth.ts';
 import { parseQuantity, quantityBytes } from './quantity.ts';
 
 test.each([
@@ -16,4 +17,17 @@ test('an invalid quantity', () => {
   expect(parseQuantity('much')).toBeUndefined();
   expect(() => quantityBytes('1Pb')).toThrow('invalid quantity');
   expect(() => quantityBytes('much')).toThrow('invalid quantity "much"');
+});
+
+test.each([
+  ['1.', 1],
+  ['.5', 0.5],
+  ['-1.5e3', -1_500],
+  ['1.k', 1_000],
+  ['.', undefined],
+  ['1..', undefined],
+])('%s is %s', (text, value) => expect(parseQuantity(text)).toBe(value));
+
+test('the time to reject many digits does not grow with the square of their number', () => {
+  expect(growth((size) => parseQuantity(`${'1'.repeat(size)}x`), 1_000)).toBeLessThan(64);
 });

@@ -21,7 +21,8 @@ const SUFFIXES: Readonly<Record<string, number>> = {
 
 /** Returns undefined if the text is not a quantity. */
 export function parseQuantity(text: string): number | undefined {
-  const match = /^([+-]?(?:\d+\.?\d*|\.\d+))(?:([eE][+-]?\d+)|([numkMGTPE]|[KMGTPE]i)?)$/.exec(text);
+  // Clients choose the text. If digits could match in two places, rejecting it would take quadratic time.
+  const match = /^([+-]?(?:\d+(?:\.\d*)?|\.\d+))(?:([eE][+-]?\d+)|([numkMGTPE]|[KMGTPE]i)?)$/.exec(text);
   if (match === null) return undefined;
   return Number(match[1]! + (match[2] ?? '')) * SUFFIXES[match[3] ?? '']!;
 }

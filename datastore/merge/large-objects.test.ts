@@ -1,6 +1,7 @@
 import { describe, expect, jest, test } from '@jest/globals';
 import type { Stamp } from '../base/stamp.ts';
 import { logId } from '../base/stamp.ts';
+import { growth } from '../testing/growth.ts';
 import { MalformedObject } from './codec/errors.ts';
 import { jsonToCbor } from './codec/json-to-cbor.ts';
 import { decode, encode } from './codec/codec.ts';
@@ -62,22 +63,6 @@ const merge = (...heads: EncodedHead[]): MergeResult =>
     heads.map((each) => merger.decode(each)),
     heads.map(({ value }) => value),
   );
-
-/** How many times more processor time `run` takes for 16 times the size. Linear: 16, quadratic: 256. */
-function growth(run: (size: number) => void, size = 250): number {
-  const cost = (n: number): number => {
-    let least = Infinity;
-    for (let i = 0; i < 2; i++) {
-      const before = process.cpuUsage();
-      run(n);
-      const { user, system } = process.cpuUsage(before);
-      least = Math.min(least, user + system);
-    }
-    return least;
-  };
-  run(size);
-  return cost(16 * size) / Math.max(cost(size), 500);
-}
 
 describe('the time to merge grows with the size of the objects, not with its square', () => {
   test('an update of all keys of a ConfigMap', () => {

@@ -1,4 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
+import { growth } from '../../datastore/testing/growth.ts';
 import { edgestore, reports } from '../testing.ts';
 import { hasCaughtUp, lagOf } from './lag.ts';
 import { computeStatus } from './status.ts';
@@ -204,6 +205,13 @@ describe('conditions', () => {
       reports([0, 1, 2], { 0: { problems: [`disk is full: /data has ${freeMebibytes} MiB free`] } });
     const first = computeStatus(input({ reports: full(17) }));
     expect(computeStatus(input({ store: edgestore({}, first), reports: full(9) }))).toEqual(first);
+  });
+  test('the time to compare messages does not grow with the square of their digits', () => {
+    const run = (size: number): void => {
+      const long = reports([0, 1, 2], { 0: { problems: [`disk is full: ${'1'.repeat(size)}`] } });
+      computeStatus(input({ store: edgestore({}, computeStatus(input({ reports: long }))), reports: long }));
+    };
+    expect(growth(run, 1_000)).toBeLessThan(64);
   });
   test('the condition Degraded names the command that helps', () => {
     const problems = ['no majority. Run: edgestore member force-remove 2'];

@@ -167,7 +167,8 @@ function phaseOf(
  * each change would be written.
  */
 function steady(message: string, before: string | undefined): string {
-  const withoutFigures = (text: string): string => text.replace(/[\d.]+ (?=MiB|%)/g, '');
+  // Without the lookbehind, a long number would be read again from each of its digits.
+  const withoutFigures = (text: string): string => text.replace(/(?<![\d.])[\d.]+ (?=MiB|%)/g, '');
   return before !== undefined && withoutFigures(message) === withoutFigures(before) ? before : message;
 }
 
