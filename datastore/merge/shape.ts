@@ -214,7 +214,7 @@ const isRestGroup = (method: MergeMethod | undefined): boolean =>
 
 /**
  * The group that a field belongs to; undefined if it is a part of its own. Names of groups are in braces,
- * which no field of Kubernetes has in its name.
+ * which no field of Kubernetes has in its name. If a client writes such a field, it shares the group's path.
  */
 export function fieldGroupOf(name: string, schema: Schema, rules: PathRules | undefined): string | undefined {
   const method = rulesBelow(rules, name)?.method;

@@ -120,8 +120,9 @@ class FieldMerger {
     )) {
       const merged = yield* this.#part(parts);
       if (merged === undefined) continue;
-      if (parts.some((part) => part?.isGroup))
-        for (const [member, value] of (merged as FieldsNode).entries) entries.set(member, value);
+      // In another head, a field can have the name of the group, and can have won.
+      if (merged.kind === 'fields' && parts.some((part) => part?.isGroup))
+        for (const [member, value] of merged.entries) entries.set(member, value);
       else entries.set(name, merged);
     }
     return { kind: 'fields', entries };
