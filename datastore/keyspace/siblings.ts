@@ -86,16 +86,28 @@ export class Siblings {
   /** The heads must not change between the steps. */
   *mergedInSteps(merger: Merger): Steps<MergeResult> {
     if (this.result !== null) return this.result;
+    try {
+      this.result = yield* this.#merge(merger);
+    } catch {
+      // Otherwise no replica could apply these writes, nor any later one. The merger itself does not catch
+      // anything, so that its tests and the fuzzer see every exception.
+      this.result = merger.resolveAfterFailure(
+        this.heads.map(({ record, write }) => encodedHead(record, write)),
+      );
+    }
+    return this.result;
+  }
+
+  *#merge(merger: Merger): Steps<MergeResult> {
     for (const head of this.heads) {
       yield;
       head.decoded ??= yield* merger.decodeInSteps(encodedHead(head.record, head.write));
     }
     yield;
-    this.result = yield* merger.resolveInSteps(
+    return yield* merger.resolveInSteps(
       this.heads.map(({ decoded }) => decoded!),
       this.heads.map(({ record, write }) => (write.valueLength < 0 ? null : valueOf(record, write))),
     );
-    return this.result;
   }
 }
 

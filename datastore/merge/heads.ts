@@ -1,6 +1,7 @@
 /** The heads of a key, what they merge to, and which object that is. */
 import type { Context, Stamp } from '../base/stamp.ts';
 import { decode } from './codec/codec.ts';
+import type { DecodedObject } from './codec/codec.ts';
 import { sameStamp } from './dots.ts';
 import { decodeCreation } from './foreign-metadata.ts';
 import { DELETED } from './resolve/resolve.ts';
@@ -41,6 +42,15 @@ export function creationOfResult({ dots, heads, from }: MergeResult): Stamp | nu
 export const sameValue = (a: Uint8Array | null, b: Uint8Array | null): boolean =>
   a === null || b === null ? a === b : a.length === b.length && Buffer.compare(a, b) === 0;
 
+/** Even a defect in a codec must not keep a peer's write from being applied. */
+function decodeOrNull(value: Uint8Array): DecodedObject | null {
+  try {
+    return decode(value);
+  } catch {
+    return null;
+  }
+}
+
 /**
  * Whether the result has another uid than the value that was visible before.
  * @param earlier what the heads merged to before the last one came
@@ -53,13 +63,13 @@ export function hasDifferentUid(
   const { heads, values, from } = result;
   // While merge tables differ, an object wins as a whole, and may not have been decoded.
   const won = result.object ?? heads[from]?.object;
-  const object = won === 'opaque' ? decode(result.value!) : won;
+  const object = won === 'opaque' ? decodeOrNull(result.value!) : won;
   if (object == null) return false;
   // The visible value has nearly always been decoded already.
   const isVisible = (value: Uint8Array | null): boolean => sameValue(value, before);
   if (earlier?.object?.uid === object.uid && isVisible(earlier.value)) return false;
   const known = heads[values.findIndex(isVisible)]?.object;
-  const visible = known == null || known === 'opaque' ? decode(before) : known;
+  const visible = known == null || known === 'opaque' ? decodeOrNull(before) : known;
   return visible !== null && visible.uid !== object.uid;
 }
 
@@ -78,6 +88,6 @@ export function writesDifferentUid(
   // Nearly always the write continues the same object, and nothing has to be decoded.
   const created = visible === null ? null : creationOfResult(visible);
   if (created !== null && created.lamport > 0 && sameStamp(created, creationOfHead(write))) return false;
-  const [a, b] = [visible?.object ?? decode(before), decode(write.value)];
+  const [a, b] = [visible?.object ?? decodeOrNull(before), decodeOrNull(write.value)];
   return a !== null && b !== null && a.uid !== b.uid;
 }

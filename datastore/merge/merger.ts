@@ -297,13 +297,17 @@ export class Merger {
     return runAtOnce(this.decodeInSteps(head));
   }
 
-  *decodeInSteps(head: EncodedHead): Steps<DecodedHead> {
+  decodeInSteps(head: EncodedHead): Steps<DecodedHead> {
+    return this.#decodeWith(head, head.value === null ? null : this.#dotsOf(head));
+  }
+
+  /** @param dots null: the value stays opaque */
+  *#decodeWith(head: EncodedHead, dots: Dots | null): Steps<DecodedHead> {
     const { stamp, value } = head;
     const knownDeletions = decodeDeletions(head.mergeMetadata, stamp);
     const replaced = decodeReplaced(head.mergeMetadata, stamp);
     if (value === null)
       return { stamp, context: head.context(), object: null, dots: null, knownDeletions, replaced };
-    const dots = this.#dotsOf(head);
     const object = dots === null ? null : yield* decodeInSteps(value);
     const common = { stamp, context: head.context(), knownDeletions, replaced };
     return object === null
@@ -335,6 +339,19 @@ export class Merger {
           ? yield* encodeInSteps(resolution.object!)
           : values[resolution.from]!;
     return { ...resolution, value, heads, values };
+  }
+
+  /**
+   * What heads merge to if decoding or merging them has thrown: the later write wins, as if the values were
+   * opaque. Both depend only on the heads, so all replicas fail alike. If only some do, for lack of memory
+   * for example, the merge record makes their values equal.
+   */
+  resolveAfterFailure(heads: readonly EncodedHead[]): MergeResult {
+    const result = this.resolve(
+      heads.map((head) => runAtOnce(this.#decodeWith(head, null))),
+      heads.map(({ value }) => value),
+    );
+    return { ...result, decisions: result.decisions.map((decision) => ({ ...decision, rule: 'failed' })) };
   }
 
   #creationDotOf({ mergeMetadata, stamp }: EncodedHead): Stamp | null {

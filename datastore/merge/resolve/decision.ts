@@ -19,6 +19,7 @@ export const commonDecisions = {
   'created-twice': 'Both created the same list element: one of them won.',
   controller: 'Two controllers claimed the object: the later claim won.',
   invalid: 'Merged by field, kube-apiserver would reject the object: the later write won as a whole.',
+  failed: 'The merge ended with an error, which is a defect of EdgeStore: the later write or deletion won.',
 } as const;
 
 export type DecisionRule = keyof typeof commonDecisions | ReportedValueRule;

@@ -346,6 +346,7 @@ export class SimNode {
     const quarantined = await program.finishQuarantine(disk, DATA_DIR);
     const settings = settingsOf(this.#config, simulation.options, this.#joining || quarantined);
     const onConflict = (conflict: Conflict): void => {
+      check(conflict.rule !== 'failed', () => `the merge of ${conflict.key} has thrown`);
       if (process.observer === null || bug.conflict?.() === false) return;
       process.observer.conflict(conflict);
       simulation.salvaged.add(conflict.loser, `${conflict.space}${conflict.key}`);
