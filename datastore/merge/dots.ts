@@ -36,10 +36,29 @@ export class Dots {
   }
 }
 
+const SHORT_NAME_LENGTH_MAX = 512;
+const [SLASH, TILDE, ZERO, ONE] = [0x2f, 0x7e, 0x30, 0x31];
+
+function escapeName(name: string): string {
+  if (name.length <= SHORT_NAME_LENGTH_MAX) return name.replaceAll('~', '~0').replaceAll('/', '~1');
+  // `replaceAll` creates objects for each match, and a name can have a million.
+  const escaped = new DataView(new ArrayBuffer(4 * name.length));
+  let end = 0;
+  const add = (code: number): void => {
+    escaped.setUint16(end, code, true);
+    end += 2;
+  };
+  for (let i = 0; i < name.length; i++) {
+    const code = name.charCodeAt(i);
+    add(code === SLASH ? TILDE : code);
+    if (code === SLASH || code === TILDE) add(code === SLASH ? ONE : ZERO);
+  }
+  return Buffer.from(escaped.buffer, 0, end).toString('utf16le');
+}
+
 /** The path of a field. A `/` in its name is escaped, or it would look like two names. */
 export const childPath = (path: string, name: string): string => {
-  const escaped =
-    name.includes('/') || name.includes('~') ? name.replaceAll('~', '~0').replaceAll('/', '~1') : name;
+  const escaped = name.includes('/') || name.includes('~') ? escapeName(name) : name;
   return path === '' ? escaped : `${path}/${escaped}`;
 };
 export const elementPath = (path: string, key: string): string => childPath(path, `[${key}]`);

@@ -1,9 +1,15 @@
 /** Objects that kube-apiserver would not write. Any client can. */
 import { expect, test } from '@jest/globals';
 import { logId } from '../base/stamp.ts';
+import { growth } from '../testing/growth.ts';
+import { quote } from './codec/json.ts';
+import { childPath } from './dots.ts';
 import type { MergeResult } from './heads.ts';
 import { Merger } from './merger.ts';
+import { contentKey } from './shape.ts';
 import { write } from './testing/changes.ts';
+import { bool, bytes, EMPTY, fields, list, NULL, number, string } from './tree.ts';
+import type { TreeNode } from './tree.ts';
 
 const merger = new Merger();
 
@@ -25,8 +31,8 @@ function merge(base: string, earlier: string, later: string): MergeResult {
 
 const textOf = ({ value }: MergeResult): string => Buffer.from(value!).toString();
 
-const secret = (fields: object): string =>
-  JSON.stringify({ kind: 'Secret', apiVersion: 'v1', metadata: { name: 's', uid: 'u' }, ...fields });
+const secret = (more: object): string =>
+  JSON.stringify({ kind: 'Secret', apiVersion: 'v1', metadata: { name: 's', uid: 'u' }, ...more });
 
 test.each([[1], ['text'], [null], [[1]]])(
   'a field with the name of a group conflicts with it: %j',
@@ -42,3 +48,37 @@ test.each([[1], ['text'], [null], [[1]]])(
     }
   },
 );
+
+test('a long text is not copied for each list or map around it', () => {
+  const run = (depth: number): void => {
+    let node: TreeNode = string('a'.repeat(1_000_000));
+    for (let i = 0; i < depth; i++)
+      node =
+        i % 2 === 0
+          ? list([NULL, node])
+          : fields([
+              ['a', NULL],
+              ['b', node],
+            ]);
+    Buffer.byteLength(contentKey(node));
+  };
+  expect(growth(run, 16)).toBeLessThan(4);
+});
+
+// Merge metadata and merged values contain these texts, so they must stay as earlier versions wrote them.
+test('keys of content, paths and strings have their known form', () => {
+  const items = [NULL, bool(true), number('1.0'), string('"'), bytes(Buffer.from('x')), list([]), EMPTY];
+  expect(
+    contentKey(
+      fields([
+        ['b', list(items)],
+        ['a', NULL],
+      ]),
+    ),
+  ).toBe('{"a":null,"b":[null,true,1.0,"\\"",beA==,[],{}]}');
+  expect(childPath('p', '/~1~//')).toBe('p/~1~01~0~1~1');
+  expect(childPath('', '/~1é€\ud800'.repeat(200))).toBe('~1~01é€\ud800'.repeat(200));
+  expect(quote('<<a>&\u2028\u2029\\<\ud800é')).toBe(
+    '"\\u003c\\u003ca\\u003e\\u0026\\u2028\\u2029\\\\\\u003c\\ud800é"',
+  );
+});

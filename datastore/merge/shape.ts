@@ -104,24 +104,40 @@ function elementKeysOf(node: ListNode, list: ListType): readonly string[] | unde
 
 /** A text that is equal for two nodes only if the nodes are. */
 export function contentKey(node: TreeNode): string {
+  // Joining at each level would copy a long text once for each list or map around it.
+  const out: string[] = [];
+  writeContent(out, node);
+  return out.join('');
+}
+
+function writeContent(out: string[], node: TreeNode): void {
   switch (node.kind) {
     case 'null':
-      return 'null';
+      return void out.push('null');
     case 'bool':
-      return String(node.value);
+      return void out.push(String(node.value));
     case 'number':
-      return node.text;
+      return void out.push(node.text);
     case 'string':
-      return JSON.stringify(node.value);
+      return void out.push(JSON.stringify(node.value));
     case 'bytes':
-      return `b${Buffer.from(node.value).toString('base64')}`;
+      return void out.push('b', Buffer.from(node.value).toString('base64'));
     case 'list':
-      return `[${node.items.map(contentKey).join()}]`;
+      out.push('[');
+      node.items.forEach((item, i) => {
+        if (i > 0) out.push(',');
+        writeContent(out, item);
+      });
+      return void out.push(']');
     case 'fields':
-      return `{${[...node.entries]
+      out.push('{');
+      [...node.entries]
         .sort(([a], [b]) => (a < b ? -1 : 1))
-        .map(([key, value]) => `${JSON.stringify(key)}:${contentKey(value)}`)
-        .join()}}`;
+        .forEach(([key, value], i) => {
+          out.push(i > 0 ? ',' : '', JSON.stringify(key), ':');
+          writeContent(out, value);
+        });
+      return void out.push('}');
   }
 }
 

@@ -234,12 +234,14 @@ function writeObject(
 }
 
 const TYPE_META = ['kind', 'apiVersion'];
-const ESCAPED = /[<>&\u2028\u2029]/g;
+const ESCAPED = /[<>&\u2028\u2029]/;
+const ESCAPES = [...'<>&\u2028\u2029'].map(
+  (character) => [character, `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`] as const,
+);
 
 /** As Go's encoding/json does by default: with HTML escaping. */
 export function quote(text: string): string {
-  return JSON.stringify(text).replace(
-    ESCAPED,
-    (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`,
-  );
+  const json = JSON.stringify(text);
+  // With very many matches, `replace` takes several times as long.
+  return ESCAPED.test(json) ? ESCAPES.reduce((all, [from, to]) => all.split(from).join(to), json) : json;
 }
