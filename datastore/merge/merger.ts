@@ -2,7 +2,13 @@
 import { createHash } from 'node:crypto';
 import type { Context, Stamp } from '../base/stamp.ts';
 import { runAtOnce } from '../host/time-slices.ts';
-import { comparable, comparableInSteps, decodeInSteps, encodeInSteps } from './codec/codec.ts';
+import {
+  comparable,
+  comparableInSteps,
+  decodeInSteps,
+  encodeInSteps,
+  isTooLargeIfEscaped,
+} from './codec/codec.ts';
 import type { DecodedObject } from './codec/codec.ts';
 import { decodeBoth, decodeVersionPair } from './diff/pair.ts';
 import { diffObjects, newObjectDots } from './diff/tree.ts';
@@ -117,13 +123,15 @@ export class Merger {
    * The merge metadata of a write.
    * @param before the only head of the key; null if the key does not exist
    * @param isStable whether all members know a write
-   * @returns null if the value is not a Kubernetes object
+   * @returns null if the value is not a Kubernetes object, or if merging would inflate it. The author decides
+   *   that, because replicas of all versions treat a write without metadata as opaque
    */
   metadataForWrite(
     before: EncodedHead | null,
     value: Uint8Array,
     isStable: (stamp: Stamp) => boolean,
   ): Uint8Array | null {
+    if (isTooLargeIfEscaped(value)) return null;
     const after = comparable(value);
     if (before === null || before.value === null)
       return this.#metadataOf(
@@ -149,6 +157,7 @@ export class Merger {
     value: Uint8Array,
     isStable: (stamp: Stamp) => boolean,
   ): Steps<Uint8Array | null> {
+    if (isTooLargeIfEscaped(value)) return null;
     const after = yield* comparableInSteps(value);
     if (before === null || before.value === null)
       return this.#metadataOf(
@@ -250,6 +259,7 @@ export class Merger {
     value: Uint8Array,
     isStable: (stamp: Stamp) => boolean,
   ): Steps<Uint8Array | null> {
+    if (isTooLargeIfEscaped(value)) return null;
     const after = yield* decodeInSteps(value);
     if (after === null) return null;
     yield;

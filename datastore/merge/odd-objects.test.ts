@@ -1,13 +1,14 @@
 /** Objects that kube-apiserver would not write. Any client can. */
-import { expect, test } from '@jest/globals';
+import { describe, expect, test } from '@jest/globals';
 import { logId } from '../base/stamp.ts';
+import { runAtOnce } from '../host/time-slices.ts';
 import { growth } from '../testing/growth.ts';
 import { quote } from './codec/json.ts';
 import { childPath } from './dots.ts';
 import type { MergeResult } from './heads.ts';
 import { Merger } from './merger.ts';
 import { contentKey } from './shape.ts';
-import { write } from './testing/changes.ts';
+import { merge as mergeHeads, write } from './testing/changes.ts';
 import { bool, bytes, EMPTY, fields, list, NULL, number, string } from './tree.ts';
 import type { TreeNode } from './tree.ts';
 
@@ -19,12 +20,7 @@ function merge(base: string, earlier: string, later: string): MergeResult {
   const heads = [earlier, later].map((text, i) =>
     write(merger, { lamport: 2 + i, log: logId(1 + i, 1) }, [first], Buffer.from(text)),
   );
-  const [result, reversed] = [heads, heads.toReversed()].map((each) =>
-    merger.resolve(
-      each.map((head) => merger.decode(head)),
-      each.map(({ value }) => value),
-    ),
-  );
+  const [result, reversed] = [heads, heads.toReversed()].map((each) => mergeHeads(merger, each));
   expect(Buffer.compare(result!.value!, reversed!.value!)).toBe(0);
   return result!;
 }
@@ -81,4 +77,42 @@ test('keys of content, paths and strings have their known form', () => {
   expect(quote('<<a>&\u2028\u2029\\<\ud800é')).toBe(
     '"\\u003c\\u003ca\\u003e\\u0026\\u2028\\u2029\\\\\\u003c\\ud800é"',
   );
+});
+
+describe('JSON that would exceed the limit of values if it were escaped', () => {
+  const labeled = (name: string, text: string): string =>
+    secret({ metadata: { name: 's', uid: 'u', labels: { [name]: text } } });
+  const long = '<>&'.repeat(200_000);
+
+  test('does not merge by field', () => {
+    const later = labeled('b', long);
+    const result = merge(secret({}), labeled('a', 'a'), later);
+    expect(result.value!.length).toBe(later.length);
+    expect(result.decisions).toMatchObject([{ rule: 'last-writer' }]);
+  });
+
+  test('gets no merge metadata in steps or over siblings either', () => {
+    const value = Buffer.from(labeled('b', long));
+    const siblings = merge(secret({}), labeled('a', 'a'), labeled('b', 'b'));
+    expect(runAtOnce(merger.metadataForWriteInSteps(null, value, () => false))).toBeNull();
+    expect(runAtOnce(merger.metadataForWriteOverMerge(siblings, value, () => false))).toBeNull();
+  });
+
+  test('merges as before if an earlier version has written it', () => {
+    const first = write(merger, { lamport: 1, log: 1 }, [], Buffer.from(secret({})));
+    const [a, b] = ['a', 'b'].map((name, i) =>
+      write(merger, { lamport: 2, log: 2 + i }, [first], Buffer.from(labeled(name, name))),
+    );
+    const heads = [a!, { ...b!, value: Buffer.from(labeled('b', long)) }];
+    expect(mergeHeads(merger, heads).value!.length).toBeGreaterThan(6 * long.length);
+  });
+
+  test('merges by field if it is a little shorter', () => {
+    const result = merge(
+      secret({}),
+      labeled('a', 'a'),
+      labeled('b', '<'.repeat(520_000) + 'x'.repeat(20_000)),
+    );
+    expect(textOf(result).slice(0, 150)).toContain('"labels":{"a":"a","b":"\\u003c');
+  });
 });

@@ -57,6 +57,28 @@ export function isJson(value: Uint8Array): boolean {
   return value[0] === 0x7b;
 }
 
+/** In JSON, each of `<`, `>` and `&` is encoded as six bytes. */
+const ESCAPE_BYTES = 6;
+const [LESS, GREATER, AMPERSAND] = [0x3c, 0x3e, 0x26];
+
+/**
+ * Whether a value would be too large to decode once it is encoded again. kube-apiserver writes no such JSON,
+ * because it escapes these characters itself.
+ */
+export function isTooLargeIfEscaped(value: Uint8Array): boolean {
+  const room = limits.value_bytes_max - value.length;
+  if (room < 0 || value.length * ESCAPE_BYTES <= limits.value_bytes_max || !isJson(value)) return false;
+  // Nearly always there is none, and native code finds that out faster.
+  const bytes = Buffer.from(value.buffer, value.byteOffset, value.length);
+  if (![LESS, GREATER, AMPERSAND].some((byte) => bytes.includes(byte))) return false;
+  let count = 0;
+  for (let i = 0; i < value.length; i++) {
+    const byte = value[i];
+    if (byte === LESS || byte === GREATER || byte === AMPERSAND) count++;
+  }
+  return count * (ESCAPE_BYTES - 1) > room;
+}
+
 /** The bytes of an object as kube-apiserver would write them. */
 export const encode = (object: DecodedObject): Uint8Array => runAtOnce(encodeInSteps(object));
 
