@@ -132,6 +132,7 @@ export class FastDiff {
     const [apiVersion = '', kind = ''] = head.split(JSON_KIND);
     const schema = builtinKinds().struct(apiVersion, kind) ?? customResourceSchema();
     found = { schema, policy: this.#policy.forObject({ group: apiGroupOf(apiVersion), kind, schema }) };
+    if (head.length > limits.cached_text_length_max) return found;
     if (this.#jsonKinds.size >= CACHED_JSON_KINDS_MAX) this.#jsonKinds.clear();
     this.#jsonKinds.set(head, found);
     return found;

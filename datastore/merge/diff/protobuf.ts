@@ -334,11 +334,10 @@ function elementName(
 ): string {
   let name = names.get(key);
   if (name === undefined) {
+    name = elementKey(list, readStruct(keyFields(data, from, to, keyNumbers), items, budget))!;
+    if (key.length > limits.cached_text_length_max) return name;
     if (names.size >= CACHED_NAMES_MAX) names.clear();
-    names.set(
-      key,
-      (name = elementKey(list, readStruct(keyFields(data, from, to, keyNumbers), items, budget))!),
-    );
+    names.set(key, name);
   }
   return name;
 }
