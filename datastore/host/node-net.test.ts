@@ -8,7 +8,7 @@ import { get } from 'node:http';
 import { tmpdir } from 'node:os';
 import type { IncomingMessage } from 'node:http';
 import { Agent, get as getTls } from 'node:https';
-import { connect as connectTls } from 'node:tls';
+import { connect as connectTls, createServer as createTlsServer } from 'node:tls';
 import type { TLSSocket } from 'node:tls';
 import { afterEach, describe, expect, test } from '@jest/globals';
 import { WebSocket } from 'ws';
@@ -332,6 +332,20 @@ describe('TLS', () => {
     stops.push(() => socket.destroy());
     await once(socket, 'secureConnect');
     const outcome = await new Promise((resolve) => socket.on('error', resolve).renegotiate({}, resolve));
+    expect(outcome).toMatchObject({ code: 'ERR_SSL_NO_RENEGOTIATION' });
+  });
+
+  test('a peer that is dialled cannot renegotiate either', async () => {
+    const server = createTlsServer({ ...trusted, maxVersion: 'TLSv1.2' });
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+    stops.push(() => server.close());
+    const dialled = secure(trusted).dial(`https://127.0.0.1:${(server.address() as AddressInfo).port}`);
+    const failed = expect(dialled).rejects.toThrow();
+    const [socket] = (await once(server, 'secureConnection')) as [TLSSocket];
+    await once(socket, 'data');
+    const outcome = await new Promise((resolve) => socket.on('error', resolve).renegotiate({}, resolve));
+    socket.destroy();
+    await failed;
     expect(outcome).toMatchObject({ code: 'ERR_SSL_NO_RENEGOTIATION' });
   });
 

@@ -268,8 +268,9 @@ function material({
   requireClientCert: _,
   accepts: _accepts,
   ...rest
-}: TlsMaterial): Omit<TlsMaterial, 'requireClientCert' | 'accepts'> {
-  return rest;
+}: TlsMaterial): Omit<TlsMaterial, 'requireClientCert' | 'accepts'> & { secureOptions: number } {
+  // A second handshake could bring a forged certificate, and Node would leave the socket `authorized`.
+  return { ...rest, secureOptions: constants.SSL_OP_NO_RENEGOTIATION };
 }
 
 const serverMaterial = (tls: TlsMaterial) => ({
@@ -277,8 +278,6 @@ const serverMaterial = (tls: TlsMaterial) => ({
   requestCert: tls.requireClientCert ?? false,
   // Node would close the connection without a word. `listen` rejects it, and says why.
   rejectUnauthorized: false,
-  // A second handshake could bring a forged certificate, and Node would leave the socket `authorized`.
-  secureOptions: constants.SSL_OP_NO_RENEGOTIATION,
 });
 
 /** Why the certificate of a peer that has connected is not valid; null if it is. */

@@ -1,6 +1,7 @@
 /**
  * Reads certificates from files, and reads them again when they change: cert-manager renews them in place.
  */
+import { constants } from 'node:crypto';
 import { type TLSSocket, type TlsOptions, createSecureContext } from 'node:tls';
 import type { TlsFiles } from '../../config/tls.ts';
 import type { Clock, Timer } from '../../host/host.ts';
@@ -111,6 +112,8 @@ export class CertificateReloader {
       maxVersion,
       requestCert: verify,
       rejectUnauthorized: verify,
+      // A second handshake could bring a forged certificate, and Node would leave the socket `authorized`.
+      secureOptions: constants.SSL_OP_NO_RENEGOTIATION,
       ...suites,
       ...(ca === undefined ? {} : { ca }),
     };

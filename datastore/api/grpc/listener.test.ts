@@ -1,5 +1,6 @@
 import grpc from '@grpc/grpc-js';
 import { afterEach, describe, expect, test } from '@jest/globals';
+import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
 import http from 'node:http';
 import http2 from 'node:http2';
@@ -220,6 +221,24 @@ describe('TLS', () => {
         })
       ).status,
     ).toBe(200);
+  });
+
+  test('a client cannot renegotiate, which would replace the certificate that was verified', async () => {
+    const used = await certificates(true);
+    const h = await start({}, { client: parseAddresses('https://127.0.0.1:0'), certificates: used });
+    const { certPem: cert, keyPem: key } = certificate('alice', ca);
+    const renegotiate = async (): Promise<unknown> => {
+      const options = { host: '127.0.0.1', port: h.port, ca: roots, cert, key };
+      const socket = tls.connect({ ...options, maxVersion: 'TLSv1.2' }).resume();
+      closers.push(() => socket.destroy());
+      await once(socket, 'secureConnect');
+      return new Promise((resolve) => socket.on('error', resolve).renegotiate({}, resolve));
+    };
+    expect(await renegotiate()).toMatchObject({ code: 'ERR_SSL_NO_RENEGOTIATION' });
+    const renewed = certificate('server', ca);
+    files.set('cert', renewed.certPem).set('key', renewed.keyPem);
+    await used.reload();
+    expect(await renegotiate()).toMatchObject({ code: 'ERR_SSL_NO_RENEGOTIATION' });
   });
 
   test('a failed handshake is logged with its reason, but not each time', async () => {
