@@ -1,7 +1,7 @@
 /**
  * Reads certificates from files, and reads them again when they change: cert-manager renews them in place.
  */
-import { constants } from 'node:crypto';
+import { X509Certificate, constants, createPrivateKey } from 'node:crypto';
 import { type TLSSocket, type TlsOptions, createSecureContext } from 'node:tls';
 import type { TlsFiles } from '../../config/tls.ts';
 import type { Clock, Timer } from '../../host/host.ts';
@@ -32,7 +32,7 @@ export class CertificateReloader {
     this.#log = log;
   }
 
-  /** Reads the files; rejects if one is missing. */
+  /** Reads the files; rejects if one is missing or invalid. */
   static async open(
     paths: TlsFiles,
     readFile: ReadFile,
@@ -42,6 +42,7 @@ export class CertificateReloader {
     const certificates = new CertificateReloader(paths, readFile, clock, log);
     await certificates.#loadRevocations();
     certificates.#current = await certificates.#load();
+    checkFiles(certificates.#current, paths);
     certificates.#poll();
     return certificates;
   }
@@ -72,12 +73,13 @@ export class CertificateReloader {
     return () => this.#listeners.delete(fn);
   }
 
-  /** Checks the files now. If one cannot be read, or key and certificate do not match, nothing changes. */
+  /** Checks the files now. If one is invalid, or key and certificate do not match, nothing changes. */
   async reload(): Promise<void> {
     try {
       await this.#loadRevocations();
       const next = await this.#load();
       if (same(next, this.#current)) return;
+      checkFiles(next, this.#paths);
       this.#current = next;
       for (const fn of this.#listeners) fn();
       this.#log.info('certificates reloaded');
@@ -105,7 +107,7 @@ export class CertificateReloader {
     // As etcd: a client certificate is required with --client-cert-auth, and whenever a CA is configured.
     const verify = clientCertAuth || ca !== undefined;
     const suites = cipherSuites.length === 0 ? {} : { ciphers: cipherSuites.join(':') };
-    const options = {
+    return {
       cert,
       key,
       minVersion,
@@ -117,8 +119,6 @@ export class CertificateReloader {
       ...suites,
       ...(ca === undefined ? {} : { ca }),
     };
-    createSecureContext(options);
-    return options;
   }
 
   async #loadRevocations(): Promise<void> {
@@ -138,6 +138,28 @@ export class CertificateReloader {
         if (this.#timer !== null) this.#poll();
       });
     });
+  }
+}
+
+/** @throws if the files cannot be used. Node accepts some with which every handshake would fail. */
+function checkFiles(options: TlsOptions, { certFile, keyFile, trustedCaFile }: TlsFiles): void {
+  createSecureContext(options);
+  // OpenSSL compares a key only with a certificate for the same kind of key.
+  if (!new X509Certificate(String(options.cert)).checkPrivateKey(createPrivateKey(options.key as Buffer)))
+    throw new Error(`${keyFile} is not the key of ${certFile}`);
+  if (options.ca !== undefined) checkAuthorities(String(options.ca), trustedCaFile);
+}
+
+/** Node silently stops at the first damaged certificate, and trusts the public CAs if the text is empty. */
+function checkAuthorities(text: string, path: string): void {
+  const starts = [...text.matchAll(/^\uFEFF?-----BEGIN (?:TRUSTED |X509 )?CERTIFICATE-----/gm)];
+  if (starts.length === 0) throw new Error(`${path} contains no certificate in PEM format`);
+  for (const [i, { index }] of starts.entries()) {
+    try {
+      new X509Certificate(text.slice(index, starts[i + 1]?.index));
+    } catch (cause) {
+      throw new Error(`certificate ${i + 1} in ${path} is damaged or incomplete`, { cause });
+    }
   }
 }
 
