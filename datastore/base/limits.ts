@@ -56,6 +56,13 @@ export const limits = {
   /** A backup keeps deleted values in memory, so it ends if the client reads nothing for this long. */
   backup_stall_ms: 600_000,
 
+  // ---- TLS handshakes
+
+  /** Time for a client's handshake, from when it connects. */
+  client_handshake_ms: 10_000,
+  /** Unfinished handshakes at one listener for clients. OpenSSL holds up to 250 KiB for each. */
+  client_handshakes: 1_024,
+
   // ---- revisions (protocol rule 15)
 
   /** Slots are the low bits of a revision. */

@@ -178,7 +178,7 @@ export function nodeNetwork(options: NodeNetworkOptions): NodeNetwork {
           } else if (tls.accepts?.(socket) !== false) accepted.add(socket);
         });
       }
-      const unproven = new UnprovenSockets(options.clock);
+      const unproven = new UnprovenSockets(options.clock, limits.handshake_ms, limits.unproven_sockets);
       // The permissions of a socket file keep strangers out, and its connections have no addresses.
       if (socketPath === null) server.on('connection', (socket: Socket) => unproven.add(socket));
       const liftLimit = new WeakMap<Socket, () => void>();

@@ -1,5 +1,4 @@
 import type { Socket } from 'node:net';
-import { limits } from '../base/limits.ts';
 import type { Clock, Timer } from './host.ts';
 
 interface UnprovenSocket {
@@ -16,19 +15,24 @@ export function hostOf(address: string): string {
   return [...head, ...Array<string>(Math.max(0, zeros)).fill('0'), ...(tail ?? [])].slice(0, 4).join(':');
 }
 
-const keyOf = ({ remoteAddress, remotePort }: Socket): string => `${remoteAddress} ${remotePort}`;
+const keyOf = ({ localAddress, remoteAddress, remotePort }: Socket): string =>
+  `${localAddress} ${remoteAddress} ${remotePort}`;
 
 /**
- * The connections to a port whose other side may be a stranger. Each has `handshake_ms`, and their number is
- * limited. If there are too many, the oldest connection from the address that has the most of them is closed,
- * so that a single host cannot keep members out.
+ * The connections to a port whose other side may be a stranger. Their time and their number are limited.
+ * If there are too many, the oldest connection from the address that has the most of them is closed, so that
+ * a single host cannot keep the others out.
  */
 export class UnprovenSockets {
   readonly #clock: Clock;
+  readonly #timeMs: number;
+  readonly #countMax: number;
   readonly #entries = new Map<string, UnprovenSocket>();
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, timeMs: number, countMax: number) {
     this.#clock = clock;
+    this.#timeMs = timeMs;
+    this.#countMax = countMax;
   }
 
   add(socket: Socket): void {
@@ -36,14 +40,14 @@ export class UnprovenSockets {
     const entry: UnprovenSocket = {
       socket,
       address: hostOf(socket.remoteAddress ?? ''),
-      timer: this.#clock.after(limits.handshake_ms, () => socket.destroy()),
+      timer: this.#clock.after(this.#timeMs, () => socket.destroy()),
     };
     this.#entries.set(key, entry);
     socket.once('close', () => this.#remove(key, entry));
-    if (this.#entries.size > limits.unproven_sockets) this.#closeOne();
+    if (this.#entries.size > this.#countMax) this.#closeOne();
   }
 
-  /** The peer is known now. @param socket the connection, or the TLS socket on top of it */
+  /** The other side is known now. @param socket the connection, or the TLS socket on top of it */
   release(socket: Socket): void {
     const key = keyOf(socket);
     const entry = this.#entries.get(key);

@@ -5,9 +5,11 @@
 import http from 'node:http';
 import net from 'node:net';
 import tls from 'node:tls';
+import { limits } from '../../base/limits.ts';
 import type { Address } from '../../config/urls.ts';
 import type { Clock } from '../../host/host.ts';
 import type { Logger } from '../../host/log.ts';
+import { UnprovenSockets } from '../../host/unproven-sockets.ts';
 import { PacedSocket } from '../http/paced-socket.ts';
 import type { MemoryBudget } from '../memory-budget.ts';
 import type { TurnBudget } from '../turn-budget.ts';
@@ -48,6 +50,13 @@ const tlsHandshake = 0x16;
 const firstBytesMs = 300_000;
 const headersMs = 300_000;
 
+/** An unfinished handshake holds memory in OpenSSL, which the budget of the clients does not see. */
+function limitHandshakes(server: tls.Server, clock: Clock): void {
+  const unproven = new UnprovenSockets(clock, limits.client_handshake_ms, limits.client_handshakes);
+  server.on('connection', (socket: net.Socket) => unproven.add(socket));
+  server.on('secureConnection', (socket) => unproven.release(socket));
+}
+
 export class ApiListener {
   readonly #options: ListenerOptions;
   readonly #server: net.Server;
@@ -73,6 +82,8 @@ export class ApiListener {
       const { tls: files } = options;
       if (files === null) throw new Error(`${options.address.url}: certificate and key are required`);
       const server = tls.createServer({ ...files.options(), ALPNProtocols: this.#alpnProtocols() });
+      // The permissions of a socket file keep strangers out, and its connections have no addresses.
+      if (options.address.scheme !== 'unixs') limitHandshakes(server, options.clock);
       server.on('secureConnection', (socket) => this.#secured(socket));
       const logFailure = handshakeFailureLogger(options.clock, (level, remote, error) =>
         options.log[level]('rejected connection on client endpoint', { remote, error }),

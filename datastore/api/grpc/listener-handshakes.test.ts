@@ -1,0 +1,97 @@
+import { afterEach, expect, test } from '@jest/globals';
+import { once } from 'node:events';
+import net from 'node:net';
+import tls from 'node:tls';
+import { limits } from '../../base/limits.ts';
+import { parseAddresses } from '../../config/urls.ts';
+import { silent } from '../../host/log.ts';
+import { nodeClock } from '../../host/node-clock.ts';
+import { authority, member } from '../../testing/certificates.ts';
+import { ManualClock } from '../../testing/manual-clock.ts';
+import { MemoryBudget } from '../memory-budget.ts';
+import { until } from '../testing/harness.ts';
+import { TurnBudget } from '../turn-budget.ts';
+import { CertificateReloader } from './certificate-reloader.ts';
+import { ApiListener } from './listener.ts';
+
+const closers: (() => unknown)[] = [];
+afterEach(async () => {
+  for (const close of closers.splice(0).reverse()) await close();
+});
+
+/** A listener that echoes what its clients send. Its timers fire only when the test advances the clock. */
+async function listen({ clientCertAuth = false, alsoPlaintext = false } = {}) {
+  const clock = new ManualClock();
+  clock.soon = nodeClock.soon;
+  const files: Record<string, string> = { ...member, ca: authority };
+  const paths = {
+    certFile: 'cert',
+    keyFile: 'key',
+    trustedCaFile: clientCertAuth ? 'ca' : '',
+    clientCertAuth,
+    minVersion: 'TLSv1.2',
+    maxVersion: 'TLSv1.3',
+    cipherSuites: [],
+  } as const;
+  const read = (path: string) => Promise.resolve(Buffer.from(files[path]!));
+  const listener = new ApiListener({
+    address: parseAddresses('https://127.0.0.1:0')[0]!,
+    alsoPlaintext,
+    protocols: 'grpc',
+    clock,
+    log: silent,
+    turns: new TurnBudget(nodeClock),
+    memory: new MemoryBudget(Infinity, silent, nodeClock),
+    tls: await CertificateReloader.open(paths, read, clock, silent),
+    onHttp2: (socket) => socket.pipe(socket),
+    onRequest: () => {},
+    removeFile: () => Promise.resolve(),
+  });
+  const target = { host: '127.0.0.1', port: await listener.open() };
+  closers.push(() => listener.close());
+  const keep = <S extends net.Socket>(socket: S): S => {
+    closers.push(() => socket.destroy());
+    return socket.on('error', () => {}).resume();
+  };
+  return {
+    clock,
+    connect: () => keep(tls.connect({ ...target, ...member, ca: authority, ALPNProtocols: ['h2'] })),
+    /** Sends the beginning of a handshake, and no more. */
+    async stall(): Promise<net.Socket> {
+      const socket = keep(net.connect(target));
+      await new Promise((resolve) => socket.write(Buffer.from([0x16, 3, 1]), resolve));
+      return socket;
+    },
+  };
+}
+
+async function served(socket: tls.TLSSocket): Promise<tls.TLSSocket> {
+  socket.write('ping');
+  expect(String(await once(socket, 'data'))).toBe('ping');
+  return socket;
+}
+
+test.each([false, true])('a handshake has a limited time (also plaintext: %s)', async (alsoPlaintext) => {
+  const { clock, connect, stall } = await listen({ alsoPlaintext });
+  const stalled = await stall();
+  const established = await served(connect());
+  clock.advance(limits.client_handshake_ms);
+  await until(() => stalled.destroyed);
+  await served(established);
+});
+
+test('the oldest unfinished handshake yields to a new one if there are too many', async () => {
+  const { connect, stall } = await listen();
+  const established = await served(connect());
+  const stalled: net.Socket[] = [];
+  while (stalled.length < limits.client_handshakes) stalled.push(await stall());
+  await served(connect());
+  await until(() => stalled[0]!.destroyed);
+  await served(established);
+  expect(stalled.filter(({ destroyed }) => destroyed)).toHaveLength(1);
+});
+
+test('hundreds of clients at one address can connect at once', async () => {
+  const { connect } = await listen({ clientCertAuth: true });
+  await Promise.all(Array.from({ length: 300 }, () => served(connect())));
+});
