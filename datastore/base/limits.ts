@@ -62,6 +62,15 @@ export const limits = {
   client_handshake_ms: 10_000,
   /** Unfinished handshakes at one listener for clients. OpenSSL holds up to 250 KiB for each. */
   client_handshakes: 1_024,
+  /**
+   * After a connection without a valid certificate, its host waits 1 ms for this many bytes that it has sent,
+   * but at most for the longer time (host/handshake-queue.ts).
+   */
+  stranger_bytes_per_ms: 20,
+  stranger_pause_max_ms: 10_000,
+  /** How long a host does not wait after it has shown a valid certificate, and the number of such hosts. */
+  trusted_host_ms: 3_600_000,
+  trusted_hosts: 16_384,
 
   // ---- revisions (protocol rule 15)
 

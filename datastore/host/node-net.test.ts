@@ -14,6 +14,7 @@ import { afterEach, describe, expect, test } from '@jest/globals';
 import { WebSocket } from 'ws';
 import { limits } from '../base/limits.ts';
 import { authority, member, renewed, stranger } from '../testing/certificates.ts';
+import { sendClientHello } from '../testing/client-hello.ts';
 import { ManualClock } from '../testing/manual-clock.ts';
 import type { Link } from './host.ts';
 import { networkContract } from './network.contract.ts';
@@ -380,6 +381,22 @@ describe('TLS', () => {
     const got = received(dialled);
     accepted.send(Buffer.from('still there'));
     expect(text(await got)).toBe('still there');
+  });
+
+  test("a stranger's host has one handshake at a time, and a member's host has many", async () => {
+    const clock = new ManualClock();
+    clock.soon = (fn) => nodeClock.soon(fn);
+    const server = nodeNetwork({ clock, tls: { ...trusted, requireClientCert: true } });
+    const { url } = await pair(server, secure(trusted), 'https');
+    const greet = async (from: string) => {
+      const socket = await sendClientHello(Number(new URL(url).port), from);
+      stops.push(() => socket.destroy());
+      return socket;
+    };
+    await once(await greet('127.0.0.2'), 'data');
+    const second = await greet('127.0.0.2');
+    for (let i = 0; i < 3; i++) await once(await greet('127.0.0.1'), 'data');
+    expect(second.bytesRead).toBe(0);
   });
 
   test('WebSockets without TLS are rejected', async () => {

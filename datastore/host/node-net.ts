@@ -11,6 +11,7 @@ import { WebSocket, WebSocketServer } from 'ws';
 import type { ClientOptions } from 'ws';
 import { limits } from '../base/limits.ts';
 import { parsePeerUrl } from '../base/peer-url.ts';
+import { HandshakeQueue } from './handshake-queue.ts';
 import type { Clock, Link, Network, PeerCertificate, Resolver } from './host.ts';
 import { NodeLink } from './node-link.ts';
 import { nodeResolver } from './node-resolver.ts';
@@ -166,6 +167,8 @@ export function nodeNetwork(options: NodeNetworkOptions): NodeNetwork {
       const server = secure ? createTlsServer(serverMaterial(tls), onRequest) : createServer(onRequest);
       if (secure) {
         secured.add(server as TlsServer);
+        const queues = socketPath === null && tls.requireClientCert === true;
+        const queue = queues ? new HandshakeQueue(server as TlsServer, options.clock) : null;
         // Before Node's own listener closes the socket, which then has no address.
         server.prependListener('tlsClientError', (error: Error, socket: TLSSocket) =>
           tls.onFailure?.(error, socket),
@@ -175,7 +178,10 @@ export function nodeNetwork(options: NodeNetworkOptions): NodeNetwork {
           if (error !== null) {
             errors.set(socket, error);
             tls.onFailure?.(new Error(error), socket);
-          } else if (tls.accepts?.(socket) !== false) accepted.add(socket);
+          } else if (tls.accepts?.(socket) !== false) {
+            accepted.add(socket);
+            queue?.trust(socket);
+          }
         });
       }
       const unproven = new UnprovenSockets(options.clock, limits.handshake_ms, limits.unproven_sockets);
@@ -215,6 +221,8 @@ export function nodeNetwork(options: NodeNetworkOptions): NodeNetwork {
           const closed = new Promise<void>((resolve) => server.close(() => resolve()));
           for (const webSocket of sockets.clients) webSocket.terminate();
           server.closeAllConnections();
+          // node:https does not know the connections whose handshake has not ended.
+          unproven.closeAll();
           await closed;
         },
       };

@@ -54,6 +54,10 @@ export class UnprovenSockets {
     if (entry !== undefined) this.#remove(key, entry);
   }
 
+  closeAll(): void {
+    for (const { socket } of this.#entries.values()) socket.destroy();
+  }
+
   #remove(key: string, entry: UnprovenSocket): void {
     entry.timer.cancel();
     if (this.#entries.get(key) === entry) this.#entries.delete(key);

@@ -7,6 +7,7 @@ import { parseAddresses } from '../../config/urls.ts';
 import { silent } from '../../host/log.ts';
 import { nodeClock } from '../../host/node-clock.ts';
 import { authority, member } from '../../testing/certificates.ts';
+import { sendClientHello } from '../../testing/client-hello.ts';
 import { ManualClock } from '../../testing/manual-clock.ts';
 import { MemoryBudget } from '../memory-budget.ts';
 import { until } from '../testing/harness.ts';
@@ -22,7 +23,7 @@ afterEach(async () => {
 /** A listener that echoes what its clients send. Its timers fire only when the test advances the clock. */
 async function listen({ clientCertAuth = false, alsoPlaintext = false } = {}) {
   const clock = new ManualClock();
-  clock.soon = nodeClock.soon;
+  clock.soon = (fn) => nodeClock.soon(fn);
   const files: Record<string, string> = { ...member, ca: authority };
   const paths = {
     certFile: 'cert',
@@ -56,7 +57,8 @@ async function listen({ clientCertAuth = false, alsoPlaintext = false } = {}) {
   return {
     clock,
     connect: () => keep(tls.connect({ ...target, ...member, ca: authority, ALPNProtocols: ['h2'] })),
-    /** Sends the beginning of a handshake, and no more. */
+    greet: async (from: string) => keep(await sendClientHello(target.port, from)),
+    /** Sends the first bytes of a handshake, and no more. */
     async stall(): Promise<net.Socket> {
       const socket = keep(net.connect(target));
       await new Promise((resolve) => socket.write(Buffer.from([0x16, 3, 1]), resolve));
@@ -94,4 +96,24 @@ test('the oldest unfinished handshake yields to a new one if there are too many'
 test('hundreds of clients at one address can connect at once', async () => {
   const { connect } = await listen({ clientCertAuth: true });
   await Promise.all(Array.from({ length: 300 }, () => served(connect())));
+});
+
+test("a stranger's host has one handshake at a time, until it has shown a valid certificate", async () => {
+  const { clock, connect, greet } = await listen({ clientCertAuth: true });
+  const first = await greet('127.0.0.2');
+  await until(() => first.bytesRead > 0);
+  const second = await greet('127.0.0.2');
+  // Other hosts are served meanwhile, and not one at a time once they are known.
+  await served(connect());
+  const known = [await greet('127.0.0.1'), await greet('127.0.0.1')];
+  await until(() => known.every(({ bytesRead }) => bytesRead > 0));
+  expect(second.bytesRead).toBe(0);
+  first.destroy();
+  await until(() => (clock.advance(1), second.bytesRead > 0));
+});
+
+test('handshakes do not wait for each other if clients need no certificate', async () => {
+  const { greet } = await listen();
+  const sockets = [await greet('127.0.0.2'), await greet('127.0.0.2')];
+  await until(() => sockets.every(({ bytesRead }) => bytesRead > 0));
 });

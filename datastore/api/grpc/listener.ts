@@ -7,6 +7,7 @@ import net from 'node:net';
 import tls from 'node:tls';
 import { limits } from '../../base/limits.ts';
 import type { Address } from '../../config/urls.ts';
+import { HandshakeQueue } from '../../host/handshake-queue.ts';
 import type { Clock } from '../../host/host.ts';
 import type { Logger } from '../../host/log.ts';
 import { UnprovenSockets } from '../../host/unproven-sockets.ts';
@@ -83,8 +84,11 @@ export class ApiListener {
       if (files === null) throw new Error(`${options.address.url}: certificate and key are required`);
       const server = tls.createServer({ ...files.options(), ALPNProtocols: this.#alpnProtocols() });
       // The permissions of a socket file keep strangers out, and its connections have no addresses.
-      if (options.address.scheme !== 'unixs') limitHandshakes(server, options.clock);
-      server.on('secureConnection', (socket) => this.#secured(socket));
+      const remote = options.address.scheme !== 'unixs';
+      const verifies = files.options().requestCert === true;
+      const queue = remote && verifies ? new HandshakeQueue(server, options.clock) : null;
+      if (remote) limitHandshakes(server, options.clock);
+      server.on('secureConnection', (socket) => this.#secured(socket, queue));
       const logFailure = handshakeFailureLogger(options.clock, (level, remote, error) =>
         options.log[level]('rejected connection on client endpoint', { remote, error }),
       );
@@ -156,13 +160,14 @@ export class ApiListener {
     return protocols === 'http' ? ['http/1.1'] : ['h2', 'http/1.1'];
   }
 
-  #secured(socket: tls.TLSSocket): void {
+  #secured(socket: tls.TLSSocket, queue: HandshakeQueue | null): void {
     socket.setNoDelay(true);
     socket.on('error', (error) =>
       this.#options.log.debug('connection failed', { remote: socket.remoteAddress, error: error.message }),
     );
-    if (!this.#options.tls!.accepts(socket)) socket.destroy();
-    else if (socket.alpnProtocol === 'h2') this.#http2(socket);
+    if (!this.#options.tls!.accepts(socket)) return void socket.destroy();
+    queue?.trust(socket);
+    if (socket.alpnProtocol === 'h2') this.#http2(socket);
     else if (socket.alpnProtocol === 'http/1.1') this.#http1(socket);
     else this.#sniff(socket);
   }
