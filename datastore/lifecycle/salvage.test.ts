@@ -243,3 +243,14 @@ test('a retirement that arrives during the salvage does not make it drop writes'
   });
   expect(cluster.get('created')).toBe('1');
 });
+
+test('nothing is salvaged from the directory of another cluster, as after a restore', async () => {
+  const cluster = new SalvageCluster();
+  await cluster.start();
+  await cluster.write(2, put('former', '1'));
+  await cluster.evict();
+  await cluster.joinAgain();
+  Object.defineProperty(cluster.stores[2]!.membership, 'clusterId', { value: 'another' });
+  await cluster.salvage();
+  expect(cluster.stores[2]!.keyspace.get('former')).toBeNull();
+});

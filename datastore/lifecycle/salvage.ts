@@ -21,6 +21,7 @@ import type { Logger } from '../host/log.ts';
 import { cutDamage } from '../journal/cut-damage.ts';
 import { DamagedError } from '../journal/errors.ts';
 import { openJournal } from '../journal/journal.ts';
+import { decodeSaved } from '../membership/saved-membership.ts';
 import { FrameKind } from '../replica/log/frame.ts';
 import type { LogDoc } from '../replica/log/log-doc.ts';
 import type { LogUpdate } from '../replica/log/log-update.ts';
@@ -99,6 +100,12 @@ export class Salvage {
   async #salvageDir(dir: string): Promise<boolean> {
     const { host, log } = this.#options;
     const salvage = async (old: StateMachine): Promise<void> => {
+      const saved = old.notes.get('membership');
+      // Its writes would undo a restore, for example.
+      if (saved !== undefined && decodeSaved(saved).clusterId !== this.#options.store.membership.clusterId)
+        return log.error('a quarantined data directory belongs to another cluster; not salvaging it', {
+          dir,
+        });
       await this.#mergeDirectory(old, dir);
       await this.#copyLocalKeys(old, dir);
     };
