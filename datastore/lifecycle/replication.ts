@@ -235,6 +235,11 @@ export class Replication implements Service {
     const { clock } = this.#host;
     const { replica } = this.#store;
     const deadline = clock.monotonicMs() + withinMs;
+    // Until the salvage has ended, some of this replica's data is only in a quarantined directory.
+    while (replica.incomplete) {
+      if (clock.monotonicMs() >= deadline || cancelled()) return false;
+      await new Promise<void>((resolve) => clock.after(limits.drain_look_ms, resolve));
+    }
     await replica.untilBlocked(replica.flushed());
     const held = replica.durable.vector;
     if (this.#controller.laggingMembers(held).length > 0) this.gossip.requestReports();

@@ -166,11 +166,10 @@ export function adding(member: {
 export function removing(id: bigint): ConfigurationChange {
   return (from) => {
     if (!from.members.some((m) => m.id === id)) throw errMemberNotFound();
-    if (from.members.length === 1) throw errMemberNotEnoughStarted();
-    return next(
-      from,
-      from.members.filter((m) => m.id !== id),
-    );
+    const left = from.members.filter((m) => m.id !== id);
+    // Members that are evicted or have never started lack the data, and cannot admit themselves.
+    if (!left.some((m) => m.standing === 'voting')) throw errMemberNotEnoughStarted();
+    return next(from, left);
   };
 }
 
