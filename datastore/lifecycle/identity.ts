@@ -90,7 +90,10 @@ function fromDisk(
   recovered: LogId | null,
   incarnation: number,
 ): Identified {
-  const member = saved.configuration.members.find(({ id }) => id === saved.id);
+  // If the member was removed and added again, its new entry says nothing about this disk.
+  const member = saved.configuration.members.find(
+    ({ id, standing }) => id === saved.id && standing !== 'added',
+  );
   if (member !== undefined && member.name !== settings.name)
     throw new ConfigError(
       `the data directory belongs to ${member.name}, but this replica is configured as ` +

@@ -309,6 +309,8 @@ export class MembershipController implements MembershipPort, Service {
     const { membership, replica, readiness } = this.#store;
     const member = membership.ownMember;
     if (member === undefined) return this.#end(new RemovedError(this.#options.dataDir));
+    if (member.standing === 'added')
+      return this.#endStale('the member was removed and added again while this replica was away');
     const evicted = member.standing === 'evicted';
     if (member.log === replica.log || (member.log === null && !evicted)) return;
     // After a long absence the configuration may no longer list the removed log of this disk.

@@ -1,6 +1,8 @@
-/** Replicas that must not leave the cluster yet, because they hold data that no other member has. */
+/** Replicas that leave the cluster, or are removed, while they hold data that no other member has. */
 import { expect, test } from '@jest/globals';
-import { memberId } from '../cluster/node-settings.ts';
+import { adding } from '../../../membership/configuration.ts';
+import { encodeSaved } from '../../../membership/saved-membership.ts';
+import { memberId, peerUrl } from '../cluster/node-settings.ts';
 import { ScriptedCluster } from './scripted-cluster.ts';
 
 test('the data of a replica does not count as replicated before its salvage has ended', async () => {
@@ -21,4 +23,40 @@ test('the last member that is not evicted cannot be removed', async () => {
   await cluster.answer(members.evict(memberId(2)));
   await cluster.answer(members.remove(memberId(1)));
   await expect(cluster.answer(members.remove(memberId(0)))).rejects.toThrow('not enough started members');
+});
+
+/** r2 writes while it is cut off. Meanwhile it is removed, and added again as `etcdctl member add` does it. */
+async function addedAgain(): Promise<ScriptedCluster> {
+  const cluster = await ScriptedCluster.start();
+  await cluster.synchronize();
+  cluster.net.partition(['r0', 'r1'], ['r2']);
+  await cluster.write(2, 'unseen', 'acknowledged');
+  // Until its links have timed out, they would deliver the removal later.
+  await cluster.advance(20_000);
+  await cluster.answer(cluster.store(0).cluster.remove(memberId(2)));
+  const member = { id: memberId(2), name: '', slot: null, peerURLs: [peerUrl('r2')] };
+  await cluster.answer(cluster.store(0).membership.propose(adding(member)));
+  return cluster;
+}
+
+async function expectRejoined(cluster: ScriptedCluster): Promise<void> {
+  cluster.net.partition(['r0', 'r1', 'r2']);
+  await cluster.advance(30_000);
+  await cluster.synchronize();
+  cluster.expectEverywhere('unseen', 'acknowledged');
+}
+
+test('a member that was removed and added again does not serve alone on its old disk', async () => {
+  await expectRejoined(await addedAgain());
+});
+
+test('a member that was added again also joins if it crashes before it quarantines its disk', async () => {
+  const cluster = await addedAgain();
+  const { membership } = cluster.store(2);
+  const { configuration } = cluster.store(0).membership;
+  const saved = { clusterId: membership.clusterId, id: membership.self, configuration, vote: null };
+  await cluster.answer(cluster.store(2).notes.put('membership', encodeSaved(saved)));
+  cluster.node(2).kill('process');
+  cluster.node(2).start();
+  await expectRejoined(cluster);
 });
