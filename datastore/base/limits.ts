@@ -231,6 +231,8 @@ export const limits = {
   refused_join_ms: 30_000,
   /** How long a peer's configuration waits for a majority to confirm it. */
   unconfirmed_configuration_ms: 10_000,
+  /** For how long a new store of one member is given up if the members of an earlier one connect. */
+  new_store_ms: 600_000,
   /** How long an alarm about a peer lasts after its cause was last seen. */
   peer_alarm_ms: 60_000,
   /** How long writes wait for the proof of a report; at most once in `peer_alarm_ms`. */

@@ -41,6 +41,14 @@ export function receiveConfiguration(
   bytes: Uint8Array,
 ): boolean {
   if (membership === undefined || session.hello?.clusterId !== self.clusterId) return false;
+  // Before the certificate's names are checked, because a single member knows no names of peers.
+  if (peers.size === 0) {
+    receiveOrClose(session, () => {
+      const reason = membership.checkStore?.(bytes) ?? null;
+      if (reason !== null) session.close(reason);
+    });
+    if (session.state === 'closed') return false;
+  }
   // The certificate of a peer that was dialled has been compared with its URL.
   const { certificate, dialled } = session;
   const needsName =

@@ -148,6 +148,11 @@ export interface MembershipPort {
   readonly diskUnverified: boolean;
   /** The newest configuration known here; its number is `ReplicaPort.configNumber`. */
   readonly encodedConfiguration: Uint8Array;
+  /**
+   * Checks whether a peer's configuration belongs to another store with the same cluster id.
+   * @returns why the peer is rejected, or null. @throws MalformedError
+   */
+  checkStore?(bytes: Uint8Array): CloseReason | null;
   /** Takes a peer's configuration, which may be newer than the known one. @throws MalformedError */
   receiveConfiguration(bytes: Uint8Array, sender: ConfigurationSender): void;
   /** Takes a member's message about the next configuration. @throws MalformedError */

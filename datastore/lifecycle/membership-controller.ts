@@ -31,6 +31,7 @@ import type { Store } from '../store/store.ts';
 import type { DiskVerification } from './disk-verification.ts';
 import { otherPeerURLs, RemovedError, StaleDataError } from './errors.ts';
 import { JOIN_ONLY_THESE } from './quarantine.ts';
+import { SecondStore } from './second-store.ts';
 
 /**
  * After this share of the time until eviction the alarm `memberAway` is raised, and this replica agrees to
@@ -62,6 +63,7 @@ export interface MembershipControllerOptions {
 
 export class MembershipController implements MembershipPort, Service {
   readonly unconfirmed: UnconfirmedConfigurations;
+  readonly secondStore: SecondStore;
   readonly #options: MembershipControllerOptions;
   readonly #store: Store;
   #timer: Timer | null = null;
@@ -83,6 +85,7 @@ export class MembershipController implements MembershipPort, Service {
     this.#options = options;
     this.#store = options.store;
     const { membership, replica } = options.store;
+    this.secondStore = new SecondStore(options.store, options.clock, options.log);
     this.unconfirmed = new UnconfirmedConfigurations({
       clock: options.clock,
       log: options.log,
@@ -125,6 +128,17 @@ export class MembershipController implements MembershipPort, Service {
 
   onStranger({ memberId, configNumber }: Hello): void {
     this.#store.forcedRemovals.seen(memberId, configNumber);
+  }
+
+  checkStore(bytes: Uint8Array): CloseReason | null {
+    const configuration = decodeConfiguration(bytes);
+    const judgement = this.secondStore.judge(configuration);
+    if (judgement === 'rejoin')
+      this.#endStale(
+        'it holds a new store, but this member belongs to an earlier one that is still running',
+        otherPeerURLs({ configuration, self: this.#store.membership.self }),
+      );
+    return judgement === null ? null : closeReasons.otherDisk;
   }
 
   /** @param sender absent: it is the answer to this replica's request to join */

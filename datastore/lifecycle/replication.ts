@@ -328,6 +328,7 @@ export class Replication implements Service {
       counterAhead: this.#counterAhead.problem,
       unprovenReport: this.#unprovenReport.problem,
       unconfirmedMembers: this.#controller.unconfirmed.problem,
+      secondStore: this.#controller.secondStore.problem,
       blockedPeer:
         blocked.length === 0
           ? null

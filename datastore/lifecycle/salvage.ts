@@ -21,6 +21,7 @@ import type { Logger } from '../host/log.ts';
 import { cutDamage } from '../journal/cut-damage.ts';
 import { DamagedError } from '../journal/errors.ts';
 import { openJournal } from '../journal/journal.ts';
+import { hasNeverGrown } from '../membership/configuration.ts';
 import { decodeSaved } from '../membership/saved-membership.ts';
 import { FrameKind } from '../replica/log/frame.ts';
 import type { LogDoc } from '../replica/log/log-doc.ts';
@@ -98,15 +99,22 @@ export class Salvage {
   }
 
   async #salvageDir(dir: string): Promise<boolean> {
-    const { host, log } = this.#options;
+    const { host, store, log } = this.#options;
     const salvage = async (old: StateMachine): Promise<void> => {
-      const saved = old.notes.get('membership');
+      const note = old.notes.get('membership');
+      const saved = note === undefined ? null : decodeSaved(note);
       // Its writes would undo a restore, for example.
-      if (saved !== undefined && decodeSaved(saved).clusterId !== this.#options.store.membership.clusterId)
+      if (saved !== null && saved.clusterId !== store.membership.clusterId)
         return log.error('a quarantined data directory belongs to another cluster; not salvaging it', {
           dir,
         });
-      await this.#mergeDirectory(old, dir);
+      const { docs, retired } = store.replica.logs;
+      const isKnown = docs.has(old.replica.log) || retired.has(old.replica.log);
+      if (saved !== null && hasNeverGrown(saved.configuration) && !isKnown) {
+        // Its clients saw none of the cluster's data, and needed none of its permissions.
+        log.warn('a quarantined data directory holds a second store; only listing its writes', { dir });
+        await this.#listUnmerged(new OldKeys(old, store), dir, { repeatCreations: false });
+      } else await this.#mergeDirectory(old, dir);
       await this.#copyLocalKeys(old, dir);
     };
     for (let attempt = 1; ;) {
@@ -175,7 +183,7 @@ export class Salvage {
         dir,
         logs: retired.map((doc) => logName(doc.log)),
       });
-      return this.#repeatCreations(keys, dir);
+      return this.#listUnmerged(keys, dir, { repeatCreations: true });
     }
     const { deleted, deletedSystem, replaced, expired, lost } = await keys.compare(() => this.#pause());
     // Before anything is applied: after that, and a crash, the writes would count as known.
@@ -322,17 +330,23 @@ export class Salvage {
     return updates;
   }
 
-  async #repeatCreations(keys: OldKeys, dir: string): Promise<void> {
+  async #listUnmerged(
+    keys: OldKeys,
+    dir: string,
+    { repeatCreations }: { repeatCreations: boolean },
+  ): Promise<void> {
     const { host, store, log } = this.#options;
     const unmerged: OldWrite[] = [];
     const writes = await keys.unseen(() => this.#pause());
     for (const write of writes) {
       const { key, value, lease, stamp, isCreation } = write;
-      const isRepeated = await this.#commit(() =>
-        value === null || !isCreation || this.#exists(key) || (lease !== 0n && !store.leases.exists(lease))
-          ? []
-          : [{ space: Space.client, key, value: new Uint8Array(value), lease }],
-      );
+      const isRepeated =
+        repeatCreations &&
+        (await this.#commit(() =>
+          value === null || !isCreation || this.#exists(key) || (lease !== 0n && !store.leases.exists(lease))
+            ? []
+            : [{ space: Space.client, key, value: new Uint8Array(value), lease }],
+        ));
       if (isRepeated) continue;
       store.conflicts.addUnsalvaged(key, value, stamp);
       unmerged.push(write);
@@ -344,7 +358,7 @@ export class Salvage {
       value: new Uint8Array(),
     }));
     await listWrites(host.disk, join(dir, UNMERGED_FILE), [...unmerged, ...facts]);
-    log.warn('created keys again that only a quarantined directory had; see the conflict log for the rest', {
+    log.warn('listed the writes of a quarantined data directory that could not be repeated', {
       dir,
       found: writes.length,
       repeated: writes.length - unmerged.length,

@@ -59,6 +59,9 @@ export const memberOf = (configuration: Configuration, log: LogId): ConfiguredMe
   configuration.members.find((m) => m.log === log);
 export const isRemoved = (configuration: Configuration, log: LogId): boolean =>
   configuration.removed.some((r) => r.log === log);
+/** Whether the store has always had a single member. Configuration 1 only records that member's log. */
+export const hasNeverGrown = ({ number, members }: Configuration): boolean =>
+  number <= 1 && members.length === 1;
 
 const bySlot = (a: ConfiguredMember, b: ConfiguredMember): number => a.slot - b.slot;
 

@@ -164,15 +164,15 @@ export class SimNode {
     });
   }
 
-  /** Replaces the disk by an empty one. */
-  loseDisk(): void {
+  /** Replaces the disk by an empty one. @param joining false: it starts with the flags of a new cluster */
+  loseDisk(joining = true): void {
     this.kill('process');
     this.#simulation.trace.add(this.host, 'loses its disk');
     this.#simulation.counters.add('fault lost disk');
     this.disk.replace();
     this.#localKeys.clear();
     this.#clearHistory();
-    this.#joining = true;
+    this.#joining = joining;
   }
 
   backUpDisk(): void {

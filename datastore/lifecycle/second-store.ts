@@ -1,0 +1,57 @@
+/**
+ * Notices that this single member is not the store that its peers belong to (protocol rule 13).
+ *
+ * If the first member of a store that has grown loses its disk, and its flags still name no other member, it
+ * founds a second store with the same cluster id. It learns of the first one when the other members dial it.
+ */
+import { limits } from '../base/limits.ts';
+import type { Clock } from '../host/host.ts';
+import type { Logger } from '../host/log.ts';
+import { hasNeverGrown } from '../membership/configuration.ts';
+import type { Configuration } from '../membership/configuration.ts';
+import type { Store } from '../store/store.ts';
+
+const PROBLEM =
+  'other replicas list this member, but its data directory has never had another member: it has replaced ' +
+  'a lost one, or is an old copy. To join them, save a backup of this replica, and start it with an empty ' +
+  'data directory, all members in --initial-cluster, and --initial-cluster-state=existing. To keep this ' +
+  'store instead, stop the other replicas';
+
+export class SecondStore {
+  readonly #store: Store;
+  readonly #clock: Clock;
+  readonly #log: Logger;
+  /**
+   * Until when the store is given up without asking; monotonic. Later it may be the one that users want, and
+   * a forgotten replica must not end it.
+   */
+  readonly #rejoinUntilMs: number;
+  #noticedMs = -Infinity;
+
+  /** Must be created before the store becomes ready. */
+  constructor(store: Store, clock: Clock, log: Logger) {
+    this.#store = store;
+    this.#clock = clock;
+    this.#log = log;
+    this.#rejoinUntilMs = store.readiness === 'empty' ? clock.monotonicMs() + limits.new_store_ms : -Infinity;
+  }
+
+  /** What has happened, and how to mend it; null: no member of another store has connected lately. */
+  get problem(): string | null {
+    return this.#clock.monotonicMs() - this.#noticedMs <= limits.peer_alarm_ms ? PROBLEM : null;
+  }
+
+  /** What to do about a peer's configuration; null: it is no sign of a second store. */
+  judge(theirs: Configuration): 'rejoin' | 'ignore' | null {
+    const { configuration, self, undecided } = this.#store.membership;
+    // A store of one grows only by the vote of its member, which is on this disk.
+    if (!hasNeverGrown(configuration) || undecided) return null;
+    if (theirs.members.length < 2 || !theirs.members.some(({ id }) => id === self)) return null;
+    const now = this.#clock.monotonicMs();
+    if (now <= this.#rejoinUntilMs) return 'rejoin';
+    if (this.problem === null)
+      this.#log.error('there are two stores with this cluster id', { problem: PROBLEM });
+    this.#noticedMs = now;
+    return 'ignore';
+  }
+}
