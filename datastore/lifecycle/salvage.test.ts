@@ -251,6 +251,8 @@ test('nothing is salvaged from the directory of another cluster, as after a rest
   await cluster.evict();
   await cluster.joinAgain();
   Object.defineProperty(cluster.stores[2]!.membership, 'clusterId', { value: 'another' });
-  await cluster.salvage();
+  expect((await cluster.salvage()).failed).toBe(true);
   expect(cluster.stores[2]!.keyspace.get('former')).toBeNull();
+  // With this marker, its data would be removed after the retention time.
+  expect(await cluster.disk.exists('data/aside-1/offered')).toBe(false);
 });

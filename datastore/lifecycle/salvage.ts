@@ -59,6 +59,7 @@ export interface SalvageOptions {
 }
 
 class NoRoomForList extends Error {}
+class OtherCluster extends Error {}
 
 export class Salvage {
   readonly #options: SalvageOptions;
@@ -105,9 +106,7 @@ export class Salvage {
       const saved = note === undefined ? null : decodeSaved(note);
       // Its writes would undo a restore, for example.
       if (saved !== null && saved.clusterId !== store.membership.clusterId)
-        return log.error('a quarantined data directory belongs to another cluster; not salvaging it', {
-          dir,
-        });
+        throw new OtherCluster(`it belongs to another cluster, ${saved.clusterId}`);
       const { docs, retired } = store.replica.logs;
       const isKnown = docs.has(old.replica.log) || retired.has(old.replica.log);
       if (saved !== null && hasNeverGrown(saved.configuration) && !isKnown) {
@@ -129,6 +128,7 @@ export class Salvage {
       } catch (error) {
         if (this.#stopped) throw error;
         log.error('cannot salvage the writes of a quarantined data directory', { dir, attempt, error });
+        if (error instanceof OtherCluster) return false;
         // Once this replica serves, the others retire the old logs, and even the writes that win are lost.
         const waitsForRoom = error instanceof NoRoomForList;
         if (!waitsForRoom && attempt++ === ATTEMPTS) return false;
