@@ -34,10 +34,14 @@ interface DrainProgress {
   readonly state: string;
   /** Names of the members that do not hold all data yet. */
   readonly lacking: readonly string[];
+  /** What else the drain waits for. */
+  readonly obstacle?: string;
 }
 
-const progressText = ({ state, lacking }: DrainProgress): string =>
-  lacking.length === 0 ? state : `${state}; waiting for ${lacking.join(', ')}`;
+function progressText({ state, lacking, obstacle }: DrainProgress): string {
+  if (obstacle !== undefined) return `${state}; ${obstacle}`;
+  return lacking.length === 0 ? state : `${state}; waiting for ${lacking.join(', ')}`;
+}
 
 /** @returns the exit code @throws ConfigError */
 export async function drain(

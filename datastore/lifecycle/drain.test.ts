@@ -1,6 +1,7 @@
 import { expect, test } from '@jest/globals';
 import { DrainController } from './drain.ts';
 import { silent } from '../host/log.ts';
+import { nodeClock } from '../host/node-clock.ts';
 import { ServingState } from './serving.ts';
 
 test('cancelling a drain does not admit clients before the replica has caught up', async () => {
@@ -8,6 +9,7 @@ test('cancelling a drain does not admit clients before the replica has caught up
   let ready = false;
   const draining = new DrainController({
     serving,
+    clock: nodeClock,
     log: silent,
     ready: () => ready,
     announce: () => {},
@@ -15,6 +17,7 @@ test('cancelling a drain does not admit clients before the replica has caught up
     handOverLeases: () => Promise.resolve(0),
     waitForReplication: () => Promise.resolve(true),
     laggingMembers: () => [],
+    obstacle: () => null,
   });
   await draining.drain();
   draining.undrain();

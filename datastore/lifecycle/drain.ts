@@ -9,8 +9,8 @@
  * to another replica as a whole; there they list again and resume their watches. Another replica becomes the
  * keeper of its leases. A restart cancels the drain.
  */
-import { errUnavailable } from '../base/errors.ts';
-import type { EtcdError } from '../base/errors.ts';
+import { errUnavailable, EtcdError } from '../base/errors.ts';
+import type { Clock } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
 import type { ServingState } from './serving.ts';
 
@@ -18,6 +18,7 @@ export type DrainState = 'serving' | 'draining' | 'drained';
 
 export interface DrainPorts {
   readonly serving: ServingState;
+  readonly clock: Clock;
   readonly log: Logger;
   /** Whether the replica has caught up with its cluster. Otherwise it must not serve after a drain either. */
   ready(): boolean;
@@ -31,10 +32,13 @@ export interface DrainPorts {
   waitForReplication(withinMs: number, cancelled: () => boolean): Promise<boolean>;
   /** Names of the members that do not hold all data yet. */
   laggingMembers(): readonly string[];
+  /** Why data would be lost with this replica even if no member were lagging; null: none would. */
+  obstacle(): string | null;
 }
 
 /** After this time a wait for the other members is logged and begins again. */
 const WAIT_MS = 60_000;
+const RETRY_MS = 1_000;
 
 const stateCodes: Readonly<Record<DrainState, number>> = { serving: 0, draining: 1, drained: 2 };
 
@@ -45,6 +49,7 @@ export class DrainController {
   #number = 0;
   #finished: Promise<void> = Promise.resolve();
   #leaving = false;
+  #obstacle: string | null = null;
 
   constructor(ports: DrainPorts) {
     this.#ports = ports;
@@ -67,6 +72,11 @@ export class DrainController {
   /** Names of the members that the drain waits for. */
   laggingMembers(): readonly string[] {
     return this.#state === 'serving' ? [] : this.#ports.laggingMembers();
+  }
+
+  /** What the drain waits for, other than lagging members; null: nothing. */
+  get obstacle(): string | null {
+    return this.#obstacle;
   }
 
   /** Starts a drain, or joins the one under way. Resolves when it has finished or was cancelled. */
@@ -102,6 +112,7 @@ export class DrainController {
     if (this.#leaving)
       throw errUnavailable('the drain cannot be cancelled: the replica is already leaving the cluster');
     this.#number++;
+    this.#obstacle = null;
     this.#state = 'serving';
     this.#ports.announce(false);
     if (this.#ports.ready()) this.#ports.serving.serve();
@@ -109,19 +120,44 @@ export class DrainController {
     this.#ports.log.warn('drain cancelled');
   }
 
+  /** Ends the waiting, which would keep the store in memory if the process starts the replica again. */
+  stop(): void {
+    this.#number++;
+  }
+
   async #drain(number: number): Promise<void> {
-    const { serving, log } = this.#ports;
+    const { serving, clock, log } = this.#ports;
     const cancelled = (): boolean => number !== this.#number;
     log.warn('draining; closing client connections');
     serving.refuse('draining');
     await this.#ports.closeClients(errUnavailable('draining'));
-    const leases = await this.#ports.handOverLeases();
-    log.info('handed over leases', { leases });
     while (!cancelled()) {
-      if (!(await this.#ports.waitForReplication(WAIT_MS, cancelled)) || cancelled()) continue;
+      const obstacle = this.#ports.obstacle() ?? (await this.#handOverLeases());
+      if (cancelled()) return;
+      if (obstacle !== null && obstacle !== this.#obstacle)
+        log.warn('the drain cannot finish yet', { obstacle });
+      this.#obstacle = obstacle;
+      if (obstacle !== null) {
+        await new Promise<void>((resolve) => clock.after(RETRY_MS, resolve));
+        continue;
+      }
+      const isReplicated = await this.#ports.waitForReplication(WAIT_MS, cancelled);
+      // The wait also ends if the members that it waits for are evicted.
+      if (!isReplicated || cancelled() || this.#ports.obstacle() !== null) continue;
       this.#state = 'drained';
       log.warn('drained; every other member durably holds all data of this replica');
       return;
+    }
+  }
+
+  /** @returns why that is not possible yet, or null */
+  async #handOverLeases(): Promise<string | null> {
+    try {
+      this.#ports.log.info('handed over leases', { leases: await this.#ports.handOverLeases() });
+      return null;
+    } catch (error) {
+      if (!(error instanceof EtcdError)) throw error;
+      return `leases cannot be handed over: ${error.message}`;
     }
   }
 }

@@ -56,24 +56,25 @@ export class QuarantineKeeper implements Service {
   /** Says which directories have not been salvaged, though there was time for it; null: none. */
   get problem(): string | null {
     const now = this.#options.clock.wallMs();
-    const left = this.#dirs.filter(
-      ({ salvaged, sinceMs }) => !salvaged && now - sinceMs >= limits.quarantine_alarm_ms,
+    return describeUnsalvaged(
+      this.#dirs.filter(({ sinceMs }) => now - sinceMs >= limits.quarantine_alarm_ms),
     );
-    return left.length === 0
-      ? null
-      : `writes in ${left.map(({ path }) => path).join(', ')} have not been salvaged: see the log ` +
-          `for the reason, and ${UNMERGED_FILE} there, if it exists`;
   }
 
-  run(): void {
+  /** Says which directories hold writes that would be lost with this disk; null: none. */
+  get drainObstacle(): string | null {
+    return describeUnsalvaged(this.#dirs);
+  }
+
+  /** Resolves when the directories are listed. Never rejects. */
+  async run(): Promise<void> {
     if (this.#stopped) return;
     this.#looking = this.look().catch((error: unknown) =>
       this.#options.log.warn('cannot read the quarantined data directories', { error }),
     );
-    void this.#looking.then(() => {
-      if (!this.#stopped)
-        this.#timer = this.#options.clock.after(limits.quarantine_look_ms, () => this.run());
-    });
+    await this.#looking;
+    if (!this.#stopped)
+      this.#timer = this.#options.clock.after(limits.quarantine_look_ms, () => void this.run());
   }
 
   /** Looks again before the interval is over: directories may have been salvaged. */
@@ -81,7 +82,7 @@ export class QuarantineKeeper implements Service {
     this.#timer?.cancel();
     void this.#looking.then(() => {
       this.#timer?.cancel();
-      this.run();
+      return this.run();
     });
   }
 
@@ -103,7 +104,8 @@ export class QuarantineKeeper implements Service {
       for (const name of data) bytes += await sizeOf(disk, join(path, name));
       const noted = names.flatMap((name) => SINCE.exec(name)?.[1] ?? [])[0];
       const sinceMs = noted === undefined ? Math.floor(clock.wallMs()) : Number(noted);
-      if (noted === undefined) await createMarker(disk, path, `since-${sinceMs}`);
+      // The list is also needed if the disk is too full for the marker.
+      if (noted === undefined) await createMarker(disk, path, `since-${sinceMs}`).catch(() => {});
       const salvaged = isSalvaged(names) && !names.includes(UNMERGED_FILE);
       // What could not be read was not salvaged either, and stays for a person to look at.
       const removable = isSalvaged(names)
@@ -118,6 +120,14 @@ export class QuarantineKeeper implements Service {
     }
     this.#dirs = dirs;
   }
+}
+
+function describeUnsalvaged(dirs: readonly QuarantinedDir[]): string | null {
+  const paths = dirs.filter(({ salvaged }) => !salvaged).map(({ path }) => path);
+  return paths.length === 0
+    ? null
+    : `writes in ${paths.join(', ')} have not been salvaged: see the log for the reason, and ` +
+        `${UNMERGED_FILE} there, if it exists. Save what you need, then delete the directory`;
 }
 
 async function sizeOf(disk: Disk, path: string): Promise<number> {

@@ -12,6 +12,7 @@ import type { GossipAlarm, PeerStats } from '../gossip/types.ts';
 import type { Host } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
 import { memoryBytes } from '../host/memory.ts';
+import { voters } from '../membership/configuration.ts';
 import { Frontier } from '../replica/gc/frontier.ts';
 import type { LogDoc } from '../replica/log/log-doc.ts';
 import type { Store } from '../store/store.ts';
@@ -225,6 +226,15 @@ export class Replication implements Service {
   /** Names of the members that have not reported yet that they durably hold all data of this replica. */
   laggingMembers(): readonly string[] {
     return this.#controller.laggingMembers(this.#store.replica.durable.vector);
+  }
+
+  /** Why the other members cannot get all data of this replica now; null: they can. */
+  drainObstacle(): string | null {
+    const { membership, replica } = this.#store;
+    if (replica.incomplete) return 'the salvage of a quarantined data directory has not ended';
+    return voters(membership.configuration).some(({ id }) => id !== membership.self)
+      ? null
+      : 'no other voting member could take the data: add one, or bring back an evicted one';
   }
 
   /**

@@ -5,7 +5,7 @@
  * need the access that admin-access.ts describes. Responses are JSON; errors are `{error}` with status 409 if
  * the state of the replica or the cluster forbids the request.
  *
- *   * GET  /admin/drain                  {state, leaving, lacking}; lacking: members that lack data
+ *   * GET  /admin/drain                  {state, leaving, lacking, obstacle}; lacking: members that lack data
  *     POST /admin/drain[?wait=SECONDS]   starts a drain; responds when it ends, at most after SECONDS
  *     POST /admin/undrain                cancels the drain and serves clients again
  *     POST /admin/flush[?wait=SECONDS]   {flushed}: whether every other member durably holds all data
@@ -175,6 +175,7 @@ const drainBody = ({ drain }: ReplicaParts): object => ({
   state: drain.state,
   leaving: drain.leaving,
   lacking: drain.laggingMembers(),
+  obstacle: drain.obstacle ?? undefined,
 });
 
 function membersBody({ store, replication }: ReplicaParts): object {

@@ -2,7 +2,7 @@
 import { expect, test } from '@jest/globals';
 import { spawn } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
-import { cpSync, mkdtempSync, rmSync } from 'node:fs';
+import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { silent } from '../host/log.ts';
@@ -466,3 +466,21 @@ concurrently('a replica that joins while no member can be reached keeps asking',
   ]);
   expect([ended, alone.child.exitCode]).toEqual([false, null]);
 });
+
+concurrently(
+  'a replica with writes that were not salvaged is not drained, and says why',
+  async (processes) => {
+    const { places, replicas } = await processes.cluster(2);
+    const [a] = places as [ReplicaUrls, ReplicaUrls];
+    await kill(replicas[0]!);
+    const dir = join(processes.tempDir, a.name, 'aside-1');
+    mkdirSync(dir);
+    for (const name of ['offered', 'unmerged.jsonl']) writeFileSync(join(dir, name), '');
+    await processes.ready(processes.start(a, places, 'existing'));
+    expect((await post(a, '/admin/drain?wait=2')).body).toMatchObject({
+      state: 'draining',
+      obstacle: expect.stringContaining(dir),
+    });
+    expect((await post(a, '/admin/leave')).status).toBe(409);
+  },
+);

@@ -169,6 +169,7 @@ async function start(
   const serving = new ServingState('starting');
   const drain = new DrainController({
     serving,
+    clock: host.clock,
     log,
     ready: () => caughtUp,
     announce: (draining) => replication.gossip.announceDrain(draining),
@@ -176,6 +177,7 @@ async function start(
     handOverLeases: () => handOverLeases(store, replication),
     waitForReplication: (withinMs, cancelled) => replication.waitForReplication(withinMs, cancelled),
     laggingMembers: () => replication.laggingMembers(),
+    obstacle: () => replication.drainObstacle() ?? quarantine.drainObstacle,
   });
   const quarantine = new QuarantineKeeper({
     disk: host.disk,
@@ -197,6 +199,7 @@ async function start(
     () => replication.peers(),
     () => replication.figures(),
   );
+  services.add({ stop: () => drain.stop() });
   // Writes that still wait for peers fail before the client connections close.
   services.add({ drain: async () => acks.stop(), stop: () => acks.stop() });
   if (store.readiness !== 'ready') serving.refuse('catching up with the cluster');

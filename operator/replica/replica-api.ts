@@ -32,11 +32,13 @@ export interface ReplicaReport {
   /**
    * `leaving`: the replica has asked to be removed and never serves again. Older versions do not report it.
    * `lacking`: names of the peers that do not hold all its writes yet.
+   * `obstacle`: what else the drain waits for.
    */
   readonly drain: {
     readonly state: 'serving' | 'draining' | 'drained';
     readonly leaving?: boolean;
     readonly lacking: readonly string[];
+    readonly obstacle?: string;
   };
   readonly configuration: { readonly number: number; readonly members: readonly MemberReport[] };
   readonly peers: readonly PeerReport[];

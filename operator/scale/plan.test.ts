@@ -139,6 +139,15 @@ describe('a drain that exceeds the timeout', () => {
       scaleInBlocked: { reason: 'PeersBehind', message: expect.stringContaining('shop-0') },
     });
   });
+  test('the replica names an obstacle: the condition repeats it', () => {
+    const blocked = { ...draining, drain: { ...draining.drain, obstacle: 'writes in aside-1' } };
+    expect(
+      plan({ ...slow, drain: record(2, late), reports: reports([0, 1, 2], { 2: blocked }) }),
+    ).toMatchObject({
+      replicas: 3,
+      scaleInBlocked: { reason: 'DrainBlocked', message: expect.stringContaining('aside-1') },
+    });
+  });
   test('the replica does not respond', () => {
     expect(
       plan({

@@ -266,6 +266,8 @@ function drainProblem(
       reason: 'DrainRefused',
       message: `${pod} does not start to drain; the log of the operator has the reason`,
     };
+  if (report.drain.obstacle !== undefined)
+    return { reason: 'DrainBlocked', message: `${pod} cannot be drained: ${report.drain.obstacle}` };
   return {
     reason: 'PeersBehind',
     message: `not all writes of ${pod} are on disk at ${report.drain.lacking.join(', ') || 'its peers'}`,

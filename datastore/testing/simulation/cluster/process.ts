@@ -98,6 +98,7 @@ export class SimProcess {
     this.store = store;
     this.drainController = new DrainController({
       serving: this.state,
+      clock: host.clock,
       log,
       ready: () => this.#ready,
       announce: (draining) => this.replication?.gossip.announceDrain(draining),
@@ -114,6 +115,7 @@ export class SimProcess {
       waitForReplication: (withinMs, cancelled) =>
         this.replication?.waitForReplication(withinMs, cancelled) ?? Promise.resolve(false),
       laggingMembers: () => this.replication?.laggingMembers() ?? [],
+      obstacle: () => this.replication?.drainObstacle() ?? null,
     });
     return store;
   }

@@ -60,3 +60,34 @@ test('a member that was added again also joins if it crashes before it quarantin
   cluster.node(2).start();
   await expectRejoined(cluster);
 });
+
+test('a drain that begins while the disk is being verified hands over the leases later', async () => {
+  const cluster = await ScriptedCluster.start();
+  await cluster.answer(cluster.store(0).leases.grant(7n, 600));
+  await cluster.synchronize();
+  cluster.node(2).kill('process');
+  cluster.node(0).kill('process');
+  cluster.node(0).start();
+  await cluster.advance(1_000);
+  expect(cluster.store(0).replica.writesSuspended).toBe(true);
+  const drain = cluster.node(0).process!.drainController!;
+  const drained = drain.drain();
+  cluster.node(2).start();
+  await cluster.answer(drained);
+  expect(drain.state).toBe('drained');
+});
+
+test('the last member that is not evicted is drained only when another one has returned', async () => {
+  const cluster = await ScriptedCluster.start({ replicas: 2 });
+  await cluster.synchronize();
+  await cluster.answer(cluster.store(0).cluster.evict(memberId(1)));
+  cluster.node(1).kill('process');
+  await cluster.write(0, 'key', 'only copy');
+  const drain = cluster.node(0).process!.drainController!;
+  const drained = drain.drain();
+  await cluster.advance(5_000);
+  expect([drain.state, drain.obstacle]).toEqual(['draining', expect.stringContaining('no other')]);
+  cluster.node(1).start();
+  await cluster.answer(drained);
+  expect(cluster.store(1).keyspace.get('key')).not.toBeNull();
+});
