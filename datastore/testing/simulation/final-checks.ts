@@ -1,5 +1,5 @@
 /** What must hold for a whole cluster, mostly after the faults, when the replicas have converged. */
-import { inContext, Space } from '../../replica/types.ts';
+import { inContext, logName, Space } from '../../replica/types.ts';
 import type { LogId } from '../../replica/types.ts';
 import { localKeys } from '../../store/compact-key.ts';
 import { logicalDigest } from '../../store/hash.ts';
@@ -13,6 +13,7 @@ import type { SimCluster } from './cluster/cluster.ts';
 const WATCH_MS = 5_000;
 const DIGEST_MS = 10_000;
 const REST_MS = 10_000;
+const COLLECTION_MS = 120_000;
 
 /** Every replica shows what follows from the records that it holds. */
 export function checkReplicas(cluster: SimCluster): void {
@@ -150,4 +151,23 @@ export async function checkAtRest(cluster: SimCluster, watchers: readonly WatchC
     () => `requests that have ended still take memory: ${leftovers().join('; ')}`,
   );
   cluster.counters.add('check memory at rest');
+}
+
+/** Nothing holds up garbage collection: all writes are stable, and only the logs of members are left. */
+export async function checkCollected(cluster: SimCluster): Promise<void> {
+  const leftovers = (): string[] =>
+    cluster.serving.flatMap(({ name, process }) => {
+      const { logs, stability } = process!.store!.replica;
+      return [...logs.docs.values()].flatMap(({ log, lamport, clock }) => {
+        if (clock === 0) return [];
+        if (!stability.isMember(log)) return `${name} has not retired ${logName(log)}`;
+        return stability.isStable({ log, lamport }) ? [] : `${logName(log)} is not stable at ${name}`;
+      });
+    });
+  await cluster.waitUntil(
+    () => leftovers().length === 0,
+    COLLECTION_MS,
+    () => leftovers().join('; '),
+  );
+  cluster.counters.add('check collection');
 }

@@ -16,6 +16,7 @@ import { followNoMajorityAlarm } from './faults/administrator.ts';
 import { Nemesis } from './faults/nemesis.ts';
 import {
   checkAtRest,
+  checkCollected,
   checkDigests,
   checkLeasesExpired,
   checkNothingLost,
@@ -126,6 +127,7 @@ async function run(cluster: SimCluster): Promise<void> {
   await checkAll(cluster, watchers);
   await checkDigests(cluster);
   await checkAtRest(cluster, watchers);
+  await checkCollected(cluster);
 }
 
 /** Upgrades the replicas that run an earlier release, with a pause before each. */
