@@ -10,6 +10,7 @@ import { asRequest, asResponse, sendJson } from '../api/http/types.ts';
 import { MemoryBudget } from '../api/memory-budget.ts';
 import { unlimitedTurns } from '../api/testing/turns.ts';
 import type { HttpHandler, HttpRequest, HttpResponse } from '../api/http/types.ts';
+import { tlsFiles } from '../api/testing/certificates.ts';
 import { parseAddress } from '../config/urls.ts';
 import { silent } from '../host/log.ts';
 import { nodeClock } from '../host/node-clock.ts';
@@ -137,14 +138,11 @@ test('a certificate of the client CA is recognized on a real connection', async 
     writeFileSync(join(dir, name), text);
     return join(dir, name);
   };
-  const files = {
+  const files = tlsFiles({
     certFile: file('crt', member.cert),
     keyFile: file('key', member.key),
     clientCertAuth: false,
-    minVersion: 'TLSv1.2',
-    maxVersion: 'TLSv1.3',
-    cipherSuites: [],
-  } as const;
+  });
   const statuses: number[] = [];
   for (const trustedCaFile of [file('ca', authority), '']) {
     const tls = await CertificateReloader.open({ ...files, trustedCaFile }, readFile, nodeClock, silent);

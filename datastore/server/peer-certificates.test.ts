@@ -2,7 +2,7 @@ import { connect } from 'node:tls';
 import type { ConnectionOptions } from 'node:tls';
 import { setImmediate as turn } from 'node:timers/promises';
 import { expect, test } from '@jest/globals';
-import { certificate } from '../api/testing/certificates.ts';
+import { certificate, tlsFiles } from '../api/testing/certificates.ts';
 import type { TlsFiles } from '../config/tls.ts';
 import { silent } from '../host/log.ts';
 import { nodeClock } from '../host/node-clock.ts';
@@ -35,16 +35,7 @@ test('the TLS version and the cipher suites apply to the peer port', async () =>
   ]);
   const connected = async (limit: Partial<TlsFiles>, client: ConnectionOptions): Promise<string> => {
     const net = nodeNetwork({ clock: nodeClock });
-    const paths: TlsFiles = {
-      certFile: 'cert',
-      keyFile: 'key',
-      trustedCaFile: 'ca',
-      clientCertAuth: true,
-      minVersion: 'TLSv1.2',
-      maxVersion: 'TLSv1.3',
-      cipherSuites: [],
-      ...limit,
-    };
+    const paths = tlsFiles(limit);
     const following = await followPeerCertificates(paths, { clock: new ManualClock(), net }, silent, (path) =>
       Promise.resolve(Buffer.from(files.get(path)!)),
     );
@@ -83,15 +74,7 @@ test('renewed peer certificates are used for new links unless certificate and ke
   });
   const listener = await net.listen('https://127.0.0.1:0', (link) => link.close(1000, ''));
   const port = Number(new URL(listener.url).port);
-  const paths = {
-    certFile: 'cert',
-    keyFile: 'key',
-    trustedCaFile: 'ca',
-    clientCertAuth: true,
-    minVersion: 'TLSv1.2',
-    maxVersion: 'TLSv1.3',
-    cipherSuites: [],
-  } as const;
+  const paths = tlsFiles();
   const following = await followPeerCertificates(paths, { clock, net }, silent, (path) =>
     Promise.resolve(Buffer.from(files.get(path)!)),
   );
@@ -125,17 +108,10 @@ test('a peer whose common name is not allowed gets no link, whichever side dials
       ['key', own.keyPem],
       ['ca', ca.certPem],
     ]);
-    const paths: TlsFiles = {
-      certFile: 'cert',
-      keyFile: 'key',
-      trustedCaFile: 'ca',
-      clientCertAuth: true,
-      minVersion: 'TLSv1.2',
-      maxVersion: 'TLSv1.3',
-      cipherSuites: [],
+    const paths = tlsFiles({
       allowedCommonNames,
       ...(dialsAs === undefined ? {} : { outgoing: { certFile: 'client-cert', keyFile: 'client-key' } }),
-    };
+    });
     const net = nodeNetwork({ clock: nodeClock });
     const following = await followPeerCertificates(paths, { clock: new ManualClock(), net }, silent, (path) =>
       Promise.resolve(Buffer.from(files.get(path)!)),

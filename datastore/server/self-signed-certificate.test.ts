@@ -3,6 +3,7 @@ import { readFileSync, statSync, writeFileSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { tlsFiles } from '../api/testing/certificates.ts';
 import type { TlsFiles } from '../config/tls.ts';
 import { silent } from '../host/log.ts';
 import { nodeClock } from '../host/node-clock.ts';
@@ -15,16 +16,14 @@ import { createSelfSigned } from './self-signed-certificate.ts';
 const dir = await mkdtemp(join(tmpdir(), 'edgestore-self-signed-'));
 afterAll(() => rm(dir, { recursive: true }));
 
-const filesOf = (name: string): TlsFiles => ({
-  certFile: join(dir, name, 'cert.pem'),
-  keyFile: join(dir, name, 'key.pem'),
-  trustedCaFile: '',
-  clientCertAuth: false,
-  minVersion: 'TLSv1.2',
-  maxVersion: 'TLSv1.3',
-  cipherSuites: [],
-  selfSigned: { hosts: ['localhost', '127.0.0.1'], validityYears: 1 },
-});
+const filesOf = (name: string): TlsFiles =>
+  tlsFiles({
+    certFile: join(dir, name, 'cert.pem'),
+    keyFile: join(dir, name, 'key.pem'),
+    trustedCaFile: '',
+    clientCertAuth: false,
+    selfSigned: { hosts: ['localhost', '127.0.0.1'], validityYears: 1 },
+  });
 
 test('a certificate is created once, and again when it has expired or does not match its key', async () => {
   const files = filesOf('once');

@@ -7,7 +7,7 @@ import type { TlsFiles } from '../../config/tls.ts';
 import { parseAddresses } from '../../config/urls.ts';
 import { silent } from '../../host/log.ts';
 import { ManualClock } from '../../testing/manual-clock.ts';
-import { certificate } from '../testing/certificates.ts';
+import { certificate, tlsFiles } from '../testing/certificates.ts';
 import type { IssuedCertificate } from '../testing/certificates.ts';
 import { Harness } from '../testing/harness.ts';
 import { commonNameOf, rejectionOf, revokedSerials } from './certificate-check.ts';
@@ -45,16 +45,7 @@ async function start(more: Partial<TlsFiles>, files = new Map<string, Buffer>())
     ['ca', ca.certPem],
   ] as const)
     files.set(name, Buffer.from(text));
-  const paths: TlsFiles = {
-    certFile: 'cert',
-    keyFile: 'key',
-    trustedCaFile: 'ca',
-    clientCertAuth: true,
-    minVersion: 'TLSv1.2',
-    maxVersion: 'TLSv1.3',
-    cipherSuites: [],
-    ...more,
-  };
+  const paths = tlsFiles(more);
   const read = (path: string): Promise<Buffer> => Promise.resolve(files.get(path)!);
   const certificates = await CertificateReloader.open(paths, read, new ManualClock(), silent);
   closers.push(() => certificates.stop());

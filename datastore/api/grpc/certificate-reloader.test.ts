@@ -2,22 +2,14 @@ import { describe, expect, test } from '@jest/globals';
 import { generateKeyPairSync } from 'node:crypto';
 import { silent } from '../../host/log.ts';
 import { ManualClock } from '../../testing/manual-clock.ts';
-import { certificate } from '../testing/certificates.ts';
+import { certificate, tlsFiles } from '../testing/certificates.ts';
 import { CertificateReloader } from './certificate-reloader.ts';
 
 const ca = certificate('test CA');
 const other = certificate('other CA').certPem;
 const own = certificate('own', ca);
 const good = { cert: own.certPem, key: own.keyPem, ca: ca.certPem };
-const paths = {
-  certFile: 'cert',
-  keyFile: 'key',
-  trustedCaFile: 'ca',
-  clientCertAuth: true,
-  minVersion: 'TLSv1.2',
-  maxVersion: 'TLSv1.3',
-  cipherSuites: [],
-} as const;
+const paths = tlsFiles();
 
 function open(files: Record<string, string>, log = silent): Promise<CertificateReloader> {
   const read = (path: string) => Promise.resolve(Buffer.from(files[path]!));

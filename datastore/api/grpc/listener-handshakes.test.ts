@@ -10,6 +10,7 @@ import { authority, member } from '../../testing/certificates.ts';
 import { sendClientHello } from '../../testing/client-hello.ts';
 import { ManualClock } from '../../testing/manual-clock.ts';
 import { MemoryBudget } from '../memory-budget.ts';
+import { tlsFiles } from '../testing/certificates.ts';
 import { until } from '../testing/harness.ts';
 import { TurnBudget } from '../turn-budget.ts';
 import { CertificateReloader } from './certificate-reloader.ts';
@@ -25,15 +26,7 @@ async function listen({ clientCertAuth = false, alsoPlaintext = false } = {}) {
   const clock = new ManualClock();
   clock.soon = (fn) => nodeClock.soon(fn);
   const files: Record<string, string> = { ...member, ca: authority };
-  const paths = {
-    certFile: 'cert',
-    keyFile: 'key',
-    trustedCaFile: clientCertAuth ? 'ca' : '',
-    clientCertAuth,
-    minVersion: 'TLSv1.2',
-    maxVersion: 'TLSv1.3',
-    cipherSuites: [],
-  } as const;
+  const paths = tlsFiles({ trustedCaFile: clientCertAuth ? 'ca' : '', clientCertAuth });
   const read = (path: string) => Promise.resolve(Buffer.from(files[path]!));
   const listener = new ApiListener({
     address: parseAddresses('https://127.0.0.1:0')[0]!,

@@ -13,7 +13,7 @@ import { parseAddresses } from '../../config/urls.ts';
 import { nodeClock } from '../../host/node-clock.ts';
 import { silent } from '../../host/log.ts';
 import { freePort } from '../../testing/replica-urls.ts';
-import { certificate } from '../testing/certificates.ts';
+import { certificate, tlsFiles } from '../testing/certificates.ts';
 import { Harness, call } from '../testing/harness.ts';
 import { getRequest, range } from '../testing/kv-client.ts';
 import { TurnBudget } from '../turn-budget.ts';
@@ -36,15 +36,7 @@ const files = new Map<string, string>();
 async function certificates(clientCertAuth: boolean): Promise<CertificateReloader> {
   const server = certificate('server', ca);
   files.set('cert', server.certPem).set('key', server.keyPem).set('ca', ca.certPem);
-  const paths = {
-    certFile: 'cert',
-    keyFile: 'key',
-    trustedCaFile: clientCertAuth ? 'ca' : '',
-    clientCertAuth,
-    minVersion: 'TLSv1.2',
-    maxVersion: 'TLSv1.3',
-    cipherSuites: [],
-  } as const;
+  const paths = tlsFiles({ trustedCaFile: clientCertAuth ? 'ca' : '', clientCertAuth });
   const read = (path: string) => Promise.resolve(Buffer.from(files.get(path) ?? ''));
   const made = await CertificateReloader.open(paths, read, nodeClock, silent);
   closers.push(() => made.stop());

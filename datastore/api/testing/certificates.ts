@@ -1,5 +1,6 @@
 /** Issues certificates for tests: X.509 in DER, signed with ECDSA P-256. */
 import { type KeyObject, generateKeyPairSync, sign } from 'node:crypto';
+import type { TlsFiles } from '../../config/tls.ts';
 
 export interface IssuedCertificate {
   readonly certPem: string;
@@ -66,3 +67,15 @@ export function certificate(name: string, issuer?: IssuedCertificate): IssuedCer
     keyPem: privateKey.export({ type: 'pkcs8', format: 'pem' }) as string,
   };
 }
+
+/** Settings for mutual TLS with the files `cert`, `key` and `ca`. */
+export const tlsFiles = (changes: Partial<TlsFiles> = {}): TlsFiles => ({
+  certFile: 'cert',
+  keyFile: 'key',
+  trustedCaFile: 'ca',
+  clientCertAuth: true,
+  minVersion: 'TLSv1.2',
+  maxVersion: 'TLSv1.3',
+  cipherSuites: [],
+  ...changes,
+});
