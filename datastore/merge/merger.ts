@@ -45,7 +45,7 @@ import type { Steps } from './steps.ts';
  * records that name their siblings did not need that: if an earlier version lets one win over a client's
  * write, the next merge record corrects it.
  */
-const RULES_VERSION = 5;
+const RULES_VERSION = 6;
 /** Raise it whenever the paths in merge metadata get another meaning. Older metadata is ignored then. */
 const PATHS_VERSION = 2;
 

@@ -116,3 +116,44 @@ describe('JSON that would exceed the limit of values if it were escaped', () => 
     expect(textOf(result).slice(0, 150)).toContain('"labels":{"a":"a","b":"\\u003c');
   });
 });
+
+describe('numbers that a double cannot hold', () => {
+  const object = (kind: string, metadata: string, spec = ''): string =>
+    `{"kind":"${kind}","apiVersion":"apps/v1","metadata":{"uid":"u",${metadata}},"spec":{${spec}}}`;
+
+  test.each([
+    ['1e999', '1e999'],
+    ['-1e999', '-1e999'],
+    ['1e-999', '1e-999'],
+    ['-0', '1'],
+    ['9007199254740992', '9007199254740993'],
+    ['9223372036854775806', '9223372036854775807'],
+    ['9223372036854775807', '9223372036854775807'],
+  ])('the generation after %s is %s', (before, after) => {
+    const withSpec = (spec: string): string => object('Deployment', `"generation":${before}`, spec);
+    const result = merge(withSpec(''), withSpec('"replicas":1'), withSpec('"paused":true'));
+    expect(textOf(result)).toContain(`"generation":${after}}`);
+  });
+
+  test('the larger of two integers wins, however close they are', () => {
+    const at = (generation: string): string => object('Deployment', `"generation":${generation}`);
+    const larger = at('9007199254740993');
+    expect(textOf(merge(at('1'), larger, at('9007199254740992')))).toBe(larger);
+  });
+
+  test.each([
+    ['1e999', '2e999'],
+    ['-1e999', '1'],
+    ['1e-999', '1'],
+    ['-0', '1'],
+    ['9223372036854775806', '9223372036854775807'],
+  ])('the grace period %s keeps its text when it wins over %s', (shorter, longer) => {
+    const deleted = (seconds: string): string =>
+      object(
+        'ControllerRevision',
+        `"deletionTimestamp":"2026-01-01T00:00:00Z","deletionGracePeriodSeconds":${seconds}`,
+      );
+    const result = merge(object('ControllerRevision', '"name":"n"'), deleted(longer), deleted(shorter));
+    expect(textOf(result)).toBe(deleted(shorter));
+  });
+});

@@ -24,5 +24,5 @@ export function toFloat16(value: number): number {
   let units = Math.abs(value) * (1 << 24);
   let halvings = 0;
   for (; units >= 0x800; units /= 2) halvings++;
-  return (value < 0 ? 0x8000 : 0) | (((halvings << 10) + units) & 0x7fff);
+  return (value < 0 || Object.is(value, -0) ? 0x8000 : 0) | (((halvings << 10) + units) & 0x7fff);
 }

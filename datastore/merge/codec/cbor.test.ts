@@ -28,6 +28,14 @@ test.each([
   expect(String(cborToJson(item(hex)))).toBe(`${text}\n`);
 });
 
+test.each([
+  ['-0.0', 'f98000'],
+  ['-1e-999', 'f98000'],
+  ['1e-999', 'f90000'],
+])('the float %s becomes a zero with the same sign', (text, hex) => {
+  expect(jsonToCbor(Buffer.from(text))).toEqual(item(hex));
+});
+
 test('any JSON value survives the conversion', () => {
   const survives = fc.property(fc.json({ stringUnit: 'binary' }), (text) => {
     expect(JSON.parse(String(cborToJson(jsonToCbor(Buffer.from(text))!)))).toEqual(JSON.parse(text));

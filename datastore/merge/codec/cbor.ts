@@ -9,6 +9,7 @@
 import { isUtf8 } from 'node:buffer';
 import { sortInSteps } from '../../base/sort.ts';
 import { runAtOnce } from '../../host/time-slices.ts';
+import { INT64_MAX } from '../numbers.ts';
 import type { Steps } from '../steps.ts';
 import {
   ARGUMENT_FOLLOWS,
@@ -27,7 +28,6 @@ import { DEPTH_MAX } from './json-reader.ts';
 import { quote } from './json.ts';
 import { limits } from './limits.ts';
 
-const INT64_MAX = 2n ** 63n - 1n;
 /** By byte; null: it needs none. */
 const ESCAPES = Array.from({ length: 256 }, (_, byte) => {
   const escape = quote(String.fromCharCode(byte)).slice(1, -1);

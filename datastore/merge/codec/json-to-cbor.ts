@@ -1,6 +1,7 @@
 /** Writes JSON as the CBOR that kube-apiserver would store (see cbor.ts). */
 import { sortInSteps } from '../../base/sort.ts';
 import { runAtOnce } from '../../host/time-slices.ts';
+import { numericValue } from '../numbers.ts';
 import { StepCounter } from '../steps.ts';
 import type { Steps } from '../steps.ts';
 import {
@@ -21,8 +22,6 @@ import { MalformedObject } from './errors.ts';
 import { JsonReader } from './json-reader.ts';
 import { limits } from './limits.ts';
 import { fromUtf8 } from './utf8.ts';
-
-const SHORT_INTEGER = /^-?\d{1,19}$/;
 
 const utf8Of = (text: string): Latin1 =>
   Buffer.byteLength(text) === text.length ? text : Buffer.from(text).toString('latin1');
@@ -133,8 +132,8 @@ function numberItem(text: string): Latin1 {
   const value = Number(text);
   // The usual case needs no BigInt.
   if (value >= 0 && String(value | 0) === text) return head(Major.unsigned, value);
-  const integer = SHORT_INTEGER.test(text) ? BigInt(text) : null;
-  if (integer !== null && BigInt.asIntN(64, integer) === integer)
+  const integer = numericValue(text);
+  if (typeof integer === 'bigint')
     return integer < 0n ? head(Major.negative, -1n - integer) : head(Major.unsigned, integer);
   if (!Number.isFinite(value)) throw new MalformedObject('not a finite number');
   if (Math.fround(value) !== value) return (scratch.writeDoubleBE(value), withScratch(FLOAT64, 8));

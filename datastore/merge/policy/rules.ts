@@ -4,6 +4,7 @@
  * docs/merging.md follow from it. A rule without a method does not compile, and a policy with a rule that is
  * not listed here is refused when it is loaded.
  */
+import { isLarger, isSmaller } from '../numbers.ts';
 import type { TreeNode } from '../tree.ts';
 
 /** How the node at a path merges. */
@@ -32,10 +33,6 @@ export interface SimpleRuleDefinition {
   readonly method: ValueMethodOf<string | null> | StructureMethod;
 }
 
-const isLarger = (a: TreeNode, b: TreeNode): boolean =>
-  a.kind === 'number' && b.kind === 'number' && Number(a.text) > Number(b.text);
-const isSmaller = (a: TreeNode, b: TreeNode): boolean =>
-  a.kind === 'number' && b.kind === 'number' && Number(a.text) < Number(b.text);
 /** Kubernetes writes times in UTC: their order is that of their text. */
 const isEarlier = (a: TreeNode, b: TreeNode): boolean =>
   a.kind === 'string' && b.kind === 'string' && a.value < b.value;

@@ -7,8 +7,9 @@ import type { Context, Stamp } from '../../base/stamp.ts';
 import { compareStamps, inContext } from '../../base/stamp.ts';
 import type { DecodedObject } from '../codec/types.ts';
 import { childPath, Dots, elementPath, isSameChange, sameStamp } from '../dots.ts';
+import { isSmaller } from '../numbers.ts';
 import { contentKey } from '../shape.ts';
-import { equal, itemsAt, list, nodeAt, number, replaceAt, string } from '../tree.ts';
+import { equal, itemsAt, list, nodeAt, replaceAt, string } from '../tree.ts';
 import type { FieldsNode, TreeNode } from '../tree.ts';
 
 /** A head that holds an object. */
@@ -100,12 +101,16 @@ function withDeletionOfAny(tree: FieldsNode, heads: readonly ObjectHead[]): Fiel
   if (times.length === 0) return tree;
   const gracePeriods = heads
     .flatMap(({ object }) => nodeAt(object.tree, ...GRACE_PERIOD) ?? [])
-    .flatMap((seconds) => (seconds.kind === 'number' ? [Number(seconds.text)] : []));
+    .filter(({ kind }) => kind === 'number');
   // Kubernetes writes times in UTC: their order is that of their text.
   const deleted = replaceAt(tree, DELETION_TIME, string(times.reduce((a, b) => (a < b ? a : b))));
   return gracePeriods.length === 0
     ? deleted
-    : replaceAt(deleted, GRACE_PERIOD, number(String(Math.min(...gracePeriods))));
+    : replaceAt(
+        deleted,
+        GRACE_PERIOD,
+        gracePeriods.reduce((a, b) => (isSmaller(b, a) ? b : a)),
+      );
 }
 
 /**

@@ -14,6 +14,7 @@ import { finalizerDot, finalizersOf, isDeletionComplete, withMergedTermination }
 import type { ObjectHead } from './deletion.ts';
 import { mergeFields } from './fields.ts';
 import type { MergedFields } from './fields.ts';
+import { incremented } from '../numbers.ts';
 import { groupKindOf } from '../policy/compiled-policy.ts';
 import type { CompiledKindPolicy, CompiledPolicy } from '../policy/compiled-policy.ts';
 import { contentKey } from '../shape.ts';
@@ -310,9 +311,7 @@ function withNewGeneration(tree: FieldsNode, objectHeads: readonly LiveHead[]): 
     const other = nodeAt(object.tree, 'spec');
     return other !== undefined && equal(other, spec);
   });
-  return isKnown
-    ? tree
-    : replaceAt(tree, ['metadata', 'generation'], number(String(Number(generation.text) + 1)));
+  return isKnown ? tree : replaceAt(tree, ['metadata', 'generation'], number(incremented(generation.text)));
 }
 
 /** A finalizer overruled the deletion: the object exists, and is terminating. */
