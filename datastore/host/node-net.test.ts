@@ -314,14 +314,14 @@ describe('TLS', () => {
   ])('a peer %s does not get a link by resuming its TLS session', async (_what, own) => {
     const { url } = await pair(secure({ ...trusted, requireClientCert: true }), secure(trusted), 'https');
     const agent = new Agent({ ...own, ca: authority });
-    for (const resumed of [false, true]) {
+    for (let attempt = 0; attempt < 2; attempt++) {
       const socket = new WebSocket(url, { agent }).on('error', () => {});
       const [, response] = (await Promise.race([
         once(socket, 'unexpected-response'),
         once(socket, 'open'),
       ])) as [unknown, IncomingMessage?];
       expect(response?.statusCode).toBe(495);
-      expect((response!.socket as TLSSocket).isSessionReused()).toBe(resumed);
+      expect((response!.socket as TLSSocket).isSessionReused()).toBe(false);
       socket.terminate();
     }
   });

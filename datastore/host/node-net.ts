@@ -1,4 +1,3 @@
-import { constants } from 'node:crypto';
 import { createServer } from 'node:http';
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import { createServer as createTlsServer } from 'node:https';
@@ -11,11 +10,13 @@ import { WebSocket, WebSocketServer } from 'ws';
 import type { ClientOptions } from 'ws';
 import { limits } from '../base/limits.ts';
 import { parsePeerUrl } from '../base/peer-url.ts';
+import { keepCertificateChains } from './certificate-chains.ts';
 import { HandshakeQueue } from './handshake-queue.ts';
 import type { Clock, Link, Network, PeerCertificate, Resolver } from './host.ts';
 import { NodeLink } from './node-link.ts';
 import { nodeResolver } from './node-resolver.ts';
 import { limitRequestHead } from './request-head.ts';
+import { secureOptions } from './secure-options.ts';
 import { removeSocket } from './socket-file.ts';
 import { UnprovenSockets } from './unproven-sockets.ts';
 
@@ -167,6 +168,7 @@ export function nodeNetwork(options: NodeNetworkOptions): NodeNetwork {
       const server = secure ? createTlsServer(serverMaterial(tls), onRequest) : createServer(onRequest);
       if (secure) {
         secured.add(server as TlsServer);
+        if (tls.requireClientCert === true) keepCertificateChains(server as TlsServer);
         const queues = socketPath === null && tls.requireClientCert === true;
         const queue = queues ? new HandshakeQueue(server as TlsServer, options.clock) : null;
         // Before Node's own listener closes the socket, which then has no address.
@@ -273,12 +275,11 @@ function certificateOf(socket: Socket, { requireClientCert }: TlsMaterial): Peer
 
 /** The settings that both roles use. */
 function material({
-  requireClientCert: _,
+  requireClientCert = false,
   accepts: _accepts,
   ...rest
 }: TlsMaterial): Omit<TlsMaterial, 'requireClientCert' | 'accepts'> & { secureOptions: number } {
-  // A second handshake could bring a forged certificate, and Node would leave the socket `authorized`.
-  return { ...rest, secureOptions: constants.SSL_OP_NO_RENEGOTIATION };
+  return { ...rest, secureOptions: secureOptions(requireClientCert) };
 }
 
 const serverMaterial = (tls: TlsMaterial) => ({

@@ -108,8 +108,9 @@ test('serial numbers may be negative, as some CAs issue them', async () => {
   ];
   const revoked = await revokedSerials(Buffer.from(list.join(''), 'base64'));
   expect([...revoked].sort()).toEqual([-0x81n, 0x7fn, 0x80ffn, 0xc1n].sort());
+  const [{ raw }, authorities] = [new X509Certificate(client.certPem), [new X509Certificate(ca.certPem)]];
   const rejection = (serialNumber: string): string | null =>
-    rejectionOf(socketWith({ serialNumber }), { commonNames: [], hostnames: [], revoked });
+    rejectionOf(socketWith({ serialNumber, raw }), { commonNames: [], hostnames: [], revoked, authorities });
   expect(rejection('-81')).toBe('certificate -81 is revoked');
   expect(rejection('-82')).toBeNull();
 });
@@ -118,6 +119,6 @@ test('of several common names the last one counts, as in Go, and it is no host n
   expect(commonNameOf({ subject: { CN: ['root', 'alice'] } } as unknown as PeerCertificate)).toBe('alice');
   expect(commonNameOf({ subject: { CN: '' } } as PeerCertificate)).toBeNull();
   const socket = socketWith({ serialNumber: '1', subject: { CN: 'example.com' } });
-  const names = { commonNames: [], hostnames: ['example.com'], revoked: new Set<bigint>() };
+  const names = { commonNames: [], hostnames: ['example.com'], revoked: new Set<bigint>(), authorities: [] };
   expect(rejectionOf(socket, names)).toContain('is not valid for an allowed host name');
 });

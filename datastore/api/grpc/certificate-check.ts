@@ -1,6 +1,8 @@
 /** Rejects certificates of clients and peers that the right CA has signed. As in etcd. */
+import { X509Certificate } from 'node:crypto';
 import { checkServerIdentity } from 'node:tls';
 import type { DetailedPeerCertificate, PeerCertificate, TLSSocket } from 'node:tls';
+import { certificateChainOf } from '../../host/certificate-chains.ts';
 
 export interface CertificateCheck {
   /** If not empty, a certificate must have one of these common names, */
@@ -9,6 +11,8 @@ export interface CertificateCheck {
   readonly hostnames: readonly string[];
   /** Serial numbers. */
   readonly revoked: ReadonlySet<bigint>;
+  /** The certificates in the CA file. */
+  readonly authorities: readonly X509Certificate[];
 }
 
 /** As in Go, the last one counts if a certificate has several. null: there is none. */
@@ -20,13 +24,16 @@ export function commonNameOf(certificate: Partial<PeerCertificate> | null): stri
 /** Why the certificate that the other side has presented is rejected; null if it is not, or there is none. */
 export function rejectionOf(
   socket: TLSSocket,
-  { commonNames, hostnames, revoked }: CertificateCheck,
+  { commonNames, hostnames, revoked, authorities }: CertificateCheck,
 ): string | null {
   if (commonNames.length === 0 && hostnames.length === 0 && revoked.size === 0) return null;
-  const own = socket.getPeerCertificate(true);
+  const own = certificateChainOf(socket);
   if ((own?.serialNumber ?? '') === '') return null;
-  for (const { serialNumber } of chainOf(own))
+  const shown = [...chainOf(own)];
+  const signed = revoked.size === 0 ? [] : signedChain(shown, authorities);
+  for (const { serialNumber } of [...shown, ...(signed ?? [])])
     if (revoked.has(parseSerial(serialNumber))) return `certificate ${serialNumber} is revoked`;
+  if (signed === null) return 'the chain of certificates is forged or out of order';
   const commonName = commonNameOf(own) ?? '';
   if (commonNames.length > 0 && !commonNames.includes(commonName))
     return `the common name of the certificate (${commonName}) is not allowed`;
@@ -51,6 +58,38 @@ function* chainOf(certificate: DetailedPeerCertificate): Iterable<DetailedPeerCe
     if (at.issuerCertificate === undefined || at.issuerCertificate === at) return;
   }
 }
+
+/**
+ * The chain by its signatures; null if they do not lead to the CA file. Node does not show the chain that
+ * OpenSSL has verified. It links certificates by their names, so a forged one could hide a revoked CA.
+ */
+function signedChain(
+  shown: readonly PeerCertificate[],
+  authorities: readonly X509Certificate[],
+): X509Certificate[] | null {
+  const chain: X509Certificate[] = [];
+  for (const { raw } of shown) {
+    const next = new X509Certificate(raw);
+    if (chain.length > 0 && !(next.ca && hasSigned(next, chain.at(-1)!))) return null;
+    chain.push(next);
+    const above = authoritiesAbove(next, authorities);
+    if (above.length > 0 || authorities.some((each) => each.raw.equals(raw))) return [...chain, ...above];
+  }
+  return null;
+}
+
+function authoritiesAbove(
+  certificate: X509Certificate,
+  authorities: readonly X509Certificate[],
+): X509Certificate[] {
+  const issuer = authorities.find((each) => hasSigned(each, certificate));
+  const others = authorities.filter((each) => each !== issuer);
+  return issuer === undefined ? [] : [issuer, ...authoritiesAbove(issuer, others)];
+}
+
+/** `publicKey` throws if the key is malformed, but then `checkIssued` is false. */
+const hasSigned = (issuer: X509Certificate, certificate: X509Certificate): boolean =>
+  certificate.checkIssued(issuer) && certificate.verify(issuer.publicKey);
 
 /**
  * The serial numbers in a certificate revocation list (PEM or DER). As in etcd, neither its issuer nor its

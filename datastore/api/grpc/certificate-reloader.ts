@@ -1,11 +1,12 @@
 /**
  * Reads certificates from files, and reads them again when they change: cert-manager renews them in place.
  */
-import { X509Certificate, constants, createPrivateKey } from 'node:crypto';
+import { X509Certificate, createPrivateKey } from 'node:crypto';
 import { type TLSSocket, type TlsOptions, createSecureContext } from 'node:tls';
 import type { TlsFiles } from '../../config/tls.ts';
 import type { Clock, Timer } from '../../host/host.ts';
 import type { Logger } from '../../host/log.ts';
+import { secureOptions } from '../../host/secure-options.ts';
 import { rejectionOf, revokedSerials } from './certificate-check.ts';
 
 export type ReadFile = (path: string) => Promise<Buffer>;
@@ -20,6 +21,7 @@ export class CertificateReloader {
   readonly #log: Logger;
   readonly #listeners = new Set<() => void>();
   #current: TlsOptions = {};
+  #authorities: readonly X509Certificate[] = [];
   #revocationList: Buffer | null = null;
   #revoked: ReadonlySet<bigint> = new Set();
   #lastRejection = '';
@@ -41,8 +43,7 @@ export class CertificateReloader {
   ): Promise<CertificateReloader> {
     const certificates = new CertificateReloader(paths, readFile, clock, log);
     await certificates.#loadRevocations();
-    certificates.#current = await certificates.#load();
-    checkFiles(certificates.#current, paths);
+    certificates.#use(await certificates.#load());
     certificates.#poll();
     return certificates;
   }
@@ -58,6 +59,7 @@ export class CertificateReloader {
       commonNames: allowedCommonNames,
       hostnames: allowedHostnames,
       revoked: this.#revoked,
+      authorities: this.#authorities,
     });
     if (reason === null) return true;
     // The same client may try again and again.
@@ -79,8 +81,7 @@ export class CertificateReloader {
       await this.#loadRevocations();
       const next = await this.#load();
       if (same(next, this.#current)) return;
-      checkFiles(next, this.#paths);
-      this.#current = next;
+      this.#use(next);
       for (const fn of this.#listeners) fn();
       this.#log.info('certificates reloaded');
     } catch (error) {
@@ -94,6 +95,14 @@ export class CertificateReloader {
     this.#timer?.cancel();
     this.#timer = null;
     this.#listeners.clear();
+  }
+
+  /** @throws if the files cannot be used */
+  #use(next: TlsOptions): void {
+    checkFiles(next, this.#paths);
+    if (next.ca !== undefined)
+      this.#authorities = parseAuthorities(String(next.ca), this.#paths.trustedCaFile);
+    this.#current = next;
   }
 
   async #load(): Promise<TlsOptions> {
@@ -114,8 +123,7 @@ export class CertificateReloader {
       maxVersion,
       requestCert: verify,
       rejectUnauthorized: verify,
-      // A second handshake could bring a forged certificate, and Node would leave the socket `authorized`.
-      secureOptions: constants.SSL_OP_NO_RENEGOTIATION,
+      secureOptions: secureOptions(verify),
       ...suites,
       ...(ca === undefined ? {} : { ca }),
     };
@@ -142,25 +150,24 @@ export class CertificateReloader {
 }
 
 /** @throws if the files cannot be used. Node accepts some with which every handshake would fail. */
-function checkFiles(options: TlsOptions, { certFile, keyFile, trustedCaFile }: TlsFiles): void {
+function checkFiles(options: TlsOptions, { certFile, keyFile }: TlsFiles): void {
   createSecureContext(options);
   // OpenSSL compares a key only with a certificate for the same kind of key.
   if (!new X509Certificate(String(options.cert)).checkPrivateKey(createPrivateKey(options.key as Buffer)))
     throw new Error(`${keyFile} is not the key of ${certFile}`);
-  if (options.ca !== undefined) checkAuthorities(String(options.ca), trustedCaFile);
 }
 
 /** Node silently stops at the first damaged certificate, and trusts the public CAs if the text is empty. */
-function checkAuthorities(text: string, path: string): void {
+function parseAuthorities(text: string, path: string): X509Certificate[] {
   const starts = [...text.matchAll(/^\uFEFF?-----BEGIN (?:TRUSTED |X509 )?CERTIFICATE-----/gm)];
   if (starts.length === 0) throw new Error(`${path} contains no certificate in PEM format`);
-  for (const [i, { index }] of starts.entries()) {
+  return starts.map(({ index }, i) => {
     try {
-      new X509Certificate(text.slice(index, starts[i + 1]?.index));
+      return new X509Certificate(text.slice(index, starts[i + 1]?.index));
     } catch (cause) {
       throw new Error(`certificate ${i + 1} in ${path} is damaged or incomplete`, { cause });
     }
-  }
+  });
 }
 
 function same(a: TlsOptions, b: TlsOptions): boolean {

@@ -7,6 +7,7 @@ import net from 'node:net';
 import tls from 'node:tls';
 import { limits } from '../../base/limits.ts';
 import type { Address } from '../../config/urls.ts';
+import { keepCertificateChains } from '../../host/certificate-chains.ts';
 import { HandshakeQueue } from '../../host/handshake-queue.ts';
 import type { Clock } from '../../host/host.ts';
 import type { Logger } from '../../host/log.ts';
@@ -86,6 +87,7 @@ export class ApiListener {
       // The permissions of a socket file keep strangers out, and its connections have no addresses.
       const remote = options.address.scheme !== 'unixs';
       const verifies = files.options().requestCert === true;
+      if (verifies) keepCertificateChains(server);
       const queue = remote && verifies ? new HandshakeQueue(server, options.clock) : null;
       if (remote) limitHandshakes(server, options.clock);
       server.on('secureConnection', (socket) => this.#secured(socket, queue));

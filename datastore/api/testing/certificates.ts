@@ -1,11 +1,12 @@
 /** Issues certificates for tests: X.509 in DER, signed with ECDSA P-256. */
-import { type KeyObject, generateKeyPairSync, sign } from 'node:crypto';
+import { type KeyObject, createPublicKey, generateKeyPairSync, sign } from 'node:crypto';
 import type { TlsFiles } from '../../config/tls.ts';
 
 export interface IssuedCertificate {
   readonly certPem: string;
   readonly keyPem: string;
   readonly name: string;
+  readonly serial: number;
   readonly key: KeyObject;
 }
 
@@ -33,12 +34,23 @@ const pem = (label: string, bytes: Buffer) =>
     .match(/.{1,64}/g)!
     .join('\n')}\n-----END ${label}-----\n`;
 
-let serial = 0;
+const time = (text: string) => der(0x17, Buffer.from(text));
+const [PAST, FUTURE] = [time('200101000000Z'), time('491231235959Z')];
+const serialNumber = (serial: number) => der(0x02, Buffer.from([1, serial >> 8, serial & 255]));
+
+let lastSerial = 0;
 
 /** @param issuer absent: a self-signed certificate that can issue others */
-export function certificate(name: string, issuer?: IssuedCertificate): IssuedCertificate {
-  const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
-  const authority = issuer === undefined;
+export function certificate(
+  name: string,
+  issuer?: IssuedCertificate,
+  {
+    authority = issuer === undefined,
+    expired = false,
+    privateKey = generateKeyPairSync('ec', { namedCurve: 'P-256' }).privateKey,
+  } = {},
+): IssuedCertificate {
+  const serial = ++lastSerial;
   // localhost, 127.0.0.1 and ::1.
   const names = sequence(
     der(0x82, Buffer.from('localhost')),
@@ -51,21 +63,30 @@ export function certificate(name: string, issuer?: IssuedCertificate): IssuedCer
   );
   const tbs = sequence(
     der(0xa0, der(0x02, Buffer.from([2]))),
-    der(0x02, Buffer.from([1, ++serial & 127])),
+    serialNumber(serial),
     ecdsaWithSha256,
     commonName(issuer?.name ?? name),
-    sequence(der(0x17, Buffer.from('200101000000Z')), der(0x17, Buffer.from('491231235959Z'))),
+    sequence(PAST, expired ? PAST : FUTURE),
     commonName(name),
-    publicKey.export({ type: 'spki', format: 'der' }),
+    createPublicKey(privateKey).export({ type: 'spki', format: 'der' }),
     der(0xa3, extensions),
   );
   const signature = sign('sha256', tbs, issuer?.key ?? privateKey);
   return {
     name,
+    serial,
     key: privateKey,
     certPem: pem('CERTIFICATE', sequence(tbs, ecdsaWithSha256, bits(signature))),
     keyPem: privateKey.export({ type: 'pkcs8', format: 'pem' }) as string,
   };
+}
+
+/** A certificate revocation list in PEM format. */
+export function revoke(issuer: IssuedCertificate, revoked: readonly { serial: number }[]): string {
+  const entries = revoked.map(({ serial }) => sequence(serialNumber(serial), PAST));
+  const list = entries.length === 0 ? [] : [sequence(...entries)];
+  const tbs = sequence(ecdsaWithSha256, commonName(issuer.name), PAST, FUTURE, ...list);
+  return pem('X509 CRL', sequence(tbs, ecdsaWithSha256, bits(sign('sha256', tbs, issuer.key))));
 }
 
 /** Settings for mutual TLS with the files `cert`, `key` and `ca`. */
