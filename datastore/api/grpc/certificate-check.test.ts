@@ -7,7 +7,7 @@ import type { TlsFiles } from '../../config/tls.ts';
 import { parseAddresses } from '../../config/urls.ts';
 import { silent } from '../../host/log.ts';
 import { ManualClock } from '../../testing/manual-clock.ts';
-import { certificate, tlsFiles } from '../testing/certificates.ts';
+import { certificate, revoke, tlsFiles } from '../testing/certificates.ts';
 import type { IssuedCertificate } from '../testing/certificates.ts';
 import { Harness } from '../testing/harness.ts';
 import { commonNameOf, rejectionOf, revokedSerials } from './certificate-check.ts';
@@ -85,6 +85,17 @@ test('a malformed revocation list is an error at the start', async () => {
   await expect(start({ crlFile: 'crl' }, files)).rejects.toThrow('crl is not a certificate revocation list');
   files.set('crl', await revocationList(['7fff'], 'pem', null));
   await expect(start({ crlFile: 'crl' }, files)).rejects.toThrow('does not say when the next list is due');
+});
+
+test('all revocation lists in a file count, and none may be incomplete', async () => {
+  const text = revoke(ca, [own]) + revoke(ca, [client]);
+  expect((await revokedSerials(Buffer.from(text))).size).toBe(2);
+  await expect(revokedSerials(Buffer.from(text.slice(0, -100)))).rejects.toThrow();
+});
+
+test('a second revocation list in DER format is not silently ignored', async () => {
+  const lists = [await revocationList(['01'], 'der'), await revocationList(['02'], 'der')];
+  await expect(revokedSerials(Buffer.concat(lists))).rejects.toThrow('several lists must be in PEM format');
 });
 
 test('client certificates must be valid for an allowed host name', async () => {

@@ -92,17 +92,38 @@ const hasSigned = (issuer: X509Certificate, certificate: X509Certificate): boole
   certificate.checkIssued(issuer) && certificate.verify(issuer.publicKey);
 
 /**
- * The serial numbers in a certificate revocation list (PEM or DER). As in etcd, neither its issuer nor its
- * dates are checked. Rejects if it is malformed.
+ * The serial numbers in a file of certificate revocation lists (PEM or DER). As in etcd, neither their
+ * issuers nor their dates are checked. Rejects if one is malformed.
  */
-export async function revokedSerials(list: Buffer): Promise<ReadonlySet<bigint>> {
+export async function revokedSerials(file: Buffer): Promise<ReadonlySet<bigint>> {
   // Loaded only if there is a list, because it takes 20 MB of memory.
   const { X509Crl } = await import('@peculiar/x509');
-  const { nextUpdate, entries } = new X509Crl(list);
-  // RFC 5280 requires it, and the library finds no entries in a list without it.
-  if (nextUpdate === undefined) throw new Error('it does not say when the next list is due');
-  // The library returns the bytes of the integer, in two's complement.
-  return new Set(
-    entries.map(({ serialNumber }) => BigInt.asIntN(4 * serialNumber.length, BigInt(`0x${serialNumber}`))),
-  );
+  const serials = new Set<bigint>();
+  for (const list of listsIn(file)) {
+    const { nextUpdate, entries } = new X509Crl(list);
+    // RFC 5280 requires it, and the library finds no entries in a list without it.
+    if (nextUpdate === undefined) throw new Error('it does not say when the next list is due');
+    // The library returns the bytes of the integer, in two's complement.
+    for (const { serialNumber } of entries)
+      serials.add(BigInt.asIntN(4 * serialNumber.length, BigInt(`0x${serialNumber}`)));
+  }
+  return serials;
+}
+
+const DER_SEQUENCE = 0x30;
+
+/** Each CA has a list of its own, and the library ignores everything after the first. */
+function listsIn(file: Buffer): Buffer[] {
+  const starts = [...file.toString('latin1').matchAll(/-----BEGIN (?:X509 )?CRL-----/g)];
+  if (starts.length > 0) return starts.map(({ index }, i) => file.subarray(index, starts[i + 1]?.index));
+  if (file[0] === DER_SEQUENCE && derLength(file) < file.length)
+    throw new Error('there are bytes after its end; several lists must be in PEM format');
+  return [file];
+}
+
+/** Of the first value, including its tag and length. */
+function derLength(der: Buffer): number {
+  const first = der.readUInt8(1);
+  const count = first - 0x80;
+  return count < 0 ? 2 + first : 2 + count + der.readUIntBE(2, count);
 }
