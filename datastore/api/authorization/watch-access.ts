@@ -29,10 +29,14 @@ export class WatchAccess {
   /** Why the client may not create a watch, as a cancel reason; null: it may. */
   refusal(range: KeyRange): string | null {
     const { auth } = this.#context;
-    return this.#refusal(range, () => {
-      this.#identify = longRunningIdentity(auth, this.#call);
+    let identify = this.#identify;
+    const refusal = this.#refusal(range, () => {
+      identify = longRunningIdentity(auth, this.#call);
       return identityOf(auth, this.#call);
     });
+    // An outdated JWT still names its user, and must not tie the running watches to a new password.
+    if (refusal === null) this.#identify = identify;
+    return refusal;
   }
 
   /** From now on, cancels the watches of the stream that are no longer permitted. */
