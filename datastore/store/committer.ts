@@ -2,6 +2,7 @@
 import { errUnavailable } from '../base/errors.ts';
 import type { EtcdError } from '../base/errors.ts';
 import { whenComplete } from '../base/when-complete.ts';
+import type { Commit } from '../replica/commit/transaction-writer.ts';
 import type { Replica } from '../replica/replica.ts';
 import type { Write } from '../replica/types.ts';
 import type { Committer } from '../txn/types.ts';
@@ -13,6 +14,21 @@ import type { WrittenBytes } from './written-bytes.ts';
 export const errUnverifiedDisk = (): EtcdError =>
   errUnavailable('waiting for the other members to verify the disk of this replica');
 
+/**
+ * Commits replicated and local writes, at least one in all. Both kinds go into one group commit, so they
+ * become durable and visible together. The local writes have the higher revision.
+ */
+export function commitTransaction(
+  replica: Replica,
+  writes: readonly Write[],
+  local: readonly Write[],
+): Commit {
+  if (local.length === 0) return replica.commit(writes);
+  if (replica.isLarge(writes) || replica.isLarge(local)) return replica.commitLarge(writes, local);
+  if (writes.length > 0) replica.commit(writes).durable.catch(() => {});
+  return replica.commitLocal(local);
+}
+
 /** Commits the transactions of clients. */
 export function committer(
   replica: Replica,
@@ -22,15 +38,7 @@ export function committer(
   return {
     nextRevision: () => replica.nextRevision,
     write(writes, local) {
-      // Both go into one group commit, so they become durable and visible together. The local writes have the
-      // higher revision.
-      let durable: Promise<void>;
-      if (replica.isLarge(writes) || replica.isLarge(local)) {
-        durable = replica.commitLarge(writes, local).durable;
-      } else {
-        durable = writes.length > 0 ? replica.commit(writes).durable : replica.flushed();
-        if (local.length > 0) durable = replica.commitLocal(local).durable;
-      }
+      const { durable } = commitTransaction(replica, writes, local);
       written.add(writes);
       if (acknowledged === undefined || writes.length === 0) return durable;
       return durable.then(() => acknowledged(replica.durable.vector.get(replica.log)?.clock ?? 0));

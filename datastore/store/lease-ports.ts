@@ -4,7 +4,7 @@ import type { LeasePorts } from '../lease/ports.ts';
 import type { Replica } from '../replica/replica.ts';
 import { Space } from '../replica/types.ts';
 import type { Key, Write } from '../replica/types.ts';
-import { errUnverifiedDisk } from './committer.ts';
+import { commitTransaction, errUnverifiedDisk } from './committer.ts';
 import type { Notes } from './notes.ts';
 import type { Quota } from './quota.ts';
 
@@ -33,13 +33,9 @@ export function leasePorts({
       if (replica.writesSuspended) throw errUnverifiedDisk();
       // Another replica may have its own value of a local key, with another lease or none.
       const writesLocalKey = ({ space, key }: Write): boolean => space === Space.client && isLocal(key);
-      if (!writes.some(writesLocalKey)) return replica.commit(writes);
       const local = writes.filter(writesLocalKey);
-      const replicated = writes.filter((write) => !writesLocalKey(write));
-      if (replica.isLarge(replicated) || replica.isLarge(local))
-        return replica.commitLarge(replicated, local);
-      if (replicated.length > 0) replica.commit(replicated).durable.catch(() => {});
-      return replica.commitLocal(local);
+      const replicated = local.length === 0 ? writes : writes.filter((write) => !writesLocalKey(write));
+      return commitTransaction(replica, replicated, local);
     },
     changeInProgress: () => replica.sync.pendingBatch(),
     runExclusively: (steps, completed) => replica.change.prepare(steps, completed),
