@@ -96,7 +96,7 @@ export class OldKeys {
       const losers = isDeleted ? puts : [...gone, ...this.#losers(entry.key, unseen)];
       for (const head of unseen)
         if (losers.includes(head) || this.#hasEnded(head.write.lease)) lost.push(oldWrite(head));
-      // A local key has no heads; salvage-local-keys.ts deals with it.
+      // A key that was never replicated has no heads; salvage-local-keys.ts deals with it.
       if (heads.length > 0 && puts.length === 0 && this.#hasExpired(entry)) {
         const write = oldWrite(heads[0]!);
         expired.push(write);
