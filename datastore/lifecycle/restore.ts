@@ -13,6 +13,7 @@ import { accountFacts } from '../backup/users.ts';
 import { ConfigError } from '../config/errors.ts';
 import type { Host } from '../host/host.ts';
 import { unfinishedInitialSnapshot, writeInitialSnapshot } from '../journal/initial-snapshot.ts';
+import { hasPrefix } from '../keyspace/prefixes.ts';
 import { SystemSpace } from '../keyspace/system.ts';
 import type { KeyValue } from '../keyspace/types.ts';
 import { putRecord } from '../lease/record.ts';
@@ -137,7 +138,7 @@ async function convert(
       });
     keysWithoutLease = keysLeftOut = 0;
     for await (const keys of backup.keys()) {
-      const kept = keys.filter(({ key }) => !localKeys.some((prefix) => key.startsWith(prefix)));
+      const kept = keys.filter(({ key }) => !hasPrefix(key, localKeys));
       keysLeftOut += keys.length - kept.length;
       yield kept.map((kv) => {
         if (kv.lease === 0n || includes(leaseIds, kv.lease)) return kv;

@@ -5,6 +5,7 @@
  * itself, it updates the key as another kube-apiserver would, so that its own kube-apiserver waits its turn.
  */
 import type { Keyspace } from '../keyspace/keyspace.ts';
+import { hasPrefix } from '../keyspace/prefixes.ts';
 import { LOCAL_LOG } from '../keyspace/version.ts';
 import type { Key, Write } from '../replica/types.ts';
 import { Space } from '../replica/types.ts';
@@ -26,6 +27,5 @@ export const hasOwnCompactKey = (keyspace: Keyspace): boolean =>
 /** Tells which keys are never replicated: `compact_rev_key`, and those with a prefix of `--local-keys`. */
 export function localKeys(prefixes: readonly string[], hasLocalKeys = () => true): (key: Key) => boolean {
   if (prefixes.length === 0) return (key) => key === COMPACT_KEY && hasLocalKeys();
-  return (key) =>
-    (key === COMPACT_KEY || prefixes.some((prefix) => key.startsWith(prefix))) && hasLocalKeys();
+  return (key) => (key === COMPACT_KEY || hasPrefix(key, prefixes)) && hasLocalKeys();
 }

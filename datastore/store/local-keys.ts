@@ -3,6 +3,7 @@
  * another does not, their values of it differ for ever.
  */
 import type { Logger } from '../host/log.ts';
+import { hasPrefix } from '../keyspace/prefixes.ts';
 import type { SystemSpace } from '../keyspace/system.ts';
 import type { Key } from '../replica/types.ts';
 import { SharedSetting } from './shared-setting.ts';
@@ -16,7 +17,7 @@ export class LocalKeysSetting extends SharedSetting {
 
   constructor(space: SystemSpace, prefixes: readonly string[], log: Logger) {
     super(space, 'local-keys', [...new Set(prefixes)].sort().join(','));
-    this.includes = (key) => prefixes.some((prefix) => key.startsWith(prefix));
+    this.includes = (key) => hasPrefix(key, prefixes);
     const report = (slots: readonly number[]): void => {
       if (slots.length === 0) return log.info('--local-keys is the same on all replicas again');
       log.error('--local-keys differs between replicas, so their data differs', {
