@@ -25,7 +25,9 @@ export const hasOwnCompactKey = (keyspace: Keyspace): boolean =>
   keyspace.state.keys.get(COMPACT_KEY)?.live?.record.log === LOCAL_LOG;
 
 /** Tells which keys are never replicated: `compact_rev_key`, and those with a prefix of `--local-keys`. */
-export function localKeys(prefixes: readonly string[], hasLocalKeys = () => true): (key: Key) => boolean {
-  if (prefixes.length === 0) return (key) => key === COMPACT_KEY && hasLocalKeys();
-  return (key) => (key === COMPACT_KEY || hasPrefix(key, prefixes)) && hasLocalKeys();
+export function localKeys(
+  prefixes: readonly string[],
+  isCompactKeyLocal = () => true,
+): (key: Key) => boolean {
+  return (key) => (key === COMPACT_KEY && isCompactKeyLocal()) || hasPrefix(key, prefixes);
 }

@@ -196,13 +196,8 @@ export class Store implements Service {
         `the data directory belongs to slot ${replica.revisions.slot}, but this replica is configured ` +
           `for slot ${self.slot}`,
       );
-    const identified = replica.initialised
-      ? Promise.resolve()
-      : replica.initialise({
-          slot: self.slot,
-          incarnation: this.#incarnation,
-          striding: !this.sequentialRevisions,
-        });
+    const identity = { slot: self.slot, incarnation: this.#incarnation, striding: !this.sequentialRevisions };
+    const identified = replica.initialised ? Promise.resolve() : replica.initialise(identity);
     catchUp();
     keyspace.sink.durable(replica.currentRevision);
     await identified;
@@ -260,8 +255,9 @@ export class Store implements Service {
     return this.#options.merging ?? null;
   }
 
-  /** Whether revisions count up by one, as in etcd. That works only while the cluster has a single member. */
+  /** Whether revisions count up by one, as in etcd. That ends for good when a second member joins. */
   get sequentialRevisions(): boolean {
+    if (this.replica.initialised && this.replica.revisions.striding) return false;
     return this.#options.sequentialRevisions && this.membership.configuration.members.length === 1;
   }
 

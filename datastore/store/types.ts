@@ -25,7 +25,7 @@ export interface StoreOptions {
   readonly token?: string;
   /** The id for a new member with these URLs. */
   readonly idOf?: (peerURLs: readonly string[]) => bigint;
-  /** Count revisions up by one, as etcd does, while this replica is the only member. */
+  /** Count revisions up by one, as etcd does, until a second member joins. */
   readonly sequentialRevisions: boolean;
   /** Prefixes of further keys, besides `compact_rev_key`, that are never replicated. */
   readonly localKeys: readonly string[];
