@@ -103,6 +103,10 @@ export const limits = {
   clock_ahead_ms: 365 * 86_400_000,
   /** The same for a replica that knows no time yet, from `counter_epoch_ms` on. */
   clock_first_ms: 17 * 365 * 86_400_000,
+  /** If its clock and that of its only peer differ by more, such a replica waits for a third clock. */
+  clock_dispute_ms: 3_600_000,
+  /** How long it waits at most. */
+  clock_dispute_wait_ms: 10_000,
   /** Interval at which the latest known time is saved. */
   clock_save_ms: 3_600_000,
   /** Writes of a peer that were above the limit are requested again after this time. */

@@ -20,10 +20,10 @@ export class ReplicaAdapter implements ReplicaPort {
   /** Logs of the peers that have reported, in this run, that they hold no more of this replica's log. */
   readonly #verifiedBy = new Set<LogId>();
 
-  readonly #beforeResponse: () => void;
+  readonly #beforeResponse: () => Promise<void> | undefined;
 
-  /** @param beforeResponse called before a response of a peer is applied */
-  constructor(replica: Replica, beforeResponse: () => void = () => {}) {
+  /** @param beforeResponse called before a response of a peer is applied; a promise delays that */
+  constructor(replica: Replica, beforeResponse: () => Promise<void> | undefined = () => undefined) {
     this.#replica = replica;
     this.#beforeResponse = beforeResponse;
   }
@@ -159,7 +159,8 @@ export class ReplicaAdapter implements ReplicaPort {
   }
 
   async receiveResponse(pieces: Uint8Array[], from: LogId, earlier = 0): Promise<FrameOutcome> {
-    this.#beforeResponse();
+    const delay = this.#beforeResponse();
+    if (delay !== undefined) await delay;
     const own = this.#replica.log;
     const acks: [LogId, number][] = [];
     const repair = pieces[0]?.[1] === FrameKind.repair;

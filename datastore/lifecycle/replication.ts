@@ -305,9 +305,9 @@ export class Replication implements Service {
       random,
       net,
       log: this.#log,
-      replica: new ReplicaAdapter(replica, () => {
-        if (this.gossip.state === 'existing') this.#store.floor.beforeCatchUp();
-      }),
+      replica: new ReplicaAdapter(replica, () =>
+        this.gossip.state === 'existing' ? this.#store.floor.beforeCatchUp() : undefined,
+      ),
       self: { clusterId: membership.clusterId, memberId: self.id, name: self.name, slot: self.slot },
       listen: settings.listenPeerUrls.map(({ url }) => url),
       peers: this.#controller.peers(),

@@ -5,15 +5,19 @@
  * Clients of an imported store may continue at any replica. The raised revision is therefore replicated as a
  * system key, and each replica that still has history below it raises its own, also after an absence.
  */
+import { limits } from '../base/limits.ts';
 import { whenComplete } from '../base/when-complete.ts';
+import type { Clock } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
 import type { Keyspace } from '../keyspace/keyspace.ts';
 import type { Replica } from '../replica/replica.ts';
 import { Space } from '../replica/types.ts';
 
 const KEY = 'revision-floor';
+const POLL_MS = 100;
 
 export interface RevisionFloorParts {
+  readonly clock: Clock;
   readonly replica: Replica;
   readonly keyspace: Keyspace;
   readonly log: Logger;
@@ -46,8 +50,25 @@ export class RevisionFloor {
   /**
    * Call it before an empty replica takes the cluster's data. The keys must not get revisions that an earlier
    * incarnation gave to other values, or a compare-and-swap with such a revision would succeed.
+   * @returns a promise if the data must wait. It rejects if all links have closed meanwhile
    */
-  beforeCatchUp(): void {
+  beforeCatchUp(): Promise<void> | undefined {
+    if (!this.#isAboveEarlierIncarnations && this.#parts.replica.counterLimit.isTimeDisputed)
+      return this.#waitForThirdClock().then(() => this.#raiseOnce());
+    this.#raiseOnce();
+    return undefined;
+  }
+
+  /** A raise cannot be undone. After one that is years too high, peers refuse all writes from here. */
+  async #waitForThirdClock(): Promise<void> {
+    const { clock, replica } = this.#parts;
+    const untilMs = clock.monotonicMs() + limits.clock_dispute_wait_ms;
+    while (replica.counterLimit.isTimeDisputed && clock.monotonicMs() < untilMs)
+      await new Promise<void>((resolve) => clock.after(POLL_MS, resolve));
+    if (replica.counterLimit.peerClocks().length === 0) throw new Error('the catch-up was interrupted');
+  }
+
+  #raiseOnce(): void {
     const { revisions, revisionAdvancer } = this.#parts.replica;
     if (this.#isAboveEarlierIncarnations || !revisions.striding) return;
     this.#isAboveEarlierIncarnations = true;

@@ -171,7 +171,8 @@ export class Store implements Service {
       slot: self.slot,
       slots: () => this.membership.configuration.members.flatMap(({ slot }) => slot ?? []),
     });
-    this.floor = new RevisionFloor({ replica, keyspace, log, compactTo: (to) => this.#compactTo(to) });
+    const compactTo = (revision: number): Promise<void> => this.#compactTo(revision);
+    this.floor = new RevisionFloor({ clock: host.clock, replica, keyspace, log, compactTo });
     this.#mergeRecords = this.#createMergeRecords();
     this.#compaction = this.#createCompaction();
   }

@@ -81,6 +81,13 @@ export class CounterLimit {
     return Math.max(earliest, Math.min(this.#clockMs(), earliest + aheadMs));
   }
 
+  /** Whether the time rests on a single peer's clock, with which this replica's own disagrees. */
+  get isTimeDisputed(): boolean {
+    const clocks = this.peerClocks();
+    if (this.#known !== null || clocks.length !== 1) return false;
+    return Math.abs(clocks[0]! - this.#clock.wallMs()) > limits.clock_dispute_ms;
+  }
+
   /** Where a new incarnation starts unless it has heard of a higher counter. */
   get incarnationStart(): number {
     return Math.min(this.#in(limits.counter_incarnation_s), LAST_SKIPPED);
@@ -124,11 +131,11 @@ export class CounterLimit {
 
   /**
    * The median of this replica's clock and those of the peers, the later one of two. A replica that knows no
-   * time yet trusts its peers' clocks rather than its own.
+   * time yet and has a single peer trusts that peer's clock rather than its own.
    */
   #clockMs(): number {
     const clocks = [...this.peerClocks()];
-    if (clocks.length === 0 || this.#known !== null) clocks.push(this.#clock.wallMs());
+    if (clocks.length !== 1 || this.#known !== null) clocks.push(this.#clock.wallMs());
     clocks.sort((a, b) => a - b);
     return clocks[clocks.length >> 1]!;
   }

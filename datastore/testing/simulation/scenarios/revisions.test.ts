@@ -1,6 +1,7 @@
 /** Clients that name revisions which the replica has not issued (protocol rules 18 and 19). */
 import { expect, test } from '@jest/globals';
 import { errCompacted } from '../../../base/errors.ts';
+import { counterLimit } from '../../../replica/commit/counter-limit.ts';
 import { rangeAtForeignRevision, rangeAtInventedRevision } from '../clients/reads.ts';
 import { ClientSession, targetOf } from '../clients/session.ts';
 import { plantedBug } from '../planted-bugs.ts';
@@ -87,3 +88,26 @@ test('a replica that joins again gives no value a revision that it has used befo
   // Otherwise a compare-and-swap of a client that has read an older value could succeed.
   expect(cluster.store(2).keyspace.get('key')!.modRevision).toBeGreaterThan(last);
 });
+
+const DAY_MS = 86_400_000;
+
+/** @returns whether r2 starts its revisions at the limit of about tomorrow */
+async function joinsAtRightTime(cluster: ScriptedCluster, wrong: number, skewDays: number): Promise<boolean> {
+  const node = cluster.node(wrong);
+  node.wallSkewMs = node.process!.clock.wallSkewMs = skewDays * DAY_MS;
+  cluster.node(2).loseDisk();
+  cluster.node(2).start();
+  await cluster.everywhere('', () => true);
+  const { counter } = cluster.store(2).replica.revisions;
+  const nowMs = cluster.clock.wallMs();
+  return counter > counterLimit(nowMs) && counter < counterLimit(nowMs + 2 * DAY_MS);
+}
+
+test.each([0, 1, 2].flatMap((wrong) => [2_000, -300].map((days) => [wrong, days] as const)))(
+  'one wrong clock does not decide where the revisions of an empty replica start: r%d, %d days',
+  async (wrong, days) => {
+    const cluster = await ScriptedCluster.start();
+    expect(await joinsAtRightTime(cluster, wrong, days)).toBe(true);
+    await cluster.synchronize();
+  },
+);

@@ -1,0 +1,25 @@
+import { expect, test } from '@jest/globals';
+import { counterLimit } from '../replica/commit/counter-limit.ts';
+import { SalvageCluster } from '../testing/salvage-cluster.ts';
+
+async function emptyStoreWithPeerAhead() {
+  const cluster = new SalvageCluster();
+  const { replica, floor } = await cluster.open(0);
+  const peerMs = Date.UTC(2035, 0);
+  replica.counterLimit.peerClocks = () => [peerMs];
+  return { cluster, replica, floor, peerMs };
+}
+
+test('an empty replica takes the time of its only peer if no other one connects', async () => {
+  const { cluster, replica, floor, peerMs } = await emptyStoreWithPeerAhead();
+  await cluster.wait(floor.beforeCatchUp()!);
+  expect(replica.revisions.counter).toBeGreaterThan(counterLimit(peerMs));
+});
+
+test('an empty replica does not use its own clock if the peer that disputed it is gone', async () => {
+  const { cluster, replica, floor } = await emptyStoreWithPeerAhead();
+  const raised = floor.beforeCatchUp()!;
+  replica.counterLimit.peerClocks = () => [];
+  await expect(cluster.wait(raised)).rejects.toThrow('interrupted');
+  expect(replica.revisions.counter).toBe(1);
+});
