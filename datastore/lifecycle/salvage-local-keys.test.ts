@@ -149,6 +149,29 @@ test('of two directories that are salvaged together, the newer one has the last 
   expect(['l/changed', 'l/deleted'].map((key) => valuesOf(cluster, key)[2])).toEqual(['new', null]);
 });
 
+test('the newer directory has the last word even if the replica restarts between the two', async () => {
+  const cluster = await withLocalKeys(put('l/changed', 'old'), put('l/deleted', 'old'));
+  await cluster.evict();
+  await cluster.returnWithOldDisk();
+  await writeLocally(cluster, put('l/changed', 'new'), put('l/deleted', null));
+  const { disk } = cluster;
+  await cluster.wait(disk.remove('data/aside-1/offered'));
+  await cluster.evict();
+  cluster.incarnation++;
+  await cluster.joinAgain();
+  const interrupted = await cluster.findQuarantined();
+  cluster.stores[2]!.keyspace.onVisible((changes) => {
+    if ([...changes].some(({ kv }) => kv.key === 'l/deleted')) interrupted.stop();
+  });
+  await expect(cluster.wait(interrupted.run())).rejects.toThrow();
+  expect(valuesOf(cluster, 'l/changed')[2]).toBe('old');
+  disk.processLoss();
+  cluster.stores[2] = await cluster.open(2);
+  cluster.stores[2].replica.writesSuspended = false;
+  await cluster.salvage();
+  expect(['l/changed', 'l/deleted'].map((key) => valuesOf(cluster, key)[2])).toEqual(['new', null]);
+});
+
 test('thousands of local keys return', async () => {
   const cluster = await withLocalKeys();
   const writes = Array.from({ length: 2_500 }, (_, n) => put(`l/${n}`, String(n)));

@@ -2,6 +2,7 @@
  * Copies the local keys (`--local-keys`) of a quarantined data directory. They are in no log, so neither a
  * peer nor the rest of the salvage brings them back.
  */
+import { Reader, Writer } from '../base/bytes.ts';
 import { sortInSteps } from '../base/sort.ts';
 import { whenComplete } from '../base/when-complete.ts';
 import type { KeyEntry } from '../keyspace/key-entry.ts';
@@ -22,6 +23,23 @@ export interface LocalKeysResult {
   readonly copied: number;
   /** Keys whose lease has ended, that are no longer local, or that have been written here since. */
   readonly lost: readonly Write[];
+}
+
+/**
+ * Returns the `startRevision` for `copyLocalKeys`. It is kept in the journal until `endLocalCopies`.
+ * Otherwise, after a restart, the copies from an older directory would count as a client's writes.
+ */
+export function beginLocalCopies({ notes, replica }: Store): number {
+  const saved = notes.get('salvage');
+  if (saved !== undefined && saved.length > 0) return new Reader(saved).varuint();
+  // The copies follow it in the journal, so there is no need to wait.
+  notes.put('salvage', new Writer().varuint(replica.currentRevision).take()).catch(() => {});
+  return replica.currentRevision;
+}
+
+/** Must be called before clients can write. */
+export function endLocalCopies({ notes }: Store): void {
+  if ((notes.get('salvage')?.length ?? 0) > 0) notes.put('salvage', new Uint8Array()).catch(() => {});
 }
 
 /**

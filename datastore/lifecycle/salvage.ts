@@ -37,7 +37,7 @@ import {
   SALVAGED_MARKER,
   UNMERGED_FILE,
 } from './quarantine.ts';
-import { copyLocalKeys } from './salvage-local-keys.ts';
+import { beginLocalCopies, copyLocalKeys, endLocalCopies } from './salvage-local-keys.ts';
 import { OldKeys } from './salvaged-keys.ts';
 import type { OldWrite } from './salvaged-keys.ts';
 import { listWrites } from './write-list.ts';
@@ -90,8 +90,9 @@ export class Salvage {
    * cluster's data. Rejects if the replica stops or its own disk fails.
    */
   async run(): Promise<void> {
-    this.#startRevision = this.#options.store.replica.currentRevision;
+    if (this.#dirs.length > 0) this.#startRevision = beginLocalCopies(this.#options.store);
     for (const dir of this.#dirs.splice(0)) if (!(await this.#salvageDir(dir))) this.#failed = true;
+    endLocalCopies(this.#options.store);
     this.#options.store.replica.incomplete = false;
   }
 

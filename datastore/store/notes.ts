@@ -19,6 +19,7 @@ export const noteNames = [
   'clock',
   'forced',
   'evictions',
+  'salvage',
 ] as const;
 export type NoteName = (typeof noteNames)[number];
 
