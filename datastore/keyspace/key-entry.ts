@@ -3,7 +3,7 @@ import type { KeyHead } from './head.ts';
 import { adjustCount } from './key-index.ts';
 import type { Indexed, IndexLeaf } from './key-index.ts';
 import { isLongKey } from './key-map.ts';
-import { KeyVersion, LOCAL_LOG } from './version.ts';
+import { KeyVersion } from './version.ts';
 
 /** The entries of versions with long keys. A field in each version would cost memory for all other keys. */
 export const entriesOfLongKeys = new WeakMap<KeyVersion, KeyEntry>();
@@ -45,10 +45,10 @@ export class KeyEntry implements KeyHead, Indexed {
     return version === null || version.deleted ? null : version;
   }
 
-  /** Whether the head is a value, but readers see what a local write or a merge has made of the key. */
+  /** Whether the head is a value, but readers see what a local write has made of the key. */
   get isHeadHidden(): boolean {
     if (this.write === null || this.write.valueLength < 0) return false;
-    return this.live === null || this.live.record.log === LOCAL_LOG;
+    return this.live === null || this.live.isLocal;
   }
 
   get counted(): boolean {

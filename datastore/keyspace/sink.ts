@@ -25,7 +25,7 @@ import { encodedHead } from './siblings.ts';
 import type { Sibling, SiblingIndex, Siblings } from './siblings.ts';
 import type { KeyspaceState } from './state.ts';
 import type { SystemSpace } from './system.ts';
-import { DetachedRecord, LOCAL_LOG } from './version.ts';
+import { localRecord } from './version.ts';
 import { differs, sharesBytes } from './visible-value.ts';
 import { mergeBytesOf, metadataInSteps, metadataOfWrite } from './write-metadata.ts';
 
@@ -279,7 +279,7 @@ export class KeyspaceSink implements RecordSink {
       this.#siblings?.delete(write.key);
       // If the key was replicated before it became local, its head stays and is only hidden. Otherwise it
       // would be collected, and peers that still show it would take their disks for old copies.
-      const record = new DetachedRecord(0, LOCAL_LOG, revision, write);
+      const record = localRecord(revision, write);
       if (state.addVersion(entry, record, record.writes[0]!, revision, this.#localVersionBase()))
         changed = true;
       if (entry.empty) state.removeEntry(entry);

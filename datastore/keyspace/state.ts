@@ -5,7 +5,7 @@ import { entriesOfLongKeys, KeyEntry } from './key-entry.ts';
 import { KeyIndex } from './key-index.ts';
 import { isLongKey, KeyMap } from './key-map.ts';
 import { LeaseIndex } from './lease-index.ts';
-import { DetachedRecord, LOCAL_LOG } from './version.ts';
+import { computedRecord } from './version.ts';
 import type { KeyVersion } from './version.ts';
 
 /**
@@ -81,7 +81,7 @@ export class KeyspaceState {
    */
   addComputedVersion(entry: KeyEntry, value: Uint8Array | null, lease: bigint, revision: number): void {
     const { key } = entry;
-    const record = new DetachedRecord(0, LOCAL_LOG, revision, { space: Space.client, key, value, lease });
+    const record = computedRecord(revision, { space: Space.client, key, value, lease });
     this.addVersion(entry, record, record.writes[0]!, revision, 0);
   }
 

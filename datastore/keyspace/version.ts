@@ -43,6 +43,10 @@ export class KeyVersion implements KeyValue {
   get deleted(): boolean {
     return this.write.valueLength < 0;
   }
+  /** Whether a local write has made this version. */
+  get isLocal(): boolean {
+    return this.record.log === NO_LOG && this.record.lamport === LOCAL;
+  }
   get value(): Uint8Array {
     return valueOf(this.record, this.write);
   }
@@ -70,7 +74,19 @@ export function valueOf(record: LogRecord, write: RecordWrite): Uint8Array {
 }
 
 /** The log id of records that are in no log. */
-export const LOCAL_LOG: LogId = -1;
+const NO_LOG: LogId = -1;
+/**
+ * Such records have their kind in place of a Lamport counter, also in snapshots. Snapshots of earlier
+ * releases have 0 for both kinds.
+ */
+const LOCAL = 0;
+const COMPUTED = 1;
+
+export const localRecord = (revision: number, write: Write): LogRecord =>
+  new DetachedRecord(LOCAL, NO_LOG, revision, write);
+
+export const computedRecord = (revision: number, write: Write): LogRecord =>
+  new DetachedRecord(COMPUTED, NO_LOG, revision, write);
 
 /**
  * A record that is in no log: a local write, a computed version, or, loaded from a snapshot, a version whose

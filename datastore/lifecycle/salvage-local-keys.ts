@@ -6,7 +6,6 @@ import { Reader, Writer } from '../base/bytes.ts';
 import { sortInSteps } from '../base/sort.ts';
 import { whenComplete } from '../base/when-complete.ts';
 import type { KeyEntry } from '../keyspace/key-entry.ts';
-import { LOCAL_LOG } from '../keyspace/version.ts';
 import { decodeSaved } from '../membership/saved-membership.ts';
 import { slotOf, Space } from '../replica/types.ts';
 import type { Write } from '../replica/types.ts';
@@ -59,7 +58,7 @@ export async function copyLocalKeys(
   const copy = (write: Write): void => {
     const here = keyspace.state.keys.get(write.key);
     if (isShown(write, here)) return;
-    const isNewerHere = here?.latest?.record.log === LOCAL_LOG && here.latest.modRevision <= startRevision;
+    const isNewerHere = here?.latest?.isLocal === true && here.latest.modRevision <= startRevision;
     const hasEnded = write.lease !== 0n && !leases.exists(write.lease);
     if (isNewerHere || hasEnded || !localKeys.includes(write.key)) return void lost.push(write);
     // One at a time: the order of the create revisions decides who holds a lock.
@@ -93,7 +92,7 @@ async function writtenLocally(old: StateMachine, { localKeys }: Store, pause: Pa
   for (const entry of old.keyspace.state.keys.values()) {
     const { key, record, live, latest } = entry;
     const isLocal = localKeys.includes(key)
-      ? latest?.record.log === LOCAL_LOG || entry.isHeadHidden
+      ? latest?.isLocal === true || entry.isHeadHidden
       : record === null && live !== null;
     // The value of `compact_rev_key` is a revision of the old directory.
     if (isLocal && key !== COMPACT_KEY) entries.push(entry);

@@ -6,7 +6,6 @@
  */
 import type { Keyspace } from '../keyspace/keyspace.ts';
 import { hasPrefix } from '../keyspace/prefixes.ts';
-import { LOCAL_LOG } from '../keyspace/version.ts';
 import type { Key, Write } from '../replica/types.ts';
 import { Space } from '../replica/types.ts';
 
@@ -22,7 +21,7 @@ export const compactKeyWrite = (revision: number): Write => ({
 
 /** False if the key is missing, or still has the value of a restored backup or of a single member. */
 export const hasOwnCompactKey = (keyspace: Keyspace): boolean =>
-  keyspace.state.keys.get(COMPACT_KEY)?.live?.record.log === LOCAL_LOG;
+  keyspace.state.keys.get(COMPACT_KEY)?.live?.isLocal === true;
 
 /** Tells which keys are never replicated: `compact_rev_key`, and those with a prefix of `--local-keys`. */
 export function localKeys(
