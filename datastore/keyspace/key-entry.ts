@@ -45,12 +45,6 @@ export class KeyEntry implements KeyHead, Indexed {
     return version === null || version.deleted ? null : version;
   }
 
-  /** Whether the head is a value, but readers see what a local write has made of the key. */
-  get isHeadHidden(): boolean {
-    if (this.write === null || this.write.valueLength < 0) return false;
-    return this.live === null || this.live.isLocal;
-  }
-
   get counted(): boolean {
     return this.live !== null;
   }

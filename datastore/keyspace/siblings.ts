@@ -329,15 +329,16 @@ export class SiblingIndex {
    *   If it had won over them, that replica would have deleted the key again (protocol rule 16), or the
    *   deletion would be gone already (collected-deletions.ts).
    *
+   * @param isHidden the key shows a local write, so its value does not depend on the siblings
    * @throws ForgottenDeletionError
    */
-  dropHead(entry: KeyHead, key: Key, record: LogRecord): void {
+  dropHead(entry: KeyHead, key: Key, record: LogRecord, isHidden: boolean): void {
     const siblings = this.get(key);
     if (siblings === undefined) return;
     const index = siblings.heads.findIndex((head) => head.record === record);
     if (index < 0) return;
     // If neither case applies, this disk lacks a deletion that the others have forgotten.
-    if (siblings.highest.record === record && !this.#isCollectedDeletion(siblings, index))
+    if (siblings.highest.record === record && !isHidden && !this.#isCollectedDeletion(siblings, index))
       throw new ForgottenDeletionError();
     siblings.heads.splice(index, 1);
     siblings.result = null;
@@ -355,15 +356,6 @@ export class SiblingIndex {
     const before = siblings.merged(this.merger).value;
     const after = new Siblings(siblings.key, siblings.heads.toSpliced(index, 1)).merged(this.merger).value;
     return sameValue(before, after);
-  }
-
-  /** Forgets the siblings of a key that is written locally from now on. The entry keeps the highest head. */
-  delete(key: Key): void {
-    const siblings = this.get(key);
-    if (siblings === undefined) return;
-    const { highest } = siblings;
-    for (const head of siblings.heads) if (head !== highest) head.record.currentWrites--;
-    this.#keys.delete(key);
   }
 }
 

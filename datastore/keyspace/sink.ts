@@ -20,13 +20,14 @@ import {
 } from './head.ts';
 import type { KeyHead } from './head.ts';
 import type { KeyEntry } from './key-entry.ts';
+import { hasPrefix } from './prefixes.ts';
 import { PreparedMetadata } from './prepared-metadata.ts';
 import { encodedHead } from './siblings.ts';
 import type { Sibling, SiblingIndex, Siblings } from './siblings.ts';
 import type { KeyspaceState } from './state.ts';
 import type { SystemSpace } from './system.ts';
 import { localRecord } from './version.ts';
-import { differs, sharesBytes } from './visible-value.ts';
+import { differs, sharesBytes, showsLocalWrite } from './visible-value.ts';
 import { mergeBytesOf, metadataInSteps, metadataOfWrite } from './write-metadata.ts';
 
 export interface KeyspaceSinkParts {
@@ -87,10 +88,15 @@ export class KeyspaceSink implements RecordSink {
         continue;
       }
       const entry = state.entryOf(write.key);
+      const isHidden = this.#keepsLocalWrite(entry);
       if (siblings === null || !siblings.merger.appliesTo(write.key)) {
-        if (!applyLastWriter(entry, record, write, this.#onConflict)) continue;
+        if (!applyLastWriter(entry, record, write, this.#onConflict) || isHidden) continue;
         if (recorded === 0) state.amendAppliedRevision(entry, record, write);
         else if (state.addVersion(entry, record, write, revision, 0)) changed = true;
+      } else if (isHidden) {
+        // The merge reports the conflicts.
+        if (siblings.place(entry, record, write) === 'sibling')
+          siblings.mergedWith(siblings.get(write.key)!, write);
       } else if (this.#applyMerging(siblings, entry, record, write, revision, hasSecondRevision, recorded))
         changed = true;
     }
@@ -109,6 +115,11 @@ export class KeyspaceSink implements RecordSink {
     assert(revision > state.appliedRevision || recorded === revision, 'revisions increase');
     state.appliedRevision = revision;
     return true;
+  }
+
+  /** Whether records change only the heads of a key, and not what it shows. */
+  #keepsLocalWrite(entry: KeyEntry): boolean {
+    return hasPrefix(entry.key, this.#state.localPrefixes) && showsLocalWrite(entry, this.#siblings);
   }
 
   /** Applies a write to a key whose siblings are merged. @returns whether readers will see a change */
@@ -276,9 +287,8 @@ export class KeyspaceSink implements RecordSink {
     for (const write of writes) {
       assert(write.space === Space.client, 'only client keys can be local');
       const entry = state.entryOf(write.key);
-      this.#siblings?.delete(write.key);
-      // If the key was replicated before it became local, its head stays and is only hidden. Otherwise it
-      // would be collected, and peers that still show it would take their disks for old copies.
+      // If the key was replicated before it became local, its heads stay and are only hidden. Otherwise they
+      // would be collected, and peers that still show them would take their disks for old copies.
       const record = localRecord(revision, write);
       if (state.addVersion(entry, record, record.writes[0]!, revision, this.#localVersionBase()))
         changed = true;
@@ -327,10 +337,13 @@ export class KeyspaceSink implements RecordSink {
       // A faulty owner has moved a record and added a write to it.
       if (entry === undefined) continue;
       // Earlier releases collect a value that a local write hides.
-      if (entry.record === record && entry.isHeadHidden && this.#siblings?.get(write.key) === undefined)
-        releaseHead(entry);
-      const hadWon = entry.record === record && this.#siblings?.merger.lastWriterWins === true;
-      this.#siblings?.dropHead(entry, write.key, record);
+      const isHidden = entry.record === record && showsLocalWrite(entry, this.#siblings);
+      if (isHidden && this.#siblings?.get(write.key) === undefined) releaseHead(entry);
+      const hadWon =
+        entry.record === record &&
+        this.#siblings?.merger.lastWriterWins === true &&
+        !this.#keepsLocalWrite(entry);
+      this.#siblings?.dropHead(entry, write.key, record, isHidden);
       dropFromHead(entry, record, write);
       // At a replay with other merge tables, a deletion may have hidden a write that had won at first.
       if (hadWon && entry.live === null && entry.record !== null && entry.write!.valueLength >= 0)

@@ -28,6 +28,8 @@ export class KeyspaceState {
   earlierCompactedRevision: number;
   /** Size of all versions that are not compacted, as `KeyVersion.bytes` counts them. */
   bytes = 0;
+  /** Under these prefixes, records do not replace local writes. Must be the same at every replay. */
+  localPrefixes: readonly string[] = [];
 
   constructor(revision: number, compactedRevision: number) {
     this.appliedRevision = this.visibleRevision = revision;

@@ -1,8 +1,19 @@
-/** Compares the outcome of a merge with what its key shows already. */
+/** Compares the heads of a key, or the outcome of their merge, with what the key shows. */
 import type { MergeResult } from '../merge/heads.ts';
 import type { LogRecord, RecordWrite } from '../replica/types.ts';
 import type { KeyEntry } from './key-entry.ts';
+import type { SiblingIndex } from './siblings.ts';
 import { valueOf } from './version.ts';
+
+/**
+ * Whether readers see a local write instead of what the heads say. A local deletion is recognized by the
+ * heads: its version is freed in the background, so a replay could not rely on it.
+ */
+export function showsLocalWrite({ key, live, write }: KeyEntry, index: SiblingIndex | null): boolean {
+  if (live !== null) return live.isLocal;
+  const merged = index?.get(key)?.merged(index.merger);
+  return merged === undefined ? write !== null && write.valueLength >= 0 : merged.value !== null;
+}
 
 /** True if the merged value or its lease is not what the key shows now. */
 export function differs({ live }: KeyEntry, lease: bigint, { value }: MergeResult): boolean {

@@ -6,6 +6,7 @@ import { Reader, Writer } from '../base/bytes.ts';
 import { sortInSteps } from '../base/sort.ts';
 import { whenComplete } from '../base/when-complete.ts';
 import type { KeyEntry } from '../keyspace/key-entry.ts';
+import { showsLocalWrite } from '../keyspace/visible-value.ts';
 import { decodeSaved } from '../membership/saved-membership.ts';
 import { slotOf, Space } from '../replica/types.ts';
 import type { Write } from '../replica/types.ts';
@@ -92,7 +93,7 @@ async function writtenLocally(old: StateMachine, { localKeys }: Store, pause: Pa
   for (const entry of old.keyspace.state.keys.values()) {
     const { key, record, live, latest } = entry;
     const isLocal = localKeys.includes(key)
-      ? latest?.isLocal === true || entry.isHeadHidden
+      ? latest?.isLocal === true || showsLocalWrite(entry, old.keyspace.siblings)
       : record === null && live !== null;
     // The value of `compact_rev_key` is a revision of the old directory.
     if (isLocal && key !== COMPACT_KEY) entries.push(entry);

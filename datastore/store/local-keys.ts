@@ -6,10 +6,22 @@ import type { Logger } from '../host/log.ts';
 import { hasPrefix } from '../keyspace/prefixes.ts';
 import type { SystemSpace } from '../keyspace/system.ts';
 import type { Key } from '../replica/types.ts';
+import type { Notes } from './notes.ts';
 import { SharedSetting } from './shared-setting.ts';
 
 /** The alarm while the settings differ. */
 export const LOCAL_KEYS = 'LOCAL-KEYS';
+
+/** Puts the prefixes into the journal, so that a replay applies each record as it was applied at first. */
+export function notePrefixes(notes: Notes, prefixes: readonly string[]): void {
+  const body = Buffer.from(JSON.stringify(prefixes));
+  // The records follow it in the journal, so there is no need to wait.
+  if (!body.equals(notes.get('local-keys') ?? Buffer.from('[]')))
+    notes.put('local-keys', body).catch(() => {});
+}
+
+export const decodePrefixes = (body: Uint8Array): string[] =>
+  JSON.parse(Buffer.from(body).toString()) as string[];
 
 export class LocalKeysSetting extends SharedSetting {
   /** Whether a key has one of the prefixes. */

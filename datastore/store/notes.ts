@@ -20,6 +20,7 @@ export const noteNames = [
   'forced',
   'evictions',
   'salvage',
+  'local-keys',
 ] as const;
 export type NoteName = (typeof noteNames)[number];
 

@@ -15,6 +15,7 @@ import type { MergerOptions } from '../merge/merger.ts';
 import { Replica } from '../replica/replica.ts';
 import type { LogLayout } from '../replica/log/segment.ts';
 import { incarnationOf } from '../replica/types.ts';
+import { decodePrefixes } from './local-keys.ts';
 import { MergeTables } from './merge-tables.ts';
 import { Notes } from './notes.ts';
 
@@ -63,6 +64,7 @@ export class StateMachine implements JournaledState {
       ...(logLayout === undefined ? {} : { layout: logLayout }),
     });
     this.notes = new Notes(this.replica);
+    this.notes.on('local-keys', (body) => (this.keyspace.state.localPrefixes = decodePrefixes(body)));
   }
 
   async loadSnapshot(chunks: AsyncIterable<Uint8Array>): Promise<void> {

@@ -23,7 +23,7 @@ import { compactKeyWrite, hasOwnCompactKey, localKeys } from './compact-key.ts';
 import type { Conflicts } from './conflicts.ts';
 import { CounterGuard } from './counter-guard.ts';
 import { leasePorts } from './lease-ports.ts';
-import { LocalKeysSetting } from './local-keys.ts';
+import { LocalKeysSetting, notePrefixes } from './local-keys.ts';
 import { Maintenance } from './maintenance.ts';
 import { Members } from './members.ts';
 import type { MemberInfo } from './members.ts';
@@ -202,6 +202,7 @@ export class Store implements Service {
     catchUp();
     keyspace.sink.durable(replica.currentRevision);
     await identified;
+    notePrefixes(this.notes, this.#options.localKeys);
     membership.bindLog(self.slot, replica.log);
     if (!known) await membership.persist();
     if (!this.sequentialRevisions && !replica.revisions.striding) await replica.revisionAdvancer.stride();
