@@ -23,3 +23,12 @@ test('an empty replica does not use its own clock if the peer that disputed it i
   await expect(cluster.wait(raised)).rejects.toThrow('interrupted');
   expect(replica.revisions.counter).toBe(1);
 });
+
+test('the time of a catch-up still holds if only a peer with a wrong clock is left at its end', async () => {
+  const { replica, floor, peerMs } = await emptyStoreWithPeerAhead();
+  const nowMs = Date.UTC(2027, 0);
+  replica.counterLimit.peerClocks = () => [nowMs, nowMs];
+  await floor.beforeCatchUp();
+  replica.counterLimit.peerClocks = () => [peerMs];
+  expect(replica.counterLimit.timeMs).toBe(nowMs);
+});

@@ -69,9 +69,10 @@ export class RevisionFloor {
   }
 
   #raiseOnce(): void {
-    const { revisions, revisionAdvancer } = this.#parts.replica;
+    const { revisions, revisionAdvancer, counterLimit } = this.#parts.replica;
     if (this.#isAboveEarlierIncarnations || !revisions.striding) return;
     this.#isAboveEarlierIncarnations = true;
+    counterLimit.keepTime();
     // It rejects if the journal has failed, which ends the process.
     revisionAdvancer.raiseFloor().durable.catch(() => {});
   }

@@ -31,6 +31,8 @@ export class CounterLimit {
   readonly #clock: Pick<Clock, 'wallMs' | 'monotonicMs'>;
   /** The latest known time, and when it was known on the monotonic clock; null before `begin`. */
   #known: { readonly wallMs: number; readonly atMs: number } | null = null;
+  /** The time at `keepTime`, minus the monotonic clock. */
+  #keptOffsetMs: number | null = null;
   /** Counters that are added to the limit, and the most that may ever be. */
   #raisedBy = 0;
   #raisedMax = YEAR;
@@ -88,6 +90,11 @@ export class CounterLimit {
     return Math.abs(clocks[0]! - this.#clock.wallMs()) > limits.clock_dispute_ms;
   }
 
+  /** Until `begin`, the present time runs on even if the links to the peers that told it close. */
+  keepTime(): void {
+    this.#keptOffsetMs = this.#clockMs() - this.#clock.monotonicMs();
+  }
+
   /** Where a new incarnation starts unless it has heard of a higher counter. */
   get incarnationStart(): number {
     return Math.min(this.#in(limits.counter_incarnation_s), LAST_SKIPPED);
@@ -135,6 +142,8 @@ export class CounterLimit {
    */
   #clockMs(): number {
     const clocks = [...this.peerClocks()];
+    if (this.#known === null && clocks.length < 2 && this.#keptOffsetMs !== null)
+      return this.#keptOffsetMs + this.#clock.monotonicMs();
     if (clocks.length !== 1 || this.#known !== null) clocks.push(this.#clock.wallMs());
     clocks.sort((a, b) => a - b);
     return clocks[clocks.length >> 1]!;
