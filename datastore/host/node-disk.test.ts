@@ -1,5 +1,5 @@
 import { spawn } from 'node:child_process';
-import { mkdtemp, rm } from 'node:fs/promises';
+import { mkdtemp, readdir, rm, stat, symlink } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
@@ -32,6 +32,15 @@ test('the error for a locked path names the holder; kill -9 of the holder releas
     await gone;
   }
   const lock = await nodeDisk.lock(`${dir}/lock`);
+  await lock.unlock();
+  await rm(dir, { recursive: true });
+});
+
+test('a lock needs no space on the disk', async () => {
+  const dir = await folder();
+  await symlink('/dev/full', `${dir}/lock.holder`);
+  const lock = await nodeDisk.lock(`${dir}/lock`);
+  for (const name of await readdir(dir)) expect((await stat(join(dir, name))).size).toBe(0);
   await lock.unlock();
   await rm(dir, { recursive: true });
 });

@@ -25,12 +25,14 @@ const held = new Set<DatabaseSync>();
  * As every POSIX record lock, it is lost if this process opens and closes the same file elsewhere; nothing
  * does. A network file system without locks gives no protection, but a StatefulSet mounts a volume only once.
  *
- * The file `path`.holder names the holder for error messages only.
+ * The file `path`.holder names the holder for error messages only, so it is no error if it cannot be written.
  */
 export async function lockPath(path: string): Promise<{ unlock(): Promise<void> }> {
   const database = new DatabaseSync(path);
   try {
     database.exec('PRAGMA busy_timeout = 0');
+    // A journal file would need space, and a replica must start on a full disk, too.
+    database.exec('PRAGMA journal_mode = MEMORY');
     database.exec('BEGIN IMMEDIATE');
   } catch (error) {
     database.close();
@@ -38,7 +40,8 @@ export async function lockPath(path: string): Promise<{ unlock(): Promise<void> 
     throw new LockedError(path, await holder(path));
   }
   held.add(database);
-  await writeFile(`${path}.holder`, `process ${process.pid} on ${hostname()}\n`, { mode: 0o600 });
+  const name = `process ${process.pid} on ${hostname()}\n`;
+  await writeFile(`${path}.holder`, name, { mode: 0o600 }).catch(() => {});
   return {
     async unlock() {
       if (held.delete(database)) database.close();
