@@ -49,6 +49,10 @@ async function moveEnd(disk: Disk, path: string, offset: number): Promise<void> 
         at += bytes.length;
       }
       await target.datasync();
+    } catch (error) {
+      // Half a copy must not take the last room of a full disk.
+      await target.truncate(0);
+      throw error;
     } finally {
       await target.close();
     }

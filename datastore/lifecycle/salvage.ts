@@ -16,11 +16,10 @@ import { join } from 'node:path';
 import { limits } from '../base/limits.ts';
 import { whenComplete } from '../base/when-complete.ts';
 import type { Host } from '../host/host.ts';
-import { silent } from '../host/log.ts';
 import type { Logger } from '../host/log.ts';
 import { cutDamage } from '../journal/cut-damage.ts';
-import { DamagedError } from '../journal/errors.ts';
-import { openJournal } from '../journal/journal.ts';
+import { DamagedError, isFull } from '../journal/errors.ts';
+import { replay } from '../journal/replay.ts';
 import { hasNeverGrown } from '../membership/configuration.ts';
 import { decodeSaved } from '../membership/saved-membership.ts';
 import { FrameKind } from '../replica/log/frame.ts';
@@ -58,7 +57,6 @@ export interface SalvageOptions {
   readonly log: Logger;
 }
 
-class NoRoomForList extends Error {}
 class OtherCluster extends Error {}
 
 export class Salvage {
@@ -131,7 +129,7 @@ export class Salvage {
         log.error('cannot salvage the writes of a quarantined data directory', { dir, attempt, error });
         if (error instanceof OtherCluster) return false;
         // Once this replica serves, the others retire the old logs, and even the writes that win are lost.
-        const waitsForRoom = error instanceof NoRoomForList;
+        const waitsForRoom = isFull(error);
         if (!waitsForRoom && attempt++ === ATTEMPTS) return false;
         await new Promise<void>((resolve) =>
           host.clock.after(waitsForRoom ? ROOM_RETRY_MS : RETRY_MS, resolve),
@@ -158,16 +156,8 @@ export class Salvage {
     const { host, store } = this.#options;
     const machine = new StateMachine({ clock: host.clock, merging: store.merging });
     try {
-      const journal = await openJournal(host, dir, machine, {
-        log: silent,
-        makeSnapshot: () => Promise.reject(new Error('a quarantined directory gets no snapshots')),
-        onFatal: () => {},
-      });
-      try {
-        if (machine.replica.initialised) await use(machine);
-      } finally {
-        await journal.close();
-      }
+      await replay(host, dir, machine);
+      if (machine.replica.initialised) await use(machine);
     } finally {
       machine.close();
     }
@@ -239,11 +229,8 @@ export class Salvage {
     });
   }
 
-  async #listLost(dir: string, lost: readonly ListedWrite[]): Promise<void> {
-    await listWrites(this.#options.host.disk, join(dir, CONFLICTS_FILE), lost).catch((error: unknown) => {
-      if ((error as { code?: unknown }).code !== 'ENOSPC') throw error;
-      throw new NoRoomForList(`the disk has no room for ${CONFLICTS_FILE}; waiting for room`);
-    });
+  #listLost(dir: string, lost: readonly ListedWrite[]): Promise<void> {
+    return listWrites(this.#options.host.disk, join(dir, CONFLICTS_FILE), lost);
   }
 
   /** @param exists keys that have been created again in the meantime stay */
@@ -340,7 +327,7 @@ export class Salvage {
     const unmerged: OldWrite[] = [];
     const writes = await keys.unseen(() => this.#pause());
     for (const write of writes) {
-      const { key, value, lease, stamp, isCreation } = write;
+      const { key, value, lease, isCreation } = write;
       const isRepeated =
         repeatCreations &&
         (await this.#commit(() =>
@@ -349,7 +336,6 @@ export class Salvage {
             : [{ space: Space.client, key, value: new Uint8Array(value), lease }],
         ));
       if (isRepeated) continue;
-      store.conflicts.addUnsalvaged(key, value, stamp);
       unmerged.push(write);
       await this.#pause();
     }
@@ -359,6 +345,10 @@ export class Salvage {
       value: new Uint8Array(),
     }));
     await listWrites(host.disk, join(dir, UNMERGED_FILE), [...unmerged, ...facts]);
+    for (const { key, value, stamp } of unmerged) {
+      store.conflicts.addUnsalvaged(key, value, stamp);
+      await this.#pause();
+    }
     log.warn('listed the writes of a quarantined data directory that could not be repeated', {
       dir,
       found: writes.length,
