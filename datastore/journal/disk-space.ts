@@ -11,7 +11,7 @@ import type { Logger } from '../host/log.ts';
 import { isFull } from './errors.ts';
 import type { JournalSizes } from './sizes.ts';
 
-/** Quarantine leaves this file where it is. */
+/** A quarantine does not move this file, but removes it if the disk is full. */
 export const RESERVE_FILE = 'reserve';
 
 export interface DiskSpaceOptions {

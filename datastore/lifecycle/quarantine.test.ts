@@ -57,3 +57,10 @@ test('a quarantined directory keeps the peer URLs of the members, unless the dis
   expect(await quarantineDataDir(disk, 'data', ['http://d:2380'])).toBe('data/aside-3');
   expect(await formerPeerURLs(disk, 'data')).toEqual(['http://c:2380', 'http://a:2380', 'http://b:2380']);
 });
+
+test('a quarantine on a full disk uses the space of the reserve', async () => {
+  const disk = new MemoryDisk({ random: new SimRandom(1), capacityBytes: 1_000 });
+  disk.poke('data/reserve', new Uint8Array(1_000));
+  await quarantineDataDir(disk, 'data', ['http://a:2380']);
+  expect(await formerPeerURLs(disk, 'data')).toEqual(['http://a:2380']);
+});

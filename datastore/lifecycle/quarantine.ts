@@ -8,7 +8,10 @@
  * be read as a whole one.
  */
 import { join } from 'node:path';
+import { limits } from '../base/limits.ts';
 import type { Disk } from '../host/host.ts';
+import { RESERVE_FILE } from '../journal/disk-space.ts';
+import { isFull } from '../journal/errors.ts';
 
 const NAME = /^aside-(\d+)$/;
 const MOVING_MARKER = 'moving';
@@ -81,6 +84,10 @@ export async function quarantineDataDir(
   peerURLs: readonly string[],
 ): Promise<string> {
   const target = pathOf(dataDir, ((await numbers(disk, dataDir)).at(-1) ?? 0) + 1);
+  // Even a directory needs space. The next journal creates the reserve again.
+  const reserve = join(dataDir, RESERVE_FILE);
+  if ((await disk.exists(reserve)) && (await disk.freeBytes(dataDir)) < limits.journal_first_step_bytes)
+    await disk.remove(reserve);
   await disk.makeDir(target);
   await savePeerURLs(disk, join(target, MEMBERS_FILE), peerURLs);
   await createMarker(disk, target, MOVING_MARKER);
@@ -126,7 +133,7 @@ async function savePeerURLs(disk: Disk, path: string, peerURLs: readonly string[
   try {
     await file.writeDurable([Buffer.from(peerURLs.map((url) => `${url}\n`).join(''))], 0);
   } catch (error) {
-    if ((error as { code?: unknown }).code !== 'ENOSPC') throw error;
+    if (!isFull(error)) throw error;
   } finally {
     await file.close();
   }
