@@ -10,7 +10,7 @@ import type { Logger } from '../host/log.ts';
 import {
   CONFLICTS_FILE,
   createMarker,
-  isKeptFile,
+  isDataFile,
   isSalvaged,
   quarantinedDirs,
   UNMERGED_FILE,
@@ -98,7 +98,9 @@ export class QuarantineKeeper implements Service {
     const dirs: QuarantinedDir[] = [];
     for (const path of await quarantinedDirs(disk, dataDir)) {
       const names = await disk.list(path);
-      const data = names.filter((name) => !isKeptFile(name) && !SINCE.test(name));
+      const data = names.filter(
+        (name) => isDataFile(name) || name === UNMERGED_FILE || name === CONFLICTS_FILE,
+      );
       if (data.length === 0) continue;
       let bytes = 0;
       for (const name of data) bytes += await sizeOf(disk, join(path, name));
@@ -109,9 +111,7 @@ export class QuarantineKeeper implements Service {
       const salvaged = isSalvaged(names) && !names.includes(UNMERGED_FILE);
       // What could not be read was not salvaged either, and stays for a person to look at.
       const removable = isSalvaged(names)
-        ? data.filter(
-            (name) => !name.endsWith('.damaged') && name !== UNMERGED_FILE && name !== CONFLICTS_FILE,
-          )
+        ? data.filter((name) => isDataFile(name) && !name.endsWith('.damaged'))
         : [];
       if (removable.length > 0 && (clock.wallMs() - sinceMs >= retentionMs || isDiskFull())) {
         for (const name of removable) await disk.remove(join(path, name));

@@ -3,7 +3,7 @@ import { finishQuarantine, formerPeerURLs, quarantineDataDir } from './quarantin
 import { MemoryDisk } from '../testing/memory-disk.ts';
 import { SimRandom } from '../testing/sim-random.ts';
 
-const FILES = ['journal-1', 'snapshot-1', 'journal-2'];
+const FILES = ['0000000000000001.journal', '0000000000000001.snapshot', '0000000000000002.journal'];
 
 /** The data files in the data directory and in the quarantined one. */
 async function dataFiles(disk: MemoryDisk): Promise<{ here: string[]; aside: string[] }> {

@@ -32,15 +32,15 @@ export const UNMERGED_FILE = 'unmerged.jsonl';
  * stays until a person deletes it. Unlike unmerged writes they are no fault, so no problem is reported.
  */
 export const CONFLICTS_FILE = 'conflicts.jsonl';
-/** These files belong to the data directory and not to its contents. */
-const STAYS = /^(lock|reserve|aside-\d+)$/;
 
 /** @param names the names in a quarantined directory */
 export const isSalvaged = (names: readonly string[]): boolean => names.includes(SALVAGED_MARKER);
 
-/** Whether a file of a quarantined directory is kept when its data is removed. */
-export const isKeptFile = (name: string): boolean =>
-  [MEMBERS_FILE, MOVING_MARKER, 'lock', SALVAGED_MARKER].includes(name);
+/**
+ * Whether a file belongs to the journal, or is a marker of join-cluster.ts. No other files are moved or
+ * removed: a data directory may also contain certificates, `lost+found`, or files of the administrator.
+ */
+export const isDataFile = (name: string): boolean => /^(\d{16}\.(journal|snapshot)|asked-)/.test(name);
 
 /** The numbers of the quarantined directories, ascending. */
 async function numbers(disk: Disk, dataDir: string): Promise<number[]> {
@@ -72,7 +72,7 @@ export async function finishQuarantine(disk: Disk, dataDir: string): Promise<boo
 }
 
 /**
- * Moves all files of the data directory into a new subdirectory. Nothing else may use the directory
+ * Moves the data of the data directory into a new subdirectory. Nothing else may use the directory
  * meanwhile.
  * @param peerURLs known peer URLs of the other members. The replica needs them to join again if all initial
  *   members have been replaced.
@@ -148,7 +148,7 @@ export async function createMarker(disk: Disk, dir: string, name: string): Promi
 
 async function move(disk: Disk, dataDir: string, target: string): Promise<void> {
   for (const name of await disk.list(dataDir))
-    if (!STAYS.test(name)) await disk.rename(join(dataDir, name), join(target, name));
+    if (isDataFile(name)) await disk.rename(join(dataDir, name), join(target, name));
   await disk.syncDir(target);
   await disk.syncDir(dataDir);
   await disk.remove(join(target, MOVING_MARKER));
