@@ -49,6 +49,7 @@ export class Acknowledgements {
     if (peer.log !== log) peer.ackedClock = 0;
     peer.log = log;
     peer.delay.follow(log);
+    peer.directClock = 0;
     peer.draining = false;
     if (this.#draining) this.#sendDrain(session);
   }
@@ -71,12 +72,16 @@ export class Acknowledgements {
   }
 
   /** The member that writes `log` durably holds this replica's log up to `clock`. */
-  acknowledge(log: LogId, clock: number): void {
+  acknowledge(log: LogId, clock: number, via: Session): void {
     this.#followLog();
     for (const peer of this.#peers.values()) {
-      if (peer.log !== log || clock <= peer.ackedClock) continue;
+      if (peer.log !== log) continue;
+      if (peer.link?.session === via && clock > peer.directClock) {
+        peer.directClock = clock;
+        this.#onAck(peer.name, clock);
+      }
+      if (clock <= peer.ackedClock) continue;
       peer.ackedClock = clock;
-      this.#onAck(peer.name, clock);
       this.#unacked.forget(Math.min(...[...this.#peers.values()].map((p) => p.ackedClock)));
     }
   }
@@ -85,7 +90,7 @@ export class Acknowledgements {
   countHolders(clock: number): number {
     this.#followLog();
     let n = 0;
-    for (const peer of this.#peers.values()) if (!peer.draining && peer.ackedClock >= clock) n++;
+    for (const peer of this.#peers.values()) if (!peer.draining && peer.directClock >= clock) n++;
     return n;
   }
 
@@ -130,7 +135,7 @@ export class Acknowledgements {
   #followLog(): void {
     if (this.#log === this.#replica.log) return;
     this.#log = this.#replica.log;
-    for (const peer of this.#peers.values()) peer.ackedClock = 0;
+    for (const peer of this.#peers.values()) peer.ackedClock = peer.directClock = 0;
     this.#unacked.begin();
   }
 }

@@ -89,7 +89,7 @@ export class Gossip {
         for (const peer of this.#peers.values()) measureDelay(peer, clock, replica, options.onConverged);
       },
       reportRequested: (link) => this.#reporter.requested(link),
-      acked: (of, upTo) => this.#acks.acknowledge(of, upTo),
+      acked: (of, upTo, via) => this.#acks.acknowledge(of, upTo, via),
       alarm: (alarm) => options.alarm?.(alarm),
     });
     this.#antiEntropy = new AntiEntropy(clock, random, links);

@@ -63,7 +63,7 @@ export class Inbox {
       case 'drain':
         peer.draining = message.draining;
         // What it has acknowledged counts again, perhaps for writes that wait.
-        if (!message.draining) this.#options.onAck?.(peer.name, peer.ackedClock);
+        if (!message.draining) this.#options.onAck?.(peer.name, peer.directClock);
         return;
       case 'agree':
         return receiveAgreementMessage(membership, session, message.bytes);

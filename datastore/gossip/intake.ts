@@ -24,7 +24,7 @@ export interface IntakeEnvironment {
   durable(urgent: boolean): void;
   reportRequested(link: ActiveLink): void;
   /** The member that writes `log` has reported that it durably holds this replica's log up to `clock`. */
-  acked(log: LogId, clock: number): void;
+  acked(log: LogId, clock: number, via: Session): void;
   alarm(alarm: GossipAlarm): void;
 }
 
@@ -163,7 +163,7 @@ export class Intake {
     session: Session,
     { result, acks, retryAfter }: FrameOutcome,
   ): FrameOutcome['result'] | null {
-    for (const [log, clock] of acks) this.#env.acked(log, clock);
+    for (const [log, clock] of acks) this.#env.acked(log, clock, session);
     switch (result) {
       case 'applied':
         peer.stats.framesApplied++;

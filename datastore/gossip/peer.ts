@@ -51,6 +51,11 @@ export class Peer {
   log: LogId | null = null;
   /** Up to which clock the peer has acknowledged this replica's log. */
   ackedClock = 0;
+  /**
+   * The same, but only by reports on its latest link. Only these count for `--write-acks`, because only they
+   * cannot overtake the announcement of a drain.
+   */
+  directClock = 0;
   /** Whether the peer is being drained. */
   draining = false;
   /** When the peer first asked for data while this replica was unverified; monotonic. */
