@@ -86,11 +86,15 @@ export class Acknowledgements {
     }
   }
 
-  /** How many peers durably hold this replica's log up to `clock`, without those that are being drained. */
+  /**
+   * How many peers durably hold this replica's log up to `clock`. A peer that is being drained may leave, and
+   * no replica can catch up from one that is still joining, so these do not count.
+   */
   countHolders(clock: number): number {
     this.#followLog();
     let n = 0;
-    for (const peer of this.#peers.values()) if (!peer.draining && peer.directClock >= clock) n++;
+    for (const { draining, stats, directClock } of this.#peers.values())
+      if (!draining && stats.state === 'ready' && directClock >= clock) n++;
     return n;
   }
 

@@ -70,6 +70,7 @@ export class Inbox {
       case 'status':
         peer.stats.state = message.state;
         this.#bootstrap.learnState(peer.name, message.state);
+        if (message.state === 'ready') this.#options.onAck?.(peer.name, peer.directClock);
         // What the peer has sent before it was ready may have been incomplete.
         if (message.state === 'ready' && this.#bootstrap.state === 'existing') link.pull.request();
         return;
