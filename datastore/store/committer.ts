@@ -29,6 +29,9 @@ export function commitTransaction(
   return replica.commitLocal(local);
 }
 
+/** Up to which clock the replica's own log is durable. */
+export const durableClock = ({ durable, log }: Replica): number => durable.vector.get(log)?.clock ?? 0;
+
 /** Commits the transactions of clients. */
 export function committer(
   replica: Replica,
@@ -41,12 +44,13 @@ export function committer(
       const { durable } = commitTransaction(replica, writes, local);
       written.add(writes);
       if (acknowledged === undefined || writes.length === 0) return durable;
-      return durable.then(() => acknowledged(replica.durable.vector.get(replica.log)?.clock ?? 0));
+      return durable.then(() => acknowledged(durableClock(replica)));
     },
     prepare: (writes) => replica.writer.prepare(writes),
     syncInProgress: () => replica.sync.pendingBatch(),
     runExclusively: (steps, completed) => replica.change.prepare(steps, completed),
     flushed: () => replica.flushed(),
+    replicated: () => acknowledged?.(durableClock(replica)),
     compact: (revision) => replica.compact(revision),
     advanceAbove(revision) {
       // If the counter is above the revision already, that may be by a move that is not visible yet.

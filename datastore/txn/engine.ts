@@ -268,6 +268,8 @@ export class Engine implements Kv {
     if (evaluation.writes.length > 0 || evaluation.local.length > 0)
       await this.#write(evaluation.writes, evaluation.local);
     else await this.#appliedDurable();
+    // It may repeat a deletion that has timed out, and is still on this disk only.
+    if (evaluation.deletedNothing && evaluation.writes.length === 0) await this.#committer.replicated?.();
   }
 
   /** Resolves when the applied state is durable; undefined if it is already. */

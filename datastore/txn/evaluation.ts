@@ -59,6 +59,8 @@ export class Evaluation {
   readonly local: Write[] = [];
   /** How many of these writes are puts. */
   puts = 0;
+  /** Whether a deletion of replicated keys has found none. */
+  deletedNothing = false;
   /** The keys written so far; null: deleted. */
   readonly #written = KeyMap.large<KeyValue | null>();
   /** Whether each transaction, the nested ones included, takes its success branch. */
@@ -250,7 +252,8 @@ export class Evaluation {
     return this.#deleted(request, kvs);
   }
 
-  #deleted({ prevKv }: DeleteRangeRequest, kvs: readonly KeyValue[]): DeleteRangeResult {
+  #deleted({ range, prevKv }: DeleteRangeRequest, kvs: readonly KeyValue[]): DeleteRangeResult {
+    if (kvs.length === 0 && !this.#ports.isLocal(range.start)) this.deletedNothing = true;
     return { type: 'delete', revision: this.revision, deleted: kvs.length, prevKvs: prevKv ? kvs : [] };
   }
 

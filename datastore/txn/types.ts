@@ -143,6 +143,8 @@ export interface Committer {
   runExclusively(steps: Iterator<undefined, void>, completed: () => void): void;
   /** Resolves when everything applied so far is durable and visible. */
   flushed(): Promise<void>;
+  /** With `--write-acks`: resolves when enough replicas hold all durable writes. @throws errTimeout */
+  replicated?(): Promise<void> | undefined;
   /** Compacts up to a revision, which the caller has checked. Resolves when the compaction is durable. */
   compact(revision: number): Promise<void>;
   /**

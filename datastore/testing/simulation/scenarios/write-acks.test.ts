@@ -27,3 +27,15 @@ test('a joiner counts only once it could give the data to others', async () => {
   cluster.clock.after(1_000, salvage.resolve);
   await cluster.write(0, 'k', '2');
 });
+
+test('a deletion that is repeated after a timeout waits for the copies of the first one', async () => {
+  const cluster = await ScriptedCluster.start({ writeAcks: 2, replicas: 2, localKeys: ['local'] });
+  await cluster.write(0, 'k', '1');
+  cluster.net.cut('r0', 'r1');
+  await expect(cluster.write(0, 'k', null)).rejects.toThrow('timed out');
+  await expect(cluster.write(0, 'k', null)).rejects.toThrow('timed out');
+  await cluster.write(0, 'local', null);
+  cluster.net.heal('r0', 'r1');
+  await cluster.everywhere('has the key', ({ keyspace }) => keyspace.get('k') === null);
+  await cluster.write(0, 'k', null);
+});
