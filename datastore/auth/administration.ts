@@ -204,7 +204,8 @@ export class Administration {
 
   async #commit(counts: boolean, writes: readonly Write[]): Promise<void> {
     const { ports, facts, revision } = this.#parts;
-    if (writes.length === 0) return;
+    // The request may repeat one that has timed out.
+    if (writes.length === 0) return ports.replicated();
     // Even with a full quota, permissions can be revoked and authentication enabled.
     const added = writes
       .filter(setsFact)

@@ -68,7 +68,10 @@ export interface AuthPorts {
   changeInProgress(): Promise<void> | null;
   /** While a sync batch is applied in part: resolves at its end. */
   partlyApplied(): Promise<void> | null;
-  /** Resolves when all connected members hold everything that was committed, or after some time. */
+  /**
+   * Resolves when all connected members hold everything that was committed, or after some time.
+   * @throws errTimeout if fewer replicas hold it than `--write-acks` requires
+   */
   replicated(): Promise<void>;
   /** The slot of this replica. */
   slot(): number;

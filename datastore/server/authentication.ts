@@ -11,7 +11,8 @@ import type { PasswordHasher } from '../host/bcrypt.ts';
 import type { Host } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
 import type { Replication } from '../lifecycle/replication.ts';
-import { systemCommitter } from '../store/committer.ts';
+import type { WriteAcks } from '../lifecycle/write-acks.ts';
+import { durableClock, systemCommitter } from '../store/committer.ts';
 import type { Store } from '../store/store.ts';
 
 export interface AuthenticationParts {
@@ -20,6 +21,7 @@ export interface AuthenticationParts {
   readonly log: Logger;
   readonly store: Store;
   readonly replication: Replication;
+  readonly acks: WriteAcks;
   readonly hasher: PasswordHasher;
   readonly tokens: TokenSettings;
 }
@@ -33,7 +35,7 @@ export function createAuth({ settings, host, log, hasher, tokens, ...parts }: Au
     tokens,
     bcryptCost: settings.bcryptCost,
     certificateUsers: settings.clientCertAuth,
-    ports: authPorts(parts.store, parts.replication),
+    ports: authPorts(parts.store, parts.replication, parts.acks),
   });
 }
 
@@ -57,7 +59,7 @@ export async function tokenSettings(
   }
 }
 
-function authPorts(store: Store, replication: Replication): AuthPorts {
+function authPorts(store: Store, replication: Replication, acks: WriteAcks): AuthPorts {
   const { replica, keyspace, membership, quota, self, conflicts } = store;
   const { system } = keyspace;
   return {
@@ -75,7 +77,10 @@ function authPorts(store: Store, replication: Replication): AuthPorts {
     commit: systemCommitter(replica),
     changeInProgress: () => replica.sync.pendingBatch(),
     partlyApplied: () => replica.change.partlyApplied,
-    replicated: () => replication.waitForConnected(limits.auth_replicated_ms),
+    async replicated() {
+      await acks.wait(durableClock(replica));
+      await replication.waitForConnected(limits.auth_replicated_ms);
+    },
     slot: () => self.slot,
     unreachable: () =>
       membership.configuration.members

@@ -445,13 +445,16 @@ concurrently(
         ).json()) as { kvs?: unknown }
       ).kvs,
     ).toBeDefined();
+    expect((await post(a, '/v3/auth/role/add', '{"name":"r"}')).status).toBe(200);
     await kill(replicas[1]!);
+    const roleDeleted = post(a, '/v3/auth/role/delete', '{"role":"r"}');
     const { status, body } = await post(
       a,
       '/v3/kv/put',
       JSON.stringify({ key: btoa('y'), value: btoa('2') }),
     );
     expect([status, body['message']]).toEqual([503, 'etcdserver: request timed out']);
+    expect((await roleDeleted).body['message']).toBe('etcdserver: request timed out');
     expect(await get(a, 'y')).toBe('2');
   },
 );

@@ -187,7 +187,7 @@ async function start(
     retentionMs: settings.quarantineRetentionMs,
     isDiskFull: () => store.diskShortage !== null,
   });
-  const auth = createAuth({ settings, host, log, store, replication, hasher, tokens });
+  const auth = createAuth({ settings, host, log, store, replication, acks, hasher, tokens });
   const parts: ReplicaParts = { settings, host, log, store, auth, replication, serving, drain, quarantine };
   const api = createClientApi(parts, telemetry);
   telemetry.attachStore(() => storeFigures(parts, api));
