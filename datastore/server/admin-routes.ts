@@ -118,11 +118,16 @@ function restrictedRoutes(parts: ReplicaParts): Map<string, HttpHandler> {
     ],
     [
       'POST /admin/raise-revision',
-      (_request, response) =>
+      (_request, response) => {
+        // It is a write, which a replica must not make while it joins, is verified or is drained.
+        const { reason } = parts.serving;
+        if (reason !== null)
+          return sendJson(response, 409, { error: `the replica does not serve: ${reason}` });
         respond(
           response,
           store.floor.raiseEverywhere().then((revision) => ({ revision })),
-        ),
+        );
+      },
     ],
     ['GET /admin/conflicts', (_request, response) => sendJson(response, 200, conflictsBody(parts))],
     [
