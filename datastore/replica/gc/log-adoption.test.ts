@@ -321,3 +321,17 @@ test('the oldest retirements are forgotten above the limit, unless records of th
     10 + limits.retired_logs + 9,
   ]);
 });
+
+test('a log is retired although another one was retired after its copies were made', async () => {
+  const { members } = await removed();
+  const [a, b] = members as [SmallMember, SmallMember];
+  const { logs, durable } = a.replica;
+  const adoption = new LogAdoption(logs, a.sink, { copy: () => null, mustKeep: () => false });
+  adoption.review([D], 2, []);
+  adoption.nextCopies(logs.docs.get(A)!);
+  adoption.copiesDurable(durable.vector);
+  expect(adoption.review([D], 2, [b.replica.sync.report()])).toEqual([]);
+  await rounds(members, 6);
+  expectRetired(members, [A, B]);
+  expect(adoption.review([D], 2, [b.replica.sync.report()])).toEqual([D]);
+});

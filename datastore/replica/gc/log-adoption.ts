@@ -15,7 +15,6 @@ import type { StoredRecord } from '../log/record.ts';
 import type { Retirement } from '../log/retirements.ts';
 import type { Segment } from '../log/segment.ts';
 import type { LogId, RecordSink } from '../types.ts';
-import { covers } from '../log/vector.ts';
 import type { Vector } from '../log/vector.ts';
 
 /** Progress of one log that is being adopted. */
@@ -65,7 +64,8 @@ export class LogAdoption {
         continue;
       }
       const { heldWithCopies } = this.#adoptionOf(log);
-      if (heldWithCopies !== null && reports.every(({ held }) => covers(held, heldWithCopies)))
+      // Reports no longer list a log that has been retired since the copies were made.
+      if (heldWithCopies !== null && reports.every(({ held }) => this.#logs.covers(heldWithCopies, held)))
         ready.push(log);
     }
     return ready.every((log) => this.#isFullyCopied(log)) ? ready : [];
