@@ -178,6 +178,9 @@ export class SyncBatchApplier {
       for (const update of piece.updates) {
         this.#state.logs.inspect(update, piece.kind === FrameKind.repair);
         updates.push(update);
+        // A salvage brings all its updates in one piece.
+        const turn = pause();
+        if (turn !== undefined) await turn;
       }
       await pause();
     }

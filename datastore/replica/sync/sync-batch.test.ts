@@ -2,7 +2,7 @@
  * A sync batch is applied in steps, with the same result as if it were applied at once: completely or not at
  * all.
  */
-import { describe, expect, test } from '@jest/globals';
+import { describe, expect, jest, test } from '@jest/globals';
 import { loadSnapshot } from '../testing.ts';
 import { LwwSink } from '../../testing/lww-sink.ts';
 import { ManualClock } from '../../testing/manual-clock.ts';
@@ -435,4 +435,17 @@ describe('a sync batch', () => {
     expect(longest).toBeLessThanOrEqual(4);
     expect(b.sink.get('own0')).toBe(a.sink.get('own0'));
   });
+});
+
+test('a piece with many updates, as a salvage makes it, is checked in several turns', async () => {
+  const [from, to] = [await donor(), make(2)];
+  const all = await pieces(from, to, 100);
+  const updates = all.flatMap((piece) => piece.updates);
+  const inspect = jest.spyOn(to.replica.logs, 'inspect');
+  let checkedInFirstTurn = 0;
+  inspect.mockImplementationOnce(() => to.clock.soon(() => (checkedInFirstTurn = inspect.mock.calls.length)));
+  const result = to.replica.sync.applyResponse([{ ...all.at(-1)!, updates }]);
+  await to.clock.settle();
+  expect(await result).toBe('applied');
+  expect(checkedInFirstTurn).toBeLessThan(updates.length);
 });
