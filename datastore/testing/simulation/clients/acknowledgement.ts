@@ -68,8 +68,9 @@ function checkCopies({ cluster }: ClientSession, record: KnownRecord, author: Si
   );
   // A replica that has left, or lost its disk, may have confirmed the write before.
   const anyLost = allNodes.length > reachable.length || lostDisks.size > 0;
+  const everHolders = allNodes.filter((node) => node.everHeld(record.log) >= record.lamport);
   check(
-    holders.length >= options.writeAcks || anyLost,
+    (anyLost ? everHolders : holders).length >= options.writeAcks,
     () =>
       `${author.name} acknowledged ${stampName(record)} with --write-acks ${options.writeAcks}, but it is ` +
       `only on the disks of ${holders.map((node) => node.name).join()}`,

@@ -79,6 +79,8 @@ export class SimNode {
   #program: Program;
   /** What the last process held durably. */
   #lastHeld: ReadonlyMap<LogId, number> = new Map();
+  /** The most that any process that has ended held durably, on whichever disk. */
+  readonly #formerlyHeld = new Map<LogId, number>();
   /** Whether the last process had voted for a configuration that may have been decided. */
   #undecided = false;
 
@@ -127,6 +129,11 @@ export class SimNode {
     return (this.process?.observer ?? null) === null
       ? this.#lastHeld
       : this.process!.store!.replica.durable.lamports();
+  }
+
+  /** The highest Lamport counter of a log that is durable here, or was on an earlier disk. */
+  everHeld(log: LogId): number {
+    return Math.max(this.held.get(log) ?? 0, this.#formerlyHeld.get(log) ?? 0);
   }
 
   /** Whether it has voted for a configuration that may have been decided without being announced yet. */
@@ -240,6 +247,7 @@ export class SimNode {
     end(process);
     this.diskFault = null;
     if (process.observer !== null) this.#lastHeld = process.store!.replica.durable.lamports();
+    for (const log of this.#lastHeld.keys()) this.#formerlyHeld.set(log, this.everHeld(log));
     if (process.observer !== null && this.served) this.#localKeys.processEnds(process.store!);
     this.#undecided = process.store?.membership.undecided ?? this.#undecided;
     this.#simulation.net.crash(this.host, how === 'power' && this.#random.chance(0.5) ? 'silent' : 'reset');
