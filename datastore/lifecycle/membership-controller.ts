@@ -353,7 +353,9 @@ export class MembershipController implements MembershipPort, Service {
       if (response instanceof Error) continue;
       const { result, reason, configuration } = response;
       if (result === 'refused') return this.#end(new Error(`the cluster rejected this replica: ${reason}`));
-      if (result === 'outdated') return this.#endStale(reason);
+      // A member that is behind, or has founded a second store, may never have heard of this disk.
+      const isBehind = configuration !== null && configuration.number < this.#store.membership.number;
+      if (result === 'outdated' && !isBehind) return this.#endStale(reason);
       if (result === 'retry') log.warn('not admitted to the cluster yet; retrying', { reason });
       if (result === 'joined' && configuration !== null) {
         this.receiveConfiguration(encodeConfiguration(configuration));

@@ -53,3 +53,14 @@ test('a second store that has been in use for long raises an alarm, and keeps it
   await cluster.advance(limits.peer_alarm_ms + 1_000);
   expect(replication.alarms()).toEqual([]);
 });
+
+test('a member that has restarted does not give up its data for a second store', async () => {
+  const cluster = await foundedAgain();
+  for (const node of cluster.nodes) {
+    node.kill('process');
+    node.start();
+  }
+  await reconnect(cluster);
+  expect(await cluster.answer(cluster.node(1).disk.files.exists('data/aside-1'))).toBe(false);
+  expect(cluster.node(0).process!.replication!.alarms()).toEqual(['secondStore']);
+});
