@@ -6,11 +6,13 @@ import { ServingState } from './serving.ts';
 
 test('cancelling a drain does not admit clients before the replica has caught up', async () => {
   const serving = new ServingState('starting');
+  const configuration = { number: 1, members: [], removed: [] };
   let ready = false;
   const draining = new DrainController({
     serving,
     clock: nodeClock,
     log: silent,
+    membership: { self: 1n, configuration, onChange: () => {}, propose: async () => configuration },
     ready: () => ready,
     announce: () => {},
     closeClients: () => Promise.resolve(),

@@ -7,11 +7,15 @@
  *
  * A draining replica refuses calls with Unavailable and closes its client connections, so that clients move
  * to another replica as a whole; there they list again and resume their watches. Another replica becomes the
- * keeper of its leases. A restart cancels the drain.
+ * keeper of its leases. A restart cancels the drain. A drained replica is draining again when a member joins
+ * or gets a new disk, which lacks the data.
  */
 import { errUnavailable, EtcdError } from '../base/errors.ts';
 import type { Clock } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
+import { removing, voters } from '../membership/configuration.ts';
+import type { Membership } from '../membership/membership.ts';
+import type { LogId } from '../replica/types.ts';
 import type { ServingState } from './serving.ts';
 
 export type DrainState = 'serving' | 'draining' | 'drained';
@@ -20,6 +24,7 @@ export interface DrainPorts {
   readonly serving: ServingState;
   readonly clock: Clock;
   readonly log: Logger;
+  readonly membership: Pick<Membership, 'self' | 'configuration' | 'onChange' | 'propose'>;
   /** Whether the replica has caught up with its cluster. Otherwise it must not serve after a drain either. */
   ready(): boolean;
   /** Tells the peers. From then on they do not count this replica for `--write-acks`. */
@@ -49,10 +54,14 @@ export class DrainController {
   #number = 0;
   #finished: Promise<void> = Promise.resolve();
   #leaving = false;
+  #stopped = false;
   #obstacle: string | null = null;
+  /** The logs of the members that the drain has waited for. */
+  #holders: readonly (LogId | null)[] = [];
 
   constructor(ports: DrainPorts) {
     this.#ports = ports;
+    ports.membership.onChange(() => this.#onMembersChanged());
   }
 
   get state(): DrainState {
@@ -93,14 +102,16 @@ export class DrainController {
    * client has written here since the drain.
    * @throws EtcdError unless the replica is drained
    */
-  async leave<T>(remove: () => Promise<T>): Promise<T> {
-    if (this.#state !== 'drained')
-      throw errUnavailable(
-        `the replica must be drained before it can leave the cluster; it is ${this.#state}`,
-      );
+  async leave(): Promise<void> {
+    const { membership } = this.#ports;
+    this.#checkDrained();
     // It stays set if the removal fails: the proposal may still be accepted later.
     this.#leaving = true;
-    return remove();
+    await membership.propose((from) => {
+      // Another change may have been decided first.
+      this.#checkDrained();
+      return removing(membership.self)(from);
+    });
   }
 
   /**
@@ -122,12 +133,35 @@ export class DrainController {
 
   /** Ends the waiting, which would keep the store in memory if the process starts the replica again. */
   stop(): void {
-    this.#number++;
+    this.#stopped = true;
+  }
+
+  #checkDrained(): void {
+    if (this.#state !== 'drained')
+      throw errUnavailable(
+        `the replica must be drained before it can leave the cluster; it is ${this.#state}`,
+      );
+  }
+
+  #onMembersChanged(): void {
+    if (this.#stopped || this.#state !== 'drained' || this.#isStillReplicated()) return;
+    this.#state = 'draining';
+    this.#finished = this.#drain(++this.#number);
+    this.#finished.catch((error: unknown) => this.#ports.log.error('drain failed', { error }));
+  }
+
+  #isStillReplicated(): boolean {
+    return this.#ports.obstacle() === null && this.#otherLogs().every((log) => this.#holders.includes(log));
+  }
+
+  #otherLogs(): (LogId | null)[] {
+    const { configuration, self } = this.#ports.membership;
+    return voters(configuration).flatMap(({ id, log }) => (id === self ? [] : [log]));
   }
 
   async #drain(number: number): Promise<void> {
     const { serving, clock, log } = this.#ports;
-    const cancelled = (): boolean => number !== this.#number;
+    const cancelled = (): boolean => this.#stopped || number !== this.#number;
     log.warn('draining; closing client connections');
     serving.refuse('draining');
     await this.#ports.closeClients(errUnavailable('draining'));
@@ -141,9 +175,10 @@ export class DrainController {
         await new Promise<void>((resolve) => clock.after(RETRY_MS, resolve));
         continue;
       }
+      this.#holders = this.#otherLogs();
       const isReplicated = await this.#ports.waitForReplication(WAIT_MS, cancelled);
       // The wait also ends if the members that it waits for are evicted.
-      if (!isReplicated || cancelled() || this.#ports.obstacle() !== null) continue;
+      if (!isReplicated || cancelled() || !this.#isStillReplicated()) continue;
       this.#state = 'drained';
       log.warn('drained; every other member durably holds all data of this replica');
       return;

@@ -100,13 +100,11 @@ function restrictedRoutes(parts: ReplicaParts): Map<string, HttpHandler> {
     ],
     [
       'POST /admin/leave',
-      (_request, response) => {
-        const removed = drain.leave(() => store.cluster.remove(store.self.id));
+      (_request, response) =>
         respond(
           response,
-          removed.then(() => membersBody(parts)),
-        );
-      },
+          drain.leave().then(() => membersBody(parts)),
+        ),
     ],
     [
       'POST /admin/flush',

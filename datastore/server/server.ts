@@ -171,6 +171,7 @@ async function start(
     serving,
     clock: host.clock,
     log,
+    membership: store.membership,
     ready: () => caughtUp,
     announce: (draining) => replication.gossip.announceDrain(draining),
     closeClients: (error) => api.closeAll(error),

@@ -100,6 +100,7 @@ export class SimProcess {
       serving: this.state,
       clock: host.clock,
       log,
+      membership: store.membership,
       ready: () => this.#ready,
       announce: (draining) => this.replication?.gossip.announceDrain(draining),
       closeClients: () => {
