@@ -176,14 +176,15 @@ export function removing(id: bigint): ConfigurationChange {
   };
 }
 
-/** Removes the member's log; the member stays listed. @throws errMemberNotFound */
+/** Removes the member's log; the member stays listed. @throws errMemberNotFound, errMemberNotEnoughStarted */
 export function evicting(id: bigint): ConfigurationChange {
   return (from) => {
     const member = from.members.find((m) => m.id === id);
     if (member === undefined) throw errMemberNotFound();
-    return member.standing === 'evicted'
-      ? null
-      : replaceMember(from, { ...member, log: null, standing: 'evicted' });
+    if (member.standing === 'evicted') return null;
+    // Nobody would be left to admit it again.
+    if (voters(from).every((m) => m === member)) throw errMemberNotEnoughStarted();
+    return replaceMember(from, { ...member, log: null, standing: 'evicted' });
   };
 }
 

@@ -25,6 +25,12 @@ test('the last member that is not evicted cannot be removed', async () => {
   await expect(cluster.answer(members.remove(memberId(0)))).rejects.toThrow('not enough started members');
 });
 
+test('the last voting member cannot be evicted', async () => {
+  const cluster = await ScriptedCluster.start({ replicas: 1 });
+  const evicted = cluster.store(0).cluster.evict(memberId(0));
+  await expect(cluster.answer(evicted)).rejects.toThrow('not enough started members');
+});
+
 /** r2 writes while it is cut off. Meanwhile it is removed, and added again as `etcdctl member add` does it. */
 async function addedAgain(): Promise<ScriptedCluster> {
   const cluster = await ScriptedCluster.start();
