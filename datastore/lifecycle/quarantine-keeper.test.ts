@@ -1,4 +1,4 @@
-import { expect, test } from '@jest/globals';
+import { expect, jest, test } from '@jest/globals';
 import { silent } from '../host/log.ts';
 import { MemoryDisk } from '../testing/memory-disk.ts';
 import { SimClock } from '../testing/sim-clock.ts';
@@ -64,4 +64,19 @@ test('the list of writes that could not be merged stays, with a warning, until i
   expect(keeper.problem).toContain('unmerged.jsonl');
   await disk.remove('data/aside-1/unmerged.jsonl');
   expect(await names()).toEqual([]);
+});
+
+test('unmerged writes also hold up a drain right after the other data has been removed', async () => {
+  const { disk, state, keeper } = await make();
+  for (const name of ['offered', 'unmerged.jsonl']) disk.poke(`data/aside-1/${name}`, new Uint8Array());
+  state.full = true;
+  await keeper.look();
+  expect(keeper.drainObstacle).toContain('data/aside-1');
+});
+
+test('a directory that cannot be read holds up a drain, and hides no other one', async () => {
+  const { disk, keeper } = await make();
+  jest.spyOn(disk, 'open').mockRejectedValueOnce(new Error('EIO'));
+  await keeper.run();
+  expect(keeper.drainObstacle).toContain('data/aside-1, data/aside-2');
 });

@@ -94,31 +94,44 @@ export class QuarantineKeeper implements Service {
 
   /** Lists the directories, and removes the data that is not needed any more. */
   async look(): Promise<void> {
-    const { disk, clock, log, dataDir, retentionMs, isDiskFull } = this.#options;
+    const { disk, clock, log, dataDir } = this.#options;
     const dirs: QuarantinedDir[] = [];
     for (const path of await quarantinedDirs(disk, dataDir)) {
-      const names = await disk.list(path);
-      const data = names.filter(
-        (name) => isDataFile(name) || name === UNMERGED_FILE || name === CONFLICTS_FILE,
-      );
-      if (data.length === 0) continue;
-      let bytes = 0;
-      for (const name of data) bytes += await sizeOf(disk, join(path, name));
-      const noted = names.flatMap((name) => SINCE.exec(name)?.[1] ?? [])[0];
-      const sinceMs = noted === undefined ? Math.floor(clock.wallMs()) : Number(noted);
-      // The list is also needed if the disk is too full for the marker.
-      if (noted === undefined) await createMarker(disk, path, `since-${sinceMs}`).catch(() => {});
-      const salvaged = isSalvaged(names) && !names.includes(UNMERGED_FILE);
-      // What could not be read was not salvaged either, and stays for a person to look at.
-      const removable = isSalvaged(names)
-        ? data.filter((name) => isDataFile(name) && !name.endsWith('.damaged'))
-        : [];
-      if (removable.length > 0 && (clock.wallMs() - sinceMs >= retentionMs || isDiskFull())) {
-        for (const name of removable) await disk.remove(join(path, name));
-        log.info('removed the data of a quarantined directory', { path, bytes });
-      } else dirs.push({ path, bytes, sinceMs, salvaged });
+      const dir = await this.#lookAt(path).catch((error: unknown) => {
+        log.warn('cannot read the quarantined data directories', { error });
+        // It may hold writes that no other replica has.
+        const sinceMs = this.#dirs.find((known) => known.path === path)?.sinceMs ?? clock.wallMs();
+        return { path, bytes: 0, sinceMs, salvaged: false };
+      });
+      if (dir !== null) dirs.push(dir);
     }
     this.#dirs = dirs;
+  }
+
+  /** @returns null if the directory has no data left */
+  async #lookAt(path: string): Promise<QuarantinedDir | null> {
+    const { disk, clock, log, retentionMs, isDiskFull } = this.#options;
+    const names = await disk.list(path);
+    const data = names.filter(
+      (name) => isDataFile(name) || name === UNMERGED_FILE || name === CONFLICTS_FILE,
+    );
+    if (data.length === 0) return null;
+    let bytes = 0;
+    for (const name of data) bytes += await sizeOf(disk, join(path, name));
+    const noted = names.flatMap((name) => SINCE.exec(name)?.[1] ?? [])[0];
+    const sinceMs = noted === undefined ? Math.floor(clock.wallMs()) : Number(noted);
+    // The list is also needed if the disk is too full for the marker.
+    if (noted === undefined) await createMarker(disk, path, `since-${sinceMs}`).catch(() => {});
+    const salvaged = isSalvaged(names) && !names.includes(UNMERGED_FILE);
+    // What could not be read was not salvaged either, and stays for a person to look at.
+    const removable = isSalvaged(names)
+      ? data.filter((name) => isDataFile(name) && !name.endsWith('.damaged'))
+      : [];
+    const isDue = clock.wallMs() - sinceMs >= retentionMs || isDiskFull();
+    if (removable.length === 0 || !isDue) return { path, bytes, sinceMs, salvaged };
+    for (const name of removable) await disk.remove(join(path, name));
+    log.info('removed the data of a quarantined directory', { path, bytes });
+    return this.#lookAt(path);
   }
 }
 
