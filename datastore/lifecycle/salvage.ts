@@ -20,7 +20,6 @@ import type { Logger } from '../host/log.ts';
 import { cutDamage } from '../journal/cut-damage.ts';
 import { DamagedError, isFull } from '../journal/errors.ts';
 import { replay } from '../journal/replay.ts';
-import { hasNeverGrown } from '../membership/configuration.ts';
 import { decodeSaved } from '../membership/saved-membership.ts';
 import { FrameKind } from '../replica/log/frame.ts';
 import type { LogDoc } from '../replica/log/log-doc.ts';
@@ -39,6 +38,7 @@ import {
 import { beginLocalCopies, copyLocalKeys, endLocalCopies } from './salvage-local-keys.ts';
 import { OldKeys } from './salvaged-keys.ts';
 import type { OldWrite } from './salvaged-keys.ts';
+import { holdsSecondStore } from './second-store.ts';
 import { listWrites } from './write-list.ts';
 import type { ListedWrite } from './write-list.ts';
 
@@ -106,9 +106,7 @@ export class Salvage {
       // Its writes would undo a restore, for example.
       if (saved !== null && saved.clusterId !== store.membership.clusterId)
         throw new OtherCluster(`it belongs to another cluster, ${saved.clusterId}`);
-      const { docs, retired } = store.replica.logs;
-      const isKnown = docs.has(old.replica.log) || retired.has(old.replica.log);
-      if (saved !== null && hasNeverGrown(saved.configuration) && !isKnown) {
+      if (saved !== null && holdsSecondStore(old, saved.configuration, store)) {
         // Its clients saw none of the cluster's data, and needed none of its permissions.
         log.warn('a quarantined data directory holds a second store; only listing its writes', { dir });
         await this.#listUnmerged(new OldKeys(old, store), dir, { repeatCreations: false });

@@ -7,8 +7,9 @@
 import { limits } from '../base/limits.ts';
 import type { Clock } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
-import { hasNeverGrown } from '../membership/configuration.ts';
+import { hasNeverGrown, isRemoved, memberOf } from '../membership/configuration.ts';
 import type { Configuration } from '../membership/configuration.ts';
+import type { StateMachine } from '../store/state-machine.ts';
 import type { Store } from '../store/store.ts';
 
 const PROBLEM =
@@ -54,4 +55,23 @@ export class SecondStore {
     this.#noticedMs = now;
     return 'ignore';
   }
+}
+
+/**
+ * Whether a quarantined directory has no log in common with the store. A majority of several founders can
+ * found a second store, too.
+ * @param saved the configuration in the directory. It may be that of the first store, received at the end.
+ */
+export function holdsSecondStore(old: StateMachine, saved: Configuration, store: Store): boolean {
+  const { docs, retired } = store.replica.logs;
+  const { configuration } = store.membership;
+  // Of very old retirements nothing is known any more.
+  if (retired.size >= limits.retired_logs && !hasNeverGrown(saved)) return false;
+  return ![old.replica.log, ...old.replica.logs.docs.keys(), ...old.replica.logs.retired.keys()].some(
+    (log) =>
+      docs.has(log) ||
+      retired.has(log) ||
+      isRemoved(configuration, log) ||
+      memberOf(configuration, log) !== undefined,
+  );
 }
