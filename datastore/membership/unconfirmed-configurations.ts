@@ -16,6 +16,13 @@ import type { Configuration, ConfiguredMember } from './configuration.ts';
 import { FORCE_REMOVE } from './join-requests.ts';
 import type { Membership } from './membership.ts';
 
+/** There is no member to remove by force. */
+const FROM_STRANGER =
+  'a replica that is not a member here has sent a list of members that the majority has not agreed to. If ' +
+  'the members here have lost their disks, they have founded a second store. To join the first one, save a ' +
+  'backup, and start them with empty data directories, all members in --initial-cluster, and ' +
+  '--initial-cluster-state=existing. To keep this store instead, stop that replica';
+
 export interface UnconfirmedPorts {
   readonly clock: Clock;
   readonly log: Logger;
@@ -68,6 +75,7 @@ export class UnconfirmedConfigurations {
         (id) => id === sender || (runningLog(id) === null && configuration.members.some((m) => m.id === id)),
       )
       .map((id) => id.toString(16));
+    if (others.length === 0) return FROM_STRANGER;
     return (
       `${name} has sent a list of members that the majority has not agreed to. It has removed members by ` +
       `force, or it is faulty. To keep the majority, run "${FORCE_REMOVE} ${others.join(' ')}" here. ` +

@@ -27,3 +27,12 @@ test('the writes of a second store that two of three founders have served are on
   cluster.expectEverywhere('created', null);
   expect(cluster.store(0).conflicts.entries.map(({ key }) => key)).toEqual(['created']);
 });
+
+test('if all founders of a grown store have founded a second one, the alarm says how to join', async () => {
+  const cluster = await ScriptedCluster.start({ replicas: 2 });
+  const initial = new Map(Object.entries({ r0: 0, r1: 1, r2: 2 }));
+  cluster.add({ name: 'r2', slot: 2, host: 'r2', initial, joining: true }).start();
+  await foundAgain(cluster);
+  const problems = cluster.node(0).process!.replication!.problems().join();
+  expect(problems).toContain('--initial-cluster-state=existing');
+});
