@@ -5,7 +5,7 @@ import { describe, expect, jest, test } from '@jest/globals';
 import { limits } from '../../base/limits.ts';
 import { A, B, C, cluster, D, del, put, rounds, SmallMember, X } from '../../testing/small-cluster.ts';
 import type { Decree } from '../../testing/small-cluster.ts';
-import type { Move } from '../log/logs.ts';
+import type { Logs, Move } from '../log/logs.ts';
 import { logId } from '../types.ts';
 import type { LogId } from '../types.ts';
 import { LogAdoption } from './log-adoption.ts';
@@ -326,7 +326,7 @@ test('a log is retired although another one was retired after its copies were ma
   const { members } = await removed();
   const [a, b] = members as [SmallMember, SmallMember];
   const { logs, durable } = a.replica;
-  const adoption = new LogAdoption(logs, a.sink, { copy: () => null, mustKeep: () => false });
+  const adoption = new LogAdoption(logs as Logs, a.sink, { copy: () => null, mustKeep: () => false });
   adoption.review([D], 2, []);
   adoption.nextCopies(logs.docs.get(A)!);
   adoption.copiesDurable(durable.vector);

@@ -10,6 +10,7 @@ import { MemoryJournal } from '../../testing/memory-journal.ts';
 import { answerOf, pull } from '../../testing/pulling.ts';
 import { decodeFrame } from '../log/frame.ts';
 import type { Frame } from '../log/frame.ts';
+import type { Logs } from '../log/logs.ts';
 import { Replica } from '../replica.ts';
 import type { Write } from '../types.ts';
 
@@ -441,7 +442,7 @@ test('a piece with many updates, as a salvage makes it, is checked in several tu
   const [from, to] = [await donor(), make(2)];
   const all = await pieces(from, to, 100);
   const updates = all.flatMap((piece) => piece.updates);
-  const inspect = jest.spyOn(to.replica.logs, 'inspect');
+  const inspect = jest.spyOn(to.replica.logs as Logs, 'inspect');
   let checkedInFirstTurn = 0;
   inspect.mockImplementationOnce(() => to.clock.soon(() => (checkedInFirstTurn = inspect.mock.calls.length)));
   const result = to.replica.sync.applyResponse([{ ...all.at(-1)!, updates }]);
