@@ -41,6 +41,7 @@ export class DiskVerification {
   readonly #evictedLater = new Set<bigint>();
   /** Ends the wait of `finished`. */
   #release: () => void = () => {};
+  #isStale = false;
   #stopped = false;
 
   constructor(options: DiskVerificationOptions) {
@@ -66,11 +67,18 @@ export class DiskVerification {
     if (this.#missing().length === 0) this.#release();
   }
 
+  /** The disk will be quarantined. The shutdown takes seconds, and a vote of that time would be forgotten. */
+  markStale(): void {
+    this.#isStale = true;
+    this.updateVote();
+  }
+
   /** The replica may vote on the membership once a majority, itself included, has confirmed the disk. */
   updateVote(): void {
     const { membership } = this.#store;
     const members = voters(membership.configuration).length;
-    membership.mayNotVote = this.#log !== null && (this.#confirmedBy.size + 1) * 2 <= members;
+    const isUnconfirmed = this.#log !== null && (this.#confirmedBy.size + 1) * 2 <= members;
+    membership.mayNotVote = isUnconfirmed || this.#isStale;
   }
 
   /**

@@ -365,6 +365,7 @@ export class MembershipController implements MembershipPort, Service {
   }
 
   #endStale(reason: string, peerURLs = otherPeerURLs(this.#store.membership)): void {
+    this.#options.verification.markStale();
     this.#end(new StaleDataError(this.#options.dataDir, reason, peerURLs));
   }
 

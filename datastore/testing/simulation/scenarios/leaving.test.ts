@@ -97,3 +97,10 @@ test('the last member that is not evicted is drained only when another one has r
   await cluster.answer(drained);
   expect(cluster.store(1).keyspace.get('key')).not.toBeNull();
 });
+
+test('a replica does not vote while it shuts down to quarantine its disk', async () => {
+  const cluster = await addedAgain();
+  const { membership } = cluster.store(2);
+  await expectRejoined(cluster);
+  expect(membership.mayNotVote).toBe(true);
+});
