@@ -1,10 +1,10 @@
 /** What becomes of the local keys (`--local-keys`) of a replica that has to join again. */
-import { expect, test } from '@jest/globals';
+import { describe, expect, test } from '@jest/globals';
 import { deleteRecord, putRecord } from '../lease/record.ts';
 import { removing } from '../membership/configuration.ts';
 import type { Write } from '../replica/types.ts';
 import { COMPACT_KEY } from '../store/compact-key.ts';
-import { CONFLICTS, put, SalvageCluster } from '../testing/salvage-cluster.ts';
+import { configMap, CONFLICTS, MAP, put, SalvageCluster } from '../testing/salvage-cluster.ts';
 
 async function withLocalKeys(...writes: Write[]): Promise<SalvageCluster> {
   const cluster = new SalvageCluster();
@@ -179,4 +179,53 @@ test('thousands of local keys return', async () => {
   await cluster.evict();
   await cluster.returnWithOldDisk();
   expect(writes.map(({ key }) => valuesOf(cluster, key)[2])).toEqual(writes.map((_, n) => String(n)));
+});
+
+describe('an object that was edited on the old disk, and has a local value by the time of the salvage', () => {
+  /** The last replica edits an object. r0 deletes it, and the deletion is forgotten. */
+  async function editAndDelete(cluster: SalvageCluster): Promise<void> {
+    const last = cluster.stores.length - 1;
+    await cluster.write(0, configMap({ a: 'first' }, 'deleted'));
+    await cluster.exchange(2, 0, 1, last);
+    await cluster.write(last, configMap({ a: 'edited' }, 'deleted'));
+    await cluster.write(0, put(MAP, null));
+    await cluster.evict();
+    await cluster.collectUntil(() =>
+      cluster.stores.slice(0, 2).every(({ keyspace }) => keyspace.state.keys.get(MAP)?.record == null),
+    );
+  }
+
+  /** As if it was copied from an older directory, or written after a salvage had failed. */
+  async function returnWithLocal(cluster: SalvageCluster, write: Write): Promise<void> {
+    cluster.localKeys = [MAP];
+    await cluster.joinAgain();
+    await cluster.wait(cluster.stores[cluster.returning]!.replica.commitLocal([write]).durable);
+    await cluster.salvage();
+    await cluster.serve();
+  }
+
+  const textOf = ({ value }: Write): string | null => value && Buffer.from(value).toString();
+  const local = configMap({ a: 'local' }, 'local');
+
+  test('stays deleted at the other replicas', async () => {
+    const cluster = await withLocalKeys();
+    await editAndDelete(cluster);
+    await returnWithLocal(cluster, local);
+    expect(valuesOf(cluster, MAP)).toEqual([null, null, textOf(local)]);
+  });
+
+  test.each([
+    ['value', local],
+    ['deletion', put(MAP, null)],
+  ])('is replaced by its successor there, not by the local %s', async (_, write) => {
+    const cluster = new SalvageCluster(4);
+    await cluster.start();
+    const successor = configMap({ a: 'created' }, 'new');
+    await cluster.write(2, successor);
+    await editAndDelete(cluster);
+    await cluster.returnWithOldDisk();
+    cluster.returning++;
+    await returnWithLocal(cluster, write);
+    expect(valuesOf(cluster, MAP)).toEqual([successor, successor, successor, write].map(textOf));
+  });
 });

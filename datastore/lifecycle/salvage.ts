@@ -36,7 +36,7 @@ import {
   UNMERGED_FILE,
 } from './quarantine.ts';
 import { beginLocalCopies, copyLocalKeys, endLocalCopies } from './salvage-local-keys.ts';
-import { OldKeys } from './salvaged-keys.ts';
+import { OldKeys, replicatedValue } from './salvaged-keys.ts';
 import type { OldWrite } from './salvaged-keys.ts';
 import { holdsSecondStore } from './second-store.ts';
 import { listWrites } from './write-list.ts';
@@ -243,11 +243,9 @@ export class Salvage {
 
   /** The new write has seen the creation of the deleted object, and so wins over it. */
   async #writeAgain(key: Key): Promise<void> {
-    const { keyspace } = this.#options.store;
     await this.#commit(() => {
-      const current = keyspace.get(key, keyspace.appliedRevision);
-      const value = current === null ? null : new Uint8Array(current.value);
-      return [{ space: Space.client, key, value, lease: current?.lease ?? 0n }];
+      const { value, lease } = replicatedValue(this.#options.store, key);
+      return [{ space: Space.client, key, value: value === null ? null : new Uint8Array(value), lease }];
     });
   }
 
@@ -273,8 +271,7 @@ export class Salvage {
   }
 
   #exists(key: string): boolean {
-    const { keyspace } = this.#options.store;
-    return keyspace.get(key, keyspace.appliedRevision) !== null;
+    return replicatedValue(this.#options.store, key).value !== null;
   }
 
   /**

@@ -10,7 +10,7 @@ import { creationOfHead } from '../merge/heads.ts';
 import type { Merger } from '../merge/merger.ts';
 import { mergeMetadataOf } from '../replica/log/record.ts';
 import { compareStamps, inContext, Space } from '../replica/types.ts';
-import type { Context, Key, LogRecord, RecordWrite, Stamp } from '../replica/types.ts';
+import type { Context, Key, LogRecord, RecordWrite, Stamp, Write } from '../replica/types.ts';
 import type { StateMachine } from '../store/state-machine.ts';
 import type { Store } from '../store/store.ts';
 
@@ -269,6 +269,18 @@ export class OldKeys {
     const lease = this.#old.keyspace.system.get(recordKey(live.lease));
     return lease !== null && decodeRecord(lease).keeper === self.slot;
   }
+}
+
+/** What the heads of a key say. Clients may see a local write instead, which must not reach the peers. */
+export function replicatedValue(store: Store, key: Key): Pick<Write, 'value' | 'lease'> {
+  const { state, siblings: index } = store.keyspace;
+  const siblings = index?.get(key);
+  if (index !== null && siblings !== undefined) {
+    const result = siblings.merged(index.merger);
+    return { value: result.value, lease: siblings.leaseOf(result) };
+  }
+  const [head] = headsOf(store, state.keys.get(key));
+  return head === undefined ? { value: null, lease: 0n } : oldWrite(head);
 }
 
 /** The heads of a key; none if it is written locally only, or its deletion has been collected. */
