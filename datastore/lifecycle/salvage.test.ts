@@ -256,3 +256,16 @@ test('nothing is salvaged from the directory of another cluster, as after a rest
   // With this marker, its data would be removed after the retention time.
   expect(await cluster.disk.exists('data/aside-1/offered')).toBe(false);
 });
+
+test('a salvage that starts over does not list the keys that it has created again', async () => {
+  const cluster = new SalvageCluster();
+  await cluster.start();
+  await cluster.write(2, put('created', '1'));
+  await cluster.decide(removing(3n), 0, 1);
+  await cluster.exchange(8, 0, 1);
+  await cluster.returnWithOldDisk();
+  await cluster.wait(cluster.disk.remove('data/aside-1/offered'));
+  await cluster.salvage();
+  expect(cluster.get('created')).toBe('1');
+  expect((await cluster.removeData()).drainObstacle).toBeNull();
+});

@@ -274,6 +274,12 @@ export class Salvage {
     return replicatedValue(this.#options.store, key).value !== null;
   }
 
+  #hasValueOf({ key, value, lease }: OldWrite): boolean {
+    const here = replicatedValue(this.#options.store, key);
+    if (value === null || here.value === null) return false;
+    return here.lease === lease && Buffer.compare(here.value, value) === 0;
+  }
+
   /**
    * Writes what `choose` returns. It is called when no sync batch is partly applied: the rest of the batch
    * may contain newer writes.
@@ -323,6 +329,8 @@ export class Salvage {
     const writes = await keys.unseen(() => this.#pause());
     for (const write of writes) {
       const { key, value, lease, isCreation } = write;
+      // An earlier attempt may have repeated it.
+      if (repeatCreations && this.#hasValueOf(write)) continue;
       const isRepeated =
         repeatCreations &&
         (await this.#commit(() =>
