@@ -2,7 +2,7 @@ import { expect, test } from '@jest/globals';
 import { MemoryDisk } from '../testing/memory-disk.ts';
 import { SimRandom } from '../testing/sim-random.ts';
 import { refuseEtcdDirectory } from './etcd-directory.ts';
-import { createMarker } from './quarantine.ts';
+import { createMarker, quarantineDataDir } from './quarantine.ts';
 
 test("a data directory of etcd's is refused, unless EdgeStore has used it already", async () => {
   const disk = new MemoryDisk({ random: new SimRandom(1) });
@@ -15,4 +15,13 @@ test("a data directory of etcd's is refused, unless EdgeStore has used it alread
   );
   await createMarker(disk, 'data', '0000000000000001.journal');
   await refuseEtcdDirectory(disk, 'data');
+});
+
+test("a replica whose data was beside etcd's starts again after a quarantine", async () => {
+  const disk = new MemoryDisk({ random: new SimRandom(1) });
+  await disk.makeDir('data/member/snap');
+  await createMarker(disk, 'data/member/snap', 'db');
+  await createMarker(disk, 'data', '0000000000000001.journal');
+  await quarantineDataDir(disk, 'data', []);
+  await expect(refuseEtcdDirectory(disk, 'data')).resolves.toBeUndefined();
 });

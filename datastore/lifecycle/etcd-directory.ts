@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import { ConfigError } from '../config/errors.ts';
 import type { Disk } from '../host/host.ts';
+import { quarantinedDirs } from './quarantine.ts';
 
 /**
  * Refuses a data directory that only etcd has used: EdgeStore would start an empty store beside etcd's data.
@@ -13,6 +14,7 @@ export async function refuseEtcdDirectory(disk: Disk, dataDir: string): Promise<
   const database = join(dataDir, 'member', 'snap', 'db');
   if (!(await disk.exists(database))) return;
   if ((await disk.list(dataDir)).some((name) => /\.(journal|snapshot)$/.test(name))) return;
+  if ((await quarantinedDirs(disk, dataDir)).length > 0) return;
   throw new ConfigError(
     `${dataDir} is a data directory of etcd. To use its data, stop etcd with SIGTERM, and convert the data ` +
       `into a new directory: edgestore snapshot restore ${database} --skip-hash-check --data-dir NEW. ` +
