@@ -62,6 +62,15 @@ export const limits = {
   client_handshake_ms: 10_000,
   /** Unfinished handshakes at one listener for clients. OpenSSL holds up to 250 KiB for each. */
   client_handshakes: 1_024,
+  /** What a client or peer may send in a TLS handshake, up to the end of its certificates. */
+  inspected_bytes: 98_304,
+  inspected_records: 256,
+  /** Its chain of certificates. A certificate has about 70 elements of DER, and one for each further name. */
+  chain_bytes: 32_768,
+  chain_certificates: 8,
+  chain_elements: 2_048,
+  /** The name constraints of a chain times its elements. */
+  chain_name_comparisons: 65_536,
   /**
    * After a connection without a valid certificate, its host waits 1 ms for this many bytes that it has sent,
    * but at most for the longer time (host/handshake-queue.ts).

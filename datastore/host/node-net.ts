@@ -2,9 +2,9 @@ import { createServer } from 'node:http';
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import { createServer as createTlsServer } from 'node:https';
 import type { Server as TlsServer } from 'node:https';
-import { connect, isIPv6 } from 'node:net';
+import { connect, isIP, isIPv6 } from 'node:net';
 import type { AddressInfo, ListenOptions, LookupFunction, Socket } from 'node:net';
-import { checkServerIdentity, connect as connectTls, TLSSocket } from 'node:tls';
+import { checkServerIdentity, TLSSocket } from 'node:tls';
 import type { ConnectionOptions } from 'node:tls';
 import { WebSocket, WebSocketServer } from 'ws';
 import type { ClientOptions } from 'ws';
@@ -13,6 +13,7 @@ import { parsePeerUrl } from '../base/peer-url.ts';
 import { keepCertificateChains } from './certificate-chains.ts';
 import { HandshakeQueue } from './handshake-queue.ts';
 import type { Clock, Link, Network, PeerCertificate, Resolver } from './host.ts';
+import { connectInspected, inspectClients } from './inspection/inspected-tls.ts';
 import { NodeLink } from './node-link.ts';
 import { nodeResolver } from './node-resolver.ts';
 import { limitRequestHead } from './request-head.ts';
@@ -119,6 +120,7 @@ export function nodeNetwork(options: NodeNetworkOptions): NodeNetwork {
           perMessageDeflate: false,
           maxPayload,
           handshakeTimeout: options.dialTimeoutMs ?? 5_000,
+          ...(secure ? throughTls(host) : {}),
           ...route,
           ...(secure ? { ...material(tls), ...tls.outgoing, generateMask } : {}),
         });
@@ -168,7 +170,10 @@ export function nodeNetwork(options: NodeNetworkOptions): NodeNetwork {
       const server = secure ? createTlsServer(serverMaterial(tls), onRequest) : createServer(onRequest);
       if (secure) {
         secured.add(server as TlsServer);
-        if (tls.requireClientCert === true) keepCertificateChains(server as TlsServer);
+        if (tls.requireClientCert === true) {
+          inspectClients(server as TlsServer);
+          keepCertificateChains(server as TlsServer);
+        }
         const queues = socketPath === null && tls.requireClientCert === true;
         const queue = queues ? new HandshakeQueue(server as TlsServer, options.clock) : null;
         // Before Node's own listener closes the socket, which then has no address.
@@ -258,10 +263,16 @@ function reaching(addresses: readonly string[]): {
   };
 }
 
+/** Options for a WebSocket that connect it to a port with TLS. Its `path` is that of the URL. */
+const throughTls = (host: string): ClientOptions => ({
+  createConnection: (({ path: _path, ...options }: ConnectionOptions) =>
+    connectInspected({ ...options, servername: isIP(host) === 0 ? host : '' })) as typeof connect,
+});
+
 /** Options for a WebSocket that connect it to a socket file. */
 const throughFile = (path: string, secure: boolean): ClientOptions => ({
   createConnection: ((options: ConnectionOptions) =>
-    secure ? connectTls({ ...options, path }) : connect({ path })) as typeof connect,
+    secure ? connectInspected({ ...options, path }) : connect({ path })) as typeof connect,
 });
 
 /** The other side's certificate, which has been verified; null unless both sides must have one. */

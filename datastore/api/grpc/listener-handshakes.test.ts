@@ -8,6 +8,7 @@ import { silent } from '../../host/log.ts';
 import { nodeClock } from '../../host/node-clock.ts';
 import { authority, member } from '../../testing/certificates.ts';
 import { sendClientHello } from '../../testing/client-hello.ts';
+import { explicitCurvePem } from '../../testing/made-up-handshakes.ts';
 import { ManualClock } from '../../testing/manual-clock.ts';
 import { MemoryBudget } from '../memory-budget.ts';
 import { tlsFiles } from '../testing/certificates.ts';
@@ -28,12 +29,13 @@ async function listen({ clientCertAuth = false, alsoPlaintext = false } = {}) {
   const files: Record<string, string> = { ...member, ca: authority };
   const paths = tlsFiles({ trustedCaFile: clientCertAuth ? 'ca' : '', clientCertAuth });
   const read = (path: string) => Promise.resolve(Buffer.from(files[path]!));
+  const warnings: unknown[] = [];
   const listener = new ApiListener({
     address: parseAddresses('https://127.0.0.1:0')[0]!,
     alsoPlaintext,
     protocols: 'grpc',
     clock,
-    log: silent,
+    log: { ...silent, warn: (_message, fields) => void warnings.push(fields) },
     turns: new TurnBudget(nodeClock),
     memory: new MemoryBudget(Infinity, silent, nodeClock),
     tls: await CertificateReloader.open(paths, read, clock, silent),
@@ -49,7 +51,9 @@ async function listen({ clientCertAuth = false, alsoPlaintext = false } = {}) {
   };
   return {
     clock,
-    connect: () => keep(tls.connect({ ...target, ...member, ca: authority, ALPNProtocols: ['h2'] })),
+    warnings,
+    connect: (cert = member.cert) =>
+      keep(tls.connect({ ...target, ...member, cert, ca: authority, ALPNProtocols: ['h2'] })),
     greet: async (from: string) => keep(await sendClientHello(target.port, from)),
     /** Sends the first bytes of a handshake, and no more. */
     async stall(): Promise<net.Socket> {
@@ -85,6 +89,18 @@ test('the oldest unfinished handshake yields to a new one if there are too many'
   await served(established);
   expect(stalled.filter(({ destroyed }) => destroyed)).toHaveLength(1);
 });
+
+test.each([false, true])(
+  'a slow chain is refused with one warning (also plaintext: %s)',
+  async (alsoPlaintext) => {
+    const { connect, warnings } = await listen({ clientCertAuth: true, alsoPlaintext });
+    await served(connect());
+    const refused = [1, 2].map(() => connect(member.cert + explicitCurvePem).end('ping'));
+    await until(() => refused.every(({ destroyed }) => destroyed));
+    expect(warnings).toEqual([{ remote: '127.0.0.1', error: expect.stringContaining('name the curve') }]);
+    await served(connect());
+  },
+);
 
 test('hundreds of clients at one address can connect at once', async () => {
   const { connect } = await listen({ clientCertAuth: true });

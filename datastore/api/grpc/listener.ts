@@ -10,6 +10,7 @@ import type { Address } from '../../config/urls.ts';
 import { keepCertificateChains } from '../../host/certificate-chains.ts';
 import { HandshakeQueue } from '../../host/handshake-queue.ts';
 import type { Clock } from '../../host/host.ts';
+import { inspectClients } from '../../host/inspection/inspected-tls.ts';
 import type { Logger } from '../../host/log.ts';
 import { UnprovenSockets } from '../../host/unproven-sockets.ts';
 import { PacedSocket } from '../http/paced-socket.ts';
@@ -87,7 +88,10 @@ export class ApiListener {
       // The permissions of a socket file keep strangers out, and its connections have no addresses.
       const remote = options.address.scheme !== 'unixs';
       const verifies = files.options().requestCert === true;
-      if (verifies) keepCertificateChains(server);
+      if (verifies) {
+        inspectClients(server);
+        keepCertificateChains(server);
+      }
       const queue = remote && verifies ? new HandshakeQueue(server, options.clock) : null;
       if (remote) limitHandshakes(server, options.clock);
       server.on('secureConnection', (socket) => this.#secured(socket, queue));

@@ -10,7 +10,7 @@ export interface IssuedCertificate {
   readonly key: KeyObject;
 }
 
-function der(tag: number, ...parts: readonly Uint8Array[]): Buffer {
+export function der(tag: number, ...parts: readonly Uint8Array[]): Buffer {
   const body = Buffer.concat(parts);
   const length =
     body.length < 128
@@ -20,15 +20,15 @@ function der(tag: number, ...parts: readonly Uint8Array[]): Buffer {
         : [0x82, body.length >> 8, body.length & 255];
   return Buffer.concat([Buffer.from([tag, ...length]), body]);
 }
-const sequence = (...parts: Uint8Array[]) => der(0x30, ...parts);
+export const sequence = (...parts: Uint8Array[]) => der(0x30, ...parts);
 const oid = (...bytes: number[]) => der(0x06, Buffer.from(bytes));
-const bits = (bytes: Uint8Array) => der(0x03, Buffer.from([0]), bytes);
+export const bits = (bytes: Uint8Array) => der(0x03, Buffer.from([0]), bytes);
 const ecdsaWithSha256 = sequence(oid(0x2a, 0x86, 0x48, 0xce, 0x3d, 0x04, 0x03, 0x02));
-const commonName = (name: string) =>
+export const commonName = (name: string) =>
   sequence(der(0x31, sequence(oid(0x55, 0x04, 0x03), der(0x0c, Buffer.from(name)))));
-const extension = (id: number, critical: boolean, value: Buffer) =>
+export const extension = (id: number, critical: boolean, value: Buffer) =>
   sequence(oid(0x55, 0x1d, id), ...(critical ? [der(0x01, Buffer.from([0xff]))] : []), der(0x04, value));
-const pem = (label: string, bytes: Buffer) =>
+export const pem = (label: string, bytes: Buffer) =>
   `-----BEGIN ${label}-----\n${bytes
     .toString('base64')
     .match(/.{1,64}/g)!

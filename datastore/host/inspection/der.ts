@@ -1,0 +1,65 @@
+/** Reads strict DER. OpenSSL also reads BER, whose other spellings could hide something from the checks. */
+import { limits } from '../../base/limits.ts';
+import { refuse } from './refusal.ts';
+
+export interface Element {
+  readonly tag: number;
+  readonly content: Buffer;
+  readonly children: readonly Element[];
+}
+
+export const Tag = { integer: 2, bits: 3, octets: 4, oid: 6, sequence: 0x30, set: 0x31 } as const;
+const CONSTRUCTED = 0x20;
+const LONG_TAG = 0x1f;
+const DEPTH_MAX = 16;
+
+export const malformed = (): never => refuse('a certificate is malformed');
+
+export const tagged = (element: Element | undefined, tag: number): Element =>
+  element?.tag === tag ? element : malformed();
+
+/** Reads the parts of one chain, and limits their elements together. */
+export class DerReader {
+  #count = 0;
+
+  get count(): number {
+    return this.#count;
+  }
+
+  read(bytes: Buffer): Element {
+    const elements = this.#readAll(bytes, 0);
+    return elements.length === 1 ? elements[0]! : malformed();
+  }
+
+  #readAll(bytes: Buffer, depth: number): Element[] {
+    if (depth > DEPTH_MAX) malformed();
+    const elements: Element[] = [];
+    for (let at = 0; at < bytes.length;) {
+      if (++this.#count > limits.chain_elements) refuse('the certificates have too many names or fields');
+      const tag = bytes[at]!;
+      const [start, length] = lengthAt(bytes, at + 1);
+      at = start + length;
+      if (!isValidTag(tag) || at > bytes.length) malformed();
+      const content = bytes.subarray(start, at);
+      elements.push({ tag, content, children: tag & CONSTRUCTED ? this.#readAll(content, depth + 1) : [] });
+    }
+    return elements;
+  }
+}
+
+/** Of the universal types, exactly the lists are constructed. OpenSSL reads lists without that bit, too. */
+function isValidTag(tag: number): boolean {
+  if (tag === 0 || (tag & LONG_TAG) === LONG_TAG) return false;
+  const isUniversal = tag < 0x40;
+  const isList = (tag | CONSTRUCTED) === Tag.sequence || (tag | CONSTRUCTED) === Tag.set;
+  return !isUniversal || isList === ((tag & CONSTRUCTED) !== 0);
+}
+
+function lengthAt(bytes: Buffer, at: number): [start: number, length: number] {
+  const first = bytes[at] ?? malformed();
+  if (first < 0x80) return [at + 1, first];
+  const size = first - 0x80;
+  if (size < 1 || size > 2 || at + size >= bytes.length) malformed();
+  const length = bytes.readUIntBE(at + 1, size);
+  return length < 0x80 * size ? malformed() : [at + 1 + size, length];
+}

@@ -1,0 +1,76 @@
+/**
+ * All that the inspection needs of Node's undocumented parts. The documented way, a stream below TLS, cannot
+ * be removed after the handshake, and slows every request down.
+ */
+import { TLSSocket } from 'node:tls';
+
+interface HttpParser {
+  [callback: number]: () => void;
+  initialize(type: number, resource: object): void;
+  execute(bytes: Buffer): unknown;
+  consume(handle: object): void;
+  unconsume(): void;
+  getCurrentBuffer(): Buffer;
+  close(): void;
+}
+
+interface SocketInternals {
+  /** `_parent` is the handle of the connection. */
+  readonly _handle: { readonly _parent: object; receive(bytes: Buffer): void };
+  _init: (this: TLSSocket, ...args: unknown[]) => void;
+}
+
+const { HTTPParser } = process.getBuiltinModule('_http_common') as {
+  HTTPParser: { new (): HttpParser; readonly REQUEST: number; readonly kOnExecute: number };
+};
+
+const internalsOf = (socket: TLSSocket) => socket as unknown as SocketInternals;
+
+/**
+ * Gives what arrives at a connected socket to `onBytes` instead of OpenSSL, until the returned function is
+ * called. Writes, errors and the end of the connection are not affected.
+ *
+ * Only Node's HTTP parser can take over the reads of a handle and give them back, as it does for an upgrade.
+ */
+export function divertReads(socket: TLSSocket, onBytes: (bytes: Buffer) => void): () => void {
+  const parser = new HTTPParser();
+  parser.initialize(HTTPParser.REQUEST, {});
+  // After an error it parses nothing, but still reports each read.
+  parser.execute(Buffer.of(0));
+  parser[HTTPParser.kOnExecute] = () => onBytes(parser.getCurrentBuffer());
+  parser.consume(internalsOf(socket)._handle._parent);
+  let diverted = true;
+  const restore = (): void => {
+    if (!diverted) return;
+    diverted = false;
+    socket.off('close', restore);
+    parser.unconsume();
+    // It must not be freed during its own callback.
+    setImmediate(() => parser.close());
+  };
+  socket.on('close', restore);
+  return restore;
+}
+
+/** OpenSSL has handled the bytes when this returns. */
+export function passToOpenSsl(socket: TLSSocket, bytes: Buffer): void {
+  if (!socket.destroyed) internalsOf(socket)._handle.receive(bytes);
+}
+
+/** A server shows its TLS sockets in no event before they have read something. */
+export function socketCreatedBy(create: () => void): TLSSocket {
+  const prototype = internalsOf(TLSSocket.prototype);
+  const init = prototype._init;
+  const created: TLSSocket[] = [];
+  prototype._init = function (...args) {
+    created.push(this);
+    init.apply(this, args);
+  };
+  try {
+    create();
+  } finally {
+    prototype._init = init;
+  }
+  if (created.length !== 1) throw new Error('TLS handshakes cannot be inspected with this version of Node');
+  return created[0]!;
+}
