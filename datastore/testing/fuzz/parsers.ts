@@ -8,10 +8,12 @@ import { hpack, http2 } from './parsers/http2.ts';
 import { objects } from './parsers/objects.ts';
 import { peerFrames } from './parsers/peer-frames.ts';
 import { peerMessages, peerProof } from './parsers/peer-messages.ts';
+import { tls } from './parsers/tls.ts';
 import { tokens } from './parsers/tokens.ts';
 import type { Parser } from './runner.ts';
 
 export const parsers: readonly Parser[] = [
+  tls,
   hpack,
   http2,
   grpc,
