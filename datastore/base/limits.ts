@@ -77,10 +77,6 @@ export const limits = {
    */
   stranger_bytes_per_ms: 20,
   stranger_pause_max_ms: 10_000,
-  /** If that is longer, it waits this many times as long as its connection has kept the replica busy. */
-  stranger_pause_factor: 9,
-  /** The most time that one byte is blamed for. The worst known chain takes about half of it. */
-  stranger_byte_cost_max_ms: 1,
   /** How long a host does not wait after it has shown a valid certificate, and the number of such hosts. */
   trusted_host_ms: 3_600_000,
   trusted_hosts: 16_384,

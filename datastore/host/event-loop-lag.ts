@@ -19,7 +19,7 @@ interface EventLoop {
   after(delayMs: number, fn: () => void): void;
 }
 
-export const processEventLoop: EventLoop = {
+const processEventLoop: EventLoop = {
   nowMs: () => performance.now(),
   activeMs: () => performance.eventLoopUtilization().active,
   after: (delayMs, fn) => void setTimeout(fn, delayMs).unref(),

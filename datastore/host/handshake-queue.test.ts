@@ -10,8 +10,7 @@ function setUp() {
   const clock = new ManualClock();
   const begun: string[] = [];
   const server = new EventEmitter().on('connection', ({ name }: { name: string }) => begun.push(name));
-  const loop = { activeMs: 1_000 };
-  const queue = new HandshakeQueue(server as Server, clock, () => loop.activeMs);
+  const queue = new HandshakeQueue(server as Server, clock);
   const connect = (name: string, bytesRead = 2_000, remoteAddress = '10.0.0.1'): Socket => {
     const socket = Object.assign(new EventEmitter(), {
       name,
@@ -27,7 +26,7 @@ function setUp() {
     server.emit('connection', socket);
     return socket as unknown as Socket;
   };
-  return { loop, clock, begun, queue, connect };
+  return { clock, begun, queue, connect };
 }
 
 test.each([
@@ -37,22 +36,6 @@ test.each([
 ])('after a stranger has sent %d bytes, its host waits for %d ms', (bytes, pauseMs) => {
   const { clock, begun, connect } = setUp();
   connect('first', bytes).destroy();
-  connect('second');
-  clock.advance(pauseMs - 1);
-  expect(begun).toEqual(['first']);
-  clock.advance(1);
-  expect(begun).toEqual(['first', 'second']);
-});
-
-test.each([
-  ['a short chain that is slow to parse', 4_000, 1_000, 9_000],
-  ['a long one', 100_000, 40_000, 360_000],
-  ['a few bytes while others kept the replica busy', 100, 40_000, 900],
-])('the pause follows the time that a host can have taken: %s', (_, bytes, activeMs, pauseMs) => {
-  const { loop, clock, begun, connect } = setUp();
-  const first = connect('first', bytes);
-  loop.activeMs += activeMs;
-  first.destroy();
   connect('second');
   clock.advance(pauseMs - 1);
   expect(begun).toEqual(['first']);

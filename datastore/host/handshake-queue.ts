@@ -1,15 +1,13 @@
 /**
  * Limits the time that strangers can take at a port that asks for certificates.
  *
- * A made-up chain of a few KB takes OpenSSL seconds, and no option of Node limits that
- * (docs/decisions/0056-made-up-certificates.md). What can be decided is when a handshake begins. So a host
- * that has not shown a valid certificate has one connection at a time, and after each a pause that grows
- * with its cost.
+ * A made-up chain that passes the inspection still takes OpenSSL many times as long as an ordinary one, and
+ * a host could send a thousand at once (docs/decisions/0056-made-up-certificates.md). So a host that has not
+ * shown a valid certificate has one connection at a time, and after each a pause that grows with its bytes.
  */
 import type { Socket } from 'node:net';
 import type { Server } from 'node:tls';
 import { limits } from '../base/limits.ts';
-import { processEventLoop } from './event-loop-lag.ts';
 import type { Clock } from './host.ts';
 import { hostOf } from './unproven-sockets.ts';
 
@@ -21,15 +19,13 @@ const hostOfSocket = ({ remoteAddress = '' }: Socket): string => hostOf(remoteAd
 /** It does not limit the number or the time of waiting connections: use it with `UnprovenSockets`. */
 export class HandshakeQueue {
   readonly #clock: Clock;
-  readonly #activeMs: () => number;
   /** Until when each host is trusted, the earliest first. */
   readonly #trustedUntilMs = new Map<string, number>();
   /** The other hosts, while they have a connection or a pause. */
   readonly #busy = new Map<string, Waiting>();
 
   /** @param server must have no listener for `connection` yet but Node's own, which begins the handshake */
-  constructor(server: Server, clock: Clock, activeMs = () => processEventLoop.activeMs()) {
-    this.#activeMs = activeMs;
+  constructor(server: Server, clock: Clock) {
     this.#clock = clock;
     const [handshake] = server.listeners('connection') as [(socket: Socket) => void];
     server.off('connection', handshake).on('connection', (socket: Socket) => {
@@ -74,10 +70,9 @@ export class HandshakeQueue {
     if (next === undefined) return void this.#busy.delete(host);
     const [socket, begin] = next;
     waiting.delete(socket);
-    const activeBeforeMs = this.#activeMs();
     socket.once('close', () => {
       if (this.#busy.get(host) !== waiting) return;
-      const pauseMs = pauseAfter(socket.bytesRead, this.#activeMs() - activeBeforeMs);
+      const pauseMs = Math.min(socket.bytesRead / limits.stranger_bytes_per_ms, limits.stranger_pause_max_ms);
       this.#clock.after(pauseMs, () => this.#beginNext(host, waiting));
     });
     begin();
@@ -94,16 +89,6 @@ export class HandshakeQueue {
       this.#beginAll(waiting);
     });
   }
-}
-
-/**
- * @param activeMs how long the event loop has worked during the connection. That includes the work for
- * others, so only as much counts as the connection's bytes can have caused.
- */
-function pauseAfter(bytes: number, activeMs: number): number {
-  const forBytesMs = Math.min(bytes / limits.stranger_bytes_per_ms, limits.stranger_pause_max_ms);
-  const costMs = Math.min(activeMs, bytes * limits.stranger_byte_cost_max_ms);
-  return Math.max(forBytesMs, costMs * limits.stranger_pause_factor);
 }
 
 /** A silent connection, such as the probe of a load balancer, must not keep others waiting. */
