@@ -62,7 +62,7 @@ export const limits = {
   client_handshake_ms: 10_000,
   /** Unfinished handshakes at one listener for clients. OpenSSL holds up to 250 KiB for each. */
   client_handshakes: 1_024,
-  /** What a client or peer may send in a TLS handshake, up to the end of its certificates. */
+  /** What a client or peer may send in a TLS handshake, until it is accepted. */
   inspected_bytes: 98_304,
   inspected_records: 256,
   /** Its chain of certificates. A certificate has about 70 elements of DER, and one for each further name. */
@@ -71,15 +71,11 @@ export const limits = {
   chain_elements: 2_048,
   /** The name constraints of a chain times its elements. */
   chain_name_comparisons: 65_536,
-  /**
-   * After a connection without a valid certificate, its host waits 1 ms for this many bytes that it has sent,
-   * but at most for the longer time (host/handshake-queue.ts).
-   */
-  stranger_bytes_per_ms: 20,
-  stranger_pause_max_ms: 10_000,
-  /** How long a host does not wait after it has shown a valid certificate, and the number of such hosts. */
-  trusted_host_ms: 3_600_000,
-  trusted_hosts: 16_384,
+  /** After this time, handshakes pause for as long as they have run, but at most for the longer time. */
+  handshakes_turn_ms: 10,
+  handshakes_pause_max_ms: 250,
+  /** Hosts whose handshakes are preferred, because they have shown a valid certificate. */
+  known_hosts: 16_384,
 
   // ---- revisions (protocol rule 15)
 

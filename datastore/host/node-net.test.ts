@@ -370,6 +370,7 @@ describe('TLS', () => {
 
   test('a link over TLS outlives the time for the handshake, and silent connections do not', async () => {
     const clock = new ManualClock();
+    clock.soon = (fn) => nodeClock.soon(fn);
     const server = nodeNetwork({ clock, tls: { ...trusted, requireClientCert: true } });
     const { dialled, accepted, url } = await pair(server, secure(trusted), 'https');
     const silent = createConnection(Number(new URL(url).port), '127.0.0.1').resume();
@@ -383,7 +384,7 @@ describe('TLS', () => {
     expect(text(await got)).toBe('still there');
   });
 
-  test("a stranger's host has one handshake at a time, and a member's host has many", async () => {
+  test('handshakes wait when their time is used up', async () => {
     const clock = new ManualClock();
     clock.soon = (fn) => nodeClock.soon(fn);
     const server = nodeNetwork({ clock, tls: { ...trusted, requireClientCert: true } });
@@ -393,10 +394,13 @@ describe('TLS', () => {
       stops.push(() => socket.destroy());
       return socket;
     };
+    clock.lookMs = limits.handshakes_turn_ms;
     await once(await greet('127.0.0.2'), 'data');
-    const second = await greet('127.0.0.2');
-    for (let i = 0; i < 3; i++) await once(await greet('127.0.0.1'), 'data');
+    const second = await greet('127.0.0.1');
+    for (let i = 0; i < 3; i++) await greet('127.0.0.3');
     expect(second.bytesRead).toBe(0);
+    clock.advance(limits.handshakes_pause_max_ms);
+    await once(second, 'data');
   });
 
   test('WebSockets without TLS are rejected', async () => {

@@ -11,7 +11,6 @@ import type { ClientOptions } from 'ws';
 import { limits } from '../base/limits.ts';
 import { parsePeerUrl } from '../base/peer-url.ts';
 import { keepCertificateChains } from './certificate-chains.ts';
-import { HandshakeQueue } from './handshake-queue.ts';
 import type { Clock, Link, Network, PeerCertificate, Resolver } from './host.ts';
 import { connectInspected, inspectClients } from './inspection/inspected-tls.ts';
 import { NodeLink } from './node-link.ts';
@@ -171,11 +170,9 @@ export function nodeNetwork(options: NodeNetworkOptions): NodeNetwork {
       if (secure) {
         secured.add(server as TlsServer);
         if (tls.requireClientCert === true) {
-          inspectClients(server as TlsServer);
+          inspectClients(server as TlsServer, options.clock, isAccepted);
           keepCertificateChains(server as TlsServer);
         }
-        const queues = socketPath === null && tls.requireClientCert === true;
-        const queue = queues ? new HandshakeQueue(server as TlsServer, options.clock) : null;
         // Before Node's own listener closes the socket, which then has no address.
         server.prependListener('tlsClientError', (error: Error, socket: TLSSocket) =>
           tls.onFailure?.(error, socket),
@@ -187,7 +184,6 @@ export function nodeNetwork(options: NodeNetworkOptions): NodeNetwork {
             tls.onFailure?.(new Error(error), socket);
           } else if (tls.accepts?.(socket) !== false) {
             accepted.add(socket);
-            queue?.trust(socket);
           }
         });
       }

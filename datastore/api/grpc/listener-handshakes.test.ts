@@ -107,18 +107,21 @@ test('hundreds of clients at one address can connect at once', async () => {
   await Promise.all(Array.from({ length: 300 }, () => served(connect())));
 });
 
-test("a stranger's host has one handshake at a time, until it has shown a valid certificate", async () => {
-  const { clock, connect, greet } = await listen({ clientCertAuth: true });
-  const first = await greet('127.0.0.2');
-  await until(() => first.bytesRead > 0);
-  const second = await greet('127.0.0.2');
-  // Other hosts are served meanwhile, and not one at a time once they are known.
+test('handshakes from many addresses share one budget of time', async () => {
+  const { clock, greet } = await listen({ clientCertAuth: true });
+  clock.lookMs = limits.handshakes_turn_ms;
+  const sockets: net.Socket[] = [];
+  for (let i = 2; i < 10; i++) sockets.push(await greet(`127.0.0.${i}`));
+  const answered = () => sockets.filter(({ bytesRead }) => bytesRead > 0).length;
+  await until(() => answered() > 0);
+  expect(answered()).toBe(1);
+  await until(() => (clock.advance(limits.handshakes_turn_ms), answered() === sockets.length));
+});
+
+test('a stranger who stalls does not keep out the clients at its address', async () => {
+  const { connect, greet } = await listen({ clientCertAuth: true });
+  await once(await greet('127.0.0.1'), 'data');
   await served(connect());
-  const known = [await greet('127.0.0.1'), await greet('127.0.0.1')];
-  await until(() => known.every(({ bytesRead }) => bytesRead > 0));
-  expect(second.bytesRead).toBe(0);
-  first.destroy();
-  await until(() => (clock.advance(1), second.bytesRead > 0));
 });
 
 test('handshakes do not wait for each other if clients need no certificate', async () => {

@@ -8,7 +8,6 @@ import tls from 'node:tls';
 import { limits } from '../../base/limits.ts';
 import type { Address } from '../../config/urls.ts';
 import { keepCertificateChains } from '../../host/certificate-chains.ts';
-import { HandshakeQueue } from '../../host/handshake-queue.ts';
 import type { Clock } from '../../host/host.ts';
 import { inspectClients } from '../../host/inspection/inspected-tls.ts';
 import type { Logger } from '../../host/log.ts';
@@ -89,12 +88,11 @@ export class ApiListener {
       const remote = options.address.scheme !== 'unixs';
       const verifies = files.options().requestCert === true;
       if (verifies) {
-        inspectClients(server);
+        inspectClients(server, options.clock);
         keepCertificateChains(server);
       }
-      const queue = remote && verifies ? new HandshakeQueue(server, options.clock) : null;
       if (remote) limitHandshakes(server, options.clock);
-      server.on('secureConnection', (socket) => this.#secured(socket, queue));
+      server.on('secureConnection', (socket) => this.#secured(socket));
       const logFailure = handshakeFailureLogger(options.clock, (level, remote, error) =>
         options.log[level]('rejected connection on client endpoint', { remote, error }),
       );
@@ -166,13 +164,12 @@ export class ApiListener {
     return protocols === 'http' ? ['http/1.1'] : ['h2', 'http/1.1'];
   }
 
-  #secured(socket: tls.TLSSocket, queue: HandshakeQueue | null): void {
+  #secured(socket: tls.TLSSocket): void {
     socket.setNoDelay(true);
     socket.on('error', (error) =>
       this.#options.log.debug('connection failed', { remote: socket.remoteAddress, error: error.message }),
     );
     if (!this.#options.tls!.accepts(socket)) return void socket.destroy();
-    queue?.trust(socket);
     if (socket.alpnProtocol === 'h2') this.#http2(socket);
     else if (socket.alpnProtocol === 'http/1.1') this.#http1(socket);
     else this.#sniff(socket);

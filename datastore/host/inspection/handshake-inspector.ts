@@ -36,35 +36,40 @@ const join = (head: Buffer, tail: Buffer): Buffer => (head.length === 0 ? tail :
 export class HandshakeInspector {
   readonly #sender: Sender;
   readonly #pass: (bytes: Buffer) => void;
+  readonly #isAccepted: () => boolean;
   #partialRecord = EMPTY;
   #partialMessage = EMPTY;
   #cipher: RecordCipher | null = null;
   #records = 0;
   #bytes = 0;
   #alerted = false;
-  #done = false;
+  #chainPassed = false;
 
-  /** @param pass gives bytes to OpenSSL. If that yields a secret, it calls `decryptWith` at once. */
-  constructor(sender: Sender, pass: (bytes: Buffer) => void) {
+  /**
+   * @param pass gives bytes to OpenSSL. If that yields a secret, it calls `decryptWith` at once.
+   * @param isAccepted until it is true, the records after the chain count against the limits, too
+   */
+  constructor(sender: Sender, pass: (bytes: Buffer) => void, isAccepted = () => true) {
+    this.#isAccepted = isAccepted;
     this.#sender = sender;
     this.#pass = pass;
   }
 
   /** The chain has passed, and nothing is held back any more. */
   get done(): boolean {
-    return this.#done;
+    return this.#chainPassed && this.#isAccepted();
   }
 
   /** OpenSSL has chosen TLS 1.3, and expects the next record to be encrypted. @throws HandshakeRefusal */
   decryptWith(suite: string, secret: Buffer): void {
-    if (this.#done || this.#cipher !== null || this.#partialMessage.length > 0) unexpected();
+    if (this.#chainPassed || this.#cipher !== null || this.#partialMessage.length > 0) unexpected();
     this.#cipher = new RecordCipher(suite, secret);
   }
 
   /** @throws HandshakeRefusal, after which it must not be called again */
   receive(chunk: Buffer): void {
     let bytes = join(this.#partialRecord, chunk);
-    while (!this.#done) {
+    while (!this.done) {
       const record = firstRecord(bytes);
       if (record === null) return void (this.#partialRecord = bytes);
       bytes = bytes.subarray(record.length);
@@ -81,6 +86,7 @@ export class HandshakeInspector {
     if (++this.#records > limits.inspected_records || this.#bytes > limits.inspected_bytes) {
       refuse('the handshake is too long');
     }
+    if (this.#chainPassed) return;
     // OpenSSL reports an alert, but would also go on after a mere warning.
     if (this.#alerted) unexpected();
     if (record[0] === RecordType.alert) return void (this.#alerted = true);
@@ -96,7 +102,7 @@ export class HandshakeInspector {
 
   #inspectMessages(fragment: Buffer): void {
     let bytes = join(this.#partialMessage, fragment);
-    while (!this.#done && bytes.length >= MESSAGE_HEADER_BYTES) {
+    while (!this.#chainPassed && bytes.length >= MESSAGE_HEADER_BYTES) {
       const [type, length] = [bytes[0]!, bytes.readUIntBE(1, 3)];
       const isCertificate = type === MessageType.certificate;
       if (!isCertificate && !preceding[this.#sender].includes(type)) unexpected();
@@ -108,7 +114,7 @@ export class HandshakeInspector {
       if (type === MessageType.clientHello && bytes.length > end) unexpected();
       if (isCertificate) {
         inspectChain(certificatesOf(bytes.subarray(MESSAGE_HEADER_BYTES, end), this.#cipher !== null));
-        this.#done = true;
+        this.#chainPassed = true;
       }
       bytes = bytes.subarray(end);
     }

@@ -1,4 +1,5 @@
 import { afterEach, describe, expect, jest, test } from '@jest/globals';
+import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import {
   type AddressInfo,
@@ -7,10 +8,14 @@ import {
   connect,
   createServer as createPlainServer,
 } from 'node:net';
-import { type TLSSocket, type TlsOptions, createServer } from 'node:tls';
+import { buffer } from 'node:stream/consumers';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { type TLSSocket, type TlsOptions, connect as connectTls, createServer } from 'node:tls';
+import { limits } from '../../base/limits.ts';
 import { authority, member } from '../../testing/certificates.ts';
 import { sendClientHello } from '../../testing/client-hello.ts';
 import { explicitCurvePem, message, record } from '../../testing/made-up-handshakes.ts';
+import { ManualClock } from '../../testing/manual-clock.ts';
 import { nodeClock } from '../node-clock.ts';
 import { nodeNetwork } from '../node-net.ts';
 import { secureOptions } from '../secure-options.ts';
@@ -27,7 +32,7 @@ afterEach(async () => {
 
 async function begin(options: TlsOptions = {}, clientOptions = {}) {
   const server = createServer({ ...valid, requestCert: true, ...options });
-  inspectClients(server);
+  inspectClients(server, nodeClock);
   await once(server.listen(0, host), 'listening');
   const { port } = server.address() as AddressInfo;
   const client = connectInspected({ ...valid, host, port, ...clientOptions }).on('error', () => {});
@@ -133,4 +138,38 @@ test('the second address of a host is inspected like the first', async () => {
     );
   const { client } = await begin(slow, { host: 'localhost', lookup, autoSelectFamily: true });
   await expect(once(client, 'secureConnect')).rejects.toThrow('name the curve');
+});
+
+test('a stranger at the peer port cannot send records without end after its handshake', async () => {
+  const network = nodeNetwork({ clock: nodeClock, tls: { ...valid, requireClientCert: true } });
+  const listener = await network.listen(`https://${host}:0`, () => {});
+  stops.push(() => listener.close());
+  const client = connectTls({ host, port: Number(new URL(listener.url).port), ca: authority });
+  const ended = closed(client.on('error', () => {}).resume());
+  // Each write is a record, as a key update would be.
+  for (const part of `GET /${'a'.repeat(limits.inspected_records)} HTTP/1.0\r\n\r\n`)
+    await new Promise((resolve) => client.write(part, resolve));
+  await ended;
+  expect(client.bytesRead).toBe(0);
+});
+
+test('a handshake that waits holds one read, and loses neither later bytes nor their end', async () => {
+  const clock = new ManualClock();
+  const server = createServer({ ...valid, requestCert: true });
+  inspectClients(server, clock);
+  await once(server.listen(0, host), 'listening');
+  const sent = randomBytes(1_000_000);
+  const client = connectTls({ ...valid, host, port: (server.address() as AddressInfo).port }).end(sent);
+  stops.push(() => (client.destroy(), server.close()));
+  const [raw] = (await once(server, 'connection')) as [Socket];
+  while (raw.bytesRead === 0) await nextTurn();
+  const helloBytes = raw.bytesRead;
+  clock.turn();
+  while (raw.bytesRead === helloBytes) await nextTurn();
+  for (let i = 0; i < 20; i++) await nextTurn();
+  expect(raw.bytesRead - helloBytes).toBeLessThanOrEqual(65_536);
+  const secured = once(server, 'secureConnection');
+  clock.soon = (fn) => nodeClock.soon(fn);
+  clock.turn();
+  expect(sent.equals(await buffer((await secured)[0] as TLSSocket))).toBe(true);
 });

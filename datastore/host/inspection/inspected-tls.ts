@@ -6,15 +6,24 @@
 import type { Socket } from 'node:net';
 import { DEFAULT_CIPHERS, connect } from 'node:tls';
 import type { ConnectionOptions, Server, TLSSocket } from 'node:tls';
+import type { Clock } from '../host.ts';
+import { hostOf } from '../unproven-sockets.ts';
+import { HandshakeBudget, type Step } from './handshake-budget.ts';
 import { HandshakeInspector, type Sender } from './handshake-inspector.ts';
-import { divertReads, passToOpenSsl, socketCreatedBy } from './node-internals.ts';
+import { divertReads, passToOpenSsl, resumeReads, socketCreatedBy, stopReads } from './node-internals.ts';
 import { HandshakeRefusal } from './refusal.ts';
 
 /**
  * Refusals are reported as `tlsClientError`.
  * @param server asks for certificates, and has no listener for `connection` yet but Node's own
+ * @param isAccepted must be true after `secureConnection`, or the connection stays limited like a handshake
  */
-export function inspectClients(server: Server): void {
+export function inspectClients(
+  server: Server,
+  clock: Clock,
+  isAccepted = (socket: TLSSocket) => socket.authorized,
+): void {
+  const budget = HandshakeBudget.of(clock);
   const [handshake] = server.listeners('connection') as [(raw: Socket) => void];
   server.off('connection', handshake).on('connection', (raw: Socket) => {
     if (raw.destroyed) return;
@@ -22,7 +31,14 @@ export function inspectClients(server: Server): void {
     const early: Buffer[] = [];
     while (raw.readableLength > 0) early.push(raw.read() as Buffer);
     const socket = socketCreatedBy(() => handshake.call(server, raw));
-    const receive = inspect(socket, 'client');
+    const host = hostOf(socket.remoteAddress ?? '');
+    const inspect = inspection(socket, 'client', () => !socket.destroyed && isAccepted(socket));
+    const receive = withinBudget(socket, host, budget, (bytes) => {
+      if (!inspect(bytes)) return;
+      restoreReads();
+      budget.prefer(host);
+    });
+    const restoreReads = divertReads(socket, receive);
     if (early.length > 0) process.nextTick(receive, Buffer.concat(early));
   });
 }
@@ -32,37 +48,69 @@ export function connectInspected(options: Omit<ConnectionOptions, 'socket' | 'se
   // With DHE in TLS 1.2, the server chooses a prime of up to 10,000 bits. No replica offers it.
   const socket = connect({ ...options, ciphers: options.ciphers ?? `${DEFAULT_CIPHERS}:!kDHE` });
   // Not earlier: the socket gets a new handle for each address that it tries.
-  return socket.prependOnceListener('connect', () => inspect(socket, 'server'));
+  return socket.prependOnceListener('connect', () => {
+    // Outside of the budget, so that strangers cannot delay the links that a replica dials.
+    const inspect = inspection(socket, 'server');
+    const restoreReads = divertReads(socket, (bytes) => {
+      if (inspect(bytes)) restoreReads();
+    });
+  });
 }
 
-/** @returns the function that takes the other side's bytes */
-function inspect(socket: TLSSocket, sender: Sender): (bytes: Buffer) => void {
+/** Delays each call of `onBytes` until the budget has time for it. Nothing more is read meanwhile. */
+function withinBudget(
+  socket: TLSSocket,
+  host: string,
+  budget: HandshakeBudget,
+  onBytes: (bytes: Buffer) => void,
+): (bytes: Buffer) => void {
+  const held: Buffer[] = [];
+  const step = {
+    host,
+    sentBytes: 0,
+    run() {
+      resumeReads(socket);
+      onBytes(Buffer.concat(held.splice(0)));
+    },
+  } satisfies Step;
+  socket.once('close', () => budget.remove(step));
+  return (bytes) => {
+    stopReads(socket);
+    held.push(bytes);
+    step.sentBytes += bytes.length;
+    budget.add(step);
+  };
+}
+
+/** @returns a function that takes the other side's bytes, and says whether the inspection is over */
+function inspection(
+  socket: TLSSocket,
+  sender: Sender,
+  isAccepted?: () => boolean,
+): (bytes: Buffer) => boolean {
   const secrets: Buffer[] = [];
   const onKeylog = (line: Buffer): void => {
     const [label, , secret = ''] = line.toString('latin1').trimEnd().split(' ');
     if (label === `${sender.toUpperCase()}_HANDSHAKE_TRAFFIC_SECRET`)
       secrets.push(Buffer.from(secret, 'hex'));
   };
-  const inspector = new HandshakeInspector(sender, (bytes) => {
+  const pass = (bytes: Buffer): void => {
     passToOpenSsl(socket, bytes);
     const secret = secrets.pop();
     if (secret !== undefined && !socket.destroyed)
       inspector.decryptWith(socket.getCipher().standardName, secret);
-  });
-  const receive = (bytes: Buffer): void => {
+  };
+  const inspector = new HandshakeInspector(sender, pass, isAccepted);
+  socket.on('keylog', onKeylog);
+  return (bytes) => {
     try {
       if (!socket.destroyed) inspector.receive(bytes);
     } catch (error) {
       if (!(error instanceof HandshakeRefusal)) throw error;
-      return void socket.destroy(error);
+      socket.destroy(error);
+      return false;
     }
-    if (!inspector.done) return;
-    restoreReads();
-    socket.off('keylog', onKeylog);
+    if (inspector.done) socket.off('keylog', onKeylog);
+    return inspector.done;
   };
-  const restoreReads = divertReads(socket, receive);
-  socket.on('keylog', onKeylog);
-  // For the log: a closed socket knows its address only if it was asked before.
-  void socket.remoteAddress;
-  return receive;
 }

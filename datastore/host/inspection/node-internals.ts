@@ -16,7 +16,14 @@ interface HttpParser {
 
 interface SocketInternals {
   /** `_parent` is the handle of the connection. */
-  readonly _handle: { readonly _parent: object; receive(bytes: Buffer): void };
+  readonly _handle: {
+    readonly _parent: object;
+    /** Whether the socket wants more bytes. */
+    readonly reading: boolean;
+    receive(bytes: Buffer): void;
+    readStart(): void;
+    readStop(): void;
+  };
   _init: (this: TLSSocket, ...args: unknown[]) => void;
 }
 
@@ -50,6 +57,16 @@ export function divertReads(socket: TLSSocket, onBytes: (bytes: Buffer) => void)
   };
   socket.on('close', restore);
   return restore;
+}
+
+/** Leaves further bytes, and the end of the connection, with the kernel. `pause` would go on reading. */
+export function stopReads(socket: TLSSocket): void {
+  if (!socket.destroyed) internalsOf(socket)._handle.readStop();
+}
+
+export function resumeReads(socket: TLSSocket): void {
+  const handle = internalsOf(socket)._handle;
+  if (!socket.destroyed && handle.reading) handle.readStart();
 }
 
 /** OpenSSL has handled the bytes when this returns. */
