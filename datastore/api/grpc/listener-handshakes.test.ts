@@ -1,6 +1,7 @@
 import { afterEach, expect, test } from '@jest/globals';
 import { once } from 'node:events';
 import net from 'node:net';
+import { Duplex } from 'node:stream';
 import tls from 'node:tls';
 import { limits } from '../../base/limits.ts';
 import { parseAddresses } from '../../config/urls.ts';
@@ -8,7 +9,7 @@ import { silent } from '../../host/log.ts';
 import { nodeClock } from '../../host/node-clock.ts';
 import { authority, member } from '../../testing/certificates.ts';
 import { sendClientHello } from '../../testing/client-hello.ts';
-import { explicitCurvePem } from '../../testing/made-up-handshakes.ts';
+import { explicitCurvePem, record } from '../../testing/made-up-handshakes.ts';
 import { ManualClock } from '../../testing/manual-clock.ts';
 import { MemoryBudget } from '../memory-budget.ts';
 import { tlsFiles } from '../testing/certificates.ts';
@@ -52,6 +53,8 @@ async function listen({ clientCertAuth = false, alsoPlaintext = false } = {}) {
   return {
     clock,
     warnings,
+    target,
+    keep,
     connect: (cert = member.cert) =>
       keep(tls.connect({ ...target, ...member, cert, ca: authority, ALPNProtocols: ['h2'] })),
     greet: async (from: string) => keep(await sendClientHello(target.port, from)),
@@ -128,4 +131,15 @@ test('handshakes do not wait for each other if clients need no certificate', asy
   const { greet } = await listen();
   const sockets = [await greet('127.0.0.2'), await greet('127.0.0.2')];
   await until(() => sockets.every(({ bytesRead }) => bytesRead > 0));
+});
+
+test('a damaged TLS record closes the connection', async () => {
+  const { target, keep } = await listen();
+  const raw = keep(net.connect(target));
+  // In between, so that the client does not close the connection itself.
+  const socket = new Duplex({ read() {}, write: (bytes: Buffer, _encoding, done) => raw.write(bytes, done) });
+  raw.on('data', (bytes) => socket.push(bytes));
+  await served(keep(tls.connect({ ...target, socket, ca: authority, ALPNProtocols: ['h2'] })));
+  raw.write(record(23, Buffer.alloc(32)));
+  await until(() => raw.destroyed);
 });

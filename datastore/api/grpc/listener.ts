@@ -166,9 +166,11 @@ export class ApiListener {
 
   #secured(socket: tls.TLSSocket): void {
     socket.setNoDelay(true);
-    socket.on('error', (error) =>
-      this.#options.log.debug('connection failed', { remote: socket.remoteAddress, error: error.message }),
-    );
+    socket.on('error', (error) => {
+      this.#options.log.debug('connection failed', { remote: socket.remoteAddress, error: error.message });
+      // After a damaged record, Node leaves the socket open, and keeps all further bytes in memory.
+      socket.destroy();
+    });
     if (!this.#options.tls!.accepts(socket)) return void socket.destroy();
     if (socket.alpnProtocol === 'h2') this.#http2(socket);
     else if (socket.alpnProtocol === 'http/1.1') this.#http1(socket);
