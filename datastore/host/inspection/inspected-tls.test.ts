@@ -14,7 +14,7 @@ import { type TLSSocket, type TlsOptions, connect as connectTls, createServer } 
 import { limits } from '../../base/limits.ts';
 import { authority, member } from '../../testing/certificates.ts';
 import { sendClientHello } from '../../testing/client-hello.ts';
-import { explicitCurvePem, message, record } from '../../testing/made-up-handshakes.ts';
+import { explicitCurvePem, message, record, times } from '../../testing/made-up-handshakes.ts';
 import { ManualClock } from '../../testing/manual-clock.ts';
 import { nodeClock } from '../node-clock.ts';
 import { nodeNetwork } from '../node-net.ts';
@@ -172,4 +172,19 @@ test('a handshake that waits holds one read, and loses neither later bytes nor t
   clock.soon = (fn) => nodeClock.soon(fn);
   clock.turn();
   expect(sent.equals(await buffer((await secured)[0] as TLSSocket))).toBe(true);
+});
+
+test('a server that is dialled cannot send records without end after its certificate', async () => {
+  const { port } = await established({ maxVersion: 'TLSv1.2' });
+  const proxy = createPlainServer().listen(0, host);
+  await once(proxy, 'listening');
+  const client = connectInspected({ ...valid, host, port: (proxy.address() as AddressInfo).port });
+  const [raw] = (await once(proxy, 'connection')) as [Socket];
+  const upstream = raw.on('error', () => {}).pipe(connect(port, host));
+  stops.push(() => (upstream.destroy(), raw.destroy(), proxy.close()));
+  const [answer] = (await once(upstream, 'data')) as [Buffer];
+  // OpenSSL skips any number of them.
+  const helloRequests = times(limits.inspected_records, record(22, message(0)));
+  raw.end(Buffer.concat([answer, ...helloRequests]));
+  await expect(once(client, 'secureConnect')).rejects.toThrow('too long');
 });

@@ -47,10 +47,12 @@ export function inspectClients(
 export function connectInspected(options: Omit<ConnectionOptions, 'socket' | 'session'>): TLSSocket {
   // With DHE in TLS 1.2, the server chooses a prime of up to 10,000 bits. No replica offers it.
   const socket = connect({ ...options, ciphers: options.ciphers ?? `${DEFAULT_CIPHERS}:!kDHE` });
+  let secured = false;
+  socket.once('secureConnect', () => (secured = true));
   // Not earlier: the socket gets a new handle for each address that it tries.
   return socket.prependOnceListener('connect', () => {
     // Outside of the budget, so that strangers cannot delay the links that a replica dials.
-    const inspect = inspection(socket, 'server');
+    const inspect = inspection(socket, 'server', () => secured);
     const restoreReads = divertReads(socket, (bytes) => {
       if (inspect(bytes)) restoreReads();
     });
@@ -86,7 +88,7 @@ function withinBudget(
 function inspection(
   socket: TLSSocket,
   sender: Sender,
-  isAccepted?: () => boolean,
+  isAccepted: () => boolean,
 ): (bytes: Buffer) => boolean {
   const secrets: Buffer[] = [];
   const onKeylog = (line: Buffer): void => {
