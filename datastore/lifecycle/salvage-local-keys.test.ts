@@ -181,7 +181,7 @@ test('thousands of local keys return', async () => {
   expect(writes.map(({ key }) => valuesOf(cluster, key)[2])).toEqual(writes.map((_, n) => String(n)));
 });
 
-describe('an object that was edited on the old disk, and has a local value by the time of the salvage', () => {
+describe('an object that was edited on the old disk, and has a local value at the salvage', () => {
   /** The last replica edits an object. r0 deletes it, and the deletion is forgotten. */
   async function editAndDelete(cluster: SalvageCluster): Promise<void> {
     const last = cluster.stores.length - 1;

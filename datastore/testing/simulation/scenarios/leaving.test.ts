@@ -31,7 +31,7 @@ test('the last voting member cannot be evicted', async () => {
   await expect(cluster.answer(evicted)).rejects.toThrow('not enough started members');
 });
 
-/** r2 writes while it is cut off. Meanwhile it is removed, and added again as `etcdctl member add` does it. */
+/** r2 writes while it is cut off. Meanwhile it is removed, and added again as `etcdctl member add` does. */
 async function addedAgain(): Promise<ScriptedCluster> {
   const cluster = await ScriptedCluster.start();
   await cluster.synchronize();
