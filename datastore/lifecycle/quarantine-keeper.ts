@@ -140,7 +140,8 @@ function describeUnsalvaged(dirs: readonly QuarantinedDir[]): string | null {
   return paths.length === 0
     ? null
     : `writes in ${paths.join(', ')} have not been salvaged: see the log for the reason, and ` +
-        `${UNMERGED_FILE} there, if it exists. Save what you need, then delete the directory`;
+        `${UNMERGED_FILE} there, if it exists. Keep the directory while the salvage runs or waits for ` +
+        'disk space. After that, save what you need and delete it';
 }
 
 async function sizeOf(disk: Disk, path: string): Promise<number> {
