@@ -330,7 +330,10 @@ export class Salvage {
     for (const write of writes) {
       const { key, value, lease, isCreation } = write;
       // An earlier attempt may have repeated it.
-      if (repeatCreations && this.#hasValueOf(write)) continue;
+      if (repeatCreations && this.#hasValueOf(write)) {
+        await this.#pause();
+        continue;
+      }
       const isRepeated =
         repeatCreations &&
         (await this.#commit(() =>
