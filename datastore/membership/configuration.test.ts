@@ -43,8 +43,7 @@ describe('configuration', () => {
     expect(first.members.map((m) => m.log)).toEqual([A, B, C]);
   });
 
-  test('is decided once all logs are known', () => {
-    expect(settleLogs(unbound)).toBeNull();
+  test('is decided once', () => {
     const settled = settleLogs(first)!;
     expect(settled.number).toBe(1);
     expect(settleLogs(settled)).toBeNull();

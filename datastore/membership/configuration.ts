@@ -130,12 +130,8 @@ export function mergeViews(a: Configuration, b: Configuration): Configuration {
   return { ...joined, removed: removed.filter((r, i) => removed.findIndex((q) => q.log === r.log) === i) };
 }
 
-/**
- * Makes the logs of all members part of a decided configuration, once they are known. From then on no slot
- * can be bound to another log.
- */
-export const settleLogs: ConfigurationChange = (from) =>
-  from.number > 0 || from.members.some((m) => m.log === null) ? null : { ...from, number: 1 };
+/** Makes the known logs part of a decided configuration. From then on no slot can be bound to another log. */
+export const settleLogs: ConfigurationChange = (from) => (from.number > 0 ? null : { ...from, number: 1 });
 
 export const sameUrls = (a: readonly string[], b: readonly string[]): boolean =>
   a.length === b.length && [...a].sort().every((url, i) => url === [...b].sort()[i]);

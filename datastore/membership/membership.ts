@@ -6,7 +6,7 @@ import { errUnavailable } from '../base/errors.ts';
 import type { Clock, Random, Timer } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
 import { limits } from '../base/limits.ts';
-import { incarnationOf, logName } from '../replica/types.ts';
+import { logName } from '../replica/types.ts';
 import type { LogId } from '../replica/types.ts';
 import { Agreement } from './agreement.ts';
 import type { Vote } from './agreement-messages.ts';
@@ -15,11 +15,8 @@ import {
   bindLog,
   evicting,
   isRemoved,
-  joining,
   memberOf,
   removing,
-  settleLogs,
-  voters,
   withoutRetired,
   withRemoved,
 } from './configuration.ts';
@@ -29,12 +26,7 @@ import { orphanedLogs } from './orphaned-logs.ts';
 import type { LogOwnership } from './orphaned-logs.ts';
 import { encodeSaved } from './saved-membership.ts';
 import type { SavedMembership } from './saved-membership.ts';
-
-/**
- * An orphaned log is removed only if it has been one at more than this many checks in a row: the replica that
- * writes it may be about to connect.
- */
-const ORPHAN_CHECKS = 5;
+import { Upkeep } from './upkeep.ts';
 
 /** The rest of the replica, as the membership needs it. */
 export interface MembershipPorts {
@@ -73,6 +65,7 @@ export class Membership {
   readonly #ports: MembershipPorts;
   readonly agreement: Agreement;
   readonly #view: LogOwnership;
+  readonly #upkeep: Upkeep;
   readonly #listeners: ((configuration: Configuration) => void)[] = [];
   #links: MembershipLinks = noLinks;
   #configuration: Configuration;
@@ -80,8 +73,6 @@ export class Membership {
   #encoded: Uint8Array | null = null;
   #timer: Timer | null = null;
   #stopped = false;
-  /** At how many checks in a row there was an orphaned log. */
-  #orphanChecks = 0;
   #refusedJoin: { readonly reason: string; readonly atMs: number } | null = null;
   /** Whether this replica has the cluster's data, so that it may speak for the cluster. */
   ready = false;
@@ -121,6 +112,7 @@ export class Membership {
       isRetired: (log) => ports.isRetired(log),
       connectedLog: (id) => this.#links.connectedLog(id),
     };
+    this.#upkeep = new Upkeep(this.#view);
   }
 
   get configuration(): Configuration {
@@ -344,52 +336,8 @@ export class Membership {
   #check(): void {
     if (this.#stopped) return;
     this.#timer = this.#ports.clock.after(limits.membership_look_ms, () => this.#check());
-    if (this.number === 0) return this.#decideLogs();
-    const { ownMember } = this;
-    if (this.#view.settled && ownMember?.standing === 'voting' && ownMember.log === null)
-      this.#declareLog(ownMember);
-    else this.#removeOrphans();
-  }
-
-  /**
-   * Once the logs of all members are known, the member with the lowest slot has them decided, so that no slot
-   * can be bound to another log.
-   */
-  #decideLogs(): void {
-    const first = voters(this.#configuration)[0];
-    if (!this.ready || first?.id !== this.self || settleLogs(this.#configuration) === null) return;
-    this.#proposeQuietly(settleLogs);
-  }
-
-  /**
-   * If a replica joins before all members have met, the configuration is decided without the logs of some
-   * members. Each of them declares its own.
-   */
-  #declareLog({ id, name, slot, peerURLs }: ConfiguredMember): void {
-    const incarnation = incarnationOf(this.#ports.ownLog());
-    const join = joining({ id, name, slot, incarnation, peerURLs, earlier: [] });
-    // Not if it has been evicted in the meantime: a replica with data cannot simply return from that.
-    this.#proposeQuietly((from) =>
-      from.members.some((m) => m.id === id && m.standing === 'voting' && m.log === null) ? join(from) : null,
-    );
-  }
-
-  /**
-   * An orphaned log may be noticed when no change is under way that would remove it. While it stays, no
-   * member adopts it. The members try it one after the other.
-   */
-  #removeOrphans(): void {
-    const hasOrphans = (from: Configuration): boolean =>
-      orphanedLogs(this.#view, from, from).some((log) => !isRemoved(from, log));
-    const rank = voters(this.#configuration).findIndex(({ id }) => id === this.self);
-    if (rank < 0 || !this.#view.settled || !hasOrphans(this.#configuration))
-      return void (this.#orphanChecks = 0);
-    if (++this.#orphanChecks <= ORPHAN_CHECKS + 2 * rank) return;
-    this.#proposeQuietly((from) => (hasOrphans(from) ? { ...from, number: from.number + 1 } : null));
-  }
-
-  /** Proposes a change that is tried again at a later check if it fails. */
-  #proposeQuietly(change: ConfigurationChange): void {
-    this.propose(change, limits.agreement_round_ms).catch(() => {});
+    const change = this.ready ? this.#upkeep.check(this.#configuration) : null;
+    // If it fails, a later check tries again.
+    if (change !== null) this.propose(change, limits.agreement_round_ms).catch(() => {});
   }
 }

@@ -1,5 +1,6 @@
-/** Founding members that restart before the cluster exists. Their disks are verified (protocol rule 13). */
+/** Founding members that lack links, or restart before the cluster exists (protocol rule 13). */
 import { expect, test } from '@jest/globals';
+import { checkCollected } from '../final-checks.ts';
 import { ScriptedCluster } from './scripted-cluster.ts';
 
 /** Each of the first `early` members runs alone for a moment. Then these are started again. */
@@ -42,4 +43,22 @@ test('two of three members that have restarted serve before the third has starte
   cluster.node(2).start();
   await expectFounded(cluster);
   cluster.expectEverywhere('key', 'acknowledged');
+});
+
+test.each([
+  ['the first and the last of three', 3, '0-2'],
+  ['opposite members of a ring', 4, '0-2 1-3'],
+  ['the outer members of a star', 4, '0-1 0-2 1-2'],
+])('a cluster is founded and collects garbage without links between %s', async (_name, replicas, missing) => {
+  const cluster = await ScriptedCluster.start({ replicas, late: [0, 1, 2, 3] });
+  for (const link of missing.split(' ')) cluster.net.setMissing(`r${link[0]}`, `r${link[2]}`, true);
+  for (const node of cluster.nodes) node.start();
+  await expectFounded(cluster);
+  await checkCollected(cluster);
+});
+
+test('no configuration is decided while a founder has never run', async () => {
+  const cluster = await ScriptedCluster.start({ late: [2] });
+  await cluster.advance(30_000);
+  expect([cluster.store(0).membership.number, cluster.store(1).membership.number]).toEqual([0, 0]);
 });
