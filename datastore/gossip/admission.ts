@@ -125,6 +125,7 @@ export class Admission {
 
   #probe(session: Session, peer: Peer, old: Session): void {
     const startedMs = this.#env.clock.monotonicMs();
+    const { configNumber } = this.#env.ownHello();
     peer.candidate?.close(closeReasons.duplicateLink);
     peer.candidate = session;
     old.ping();
@@ -134,6 +135,10 @@ export class Admission {
         this.#probes.delete(session);
         if (session.state === 'closed') return;
         peer.candidate = null;
+        // A new configuration is sent to, and checked against, only the links that are admitted.
+        if (this.#env.ownHello().configNumber !== configNumber) this.#env.sendConfiguration(session);
+        const rejection = this.#env.checkMember(session.hello as Hello);
+        if (rejection !== null) return this.#reject(session, rejection);
         const alive = peer.link?.session === old && old.answeredMs >= startedMs;
         if (!alive) return this.#env.admit(session, peer);
         const clone = (old.hello as Hello).log === (session.hello as Hello).log;
