@@ -118,7 +118,7 @@ export class Session {
    * returns: the peer's hello may have arrived already.
    */
   start(): void {
-    this.#timer = this.#clock.after(limits.handshake_ms, () => this.close(closeReasons.handshakeTimeout));
+    this.#limitHandshake(limits.handshake_ms);
     if (!this.dialled) this.introduce();
     this.#link.onMessage = (bytes) => this.#input.handle(() => this.#received(bytes));
     this.#link.onClose = (code) => {
@@ -260,6 +260,11 @@ export class Session {
     this.#events.closed(this, reason, here);
   }
 
+  #limitHandshake(ms: number): void {
+    this.#timer?.cancel();
+    this.#timer = this.#clock.after(ms, () => this.close(closeReasons.handshakeTimeout));
+  }
+
   #received(bytes: Uint8Array): void {
     if (this.#state === 'closed') return;
     this.#heardMs = this.#clock.monotonicMs();
@@ -288,6 +293,8 @@ export class Session {
     if (message.type === 'join' && this.hello === null) {
       if (this.#askedToJoin) return this.close(closeReasons.unexpected);
       this.#askedToJoin = true;
+      // The answer that no majority has agreed comes only when the attempt is over.
+      this.#limitHandshake(limits.membership_change_ms + limits.handshake_ms);
       this.#link.allow(limits.unproven_bytes);
       return this.#events.join(this, message.bytes);
     }

@@ -72,3 +72,16 @@ test('a replica that is being drained does not count for --write-acks', async ()
     'after acknowledged',
   ]);
 });
+
+test('an empty replica begins no new cluster if the member that it asks lacks a majority', async () => {
+  const cluster = await ScriptedCluster.start();
+  await cluster.synchronize();
+  cluster.node(1).kill('process');
+  cluster.node(2).loseDisk(false);
+  await cluster.advance(20_000);
+  cluster.node(2).start();
+  await cluster.advance(20_000);
+  expect(cluster.node(2).process!.store === null).toBe(true);
+  cluster.node(1).start();
+  await cluster.synchronize();
+});
