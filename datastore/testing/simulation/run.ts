@@ -12,7 +12,7 @@ import type { PlantedBug } from './cluster/planted-bug.ts';
 import type { Program } from './cluster/program.ts';
 import { shrinkLimits } from './cluster/small-limits.ts';
 import { Counters } from './counters.ts';
-import { followNoMajorityAlarm } from './faults/administrator.ts';
+import { followNoMajorityAlarm, updateInitialClusters } from './faults/administrator.ts';
 import { Nemesis } from './faults/nemesis.ts';
 import {
   checkAtRest,
@@ -148,6 +148,7 @@ async function checkAll(cluster: SimCluster, watchers: readonly WatchClient[]): 
 async function converge(cluster: SimCluster): Promise<void> {
   const converged = (): boolean => {
     followNoMajorityAlarm(cluster);
+    updateInitialClusters(cluster);
     for (const { process } of cluster.nodes) process?.drainController?.undrain();
     // A full disk interrupts salvaging. It continues with the next process.
     for (const node of cluster.nodes) {

@@ -65,7 +65,7 @@ export class SimNode {
   left = false;
   readonly #simulation: Simulation;
   readonly #cluster: NodeCluster;
-  readonly #config: NodeConfig;
+  #config: NodeConfig;
   readonly #random: SimRandom;
   readonly #localKeys = new LocalKeysCheck();
   /** --initial-cluster-state existing: also set when a new disk replaces the first one. */
@@ -180,6 +180,15 @@ export class SimNode {
     this.#localKeys.clear();
     this.#clearHistory();
     this.#joining = joining;
+  }
+
+  /** --initial-cluster: slots by name. A change takes effect at the next start. */
+  get initialCluster(): ReadonlyMap<string, number> {
+    return this.#config.initial;
+  }
+
+  set initialCluster(initial: ReadonlyMap<string, number>) {
+    this.#config = { ...this.#config, initial };
   }
 
   backUpDisk(): void {

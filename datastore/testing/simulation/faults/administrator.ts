@@ -1,13 +1,14 @@
-/**
- * Does what the alarm NO-MAJORITY asks for: removes by force the members that it names, if their disks are
- * really lost. This may be needed when disks are lost one after the other: the last remaining replica may not
- * have heard of an earlier removal, or nobody is left that could verify its disk (protocol rule 10).
- */
+/** What an administrator does when a cluster cannot recover by itself. */
 import type { SimCluster } from '../cluster/cluster.ts';
 import { memberId } from '../cluster/node-settings.ts';
 
 const COMMAND = /edgestore member force-remove ([0-9a-f ]+)$/;
 
+/**
+ * Does what the alarm NO-MAJORITY asks for: removes by force the members that it names, if their disks are
+ * really lost. This may be needed when disks are lost one after the other: the last remaining replica may not
+ * have heard of an earlier removal, or nobody is left that could verify its disk (protocol rule 10).
+ */
 export function followNoMajorityAlarm(cluster: SimCluster): void {
   for (const { name, process } of cluster.serving) {
     const { membership, cluster: members } = process!.store!;
@@ -26,5 +27,22 @@ export function followNoMajorityAlarm(cluster: SimCluster): void {
     cluster.counters.add('event forced after an alarm');
     cluster.trace.add(name, `is told to remove ${named} by force`);
     cluster.background(async () => void (await members.forceRemove(ids)));
+  }
+}
+
+/**
+ * A replica with an empty disk cannot join if all others in its --initial-cluster have left. As with etcd, it
+ * has to be started with the present members.
+ */
+export function updateInitialClusters(cluster: SimCluster): void {
+  for (const node of cluster.nodes) {
+    const others = cluster.nodes.filter((other) => other !== node);
+    if (node.served || others.length === 0 || others.some(({ name }) => node.initialCluster.has(name)))
+      continue;
+    cluster.counters.add('event initial cluster updated');
+    cluster.trace.add(node.name, 'gets the addresses of the present members');
+    node.initialCluster = new Map(cluster.nodes.map(({ name, slot }) => [name, slot]));
+    node.kill('process');
+    node.start();
   }
 }

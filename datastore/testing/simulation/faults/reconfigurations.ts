@@ -144,11 +144,13 @@ export class Reconfigurations {
         const dead = store.membership.configuration.members.filter(
           (member) => !survivors.some((survivor) => memberId(survivor.slot) === member.id),
         );
-        if (dead.length === 0) break;
-        await Promise.race([
-          store.cluster.forceRemove(dead.map((member) => member.id)),
-          cluster.sleep(REQUEST_MS),
-        ]);
+        // A crash undoes a removal that is not on disk yet.
+        const ids = dead.map((member) => member.id);
+        const request = ids.length > 0 ? store.cluster.forceRemove(ids) : store.membership.persist();
+        const outcome = await Promise.race([Promise.allSettled([request]), cluster.sleep(REQUEST_MS)]);
+        const result = outcome?.[0];
+        if (result?.status === 'rejected') cluster.fail(result.reason);
+        if (result?.status === 'fulfilled' && ids.length === 0) break;
       }
       cluster.removing = false;
     });
