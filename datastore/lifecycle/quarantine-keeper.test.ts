@@ -80,3 +80,11 @@ test('a directory that cannot be read holds up a drain, and hides no other one',
   await keeper.run();
   expect(keeper.drainObstacle).toContain('data/aside-1, data/aside-2');
 });
+
+test('the status advises keeping a directory whose salvage has not ended', async () => {
+  const { clock, keeper } = await make();
+  await keeper.look();
+  await clock.run(DAY_MS);
+  for (const advice of [keeper.problem, keeper.drainObstacle])
+    expect(advice).toContain('Keep the directory while the salvage runs or waits');
+});
