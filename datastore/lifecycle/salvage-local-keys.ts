@@ -13,6 +13,7 @@ import type { Write } from '../replica/types.ts';
 import { COMPACT_KEY } from '../store/compact-key.ts';
 import type { StateMachine } from '../store/state-machine.ts';
 import type { Store } from '../store/store.ts';
+import { isSameValue, NO_VALUE } from './salvaged-keys.ts';
 import type { Pause } from './salvaged-keys.ts';
 
 /** After so many keys, the copy waits for the disk. */
@@ -58,7 +59,7 @@ export async function copyLocalKeys(
   let copied = 0;
   const copy = (write: Write): void => {
     const here = keyspace.state.keys.get(write.key);
-    if (isShown(write, here)) return;
+    if (isSameValue(write, here?.live ?? NO_VALUE)) return;
     const isNewerHere = here?.latest?.isLocal === true && here.latest.modRevision <= startRevision;
     const hasEnded = write.lease !== 0n && !leases.exists(write.lease);
     if (isNewerHere || hasEnded || !localKeys.includes(write.key)) return void lost.push(write);
@@ -113,9 +114,3 @@ const writeOf = ({ key, live }: KeyEntry): Write => ({
   value: live === null ? null : new Uint8Array(live.value),
   lease: live?.lease ?? 0n,
 });
-
-function isShown({ value, lease }: Write, entry: KeyEntry | undefined): boolean {
-  const live = entry?.live ?? null;
-  if (live === null || value === null) return live === value;
-  return live.lease === lease && Buffer.compare(live.value, value) === 0;
-}

@@ -36,7 +36,7 @@ import {
   UNMERGED_FILE,
 } from './quarantine.ts';
 import { beginLocalCopies, copyLocalKeys, endLocalCopies } from './salvage-local-keys.ts';
-import { OldKeys, replicatedValue } from './salvaged-keys.ts';
+import { isSameValue, OldKeys, replicatedValue } from './salvaged-keys.ts';
 import type { OldWrite } from './salvaged-keys.ts';
 import { holdsSecondStore } from './second-store.ts';
 import { listWrites } from './write-list.ts';
@@ -274,12 +274,6 @@ export class Salvage {
     return replicatedValue(this.#options.store, key).value !== null;
   }
 
-  #hasValueOf({ key, value, lease }: OldWrite): boolean {
-    const here = replicatedValue(this.#options.store, key);
-    if (value === null || here.value === null) return false;
-    return here.lease === lease && Buffer.compare(here.value, value) === 0;
-  }
-
   /**
    * Writes what `choose` returns. It is called when no sync batch is partly applied: the rest of the batch
    * may contain newer writes.
@@ -330,7 +324,7 @@ export class Salvage {
     for (const write of writes) {
       const { key, value, lease, isCreation } = write;
       // An earlier attempt may have repeated it.
-      if (repeatCreations && this.#hasValueOf(write)) {
+      if (repeatCreations && value !== null && isSameValue(write, replicatedValue(store, key))) {
         await this.#pause();
         continue;
       }

@@ -271,8 +271,17 @@ export class OldKeys {
   }
 }
 
+type LeasedValue = Pick<Write, 'value' | 'lease'>;
+
+export const NO_VALUE: LeasedValue = { value: null, lease: 0n };
+
+export function isSameValue(a: LeasedValue, b: LeasedValue): boolean {
+  if (a.value === null || b.value === null) return a.value === b.value;
+  return a.lease === b.lease && Buffer.compare(a.value, b.value) === 0;
+}
+
 /** What the heads of a key say. Clients may see a local write instead, which must not reach the peers. */
-export function replicatedValue(store: Store, key: Key): Pick<Write, 'value' | 'lease'> {
+export function replicatedValue(store: Store, key: Key): LeasedValue {
   const { state, siblings: index } = store.keyspace;
   const siblings = index?.get(key);
   if (index !== null && siblings !== undefined) {
@@ -280,7 +289,7 @@ export function replicatedValue(store: Store, key: Key): Pick<Write, 'value' | '
     return { value: result.value, lease: siblings.leaseOf(result) };
   }
   const [head] = headsOf(store, state.keys.get(key));
-  return head === undefined ? { value: null, lease: 0n } : oldWrite(head);
+  return head === undefined ? NO_VALUE : oldWrite(head);
 }
 
 /** The heads of a key; none if it is written locally only, or its deletion has been collected. */
