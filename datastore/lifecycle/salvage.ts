@@ -37,7 +37,7 @@ import {
 } from './quarantine.ts';
 import { beginLocalCopies, copyLocalKeys, endLocalCopies } from './salvage-local-keys.ts';
 import { isSameValue, OldKeys, replicatedValue } from './salvaged-keys.ts';
-import type { OldWrite } from './salvaged-keys.ts';
+import type { OldWrite, UnseenWrite } from './salvaged-keys.ts';
 import { holdsSecondStore } from './second-store.ts';
 import { listWrites } from './write-list.ts';
 import type { ListedWrite } from './write-list.ts';
@@ -109,7 +109,9 @@ export class Salvage {
       if (saved !== null && holdsSecondStore(old, saved.configuration, store)) {
         // Its clients saw none of the cluster's data, and needed none of its permissions.
         log.warn('a quarantined data directory holds a second store; only listing its writes', { dir });
-        await this.#listUnmerged(new OldKeys(old, store), dir, { repeatCreations: false });
+        const keys = new OldKeys(old, store);
+        const writes = await keys.unseen(() => this.#pause());
+        await this.#listUnmerged(keys, dir, writes, writes.length);
       } else await this.#mergeDirectory(old, dir);
       await this.#copyLocalKeys(old, dir);
     };
@@ -172,7 +174,8 @@ export class Salvage {
         dir,
         logs: retired.map((doc) => logName(doc.log)),
       });
-      return this.#listUnmerged(keys, dir, { repeatCreations: true });
+      const writes = await keys.unseen(() => this.#pause());
+      return this.#listUnmerged(keys, dir, await this.#repeatCreations(writes), writes.length);
     }
     const { deleted, deletedSystem, replaced, expired, lost } = await keys.compare(() => this.#pause());
     // Before anything is applied: after that, and a crash, the writes would count as known.
@@ -313,32 +316,28 @@ export class Salvage {
     return updates;
   }
 
-  async #listUnmerged(
-    keys: OldKeys,
-    dir: string,
-    { repeatCreations }: { repeatCreations: boolean },
-  ): Promise<void> {
-    const { host, store, log } = this.#options;
+  /** @returns the other writes */
+  async #repeatCreations(writes: readonly UnseenWrite[]): Promise<OldWrite[]> {
+    const { store } = this.#options;
     const unmerged: OldWrite[] = [];
-    const writes = await keys.unseen(() => this.#pause());
     for (const write of writes) {
       const { key, value, lease, isCreation } = write;
+      const isRepeated = await this.#commit(() =>
+        value === null || !isCreation || this.#exists(key) || (lease !== 0n && !store.leases.exists(lease))
+          ? []
+          : [{ space: Space.client, key, value: new Uint8Array(value), lease }],
+      );
       // An earlier attempt may have repeated it.
-      if (repeatCreations && value !== null && isSameValue(write, replicatedValue(store, key))) {
-        await this.#pause();
-        continue;
-      }
-      const isRepeated =
-        repeatCreations &&
-        (await this.#commit(() =>
-          value === null || !isCreation || this.#exists(key) || (lease !== 0n && !store.leases.exists(lease))
-            ? []
-            : [{ space: Space.client, key, value: new Uint8Array(value), lease }],
-        ));
-      if (isRepeated) continue;
-      unmerged.push(write);
+      const isHere = isRepeated || (value !== null && isSameValue(write, replicatedValue(store, key)));
+      if (!isHere) unmerged.push(write);
       await this.#pause();
     }
+    return unmerged;
+  }
+
+  /** @param found how many unseen writes the directory has */
+  async #listUnmerged(keys: OldKeys, dir: string, unmerged: OldWrite[], found: number): Promise<void> {
+    const { host, store, log } = this.#options;
     // Their values are left out, because they include the hashes of passwords.
     const facts = (await keys.unseenFacts(() => this.#pause())).map((key) => ({
       key,
@@ -351,8 +350,8 @@ export class Salvage {
     }
     log.warn('listed the writes of a quarantined data directory that could not be repeated', {
       dir,
-      found: writes.length,
-      repeated: writes.length - unmerged.length,
+      found,
+      repeated: found - unmerged.length,
     });
   }
 
