@@ -7,7 +7,7 @@ import { sortInSteps } from '../base/sort.ts';
 import { whenComplete } from '../base/when-complete.ts';
 import type { KeyEntry } from '../keyspace/key-entry.ts';
 import { showsLocalWrite } from '../keyspace/visible-value.ts';
-import { decodeSaved } from '../membership/saved-membership.ts';
+import type { SavedMembership } from '../membership/saved-membership.ts';
 import { slotOf, Space } from '../replica/types.ts';
 import type { Write } from '../replica/types.ts';
 import { COMPACT_KEY } from '../store/compact-key.ts';
@@ -67,7 +67,7 @@ export async function copyLocalKeys(
     replica.commitLocal([write]).durable.catch(() => {});
     copied++;
   };
-  const entries = isDirectoryOf(store, old) ? await writtenLocally(old, store, pause) : [];
+  const entries = await writtenLocally(old, store, pause);
   for (const [index, entry] of entries.entries()) {
     await whenComplete(
       () => replica.sync.pendingBatch(),
@@ -80,9 +80,7 @@ export async function copyLocalKeys(
 }
 
 /** False for a clone of another member's disk, whose local keys describe that member. */
-function isDirectoryOf({ self }: Store, old: StateMachine): boolean {
-  const note = old.notes.get('membership');
-  const saved = note === undefined ? null : decodeSaved(note);
+export function isDirectoryOf({ self }: Store, old: StateMachine, saved: SavedMembership | null): boolean {
   const name = saved?.configuration.members.find(({ id }) => id === saved.id)?.name;
   // After a forced removal, a replica joins with another id, and perhaps in another slot.
   return name === self.name || slotOf(old.replica.log) === self.slot;

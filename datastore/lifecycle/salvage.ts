@@ -35,7 +35,7 @@ import {
   SALVAGED_MARKER,
   UNMERGED_FILE,
 } from './quarantine.ts';
-import { beginLocalCopies, copyLocalKeys, endLocalCopies } from './salvage-local-keys.ts';
+import { beginLocalCopies, copyLocalKeys, endLocalCopies, isDirectoryOf } from './salvage-local-keys.ts';
 import { isSameValue, OldKeys, replicatedValue } from './salvaged-keys.ts';
 import type { OldWrite, UnseenWrite } from './salvaged-keys.ts';
 import { holdsSecondStore } from './second-store.ts';
@@ -113,7 +113,7 @@ export class Salvage {
         const writes = await keys.unseen(() => this.#pause());
         await this.#listUnmerged(keys, dir, writes, writes.length);
       } else await this.#mergeDirectory(old, dir);
-      await this.#copyLocalKeys(old, dir);
+      if (isDirectoryOf(store, old, saved)) await this.#copyLocalKeys(old, dir);
     };
     for (let attempt = 1; ;) {
       try {
