@@ -19,6 +19,9 @@ export const snapshotPath = (dir: string, number: number): string => `${dir}/${p
  */
 export const temporaryPath = (path: string): string => `${path}.tmp`;
 
+/** Whether a file is a journal file or a snapshot, even an unfinished or a damaged one. */
+export const belongsToJournal = (name: string): boolean => /^\d{16}\.(journal|snapshot)/.test(name);
+
 export async function readFolder(disk: Disk, dir: string): Promise<DataDirFiles> {
   const names = await disk.list(dir);
   const numbers = (pattern: RegExp): number[] =>

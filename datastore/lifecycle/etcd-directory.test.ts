@@ -2,7 +2,8 @@ import { expect, test } from '@jest/globals';
 import { MemoryDisk } from '../testing/memory-disk.ts';
 import { SimRandom } from '../testing/sim-random.ts';
 import { refuseEtcdDirectory } from './etcd-directory.ts';
-import { createMarker, quarantineDataDir } from './quarantine.ts';
+import { createMarker } from './marker-file.ts';
+import { quarantineDataDir } from './quarantine.ts';
 
 test("a data directory of etcd's is refused, unless EdgeStore has used it already", async () => {
   const disk = new MemoryDisk({ random: new SimRandom(1) });

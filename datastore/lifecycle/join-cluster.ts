@@ -19,7 +19,7 @@ import type { JoinResponse } from '../membership/codec.ts';
 import { TOKEN_DIFFERS } from '../membership/join-requests.ts';
 import { incarnationOf, slotOf } from '../replica/types.ts';
 import type { Store } from '../store/store.ts';
-import { createMarker } from './quarantine.ts';
+import { createMarker } from './marker-file.ts';
 
 type Net = Pick<Host, 'net' | 'clock'>;
 
@@ -28,8 +28,10 @@ const REQUESTS_MAX = 64;
 
 const MARKER = /^asked-([0-9a-f]{8})$/;
 
+export const isJoinMarker = (name: string): boolean => MARKER.test(name);
+
 const markers = async ({ disk }: Host, dataDir: string): Promise<string[]> =>
-  (await disk.list(dataDir)).filter((name) => MARKER.test(name)).sort();
+  (await disk.list(dataDir)).filter(isJoinMarker).sort();
 
 /** The incarnation to ask with. It is durable when the promise resolves. */
 async function requestedIncarnation(host: Host, dataDir: string): Promise<number> {

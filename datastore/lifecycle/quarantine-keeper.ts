@@ -7,14 +7,8 @@ import { limits } from '../base/limits.ts';
 import type { Service } from '../base/service.ts';
 import type { Clock, Disk, Timer } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
-import {
-  CONFLICTS_FILE,
-  createMarker,
-  isDataFile,
-  isSalvaged,
-  quarantinedDirs,
-  UNMERGED_FILE,
-} from './quarantine.ts';
+import { createMarker } from './marker-file.ts';
+import { CONFLICTS_FILE, isDataFile, isSalvaged, quarantinedDirs, UNMERGED_FILE } from './quarantine.ts';
 
 export interface QuarantinedDir {
   readonly path: string;

@@ -12,6 +12,9 @@ import { limits } from '../base/limits.ts';
 import type { Disk } from '../host/host.ts';
 import { RESERVE_FILE } from '../journal/disk-space.ts';
 import { isFull } from '../journal/errors.ts';
+import { belongsToJournal } from '../journal/folder.ts';
+import { isJoinMarker } from './join-cluster.ts';
+import { createMarker } from './marker-file.ts';
 
 const NAME = /^aside-(\d+)$/;
 const MOVING_MARKER = 'moving';
@@ -40,7 +43,7 @@ export const isSalvaged = (names: readonly string[]): boolean => names.includes(
  * Whether a file belongs to the journal, or is a marker of join-cluster.ts. No other files are moved or
  * removed: a data directory may also contain certificates, `lost+found`, or files of the administrator.
  */
-export const isDataFile = (name: string): boolean => /^(\d{16}\.(journal|snapshot)|asked-)/.test(name);
+export const isDataFile = (name: string): boolean => belongsToJournal(name) || isJoinMarker(name);
 
 /** The numbers of the quarantined directories, ascending. */
 async function numbers(disk: Disk, dataDir: string): Promise<number[]> {
@@ -137,13 +140,6 @@ async function savePeerURLs(disk: Disk, path: string, peerURLs: readonly string[
   } finally {
     await file.close();
   }
-}
-
-/** Creates an empty file. It is durable when the promise resolves. */
-export async function createMarker(disk: Disk, dir: string, name: string): Promise<void> {
-  const file = await disk.open(join(dir, name), 'create');
-  await file.close();
-  await disk.syncDir(dir);
 }
 
 async function move(disk: Disk, dataDir: string, target: string): Promise<void> {

@@ -28,13 +28,8 @@ import { logName, Space } from '../replica/types.ts';
 import type { Key, Write } from '../replica/types.ts';
 import { StateMachine } from '../store/state-machine.ts';
 import type { Store } from '../store/store.ts';
-import {
-  CONFLICTS_FILE,
-  createMarker,
-  quarantinedDirs,
-  SALVAGED_MARKER,
-  UNMERGED_FILE,
-} from './quarantine.ts';
+import { createMarker } from './marker-file.ts';
+import { CONFLICTS_FILE, quarantinedDirs, SALVAGED_MARKER, UNMERGED_FILE } from './quarantine.ts';
 import { beginLocalCopies, copyLocalKeys, endLocalCopies, isDirectoryOf } from './salvage-local-keys.ts';
 import { isSameValue, OldKeys, replicatedValue } from './salvaged-keys.ts';
 import type { OldWrite, UnseenWrite } from './salvaged-keys.ts';
