@@ -135,7 +135,7 @@ function describeUnsalvaged(dirs: readonly QuarantinedDir[]): string | null {
     ? null
     : `writes in ${paths.join(', ')} have not been salvaged: see the log for the reason, and ` +
         `${UNMERGED_FILE} there, if it exists. Keep the directory while the salvage runs or waits for ` +
-        'disk space. After that, save what you need and delete it';
+        'the disk. After that, save what you need and delete it';
 }
 
 async function sizeOf(disk: Disk, path: string): Promise<number> {

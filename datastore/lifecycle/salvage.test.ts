@@ -189,11 +189,10 @@ test('lost writes beyond the limits of the conflict log outlast the data and a p
 
 test('a salvage that starts over after its writes were applied keeps the list', async () => {
   const cluster = await withBeatenWrite();
+  let attempts = 0;
   cluster.disk.options.fault = ({ kind, path }) =>
-    kind === 'open' && path.endsWith('/offered') ? 'EIO' : undefined;
-  expect((await cluster.salvage()).failed).toBe(true);
-  delete cluster.disk.options.fault;
-  expect((await cluster.salvage()).failed).toBe(false);
+    kind === 'open' && path.endsWith('/offered') && ++attempts < 3 ? 'EIO' : undefined;
+  expect([(await cluster.salvage()).failed, attempts]).toEqual([false, 3]);
   expect(cluster.listed()).toEqual(['beaten=away']);
 });
 

@@ -18,7 +18,7 @@ import { whenComplete } from '../base/when-complete.ts';
 import type { Host } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
 import { cutDamage } from '../journal/cut-damage.ts';
-import { DamagedError, isFull } from '../journal/errors.ts';
+import { DamagedError } from '../journal/errors.ts';
 import { replay } from '../journal/replay.ts';
 import { decodeSaved } from '../membership/saved-membership.ts';
 import { FrameKind } from '../replica/log/frame.ts';
@@ -37,11 +37,11 @@ import { holdsSecondStore } from './second-store.ts';
 import { listWrites } from './write-list.ts';
 import type { ListedWrite } from './write-list.ts';
 
-/** A directory that cannot be read is tried this often, then the replica serves without it. */
+/** After so many failures that are not the disk's, the replica serves without the directory. */
 const ATTEMPTS = 20;
 const RETRY_MS = 1_000;
-/** How often a full disk is tried again. */
-const ROOM_RETRY_MS = 10_000;
+/** How often a full or failing disk is tried again. */
+const DISK_RETRY_MS = 10_000;
 /** How many keys are deleted in one transaction. */
 const KEYS_PER_WRITE = 500;
 
@@ -124,10 +124,10 @@ export class Salvage {
         log.error('cannot salvage the writes of a quarantined data directory', { dir, attempt, error });
         if (error instanceof OtherCluster) return false;
         // Once this replica serves, the others retire the old logs, and even the writes that win are lost.
-        const waitsForRoom = isFull(error);
-        if (!waitsForRoom && attempt++ === ATTEMPTS) return false;
+        const waitsForDisk = isDiskError(error);
+        if (!waitsForDisk && attempt++ === ATTEMPTS) return false;
         await new Promise<void>((resolve) =>
-          host.clock.after(waitsForRoom ? ROOM_RETRY_MS : RETRY_MS, resolve),
+          host.clock.after(waitsForDisk ? DISK_RETRY_MS : RETRY_MS, resolve),
         );
         this.#checkRunning();
       }
@@ -371,3 +371,9 @@ export class Salvage {
 }
 
 const stopping = (): Error => new Error('the replica is stopping');
+
+/** Whether a system call has failed, as with ENOSPC, EIO or EMFILE. A missing directory does not count. */
+function isDiskError(error: unknown): boolean {
+  const code = (error as NodeJS.ErrnoException | undefined)?.code ?? '';
+  return /^E[A-Z]+$/.test(code) && code !== 'ENOENT';
+}

@@ -150,7 +150,7 @@ async function converge(cluster: SimCluster): Promise<void> {
     followNoMajorityAlarm(cluster);
     updateInitialClusters(cluster);
     for (const { process } of cluster.nodes) process?.drainController?.undrain();
-    // A full disk interrupts salvaging. It continues with the next process.
+    // A salvage that has given up continues with the next process.
     for (const node of cluster.nodes) {
       if (node.process?.replication?.alarms().includes('unsalvagedWrites') !== true) continue;
       node.kill('process');
