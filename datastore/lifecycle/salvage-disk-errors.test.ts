@@ -47,3 +47,10 @@ test('the wait ends if an administrator takes the unreadable directory away', as
   await cluster.wait(done);
   expect([salvage.failed, replica.incomplete]).toEqual([true, false]);
 });
+
+test('a salvage ends although its marker was not durable at the first attempt', async () => {
+  const { cluster, salvage, done } = await failingSalvage('syncDir');
+  delete cluster.disk.options.fault;
+  await cluster.wait(done);
+  expect(salvage.failed).toBe(false);
+});
