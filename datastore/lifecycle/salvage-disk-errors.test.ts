@@ -54,3 +54,9 @@ test('a salvage ends although its marker was not durable at the first attempt', 
   await cluster.wait(done);
   expect(salvage.failed).toBe(false);
 });
+
+test('a salvage that waits for the disk does not delay a shutdown', async () => {
+  const { cluster, salvage, done } = await failingSalvage('read');
+  salvage.stop();
+  await expect(cluster.clock.wait(done, 100)).rejects.toThrow('the replica is stopping');
+});

@@ -60,6 +60,7 @@ export class Salvage {
   #startRevision = 0;
   #failed = false;
   #stopped = false;
+  #endWait = (): void => {};
 
   constructor(options: SalvageOptions) {
     this.#options = options;
@@ -91,6 +92,7 @@ export class Salvage {
 
   stop(): void {
     this.#stopped = true;
+    this.#endWait();
   }
 
   async #salvageDir(dir: string): Promise<boolean> {
@@ -126,9 +128,11 @@ export class Salvage {
         // Once this replica serves, the others retire the old logs, and even the writes that win are lost.
         const waitsForDisk = isDiskError(error);
         if (!waitsForDisk && attempt++ === ATTEMPTS) return false;
-        await new Promise<void>((resolve) =>
-          host.clock.after(waitsForDisk ? DISK_RETRY_MS : RETRY_MS, resolve),
-        );
+        const { promise, resolve } = Promise.withResolvers<void>();
+        const timer = host.clock.after(waitsForDisk ? DISK_RETRY_MS : RETRY_MS, resolve);
+        this.#endWait = resolve;
+        await promise;
+        timer.cancel();
         this.#checkRunning();
       }
     }
