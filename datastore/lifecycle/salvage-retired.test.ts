@@ -2,7 +2,8 @@
 import { expect, jest, test } from '@jest/globals';
 import { limits } from '../base/limits.ts';
 import { removing } from '../membership/configuration.ts';
-import { put, SalvageCluster } from '../testing/salvage-cluster.ts';
+import type { Write } from '../replica/types.ts';
+import { configMap, MAP, put, SalvageCluster } from '../testing/salvage-cluster.ts';
 
 /** r2 and r3 are removed for good after `work`. Then r2 returns. */
 async function returnAfter(work: (cluster: SalvageCluster) => Promise<void>): Promise<SalvageCluster> {
@@ -34,4 +35,48 @@ test('a salvage that starts over pauses between the keys that it has created aga
   await cluster.salvage();
   expect(longestMs).toBeGreaterThan(0);
   expect(longestMs).toBeLessThanOrEqual(2 * limits.slice_ms);
+});
+
+/** r2 creates a key. Then r2 and r3 write it concurrently, r3 with the higher stamp, and exchange. */
+const returnAfterConflict = (created: Write, atR2: Write, atR3: Write): Promise<SalvageCluster> =>
+  returnAfter(async (away) => {
+    await away.write(2, created);
+    await away.exchange(1, 2, 3);
+    await away.write(2, atR2);
+    await away.raiseStamps(3, 5);
+    await away.write(3, atR3);
+    await away.exchange(1, 2, 3);
+  });
+
+test('an object is not created again if its deletion has won in the directory', async () => {
+  const cluster = await returnAfterConflict(configMap({ a: '1' }), configMap({ a: '2' }), put(MAP, null));
+  expect(cluster.get(MAP)).toBeNull();
+});
+
+test('an object is created again with the changes of both sides of a conflict', async () => {
+  const cluster = await returnAfterConflict(configMap({}), configMap({ a: '1' }), configMap({ b: '2' }));
+  expect(cluster.data()).toEqual({ a: '1', b: '2' });
+});
+
+test.each([
+  ['k', 'wins'],
+  ['k', null],
+  ['/registry/secrets/d/x', 'wins'],
+  ['/registry/secrets/d/x', null],
+])('%s is not created again with a value that has lost to %s', async (key, winner) => {
+  const cluster = await returnAfterConflict(put(key, 'first'), put(key, 'loses'), put(key, winner));
+  expect(cluster.get(key)).toBe(winner);
+});
+
+test('a creation that has lost does not bring back an object that the cluster has deleted', async () => {
+  const cluster = await returnAfter(async (away) => {
+    await away.write(2, configMap({ a: 'site' }, 'site'));
+    await away.write(0, configMap({ a: 'main' }, 'main'));
+    await away.pull(away.stores[2]!, away.stores[0]!);
+    expect(Buffer.from(away.stores[2]!.keyspace.get(MAP)!.value).toString()).toContain('main');
+    await away.write(0, put(MAP, null));
+    await away.evict();
+    await away.collectUntil(() => away.stores[0]!.keyspace.state.keys.get(MAP)?.record == null);
+  });
+  expect(cluster.get(MAP)).toBeNull();
 });

@@ -320,15 +320,15 @@ export class Salvage {
     const { store } = this.#options;
     const unmerged: OldWrite[] = [];
     for (const write of writes) {
-      const { key, value, lease, isCreation } = write;
-      const isRepeated = await this.#commit(() =>
-        value === null || !isCreation || this.#exists(key) || (lease !== 0n && !store.leases.exists(lease))
+      const { key } = write;
+      const { value, lease } = write.creation;
+      await this.#commit(() =>
+        value === null || this.#exists(key) || (lease !== 0n && !store.leases.exists(lease))
           ? []
           : [{ space: Space.client, key, value: new Uint8Array(value), lease }],
       );
-      // An earlier attempt may have repeated it.
-      const isHere = isRepeated || (value !== null && isSameValue(write, replicatedValue(store, key)));
-      if (!isHere) unmerged.push(write);
+      // The value may also come from an earlier attempt, or from another head of the key.
+      if (write.value === null || !isSameValue(write, replicatedValue(store, key))) unmerged.push(write);
       await this.#pause();
     }
     return unmerged;

@@ -29,8 +29,11 @@ export interface OldWrite {
 }
 
 export interface UnseenWrite extends OldWrite {
-  /** Whether this replica does not know the creation of the key either, and has no deletion that is newer. */
-  readonly isCreation: boolean;
+  /**
+   * The value with which to create the key again: what its heads in the directory come to. It has none if
+   * this replica knows the creation of the key, or has a deletion that is newer.
+   */
+  readonly creation: LeasedValue;
 }
 
 interface Comparison {
@@ -157,11 +160,24 @@ export class OldKeys {
         const isUndisputed = this.#headsHere(entry.key).every(({ record }) =>
           supersedes(head.record, record),
         );
-        writes.push({ ...oldWrite(head), isCreation: isUndisputed && this.#isCreation(head) });
+        writes.push({
+          ...oldWrite(head),
+          creation: isUndisputed ? this.#valueToCreate(entry, head) : NO_VALUE,
+        });
       }
       await pause();
     }
     return writes;
+  }
+
+  #valueToCreate(entry: KeyEntry, head: Head): LeasedValue {
+    if (isDeletion(head) || !this.#isCreation(head)) return NO_VALUE;
+    const shown = replicatedValue(this.#old, entry.key);
+    // Otherwise the head may have lost to an object that the cluster has deleted since.
+    const areAllNew = headsOf(this.#old, entry).every(
+      (other) => isDeletion(other) || this.#isCreation(other),
+    );
+    return areAllNew || isSameValue(oldWrite(head), shown) ? shown : NO_VALUE;
   }
 
   /** The keys of the changes of users and roles that are unknown here. */
@@ -281,7 +297,7 @@ export function isSameValue(a: LeasedValue, b: LeasedValue): boolean {
 }
 
 /** What the heads of a key say. Clients may see a local write instead, which must not reach the peers. */
-export function replicatedValue(store: Store, key: Key): LeasedValue {
+export function replicatedValue(store: Pick<StateMachine, 'keyspace'>, key: Key): LeasedValue {
   const { state, siblings: index } = store.keyspace;
   const siblings = index?.get(key);
   if (index !== null && siblings !== undefined) {
