@@ -111,6 +111,24 @@ test('the keys of a lease that has ended while its keeper was evicted are listed
   expect(cluster.listed()).toEqual(['lock=1']);
 });
 
+test('a key of an expired lease is listed with its value, not with one that had lost', async () => {
+  const cluster = new SalvageCluster();
+  await cluster.start();
+  const key = '/registry/masterleases/a';
+  await cluster.write(2, putRecord(7n, { keeper: 2, epoch: 0, ttl: 3_600 }));
+  await cluster.write(0, put(key, 'loses'));
+  await cluster.pull(cluster.stores[1]!, cluster.stores[2]!);
+  await cluster.raiseStamps(1, 5);
+  await cluster.write(1, { ...put(key, 'wins'), lease: 7n });
+  await cluster.pull(cluster.stores[2]!, cluster.stores[0]!);
+  await cluster.pull(cluster.stores[2]!, cluster.stores[1]!);
+  await cluster.exchange(1, 0, 1);
+  await cluster.write(0, put(key, null), deleteRecord(7n));
+  await cluster.evict();
+  await cluster.returnWithOldDisk();
+  expect(cluster.listed()).toEqual([`${key}=wins`]);
+});
+
 test('a key that was created with a lease that has ended meanwhile is listed as lost', async () => {
   const cluster = new SalvageCluster();
   await cluster.start();

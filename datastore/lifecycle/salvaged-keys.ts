@@ -101,7 +101,7 @@ export class OldKeys {
         if (losers.includes(head) || this.#hasEnded(head.write.lease)) lost.push(oldWrite(head));
       // A key that was never replicated has no heads; salvage-local-keys.ts deals with it.
       if (heads.length > 0 && puts.length === 0 && this.#hasExpired(entry)) {
-        const write = oldWrite(heads[0]!);
+        const write = { ...oldWrite(heads[0]!), ...replicatedValue(this.#old, entry.key) };
         expired.push(write);
         lost.push(write);
       }
