@@ -279,9 +279,8 @@ export class Salvage {
   /**
    * Writes what `choose` returns. It is called when no sync batch is partly applied: the rest of the batch
    * may contain newer writes.
-   * @returns whether there was something to write
    */
-  async #commit(choose: () => readonly Write[]): Promise<boolean> {
+  async #commit(choose: () => readonly Write[]): Promise<void> {
     const { replica } = this.#options.store;
     const commit = await whenComplete(
       () => replica.sync.pendingBatch(),
@@ -292,7 +291,6 @@ export class Salvage {
     );
     await commit?.durable;
     this.#checkRunning();
-    return commit !== null;
   }
 
   /** Everything that the directory holds and this replica does not, of all logs. */
