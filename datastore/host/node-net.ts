@@ -12,7 +12,7 @@ import { limits } from '../base/limits.ts';
 import { parsePeerUrl } from '../base/peer-url.ts';
 import { keepCertificateChains } from './certificate-chains.ts';
 import type { Clock, Link, Network, PeerCertificate, Resolver } from './host.ts';
-import { connectInspected, inspectClients } from './inspection/inspected-tls.ts';
+import { connectInspected, inspectClients, paceClients } from './inspection/inspected-tls.ts';
 import { NodeLink } from './node-link.ts';
 import { nodeResolver } from './node-resolver.ts';
 import { limitRequestHead } from './request-head.ts';
@@ -172,7 +172,7 @@ export function nodeNetwork(options: NodeNetworkOptions): NodeNetwork {
         if (tls.requireClientCert === true) {
           inspectClients(server as TlsServer, options.clock, isAccepted);
           keepCertificateChains(server as TlsServer);
-        }
+        } else if (socketPath === null) paceClients(server as TlsServer, options.clock);
         // Before Node's own listener closes the socket, which then has no address.
         server.prependListener('tlsClientError', (error: Error, socket: TLSSocket) =>
           tls.onFailure?.(error, socket),

@@ -110,8 +110,8 @@ test('hundreds of clients at one address can connect at once', async () => {
   await Promise.all(Array.from({ length: 300 }, () => served(connect())));
 });
 
-test('handshakes from many addresses share one budget of time', async () => {
-  const { clock, greet } = await listen({ clientCertAuth: true });
+test.each([true, false])('handshakes share one budget of time (certificates: %s)', async (clientCertAuth) => {
+  const { clock, greet } = await listen({ clientCertAuth });
   clock.lookMs = limits.handshakes_turn_ms;
   const sockets: net.Socket[] = [];
   for (let i = 2; i < 10; i++) sockets.push(await greet(`127.0.0.${i}`));
@@ -127,7 +127,7 @@ test('a stranger who stalls does not keep out the clients at its address', async
   await served(connect());
 });
 
-test('handshakes do not wait for each other if clients need no certificate', async () => {
+test('a stalled handshake does not delay others if clients need no certificate', async () => {
   const { greet } = await listen();
   const sockets = [await greet('127.0.0.2'), await greet('127.0.0.2')];
   await until(() => sockets.every(({ bytesRead }) => bytesRead > 0));

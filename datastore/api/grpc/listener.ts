@@ -9,7 +9,7 @@ import { limits } from '../../base/limits.ts';
 import type { Address } from '../../config/urls.ts';
 import { keepCertificateChains } from '../../host/certificate-chains.ts';
 import type { Clock } from '../../host/host.ts';
-import { inspectClients } from '../../host/inspection/inspected-tls.ts';
+import { inspectClients, paceClients } from '../../host/inspection/inspected-tls.ts';
 import type { Logger } from '../../host/log.ts';
 import { UnprovenSockets } from '../../host/unproven-sockets.ts';
 import { PacedSocket } from '../http/paced-socket.ts';
@@ -90,7 +90,7 @@ export class ApiListener {
       if (verifies) {
         inspectClients(server, options.clock);
         keepCertificateChains(server);
-      }
+      } else if (remote) paceClients(server, options.clock);
       if (remote) limitHandshakes(server, options.clock);
       server.on('secureConnection', (socket) => this.#secured(socket));
       const logFailure = handshakeFailureLogger(options.clock, (level, remote, error) =>

@@ -1,6 +1,6 @@
 /**
- * Shares a limited time between the handshakes at ports that ask for certificates. A made-up chain that
- * passes the inspection is still slow, and strangers can send a thousand at the same moment.
+ * Shares a limited time between the handshakes at all TLS ports. A key exchange, or a made-up chain that
+ * passes the inspection, is slow, and strangers can send a thousand at the same moment.
  */
 import { limits } from '../../base/limits.ts';
 import type { Clock } from '../host.ts';

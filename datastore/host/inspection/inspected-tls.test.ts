@@ -19,6 +19,7 @@ import { ManualClock } from '../../testing/manual-clock.ts';
 import { nodeClock } from '../node-clock.ts';
 import { nodeNetwork } from '../node-net.ts';
 import { secureOptions } from '../secure-options.ts';
+import { HandshakeBudget } from './handshake-budget.ts';
 import { HandshakeInspector } from './handshake-inspector.ts';
 import { connectInspected, inspectClients } from './inspected-tls.ts';
 
@@ -187,4 +188,20 @@ test('a server that is dialled cannot send records without end after its certifi
   const helloRequests = times(limits.inspected_records, record(22, message(0)));
   raw.end(Buffer.concat([answer, ...helloRequests]));
   await expect(once(client, 'secureConnect')).rejects.toThrow('too long');
+});
+
+test('a peer port that asks for no certificates uses the budget, and makes no host known', async () => {
+  const budget = HandshakeBudget.of(nodeClock);
+  const [add, prefer] = [jest.spyOn(budget, 'add'), jest.spyOn(budget, 'prefer')];
+  const network = nodeNetwork({ clock: nodeClock, tls: valid });
+  const { promise: received, resolve } = Promise.withResolvers<Uint8Array>();
+  const listener = await network.listen(`https://${host}:0`, (link) => (link.onMessage = resolve));
+  stops.push(() => (jest.restoreAllMocks(), listener.close()));
+  const link = await network.dial(listener.url);
+  expect(add).toHaveBeenCalled();
+  add.mockClear();
+  link.send(Buffer.of(1));
+  await received;
+  expect(add).not.toHaveBeenCalled();
+  expect(prefer).not.toHaveBeenCalled();
 });

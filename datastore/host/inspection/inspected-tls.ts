@@ -1,7 +1,7 @@
 /**
  * TLS in which the other side's certificates are inspected before OpenSSL parses them
  * (docs/decisions/0056-made-up-certificates.md). The inspection can only refuse; OpenSSL verifies.
- * Both functions need `secureOptions`: neither a renegotiation nor a resumed session is inspected.
+ * It needs `secureOptions`: neither a renegotiation nor a resumed session is inspected.
  */
 import type { Socket } from 'node:net';
 import { DEFAULT_CIPHERS, connect } from 'node:tls';
@@ -24,6 +24,34 @@ export function inspectClients(
   isAccepted = (socket: TLSSocket) => socket.authorized,
 ): void {
   const budget = HandshakeBudget.of(clock);
+  divertHandshakes(server, budget, (socket, host) => {
+    const inspect = inspection(socket, 'client', () => !socket.destroyed && isAccepted(socket));
+    return (bytes) => {
+      const done = inspect(bytes);
+      if (done) budget.prefer(host);
+      return done;
+    };
+  });
+}
+
+/** Instead of `inspectClients`, for a server that asks for no certificates: key exchanges add up, too. */
+export function paceClients(server: Server, clock: Clock): void {
+  divertHandshakes(server, HandshakeBudget.of(clock), (socket) => {
+    let secured = false;
+    socket.once('secure', () => (secured = true));
+    return (bytes) => {
+      passToOpenSsl(socket, bytes);
+      return secured;
+    };
+  });
+}
+
+/** @param handlerOf its result takes a client's bytes, and says whether OpenSSL may read the rest itself */
+function divertHandshakes(
+  server: Server,
+  budget: HandshakeBudget,
+  handlerOf: (socket: TLSSocket, host: string) => (bytes: Buffer) => boolean,
+): void {
   const [handshake] = server.listeners('connection') as [(raw: Socket) => void];
   server.off('connection', handshake).on('connection', (raw: Socket) => {
     if (raw.destroyed) return;
@@ -32,11 +60,9 @@ export function inspectClients(
     while (raw.readableLength > 0) early.push(raw.read() as Buffer);
     const socket = socketCreatedBy(() => handshake.call(server, raw));
     const host = hostOf(socket.remoteAddress ?? '');
-    const inspect = inspection(socket, 'client', () => !socket.destroyed && isAccepted(socket));
+    const handle = handlerOf(socket, host);
     const receive = withinBudget(socket, host, budget, (bytes) => {
-      if (!inspect(bytes)) return;
-      restoreReads();
-      budget.prefer(host);
+      if (handle(bytes)) restoreReads();
     });
     const restoreReads = divertReads(socket, receive);
     if (early.length > 0) process.nextTick(receive, Buffer.concat(early));
