@@ -37,6 +37,9 @@ export class UnprovenSockets {
 
   add(socket: Socket): void {
     const key = keyOf(socket);
+    // A connection that is not being read stays open after a reset. It has lost its address, or another one
+    // can take it.
+    this.#close(key);
     const entry: UnprovenSocket = {
       socket,
       address: hostOf(socket.remoteAddress ?? ''),
@@ -63,15 +66,19 @@ export class UnprovenSockets {
     if (this.#entries.get(key) === entry) this.#entries.delete(key);
   }
 
+  #close(key: string): void {
+    const entry = this.#entries.get(key);
+    if (entry === undefined) return;
+    this.#remove(key, entry);
+    entry.socket.destroy();
+  }
+
   #closeOne(): void {
     const counts = new Map<string, number>();
     for (const { address } of this.#entries.values()) counts.set(address, (counts.get(address) ?? 0) + 1);
     const most = Math.max(...counts.values());
     for (const [key, entry] of this.#entries) {
-      if (counts.get(entry.address) !== most) continue;
-      this.#remove(key, entry);
-      entry.socket.destroy();
-      return;
+      if (counts.get(entry.address) === most) return this.#close(key);
     }
   }
 }
