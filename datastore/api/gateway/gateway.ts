@@ -5,6 +5,7 @@ import { limits } from '../../base/limits.ts';
 import type { Clock } from '../../host/host.ts';
 import type { Logger } from '../../host/log.ts';
 import type { TimeSlices } from '../../host/time-slices.ts';
+import { descriptors } from '../descriptors.ts';
 import type { ClientMemory, MemoryBudget } from '../memory-budget.ts';
 import { clientInfoOf, hostOfClient } from '../grpc/client-info.ts';
 import { errMessageTooLarge } from '../grpc/deframer.ts';
@@ -35,6 +36,8 @@ export interface GatewayOptions {
 }
 
 export function gateway(options: GatewayOptions): HttpHandler {
+  // Parsing them takes longer than a request may block the others.
+  descriptors();
   const methods = new Map([...options.methods].map((method) => [`${method.service}/${method.name}`, method]));
   return (request, response, url) => {
     const name = routes.get(url.pathname);
