@@ -76,6 +76,9 @@ export const limits = {
   handshakes_pause_max_ms: 250,
   /** Hosts whose handshakes are preferred, because they have shown a valid certificate. */
   known_hosts: 16_384,
+  /** An established connection is closed after more of these. Key updates of both directions count. */
+  refused_renegotiations: 3,
+  key_updates_per_second: 8,
 
   // ---- revisions (protocol rule 15)
 

@@ -1,5 +1,5 @@
 import { createServer } from 'node:http';
-import type { IncomingMessage, Server, ServerResponse } from 'node:http';
+import type { ClientRequest, IncomingMessage, Server, ServerResponse } from 'node:http';
 import { createServer as createTlsServer } from 'node:https';
 import type { Server as TlsServer } from 'node:https';
 import { connect, isIP, isIPv6 } from 'node:net';
@@ -13,6 +13,7 @@ import { parsePeerUrl } from '../base/peer-url.ts';
 import { keepCertificateChains } from './certificate-chains.ts';
 import type { Clock, Link, Network, PeerCertificate, Resolver } from './host.ts';
 import { connectInspected, inspectClients, paceClients } from './inspection/inspected-tls.ts';
+import { limitRekeying } from './inspection/rekeying.ts';
 import { NodeLink } from './node-link.ts';
 import { nodeResolver } from './node-resolver.ts';
 import { limitRequestHead } from './request-head.ts';
@@ -105,6 +106,13 @@ export function nodeNetwork(options: NodeNetworkOptions): NodeNetwork {
     const first = turn % all.length;
     return [...all.slice(first), ...all.slice(0, first)];
   };
+  const finishRequest = (request: ClientRequest): void => {
+    request
+      .end()
+      .once('socket', (socket: TLSSocket) =>
+        socket.once('secureConnect', () => limitRekeying(socket, options.clock)),
+      );
+  };
 
   return {
     async dial(url, address) {
@@ -121,7 +129,7 @@ export function nodeNetwork(options: NodeNetworkOptions): NodeNetwork {
           handshakeTimeout: options.dialTimeoutMs ?? 5_000,
           ...(secure ? throughTls(host) : {}),
           ...route,
-          ...(secure ? { ...material(tls), ...tls.outgoing, generateMask } : {}),
+          ...(secure ? { ...material(tls), ...tls.outgoing, generateMask, finishRequest } : {}),
         });
         // The listener stays: an error without one would end the process.
         socket.on('error', reject);
@@ -178,6 +186,7 @@ export function nodeNetwork(options: NodeNetworkOptions): NodeNetwork {
           tls.onFailure?.(error, socket),
         );
         server.prependListener('secureConnection', (socket: TLSSocket) => {
+          limitRekeying(socket, options.clock);
           const error = tls.requireClientCert === true ? verificationErrorOf(socket) : null;
           if (error !== null) {
             errors.set(socket, error);

@@ -9,8 +9,9 @@ import { silent } from '../../host/log.ts';
 import { nodeClock } from '../../host/node-clock.ts';
 import { authority, member } from '../../testing/certificates.ts';
 import { sendClientHello } from '../../testing/client-hello.ts';
-import { explicitCurvePem, record } from '../../testing/made-up-handshakes.ts';
+import { SUITE, explicitCurvePem, record } from '../../testing/made-up-handshakes.ts';
 import { ManualClock } from '../../testing/manual-clock.ts';
+import { keyUpdatesOf } from '../../testing/rekeying.ts';
 import { MemoryBudget } from '../memory-budget.ts';
 import { tlsFiles } from '../testing/certificates.ts';
 import { until } from '../testing/harness.ts';
@@ -142,4 +143,13 @@ test('a damaged TLS record closes the connection', async () => {
   await served(keep(tls.connect({ ...target, socket, ca: authority, ALPNProtocols: ['h2'] })));
   raw.write(record(23, Buffer.alloc(32)));
   await until(() => raw.destroyed);
+});
+
+test('too many key updates close the connection', async () => {
+  const { target, keep } = await listen();
+  const raw = net.connect(target);
+  const client = keep(tls.connect({ ...target, socket: raw, ca: authority, ciphers: SUITE }));
+  const [updates] = await Promise.all([keyUpdatesOf(client), once(client, 'session')]);
+  raw.write(updates(limits.key_updates_per_second + 1));
+  await until(() => client.destroyed);
 });

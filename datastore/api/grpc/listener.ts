@@ -10,6 +10,7 @@ import type { Address } from '../../config/urls.ts';
 import { keepCertificateChains } from '../../host/certificate-chains.ts';
 import type { Clock } from '../../host/host.ts';
 import { inspectClients, paceClients } from '../../host/inspection/inspected-tls.ts';
+import { limitRekeying } from '../../host/inspection/rekeying.ts';
 import type { Logger } from '../../host/log.ts';
 import { UnprovenSockets } from '../../host/unproven-sockets.ts';
 import { PacedSocket } from '../http/paced-socket.ts';
@@ -165,6 +166,7 @@ export class ApiListener {
   }
 
   #secured(socket: tls.TLSSocket): void {
+    limitRekeying(socket, this.#options.clock);
     socket.setNoDelay(true);
     socket.on('error', (error) => {
       this.#options.log.debug('connection failed', { remote: socket.remoteAddress, error: error.message });

@@ -20,6 +20,7 @@ interface SocketInternals {
     readonly _parent: object;
     /** Whether the socket wants more bytes. */
     readonly reading: boolean;
+    onhandshakestart: () => void;
     receive(bytes: Buffer): void;
     readStart(): void;
     readStop(): void;
@@ -72,6 +73,14 @@ export function resumeReads(socket: TLSSocket): void {
 /** OpenSSL has handled the bytes when this returns. */
 export function passToOpenSsl(socket: TLSSocket, bytes: Buffer): void {
   if (!socket.destroyed) internalsOf(socket)._handle.receive(bytes);
+}
+
+/**
+ * Replaces Node's own limit. That one exists only at servers, and creates an error for each further attempt,
+ * of which a record can hold 4,096.
+ */
+export function onRenegotiation(socket: TLSSocket, listener: () => void): void {
+  if (!socket.destroyed) internalsOf(socket)._handle.onhandshakestart = listener;
 }
 
 /** A server shows its TLS sockets in no event before they have read something. */
