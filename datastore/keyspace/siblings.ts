@@ -348,6 +348,15 @@ export class SiblingIndex {
     if (siblings.heads.length === 1) this.#keys.delete(key);
   }
 
+  /** Forgets the siblings of a key. Its entry keeps the highest head. */
+  keepOnlyHighest(key: Key): void {
+    const siblings = this.get(key);
+    if (siblings === undefined) return;
+    const { highest } = siblings;
+    for (const head of siblings.heads) if (head !== highest) head.record.currentWrites--;
+    this.#keys.delete(key);
+  }
+
   /** Whether a head is a deletion without which the others merge to the same value. */
   #isCollectedDeletion(siblings: Siblings, index: number): boolean {
     if (siblings.heads[index]!.write.valueLength >= 0) return false;

@@ -287,6 +287,8 @@ export class KeyspaceSink implements RecordSink {
     for (const write of writes) {
       assert(write.space === Space.client, 'only client keys can be local');
       const entry = state.entryOf(write.key);
+      // Earlier releases noted no prefixes, and forgot the siblings here. A replay must do as they did.
+      if (!hasPrefix(write.key, state.localPrefixes)) this.#siblings?.keepOnlyHighest(write.key);
       // If the key was replicated before it became local, its heads stay and are only hidden. Otherwise they
       // would be collected, and peers that still show them would take their disks for old copies.
       const record = localRecord(revision, write);

@@ -146,3 +146,21 @@ test('a merged value is not salvaged as a local write', async () => {
   await cluster.returnWithOldDisk();
   expect(cluster.get(MAP)).toBeNull();
 });
+
+test.each([
+  ['an update', configMap({ a: '1' })],
+  ['a deletion', put(MAP, null)],
+])('the replay of an old journal does not bring back a forgotten sibling: %s', async (_, sibling) => {
+  const cluster = await started();
+  await cluster.write(0, sibling);
+  await cluster.raiseStamps(1, 20);
+  await cluster.write(1, configMap({ b: '2' }));
+  for (const slot of [0, 1]) await cluster.pull(cluster.local, cluster.stores[slot]!);
+  // Earlier releases noted no prefixes, forgot the lower sibling here, and showed the next write as it was.
+  await cluster.writeLocally(configMap({ local: '3' }));
+  const next = configMap({ b: '4' });
+  await cluster.write(1, next);
+  await cluster.pull(cluster.local, cluster.stores[1]!);
+  await cluster.restart();
+  await cluster.expectForGood(MAP, Buffer.from(next.value!).toString());
+});
