@@ -9,6 +9,8 @@ import type { Clock } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
 import { hasNeverGrown, isRemoved, memberOf } from '../membership/configuration.ts';
 import type { Configuration } from '../membership/configuration.ts';
+import { slotOf } from '../replica/types.ts';
+import type { LogId } from '../replica/types.ts';
 import type { StateMachine } from '../store/state-machine.ts';
 import type { Store } from '../store/store.ts';
 
@@ -58,8 +60,8 @@ export class SecondStore {
 }
 
 /**
- * Whether a quarantined directory has no log in common with the store. A majority of several founders can
- * found a second store, too.
+ * Whether a quarantined directory holds a second store, which has no log in common with the first one. A
+ * majority of several founders can found one, too.
  * @param saved the configuration in the directory. It may be that of the first store, received at the end.
  */
 export function holdsSecondStore(old: StateMachine, saved: Configuration, store: Store): boolean {
@@ -67,11 +69,24 @@ export function holdsSecondStore(old: StateMachine, saved: Configuration, store:
   const { configuration } = store.membership;
   // Of very old retirements nothing is known any more.
   if (retired.size >= limits.retired_logs && !hasNeverGrown(saved)) return false;
-  return ![old.replica.log, ...old.replica.logs.docs.keys(), ...old.replica.logs.retired.keys()].some(
+  const logs = [old.replica.log, ...old.replica.logs.docs.keys(), ...old.replica.logs.retired.keys()];
+  if (!hasNeverGrown(saved) && isUnheardFounder(logs, store)) return false;
+  return !logs.some(
     (log) =>
       docs.has(log) ||
       retired.has(log) ||
       isRemoved(configuration, log) ||
       memberOf(configuration, log) !== undefined,
   );
+}
+
+/**
+ * Whether these are the logs of a founder that was cut off before it exchanged a frame. The store knows no
+ * earlier log of this member, so the directory has not replaced a lost one.
+ */
+function isUnheardFounder(logs: readonly LogId[], { self, replica, membership }: Store): boolean {
+  const isEarlierOwn = (log: LogId): boolean => slotOf(log) === self.slot && log !== replica.log;
+  const { docs, retired } = replica.logs;
+  const removed = membership.configuration.removed.map(({ log }) => log);
+  return logs.every(isEarlierOwn) && ![...docs.keys(), ...retired.keys(), ...removed].some(isEarlierOwn);
 }
