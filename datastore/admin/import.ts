@@ -111,6 +111,8 @@ export async function importKeys(
       line.clear();
       print(text);
     });
+    // A write that timed out in an earlier attempt has made its key equal, but may be on one disk only.
+    await target.waitForCopies(bounds.key);
     line.clear();
     print(
       `${keys} keys are equal at revision ${mirror.applied} of ${source.endpoint.address}. SHA-256: ${hash}`,

@@ -5,6 +5,7 @@ import type { ChildProcess } from 'node:child_process';
 import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { importKeys } from '../admin/import.ts';
 import { silent } from '../host/log.ts';
 import { createHost } from '../host/node-host.ts';
 import { encodeConfiguration } from '../membership/codec.ts';
@@ -485,5 +486,26 @@ concurrently(
       obstacle: expect.stringContaining(dir),
     });
     expect((await post(a, '/admin/leave')).status).toBe(409);
+  },
+);
+
+concurrently(
+  '--write-acks=2: a resumed import waits for the copies of keys that are equal already',
+  async ({ cluster, start, ready }) => {
+    const { places, replicas } = await cluster(2, '--write-acks=2');
+    const [a, b] = places as [ReplicaUrls, ReplicaUrls];
+    const source = await replicaUrls('source');
+    await ready(start(source, [source], 'new'));
+    await put(source, 'k', '1');
+    // An import repeats the writes of the last revision, and so waits by chance. This key is never copied.
+    await put(source, 'compact_rev_key', '1');
+    await kill(replicas[1]!);
+    const resume = () =>
+      importKeys(['--from', source.client, '--endpoint', a.client, '--resume'], {}, () => {});
+    await expect(resume()).rejects.toThrow('timed out');
+    await expect(resume()).rejects.toThrow('timed out');
+    await ready(start(b, places, 'existing', '--write-acks=2'));
+    expect(await resume()).toBe(0);
+    expect([await get(a, 'k'), await get(b, 'k')]).toEqual(['1', '1']);
   },
 );

@@ -75,6 +75,18 @@ export class StoreClient {
     await this.call('KV/DeleteRange', DeleteRangeRequest, DeleteRangeResponse, request);
   }
 
+  /**
+   * Waits until the replica's earlier writes have the copies that `--write-acks` demands. A deletion that
+   * finds no key does that.
+   * @param prefix of keys that the user may write
+   */
+  async waitForCopies(prefix: Buffer): Promise<void> {
+    // An empty range. Its end must not be a single zero byte, which means "all keys".
+    const key = Buffer.concat([prefix, Buffer.from([1])]);
+    const request = DeleteRangeRequest.fromPartial({ key, range_end: key });
+    await this.call('KV/DeleteRange', DeleteRangeRequest, DeleteRangeResponse, request);
+  }
+
   /** The current revision. */
   async revision(): Promise<bigint> {
     const { header } = await this.range({ key: Buffer.from([0]), keys_only: true });
