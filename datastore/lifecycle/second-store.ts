@@ -13,6 +13,7 @@ import { slotOf } from '../replica/types.ts';
 import type { LogId } from '../replica/types.ts';
 import type { StateMachine } from '../store/state-machine.ts';
 import type { Store } from '../store/store.ts';
+import { PeerAlarm } from './peer-alarm.ts';
 
 const PROBLEM =
   'other replicas list this member, but its data directory has never had another member: it has replaced ' +
@@ -29,19 +30,20 @@ export class SecondStore {
    * a forgotten replica must not end it.
    */
   readonly #rejoinUntilMs: number;
-  #noticedMs = -Infinity;
+  readonly #alarm: PeerAlarm;
 
   /** Must be created before the store becomes ready. */
   constructor(store: Store, clock: Clock, log: Logger) {
     this.#store = store;
     this.#clock = clock;
     this.#log = log;
+    this.#alarm = new PeerAlarm(clock, () => PROBLEM);
     this.#rejoinUntilMs = store.readiness === 'empty' ? clock.monotonicMs() + limits.new_store_ms : -Infinity;
   }
 
   /** What has happened, and how to mend it; null: no member of another store has connected lately. */
   get problem(): string | null {
-    return this.#clock.monotonicMs() - this.#noticedMs <= limits.peer_alarm_ms ? PROBLEM : null;
+    return this.#alarm.problem;
   }
 
   /** What to do about a peer's configuration; null: it is no sign of a second store. */
@@ -50,11 +52,9 @@ export class SecondStore {
     // A store of one grows only by the vote of its member, which is on this disk.
     if (!hasNeverGrown(configuration) || undecided) return null;
     if (theirs.members.length < 2 || !theirs.members.some(({ id }) => id === self)) return null;
-    const now = this.#clock.monotonicMs();
-    if (now <= this.#rejoinUntilMs) return 'rejoin';
-    if (this.problem === null)
+    if (this.#clock.monotonicMs() <= this.#rejoinUntilMs) return 'rejoin';
+    if (this.#alarm.raise('the other store'))
       this.#log.error('there are two stores with this cluster id', { problem: PROBLEM });
-    this.#noticedMs = now;
     return 'ignore';
   }
 }
