@@ -9,6 +9,7 @@ import type { Clock } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
 import { hasNeverGrown, isRemoved, memberOf } from '../membership/configuration.ts';
 import type { Configuration } from '../membership/configuration.ts';
+import { SECOND_STORE_ADVICE } from '../membership/unconfirmed-configurations.ts';
 import { slotOf } from '../replica/types.ts';
 import type { LogId } from '../replica/types.ts';
 import type { StateMachine } from '../store/state-machine.ts';
@@ -16,10 +17,8 @@ import type { Store } from '../store/store.ts';
 import { PeerAlarm } from './peer-alarm.ts';
 
 const PROBLEM =
-  'other replicas list this member, but its data directory has never had another member: it has replaced ' +
-  'a lost one, or is an old copy. To join them, save a backup of this replica, and start it with an empty ' +
-  'data directory, all members in --initial-cluster, and --initial-cluster-state=existing. To keep this ' +
-  'store instead, stop the other replicas';
+  'this replica runs a store of its own, but other replicas list it as a member of theirs. Its data ' +
+  `directory has replaced a lost one, or is an old copy. ${SECOND_STORE_ADVICE}`;
 
 export class SecondStore {
   readonly #store: Store;

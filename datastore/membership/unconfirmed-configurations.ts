@@ -16,12 +16,15 @@ import type { Configuration, ConfiguredMember } from './configuration.ts';
 import { FORCE_REMOVE } from './join-requests.ts';
 import type { Membership } from './membership.ts';
 
+export const SECOND_STORE_ADVICE =
+  'To join the other store, save a backup of this one, and start each replica of this store with an empty ' +
+  'data directory, the members of both stores in --initial-cluster, and --initial-cluster-state=existing. ' +
+  'To keep this store instead, stop the replicas of the other one';
+
 /** There is no member to remove by force. */
 const FROM_STRANGER =
   'a replica that is not a member here has sent a list of members that the majority has not agreed to. If ' +
-  'the members here have lost their disks, they have founded a second store. To join the first one, save a ' +
-  'backup, and start them with empty data directories, all members in --initial-cluster, and ' +
-  '--initial-cluster-state=existing. To keep this store instead, stop that replica';
+  `the members here have lost their disks, they have founded a second store. ${SECOND_STORE_ADVICE}`;
 
 export interface UnconfirmedPorts {
   readonly clock: Clock;
