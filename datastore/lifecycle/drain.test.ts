@@ -2,11 +2,13 @@ import { expect, test } from '@jest/globals';
 import { DrainController } from './drain.ts';
 import { silent } from '../host/log.ts';
 import { nodeClock } from '../host/node-clock.ts';
+import { firstConfiguration } from '../membership/configuration.ts';
+import { plainMembers } from '../testing/store-options.ts';
 import { ServingState } from './serving.ts';
 
 test('cancelling a drain does not admit clients before the replica has caught up', async () => {
   const serving = new ServingState('starting');
-  const configuration = { number: 1, members: [], removed: [] };
+  const configuration = firstConfiguration(plainMembers(2));
   let ready = false;
   const draining = new DrainController({
     serving,

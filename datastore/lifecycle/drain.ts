@@ -151,7 +151,13 @@ export class DrainController {
   }
 
   #isStillReplicated(): boolean {
-    return this.#ports.obstacle() === null && this.#otherLogs().every((log) => this.#holders.includes(log));
+    return this.#findObstacle() === null && this.#otherLogs().every((log) => this.#holders.includes(log));
+  }
+
+  #findObstacle(): string | null {
+    return this.#otherLogs().length === 0
+      ? 'no other voting member could take the data: add one, or bring back an evicted one'
+      : this.#ports.obstacle();
   }
 
   #otherLogs(): (LogId | null)[] {
@@ -166,7 +172,7 @@ export class DrainController {
     serving.refuse('draining');
     await this.#ports.closeClients(errUnavailable('draining'));
     while (!cancelled()) {
-      const obstacle = this.#ports.obstacle() ?? (await this.#handOverLeases());
+      const obstacle = this.#findObstacle() ?? (await this.#handOverLeases());
       if (cancelled()) return;
       if (obstacle !== null && obstacle !== this.#obstacle)
         log.warn('the drain cannot finish yet', { obstacle });

@@ -12,7 +12,6 @@ import type { GossipAlarm, PeerStats } from '../gossip/types.ts';
 import type { Host } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
 import { memoryBytes } from '../host/memory.ts';
-import { voters } from '../membership/configuration.ts';
 import { Frontier } from '../replica/gc/frontier.ts';
 import type { LogDoc } from '../replica/log/log-doc.ts';
 import type { Store } from '../store/store.ts';
@@ -230,11 +229,9 @@ export class Replication implements Service {
 
   /** Why the other members cannot get all data of this replica now; null: they can. */
   drainObstacle(): string | null {
-    const { membership, replica } = this.#store;
-    if (replica.incomplete) return 'the salvage of a quarantined data directory has not ended';
-    return voters(membership.configuration).some(({ id }) => id !== membership.self)
-      ? null
-      : 'no other voting member could take the data: add one, or bring back an evicted one';
+    return this.#store.replica.incomplete
+      ? 'the salvage of a quarantined data directory has not ended'
+      : null;
   }
 
   /**
