@@ -23,7 +23,6 @@ import { isRemoved, joining, voters } from '../membership/configuration.ts';
 import type { ConfiguredMember } from '../membership/configuration.ts';
 import { UnconfirmedConfigurations } from '../membership/unconfirmed-configurations.ts';
 import type { ConfigurationSender } from '../membership/unconfirmed-configurations.ts';
-import { covers } from '../replica/log/vector.ts';
 import type { Vector } from '../replica/log/vector.ts';
 import { incarnationOf } from '../replica/types.ts';
 import type { LogId } from '../replica/types.ts';
@@ -226,13 +225,11 @@ export class MembershipController implements MembershipPort, Service {
   laggingMembers(held: Vector): string[] {
     const { configuration, self } = this.#store.membership;
     const { replica } = this.#store;
-    // Members no longer report logs that have been retired meanwhile; they hold the adopted copies.
-    const wanted = new Map([...held].filter(([log]) => !replica.logs.retired.has(log)));
     return configuration.members
       .filter(({ id, standing }) => id !== self && standing === 'voting')
       .filter(({ log }) => {
         const report = log === null ? undefined : replica.stability.reportOf(log);
-        return report === undefined || !covers(report.held, wanted);
+        return report === undefined || !replica.logs.covers(held, report.held);
       })
       .map(({ name }) => name);
   }

@@ -5,8 +5,12 @@ import { Stability } from './stability.ts';
 import type { MemberLog } from './stability.ts';
 import { logId } from '../types.ts';
 import type { LogId } from '../types.ts';
-import { covers } from '../log/vector.ts';
 import type { LogPosition, Vector } from '../log/vector.ts';
+
+const covers = (mine: Vector, other: Vector): boolean => {
+  for (const [log, { clock }] of other) if ((mine.get(log)?.clock ?? 0) < clock) return false;
+  return true;
+};
 
 const [a, b, c, gone] = [logId(1, 1), logId(2, 1), logId(3, 1), logId(9, 1)];
 const vector = (...entries: [LogId, number][]) =>

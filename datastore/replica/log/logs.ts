@@ -55,6 +55,7 @@ export interface ReadonlyLogs {
   readonly formerOwn: ReadonlySet<LogId>;
   readonly lamport: number;
   find(log: LogId, lamport: number): StoredRecord | undefined;
+  covers(held: Vector, mine: Vector): boolean;
 }
 
 const stampKey = (record: StoredRecord): string => `${record.log}/${record.lamport}`;

@@ -11,12 +11,6 @@ export interface LogPosition {
 }
 export type Vector = ReadonlyMap<LogId, LogPosition>;
 
-/** True if `mine` contains everything in `other`. `Logs.covers` also accounts for retired logs. */
-export const covers = (mine: Vector, other: Vector): boolean => {
-  for (const [log, { clock }] of other) if ((mine.get(log)?.clock ?? 0) < clock) return false;
-  return true;
-};
-
 /** `u8 slot, u32 incarnation`. */
 export const writeLog = (w: Writer, log: LogId): Writer => w.u8(slotOf(log)).u32(incarnationOf(log));
 export function readLog(r: Reader): LogId {
