@@ -5,10 +5,12 @@
 import type { Clock, Link, Network } from '../host/host.ts';
 import { limits } from '../base/limits.ts';
 import { closeReasons } from './close-codes.ts';
+import type { Hello } from './hello.ts';
 import { decodeMessage, encodeMessage } from './wire.ts';
 
 /**
  * @param address one of the addresses of the URL's host
+ * @param onHello gets the member's hello, which comes first, as on every link
  * @throws if the member cannot be reached, does not answer in time, or rejects the request
  */
 export function askToJoin(
@@ -17,6 +19,7 @@ export function askToJoin(
   url: string,
   request: Uint8Array,
   address?: string,
+  onHello?: (hello: Hello) => void,
 ): Promise<Uint8Array> {
   return new Promise<Uint8Array>((resolve, reject) => {
     let link: Link | null = null;
@@ -39,7 +42,7 @@ export function askToJoin(
         dialled.onMessage = (bytes) => {
           try {
             const message = decodeMessage(bytes);
-            // The member sends its hello first, as on every link.
+            if (message.type === 'hello') onHello?.(message.hello);
             if (message.type === 'joined') end(message.bytes);
           } catch (error) {
             end(error instanceof Error ? error : new Error(String(error)));

@@ -11,6 +11,7 @@ import { limits } from '../base/limits.ts';
 import { ConfigError } from '../config/errors.ts';
 import type { Settings } from '../config/settings.ts';
 import type { SeedAddress } from '../discovery/discovery.ts';
+import type { Hello } from '../gossip/hello.ts';
 import { askToJoin } from '../gossip/join.ts';
 import type { Host } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
@@ -63,6 +64,12 @@ export async function joinCluster(
 ): Promise<{ response: JoinResponse | null; incarnation: number }> {
   let loggedReason = '';
   let incarnation = await requestedIncarnation(host, settings.dataDir);
+  // Once a member has shown a decided configuration, this replica must not become a founder, even if the
+  // answer never comes: together with other empty replicas it would found a second store.
+  let isFounded = false;
+  const onHello = ({ clusterId, configNumber }: Hello): void => {
+    isFounded ||= configNumber > 0 && clusterId === settings.clusterId.toString(16);
+  };
   for (;;) {
     const request = encodeJoinRequest({
       token: settings.initialClusterToken,
@@ -75,7 +82,7 @@ export async function joinCluster(
       earlier: [],
     });
     const responses = await Promise.all(
-      (await addresses()).slice(0, REQUESTS_MAX).map((address) => send(host, address, request)),
+      (await addresses()).slice(0, REQUESTS_MAX).map((address) => send(host, address, request, onHello)),
     );
     const answers = responses.filter((r): r is JoinResponse => !(r instanceof Error));
     // A member that has joined without the cluster token does not know it, so the other members decide.
@@ -84,7 +91,7 @@ export async function joinCluster(
       (informed.length > 0 ? informed : answers).find((answer) => answer.result === result);
     const refused = withResult('refused');
     if (refused !== undefined) throw new ConfigError(`the cluster rejected this replica: ${refused.reason}`);
-    const accepted = withResult('joined') ?? withResult('bootstrap');
+    const accepted = withResult('joined') ?? (isFounded ? undefined : withResult('bootstrap'));
     if (accepted !== undefined) return { response: accepted, incarnation };
     // The replica was admitted, but the response was lost, and the member has been evicted since.
     if (withResult('outdated') !== undefined) {
@@ -92,8 +99,8 @@ export async function joinCluster(
       incarnation = await requestedIncarnation(host, settings.dataDir);
     }
     const retry = withResult('retry') ?? withResult('outdated');
-    if (retry === undefined && !settings.joining) return { response: null, incarnation };
-    const errors = responses.map((r) => (r instanceof Error ? r.message : '')).join('; ');
+    if (retry === undefined && !settings.joining && !isFounded) return { response: null, incarnation };
+    const errors = responses.flatMap((r) => (r instanceof Error ? r.message : [])).join('; ');
     const reason = retry?.reason ?? (errors || 'no addresses of members are known');
     if (reason !== loggedReason) log.warn('not admitted to the cluster yet; retrying', { reason });
     loggedReason = reason;
@@ -128,9 +135,10 @@ async function send(
   { net, clock }: Net,
   { url, address }: SeedAddress,
   request: Uint8Array,
+  onHello?: (hello: Hello) => void,
 ): Promise<JoinResponse | Error> {
   try {
-    return decodeJoinResponse(await askToJoin(net, clock, url, request, address ?? undefined));
+    return decodeJoinResponse(await askToJoin(net, clock, url, request, address ?? undefined, onHello));
   } catch (error) {
     return error instanceof Error ? error : new Error(String(error));
   }
