@@ -51,6 +51,7 @@ class Voter {
             resolve();
           }),
         ),
+      hasLink: () => true,
       send: (to, bytes) => cluster.send(this.id, to, (member) => member.agreement.receive(this.id, bytes)),
       sendConfiguration: (to) => cluster.spread(this, to),
       decided: (configuration) => {

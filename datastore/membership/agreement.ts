@@ -36,6 +36,7 @@ export interface AgreementPorts {
   vote(): Vote | null;
   /** Resolves when durable. */
   keep(vote: Vote): Promise<void>;
+  hasLink(to: bigint): boolean;
   /** Sends a message to a member if it has a link. */
   send(to: bigint, message: Uint8Array): void;
   /** Sends the present configuration to a member. */
@@ -179,6 +180,9 @@ export class Agreement {
       phase: 'prepare',
       settle: () => {},
     };
+    // Each ballot costs every voter in reach a write to its disk, and many callers try again without end.
+    const inReach = [...electorate].filter((id) => id === self || this.#ports.hasLink(id));
+    if (!round.suffices(new Set(inReach))) return false;
     this.#round = round;
     try {
       if (

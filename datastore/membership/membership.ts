@@ -96,6 +96,7 @@ export class Membership {
         this.#vote = vote;
         return this.persist();
       },
+      hasLink: (to) => this.#links.connectedLog(to) !== null,
       send: (to, message) => this.#links.send(to, message),
       sendConfiguration: (to) => this.#links.sendConfiguration(to, this.encodedConfiguration),
       decided: (configuration) => this.#adopt(configuration, 'decided'),

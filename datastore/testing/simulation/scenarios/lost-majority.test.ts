@@ -2,7 +2,7 @@
  * A member leaves, and another one loses its disk, before the third has heard of either. Found by seed
  * 2000193.
  */
-import { expect, test } from '@jest/globals';
+import { expect, jest, test } from '@jest/globals';
 import { memberId } from '../cluster/node-settings.ts';
 import type { SimNode } from '../cluster/node.ts';
 import { followNoMajorityAlarm } from '../faults/administrator.ts';
@@ -82,6 +82,20 @@ test('an empty replica begins no new cluster if the member that it asks lacks a 
   cluster.node(2).start();
   await cluster.advance(20_000);
   expect(cluster.node(2).process!.store === null).toBe(true);
+  cluster.node(1).start();
+  await cluster.synchronize();
+});
+
+test('a member without links to a majority writes no votes while a replica asks to join', async () => {
+  const cluster = await ScriptedCluster.start();
+  await cluster.synchronize();
+  cluster.node(1).kill('process');
+  cluster.node(2).loseDisk(true);
+  await cluster.advance(20_000);
+  const persist = jest.spyOn(cluster.store(0).membership, 'persist');
+  cluster.node(2).start();
+  await cluster.advance(60_000);
+  expect(persist.mock.calls.length).toBe(0);
   cluster.node(1).start();
   await cluster.synchronize();
 });
