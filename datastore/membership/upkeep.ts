@@ -1,7 +1,8 @@
 /** Changes of the configuration that no one asks for: a member proposes them when it sees the need. */
 import { incarnationOf, slotOf } from '../replica/types.ts';
+import type { LogId } from '../replica/types.ts';
 import { isRemoved, joining, settleLogs, voters } from './configuration.ts';
-import type { Configuration, ConfigurationChange, ConfiguredMember } from './configuration.ts';
+import type { Configuration, ConfigurationChange } from './configuration.ts';
 import { orphanedLogs } from './orphaned-logs.ts';
 import type { LogOwnership } from './orphaned-logs.ts';
 
@@ -13,6 +14,7 @@ const CHECKS_PER_RANK = 2;
 export class Upkeep {
   readonly #view: LogOwnership;
   #foundingChecks = 0;
+  #undeclaredChecks = 0;
   #orphanChecks = 0;
 
   constructor(view: LogOwnership) {
@@ -21,12 +23,10 @@ export class Upkeep {
 
   /** To be called at regular intervals while the replica has the cluster's data. @returns what to propose */
   check(configuration: Configuration): ConfigurationChange | null {
-    const voting = voters(configuration);
-    const rank = voting.findIndex(({ id }) => id === this.#view.self);
+    const rank = voters(configuration).findIndex(({ id }) => id === this.#view.self);
     if (rank < 0) return null;
     if (configuration.number === 0) return this.#decideLogs(configuration, rank);
-    if (this.#view.settled && voting[rank]!.log === null) return this.#declareLog(voting[rank]!);
-    return this.#removeOrphans(configuration, rank);
+    return this.#declareLogs(configuration, rank) ?? this.#removeOrphans(configuration, rank);
   }
 
   /**
@@ -44,14 +44,29 @@ export class Upkeep {
 
   /**
    * A configuration that is decided before all members have met may lack the logs of some. Each of them
-   * declares its own.
+   * declares its own. If it does not, because it has no links to a majority, a neighbor does so later.
    */
-  #declareLog({ id, name, slot, peerURLs }: ConfiguredMember): ConfigurationChange {
-    const incarnation = incarnationOf(this.#view.ownLog());
-    const join = joining({ id, name, slot, incarnation, peerURLs, earlier: [] });
-    // Not if it has been evicted in the meantime: a replica with data cannot simply return from that.
-    return (from) =>
-      from.members.some((m) => m.id === id && m.standing === 'voting' && m.log === null) ? join(from) : null;
+  #declareLogs(configuration: Configuration, rank: number): ConfigurationChange | null {
+    const undeclared = voters(configuration).filter(
+      ({ id, log }) => this.#view.settled && log === null && this.#runningLog(id) !== null,
+    );
+    this.#undeclaredChecks = undeclared.length > 0 ? this.#undeclaredChecks + 1 : 0;
+    if (undeclared.some(({ id }) => id === this.#view.self)) return this.#declareLog(this.#view.self);
+    return isDue(this.#undeclaredChecks, rank) ? this.#declareLog(undeclared[0]!.id) : null;
+  }
+
+  #declareLog(id: bigint): ConfigurationChange {
+    return (from) => {
+      // Not if it has been evicted in the meantime: a replica with data cannot simply return from that.
+      const member = voters(from).find((m) => m.id === id && m.log === null);
+      const log = this.#runningLog(id);
+      if (member === undefined || log === null) return null;
+      return joining({ ...member, incarnation: incarnationOf(log), earlier: [] })(from);
+    };
+  }
+
+  #runningLog(id: bigint): LogId | null {
+    return id === this.#view.self ? this.#view.ownLog() : this.#view.connectedLog(id);
   }
 
   /**

@@ -49,8 +49,9 @@ test.each([
   ['the first and the last of three', 3, '0-2'],
   ['opposite members of a ring', 4, '0-2 1-3'],
   ['the outer members of a star', 4, '0-1 0-2 1-2'],
+  ['all but neighbors in a chain of five', 5, '0-2 0-3 0-4 1-3 1-4 2-4'],
 ])('a cluster is founded and collects garbage without links between %s', async (_name, replicas, missing) => {
-  const cluster = await ScriptedCluster.start({ replicas, late: [0, 1, 2, 3] });
+  const cluster = await ScriptedCluster.start({ replicas, late: [0, 1, 2, 3, 4] });
   for (const link of missing.split(' ')) cluster.net.setMissing(`r${link[0]}`, `r${link[2]}`, true);
   for (const node of cluster.nodes) node.start();
   await expectFounded(cluster);
