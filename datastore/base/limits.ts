@@ -221,6 +221,8 @@ export const limits = {
    * Interval at which a replica checks for pending proposals and for members that have been away too long.
    */
   membership_look_ms: 1_000,
+  /** The longest pause before a member repeats a proposal of its own that keeps failing. */
+  upkeep_pause_max_ms: 30_000,
   /**
    * A member's opinion on who is absent counts for the longer of these two times, the second for each member:
    * in a large cluster it is not heard every second.

@@ -333,12 +333,21 @@ export class Membership {
     for (const listener of this.#listeners) listener(configuration);
   }
 
-  /** Proposes, now and then, what the configuration lacks. */
-  #check(): void {
+  /**
+   * Proposes, now and then, what the configuration lacks. The pause grows while that fails, because each
+   * ballot writes to the disks of the voters.
+   */
+  #check(failures = 0): void {
+    const again = (failed: number): void => {
+      const pauseMs = Math.min(limits.membership_look_ms * 2 ** failed, limits.upkeep_pause_max_ms);
+      if (!this.#stopped) this.#timer = this.#ports.clock.after(pauseMs, () => this.#check(failed));
+    };
     if (this.#stopped) return;
-    this.#timer = this.#ports.clock.after(limits.membership_look_ms, () => this.#check());
     const change = this.ready ? this.#upkeep.check(this.#configuration) : null;
-    // If it fails, a later check tries again.
-    if (change !== null) this.propose(change, limits.agreement_round_ms).catch(() => {});
+    if (change === null) return again(0);
+    this.propose(change, limits.agreement_round_ms).then(
+      () => again(0),
+      () => again(failures + 1),
+    );
   }
 }

@@ -1,5 +1,5 @@
 /** Founding members that lack links, or restart before the cluster exists (protocol rule 13). */
-import { expect, test } from '@jest/globals';
+import { expect, jest, test } from '@jest/globals';
 import { checkCollected } from '../final-checks.ts';
 import { ScriptedCluster } from './scripted-cluster.ts';
 
@@ -62,4 +62,25 @@ test('no configuration is decided while a founder has never run', async () => {
   const cluster = await ScriptedCluster.start({ late: [2] });
   await cluster.advance(30_000);
   expect([cluster.store(0).membership.number, cluster.store(1).membership.number]).toEqual([0, 0]);
+});
+
+test('a proposal that keeps failing, because a neighbor may not vote, is repeated rarely', async () => {
+  const cluster = await ScriptedCluster.start({ replicas: 5, late: [0, 1, 2, 3, 4] });
+  const setMissing = (missing: boolean): void => {
+    for (let a = 0; a < 5; a++)
+      for (let b = a + 2; b < 5; b++) cluster.net.setMissing(`r${a}`, `r${b}`, missing);
+  };
+  setMissing(true);
+  for (const node of cluster.nodes) node.start();
+  await cluster.everywhere('has no configuration', ({ membership }) => membership.number > 0);
+  cluster.node(4).kill('process');
+  cluster.node(4).start();
+  await cluster.advance(90_000);
+  expect(cluster.store(4).membership.ownMember?.log).toBeNull();
+  const persist = jest.spyOn(cluster.store(3).membership, 'persist');
+  await cluster.advance(60_000);
+  expect(persist.mock.calls.length).toBeLessThanOrEqual(2);
+  setMissing(false);
+  await expectFounded(cluster);
+  await checkCollected(cluster);
 });
