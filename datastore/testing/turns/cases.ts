@@ -16,6 +16,10 @@ import {
 import type { Lab } from './lab.ts';
 import { largeObjects } from './large-objects.ts';
 import type { LargeObject } from './large-objects.ts';
+import { largeRole } from './large-role.ts';
+import { oddObjects } from './odd-objects.ts';
+import { sameHash } from './same-hash.ts';
+import { shortFields } from './short-fields.ts';
 import { soon } from './turn-meter.ts';
 
 /** @param what the request, if the case has several */
@@ -266,6 +270,10 @@ export const cases: readonly Case[] = [
     },
   },
   ...Object.entries(largeObjects).map(([name, object]) => merges(name, object)),
+  ...oddObjects,
+  ...shortFields,
+  ...sameHash,
+  largeRole,
   {
     name: 'txn: updates of 32 objects that merge, with 4,000 fields each',
     async run(lab, measure) {

@@ -131,11 +131,11 @@ export class Lab {
   }
 
   /** Writes `count` keys, a thousand at a time. */
-  async fill(prefix: string, count: number, lease = 0n, valueBytes = 100): Promise<void> {
+  async fill(prefix: string, count: number, lease = 0n, valueBytes = 100, suffix = ''): Promise<void> {
     const value = Buffer.alloc(valueBytes, 'v');
     for (let at = 0; at < count; at += 1_000) {
       const writes = Array.from({ length: Math.min(1_000, count - at) }, (_, i) => {
-        const key = `${prefix}${String(at + i).padStart(7, '0')}`;
+        const key = `${prefix}${String(at + i).padStart(7, '0')}${suffix}`;
         return { space: 0 as const, key, value, lease };
       });
       await this.store.replica.commit(writes).durable;
