@@ -36,24 +36,39 @@ export class Dots {
   }
 }
 
-const SHORT_NAME_LENGTH_MAX = 512;
+const SHORT_NAME_LENGTH_MAX = 64;
 const [SLASH, TILDE, ZERO, ONE] = [0x2f, 0x7e, 0x30, 0x31];
+/** A long name is escaped in pieces of this length, so that it needs no buffer of its own. */
+const PIECE_LENGTH = 8_192;
+const piece = Buffer.alloc(4 * PIECE_LENGTH);
+const pieceView = new DataView(piece.buffer, piece.byteOffset, piece.length);
 
 function escapeName(name: string): string {
   if (name.length <= SHORT_NAME_LENGTH_MAX) return name.replaceAll('~', '~0').replaceAll('/', '~1');
-  // `replaceAll` creates objects for each match, and a name can have a million.
-  const escaped = new DataView(new ArrayBuffer(4 * name.length));
+  // `replaceAll` creates objects for each match, and an object can have a million.
+  let escaped = '';
+  for (let at = 0; at < name.length; at += PIECE_LENGTH)
+    escaped += escapePiece(name.slice(at, at + PIECE_LENGTH));
+  return escaped;
+}
+
+/** Reads from the second half of the buffer, and writes from its start. */
+function escapePiece(text: string): string {
+  const view = pieceView;
+  const from = 2 * PIECE_LENGTH;
+  const to = from + piece.write(text, from, 'utf16le');
   let end = 0;
-  const add = (code: number): void => {
-    escaped.setUint16(end, code, true);
-    end += 2;
-  };
-  for (let i = 0; i < name.length; i++) {
-    const code = name.charCodeAt(i);
-    add(code === SLASH ? TILDE : code);
-    if (code === SLASH || code === TILDE) add(code === SLASH ? ONE : ZERO);
+  for (let at = from; at < to; at += 2) {
+    const code = view.getUint16(at, true);
+    if (code === SLASH || code === TILDE) {
+      view.setUint32(end, TILDE | ((code === SLASH ? ONE : ZERO) << 16), true);
+      end += 4;
+    } else {
+      view.setUint16(end, code, true);
+      end += 2;
+    }
   }
-  return Buffer.from(escaped.buffer, 0, end).toString('utf16le');
+  return piece.toString('utf16le', 0, end);
 }
 
 /** The path of a field. A `/` in its name is escaped, or it would look like two names. */

@@ -19,7 +19,14 @@ export type MergeShape =
    * last key is.
    */
   | { readonly kind: 'fields'; readonly removable: boolean }
-  | { readonly kind: 'elements'; readonly list: ListType };
+  | ElementsShape;
+
+export interface ElementsShape {
+  readonly kind: 'elements';
+  readonly list: ListType;
+  /** The keys of the elements of each node, in their order. A key can be as long as the whole object. */
+  readonly keys: ReadonlyMap<TreeNode, readonly string[]>;
+}
 
 const LATEST_VALUE: MergeShape = { kind: 'value', method: simpleRules.leaf.method };
 
@@ -56,9 +63,14 @@ function shapeOfContent(
     return hasFields(schema, rules) ? { kind: 'fields', removable: schema.kind !== 'map' } : LATEST_VALUE;
   if (kind !== 'list') return LATEST_VALUE;
   const list = listTypeOf(schema, rules?.method);
-  return list !== undefined && nodes.every((node) => elementKeysOf(node as ListNode, list) !== undefined)
-    ? { kind: 'elements', list }
-    : LATEST_VALUE;
+  if (list === undefined) return LATEST_VALUE;
+  const keys = new Map<TreeNode, readonly string[]>();
+  for (const node of nodes) {
+    const keysOfNode = elementKeysOf(node as ListNode, list);
+    if (keysOfNode === undefined) return LATEST_VALUE;
+    keys.set(node, keysOfNode);
+  }
+  return { kind: 'elements', list, keys };
 }
 
 /** Whether a struct or map at such a path merges field by field. */
@@ -143,7 +155,8 @@ function writeContent(out: string[], node: TreeNode): void {
 
 /** A field or a group of fields of a struct or map, or an element of a list. */
 export interface ShapePart {
-  readonly path: string;
+  /** Computes the path. That takes long for a long name, and few callers need it for every version. */
+  path(): string;
   /** Of a group: its fields by name. */
   readonly node: TreeNode;
   readonly schema: Schema;
@@ -167,7 +180,7 @@ export function partsOf(
     const group = fieldGroupOf(name, schema, rules);
     if (group === undefined) {
       parts.set(name, {
-        path: childPath(path, name),
+        path: () => childPath(path, name),
         node: value,
         schema: entrySchema(schema, name),
         rules: rulesBelow(rules, name),
@@ -181,7 +194,7 @@ export function partsOf(
   }
   for (const [group, members] of groups) {
     parts.set(group, {
-      path: childPath(path, group),
+      path: () => childPath(path, group),
       node: { kind: 'fields', entries: new Map(members) },
       schema: ANY,
       rules: ONE_VALUE,
@@ -248,16 +261,15 @@ function oneOfGroup(schema: StructType, name: string): string | undefined {
 export function elementsOf(
   node: ListNode,
   path: string,
-  list: ListType,
+  { list, keys }: ElementsShape,
   rules: PathRules | undefined,
 ): Map<string, ShapePart> {
-  const keys = elementKeysOf(node, list)!;
   const elementRules = list.list === 'set' ? ONE_VALUE : rulesBelow(rules, ANY_ELEMENT);
   return new Map(
-    keys.map((key, i) => [
+    keys.get(node)!.map((key, i) => [
       key,
       {
-        path: elementPath(path, key),
+        path: () => elementPath(path, key),
         node: node.items[i]!,
         schema: list.items,
         rules: elementRules,
@@ -277,4 +289,4 @@ export const divide = (
 ): Map<string, ShapePart> =>
   shape.kind === 'fields'
     ? partsOf(node as FieldsNode, path, schema, rules)
-    : elementsOf(node as ListNode, path, shape.list, rules);
+    : elementsOf(node as ListNode, path, shape, rules);

@@ -16,6 +16,8 @@ export const limits = {
   step_bytes: 32_768,
   /** Fields that are merged, sorted or written as CBOR, or conflicts that are listed, in one step. */
   step_fields: 256,
+  /** Characters of a path that count as one more field in a step. */
+  field_path_length: 512,
   /** Kinds and keys of list elements that are longer are not cached, because no quota counts the caches. */
   cached_text_length_max: 512,
   /** Structs within structs in protobuf. Only the schemas of custom resources nest without limit. */

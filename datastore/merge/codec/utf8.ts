@@ -23,10 +23,16 @@ function decode(bytes: Uint8Array): string | undefined {
   }
 }
 
+const SKIPPED_LENGTH = 128;
+
 /** Orders texts by their UTF-8 bytes, as Go does. JavaScript's own order differs above U+D7FF. */
 export function compareUtf8(a: string, b: string): number {
   const length = Math.min(a.length, b.length);
-  for (let i = 0; i < length; i++) {
+  let i = 0;
+  // Native code skips a long common start faster.
+  while (i + SKIPPED_LENGTH <= length && a.slice(i, i + SKIPPED_LENGTH) === b.slice(i, i + SKIPPED_LENGTH))
+    i += SKIPPED_LENGTH;
+  for (; i < length; i++) {
     const x = a.charCodeAt(i);
     const y = b.charCodeAt(i);
     if (x !== y) return rank(x) - rank(y);

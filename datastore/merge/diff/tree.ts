@@ -78,7 +78,7 @@ export class ChangeRecorder {
     const rules = rulesBelow(rulesBelow(root, 'metadata'), 'finalizers');
     const schema = entrySchema(entrySchema(after.schema, 'metadata'), 'finalizers');
     if (a === undefined) {
-      if (b !== undefined) this.#addedTree({ path, node: b, schema, rules });
+      if (b !== undefined) this.#addedTree({ path: () => path, node: b, schema, rules });
     } else if (b === undefined) this.removed(path);
     else this.compare(path, a, b, schema, rules);
   }
@@ -100,17 +100,20 @@ export class ChangeRecorder {
     }
     const oldParts = divide(before, shape, path, schema, rules);
     const newParts = divide(after, shape, path, schema, rules);
-    for (const [name, part] of oldParts) if (!newParts.has(name)) this.removed(part.path);
+    for (const [name, part] of oldParts)
+      if (!newParts.has(name) && this.#dots.size > 0 && !this.tooMany) this.removed(part.path());
     for (const [name, part] of newParts) {
+      if (this.tooMany) return;
       const old = oldParts.get(name);
       if (old === undefined) this.#addedTree(part);
-      else this.compare(part.path, old.node, part.node, part.schema, part.rules);
+      else this.compare(part.path(), old.node, part.node, part.schema, part.rules);
     }
   }
 
-  #addedTree({ path, node, schema, rules }: Omit<ShapePart, 'isGroup'>): void {
+  #addedTree({ path: pathOf, node, schema, rules }: Omit<ShapePart, 'isGroup'>): void {
     if (hasFoldedParts(node, schema, rules)) this.tooMany = true;
     if (this.tooMany) return;
+    const path = pathOf();
     const shape = shapeOf([node], schema, rules);
     if (shape.kind !== 'elements') this.added(path);
     if (shape.kind === 'value') return;

@@ -33,8 +33,9 @@ export function listUnchangedFields(
     room -= path.length + limits.change_overhead_bytes;
     if (room >= 0) unchanged.set(path, dots.of(path));
   };
-  const visit = (old: TreeNode, { path, node, schema, rules }: Omit<ShapePart, 'isGroup'>): void => {
+  const visit = (old: TreeNode, { path: pathOf, node, schema, rules }: Omit<ShapePart, 'isGroup'>): void => {
     if (room < 0) return;
+    const path = pathOf();
     const shape = shapeOf([old, node], schema, rules);
     if (shape.kind === 'value') {
       if (!equal(old, node)) return;
@@ -50,7 +51,7 @@ export function listUnchangedFields(
       if (oldPart !== undefined) visit(oldPart.node, part);
     }
   };
-  visit(before, { path: '', node: after, schema, rules: root });
+  visit(before, { path: () => '', node: after, schema, rules: root });
   // Earlier changes within unchanged folded fields, which are on the first two levels.
   for (const path of dots.exceptions.keys()) {
     const names = path.split('/', 2);

@@ -50,9 +50,8 @@ export function withMergedTermination(
   const exceptions = new Map(
     [...winner.dots.exceptions].filter(([path]) => !path.startsWith(`${FINALIZERS}/`)),
   );
-  for (const { finalizer, dot } of remaining)
-    if (!sameStamp(dot, winner.dots.defaultDot))
-      exceptions.set(elementPath(FINALIZERS, contentKey(finalizer)), dot);
+  for (const { path, dot } of remaining)
+    if (!sameStamp(dot, winner.dots.defaultDot)) exceptions.set(path, dot);
   return {
     tree: withDeletionOfAny(tree, heads),
     dots: new Dots(winner.dots.created, winner.dots.defaultDot, exceptions),
@@ -63,7 +62,7 @@ export function withMergedTermination(
 function remainingFinalizers(
   winner: ObjectHead,
   heads: readonly ObjectHead[],
-): { readonly finalizer: TreeNode; readonly dot: Stamp }[] {
+): { readonly finalizer: TreeNode; readonly path: string; readonly dot: Stamp }[] {
   const all = new Map<string, { readonly finalizer: TreeNode; readonly holders: ObjectHead[] }>();
   for (const head of [winner, ...heads.filter((other) => other !== winner)]) {
     for (const finalizer of finalizersOf(head.object.tree)) {
@@ -73,23 +72,23 @@ function remainingFinalizers(
       else if (!known.holders.includes(head)) known.holders.push(head);
     }
   }
-  return [...all.values()].flatMap(({ finalizer, holders }) => {
+  return [...all].flatMap(([key, { finalizer, holders }]) => {
+    const path = elementPath(FINALIZERS, key);
     const notRemoved = holders.filter(
       (head) =>
         !heads.some((other) => {
-          const dot = finalizerDot(head.dots, finalizer);
+          const dot = head.dots.of(path);
           if (other === head || !inContext(other.context, dot)) return false;
           return (
-            !holders.includes(other) ||
-            !isSameChange(finalizerDot(other.dots, finalizer), other.context, dot, head.context)
+            !holders.includes(other) || !isSameChange(other.dots.of(path), other.context, dot, head.context)
           );
         }),
     );
     const kept = notRemoved.length === 0 && holders.length === heads.length ? holders : notRemoved;
-    const dots = kept.map((head) => finalizerDot(head.dots, finalizer));
+    const dots = kept.map((head) => head.dots.of(path));
     return dots.length === 0
       ? []
-      : [{ finalizer, dot: dots.reduce((a, b) => (compareStamps(b, a) > 0 ? b : a)) }];
+      : [{ finalizer, path, dot: dots.reduce((a, b) => (compareStamps(b, a) > 0 ? b : a)) }];
   });
 }
 

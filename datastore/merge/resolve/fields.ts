@@ -12,7 +12,7 @@ import type { PathRules } from '../policy/compiled-policy.ts';
 import type { ValueMethod } from '../policy/rules.ts';
 import type { Schema } from '../schema/types.ts';
 import { contentKey, elementsOf, hasFoldedParts, partsOf, shapeOf } from '../shape.ts';
-import type { ShapePart } from '../shape.ts';
+import type { ElementsShape, ShapePart } from '../shape.ts';
 import { StepCounter } from '../steps.ts';
 import type { Steps } from '../steps.ts';
 import { EMPTY, equal, isFolded } from '../tree.ts';
@@ -129,14 +129,15 @@ class FieldMerger {
   }
 
   *#elements(
+    path: string,
     nodes: NodesByHead,
-    divide: (node: TreeNode) => Map<string, ShapePart>,
+    shape: ElementsShape,
+    rules: PathRules | undefined,
   ): Steps<TreeNode | undefined> {
     const items: TreeNode[] = [];
-    const partsByKey = alignParts(nodes, divide);
-    for (const key of mergeOrders(
-      nodes.map((node) => (node === undefined ? [] : [...divide(node).keys()])),
-    )) {
+    const partsByKey = alignParts(nodes, (node) => elementsOf(node as ListNode, path, shape, rules));
+    for (const key of mergeOrders([...shape.keys.values()])) {
+      if (this.#isStepOverAfter(key)) yield;
       const merged = yield* this.#part(partsByKey.get(key)!);
       if (merged !== undefined) items.push(merged);
     }
@@ -145,11 +146,19 @@ class FieldMerger {
       : { kind: 'list', items };
   }
 
+  /** Counts one pass over a key or a path. */
+  #isStepOverAfter(text: string): boolean {
+    return this.#step.isOverAfter(Math.floor(text.length / limits.field_path_length));
+  }
+
   *#part(parts: readonly (ShapePart | undefined)[]): Steps<TreeNode | undefined> {
     if (this.#step.isOverAfter(1)) yield;
     const first = parts.find((part) => part !== undefined)!;
     const { schema, rules, isGroup } = first;
-    const path = this.#paths.shorten(first.path);
+    const longPath = first.path();
+    if (this.#isStepOverAfter(longPath)) yield;
+    const path = this.#paths.shorten(longPath);
+    if (this.#isStepOverAfter(longPath)) yield;
     const nodes = parts.map((part) => part?.node);
     if (nodes.some((node) => hasFoldedParts(node, schema, rules))) return this.#folded(path, nodes);
     const shape = shapeOf(
@@ -158,8 +167,7 @@ class FieldMerger {
       rules,
     );
     if (shape.kind === 'value') return this.#value(path, nodes, shape.method, isGroup);
-    if (shape.kind === 'elements')
-      return yield* this.#elements(nodes, (node) => elementsOf(node as ListNode, path, shape.list, rules));
+    if (shape.kind === 'elements') return yield* this.#elements(path, nodes, shape, rules);
     if (!shape.removable) {
       const merged = yield* this.fields(path, nodes, schema, rules);
       return merged.entries.size === 0 &&

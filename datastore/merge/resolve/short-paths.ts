@@ -3,7 +3,7 @@
  * gigabytes. A merge therefore replaces each long path by an abbreviation, with which the paths below it
  * begin. That does not change the merged value.
  */
-import { hash } from 'node:crypto';
+import { createHash } from 'node:crypto';
 import { compareStamps } from '../../base/stamp.ts';
 import type { Stamp } from '../../base/stamp.ts';
 import type { Dots } from '../dots.ts';
@@ -14,6 +14,16 @@ const PATH_LENGTH_MAX = 256;
 const START_LENGTH = 64;
 const MARK = '~~';
 const HASH_LENGTH = 32;
+/** Allocating a buffer for all of a very long path would take longer than hashing it. */
+const piece = Buffer.alloc(16_384);
+
+function digestOf(path: string): string {
+  const hash = createHash('sha256');
+  // In UTF-8, all unpaired surrogates would be equal.
+  for (let at = 0; at < path.length; at += piece.length / 2)
+    hash.update(piece.subarray(0, piece.write(path.slice(at), 'utf16le')));
+  return hash.digest('base64url');
+}
 
 export class ShortPaths {
   /** Full paths by abbreviation. V8 does not copy the parts of a joined string until it is read. */
@@ -22,9 +32,7 @@ export class ShortPaths {
   /** @param path a short path with one more name */
   shorten(path: string): string {
     if (path.length <= PATH_LENGTH_MAX) return path;
-    // In UTF-8, all unpaired surrogates would be equal.
-    const digest = hash('sha256', Buffer.from(path, 'utf16le'), 'base64url');
-    const short = path.slice(0, START_LENGTH) + MARK + digest.slice(0, HASH_LENGTH);
+    const short = path.slice(0, START_LENGTH) + MARK + digestOf(path).slice(0, HASH_LENGTH);
     this.#full.set(short, this.expand(path));
     return short;
   }
