@@ -1,5 +1,6 @@
 import { expect, test } from '@jest/globals';
 import { random } from '../keyspace/testing/records.ts';
+import { largestTableDuring } from '../testing/largest-table.ts';
 import { hashOfId, hashOfText, LargeMap } from './large-map.ts';
 
 test('holds the same entries as a Map, while it is small and when it is large', () => {
@@ -37,3 +38,26 @@ test.each([4_000, 6_000])(
     expect([visited.length, new Set(visited).size]).toEqual([count, count]);
   },
 );
+
+async function expectSmallTables<K extends string | bigint>(
+  hash: (key: K) => number,
+  keyOf: (n: number) => K,
+) {
+  const keys = Array.from({ length: 25_000 }, (_, n) => keyOf(n));
+  expect(new Set(keys.map(hash)).size).toBe(1);
+  const map = new LargeMap<K, number>(hash);
+  expect(await largestTableDuring(async () => keys.forEach((key, n) => map.set(key, n)))).toBeLessThan(
+    16_384,
+  );
+  expect(keys.every((key, n) => map.get(key) === n)).toBe(true);
+  for (const key of keys) map.set(key, 0);
+  expect(map.size).toBe(keys.length);
+  for (const key of map.keys()) map.delete(key);
+  expect(map.size).toBe(0);
+}
+
+test('no Map holds all keys that end in the same 128 bytes', () =>
+  expectSmallTables(hashOfText, (n) => `${n}${'e'.repeat(128)}`));
+
+test('no Map holds all IDs that have the same hash', () =>
+  expectSmallTables(hashOfId, (n) => BigInt(n) * 0x1_0000_0001n));

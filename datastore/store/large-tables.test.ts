@@ -1,29 +1,9 @@
 import { expect, test } from '@jest/globals';
 import { Space } from '../replica/types.ts';
+import { largestTableDuring } from '../testing/largest-table.ts';
 import { twoStores } from '../testing/two-stores.ts';
 
 const COUNT = 6_000;
-
-/** The most entries that any Map or Set had when one was added to it. */
-async function largestTableDuring(work: () => Promise<void>): Promise<number> {
-  const [set, add] = [Map.prototype.set, Set.prototype.add];
-  let largest = 0;
-  // Spies of jest would use the Maps that they watch.
-  Map.prototype.set = function (key, value) {
-    largest = Math.max(largest, this.size);
-    return set.call(this, key, value);
-  };
-  Set.prototype.add = function (value) {
-    largest = Math.max(largest, this.size);
-    return add.call(this, value);
-  };
-  try {
-    await work();
-  } finally {
-    [Map.prototype.set, Set.prototype.add] = [set, add];
-  }
-  return largest;
-}
 
 const put = (key: string, lease: bigint) => ({ space: Space.client, key, value: new Uint8Array(), lease });
 
