@@ -1,15 +1,12 @@
 import { hashOfId, LargeMap } from '../base/large-map.ts';
 import type { Key } from '../replica/types.ts';
+import { LeasedKeys } from './leased-keys.ts';
+import type { LeasedKey } from './leased-keys.ts';
 import type { KeyValue } from './types.ts';
-
-/** The entry of a key in the keyspace. There is one for each key, and unlike a long key it hashes well. */
-interface LeasedKey {
-  readonly key: Key;
-}
 
 /** The keys attached to each lease, in the applied state. */
 export class LeaseIndex {
-  readonly #entries = new LargeMap<bigint, Set<LeasedKey>>(hashOfId);
+  readonly #entries = new LargeMap<bigint, LeasedKeys>(hashOfId);
 
   /**
    * Moves a key from the lease of its previous version to another; 0n: no lease.
@@ -24,9 +21,9 @@ export class LeaseIndex {
       if (entries?.size === 0) this.#entries.delete(from);
     }
     if (to !== 0n) {
-      const entries = this.#entries.get(to);
-      if (entries === undefined) this.#entries.set(to, new Set([entry]));
-      else entries.add(entry);
+      let entries = this.#entries.get(to);
+      if (entries === undefined) this.#entries.set(to, (entries = new LeasedKeys()));
+      entries.add(entry);
     }
   }
 
@@ -36,7 +33,7 @@ export class LeaseIndex {
 
   /** Includes keys that are attached during the iteration. The check of permissions relies on that. */
   *keysOf(lease: bigint): IterableIterator<Key> {
-    for (const { key } of this.#entries.get(lease) ?? []) yield key;
+    yield* this.#entries.get(lease)?.keys() ?? [];
   }
 
   /** Every lease that has keys. */
