@@ -28,7 +28,13 @@ import type { KeyspaceState } from './state.ts';
 import type { SystemSpace } from './system.ts';
 import { localRecord } from './version.ts';
 import { differs, sharesBytes, showsLocalWrite } from './visible-value.ts';
-import { mergeBytesOf, metadataInSteps, metadataOfWrite } from './write-metadata.ts';
+import {
+  conflictBytesOf,
+  mergeBytesOf,
+  metadataInSteps,
+  metadataOfWrite,
+  weightOf,
+} from './write-metadata.ts';
 
 export interface KeyspaceSinkParts {
   readonly state: KeyspaceState;
@@ -222,7 +228,7 @@ export class KeyspaceSink implements RecordSink {
     for (const write of writes) {
       if (write.value === null || !siblings.merger.appliesTo(write.key)) continue;
       // A new object is not compared with anything, but it may have to be decoded.
-      bytes += this.mergeBytes(write, write.value.length) || write.value.length;
+      bytes += weightOf(write.value) * (this.mergeBytes(write, write.value.length) || write.value.length);
     }
     return bytes > limits.merge_at_once_bytes ? this.#prepareMetadata(writes, siblings, isKnownToAll) : null;
   }
@@ -250,7 +256,7 @@ export class KeyspaceSink implements RecordSink {
   conflictBytes(record: LogRecord): number {
     let bytes = 0;
     for (const write of record.writes)
-      for (const head of this.#siblingsWith(record, write)) bytes += Math.max(0, head.write.valueLength);
+      for (const head of this.#siblingsWith(record, write)) bytes += conflictBytesOf(head.record, head.write);
     return bytes;
   }
 

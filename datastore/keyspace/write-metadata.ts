@@ -2,15 +2,17 @@
  * What a write says about the versions that it replaces, so that it can be merged (protocol rules 1 and 17).
  */
 import { runAtOnce } from '../host/time-slices.ts';
+import { isCbor } from '../merge/codec/cbor.ts';
 import { creationOfHead, creationOfResult } from '../merge/heads.ts';
 import type { EncodedHead } from '../merge/heads.ts';
 import { encodeCreation } from '../merge/merge-metadata.ts';
 import type { Steps } from '../merge/steps.ts';
 import { mergeMetadataOf } from '../replica/log/record.ts';
-import type { Stamp, Write } from '../replica/types.ts';
+import type { LogRecord, RecordWrite, Stamp, Write } from '../replica/types.ts';
 import type { KeyHead } from './head.ts';
 import { encodedHead } from './siblings.ts';
 import type { SiblingIndex, Siblings } from './siblings.ts';
+import { valueOf } from './version.ts';
 
 /**
  * @param head of the key; undefined: the key is not known here
@@ -39,6 +41,15 @@ export function mergeBytesOf(
   const before = siblings?.heads.map(({ write }) => write) ?? [head?.write];
   const bytes = before.reduce((sum, write) => sum + Math.max(0, write?.valueLength ?? 0), 0);
   return bytes === 0 ? 0 : bytes + valueLength;
+}
+
+/** How many times the bytes of a value count. CBOR has more fields per byte, and is converted first. */
+export const weightOf = (value: Uint8Array): number => (isCbor(value) ? 2 : 1);
+
+/** The work of merging a version, in bytes. Its metadata lists the changed fields, which may all conflict. */
+export function conflictBytesOf(record: LogRecord, write: RecordWrite): number {
+  if (write.valueLength < 0) return 0;
+  return weightOf(valueOf(record, write)) * write.valueLength + (mergeMetadataOf(record, write)?.length ?? 0);
 }
 
 /** Like `metadataOfWrite`, for a put of a key that merges. */

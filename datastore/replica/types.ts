@@ -97,7 +97,7 @@ export interface RecordSink {
    * @param valueLength -1 for a deletion
    */
   mergeBytes?(write: Pick<Write, 'space' | 'key'>, valueLength: number): number;
-  /** The size of the values that are merged if a record of a peer is applied now; 0 without a conflict. */
+  /** The work of merging, in bytes, if a record of a peer is applied now; 0 without a conflict. */
   conflictBytes?(record: LogRecord): number;
   /** Computes these merges in steps, so that `applyRecord` need not. It changes nothing else. */
   prepareMerges?(record: LogRecord): Iterable<void>;
