@@ -1,4 +1,4 @@
-import { describe, expect, test } from '@jest/globals';
+import { describe, expect, jest, test } from '@jest/globals';
 import { IntervalSet } from './interval-set.ts';
 import { random } from './testing/records.ts';
 import type { KeyRange } from './types.ts';
@@ -55,4 +55,26 @@ describe('covers', () => {
   test('an empty range outside of the set is not covered', () => {
     expect(set.covers({ start: 'm', end: 'b' })).toBe(false);
   });
+});
+
+test('a set of many ranges is built without inserting them one by one', () => {
+  const ranges = Array.from({ length: 100 }, (_, i) => ({ start: `k${i}` }));
+  const splice = jest.spyOn(Array.prototype, 'splice');
+  const set = IntervalSet.of(ranges);
+  const insertions = splice.mock.calls.length;
+  splice.mockRestore();
+  expect(insertions).toBe(0);
+  expect(ranges.every((range) => set.covers(range))).toBe(true);
+});
+
+test('any three ranges give the same set at once as one by one', () => {
+  const keys = ['a', 'a\0', 'b', 'c'];
+  const ranges = keys.flatMap((start) => [undefined, '\0', ...keys].map((end) => ({ start, end })));
+  const triples = ranges.flatMap((a) => ranges.flatMap((b) => ranges.map((c) => [a, b, c])));
+  const different = triples.filter((triple) => {
+    const [atOnce, oneByOne] = [IntervalSet.of(triple), new IntervalSet()];
+    for (const range of triple) oneByOne.add(range);
+    return ranges.some((range) => atOnce.covers(range) !== oneByOne.covers(range));
+  });
+  expect(different).toEqual([]);
 });

@@ -12,8 +12,17 @@ export class IntervalSet {
 
   static of(ranges: readonly KeyRange[]): IntervalSet {
     const set = new IntervalSet();
-    // In this order, no insertion has to move the other intervals.
-    for (const range of ranges.toSorted((a, b) => (a.start < b.start ? -1 : 1))) set.add(range);
+    const intervals = set.#intervals;
+    // In this order, a range can only touch the last interval.
+    for (const range of ranges.toSorted((a, b) => (a.start < b.start ? -1 : 1))) {
+      const { start } = range;
+      const end = endOf(range);
+      if (end !== null && start >= end) continue;
+      const last = intervals.at(-1);
+      if (last?.end === null) break;
+      if (last === undefined || last.end < start) intervals.push({ start, end });
+      else if (end === null || last.end < end) intervals[intervals.length - 1] = { start: last.start, end };
+    }
     return set;
   }
 
