@@ -4,7 +4,7 @@ import { deleteRecord, putRecord } from '../lease/record.ts';
 import { removing } from '../membership/configuration.ts';
 import type { Write } from '../replica/types.ts';
 import { COMPACT_KEY } from '../store/compact-key.ts';
-import { configMap, CONFLICTS, MAP, put, SalvageCluster } from '../testing/salvage-cluster.ts';
+import { configMap, CONFLICTS, MAP, put, SalvageCluster, UNMERGED } from '../testing/salvage-cluster.ts';
 
 async function withLocalKeys(...writes: Write[]): Promise<SalvageCluster> {
   const cluster = new SalvageCluster();
@@ -228,4 +228,20 @@ describe('an object that was edited on the old disk, and has a local value at th
     await returnWithLocal(cluster, write);
     expect(valuesOf(cluster, MAP)).toEqual([successor, successor, successor, write].map(textOf));
   });
+});
+
+test('the local keys of a second store are listed, not copied', async () => {
+  const cluster = await withLocalKeys();
+  const { disk, stores } = cluster;
+  await cluster.evict();
+  await cluster.wait(stores[2]!.stop());
+  for (const name of await disk.list('data')) await cluster.wait(disk.remove(`data/${name}`));
+  stores[2] = await cluster.open(2, { members: [stores[2]!.self] });
+  await cluster.wait(stores[2].becomeReady(false));
+  await cluster.write(2, put('replicated', '1'));
+  await writeLocally(cluster, put('l/unchecked', '1'), put('l/deleted', '1'), put('l/deleted', null));
+  await cluster.returnWithOldDisk();
+  expect(cluster.get('replicated')).toBeNull();
+  expect(valuesOf(cluster, 'l/unchecked')).toEqual([null, null, null]);
+  expect(cluster.listed(UNMERGED)).toEqual(['l/unchecked=1', 'replicated=1']);
 });

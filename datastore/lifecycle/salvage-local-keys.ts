@@ -15,6 +15,7 @@ import type { StateMachine } from '../store/state-machine.ts';
 import type { Store } from '../store/store.ts';
 import { isSameValue, NO_VALUE } from './salvaged-keys.ts';
 import type { Pause } from './salvaged-keys.ts';
+import type { ListedWrite } from './write-list.ts';
 
 /** After so many keys, the copy waits for the disk. */
 const KEYS_PER_FLUSH = 500;
@@ -77,6 +78,16 @@ export async function copyLocalKeys(
   }
   await replica.flushed();
   return { copied, lost };
+}
+
+/** The local keys that have a value in the directory. */
+export async function localValues(old: StateMachine, store: Store, pause: Pause): Promise<ListedWrite[]> {
+  const values: ListedWrite[] = [];
+  for (const { key, live } of await writtenLocally(old, store, pause)) {
+    if (live !== null) values.push({ key, value: live.value });
+    await pause();
+  }
+  return values;
 }
 
 /** False for a clone of another member's disk, whose local keys describe that member. */

@@ -30,7 +30,13 @@ import { StateMachine } from '../store/state-machine.ts';
 import type { Store } from '../store/store.ts';
 import { createMarker } from './marker-file.ts';
 import { CONFLICTS_FILE, quarantinedDirs, SALVAGED_MARKER, UNMERGED_FILE } from './quarantine.ts';
-import { beginLocalCopies, copyLocalKeys, endLocalCopies, isDirectoryOf } from './salvage-local-keys.ts';
+import {
+  beginLocalCopies,
+  copyLocalKeys,
+  endLocalCopies,
+  isDirectoryOf,
+  localValues,
+} from './salvage-local-keys.ts';
 import { isSameValue, OldKeys, replicatedValue } from './salvaged-keys.ts';
 import type { OldWrite, UnseenWrite } from './salvaged-keys.ts';
 import { holdsSecondStore } from './second-store.ts';
@@ -109,7 +115,10 @@ export class Salvage {
         const keys = new OldKeys(old, store);
         const writes = await keys.unseen(() => this.#pause());
         await this.#listUnmerged(keys, dir, writes, writes.length);
-      } else await this.#mergeDirectory(old, dir);
+        const local = await localValues(old, store, () => this.#pause());
+        return listWrites(host.disk, join(dir, UNMERGED_FILE), local);
+      }
+      await this.#mergeDirectory(old, dir);
       if (isDirectoryOf(store, old, saved)) await this.#copyLocalKeys(old, dir);
     };
     for (let attempt = 1; ;) {

@@ -32,6 +32,7 @@ export const put = (key: string, value: string | null): Write => ({
 });
 export const MAP = '/registry/configmaps/default/c';
 export const CONFLICTS = 'data/aside-1/conflicts.jsonl';
+export const UNMERGED = 'data/aside-1/unmerged.jsonl';
 export const configMap = (data: Record<string, string>, uid = 'u'): Write =>
   put(MAP, JSON.stringify({ apiVersion: 'v1', kind: 'ConfigMap', metadata: { name: 'c', uid }, data }));
 
@@ -248,9 +249,9 @@ export class SalvageCluster {
     return this.#disks[this.returning]!;
   }
 
-  /** `key=value` of each line of the list of conflicts, sorted. */
-  listed(): string[] {
-    const lines = Buffer.from(this.disk.peek(CONFLICTS)).toString().trim().split('\n');
+  /** `key=value` of each line of a list of writes, sorted. */
+  listed(path = CONFLICTS): string[] {
+    const lines = Buffer.from(this.disk.peek(path)).toString().trim().split('\n');
     return lines
       .map((line) => JSON.parse(line) as { key: string; value: string | null })
       .map(({ key, value }) => `${atob(key)}=${value === null ? null : atob(value)}`)
