@@ -245,3 +245,38 @@ test('the local keys of a second store are listed, not copied', async () => {
   expect(valuesOf(cluster, 'l/unchecked')).toEqual([null, null, null]);
   expect(cluster.listed(UNMERGED)).toEqual(['l/unchecked=1', 'replicated=1']);
 });
+
+describe('a replicated key whose prefix has become local, and a lease that has expired', () => {
+  const leased = (value: string): Write => ({ ...put('k', value), lease: 7n });
+
+  async function expire(replicated: Write, local?: Write): Promise<SalvageCluster> {
+    const cluster = await withLocalKeys();
+    await cluster.write(2, grant(7n), replicated);
+    await cluster.exchange(3, 0, 1, 2);
+    if (local !== undefined) await writeLocally(cluster, local);
+    await cluster.write(0, put('k', null), deleteRecord(7n));
+    await cluster.evict();
+    cluster.localKeys = ['k'];
+    return cluster;
+  }
+
+  test('the replicated value is not listed if only the local one had the lease', async () => {
+    const cluster = await expire(put('k', 'replicated'), leased('local'));
+    await cluster.returnWithOldDisk();
+    expect(cluster.listed()).toEqual(['k=local']);
+  });
+
+  test('the replicated value is listed although a local one hides it in the directory', async () => {
+    const cluster = await expire(leased('replicated'), put('k', 'local'));
+    await cluster.returnWithOldDisk();
+    expect(cluster.listed()).toEqual(['k=replicated']);
+  });
+
+  test('the replicated value is listed although the key has a local one by now', async () => {
+    const cluster = await expire(leased('replicated'));
+    await cluster.joinAgain();
+    await writeLocally(cluster, put('k', 'local'));
+    await cluster.salvage();
+    expect(cluster.listed()).toEqual(['k=replicated']);
+  });
+});

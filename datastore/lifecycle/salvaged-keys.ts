@@ -99,8 +99,7 @@ export class OldKeys {
       const losers = isDeleted ? puts : [...gone, ...this.#losers(entry.key, unseen)];
       for (const head of unseen)
         if (losers.includes(head) || this.#hasEnded(head.write.lease)) lost.push(oldWrite(head));
-      // A key that was never replicated has no heads; salvage-local-keys.ts deals with it.
-      if (heads.length > 0 && puts.length === 0 && this.#hasExpired(entry)) {
+      if (puts.length === 0 && this.#hasExpired(entry.key)) {
         const write = { ...oldWrite(heads[0]!), ...replicatedValue(this.#old, entry.key) };
         expired.push(write);
         lost.push(write);
@@ -278,12 +277,13 @@ export class OldKeys {
     return !this.#knows(creationOf(head));
   }
 
-  #hasExpired({ key, live }: KeyEntry): boolean {
-    const { keyspace, leases, self } = this.#store;
-    if (live === null || live.lease === 0n || leases.exists(live.lease)) return false;
-    if (keyspace.get(key, keyspace.appliedRevision) !== null) return false;
-    const lease = this.#old.keyspace.system.get(recordKey(live.lease));
-    return lease !== null && decodeRecord(lease).keeper === self.slot;
+  #hasExpired(key: Key): boolean {
+    const { leases, self } = this.#store;
+    const { value, lease } = replicatedValue(this.#old, key);
+    if (value === null || lease === 0n || leases.exists(lease)) return false;
+    if (replicatedValue(this.#store, key).value !== null) return false;
+    const record = this.#old.keyspace.system.get(recordKey(lease));
+    return record !== null && decodeRecord(record).keeper === self.slot;
   }
 }
 
