@@ -3,7 +3,7 @@ import { expect, jest, test } from '@jest/globals';
 import { limits } from '../base/limits.ts';
 import { removing } from '../membership/configuration.ts';
 import type { Write } from '../replica/types.ts';
-import { configMap, MAP, put, SalvageCluster } from '../testing/salvage-cluster.ts';
+import { configMap, MAP, put, SalvageCluster, UNMERGED } from '../testing/salvage-cluster.ts';
 
 /** r2 and r3 are removed for good after `work`. Then r2 returns. */
 async function returnAfter(work: (cluster: SalvageCluster) => Promise<void>): Promise<SalvageCluster> {
@@ -79,4 +79,26 @@ test('a creation that has lost does not bring back an object that the cluster ha
     await away.collectUntil(() => away.stores[0]!.keyspace.state.keys.get(MAP)?.record == null);
   });
   expect(cluster.get(MAP)).toBeNull();
+});
+
+test('the deletion of a key that the cluster does not have does not hold up a drain', async () => {
+  const cluster = await returnAfter((away) => away.write(2, put('k', '1'), put('k', null)));
+  expect(await cluster.disk.exists(UNMERGED)).toBe(false);
+  expect(cluster.listed()).toEqual(['k=null']);
+  expect(cluster.stores[2]!.conflicts.entries.map(({ key }) => key)).toEqual(['k']);
+});
+
+test('the deletion of a key that the cluster still has is listed as unmerged', async () => {
+  const cluster = await returnAfter(async (away) => {
+    await away.write(0, put('k', '1'));
+    await away.exchange(1, 0, 2);
+    await away.write(2, put('k', null));
+  });
+  expect(cluster.listed(UNMERGED)).toEqual(['k=null']);
+});
+
+test('the heads of a merged object that is created again do not hold up a drain', async () => {
+  const cluster = await returnAfterConflict(configMap({}), configMap({ a: '1' }), configMap({ b: '2' }));
+  expect(await cluster.disk.exists(UNMERGED)).toBe(false);
+  expect(cluster.listed()).toHaveLength(2);
 });

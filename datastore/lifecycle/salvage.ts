@@ -37,7 +37,7 @@ import {
   isDirectoryOf,
   localValues,
 } from './salvage-local-keys.ts';
-import { isSameValue, OldKeys, replicatedValue } from './salvaged-keys.ts';
+import { OldKeys, replicatedValue } from './salvaged-keys.ts';
 import type { OldWrite, UnseenWrite } from './salvaged-keys.ts';
 import { holdsSecondStore } from './second-store.ts';
 import { listWrites } from './write-list.ts';
@@ -114,9 +114,9 @@ export class Salvage {
         log.warn('a quarantined data directory holds a second store; only listing its writes', { dir });
         const keys = new OldKeys(old, store);
         const writes = await keys.unseen(() => this.#pause());
-        await this.#listUnmerged(keys, dir, writes, writes.length);
         const local = await localValues(old, store, () => this.#pause());
-        return listWrites(host.disk, join(dir, UNMERGED_FILE), local);
+        await this.#listUnmerged(keys, dir, [...writes, ...local]);
+        return this.#report(dir, writes, writes.length);
       }
       await this.#mergeDirectory(old, dir);
       if (isDirectoryOf(store, old, saved)) await this.#copyLocalKeys(old, dir);
@@ -183,7 +183,11 @@ export class Salvage {
         logs: retired.map((doc) => logName(doc.log)),
       });
       const writes = await keys.unseen(() => this.#pause());
-      return this.#listUnmerged(keys, dir, await this.#repeatCreations(writes), writes.length);
+      await this.#repeatCreations(writes);
+      const { unmerged, settled } = await keys.remaining(writes, () => this.#pause());
+      await this.#listLost(dir, settled);
+      await this.#listUnmerged(keys, dir, unmerged);
+      return this.#report(dir, [...settled, ...unmerged], writes.length);
     }
     const { deleted, deletedSystem, replaced, expired, lost } = await keys.compare(() => this.#pause());
     // Before anything is applied: after that, and a crash, the writes would count as known.
@@ -322,42 +326,39 @@ export class Salvage {
     return updates;
   }
 
-  /** @returns the other writes */
-  async #repeatCreations(writes: readonly UnseenWrite[]): Promise<OldWrite[]> {
+  async #repeatCreations(writes: readonly UnseenWrite[]): Promise<void> {
     const { store } = this.#options;
-    const unmerged: OldWrite[] = [];
-    for (const write of writes) {
-      const { key } = write;
-      const { value, lease } = write.creation;
+    for (const { key, creation } of writes) {
+      const { value, lease } = creation;
       await this.#commit(() =>
         value === null || this.#exists(key) || (lease !== 0n && !store.leases.exists(lease))
           ? []
           : [{ space: Space.client, key, value: new Uint8Array(value), lease }],
       );
-      // The value may also come from an earlier attempt, or from another head of the key.
-      if (write.value === null || !isSameValue(write, replicatedValue(store, key))) unmerged.push(write);
       await this.#pause();
     }
-    return unmerged;
   }
 
-  /** @param found how many unseen writes the directory has */
-  async #listUnmerged(keys: OldKeys, dir: string, unmerged: OldWrite[], found: number): Promise<void> {
-    const { host, store, log } = this.#options;
+  async #listUnmerged(keys: OldKeys, dir: string, unmerged: readonly ListedWrite[]): Promise<void> {
     // Their values are left out, because they include the hashes of passwords.
     const facts = (await keys.unseenFacts(() => this.#pause())).map((key) => ({
       key,
       value: new Uint8Array(),
     }));
-    await listWrites(host.disk, join(dir, UNMERGED_FILE), [...unmerged, ...facts]);
-    for (const { key, value, stamp } of unmerged) {
+    await listWrites(this.#options.host.disk, join(dir, UNMERGED_FILE), [...unmerged, ...facts]);
+  }
+
+  /** @param found how many unseen writes the directory has */
+  async #report(dir: string, listed: readonly OldWrite[], found: number): Promise<void> {
+    const { store, log } = this.#options;
+    for (const { key, value, stamp } of listed) {
       store.conflicts.addUnsalvaged(key, value, stamp);
       await this.#pause();
     }
     log.warn('listed the writes of a quarantined data directory that could not be repeated', {
       dir,
       found,
-      repeated: found - unmerged.length,
+      repeated: found - listed.length,
     });
   }
 

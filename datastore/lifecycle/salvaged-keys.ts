@@ -58,6 +58,16 @@ interface Comparison {
   readonly lost: OldWrite[];
 }
 
+interface Remainder {
+  /** Their keys differ between this replica and the directory, so a person has to decide. */
+  readonly unmerged: OldWrite[];
+  /**
+   * Their keys are the same here as in the directory. They are worth listing all the same: a head may have
+   * lost there, and another directory may create a deleted key again.
+   */
+  readonly settled: OldWrite[];
+}
+
 /** Called between keys. Returns a promise when other work should have its turn. */
 export type Pause = () => Promise<void> | undefined;
 
@@ -177,6 +187,18 @@ export class OldKeys {
       (other) => isDeletion(other) || this.#isCreation(other),
     );
     return areAllNew || isSameValue(oldWrite(head), shown) ? shown : NO_VALUE;
+  }
+
+  /** The unseen writes whose value is not here. Must be called after all keys have been created again. */
+  async remaining(writes: readonly OldWrite[], pause: Pause): Promise<Remainder> {
+    const { unmerged, settled }: Remainder = { unmerged: [], settled: [] };
+    for (const write of writes) {
+      const here = replicatedValue(this.#store, write.key);
+      if (write.value === null || !isSameValue(write, here))
+        (isSameValue(here, replicatedValue(this.#old, write.key)) ? settled : unmerged).push(write);
+      await pause();
+    }
+    return { unmerged, settled };
   }
 
   /** The keys of the changes of users and roles that are unknown here. */
