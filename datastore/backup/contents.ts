@@ -6,7 +6,7 @@
  * describe a cluster, and a restore founds a new one. Alarms are left out for the same reason.
  */
 import { Buffer } from 'node:buffer';
-import { hashOfId, LargeMap } from '../base/large-map.ts';
+import { IdMap } from '../base/id-map.ts';
 import { limits } from '../base/limits.ts';
 import { mapInSteps } from '../base/map-in-steps.ts';
 import { sortInSteps } from '../base/sort.ts';
@@ -54,10 +54,10 @@ export function withEmptyBuckets(filled: readonly BucketContents[]): BucketConte
   return [...filled, ...empty.map((name) => ({ name, entries: () => [] }))];
 }
 
-type Leases = LargeMap<bigint, BackupLease>;
+type Leases = IdMap<BackupLease>;
 
 function* collectLeases({ system }: Keyspace): Generator<undefined, Leases> {
-  const leases = new LargeMap<bigint, BackupLease>(hashOfId);
+  const leases = IdMap.large<BackupLease>();
   let count = 0;
   for (const [key, value] of system.entries()) {
     const named = parseKey(key);

@@ -1,11 +1,11 @@
 import { expect, test } from '@jest/globals';
 import { random } from '../keyspace/testing/records.ts';
 import { largestTableDuring } from '../testing/largest-table.ts';
-import { hashOfId, hashOfText, LargeMap } from './large-map.ts';
+import { hashOfText, LargeMap } from './large-map.ts';
 
 test('holds the same entries as a Map, while it is small and when it is large', () => {
   const below = random(1);
-  const map = new LargeMap<string, number>(hashOfText);
+  const map = new LargeMap<number>();
   const model = new Map<string, number>();
   for (let i = 0; i < 30_000; i++) {
     const n = below(10_000);
@@ -26,26 +26,23 @@ test('holds the same entries as a Map, while it is small and when it is large', 
 test.each([4_000, 6_000])(
   'an iteration over %i entries visits each once, while others come and go',
   (count) => {
-    const map = new LargeMap<bigint, number>(hashOfId);
-    for (let n = 0; n < count; n++) map.set(BigInt(n), n);
+    const map = new LargeMap<number>();
+    for (let n = 0; n < count; n++) map.set(String(n), n);
     const visited: number[] = [];
     for (const n of map.values()) {
       if (n < 0) continue;
       visited.push(n);
-      map.set(BigInt(-n - 1), -1);
-      if (n % 2 === 0) map.delete(BigInt(n));
+      map.set(String(-n - 1), -1);
+      if (n % 2 === 0) map.delete(String(n));
     }
     expect([visited.length, new Set(visited).size]).toEqual([count, count]);
   },
 );
 
-async function expectSmallTables<K extends string | bigint>(
-  hash: (key: K) => number,
-  keyOf: (n: number) => K,
-) {
-  const keys = Array.from({ length: 25_000 }, (_, n) => keyOf(n));
-  expect(new Set(keys.map(hash)).size).toBe(1);
-  const map = new LargeMap<K, number>(hash);
+test('no Map holds all keys that end in the same 128 bytes', async () => {
+  const keys = Array.from({ length: 25_000 }, (_, n) => `${n}${'e'.repeat(128)}`);
+  expect(new Set(keys.map(hashOfText)).size).toBe(1);
+  const map = new LargeMap<number>();
   expect(await largestTableDuring(async () => keys.forEach((key, n) => map.set(key, n)))).toBeLessThan(
     16_384,
   );
@@ -54,10 +51,4 @@ async function expectSmallTables<K extends string | bigint>(
   expect(map.size).toBe(keys.length);
   for (const key of map.keys()) map.delete(key);
   expect(map.size).toBe(0);
-}
-
-test('no Map holds all keys that end in the same 128 bytes', () =>
-  expectSmallTables(hashOfText, (n) => `${n}${'e'.repeat(128)}`));
-
-test('no Map holds all IDs that have the same hash', () =>
-  expectSmallTables(hashOfId, (n) => BigInt(n) * 0x1_0000_0001n));
+});

@@ -16,17 +16,13 @@ export function hashOfText(text: string): number {
   return hash;
 }
 
-/** For numbers of 64 bits, such as the IDs of leases. */
-export const hashOfId = (id: bigint): number =>
-  Math.imul(Number(BigInt.asIntN(32, id ^ (id >> 32n))), 0x9e3779b1);
-
 /** The first entries stay in `map`, so a small table costs little, and no entry ever moves. */
-interface Table<K, V> {
-  readonly map: Map<K, V>;
-  shards: Table<K, V>[] | null;
+interface Table<V> {
+  readonly map: Map<string, V>;
+  shards: Table<V>[] | null;
 }
 
-const newTable = <K, V>(): Table<K, V> => ({ map: new Map(), shards: null });
+const newTable = <V>(): Table<V> => ({ map: new Map(), shards: null });
 
 /**
  * A Map for millions of entries. When a Map outgrows its capacity, it copies all entries at once, which
@@ -35,43 +31,44 @@ const newTable = <K, V>(): Table<K, V> => ({ map: new Map(), shards: null });
  * It may change during an iteration: an entry that exists all the time is visited once. Entries are in no
  * particular order, so one that is added meanwhile may be missed.
  */
-export class LargeMap<K extends string | bigint, V> {
-  readonly #hash: (key: K) => number;
-  readonly #root = newTable<K, V>();
+export class LargeMap<V> {
+  readonly #root = newTable<V>();
   #size = 0;
-
-  /** @param hash returns 32 bits */
-  constructor(hash: (key: K) => number) {
-    this.#hash = hash;
-  }
 
   get size(): number {
     return this.#size;
   }
 
-  get(key: K): V | undefined {
+  get(key: string): V | undefined {
     return this.#tableOf(key).map.get(key);
   }
 
-  has(key: K): boolean {
+  has(key: string): boolean {
     return this.#tableOf(key).map.has(key);
   }
 
-  set(key: K, value: V): void {
+  set(key: string, value: V): void {
     const table = this.#tableOf(key);
     const { map } = table;
     this.#size -= map.size;
     map.set(key, value);
     this.#size += map.size;
     if (map.size >= (table === this.#root ? FIRST_ENTRIES : SHARD_ENTRIES))
-      table.shards ??= Array.from({ length: SHARDS }, newTable<K, V>);
+      table.shards ??= Array.from({ length: SHARDS }, newTable<V>);
   }
 
-  delete(key: K): void {
-    if (this.#tableOf(key).map.delete(key)) this.#size--;
+  delete(key: string): boolean {
+    const existed = this.#tableOf(key).map.delete(key);
+    if (existed) this.#size--;
+    return existed;
   }
 
-  *keys(): IterableIterator<K> {
+  clear(): void {
+    for (const map of this.#maps()) map.clear();
+    this.#size = 0;
+  }
+
+  *keys(): IterableIterator<string> {
     for (const map of this.#maps()) yield* map.keys();
   }
 
@@ -79,26 +76,26 @@ export class LargeMap<K extends string | bigint, V> {
     for (const map of this.#maps()) yield* map.values();
   }
 
-  *[Symbol.iterator](): IterableIterator<[K, V]> {
+  *[Symbol.iterator](): IterableIterator<[string, V]> {
     for (const map of this.#maps()) yield* map;
   }
 
-  #maps(): Map<K, V>[] {
+  #maps(): Map<string, V>[] {
     const tables = [this.#root];
     for (const { shards } of tables) if (shards !== null) tables.push(...shards);
     return tables.map(({ map }) => map);
   }
 
-  #tableOf(key: K): Table<K, V> {
+  #tableOf(key: string): Table<V> {
     const root = this.#root;
     if (root.shards === null || root.map.has(key)) return root;
-    const hash = this.#hash(key);
+    const hash = hashOfText(key);
     let table = root.shards[(hash ^ (hash >>> 16)) & (SHARDS - 1)]!;
     // A client can choose keys with the same fast hash. With SHA-256, filling one more level takes it 256
     // times as many attempts.
     let digest: string | undefined;
     for (let level = 0; table.shards !== null && !table.map.has(key); level++) {
-      digest ??= digestOf('sha256', String(key), 'binary');
+      digest ??= digestOf('sha256', key, 'binary');
       table = table.shards[digest.charCodeAt(level)]!;
     }
     return table;

@@ -1,4 +1,4 @@
-import { hashOfId, LargeMap } from '../base/large-map.ts';
+import { IdMap } from '../base/id-map.ts';
 import type { Key } from '../replica/types.ts';
 import { LeasedKeys } from './leased-keys.ts';
 import type { LeasedKey } from './leased-keys.ts';
@@ -6,7 +6,7 @@ import type { KeyValue } from './types.ts';
 
 /** The keys attached to each lease, in the applied state. */
 export class LeaseIndex {
-  readonly #entries = new LargeMap<bigint, LeasedKeys>(hashOfId);
+  readonly #entries = IdMap.large<LeasedKeys>();
 
   /**
    * Moves a key from the lease of its previous version to another; 0n: no lease.

@@ -1,4 +1,4 @@
-import { hashOfText, LargeMap } from '../base/large-map.ts';
+import { LargeMap } from '../base/large-map.ts';
 import type { Key, LogRecord, RecordWrite } from '../replica/types.ts';
 import type { ConflictListener } from './conflict.ts';
 import type { KeyHead } from './head.ts';
@@ -25,7 +25,7 @@ export const systemKeyBytes = (keyLength: number, valueLength: number): number =
  * under keys that no client can reach. System keys have a current value only: no revisions and no history.
  */
 export class SystemSpace {
-  readonly heads = new LargeMap<Key, KeyHead>(hashOfText);
+  readonly heads = new LargeMap<KeyHead>();
   /** Size of all system keys, deleted ones included until they are collected. */
   bytes = 0;
   /** The keys of `heads` that hold users and roles. There may be a million others, those of leases. */

@@ -10,13 +10,14 @@
  *
  * Integers are little-endian. The journal adds a CRC.
  */
+import { IdMap } from '../base/id-map.ts';
 const VERSION = 1;
 const HEADER_BYTES = 13;
 const LEASE_BYTES = 16;
 
 export interface Checkpoint {
   readonly clockMs: number;
-  readonly deadlines: ReadonlyMap<bigint, number>;
+  readonly deadlines: IdMap<number>;
 }
 
 const LEASES_PER_STEP = 1_024;
@@ -48,7 +49,7 @@ export function decodeCheckpoint(bytes: Uint8Array): Checkpoint {
     throw new Error('lease checkpoint has an unknown format');
   const count = view.getUint32(9, true);
   if (bytes.byteLength < HEADER_BYTES + count * LEASE_BYTES) throw new Error('lease checkpoint is truncated');
-  const deadlines = new Map<bigint, number>();
+  const deadlines = new IdMap<number>();
   for (let i = 0; i < count; i++)
     deadlines.set(
       view.getBigInt64(HEADER_BYTES + i * LEASE_BYTES, true),

@@ -1,4 +1,4 @@
-import { hashOfId, LargeMap } from '../base/large-map.ts';
+import { IdMap } from '../base/id-map.ts';
 import { limits } from '../base/limits.ts';
 import { runAtOnce } from '../host/time-slices.ts';
 import type { TimeSlices } from '../host/time-slices.ts';
@@ -124,7 +124,7 @@ export class Checkpoints {
     this.#savedAt = now;
     this.#shortestTtl = Infinity;
     const kept: Lease[] = [];
-    const ids = new LargeMap<bigint, true>(hashOfId);
+    const ids = IdMap.large<true>();
     this.#collected = ids;
     let visited = 0;
     for (const lease of leases.all()) {

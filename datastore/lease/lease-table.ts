@@ -1,4 +1,4 @@
-import { hashOfId, LargeMap } from '../base/large-map.ts';
+import { IdMap } from '../base/id-map.ts';
 import type { LeaseRecord } from './record.ts';
 
 /** One lease as this replica knows it. Times are in milliseconds of the lease clock. */
@@ -30,7 +30,7 @@ export interface Lease {
 
 /** All leases of the applied state, and how many each replica keeps. */
 export class LeaseTable {
-  readonly #leases = new LargeMap<bigint, Lease>(hashOfId);
+  readonly #leases = IdMap.large<Lease>();
   /** Number of leases by the slot of their keeper. */
   readonly #kept = new Map<number, number>();
 

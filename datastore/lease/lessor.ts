@@ -152,7 +152,7 @@ export class Lessor implements Leases {
             this.#orphanedKeys.scheduleCheck(kv.lease);
     });
     this.#expiry.run();
-    this.#checkpoints.run(new Set(saved?.deadlines.keys()));
+    this.#checkpoints.run(saved?.deadlines ?? new Set());
   }
 
   /** Schedules a check for every lease that has keys and does not exist. */

@@ -1,3 +1,4 @@
+import { IdMap } from '../base/id-map.ts';
 import { limits } from '../base/limits.ts';
 import type { Clock, Random, Timer } from '../host/host.ts';
 import type { Key, Write } from '../replica/types.ts';
@@ -23,7 +24,7 @@ export interface OrphanedKeysOptions {
 export class OrphanedKeys {
   readonly #options: OrphanedKeysOptions;
   /** When to check each lease, the earliest first. */
-  readonly #checks = new Map<bigint, number>();
+  readonly #checks = new IdMap<number>();
   #timer: Timer | null = null;
   #stopped = false;
 

@@ -1,3 +1,4 @@
+import { IdMap } from '../base/id-map.ts';
 import { limits } from '../base/limits.ts';
 import { sortInSteps } from '../base/sort.ts';
 import type { Clock } from '../host/host.ts';
@@ -53,7 +54,7 @@ interface PendingRescue {
  */
 export class Rescue {
   readonly #options: RescueOptions;
-  readonly #pending = new Map<bigint, PendingRescue>();
+  readonly #pending = new IdMap<PendingRescue>();
   /** The keys of all pending rescues. */
   #deleted = new KeyMap<DeletedKey>();
   /** The last expiry in each log. If it has several records, they share its revision. */

@@ -1,3 +1,4 @@
+import { IdMap } from '../base/id-map.ts';
 import { errCompacted } from '../base/errors.ts';
 import type { Random } from '../host/host.ts';
 import type { TimeSlices } from '../host/time-slices.ts';
@@ -38,7 +39,7 @@ const WHOLE_STREAM = -1n;
 /** One Watch RPC: its watchers by id, and the output that they share. */
 export class ServerWatchStream implements WatchStream, HubStream {
   readonly output: WatchOutput;
-  readonly watchers = new Map<bigint, Watcher>();
+  readonly watchers = new IdMap<Watcher>();
   active = 0;
   lagging = 0;
   blocked = false;

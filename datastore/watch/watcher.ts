@@ -1,3 +1,4 @@
+import type { IdMap } from '../base/id-map.ts';
 import type { KeyChange } from '../keyspace/types.ts';
 import type { Key } from '../replica/types.ts';
 import type { WatchOutput } from './types.ts';
@@ -25,7 +26,7 @@ export interface EventBatch {
 /** A watch stream as the hub sees it. What is not `readonly` is maintained by the hub. */
 export interface HubStream {
   readonly output: WatchOutput;
-  readonly watchers: ReadonlyMap<bigint, Watcher>;
+  readonly watchers: IdMap<Watcher>;
   /** Number of watchers that have started and are not canceled; */
   active: number;
   /** … and of those that are not synced. */

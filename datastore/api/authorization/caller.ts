@@ -1,6 +1,7 @@
 import type { Auth } from '../../auth/auth.ts';
 import type { Identity } from '../../auth/types.ts';
 import { errEmptyKey, errInvalidAuthToken } from '../../base/errors.ts';
+import { IdMap } from '../../base/id-map.ts';
 import type { KeyRange } from '../../keyspace/types.ts';
 import type { RpcCall } from '../grpc/types.ts';
 
@@ -17,7 +18,7 @@ export class Caller {
   #known: Identity | null | undefined;
   readonly #rest: Generator<undefined, void>[] = [];
   /** A transaction may put thousands of keys with the same lease. */
-  #writtenLeases: Set<bigint> | null = null;
+  #writtenLeases: IdMap<true> | null = null;
   #checkedKeys = 0;
 
   constructor(auth: Auth, identify: Identify) {
@@ -68,7 +69,7 @@ export class Caller {
   /** To renew or revoke a lease, or to attach a key to it, affects when its keys are deleted. */
   writesLease(id: bigint): void {
     if (id === 0n || this.#writtenLeases?.has(id) === true) return;
-    (this.#writtenLeases ??= new Set()).add(id);
+    (this.#writtenLeases ??= new IdMap()).set(id, true);
     this.#accessKeys([id], 'write');
   }
 

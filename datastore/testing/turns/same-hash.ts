@@ -1,4 +1,5 @@
-/** Keys and lease IDs that a client has chosen so that they meet in one shard (base/large-map.ts). */
+/** Keys and lease IDs that a client has chosen so that their hashes collide. */
+import { collidingIds } from '../colliding-ids.ts';
 import type { Case } from './cases.ts';
 
 export const sameHash: readonly Case[] = [
@@ -8,11 +9,12 @@ export const sameHash: readonly Case[] = [
   },
   {
     name: 'leases with the same hash',
-    run: (lab, measure, count) =>
-      measure(async () => {
-        const grant = (n: number) => lab.store.leases.grant(BigInt(n) * 0x1_0000_0001n, 3_600);
-        for (let at = 1; at <= 6 * count; at += 100)
-          await Promise.all(Array.from({ length: 100 }, (_, i) => grant(at + i)));
-      }),
+    async run(lab, measure, count) {
+      const ids = collidingIds(count);
+      await measure(async () => {
+        for (let at = 0; at < count; at += 100)
+          await Promise.all(ids.slice(at, at + 100).map((id) => lab.store.leases.grant(id, 3_600)));
+      });
+    },
   },
 ];
