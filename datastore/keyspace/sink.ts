@@ -255,8 +255,7 @@ export class KeyspaceSink implements RecordSink {
 
   conflictBytes(record: LogRecord): number {
     let bytes = 0;
-    for (const write of record.writes)
-      for (const head of this.#siblingsWith(record, write)) bytes += conflictBytesOf(head.record, head.write);
+    for (const write of record.writes) bytes += conflictBytesOf(this.#siblingsWith(record, write));
     return bytes;
   }
 

@@ -8,10 +8,10 @@ import type { EncodedHead } from '../merge/heads.ts';
 import { encodeCreation } from '../merge/merge-metadata.ts';
 import type { Steps } from '../merge/steps.ts';
 import { mergeMetadataOf } from '../replica/log/record.ts';
-import type { LogRecord, RecordWrite, Stamp, Write } from '../replica/types.ts';
+import type { Stamp, Write } from '../replica/types.ts';
 import type { KeyHead } from './head.ts';
 import { encodedHead } from './siblings.ts';
-import type { SiblingIndex, Siblings } from './siblings.ts';
+import type { Sibling, SiblingIndex, Siblings } from './siblings.ts';
 import { valueOf } from './version.ts';
 
 /**
@@ -46,10 +46,15 @@ export function mergeBytesOf(
 /** How many times the bytes of a value count. CBOR has more fields per byte, and is converted first. */
 export const weightOf = (value: Uint8Array): number => (isCbor(value) ? 2 : 1);
 
-/** The work of merging a version, in bytes. Its metadata lists the changed fields, which may all conflict. */
-export function conflictBytesOf(record: LogRecord, write: RecordWrite): number {
-  if (write.valueLength < 0) return 0;
-  return weightOf(valueOf(record, write)) * write.valueLength + (mergeMetadataOf(record, write)?.length ?? 0);
+/** The work of merging versions, in bytes. Their metadata lists the changed fields, which may conflict. */
+export function conflictBytesOf(heads: readonly Sibling[]): number {
+  let bytes = 0;
+  for (const { record, write } of heads) {
+    if (write.valueLength < 0) continue;
+    bytes += weightOf(valueOf(record, write)) * write.valueLength;
+    bytes += mergeMetadataOf(record, write)?.length ?? 0;
+  }
+  return bytes;
 }
 
 /** Like `metadataOfWrite`, for a put of a key that merges. */
