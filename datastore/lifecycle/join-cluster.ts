@@ -27,6 +27,10 @@ type Net = Pick<Host, 'net' | 'clock'>;
 /** How many members are asked at the same time. */
 const REQUESTS_MAX = 64;
 
+const ONLY_FOUNDERS =
+  'the store exists, but only founders of a new one answer now. If all of its disks are lost, ' +
+  'restart this replica';
+
 const MARKER = /^asked-([0-9a-f]{8})$/;
 
 export const isJoinMarker = (name: string): boolean => MARKER.test(name);
@@ -101,7 +105,8 @@ export async function joinCluster(
     const retry = withResult('retry') ?? withResult('outdated');
     if (retry === undefined && !settings.joining && !isFounded) return { response: null, incarnation };
     const errors = responses.flatMap((r) => (r instanceof Error ? r.message : [])).join('; ');
-    const reason = retry?.reason ?? (errors || 'no addresses of members are known');
+    const noMember = answers.length > 0 ? ONLY_FOUNDERS : 'no addresses of members are known';
+    const reason = retry?.reason ?? (errors || noMember);
     if (reason !== loggedReason) log.warn('not admitted to the cluster yet; retrying', { reason });
     loggedReason = reason;
     await new Promise<void>((resolve) => host.clock.after(limits.join_retry_ms, resolve));

@@ -51,3 +51,16 @@ test('a member that has greeted is waited for when it goes away', async () => {
   cluster.net.cut('r0', 'r2');
   await expectNoSecondStore(cluster);
 });
+
+test('if only empty founders are left, the log says how to end the wait', async () => {
+  const cluster = await withWaitingFounder();
+  cluster.node(2).start();
+  await cluster.advance(2_000);
+  cluster.node(0).loseDisk(false);
+  cluster.node(0).start();
+  await cluster.advance(5_000);
+  expect(cluster.trace.lastLines.join('\n')).toContain('restart this replica');
+  cluster.node(2).kill('process');
+  cluster.node(2).start();
+  await cluster.synchronize();
+});
