@@ -70,7 +70,8 @@ export class HealthChecks {
 
 /** @returns whether a URL of a replica responds with 200 */
 export const isHealthy = async (url: string): Promise<boolean> => {
-  const response = await fetch(url);
+  // A kubelet opens a new connection for each probe, which has to wait behind those of an attacker.
+  const response = await fetch(url, { headers: { connection: 'close' } });
   await response.arrayBuffer();
   return response.ok;
 };
