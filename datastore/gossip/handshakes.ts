@@ -142,6 +142,8 @@ export class Handshakes {
   }
 
   #admit(session: Session, peer: Peer): void {
+    // This replica has begun a new log since its hello, and a link carries only the log that the hello names.
+    if (session.mine.log !== this.#options.replica.log) return session.close(closeReasons.duplicateLink);
     this.#sessions.get(session)?.greeted(session, peer);
     this.#seeds?.admitted(session);
     this.#sessions.delete(session);

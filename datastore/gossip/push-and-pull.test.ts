@@ -6,6 +6,7 @@ import { limits } from '../base/limits.ts';
 import { GossipCluster } from '../testing/gossip-cluster.ts';
 import { smallReplicas } from '../testing/small-replica.ts';
 import { toys } from '../testing/toy-replica.ts';
+import { Session } from './session.ts';
 import type { MembershipPort } from './types.ts';
 
 const MIB = 1_048_576;
@@ -79,6 +80,26 @@ test('a replica that begins a new log sends its peers a new hello before any fra
     await cluster.clock.run(20);
   }
   await cluster.clock.wait(done, 1_000);
+  a.replica.put('new', 'y');
+  await cluster.clock.until(() => b.replica.state()['new'] === 'y', 5_000);
+  expect(warnings).toEqual([]);
+  await cluster.stop();
+});
+
+test('a new log that begins during a handshake is not taken for a malformed frame', async () => {
+  const warnings: string[] = [];
+  const log: Logger = { ...silent, warn: (message) => void warnings.push(message), with: () => log };
+  const cluster = new GossipCluster(smallReplicas, 7, 2);
+  const a = await cluster.start('m0');
+  const b = await cluster.start('m1', { log });
+  await cluster.clock.run(1_000);
+  const starts = jest.spyOn(Session.prototype, 'start');
+  a.gossip.reconnect();
+  const hasHello = (): boolean => starts.mock.contexts.some((s) => (s as Session).mine.name === 'm0');
+  for (let ms = 0; ms < 5_000 && !hasHello(); ms++) await cluster.clock.run(1);
+  starts.mockRestore();
+  void a.replica.replica.reincarnate(78);
+  await cluster.clock.run(5_000);
   a.replica.put('new', 'y');
   await cluster.clock.until(() => b.replica.state()['new'] === 'y', 5_000);
   expect(warnings).toEqual([]);
