@@ -46,6 +46,17 @@ describe('the handshake', () => {
     }
   });
 
+  test('a connection that is established too late is not closed as if the replica were stopping', async () => {
+    const cluster = new GossipCluster<ToyReplica>(toys, 1, 2, { delayMs: limits.dial_timeout_ms });
+    const closed = new Set<number>();
+    await cluster.net.machine('m1').listen('http://m1:2380', (link) => {
+      link.onClose = (code) => closed.add(code);
+    });
+    await cluster.start('m0');
+    await cluster.clock.run(5 * limits.dial_timeout_ms);
+    expect([...closed]).toEqual([closeReasons.handshakeTimeout.code]);
+  });
+
   test('a link without a hello is closed after a timeout', async () => {
     const { cluster, closed } = await byHand();
     await cluster.clock.run(limits.handshake_ms + 100);

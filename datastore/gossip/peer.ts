@@ -206,8 +206,9 @@ export class Peer {
     };
     const timeout = this.#clock.after(limits.dial_timeout_ms, () => failed(new Error('timed out')));
     this.#net.dial(url).then((link) => {
-      if (over()) this.#greet(link);
-      else link.close(closeReasons.stopping.code, closeReasons.stopping.text);
+      if (over()) return this.#greet(link);
+      const { code, text } = this.#stopped ? closeReasons.stopping : closeReasons.handshakeTimeout;
+      link.close(code, text);
     }, failed);
   }
 }
