@@ -207,9 +207,13 @@ export class Logs implements ReadonlyLogs {
 
   /** Applies admitted updates to the documents, and tells new records from known ones by their stamps. */
   applyToDocs(updates: readonly LogUpdate[]): LogChanges {
-    const contextBefore = new Map(this.context);
-    const isKnown = ({ log, lamport }: StoredRecord): boolean =>
-      lamport <= (contextBefore.get(log) ?? this.retired.get(log)?.lamport ?? 0);
+    // Only of the logs that change: a copy of the whole context would grow with the number of members.
+    const contextBefore = new Map<LogId, number | undefined>();
+    for (const { log } of updates) contextBefore.set(log, this.context.get(log));
+    const isKnown = ({ log, lamport }: StoredRecord): boolean => {
+      const context = contextBefore.has(log) ? contextBefore : this.context;
+      return lamport <= (context.get(log) ?? this.retired.get(log)?.lamport ?? 0);
+    };
     const added = new Map<string, StoredRecord>();
     const copied = new Set<StoredRecord>();
     const moved: Move[] = [];
