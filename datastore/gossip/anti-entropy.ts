@@ -10,6 +10,7 @@
  */
 import type { Clock, Random, Timer } from '../host/host.ts';
 import { limits } from '../base/limits.ts';
+import { afterAbout } from '../base/timer-grid.ts';
 import type { ActiveLink } from './peer.ts';
 import type { Pull, PullQueue } from './pull.ts';
 
@@ -29,7 +30,7 @@ export class AntiEntropy implements PullQueue {
   }
 
   run(): void {
-    this.#background = this.#clock.after(limits.anti_entropy_ms * (0.5 + this.#random.float()), () => {
+    this.#background = afterAbout(this.#clock, limits.anti_entropy_ms * (0.5 + this.#random.float()), () => {
       const links = this.#links();
       const logs = links.map(({ session }) => session.hello!.log);
       const due = links.filter(({ pull, deferred }) => pull.isDue(logs, deferred.occupied));

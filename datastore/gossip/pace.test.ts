@@ -6,6 +6,7 @@ import { toys } from '../testing/toy-replica.ts';
 import type { ToyReplica } from '../testing/toy-replica.ts';
 import { backgroundReportMs, pushDelayMs } from './pace.ts';
 import { ReportStream } from './report-stream.ts';
+import { Session } from './session.ts';
 
 const MEMBERS = 24;
 const DELAY_MS = 10;
@@ -56,4 +57,10 @@ test('the writer and a peer that asks get reports soon, and all others once in t
   expect(sent).toHaveBeenCalledTimes(2 * peers);
   await cluster.clock.run(3 * backgroundReportMs(MEMBERS));
   expect(sent).toHaveBeenCalledTimes(MEMBERS * peers);
+});
+
+test('pulses take turns on the links, so that no link is silent long enough to be pinged', async () => {
+  const pings = jest.spyOn(Session.prototype, 'ping');
+  await cluster.clock.run(4 * limits.ping_many_ms);
+  expect(pings).not.toHaveBeenCalled();
 });

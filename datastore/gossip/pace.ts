@@ -14,18 +14,37 @@ export const pushDelayMs = (members: number): number =>
 export const backgroundReportMs = (members: number): number =>
   extraMembers(members) * limits.background_report_member_ms;
 
-/** When a link is pinged while it is silent and while it is not, and the silence after which it is closed. */
-export function pingTimes(
-  peers: number,
-  metered: boolean,
-): { pingMs: number; clockMs: number; silenceMs: number } {
+interface PingTimes {
+  /** The interval at which a link is checked. */
+  readonly pingMs: number;
+  /** It is pinged if nothing has arrived for this long, */
+  readonly quietMs: number;
+  /** … or if the last ping is this old. */
+  readonly clockMs: number;
+  /** The silence after which it is closed. */
+  readonly silenceMs: number;
+}
+
+export function pingTimes(peers: number, metered: boolean): PingTimes {
   if (metered)
     return {
       pingMs: limits.ping_metered_ms,
+      quietMs: limits.ping_metered_ms / 2,
       clockMs: limits.ping_clock_metered_ms,
       silenceMs: limits.silence_many_ms,
     };
-  return peers > limits.ping_few_peers
-    ? { pingMs: limits.ping_many_ms, clockMs: limits.ping_clock_many_ms, silenceMs: limits.silence_many_ms }
-    : { pingMs: limits.ping_ms, clockMs: limits.ping_clock_ms, silenceMs: limits.silence_ms };
+  if (peers > limits.ping_few_peers)
+    return {
+      pingMs: limits.ping_many_ms,
+      // Pulses take turns on the links, and reach each one about this often with 50 members.
+      quietMs: limits.ping_many_ms,
+      clockMs: limits.ping_clock_many_ms,
+      silenceMs: limits.silence_many_ms,
+    };
+  return {
+    pingMs: limits.ping_ms,
+    quietMs: limits.ping_ms / 2,
+    clockMs: limits.ping_clock_ms,
+    silenceMs: limits.silence_ms,
+  };
 }

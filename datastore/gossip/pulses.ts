@@ -5,6 +5,7 @@
  * while in a full mesh nothing is relayed.
  */
 import { limits } from '../base/limits.ts';
+import { afterAbout } from '../base/timer-grid.ts';
 import type { Clock, Random, Timer } from '../host/host.ts';
 import type { LogId } from '../replica/types.ts';
 import { namesPresentLog } from './link-factory.ts';
@@ -41,6 +42,8 @@ export class Pulses {
   #samples: Sample[] = [];
   /** When reports were last relayed on a link; monotonic. */
   readonly #relayedMs = new WeakMap<ActiveLink, number>();
+  /** The links that get the next pulses come first. */
+  #order: ActiveLink[] = [];
   #timer: Timer | null = null;
   #pulsedMs = 0;
 
@@ -49,7 +52,7 @@ export class Pulses {
   }
 
   run(): void {
-    this.#timer = this.#env.clock.after(limits.pulse_ms, () => {
+    this.#timer = afterAbout(this.#env.clock, limits.pulse_ms, () => {
       this.#pulse();
       this.run();
     });
@@ -101,11 +104,14 @@ export class Pulses {
     for (const link of this.#choose(links)) send(link, message);
   }
 
+  /** Links take turns in a random order, so that none is silent for long enough to be pinged. */
   #choose(links: ActiveLink[]): readonly ActiveLink[] {
     if (links.length <= limits.pulse_all_peers) return links;
-    const chosen: ActiveLink[] = [];
-    while (chosen.length < limits.pulse_random_peers)
-      chosen.push(...links.splice(Math.floor(this.#env.random.float() * links.length), 1));
+    const open = new Set(links);
+    const order = this.#order.filter((link) => open.delete(link));
+    for (const link of open) order.splice(Math.floor(this.#env.random.float() * (order.length + 1)), 0, link);
+    const chosen = order.splice(0, limits.pulse_random_peers);
+    this.#order = order.concat(chosen);
     return chosen;
   }
 

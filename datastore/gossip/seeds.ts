@@ -8,6 +8,7 @@ import type { Logger } from '../host/log.ts';
 import { limits } from '../base/limits.ts';
 import type { SeedAddress } from '../discovery/discovery.ts';
 import { Backoff } from '../base/backoff.ts';
+import { afterAbout } from '../base/timer-grid.ts';
 import { closeReasons } from './close-codes.ts';
 import type { CloseReason } from './close-codes.ts';
 import type { Session } from './session.ts';
@@ -48,7 +49,7 @@ export class Seeds {
 
   run(): void {
     const { clock, random } = this.#options;
-    this.#timer = clock.after(limits.seed_ms * (0.5 + random.float()), () => {
+    this.#timer = afterAbout(clock, limits.seed_ms * (0.5 + random.float()), () => {
       void this.#look().finally(() => {
         if (!this.#stopped) this.run();
       });

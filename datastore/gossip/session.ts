@@ -15,6 +15,7 @@ import { closeReason, closeReasons } from './close-codes.ts';
 import type { CloseReason } from './close-codes.ts';
 import type { Hello } from './hello.ts';
 import { MalformedError } from '../base/bytes.ts';
+import { afterAbout } from '../base/timer-grid.ts';
 import { InvariantError } from '../replica/assert.ts';
 import { BundleCodec, mayBeBundled } from './metered/bundles.ts';
 import { MeteredSender } from './metered/sender.ts';
@@ -375,12 +376,12 @@ export class Session {
 
   /** Pings the peer if the link is silent. Otherwise its messages show that it is alive. */
   #keepAlive(): void {
-    const { pingMs, clockMs, silenceMs } = pingTimes(this.#peers(), this.metered !== null);
+    const { pingMs, quietMs, clockMs, silenceMs } = pingTimes(this.#peers(), this.metered !== null);
     // With many links, the frequent pings of the transport would be most of the work of an idle replica.
     this.#link.setKeepalive?.(pingMs === limits.ping_ms);
     const now = this.#clock.monotonicMs();
-    if (now - this.#heardMs >= pingMs / 2 || now - this.#pingedMs >= clockMs) this.ping();
-    this.#timer = this.#clock.after(pingMs, () => {
+    if (now - this.#heardMs >= quietMs || now - this.#pingedMs >= clockMs) this.ping();
+    this.#timer = afterAbout(this.#clock, pingMs, () => {
       if (this.#clock.monotonicMs() - this.#heardMs > silenceMs) return this.close(closeReasons.silent);
       this.#keepAlive();
     });

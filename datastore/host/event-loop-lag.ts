@@ -4,6 +4,8 @@
  */
 import { createHistogram } from 'node:perf_hooks';
 import type { RecordableHistogram } from 'node:perf_hooks';
+import { alignDelay } from '../base/timer-grid.ts';
+import { GRID_MS } from './node-clock.ts';
 
 const BUSY_INTERVAL_MS = 10;
 const IDLE_INTERVAL_MS = 250;
@@ -28,8 +30,9 @@ const processEventLoop: EventLoop = {
 /** @returns a histogram of microseconds, to which samples are added until the process ends */
 export function sampleEventLoopLag(loop: EventLoop = processEventLoop): RecordableHistogram {
   const microseconds = createHistogram();
-  const sampleAfter = (intervalMs: number): void => {
+  const sampleAfter = (aboutMs: number): void => {
     const fromMs = loop.nowMs();
+    const intervalMs = alignDelay(fromMs, aboutMs, GRID_MS);
     const activeMs = loop.activeMs();
     loop.after(intervalMs, () => {
       const elapsedMs = loop.nowMs() - fromMs;

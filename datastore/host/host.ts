@@ -20,6 +20,8 @@ export interface Clock {
   after(delayMs: number, fn: () => void): Timer;
   /** Calls `fn` in a later turn of the event loop, after pending I/O (setImmediate). */
   soon(fn: () => void): void;
+  /** If it is set, periodic work runs at multiples of this time (base/timer-grid.ts). */
+  readonly gridMs?: number;
 }
 
 export interface Random {

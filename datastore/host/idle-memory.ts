@@ -9,6 +9,7 @@ import { DatabaseSync } from 'node:sqlite';
 import { setFlagsFromString } from 'node:v8';
 import { measureMemory } from 'node:vm';
 import type { RunningService } from '../base/service.ts';
+import { afterAbout } from '../base/timer-grid.ts';
 import { BurstMemory } from './burst-memory.ts';
 import type { Clock, Timer } from './host.ts';
 
@@ -50,7 +51,7 @@ export class IdleMemory implements RunningService {
   }
 
   #next(): Timer {
-    return this.#clock.after(PERIOD_MS, () => {
+    return afterAbout(this.#clock, PERIOD_MS, () => {
       this.#look();
       this.#timer = this.#next();
     });

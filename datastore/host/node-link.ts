@@ -1,6 +1,7 @@
 import type { Socket } from 'node:net';
 import type { RawData, WebSocket } from 'ws';
 import { limits } from '../base/limits.ts';
+import { afterAbout } from '../base/timer-grid.ts';
 import type { Clock, Link, PeerCertificate, Timer } from './host.ts';
 
 export interface Keepalive {
@@ -155,7 +156,7 @@ export class NodeLink implements Link {
    */
   #watch(): void {
     const { clock, pingMs, deadMs } = this.#keepalive;
-    this.#timer = clock.after(pingMs, () => {
+    this.#timer = afterAbout(clock, pingMs, () => {
       if (clock.monotonicMs() - this.#heardMs >= deadMs) {
         this.#finish(CLOSE_BROKEN, 'no sign of life from the peer');
         this.#socket.terminate();

@@ -10,6 +10,7 @@
  */
 import { limits } from '../base/limits.ts';
 import type { Service } from '../base/service.ts';
+import { afterAbout } from '../base/timer-grid.ts';
 import type { SeedAddress } from '../discovery/discovery.ts';
 import { closeReasons } from '../gossip/close-codes.ts';
 import type { CloseReason } from '../gossip/close-codes.ts';
@@ -96,7 +97,7 @@ export class MembershipController implements MembershipPort, Service {
   }
 
   run(): void {
-    this.#timer = this.#options.clock.after(limits.membership_look_ms, () => {
+    this.#timer = afterAbout(this.#options.clock, limits.membership_look_ms, () => {
       this.run();
       this.#check();
     });

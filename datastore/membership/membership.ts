@@ -6,6 +6,7 @@ import { errUnavailable } from '../base/errors.ts';
 import type { Clock, Random, Timer } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
 import { limits } from '../base/limits.ts';
+import { afterAbout } from '../base/timer-grid.ts';
 import { logName } from '../replica/types.ts';
 import type { LogId } from '../replica/types.ts';
 import { Agreement } from './agreement.ts';
@@ -340,7 +341,7 @@ export class Membership {
   #check(failures = 0): void {
     const again = (failed: number): void => {
       const pauseMs = Math.min(limits.membership_look_ms * 2 ** failed, limits.upkeep_pause_max_ms);
-      if (!this.#stopped) this.#timer = this.#ports.clock.after(pauseMs, () => this.#check(failed));
+      if (!this.#stopped) this.#timer = afterAbout(this.#ports.clock, pauseMs, () => this.#check(failed));
     };
     if (this.#stopped) return;
     const change = this.ready ? this.#upkeep.check(this.#configuration) : null;

@@ -9,6 +9,7 @@
  * This class connects the parts. Those that other folders need are public properties.
  */
 import type { Clock, Timer } from '../host/host.ts';
+import { afterAbout } from '../base/timer-grid.ts';
 import type { Journal } from '../journal/types.ts';
 import { CommitCycle } from './commit/commit-cycle.ts';
 import { CounterLimit } from './commit/counter-limit.ts';
@@ -195,7 +196,7 @@ export class Replica {
     this.#state.finishRecovery();
     this.durable.advance(this.durable.capture());
     this.#groupCommit.start(journal);
-    this.#tick = this.#clock.after(TICK_MS, () => this.#onTick());
+    this.#tick = afterAbout(this.#clock, TICK_MS, () => this.#onTick());
   }
 
   /**
@@ -387,7 +388,7 @@ export class Replica {
 
   /** Keeps garbage collection and log adoption going while no client writes. */
   #onTick(): void {
-    this.#tick = this.#clock.after(TICK_MS, () => this.#onTick());
+    this.#tick = afterAbout(this.#clock, TICK_MS, () => this.#onTick());
     if (!this.initialised || this.#reportsIgnored || this.change.isPartlyApplied) return;
     const { ownLog } = this.#state;
     this.#retirer.run();

@@ -9,6 +9,7 @@
  */
 import { limits } from '../base/limits.ts';
 import type { Service } from '../base/service.ts';
+import { afterAbout } from '../base/timer-grid.ts';
 import type { Clock, Timer } from '../host/host.ts';
 import type { Siblings, SiblingIndex } from '../keyspace/siblings.ts';
 import type { Key, LogId, Stamp, Write } from '../replica/types.ts';
@@ -54,7 +55,7 @@ export class MergeRecords implements Service {
 
   #schedule(): void {
     if (this.#stopped) return;
-    this.#timer = this.#clock.after(limits.merge_look_ms, () => {
+    this.#timer = afterAbout(this.#clock, limits.merge_look_ms, () => {
       this.#writeRecords();
       this.#schedule();
     });

@@ -31,7 +31,9 @@ function measuredLoop() {
 describe('the lag of the event loop', () => {
   test('is sampled often only under load, so that an idle replica can sleep', () => {
     const loop = measuredLoop();
-    expect([1, 100, 5, 0].map((workMs) => loop.sample(workMs))).toEqual([250, 10, 10, 250]);
+    const delays = [1, 100, 5, 0, 0].map((workMs) => loop.sample(workMs));
+    // After the load, it returns to the times at which the other periodic timers fire.
+    expect(delays).toEqual([250, 10, 10, 230, 250]);
   });
 
   test('covers the time since the last scrape', async () => {

@@ -4,6 +4,7 @@
  * forgotten.
  */
 import type { Clock, Timer } from '../../host/host.ts';
+import { afterAbout } from '../../base/timer-grid.ts';
 import type { LogId, Stamp } from '../types.ts';
 
 /** Interval between samples of the log's position. */
@@ -36,7 +37,7 @@ export class Frontier {
 
   run(): void {
     this.#sample();
-    this.#timer = this.#clock.after(STEP_MS, () => this.run());
+    this.#timer = afterAbout(this.#clock, STEP_MS, () => this.run());
   }
 
   stop(): void {
