@@ -18,12 +18,14 @@ import { largeObjects } from './large-objects.ts';
 import type { LargeObject } from './large-objects.ts';
 import { largeRole } from './large-role.ts';
 import { oddObjects } from './odd-objects.ts';
+import { rareMerges } from './rare-merges.ts';
+import { salvages } from './salvages.ts';
 import { sameHash } from './same-hash.ts';
 import { shortFields } from './short-fields.ts';
 import { soon } from './turn-meter.ts';
 
 /** @param what the request, if the case has several */
-type Measure = (run: () => Promise<unknown>, what?: string) => Promise<void>;
+export type Measure = (run: () => Promise<unknown>, what?: string) => Promise<void>;
 
 export interface Case {
   readonly name: string;
@@ -272,6 +274,8 @@ export const cases: readonly Case[] = [
   ...Object.entries(largeObjects).map(([name, object]) => merges(name, object)),
   ...oddObjects,
   ...shortFields,
+  ...rareMerges,
+  ...salvages,
   ...sameHash,
   largeRole,
   {

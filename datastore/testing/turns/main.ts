@@ -12,12 +12,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { collectRarely } from '../../host/heap.ts';
-import { silent } from '../../host/log.ts';
-import { createHost } from '../../host/node-host.ts';
-import { defaultMergerOptions } from '../../merge/merger.ts';
-import { openStore } from '../../store/open-store.ts';
 import { cases } from './cases.ts';
 import { Lab } from './lab.ts';
+import { openRealStore } from './real-stores.ts';
 import { TurnMeter } from './turn-meter.ts';
 
 // Garbage is collected as in a replica. The script in package.json also limits the young generation.
@@ -28,7 +25,6 @@ const { values } = parseArgs({
 });
 const count = Number(values.keys);
 const wanted = values.only.split(',');
-const self = { id: 1n, name: 'r0', slot: 0, peerURLs: ['http://127.0.0.1:1'], clientURLs: [] };
 const meter = new TurnMeter();
 // The timers of the store do not keep the process alive.
 const alive = setInterval(() => {}, 60_000);
@@ -36,26 +32,7 @@ const alive = setInterval(() => {}, 60_000);
 for (const { name, keys = 0, run } of cases) {
   if (!wanted.some((part) => name.includes(part))) continue;
   const dataDir = await mkdtemp(join(tmpdir(), 'turns-'));
-  const store = await openStore(
-    createHost(),
-    {
-      dataDir,
-      clusterId: 1n,
-      self,
-      members: [self],
-      sequentialRevisions: false,
-      localKeys: [],
-      quotaBytes: -1,
-      txnOps: 128,
-      watch: { progressIntervalMs: 600_000 },
-      autoCompaction: { mode: 'off', retention: 0 },
-      merging: defaultMergerOptions,
-      // Another process makes the snapshots of a real replica.
-      journalSizes: { snapshotMinBytes: 2 ** 40 },
-    },
-    silent,
-    null,
-  );
+  const store = await openRealStore(dataDir);
   await store.becomeReady(false);
   const lab = new Lab(store);
   await lab.fill('/k/', keys * count);

@@ -1,7 +1,7 @@
 /** Small objects with as many fields as fit. */
 import { jsonToCbor } from '../../merge/codec/json-to-cbor.ts';
 import type { Case } from './cases.ts';
-import { concurrentUpdate, receive } from './concurrent-update.ts';
+import { concurrentCreations, concurrentUpdate, receive } from './concurrent-update.ts';
 
 export function withShortFields(format: 'JSON' | 'CBOR', fields: number, digit: number): Buffer {
   const names = Array.from({ length: fields }, (_, i) => i.toString(36)).sort();
@@ -25,6 +25,8 @@ export const shortFields = (['CBOR', 'JSON'] as const).map((format): Case => ({
         report(put, `${what}, the update`),
       );
       await report(() => receive(lab, frame), `${what}, the merge`);
+      const created = await concurrentCreations(lab, [`/registry/bars/${i}`], [versions[1], versions[2]]);
+      await report(() => receive(lab, created), `${what}, the merge of concurrent creations`);
     }
   },
 }));
