@@ -1,8 +1,9 @@
 /** The work on a large object is divided into steps, which do not change its result. */
 import { expect, test } from '@jest/globals';
-import { largeObjects } from '../testing/turns/large-objects.ts';
+import { customResource, largeObjects } from '../testing/turns/large-objects.ts';
 import { cborToJsonInSteps } from './codec/cbor.ts';
-import { jsonToCborInSteps } from './codec/json-to-cbor.ts';
+import { decode, encodeInSteps } from './codec/codec.ts';
+import { jsonToCbor, jsonToCborInSteps } from './codec/json-to-cbor.ts';
 import { limits } from './codec/limits.ts';
 import { Merger } from './merger.ts';
 import type { Steps } from './steps.ts';
@@ -47,6 +48,17 @@ test.each([
   const { result, count } = run(merger.resolveInSteps(heads, values));
   expect(result.value).toEqual(version(1, 2));
   expect(count).toBeGreaterThan(4 * passes);
+});
+
+test.each([
+  ['JSON', (json: Uint8Array) => json, 1],
+  ['CBOR', (json: Uint8Array) => jsonToCbor(json)!, 2],
+])('a step of the encoding as %s has a limited number of bytes', (_, inFormat, passes) => {
+  const fields = Array.from({ length: 8 }, (_, i) => `"f${i}":"😀${'x'.repeat(limits.step_bytes)}"`);
+  const value = inFormat(customResource(`{${fields.join()}}`));
+  const { result, count } = run(encodeInSteps(decode(value)!));
+  expect(Buffer.compare(result, value)).toBe(0);
+  expect(count).toBeGreaterThanOrEqual(passes * (fields.length - 1));
 });
 
 test('a large map whose names have different lengths is sorted in steps, in both directions', () => {

@@ -22,3 +22,18 @@ export class StepCounter {
     return true;
   }
 }
+
+const COPIED_BYTES_PER_STEP = 1_048_576;
+
+/** Like `Buffer.concat`. A piece is not divided. */
+export function* concatInSteps(pieces: readonly Uint8Array[]): Steps<Buffer> {
+  const step = new StepCounter(COPIED_BYTES_PER_STEP);
+  const all = Buffer.allocUnsafe(pieces.reduce((sum, { length }) => sum + length, 0));
+  let at = 0;
+  for (const piece of pieces) {
+    all.set(piece, at);
+    at += piece.length;
+    if (step.isOverAfter(piece.length)) yield;
+  }
+  return all;
+}

@@ -84,6 +84,6 @@ export const encode = (object: DecodedObject): Uint8Array => runAtOnce(encodeInS
 
 export function* encodeInSteps(object: DecodedObject): Steps<Uint8Array> {
   if (object.format === 'protobuf') return encodeProtobuf(object);
-  const json = encodeJson(object);
+  const json = yield* encodeJson(object);
   return object.format === 'cbor' ? ((yield* jsonToCborInSteps(json)) ?? json) : json;
 }

@@ -50,8 +50,11 @@ function* itemOf(reader: JsonReader, step: StepCounter): Steps<Latin1> {
         items.add(yield* itemOf(reader, step));
       return items.toItem(Major.array);
     }
-    case '"':
-      return stringItem(reader.string());
+    case '"': {
+      const item = stringItem(reader.string());
+      if (step.isOverAfter((item.length * limits.step_fields) / limits.step_bytes)) yield;
+      return item;
+    }
     case 't':
       return (reader.word('true'), String.fromCharCode(TRUE));
     case 'f':

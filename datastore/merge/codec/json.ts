@@ -5,6 +5,8 @@
  */
 import { builtinKinds, customResourceSchema, isCustom } from '../schema/schema.ts';
 import type { Schema } from '../schema/types.ts';
+import { concatInSteps } from '../steps.ts';
+import type { Steps } from '../steps.ts';
 import {
   ANY,
   bool,
@@ -146,41 +148,65 @@ function readText(text: string, schema: Schema): LeafNode {
   return content.toString('base64') === text ? bytes(content) : string(text);
 }
 
-export function encodeJson(object: DecodedObject): Uint8Array {
+/** Text that becomes bytes piece by piece: a merged object can be as large as all its siblings together. */
+class Output {
+  readonly pieces: Uint8Array[] = [];
+  #text = '';
+
+  add(text: string): void {
+    this.#text += text;
+  }
+
+  get isFull(): boolean {
+    return this.#text.length >= limits.step_bytes;
+  }
+
+  flush(): void {
+    this.pieces.push(Buffer.from(this.#text));
+    this.#text = '';
+  }
+}
+
+export function* encodeJson(object: DecodedObject): Steps<Uint8Array> {
   const custom = object.schema.kind === 'any' || isCustom(object.schema);
   const head: [string, TreeNode][] = [
     ['kind', string(object.kind)],
     ['apiVersion', string(object.apiVersion)],
   ];
-  const out: string[] = [];
+  const out = new Output();
   // In Go's structs TypeMeta comes first: kind, then apiVersion.
   const entries = custom ? new Map([...head, ...object.tree.entries]) : object.tree.entries;
-  writeObject(out, object.schema, entries, custom, custom ? [] : head);
-  return Buffer.concat([Buffer.from(out.join('')), object.envelope.tail]);
+  yield* writeObject(out, object.schema, entries, custom, custom ? [] : head);
+  out.flush();
+  return yield* concatInSteps([...out.pieces, object.envelope.tail]);
 }
 
-function write(out: string[], schema: Schema, tree: TreeNode, sorted: boolean): void {
+function* write(out: Output, schema: Schema, tree: TreeNode, sorted: boolean): Steps<void> {
+  if (out.isFull) {
+    out.flush();
+    yield;
+  }
   switch (tree.kind) {
     case 'null':
-      return void out.push('null');
+      return out.add('null');
     case 'bool':
-      return void out.push(tree.value ? 'true' : 'false');
+      return out.add(tree.value ? 'true' : 'false');
     case 'number':
-      return void out.push(tree.text);
+      return out.add(tree.text);
     case 'string':
-      return void out.push(quote(tree.value));
+      return out.add(quote(tree.value));
     case 'bytes':
-      return void out.push(writeBytes(schema, tree.value, isFolded(tree)));
+      return out.add(writeBytes(schema, tree.value, isFolded(tree)));
     case 'fields':
-      return writeObject(out, schema, tree.entries, sorted, []);
+      return yield* writeObject(out, schema, tree.entries, sorted, []);
     case 'list': {
       const items = schema.kind === 'list' ? schema.items : ANY;
-      out.push('[');
-      tree.items.forEach((item, i) => {
-        if (i > 0) out.push(',');
-        write(out, items, item, sorted);
-      });
-      out.push(']');
+      out.add('[');
+      for (const [i, item] of tree.items.entries()) {
+        if (i > 0) out.add(',');
+        yield* write(out, items, item, sorted);
+      }
+      out.add(']');
     }
   }
 }
@@ -191,18 +217,18 @@ function writeBytes(schema: Schema, value: Uint8Array, folded: boolean): string 
   return verbatim || folded ? content.toString() : `"${content.toString('base64')}"`;
 }
 
-function writeObject(
-  out: string[],
+function* writeObject(
+  out: Output,
   schema: Schema,
   entries: ReadonlyMap<string, TreeNode>,
   sorted: boolean,
   head: readonly (readonly [string, TreeNode])[],
-): void {
+): Steps<void> {
   let separator = '{';
-  const entry = (name: string, tree: TreeNode): void => {
-    out.push(separator, quote(name), ':');
+  const entry = (name: string, tree: TreeNode): Steps<void> => {
+    out.add(`${separator}${quote(name)}:`);
     separator = ',';
-    write(out, entrySchema(schema, name), tree, sorted);
+    return write(out, entrySchema(schema, name), tree, sorted);
   };
   const struct = schema.kind === 'struct' && !sorted ? schema : undefined;
   // Nested structs can have a TypeMeta of their own (volumeClaimTemplates), which comes first, too.
@@ -215,12 +241,12 @@ function writeObject(
             (name) => [name, entries.get(name)!] as const,
           ),
         ];
-  for (const [name, tree] of first) entry(name, tree);
+  for (const [name, tree] of first) yield* entry(name, tree);
   let written = first.length - head.length;
   for (const name of struct?.fields.keys() ?? []) {
     const tree = entries.get(name);
     if (tree === undefined) continue;
-    entry(name, tree);
+    yield* entry(name, tree);
     written++;
   }
   if (written < entries.size) {
@@ -228,9 +254,9 @@ function writeObject(
     const rest = [...entries.keys()]
       .filter((name) => !struct?.fields.has(name) && !done.has(name))
       .sort(compareUtf8);
-    for (const name of rest) entry(name, entries.get(name)!);
+    for (const name of rest) yield* entry(name, entries.get(name)!);
   }
-  out.push(separator === '{' ? '{}' : '}');
+  out.add(separator === '{' ? '{}' : '}');
 }
 
 const TYPE_META = ['kind', 'apiVersion'];
