@@ -237,13 +237,14 @@ export class SiblingIndex {
    * Merges siblings before the write is placed, in steps.
    * @param heads from `siblingsWith`
    */
-  *prepareMerge(write: RecordWrite, heads: readonly Sibling[]): Generator<void, void> {
+  *prepareMerge(write: RecordWrite, heads: readonly Sibling[]): Steps<MergeResult> {
     const { lastWriterWins } = this.merger;
     const siblings = new Siblings(write.key, [...heads]);
-    yield* siblings.mergedInSteps(this.merger);
+    const result = yield* siblings.mergedInSteps(this.merger);
     if (lastWriterWins === this.merger.lastWriterWins)
       this.#prepared.set(write, { siblings, lastWriterWins });
     yield;
+    return result;
   }
 
   /**
@@ -274,8 +275,14 @@ export class SiblingIndex {
    * before, so their conflicts are reported again.
    */
   finalResult(siblings: Siblings): MergeResult {
-    if (siblings.result === null) runAtOnce(this.#reportConflicts(siblings));
-    return siblings.merged(this.merger);
+    return siblings.result ?? runAtOnce(this.finalResultInSteps(siblings));
+  }
+
+  /** The heads must not change between the steps. */
+  *finalResultInSteps(siblings: Siblings): Steps<MergeResult> {
+    const result = yield* siblings.mergedInSteps(this.merger);
+    yield* this.#reportConflicts(siblings, new StepCounter(limits.step_fields));
+    return result;
   }
 
   /** Reports the conflicts of the prepared merges that have been applied, in steps. */

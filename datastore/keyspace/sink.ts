@@ -1,5 +1,4 @@
 import { limits } from '../base/limits.ts';
-import { hasDifferentUid, writesDifferentUid } from '../merge/heads.ts';
 import type { MergeResult } from '../merge/heads.ts';
 import type { Steps } from '../merge/steps.ts';
 import { assert } from '../replica/assert.ts';
@@ -20,21 +19,16 @@ import {
 } from './head.ts';
 import type { KeyHead } from './head.ts';
 import type { KeyEntry } from './key-entry.ts';
+import { PeerMerges } from './peer-merges.ts';
 import { hasPrefix } from './prefixes.ts';
 import { PreparedMetadata } from './prepared-metadata.ts';
 import { encodedHead } from './siblings.ts';
-import type { Sibling, SiblingIndex, Siblings } from './siblings.ts';
+import type { SiblingIndex, Siblings } from './siblings.ts';
 import type { KeyspaceState } from './state.ts';
 import type { SystemSpace } from './system.ts';
 import { localRecord } from './version.ts';
 import { differs, sharesBytes, showsLocalWrite } from './visible-value.ts';
-import {
-  conflictBytesOf,
-  mergeBytesOf,
-  metadataInSteps,
-  metadataOfWrite,
-  weightOf,
-} from './write-metadata.ts';
+import { mergeBytesOf, metadataInSteps, metadataOfWrite, weightOf } from './write-metadata.ts';
 
 export interface KeyspaceSinkParts {
   readonly state: KeyspaceState;
@@ -61,6 +55,7 @@ export class KeyspaceSink implements RecordSink {
   /** Objects that replace a deleted one: they are added at the second revision of the record at hand. */
   readonly #replacements: ((revision: number) => void)[] = [];
   readonly #prepared = new PreparedMetadata();
+  readonly #peerMerges: PeerMerges;
   readonly #recordListeners: ((record: LogRecord) => void)[] = [];
 
   constructor(parts: KeyspaceSinkParts) {
@@ -71,6 +66,7 @@ export class KeyspaceSink implements RecordSink {
     this.#compactor = parts.compactor;
     this.#onConflict = parts.onConflict;
     this.#localVersionBase = parts.localVersionBase;
+    this.#peerMerges = new PeerMerges(parts.state, parts.siblings);
   }
 
   /** Calls a listener with each record just before it is applied. The listener must not write. */
@@ -105,6 +101,7 @@ export class KeyspaceSink implements RecordSink {
           siblings.mergedWith(siblings.get(write.key)!, write);
       } else if (this.#applyMerging(siblings, entry, record, write, revision, hasSecondRevision, recorded))
         changed = true;
+      this.#peerMerges.forget(write);
     }
     // A replay with other merge tables may replace no object although the record used two revisions at first.
     if (
@@ -153,7 +150,7 @@ export class KeyspaceSink implements RecordSink {
         hasSecondRevision &&
         entry.live !== null &&
         result.value !== null &&
-        hasDifferentUid(entry.live.value, result, earlier);
+        this.#peerMerges.mergeReplaces(entry.live, write, result, earlier);
       this.#showMerged(entry, siblings, result, revision, replaces);
       return true;
     }
@@ -170,7 +167,7 @@ export class KeyspaceSink implements RecordSink {
       entry.live !== null &&
       write.valueLength >= 0 &&
       (hadSiblings
-        ? writesDifferentUid(entry.live.value, encodedHead(record, write), earlier)
+        ? this.#peerMerges.writeReplaces(entry.live, record, write, earlier)
         : merger.isDifferentObject(encodedHead(oldRecord, oldWrite!), encodedHead(record, write)));
     if (!replaced) return state.addVersion(entry, record, write, revision, 0);
     // The object was deleted and created again elsewhere, and the deletion did not come here.
@@ -254,16 +251,11 @@ export class KeyspaceSink implements RecordSink {
   }
 
   conflictBytes(record: LogRecord): number {
-    let bytes = 0;
-    for (const write of record.writes) bytes += conflictBytesOf(this.#siblingsWith(record, write));
-    return bytes;
+    return this.#peerMerges.bytesOf(record);
   }
 
-  *prepareMerges(record: LogRecord): Generator<void, void> {
-    for (const write of record.writes) {
-      const heads = this.#siblingsWith(record, write);
-      if (heads.length > 0) yield* this.#siblings!.prepareMerge(write, heads);
-    }
+  prepareMerges(record: LogRecord): Iterable<void> {
+    return this.#peerMerges.prepare(record);
   }
 
   reportPreparedConflicts(): Iterable<void> {
@@ -279,11 +271,6 @@ export class KeyspaceSink implements RecordSink {
       return this.#siblings?.get(key) === undefined ? this.#state.keys.get(key) : undefined;
     };
     return forgetCollectedDeletions(arriving, onlyHead, isLeaving);
-  }
-
-  #siblingsWith(record: LogRecord, write: RecordWrite): readonly Sibling[] {
-    if (write.space !== Space.client || this.#siblings?.merger.appliesTo(write.key) !== true) return [];
-    return this.#siblings.siblingsWith(this.#state.keys.get(write.key), record, write);
   }
 
   applyLocal(writes: readonly Write[], revision: number): void {

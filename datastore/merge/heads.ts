@@ -1,11 +1,12 @@
 /** The heads of a key, what they merge to, and which object that is. */
 import type { Context, Stamp } from '../base/stamp.ts';
-import { decode } from './codec/codec.ts';
+import { decodeInSteps } from './codec/codec.ts';
 import type { DecodedObject } from './codec/codec.ts';
 import { sameStamp } from './dots.ts';
 import { decodeCreation } from './foreign-metadata.ts';
 import { DELETED } from './resolve/resolve.ts';
 import type { DecodedHead, Resolution } from './resolve/resolve.ts';
+import type { Steps } from './steps.ts';
 
 /** A head of a key as its record has it. */
 export interface EncodedHead {
@@ -43,9 +44,10 @@ export const sameValue = (a: Uint8Array | null, b: Uint8Array | null): boolean =
   a === null || b === null ? a === b : a.length === b.length && Buffer.compare(a, b) === 0;
 
 /** Even a defect in a codec must not keep a peer's write from being applied. */
-function decodeOrNull(value: Uint8Array): DecodedObject | null {
+function* decodeOrNull(value: Uint8Array): Steps<DecodedObject | null> {
+  yield;
   try {
-    return decode(value);
+    return yield* decodeInSteps(value);
   } catch {
     return null;
   }
@@ -55,21 +57,21 @@ function decodeOrNull(value: Uint8Array): DecodedObject | null {
  * Whether the result has another uid than the value that was visible before.
  * @param earlier what the heads merged to before the last one came
  */
-export function hasDifferentUid(
+export function* hasDifferentUid(
   before: Uint8Array,
   result: MergeResult,
   earlier: MergeResult | null,
-): boolean {
+): Steps<boolean> {
   const { heads, values, from } = result;
   // While merge tables differ, an object wins as a whole, and may not have been decoded.
   const won = result.object ?? heads[from]?.object;
-  const object = won === 'opaque' ? decodeOrNull(result.value!) : won;
+  const object = won === 'opaque' ? yield* decodeOrNull(result.value!) : won;
   if (object == null) return false;
   // The visible value has nearly always been decoded already.
   const isVisible = (value: Uint8Array | null): boolean => sameValue(value, before);
   if (earlier?.object?.uid === object.uid && isVisible(earlier.value)) return false;
   const known = heads[values.findIndex(isVisible)]?.object;
-  const visible = known == null || known === 'opaque' ? decodeOrNull(before) : known;
+  const visible = known == null || known === 'opaque' ? yield* decodeOrNull(before) : known;
   return visible !== null && visible.uid !== object.uid;
 }
 
@@ -77,17 +79,28 @@ export function hasDifferentUid(
  * The same for a write that supersedes all siblings.
  * @param earlier what they merged to; null if they come from a snapshot
  */
-export function writesDifferentUid(
+export function* writesDifferentUid(
+  before: Uint8Array,
+  write: EncodedHead,
+  earlier: MergeResult | null,
+): Steps<boolean> {
+  if (write.value === null || continuesObject(before, write, earlier)) return false;
+  const a = ifVisible(earlier, before)?.object ?? (yield* decodeOrNull(before));
+  const b = yield* decodeOrNull(write.value);
+  return a !== null && b !== null && a.uid !== b.uid;
+}
+
+/** Whether it is known without decoding that such a write has the same uid. That is nearly always so. */
+export function continuesObject(
   before: Uint8Array,
   write: EncodedHead,
   earlier: MergeResult | null,
 ): boolean {
-  if (write.value === null) return false;
-  // After a restart with other merge tables, the siblings may merge to something else than is visible.
-  const visible = earlier !== null && sameValue(earlier.value, before) ? earlier : null;
-  // Nearly always the write continues the same object, and nothing has to be decoded.
+  const visible = ifVisible(earlier, before);
   const created = visible === null ? null : creationOfResult(visible);
-  if (created !== null && created.lamport > 0 && sameStamp(created, creationOfHead(write))) return false;
-  const [a, b] = [visible?.object ?? decodeOrNull(before), decodeOrNull(write.value)];
-  return a !== null && b !== null && a.uid !== b.uid;
+  return created !== null && created.lamport > 0 && sameStamp(created, creationOfHead(write));
 }
+
+/** After a restart with other merge tables, the siblings may merge to something else than is visible. */
+const ifVisible = (result: MergeResult | null, visible: Uint8Array): MergeResult | null =>
+  result !== null && sameValue(result.value, visible) ? result : null;

@@ -12,6 +12,7 @@ import type { Service } from '../base/service.ts';
 import { afterAbout } from '../base/timer-grid.ts';
 import type { Clock, Timer } from '../host/host.ts';
 import type { Siblings, SiblingIndex } from '../keyspace/siblings.ts';
+import { conflictBytesOf } from '../keyspace/write-metadata.ts';
 import type { Key, LogId, Stamp, Write } from '../replica/types.ts';
 import { Space } from '../replica/types.ts';
 
@@ -19,6 +20,8 @@ export interface MergeRecordsPort {
   /** null if this replica does not merge. */
   readonly siblings: SiblingIndex | null;
   commit(write: Write): void;
+  /** Runs steps in time slices, while no key changes. */
+  prepare(steps: Iterator<undefined, unknown>): void;
   /** Whether this replica may write now. */
   ready(): boolean;
   stable(stamp: Stamp): boolean;
@@ -86,6 +89,9 @@ export class MergeRecords implements Service {
       // A member that does not merge would let the record win over a write of its clients.
       if (!isOwn && (index.merger.lastWriterWins || !this.#isOverdue(siblings, members.indexOf(self))))
         continue;
+      // Siblings from a snapshot have not been merged yet. A later turn writes the record of large ones.
+      if (siblings.result === null && conflictBytesOf(siblings.heads) > limits.merge_at_once_bytes)
+        return this.#port.prepare(index.finalResultInSteps(siblings));
       this.#port.commit(recordOf(index, key, siblings));
       written++;
     }
@@ -103,11 +109,10 @@ export class MergeRecords implements Service {
 
 function recordOf(index: SiblingIndex, key: Key, siblings: Siblings): Write {
   const result = index.finalResult(siblings);
-  const value = result.value === null ? null : new Uint8Array(result.value);
   return {
     space: Space.client,
     key,
-    value,
+    value: result.value,
     lease: siblings.leaseOf(result),
     merged: true,
     mergeMetadata: index.merger.metadataForMergeRecord(result),

@@ -353,6 +353,7 @@ export class Store implements Service {
     return new MergeRecords(clock, {
       siblings: keyspace.siblings,
       commit: (write) => void replica.commit([write]).durable.catch(() => {}),
+      prepare: (steps) => replica.change.prepare(steps, () => {}),
       ready: () => replica.writable && !replica.writesSuspended,
       stable: (stamp) => replica.isKnownToAll(stamp),
       self: () => replica.log,

@@ -8,7 +8,7 @@ import { limits } from '../../base/limits.ts';
 import { assert } from '../assert.ts';
 
 interface ChangeInProgress {
-  readonly steps: Iterator<void, void>;
+  readonly steps: Iterator<void, unknown>;
   readonly completed: () => void;
   readonly done: PromiseWithResolvers<void>;
   readonly onlyReads: boolean;
@@ -51,7 +51,7 @@ export class SlicedChange {
    * @param completed called in the turn of the last step, before anybody else can change anything. It may
    *   begin another change
    */
-  prepare(steps: Iterator<void, void>, completed: () => void): void {
+  prepare(steps: Iterator<void, unknown>, completed: () => void): void {
     void this.#begin({ steps, completed, done: Promise.withResolvers(), onlyReads: true });
   }
 
