@@ -116,9 +116,10 @@ async function replayFile(
         `the file begins with record ${header.sequence}, but record ${sequence ?? 1} should come next`,
       );
     }
-    const result = await scanFile(reader, path, header, isNewest, slicer, (entry, offset) => {
+    const result = await scanFile(reader, path, header, isNewest, slicer, function* (entry, offset) {
       try {
-        machine.applyEntry(entry);
+        if (machine.applyEntryInSteps === undefined) machine.applyEntry(entry);
+        else yield* machine.applyEntryInSteps(entry);
       } catch (error) {
         throw new Error(
           `${path}: the entry at offset ${offset} cannot be applied: ${(error as Error).message}`,

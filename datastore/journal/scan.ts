@@ -56,7 +56,7 @@ export async function scanFile(
   header: FileHeader,
   isNewest: boolean,
   slicer: Slicer,
-  apply: (entry: Uint8Array, offset: number) => void,
+  apply: (entry: Uint8Array, offset: number) => Iterable<void>,
 ): Promise<ScanResult> {
   let at = FILE_HEADER_BYTES;
   let sequence = header.sequence;
@@ -82,7 +82,7 @@ export async function scanFile(
     const entries = decodeEntries(payload, record.entries);
     if (entries === null) throw new DamagedError(path, at, 'the lengths of the entries are wrong');
     for (const entry of entries) {
-      apply(entry, at);
+      for (const _ of apply(entry, at)) if (slicer.due) await slicer.pause();
       if (slicer.due) await slicer.pause();
     }
     entryCount += entries.length;

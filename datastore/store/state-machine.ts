@@ -102,6 +102,10 @@ export class StateMachine implements JournaledState {
     this.replica.recovery.replay(entry);
   }
 
+  applyEntryInSteps(entry: Uint8Array): Iterable<void> {
+    return this.replica.recovery.replayInSteps(entry);
+  }
+
   /** Ends the compaction that runs in the background. */
   close(): void {
     this.keyspace.compactor.stop();

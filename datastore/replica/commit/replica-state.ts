@@ -32,6 +32,8 @@ export interface Recovery {
    * @throws MalformedError; InvariantError if the outcome differs from the first time
    */
   replay(entry: Uint8Array): void;
+  /** The same in steps: one entry applies a whole sync batch. */
+  replayInSteps(entry: Uint8Array): Iterable<void>;
   /**
    * Takes the chunks that `encodeSnapshot` produced, before any entry is replayed. The sink is not called: it
    * restores itself and looks up its records with `Logs.find`.
@@ -195,6 +197,10 @@ export class ReplicaState implements Recovery {
   // ---- recovery
 
   replay(bytes: Uint8Array): void {
+    for (const _ of this.replayInSteps(bytes));
+  }
+
+  *replayInSteps(bytes: Uint8Array): Generator<void, void> {
     assert(!this.#recovered, 'entries are replayed before the start');
     this.logs.invalidateIndex();
     const entry = decodeEntry(bytes);
@@ -210,7 +216,7 @@ export class ReplicaState implements Recovery {
           this.#batchParts.push({ ...update, update: new Uint8Array(update.update) });
         return;
       case 'batchEnd':
-        return assertSameRevisions(this.#replayBatch(entry, entry.revisions), entry.revisions);
+        return assertSameRevisions(yield* this.#replayBatch(entry, entry.revisions), entry.revisions);
       case 'local':
         return this.applyLocalWrites(entry.revision, entry.writes);
       case 'compact':
@@ -267,7 +273,7 @@ export class ReplicaState implements Recovery {
   #replayBatch(
     { retired, replaced }: Pick<SyncBatch, 'retired' | 'replaced'>,
     recorded: readonly number[],
-  ): number[] {
+  ): Generator<void, number[]> {
     let count = 0;
     const steps = applySyncBatch(
       this.logs,
@@ -276,9 +282,7 @@ export class ReplicaState implements Recovery {
       (record) => this.assignRevision(record, recorded[count++]),
     );
     this.#batchParts = [];
-    let step = steps.next();
-    while (step.done !== true) step = steps.next();
-    return step.value;
+    return steps;
   }
 }
 

@@ -1,0 +1,125 @@
+/** Large objects are decoded in steps after a restart, too, and while merge tables differ. */
+import { afterEach, expect, jest, test } from '@jest/globals';
+import { defaultMergerOptions } from '../merge/merger.ts';
+import { decodeFrame } from '../replica/log/frame.ts';
+import type { Frame } from '../replica/log/frame.ts';
+import { configMap, MAP, SalvageCluster } from '../testing/salvage-cluster.ts';
+import { LONG_TEXT as text, slowDownDecoding } from '../testing/slow-decoding.ts';
+
+afterEach(() => void jest.restoreAllMocks());
+
+async function started(): Promise<SalvageCluster> {
+  const cluster = new SalvageCluster(2);
+  await cluster.start();
+  await cluster.write(0, configMap({ text }));
+  await cluster.exchange(1, 0, 1);
+  return cluster;
+}
+
+/** r1 has the higher sibling, and does not know yet that r0 holds it. */
+async function withSiblings(): Promise<SalvageCluster> {
+  const cluster = await started();
+  await cluster.write(0, configMap({ text, a: '1', both: 'a' }));
+  await cluster.raiseStamps(1, 4);
+  await cluster.write(1, configMap({ text, b: '1', both: 'b' }));
+  await cluster.pull(cluster.stores[1]!, cluster.stores[0]!);
+  await cluster.pull(cluster.stores[0]!, cluster.stores[1]!);
+  return cluster;
+}
+
+async function restart(cluster: SalvageCluster, slot: number, merging = defaultMergerOptions) {
+  await cluster.wait(cluster.stores[slot]!.maintenance.defragment());
+  await cluster.wait(cluster.stores[slot]!.stop());
+  cluster.stores[slot] = await cluster.open(slot, { merging });
+  await cluster.wait(cluster.stores[slot].resume());
+}
+
+/** The types of the events of the object at r0 when it pulls from r1. */
+async function eventsOfPull(cluster: SalvageCluster): Promise<string[]> {
+  const [r0, r1] = cluster.stores;
+  const from = r0!.keyspace.visibleRevision + 1;
+  await cluster.pull(r0!, r1!);
+  return [...r0!.keyspace.changes(from)].filter(({ kv }) => kv.key === MAP).map(({ type }) => type);
+}
+
+test('large siblings from a snapshot are merged in steps for their merge record', async () => {
+  const cluster = await withSiblings();
+  await restart(cluster, 1);
+  const decoded = slowDownDecoding(cluster.clock);
+  await cluster.exchange(3, 0, 1);
+  expect(decoded).toEqual({ count: 2, inTurnMax: 1 });
+  expect(cluster.stores.map(({ keyspace }) => keyspace.siblings!.size)).toEqual([0, 0]);
+  expect(cluster.data()).toEqual({ text, a: '1', b: '1', both: 'b' });
+  expect(cluster.stores[1]!.conflicts.entries).toHaveLength(1);
+});
+
+test('a write that cannot wait for the merge of siblings from a snapshot is not undone', async () => {
+  const cluster = await withSiblings();
+  await restart(cluster, 1);
+  const { replica, keyspace } = cluster.stores[1]!;
+  slowDownDecoding(cluster.clock);
+  const prepare = replica.change.prepare.bind(replica.change);
+  const prepared = jest.spyOn(replica.change, 'prepare').mockImplementation((steps, completed) => {
+    prepare(steps, completed);
+    cluster.clock.soon(() => void replica.commit([configMap({ last: '1' })]));
+  });
+  await cluster.exchange(3, 0, 1);
+  expect(prepared).toHaveBeenCalledTimes(1);
+  expect([cluster.data(), keyspace.siblings!.size, cluster.failures]).toEqual([{ last: '1' }, 0, []]);
+});
+
+test.each([
+  ['the same', configMap({ text, c: '1' }), ['put']],
+  ['another', configMap({ text }, 'new'), ['delete', 'put']],
+])('%s object supersedes large siblings from a snapshot in steps', async (_, write, events) => {
+  const cluster = await withSiblings();
+  await restart(cluster, 0);
+  await cluster.write(1, write);
+  const decoded = slowDownDecoding(cluster.clock);
+  expect(await eventsOfPull(cluster)).toEqual(events);
+  expect(decoded).toEqual({ count: 2, inTurnMax: 1 });
+
+  const { modRevision } = cluster.stores[0]!.keyspace.get(MAP)!;
+  await cluster.wait(cluster.stores[0]!.stop());
+  expect((await cluster.open(0)).keyspace.get(MAP)).toMatchObject({ modRevision });
+});
+
+test('a frame that updates a large object with merged siblings is applied at once', async () => {
+  const cluster = await withSiblings();
+  const frames: Frame[] = [];
+  cluster.stores[1]!.replica.outbox.onFrame(({ bytes }) => frames.push(decodeFrame(bytes)));
+  await cluster.write(1, configMap({ text, c: '1' }));
+  expect(cluster.stores[0]!.keyspace.siblings!.size).toBe(1);
+  expect(cluster.stores[0]!.replica.sync.applyFrame(frames[0]!)).toBe('applied');
+});
+
+test('a large object that wins while merge tables differ is decoded in steps', async () => {
+  const cluster = await started();
+  const { policy } = defaultMergerOptions;
+  await restart(cluster, 1, { ...defaultMergerOptions, policy: { ...policy, kinds: policy.kinds.slice(1) } });
+  await cluster.exchange(1, 0, 1);
+  await cluster.write(0, configMap({ text, a: '1' }));
+  await cluster.raiseStamps(1, 5);
+  await cluster.write(1, configMap({ text }, 'wins'));
+  const decoded = slowDownDecoding(cluster.clock);
+  const { sink } = cluster.stores[0]!.keyspace;
+  const applyRecord = sink.applyRecord.bind(sink);
+  jest.spyOn(sink, 'applyRecord').mockImplementation((...args) => {
+    const before = decoded.count;
+    const changed = applyRecord(...args);
+    expect(decoded.count).toBe(before);
+    return changed;
+  });
+  expect(await eventsOfPull(cluster)).toEqual(['delete', 'put']);
+  expect(decoded.inTurnMax).toBe(1);
+});
+
+test('a replay merges large siblings in steps, with the same result', async () => {
+  const cluster = await withSiblings();
+  const { value, modRevision } = cluster.stores[0]!.keyspace.get(MAP)!;
+  await cluster.wait(cluster.stores[0]!.stop());
+  const decoded = slowDownDecoding(cluster.clock);
+  const replayed = (await cluster.open(0)).keyspace.get(MAP)!;
+  expect(decoded).toEqual({ count: 2, inTurnMax: 1 });
+  expect([Buffer.compare(replayed.value, value), replayed.modRevision]).toEqual([0, modRevision]);
+});
