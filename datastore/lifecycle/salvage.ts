@@ -295,14 +295,18 @@ export class Salvage {
    */
   async #commit(choose: () => readonly Write[]): Promise<void> {
     const { replica } = this.#options.store;
-    const commit = await whenComplete(
+    const commit = async (writes: readonly Write[]): Promise<void> => {
+      if (writes.length > 0) await replica.commit(writes).durable;
+    };
+    await whenComplete(
       () => replica.sync.pendingBatch(),
       () => {
         const writes = choose();
-        return writes.length === 0 ? null : replica.commit(writes);
+        const steps = replica.writer.prepare(writes);
+        if (steps === null) return commit(writes);
+        return new Promise<void>((resolve) => replica.change.prepare(steps, () => resolve(commit(writes))));
       },
     );
-    await commit?.durable;
     this.#checkRunning();
   }
 

@@ -8,6 +8,7 @@ import { decodeRecord, recordKey } from '../lease/record.ts';
 import { isObjectMetadata } from '../merge/merge-metadata.ts';
 import { creationOfHead } from '../merge/heads.ts';
 import type { Merger } from '../merge/merger.ts';
+import type { Steps } from '../merge/steps.ts';
 import { mergeMetadataOf } from '../replica/log/record.ts';
 import { compareStamps, inContext, Space } from '../replica/types.ts';
 import type { Context, Key, LogRecord, RecordWrite, Stamp, Write } from '../replica/types.ts';
@@ -68,8 +69,15 @@ interface Remainder {
   readonly settled: OldWrite[];
 }
 
-/** Called between keys. Returns a promise when other work should have its turn. */
+/** Called between keys, and between the steps of a merge. Returns a promise when other work should have its turn. */
 export type Pause = () => Promise<void> | undefined;
+
+async function runWithPauses<T>(steps: Iterator<undefined, T>, pause: Pause): Promise<T> {
+  for (let next = steps.next(); ; next = steps.next()) {
+    if (next.done === true) return next.value;
+    await pause();
+  }
+}
 
 const isDeletion = ({ write }: Head): boolean => write.valueLength < 0;
 const hasStamp = ({ record }: Head, stamp: Stamp): boolean => compareStamps(record, stamp) === 0;
@@ -97,27 +105,31 @@ export class OldKeys {
 
   async compare(pause: Pause): Promise<Comparison> {
     const comparison: Comparison = { deleted: [], deletedSystem: [], replaced: [], expired: [], lost: [] };
-    const { deleted, replaced, expired, lost } = comparison;
+    await runWithPauses(this.#compareHeads(comparison), pause);
+    await this.#compareOtherPuts(comparison, pause);
+    return comparison;
+  }
+
+  *#compareHeads({ deleted, replaced, expired, lost }: Comparison): Steps<void> {
     for (const entry of this.#old.keyspace.state.keys.values()) {
       const heads = headsOf(this.#old, entry);
       const unseen = heads.filter((head) => !this.#knows(head.record));
       const puts = unseen.filter((head) => !isDeletion(head));
-      const isDeleted = puts.some((head) => this.#wasDeleted(entry.key, head));
+      let isDeleted = false;
+      for (const head of puts) isDeleted ||= yield* this.#wasDeleted(entry.key, head);
       if (isDeleted) deleted.push(entry.key);
       const gone = isDeleted ? puts : puts.filter((head) => this.#wasReplaced(entry.key, head));
       if (!isDeleted && gone.length > 0) replaced.push(entry.key);
-      const losers = isDeleted ? puts : [...gone, ...this.#losers(entry.key, unseen)];
+      const losers = isDeleted ? puts : [...gone, ...(yield* this.#losers(entry.key, unseen))];
       for (const head of unseen)
         if (losers.includes(head) || this.#hasEnded(head.write.lease)) lost.push(oldWrite(head));
-      if (puts.length === 0 && this.#hasExpired(entry.key)) {
+      if (puts.length === 0 && (yield* this.#hasExpired(entry.key))) {
         const write = { ...oldWrite(heads[0]!), ...replicatedValue(this.#old, entry.key) };
         expired.push(write);
         lost.push(write);
       }
-      await pause();
+      yield;
     }
-    await this.#compareOtherPuts(comparison, pause);
-    return comparison;
   }
 
   /**
@@ -165,6 +177,7 @@ export class OldKeys {
     for (const entry of this.#old.keyspace.state.keys.values()) {
       for (const head of headsOf(this.#old, entry)) {
         if (this.#knows(head.record)) continue;
+        await runWithPauses(this.#mergeOldSiblings(entry.key), pause);
         // Another returning replica may have created the key again, and a client deleted it.
         const isUndisputed = this.#headsHere(entry.key).every(({ record }) =>
           supersedes(head.record, record),
@@ -177,6 +190,12 @@ export class OldKeys {
       await pause();
     }
     return writes;
+  }
+
+  /** Siblings from the snapshot of the directory have not been merged yet. */
+  *#mergeOldSiblings(key: Key): Steps<void> {
+    const index = this.#old.keyspace.siblings;
+    yield* index?.get(key)?.mergedInSteps(index.merger) ?? [];
   }
 
   #valueToCreate(entry: KeyEntry, head: Head): LeasedValue {
@@ -221,7 +240,7 @@ export class OldKeys {
   }
 
   /** The unseen heads of a key that lose, as a whole or in a field, when they meet the heads here. */
-  #losers(key: Key, unseen: readonly Head[]): Head[] {
+  *#losers(key: Key, unseen: readonly Head[]): Steps<Head[]> {
     if (unseen.length === 0) return [];
     const siblings = this.#siblingsWith(key, unseen);
     const { heads, highest } = siblings;
@@ -230,7 +249,7 @@ export class OldKeys {
     const losers: readonly Stamp[] =
       merger === null
         ? heads.filter((head) => head !== highest).map(({ record }) => record)
-        : siblings.merged(merger).decisions.map(({ loser }) => loser);
+        : (yield* siblings.mergedInSteps(merger)).decisions.map(({ loser }) => loser);
     return unseen.filter((head) => losers.some((loser) => hasStamp(head, loser)));
   }
 
@@ -261,7 +280,7 @@ export class OldKeys {
     return !there || this.#knows(there) || (!!here && compareStamps(here, there) > 0);
   }
 
-  #wasDeleted(key: Key, head: Head): boolean {
+  *#wasDeleted(key: Key, head: Head): Steps<boolean> {
     const heads = this.#headsHere(key);
     if (!heads.every(isDeletion)) return false;
     if (heads.length === 0 || this.#mergesByField(key, head)) return !this.#isCreation(head);
@@ -271,7 +290,9 @@ export class OldKeys {
     if (head.write.merged === true) return true;
     const siblings = this.#siblingsWith(key, [head]);
     const merger = this.#mergerOf(key);
-    return merger === null ? isDeletion(siblings.highest) : siblings.merged(merger).value === null;
+    return merger === null
+      ? isDeletion(siblings.highest)
+      : (yield* siblings.mergedInSteps(merger)).value === null;
   }
 
   /** Whether the creation of an object is known here, but not to the author of any value that the key has. */
@@ -299,7 +320,8 @@ export class OldKeys {
     return !this.#knows(creationOf(head));
   }
 
-  #hasExpired(key: Key): boolean {
+  *#hasExpired(key: Key): Steps<boolean> {
+    yield* this.#mergeOldSiblings(key);
     const { leases, self } = this.#store;
     const { value, lease } = replicatedValue(this.#old, key);
     if (value === null || lease === 0n || leases.exists(lease)) return false;
