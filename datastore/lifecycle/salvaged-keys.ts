@@ -69,7 +69,7 @@ interface Remainder {
   readonly settled: OldWrite[];
 }
 
-/** Called between keys, and between the steps of a merge. Returns a promise when other work should have its turn. */
+/** Called between keys and steps of merges. Returns a promise when other work should have its turn. */
 export type Pause = () => Promise<void> | undefined;
 
 async function runWithPauses<T>(steps: Iterator<undefined, T>, pause: Pause): Promise<T> {
