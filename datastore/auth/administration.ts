@@ -21,7 +21,7 @@ import type { Accounts } from './accounts.ts';
 import { permissionName } from './fact-values.ts';
 import { setsFact } from './facts.ts';
 import type { Facts } from './facts.ts';
-import { checkNameLength, checkPermissionLength } from './lengths.ts';
+import { checkNameLength, checkPermissionLength, checkRoleSize, checkUserSize } from './lengths.ts';
 import type { Passwords } from './passwords.ts';
 import type { AuthRevision } from './revision.ts';
 import { ROOT } from './types.ts';
@@ -126,7 +126,11 @@ export class Administration {
       const roleId = accounts.roleId(role);
       if (userId === undefined) throw errUserNotFound();
       if (roleId === undefined) throw errRoleNotFound();
-      return accounts.rolesOf(name).includes(role) ? [] : facts.set('grant', name, role, { userId, roleId });
+      const roles = accounts.rolesOf(name);
+      if (roles.includes(role)) return [];
+      // The role root needs no permissions, and must stay available to repair anything.
+      if (role !== ROOT) checkUserSize(name, this.#permissionsIn([...roles, role]));
+      return facts.set('grant', name, role, { userId, roleId });
     });
     log.info('role granted', { user: name, role });
   }
@@ -175,7 +179,11 @@ export class Administration {
     await this.#change(true, () => {
       const roleId = accounts.roleId(role);
       if (roleId === undefined || !accounts.hasRole(role)) throw errRoleNotFound();
-      return facts.set('permission', role, permissionName({ key, end }), { roleId, type, key, end });
+      const name = permissionName({ key, end });
+      // The type of a permission can be changed even in a role that is above the limits.
+      if (facts.get('permission', role, name)?.roleId !== roleId)
+        this.#checkRoomFor(role, { type, key, end });
+      return facts.set('permission', role, name, { roleId, type, key, end });
     });
     log.info('permission granted', { role, type, key, end });
   }
@@ -184,11 +192,26 @@ export class Administration {
     const { facts, accounts, log } = this.#parts;
     await this.#change(true, () => {
       if (!accounts.hasRole(role)) throw errRoleNotFound();
-      const granted = accounts.permissionsOf(role).some((each) => each.key === key && each.end === end);
-      if (!granted) throw errPermissionNotGranted();
-      return facts.remove('permission', role, permissionName({ key, end }));
+      const name = permissionName({ key, end });
+      if (facts.get('permission', role, name)?.roleId !== accounts.roleId(role))
+        throw errPermissionNotGranted();
+      return facts.remove('permission', role, name);
     });
     log.info('permission revoked', { role, key, end });
+  }
+
+  /** @throws EtcdError if the role, or a user who has it, cannot take another permission */
+  #checkRoomFor(role: string, permission: Permission): void {
+    const { facts, accounts } = this.#parts;
+    checkRoleSize(role, [...facts.list('permission', role).map(([, each]) => each), permission]);
+    for (const [user] of facts.list('user', '')) {
+      const roles = facts.get('grant', user, role) === undefined ? [] : accounts.rolesOf(user);
+      if (roles.includes(role)) checkUserSize(user, this.#permissionsIn(roles) + 1);
+    }
+  }
+
+  #permissionsIn(roles: readonly string[]): number {
+    return roles.reduce((sum, role) => sum + this.#parts.facts.count('permission', role), 0);
   }
 
   /**

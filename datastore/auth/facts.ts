@@ -38,6 +38,8 @@ interface Fact {
   readonly removals: Set<Key>;
 }
 
+const exists = ({ versions, removals }: Fact): boolean => versions.size > 0 && removals.size === 0;
+
 const wins = (a: Version, b: Version): boolean =>
   ((a.afterRemoval ?? 0) - (b.afterRemoval ?? 0) || compareStamps(a.stamp, b.stamp)) > 0;
 
@@ -62,6 +64,8 @@ export class Facts {
   readonly #port: FactsPort;
   /** By `<kind>/<owner>`, then by name. */
   readonly #groups = new Map<string, Map<string, Fact>>();
+  /** How many facts of each group exist. */
+  readonly #counts = new Map<string, number>();
   readonly #listeners: (() => void)[] = [];
 
   constructor(port: FactsPort) {
@@ -90,6 +94,11 @@ export class Facts {
       if (current !== undefined) found.push([name, current.value as FactValues[K]]);
     }
     return found;
+  }
+
+  /** The length of `list`, without the work. */
+  count(kind: FactKind, owner: string): number {
+    return this.#counts.get(`${kind}/${owner}`) ?? 0;
   }
 
   /** The writes that set a fact. */
@@ -181,11 +190,23 @@ export class Facts {
     if (group === undefined) this.#groups.set(groupKey, (group = new Map<string, Fact>()));
     let fact = group.get(name);
     if (fact === undefined) group.set(name, (fact = { versions: new Map(), removals: new Set() }));
+    const existed = exists(fact);
+    const isValid = this.#update(fact, kind, key, value, isNews);
+    this.#counts.set(groupKey, (this.#counts.get(groupKey) ?? 0) + Number(exists(fact)) - Number(existed));
+    if (fact.versions.size === 0 && fact.removals.size === 0) group.delete(name);
+    if (group.size === 0) {
+      this.#groups.delete(groupKey);
+      this.#counts.delete(groupKey);
+    }
+    return isValid;
+  }
+
+  /** @returns false if the value is malformed */
+  #update(fact: Fact, kind: string, key: Key, value: Uint8Array | null, isNews: boolean): boolean {
+    const isRemoval = key.startsWith(REMOVED);
     if (value === null) {
       if (isRemoval) fact.removals.delete(key);
       else fact.versions.delete(key);
-      if (fact.versions.size === 0 && fact.removals.size === 0) group.delete(name);
-      if (group.size === 0) this.#groups.delete(groupKey);
       return true;
     }
     if (isRemoval) {

@@ -1,5 +1,5 @@
-/** Limits for the lengths of new names and permissions. etcd does not have them. */
-import { errTooLong } from '../base/errors.ts';
+/** Limits for new names and permissions. etcd does not have them. */
+import { errTooLong, errTooManyPermissions } from '../base/errors.ts';
 import { limits } from '../base/limits.ts';
 
 /** @throws EtcdError */
@@ -13,4 +13,25 @@ export function checkPermissionLength(key: ArrayLike<unknown>, end: ArrayLike<un
   const limit = limits.permission_key_bytes;
   if (Math.max(key.length, end.length) > limit)
     throw errTooLong('key or range end of a permission', `${limit} bytes`);
+}
+
+/** @throws EtcdError */
+export function checkRoleSize(
+  role: string,
+  permissions: readonly { key: ArrayLike<unknown>; end: ArrayLike<unknown> }[],
+): void {
+  const holder = `role ${JSON.stringify(role)}`;
+  if (permissions.length > limits.role_permissions)
+    throw errTooManyPermissions(holder, `${limits.role_permissions}`);
+  if (permissions.reduce((sum, { key, end }) => sum + key.length + end.length, 0) > limits.role_key_bytes)
+    throw errTooManyPermissions(holder, `${limits.role_key_bytes} bytes of keys and range ends`);
+}
+
+/** @param permissions of all its roles @throws EtcdError */
+export function checkUserSize(user: string, permissions: number): void {
+  if (permissions > limits.user_permissions)
+    throw errTooManyPermissions(
+      `user ${JSON.stringify(user)}`,
+      `${limits.user_permissions} in all its roles`,
+    );
 }

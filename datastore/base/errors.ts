@@ -85,6 +85,9 @@ export function errKeyTooLong(key: string, bytesMax: number): EtcdError {
 /** @param limit with its unit */
 export const errTooLong = (what: string, limit: string): EtcdError =>
   error(Code.INVALID_ARGUMENT, `${what} is too long: at most ${limit} are allowed`)();
+/** @param limit with its unit */
+export const errTooManyPermissions = (holder: string, limit: string): EtcdError =>
+  error(Code.INVALID_ARGUMENT, `${holder} would have too many permissions: at most ${limit} are allowed`)();
 export const errClientMemory = error(
   Code.RESOURCE_EXHAUSTED,
   'the memory for client requests is used up, try again later',

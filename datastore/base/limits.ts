@@ -288,6 +288,11 @@ export const limits = {
    */
   auth_name_characters: 256,
   permission_key_bytes: 1_024,
+  /** Permissions of one role, and their keys and range ends together. A role is read in one turn. */
+  role_permissions: 1_000,
+  role_key_bytes: 131_072,
+  /** Permissions in all roles of one user, which are combined in one turn. */
+  user_permissions: 2_000,
   /** Passwords that wait to be hashed. More are refused. */
   password_queue: 1_000,
   /** Logins that wait for the check of their passwords, from all hosts together. */

@@ -4,10 +4,9 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Permission_Type } from '../../api/generated/authpb/auth.ts';
-import type { Permission } from '../../api/generated/authpb/auth.ts';
 import * as pb from '../../api/generated/etcdserverpb/rpc.ts';
 import type { MessageCodec } from '../../api/services/rpc.ts';
-import { checkNameLength, checkPermissionLength } from '../../auth/lengths.ts';
+import { checkNameLength, checkPermissionLength, checkRoleSize, checkUserSize } from '../../auth/lengths.ts';
 import type { SavedAccounts, SavedRole, SavedUser } from '../../auth/saved-accounts.ts';
 import { BackupReader } from '../../backup/read.ts';
 import { ConfigError } from '../../config/errors.ts';
@@ -19,12 +18,24 @@ export async function checkUsersCanBeCopied(source: StoreClient, target: StoreCl
   const users = await usersOf(source).catch((error: Error) => {
     throw new ConfigError(`${error.message}. --users needs a user with the role root at that store`);
   });
-  for (const name of users) checkAccount('user', name, []);
+  const sizes = new Map<string, number>();
   for (const role of await rolesOf(source)) {
     const { perm } = await source.call('Auth/RoleGet', pb.AuthRoleGetRequest, pb.AuthRoleGetResponse, {
       role,
     });
-    checkAccount('role', role, perm);
+    sizes.set(role, perm.length);
+    checkAccount('role', role, () => {
+      const permissions = perm.map(({ key, range_end }) => ({ key, end: range_end }));
+      for (const { key, end } of permissions) checkPermissionLength(key, end);
+      checkRoleSize(role, permissions);
+    });
+  }
+  for (const name of users) {
+    const { roles } = await source.call('Auth/UserGet', pb.AuthUserGetRequest, pb.AuthUserGetResponse, {
+      name,
+    });
+    const size = roles.reduce((sum, role) => sum + (sizes.get(role) ?? 0), 0);
+    checkAccount('user', name, () => checkUserSize(name, size));
   }
   const { enabled } = await target.call('Auth/AuthStatus', pb.AuthStatusRequest, pb.AuthStatusResponse, {});
   if (enabled)
@@ -35,10 +46,10 @@ export async function checkUsersCanBeCopied(source: StoreClient, target: StoreCl
 }
 
 /** @throws ConfigError if a replica would refuse the user or role */
-function checkAccount(kind: 'user' | 'role', name: string, permissions: readonly Permission[]): void {
+function checkAccount(kind: 'user' | 'role', name: string, checkPermissions: () => void): void {
   try {
     checkNameLength(kind, name);
-    for (const { key, range_end } of permissions) checkPermissionLength(key, range_end);
+    checkPermissions();
   } catch (error) {
     throw new ConfigError(
       `--users cannot copy the ${kind} ${JSON.stringify(name)}: ${(error as Error).message}. ` +
