@@ -79,6 +79,10 @@ export const limits = {
   /** An established connection is closed after more of these. Key updates of both directions count. */
   refused_renegotiations: 3,
   key_updates_per_second: 8,
+  /** Encrypted handshake records in TLS 1.2: a Finished message, and the hello of a renegotiation. */
+  late_handshake_bytes: 1_024,
+  /** What OpenSSL gets of a client's input at a time: up to 186 records. */
+  tls_piece_bytes: 4_096,
 
   // ---- revisions (protocol rule 15)
 

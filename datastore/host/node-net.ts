@@ -168,6 +168,8 @@ export function nodeNetwork(options: NodeNetworkOptions): NodeNetwork {
       const { host, port, secure, socketPath } = parsePeerUrl(url);
       /** TLS connections that have passed the checks. Node itself rejects none: see `serverMaterial`. */
       const accepted = new WeakSet<Socket>();
+      /** Connections whose other side has proven that it is a peer. */
+      const proven = new WeakSet<Socket>();
       const errors = new WeakMap<Socket, string>();
       const isAccepted = (socket: Socket): boolean => !secure || accepted.has(socket);
       const onRequest = ({ socket }: IncomingMessage, response: ServerResponse): void => {
@@ -180,7 +182,7 @@ export function nodeNetwork(options: NodeNetworkOptions): NodeNetwork {
         if (tls.requireClientCert === true) {
           inspectClients(server as TlsServer, options.clock, isAccepted);
           keepCertificateChains(server as TlsServer);
-        } else if (socketPath === null) paceClients(server as TlsServer, options.clock);
+        } else if (socketPath === null) paceClients(server as TlsServer, options.clock, (s) => proven.has(s));
         // Before Node's own listener closes the socket, which then has no address.
         server.prependListener('tlsClientError', (error: Error, socket: TLSSocket) =>
           tls.onFailure?.(error, socket),
@@ -219,7 +221,10 @@ export function nodeNetwork(options: NodeNetworkOptions): NodeNetwork {
             path: request.url ?? '/',
             certificate: certificateOf(socket, tls),
             keepalive,
-            onAllowed: () => unproven.release(socket),
+            onAllowed() {
+              proven.add(socket);
+              unproven.release(socket);
+            },
           });
           onLink(link);
         });

@@ -25,7 +25,11 @@ afterEach(async () => {
 });
 
 /** A listener that echoes what its clients send. Its timers fire only when the test advances the clock. */
-async function listen({ clientCertAuth = false, alsoPlaintext = false } = {}) {
+async function listen({
+  clientCertAuth = false,
+  alsoPlaintext = false,
+  turns = new TurnBudget(nodeClock),
+} = {}) {
   const clock = new ManualClock();
   clock.soon = (fn) => nodeClock.soon(fn);
   const files: Record<string, string> = { ...member, ca: authority };
@@ -38,7 +42,7 @@ async function listen({ clientCertAuth = false, alsoPlaintext = false } = {}) {
     protocols: 'grpc',
     clock,
     log: { ...silent, warn: (_message, fields) => void warnings.push(fields) },
-    turns: new TurnBudget(nodeClock),
+    turns,
     memory: new MemoryBudget(Infinity, silent, nodeClock),
     tls: await CertificateReloader.open(paths, read, clock, silent),
     onHttp2: (socket) => socket.pipe(socket),
@@ -153,3 +157,33 @@ test('too many key updates close the connection', async () => {
   raw.write(updates(limits.key_updates_per_second + 1));
   await until(() => client.destroyed);
 });
+
+test('a record full of renegotiations closes the connection before OpenSSL sees it', async () => {
+  const { target, keep } = await listen();
+  const raw = net.connect(target);
+  const client = keep(tls.connect({ ...target, socket: raw, ca: authority, maxVersion: 'TLSv1.2' }));
+  await once(client, 'secureConnect');
+  // OpenSSL would wait for the last byte.
+  raw.write(record(22, Buffer.alloc(16_384)).subarray(0, -1));
+  await until(() => client.destroyed);
+});
+
+test.each([false, true])(
+  'TLS records are decrypted within the turn budget (certificates: %s)',
+  async (clientCertAuth) => {
+    const clock = new ManualClock();
+    const { connect } = await listen({ clientCertAuth, turns: new TurnBudget(clock) });
+    const client = await served(connect());
+    let echoed = 0;
+    client.on('data', (bytes: Buffer) => (echoed += bytes.length));
+    // The time of this turn is over.
+    clock.lookMs = limits.slice_ms;
+    client.end(Buffer.alloc(200_000));
+    // Handshakes have a budget of their own. One takes long enough for an echo to arrive.
+    await once(connect(), 'secureConnect');
+    expect(echoed).toBe(0);
+    clock.lookMs = 0.1;
+    await until(() => (clock.turn(), client.destroyed));
+    expect(echoed).toBe(200_000);
+  },
+);

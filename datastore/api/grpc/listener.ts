@@ -10,6 +10,7 @@ import type { Address } from '../../config/urls.ts';
 import { keepCertificateChains } from '../../host/certificate-chains.ts';
 import type { Clock } from '../../host/host.ts';
 import { inspectClients, paceClients } from '../../host/inspection/inspected-tls.ts';
+import { paceRecords } from '../../host/inspection/paced-records.ts';
 import { limitRekeying } from '../../host/inspection/rekeying.ts';
 import type { Logger } from '../../host/log.ts';
 import { UnprovenSockets } from '../../host/unproven-sockets.ts';
@@ -93,7 +94,7 @@ export class ApiListener {
         keepCertificateChains(server);
       } else if (remote) paceClients(server, options.clock);
       if (remote) limitHandshakes(server, options.clock);
-      server.on('secureConnection', (socket) => this.#secured(socket));
+      server.on('secureConnection', (socket) => this.#secured(socket, remote));
       const logFailure = handshakeFailureLogger(options.clock, (level, remote, error) =>
         options.log[level]('rejected connection on client endpoint', { remote, error }),
       );
@@ -165,7 +166,7 @@ export class ApiListener {
     return protocols === 'http' ? ['http/1.1'] : ['h2', 'http/1.1'];
   }
 
-  #secured(socket: tls.TLSSocket): void {
+  #secured(socket: tls.TLSSocket, remote: boolean): void {
     limitRekeying(socket, this.#options.clock);
     socket.setNoDelay(true);
     socket.on('error', (error) => {
@@ -174,6 +175,10 @@ export class ApiListener {
       socket.destroy();
     });
     if (!this.#options.tls!.accepts(socket)) return void socket.destroy();
+    if (remote) {
+      const queue = this.#options.turns.queueOf(socket);
+      paceRecords(socket, (job) => queue.run(job));
+    }
     if (socket.alpnProtocol === 'h2') this.#http2(socket);
     else if (socket.alpnProtocol === 'http/1.1') this.#http1(socket);
     else this.#sniff(socket);

@@ -16,6 +16,7 @@ import { authority, member } from '../../testing/certificates.ts';
 import { sendClientHello } from '../../testing/client-hello.ts';
 import { explicitCurvePem, message, record, times } from '../../testing/made-up-handshakes.ts';
 import { ManualClock } from '../../testing/manual-clock.ts';
+import type { Link } from '../host.ts';
 import { nodeClock } from '../node-clock.ts';
 import { nodeNetwork } from '../node-net.ts';
 import { secureOptions } from '../secure-options.ts';
@@ -190,18 +191,25 @@ test('a server that is dialled cannot send records without end after its certifi
   await expect(once(client, 'secureConnect')).rejects.toThrow('too long');
 });
 
-test('a peer port that asks for no certificates uses the budget, and makes no host known', async () => {
+test('a peer port without certificates uses the budget until the proof, and prefers no host', async () => {
   const budget = HandshakeBudget.of(nodeClock);
   const [add, prefer] = [jest.spyOn(budget, 'add'), jest.spyOn(budget, 'prefer')];
   const network = nodeNetwork({ clock: nodeClock, tls: valid });
-  const { promise: received, resolve } = Promise.withResolvers<Uint8Array>();
-  const listener = await network.listen(`https://${host}:0`, (link) => (link.onMessage = resolve));
+  const { promise: accepted, resolve } = Promise.withResolvers<Link>();
+  const listener = await network.listen(`https://${host}:0`, resolve);
   stops.push(() => (jest.restoreAllMocks(), listener.close()));
-  const link = await network.dial(listener.url);
+  const [near, far] = await Promise.all([network.dial(listener.url), accepted]);
   expect(add).toHaveBeenCalled();
-  add.mockClear();
-  link.send(Buffer.of(1));
-  await received;
-  expect(add).not.toHaveBeenCalled();
+  const usesBudget = async (): Promise<boolean> => {
+    add.mockClear();
+    near.send(Buffer.of(1));
+    await new Promise((received) => (far.onMessage = received));
+    return add.mock.calls.length > 0;
+  };
+  expect(await usesBudget()).toBe(true);
+  far.allow(Infinity);
+  // This read still takes the old way.
+  await usesBudget();
+  expect(await usesBudget()).toBe(false);
   expect(prefer).not.toHaveBeenCalled();
 });

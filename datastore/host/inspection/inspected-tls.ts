@@ -10,7 +10,8 @@ import type { Clock } from '../host.ts';
 import { hostOf } from '../unproven-sockets.ts';
 import { HandshakeBudget, type Step } from './handshake-budget.ts';
 import { HandshakeInspector, type Sender } from './handshake-inspector.ts';
-import { divertReads, passToOpenSsl, resumeReads, socketCreatedBy, stopReads } from './node-internals.ts';
+import { divertReads, resumeReads, socketCreatedBy, stopReads } from './node-internals.ts';
+import { passRecords } from './paced-records.ts';
 import { HandshakeRefusal } from './refusal.ts';
 
 /**
@@ -34,14 +35,17 @@ export function inspectClients(
   });
 }
 
-/** Instead of `inspectClients`, for a server that asks for no certificates: key exchanges add up, too. */
-export function paceClients(server: Server, clock: Clock): void {
+/**
+ * Instead of `inspectClients`, for a server that asks for no certificates: key exchanges add up, too.
+ * @param isProven until it is true, the input after the handshake stays within the budget, too
+ */
+export function paceClients(server: Server, clock: Clock, isProven = (_socket: TLSSocket) => true): void {
   divertHandshakes(server, HandshakeBudget.of(clock), (socket) => {
     let secured = false;
     socket.once('secure', () => (secured = true));
     return (bytes) => {
-      passToOpenSsl(socket, bytes);
-      return secured;
+      passRecords(socket, bytes);
+      return secured && isProven(socket);
     };
   });
 }
@@ -123,7 +127,7 @@ function inspection(
       secrets.push(Buffer.from(secret, 'hex'));
   };
   const pass = (bytes: Buffer): void => {
-    passToOpenSsl(socket, bytes);
+    passRecords(socket, bytes);
     const secret = secrets.pop();
     if (secret !== undefined && !socket.destroyed)
       inspector.decryptWith(socket.getCipher().standardName, secret);

@@ -43,7 +43,9 @@ const internalsOf = (socket: TLSSocket) => socket as unknown as SocketInternals;
 export function divertReads(socket: TLSSocket, onBytes: (bytes: Buffer) => void): () => void {
   const parser = new HTTPParser();
   parser.initialize(HTTPParser.REQUEST, {});
-  // After an error it parses nothing, but still reports each read.
+  // After an error it parses nothing, but still reports each read. After an upgrade, it does so without
+  // creating an Error for each, which would take 12 µs.
+  parser.execute(Buffer.from('CONNECT a:1 HTTP/1.1\r\n\r\n'));
   parser.execute(Buffer.of(0));
   parser[HTTPParser.kOnExecute] = () => onBytes(parser.getCurrentBuffer());
   parser.consume(internalsOf(socket)._handle._parent);
@@ -62,12 +64,18 @@ export function divertReads(socket: TLSSocket, onBytes: (bytes: Buffer) => void)
 
 /** Leaves further bytes, and the end of the connection, with the kernel. `pause` would go on reading. */
 export function stopReads(socket: TLSSocket): void {
-  if (!socket.destroyed) internalsOf(socket)._handle.readStop();
+  if (socket.destroyed) return;
+  const handle = internalsOf(socket)._handle;
+  handle.readStop();
+  // Node starts the reads whenever a full buffer of the socket has been emptied.
+  handle.readStart = () => {};
 }
 
 export function resumeReads(socket: TLSSocket): void {
+  if (socket.destroyed) return;
   const handle = internalsOf(socket)._handle;
-  if (!socket.destroyed && handle.reading) handle.readStart();
+  Reflect.deleteProperty(handle, 'readStart');
+  if (handle.reading) handle.readStart();
 }
 
 /** OpenSSL has handled the bytes when this returns. */
