@@ -13,7 +13,7 @@ import {
   concurrentUpdate,
   receive,
 } from './concurrent-update.ts';
-import type { Lab } from './lab.ts';
+import type { Lab, Watched } from './lab.ts';
 import { largeObjects } from './large-objects.ts';
 import type { LargeObject } from './large-objects.ts';
 import { largeRole } from './large-role.ts';
@@ -88,11 +88,13 @@ const longKeysCase = (bytes: number): Case => ({
   },
 });
 
-const watchers = (name: string, areRanges: boolean): Case => ({
+const watchers = (name: string, watched: Watched): Case => ({
   name,
   async run(lab, measure, count) {
-    const { call, receiver, create } = lab.watch();
-    await create(1, count, areRanges);
+    const { call, receiver, create, cancel } = lab.watch();
+    await measure(() => create(0, count, watched), 'the creation');
+    await measure(() => cancel(0, count), 'the cancellation');
+    await create(0, count, watched);
     const caughtUp = async (): Promise<void> => {
       while (lab.store.watch.stats.slowWatchers > 0) await soon();
     };
@@ -234,6 +236,7 @@ export const cases: readonly Case[] = [
   {
     name: 'leases',
     async run(lab, measure, count) {
+      await lab.store.leases.grant(1n, 3_600);
       const before = process.memoryUsage().heapUsed;
       await measure(async () => {
         for (let at = 0; at < count; at += 100)
@@ -246,7 +249,9 @@ export const cases: readonly Case[] = [
         `the list (a lease takes about ${each.toFixed(0)} bytes)`,
       );
       await measure(async () => (await lab.store.maintenance.snapshot()).release(), 'the start of a backup');
-      await measure(() => new Promise<void>((resolve) => nodeClock.after(8_000, resolve)), 'a checkpoint');
+      const { leases } = lab.store;
+      await leases.revoke(1n);
+      await measure(() => leases.grant(1n, 3_600), 'a checkpoint, for a grant with the ID of an ended lease');
     },
   },
   {
@@ -260,8 +265,9 @@ export const cases: readonly Case[] = [
       await measure(lab.call('Lease/LeaseRevoke', pb.LeaseRevokeRequest, revoke), 'the end of the lease');
     },
   },
-  watchers('watchers of one key', false),
-  watchers('watchers of different ranges', true),
+  watchers('watchers of one key', 'one key'),
+  watchers('watchers of different keys', 'keys'),
+  watchers('watchers of different ranges', 'ranges'),
   ...bursts,
   {
     name: 'ten readers of 4 MB each',

@@ -15,6 +15,10 @@ import { TimeSlices } from '../../host/time-slices.ts';
 import type { Store } from '../../store/store.ts';
 import { soon } from './turn-meter.ts';
 
+/** What many watchers watch: all the same key, or each a key or a range of its own. */
+export type Watched = 'one key' | 'keys' | 'ranges';
+type WatchRequest = NonNullable<pb.DeepPartial<pb.WatchRequest>['request_union']>;
+
 /** A call whose client takes everything at once. */
 export class FakeCall implements StreamCall {
   readonly method: Method;
@@ -101,22 +105,29 @@ export class Lab {
   watch(): {
     call: FakeCall;
     receiver: Receiver;
-    create(from: number, count: number, end?: boolean): Promise<void>;
+    create(from: number, count: number, watched?: Watched): Promise<void>;
+    cancel(from: number, count: number): Promise<void>;
   } {
     const method = this.#methods.get('Watch/Watch');
     if (method?.type !== 'bidi_stream') throw new Error('Watch is a stream');
     const call = new FakeCall(method);
     const receiver = method.handle(call);
-    const create = async (from: number, count: number, ranges = false): Promise<void> => {
+    const send = async (from: number, count: number, request: (i: number) => WatchRequest) => {
       for (let i = from; i < from + count; i++) {
-        const range = ranges ? { range_end: Buffer.from(`w${i}~`) } : {};
-        const value = { key: Buffer.from('w'), ...range };
-        const request = pb.WatchRequest.fromPartial({ request_union: { $case: 'create_request', value } });
-        receiver.message(Buffer.from(pb.WatchRequest.encode(request).finish()));
+        const message = pb.WatchRequest.fromPartial({ request_union: request(i) });
+        receiver.message(Buffer.from(pb.WatchRequest.encode(message).finish()));
         if (i % 256 === 0) await soon();
       }
     };
-    return { call, receiver, create };
+    const create = (from: number, count: number, watched: Watched = 'one key'): Promise<void> =>
+      send(from, count, (i) => {
+        const key = Buffer.from(watched === 'keys' && i > 0 ? `w${i}` : 'w');
+        const range = watched === 'ranges' ? { range_end: Buffer.from(`w${i}~`) } : {};
+        return { $case: 'create_request', value: { key, ...range } };
+      });
+    const cancel = (from: number, count: number): Promise<void> =>
+      send(from, count, (i) => ({ $case: 'cancel_request', value: { watch_id: BigInt(i) } }));
+    return { call, receiver, create, cancel };
   }
 
   async put(key: string, value: string | Buffer = 'v', lease = 0n): Promise<void> {
