@@ -7,13 +7,16 @@ export function* sortInSteps<T>(
   order: (a: T, b: T) => number,
   comparisons = 512,
 ): Generator<undefined, T[]> {
+  const { length } = items;
   let from = [...items];
-  let to = new Array<T>(items.length);
+  // The memory for each of two long lists takes milliseconds.
+  if (length > comparisons) yield;
+  let to = new Array<T>(length);
   let left = comparisons;
-  for (let width = 1; width < items.length; width *= 2) {
-    for (let start = 0; start < items.length; start += 2 * width) {
-      const middle = Math.min(start + width, items.length);
-      const end = Math.min(start + 2 * width, items.length);
+  for (let width = 1; width < length; width *= 2) {
+    for (let start = 0; start < length; start += 2 * width) {
+      const middle = Math.min(start + width, length);
+      const end = Math.min(start + 2 * width, length);
       let a = start;
       let b = middle;
       for (let i = start; i < end; i++) {
