@@ -1,3 +1,4 @@
+import { LargeSet } from '../base/large-set.ts';
 import { Pass } from './pass.ts';
 import type { PassHub } from './pass.ts';
 import type { Watcher, WatcherState } from './watcher.ts';
@@ -9,6 +10,7 @@ export interface CatchUpHub extends PassHub {
 }
 
 const WATCHERS_PER_STEP = 64;
+const WATCHERS_COMPARED_PER_STEP = 4_096;
 
 /**
  * Brings watchers that are behind up to the present, by passes over history in slices between other work.
@@ -22,7 +24,7 @@ const WATCHERS_PER_STEP = 64;
 export class CatchUp {
   readonly #hub: CatchUpHub;
   /** Watchers in state `waiting`. */
-  readonly #waiting = new Set<Watcher>();
+  readonly #waiting = new LargeSet<Watcher>();
   /** Has the watchers in state `catching`. */
   #pass: Pass | null = null;
   #running = false;
@@ -55,8 +57,7 @@ export class CatchUp {
 
   *#run(): Generator<undefined, void> {
     while (this.#waiting.size > 0) {
-      let lowest = Infinity;
-      for (const { next } of this.#waiting) lowest = Math.min(lowest, next);
+      const lowest = yield* this.#lowestWaiting();
       const pass = (this.#pass = new Pass(this.#hub, lowest));
       yield* this.#joinWaiting(pass);
       while (pass.index.size > 0) {
@@ -68,6 +69,17 @@ export class CatchUp {
       this.#pass = null;
     }
     this.#running = false;
+  }
+
+  /** The position of the waiting watcher that is furthest behind. */
+  *#lowestWaiting(): Generator<undefined, number> {
+    let lowest = Infinity;
+    let visited = 0;
+    for (const { next } of this.#waiting) {
+      lowest = Math.min(lowest, next);
+      if (++visited % WATCHERS_COMPARED_PER_STEP === 0) yield;
+    }
+    return lowest;
   }
 
   *#joinWaiting(pass: Pass): Generator<undefined, void> {

@@ -341,7 +341,7 @@ test('repeated progress requests do not visit all watchers each time', () => {
   const visits = jest.spyOn((stream as ServerWatchStream).watchers, 'values');
   for (let i = 0; i < 100; i++) stream.requestProgress();
   expect(output.take()).toHaveLength(100);
-  expect(visits).toHaveBeenCalledTimes(1);
+  expect(visits).not.toHaveBeenCalled();
   // What they depend on may change.
   stream.create(watchOf('a', { startRevision: 3 }));
   output.take();

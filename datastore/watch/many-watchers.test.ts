@@ -2,8 +2,11 @@
 import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globals';
 import { limits } from '../base/limits.ts';
 import { runAtOnce } from '../host/time-slices.ts';
+import { largestTableDuring } from '../testing/largest-table.ts';
 import { SimRandom } from '../testing/sim-random.ts';
 import { createWatchHub } from './hub.ts';
+import type { Hub } from './hub.ts';
+import type { ServerWatchStream } from './stream.ts';
 import { FakeHistory, FakeOutput, StepClock, watchOf } from './testing.ts';
 import { WatcherIndex } from './watcher-index.ts';
 
@@ -155,4 +158,55 @@ test('the search for a free watch ID does not go through all that the client has
   expect(lookups).toBeLessThan(COUNT / 2);
   const ids = output.take().map(({ watchId }) => watchId);
   expect(new Set(ids).size).toBe(COUNT + 1);
+});
+
+test.each(['one key', 'different keys'])('no Map or Set holds all watchers of %s', async (kind) => {
+  const largest = await largestTableDuring(async () => {
+    for (let i = 0; i < 17_000; i++) stream.create(watchOf(kind === 'one key' ? 'k' : `k${i}`));
+  });
+  expect(largest).toBeLessThanOrEqual(16_384);
+});
+
+test('a progress request visits few watchers in a turn, and is answered when all have started', () => {
+  const startRevision = history.visibleRevision + 1;
+  for (let i = 0; i < COUNT; i++) stream.create(watchOf('a', { startRevision }));
+  output.take();
+  stream.requestProgress();
+  clock.settle();
+  expect(output.take()).toEqual([]);
+  put(['other']);
+  clock.settle();
+  let visits = 0;
+  for (const watcher of (stream as ServerWatchStream).watchers.values())
+    Object.defineProperty(watcher, 'state', { get: () => (visits++, 'synced') });
+  stream.requestProgress();
+  expect(visits).toBeLessThan(COUNT / 4);
+  clock.settle();
+  expect(output.take()).toEqual([{ type: 'progress', watchId: -1n, revision: startRevision }]);
+});
+
+test('a watcher that is created while periodic progress is being sent gets its notifications', () => {
+  let intervalPassed: (() => void) | undefined;
+  jest.spyOn(hub as Hub, 'afterProgressInterval').mockImplementation((fn) => {
+    intervalPassed = fn;
+    return { cancel: () => {} };
+  });
+  const passInterval = (): void => {
+    const fn = intervalPassed;
+    intervalPassed = undefined;
+    fn?.();
+  };
+  // So many that they are not visited in the order of their creation.
+  for (let i = 0; i < 6_000; i++) stream.create(watchOf('a'));
+  stream.create(watchOf('a', { watchId: 100_000n, progressNotify: true }));
+  stream.cancel(100_000n);
+  passInterval();
+  clock.tick = () => limits.slice_ms;
+  for (let i = 0; i < (COUNT + 5_800) / 64; i++) clock.step();
+  stream.create(watchOf('a', { watchId: 100_001n, progressNotify: true }));
+  clock.settle();
+  output.take();
+  passInterval();
+  clock.settle();
+  expect(output.take()).toMatchObject([{ type: 'progress', watchId: 100_001n }]);
 });

@@ -1,5 +1,6 @@
 import { IdMap } from '../base/id-map.ts';
 import { errCompacted } from '../base/errors.ts';
+import { LargeSet } from '../base/large-set.ts';
 import type { Random } from '../host/host.ts';
 import type { TimeSlices } from '../host/time-slices.ts';
 import type { KeyRange } from '../keyspace/types.ts';
@@ -39,19 +40,21 @@ const WHOLE_STREAM = -1n;
 /** One Watch RPC: its watchers by id, and the output that they share. */
 export class ServerWatchStream implements WatchStream, HubStream {
   readonly output: WatchOutput;
-  readonly watchers = new IdMap<Watcher>();
+  readonly watchers = IdMap.large<Watcher>();
   active = 0;
   lagging = 0;
   blocked = false;
-  readonly held = new Set<Watcher>();
+  readonly held = new LargeSet<Watcher>();
   blockedAtChange = 0;
   closed = false;
   readonly #hub: StreamHub;
   #nextId = 0n;
   #progressWanted = false;
-  /** Whether progress requests are answered at a revision; null: the watchers have changed since. */
-  #progress: { readonly revision: number; readonly isAnswered: boolean } | null = null;
+  /** Includes all watchers that wait for their start revision, so that progress requests visit no others. */
+  readonly #unstarted = new LargeSet<Watcher>();
   #progressTimer: { cancel(): void } | null = null;
+  /** A watcher has asked for periodic progress since the last round began, which may miss new watchers. */
+  #progressAgain = false;
 
   constructor(hub: StreamHub, output: WatchOutput) {
     this.#hub = hub;
@@ -87,7 +90,7 @@ export class ServerWatchStream implements WatchStream, HubStream {
       hadEvents: false,
     };
     this.watchers.set(id, watcher);
-    this.#progress = null;
+    if (check !== 'ok' || request.startRevision > this.#hub.visibleRevision) this.#unstarted.add(watcher);
     this.output.send({ type: 'created', watchId: id, revision: this.#hub.visibleRevision });
     if (request.progressNotify) this.#startProgressTimer();
     this.#startOrCancel(watcher, check);
@@ -101,11 +104,7 @@ export class ServerWatchStream implements WatchStream, HubStream {
         this.#startOrCancel(watcher, this.#hub.checkRevision(watcher.startRevision)),
       );
     else if (check.answerAfter === undefined) this.#hub.cancelCompacted(watcher, check.compacted);
-    else
-      this.#later(watcher, check.answerAfter, () => {
-        this.#progress = null;
-        this.#hub.cancelCompacted(watcher, check.compacted);
-      });
+    else this.#later(watcher, check.answerAfter, () => this.#hub.cancelCompacted(watcher, check.compacted));
   }
 
   cancel(watchId: bigint): void {
@@ -136,34 +135,28 @@ export class ServerWatchStream implements WatchStream, HubStream {
   }
 
   caughtUp(): void {
-    this.#progress = null;
     this.#answerProgress();
   }
 
   #answerProgress(): void {
-    if (!this.#progressWanted || this.closed || !this.#hub.isUpToDate(this)) return;
-    this.#progressWanted = false;
-    const revision = this.#hub.visibleRevision;
-    // A client may ask again and again, and a stream may have very many watchers.
-    if (this.#progress?.revision !== revision) this.#progress = { revision, isAnswered: this.#hasStarted() };
-    if (this.#progress.isAnswered) this.output.send({ type: 'progress', watchId: WHOLE_STREAM, revision });
+    if (this.#tryToAnswer()) this.#hub.slices.add(this.#tryToAnswer);
   }
 
-  /** Whether the stream has watchers, and all of them have started. The others are up to date. */
-  #hasStarted(): boolean {
-    let anySynced = false;
-    for (const watcher of this.watchers.values()) {
-      if (watcher.state === 'compacted') continue;
-      // It waits to be canceled because of its foreign start revision. Progress would tell the client that
-      // the watcher is up to date.
-      if (watcher.state === 'inactive') return false;
-      if (watcher.state !== 'synced')
-        throw new Error('a stream without lagging watchers has one that is not synced');
-      if (watcher.startRevision > this.#hub.visibleRevision) return false;
-      anySynced = true;
+  /** @returns whether it takes another step to find out if all watchers have started */
+  readonly #tryToAnswer = (): boolean => {
+    if (!this.#progressWanted || this.closed || !this.#hub.isUpToDate(this)) return false;
+    const revision = this.#hub.visibleRevision;
+    let left = WATCHERS_PER_STEP;
+    for (const watcher of this.#unstarted) {
+      if (!hasStarted(watcher, revision)) break;
+      if (left-- === 0) return true;
+      this.#unstarted.delete(watcher);
     }
-    return anySynced;
-  }
+    this.#progressWanted = false;
+    if (this.#unstarted.size === 0 && this.active > 0)
+      this.output.send({ type: 'progress', watchId: WHOLE_STREAM, revision });
+    return false;
+  };
 
   sendEvents(watcher: Watcher, batches: readonly EventBatch[]): void {
     watcher.hadEvents = true;
@@ -190,7 +183,7 @@ export class ServerWatchStream implements WatchStream, HubStream {
 
   #end(watcher: Watcher, reason: string): void {
     this.watchers.delete(watcher.id);
-    this.#progress = null;
+    this.#unstarted.delete(watcher);
     this.output.send({
       type: 'canceled',
       watchId: watcher.id,
@@ -225,6 +218,7 @@ export class ServerWatchStream implements WatchStream, HubStream {
   }
 
   #startProgressTimer(): void {
+    this.#progressAgain = true;
     this.#progressTimer ??= this.#hub.afterProgressInterval(() => {
       const steps = this.#periodicProgress();
       this.#hub.slices.add(() => steps.next().done !== true);
@@ -233,18 +227,18 @@ export class ServerWatchStream implements WatchStream, HubStream {
 
   /** As in etcd, skips a watcher that has received events since the last time (v3rpc/watch.go sendLoop). */
   *#periodicProgress(): Generator<undefined, void> {
-    let anyWants = false;
+    this.#progressAgain = false;
     let visited = 0;
     for (const watcher of this.watchers.values()) {
       if (watcher.progressNotify) {
-        anyWants = true;
+        this.#progressAgain = true;
         if (!watcher.hadEvents) this.#sendProgress(watcher);
         watcher.hadEvents = false;
       }
       if (++visited % 64 === 0) yield;
     }
     this.#progressTimer = null;
-    if (anyWants && !this.closed) this.#startProgressTimer();
+    if (this.#progressAgain && !this.closed) this.#startProgressTimer();
   }
 
   #sendProgress({ id, state, startRevision }: Watcher): void {
@@ -253,6 +247,13 @@ export class ServerWatchStream implements WatchStream, HubStream {
       this.output.send({ type: 'progress', watchId: id, revision });
   }
 }
+
+/**
+ * An inactive watcher may wait to be canceled because of its foreign start revision. Progress would tell the
+ * client that it is up to date.
+ */
+const hasStarted = ({ state, startRevision }: Watcher, revision: number): boolean =>
+  state === 'compacted' || (state !== 'inactive' && startRevision <= revision);
 
 /**
  * The range of a watch, as in etcd: an empty key is the smallest key, and '\0' as end means all keys from the

@@ -1,3 +1,4 @@
+import { LargeSet } from '../base/large-set.ts';
 import { isLongKey, KeyMap } from '../keyspace/key-map.ts';
 import type { KeyChange } from '../keyspace/types.ts';
 import type { Key } from '../replica/types.ts';
@@ -14,10 +15,10 @@ const CHANGES_PER_STEP = 1_024;
  * not on the number of watchers.
  */
 export class WatcherIndex {
-  readonly #keys = new KeyMap<WatchedRange>();
+  readonly #keys = KeyMap.large<WatchedRange>();
   readonly #intervals = new IntervalTree<WatchedRange>();
   /** All of both. */
-  readonly ranges = new Set<WatchedRange>();
+  readonly ranges = new LargeSet<WatchedRange>();
   size = 0;
 
   add(watcher: Watcher): void {
@@ -90,7 +91,7 @@ export class WatcherIndex {
   #ofKey(key: Key): WatchedRange {
     let range = this.#keys.get(key);
     if (range === undefined) {
-      range = { start: key, end: null, singleKey: true, watchers: new Set(), changes: null };
+      range = { start: key, end: null, singleKey: true, watchers: new LargeSet(), changes: null };
       this.#keys.set(key, range);
       this.ranges.add(range);
     }
@@ -100,7 +101,7 @@ export class WatcherIndex {
   #ofRange(start: Key, end: Key | null): WatchedRange {
     let range = this.#intervals.get(start, end);
     if (range === undefined) {
-      range = { start, end, singleKey: false, watchers: new Set(), changes: null };
+      range = { start, end, singleKey: false, watchers: new LargeSet(), changes: null };
       this.#intervals.add(range);
       this.ranges.add(range);
     }

@@ -1,4 +1,5 @@
 import type { IdMap } from '../base/id-map.ts';
+import type { LargeSet } from '../base/large-set.ts';
 import type { KeyChange } from '../keyspace/types.ts';
 import type { Key } from '../replica/types.ts';
 import type { WatchOutput } from './types.ts';
@@ -9,7 +10,7 @@ export interface WatchedRange {
   readonly end: Key | null;
   /** The range is the single key `start`. */
   readonly singleKey: boolean;
-  readonly watchers: Set<Watcher>;
+  readonly watchers: LargeSet<Watcher>;
   /** The range's changes in the batch that is being delivered; null: no batch is. */
   changes: KeyChange[] | null;
 }
@@ -34,7 +35,7 @@ export interface HubStream {
   /** The output is full: nothing is sent until it has drained. */
   blocked: boolean;
   /** Watchers in state `blocked`. */
-  readonly held: Set<Watcher>;
+  readonly held: LargeSet<Watcher>;
   /** The number of changes that the hub had seen when the stream was blocked; for the metric. */
   blockedAtChange: number;
   readonly closed: boolean;
