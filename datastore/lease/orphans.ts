@@ -15,6 +15,12 @@ export interface OrphanedKeysOptions {
   readonly commit: (writes: readonly Write[]) => void;
 }
 
+interface Check {
+  readonly id: bigint;
+  readonly dueMs: number;
+  next: Check | null;
+}
+
 /**
  * Deletes keys whose lease no longer exists. They appear when one replica puts a key while another one,
  * without knowing it, ends the lease. All replicas notice them, but each waits for another time, so that
@@ -23,8 +29,10 @@ export interface OrphanedKeysOptions {
  */
 export class OrphanedKeys {
   readonly #options: OrphanedKeysOptions;
-  /** When to check each lease, the earliest first. */
-  readonly #checks = new IdMap<number>();
+  /** The leases to check, and a list of them with the earliest first. There may be as many as leases. */
+  readonly #checks = IdMap.large<true>();
+  #first: Check | null = null;
+  #last: Check | null = null;
   #timer: Timer | null = null;
   #stopped = false;
 
@@ -36,7 +44,11 @@ export class OrphanedKeys {
   scheduleCheck(id: bigint): void {
     if (this.#stopped || this.#checks.has(id)) return;
     const delayMs = limits.lease_orphan_ms + (this.#options.slot() & 7) * limits.lease_takeover_step_ms;
-    this.#checks.set(id, this.#options.clock.monotonicMs() + delayMs);
+    const check: Check = { id, dueMs: this.#options.clock.monotonicMs() + delayMs, next: null };
+    this.#checks.set(id, true);
+    if (this.#first === null) this.#first = check;
+    else this.#last!.next = check;
+    this.#last = check;
     if (this.#timer === null) this.#sweepAfter(delayMs);
   }
 
@@ -55,8 +67,9 @@ export class OrphanedKeys {
   #sweep(): void {
     const { clock, random, exists, keysOfLease, commit } = this.#options;
     const now = clock.monotonicMs();
-    for (const [id, due] of this.#checks) {
-      if (due > now) return this.#sweepAfter(due - now);
+    for (; this.#first !== null; this.#first = this.#first.next) {
+      const { id, dueMs } = this.#first;
+      if (dueMs > now) return this.#sweepAfter(dueMs - now);
       if (clock.monotonicMs() > now + limits.slice_ms) break;
       if (!exists(id)) {
         const deletions: Write[] = [];

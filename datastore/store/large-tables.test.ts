@@ -39,3 +39,14 @@ test('no table has the IDs of leases or watchers as bigints, which a client can 
   };
   expect(await largestTableDuring(useIds, (key) => typeof key === 'bigint')).toBeLessThan(10);
 });
+
+test('no Map or Set holds all leases that have just ended', async () => {
+  const { a, wait } = await twoStores();
+  const ids = Array.from({ length: COUNT }, (_, i) => BigInt(i + 1));
+  await wait(Promise.all(ids.map((id) => a.leases.grant(id, 3_600))));
+  const revoke = async (): Promise<void> => {
+    for (let at = 0; at < COUNT; at += 1_000)
+      await wait(Promise.all(ids.slice(at, at + 1_000).map((id) => a.leases.revoke(id))));
+  };
+  expect(await largestTableDuring(revoke)).toBeLessThan(5_000);
+});
