@@ -1,9 +1,9 @@
 /** The keys that are attached to a lease. There may be hundreds of thousands, so they are read in steps. */
-import { mapInSteps } from '../base/map-in-steps.ts';
 import { sortInSteps } from '../base/sort.ts';
 import type { Key, Write } from '../replica/types.ts';
 import type { LeasePorts } from './ports.ts';
 import { deleteKey } from './record.ts';
+import { LeaseTransaction } from './transaction.ts';
 
 const KEYS_PER_STEP = 1_024;
 
@@ -25,15 +25,17 @@ export function withKeyDeletions(
   ports: LeasePorts,
   id: bigint,
   writes: readonly Write[],
-  commit: (all: readonly Write[]) => void,
+  commit: (transaction: LeaseTransaction) => void,
 ): void {
-  const steps = attachedKeys(ports, id);
-  const first = steps.next();
-  if (first.done === true) return commit([...writes, ...first.value.map(deleteKey)]);
-  let all = writes;
+  const transaction = new LeaseTransaction(ports, writes);
   function* collect(): Generator<undefined, void> {
-    // `concat` copies a long array at once, while a spread would iterate over it.
-    all = writes.concat(yield* mapInSteps(yield* steps, deleteKey));
+    let added = 0;
+    for (const key of yield* attachedKeys(ports, id)) {
+      transaction.add(deleteKey(key));
+      if (++added % KEYS_PER_STEP === 0) yield;
+    }
   }
-  ports.runExclusively(collect(), () => commit(all));
+  const steps = collect();
+  if (steps.next().done === true) commit(transaction);
+  else ports.runExclusively(steps, () => commit(transaction));
 }

@@ -13,7 +13,7 @@ import {
   errUnavailable,
 } from '../base/errors.ts';
 import { limits } from '../base/limits.ts';
-import type { Key, Write } from '../replica/types.ts';
+import type { Key } from '../replica/types.ts';
 import { LeaseTable } from './lease-table.ts';
 import type { Lease } from './lease-table.ts';
 import { attachedKeys, withKeyDeletions } from './attached-keys.ts';
@@ -28,6 +28,7 @@ import type { LeasePorts } from './ports.ts';
 import { decodeRecord, deleteRecord, markExpired, parseKey, putRecord } from './record.ts';
 import type { LeaseRecord } from './record.ts';
 import { Rescue } from './rescue.ts';
+import { LeaseTransaction } from './transaction.ts';
 import type { Leases } from './types.ts';
 
 const ITEMS_PER_STEP = 1_024;
@@ -94,7 +95,7 @@ export class Lessor implements Leases {
       commit: (writes) => {
         // The rest of a sync batch may put these keys again. The sweep tries again later.
         if (ports.changeInProgress?.() != null) throw errUnavailable('a sync batch is being applied');
-        ports.commit(writes).durable.catch(() => {});
+        new LeaseTransaction(ports, writes).commit().catch(() => {});
       },
     });
     this.#rescue = new Rescue({
@@ -211,9 +212,9 @@ export class Lessor implements Leases {
     if (!this.#leases.has(id)) throw errLeaseNotFound();
     this.#rescue.cancel(id);
     return new Promise<void>((resolve, reject) =>
-      withKeyDeletions(this.#ports, id, [deleteRecord(id)], (writes) => {
+      withKeyDeletions(this.#ports, id, [deleteRecord(id)], (transaction) => {
         try {
-          const { durable } = this.#ports.commit(writes);
+          const durable = transaction.commit();
           this.#counts.revoked++;
           durable.then(resolve, reject);
         } catch (error) {
@@ -362,10 +363,11 @@ export class Lessor implements Leases {
   #expire(lease: Lease, takenOver: boolean): boolean {
     if (this.#ports.changeInProgress?.() != null) return false;
     let ended: boolean | null = null;
-    withKeyDeletions(this.#ports, lease.id, [markExpired(lease.id), deleteRecord(lease.id)], (writes) => {
+    const writes = [markExpired(lease.id), deleteRecord(lease.id)];
+    withKeyDeletions(this.#ports, lease.id, writes, (transaction) => {
       // Clients may have renewed the lease while its keys were collected.
       const isDue = takenOver || lease.deadline <= this.#clock.nowMs();
-      const isEnded = isDue && this.#commitExpiry(lease, takenOver, writes);
+      const isEnded = isDue && this.#commitExpiry(lease, takenOver, transaction);
       if (ended === null) ended = isEnded;
       else if (!isEnded) this.#expiry.tryAgain(lease);
     });
@@ -373,12 +375,12 @@ export class Lessor implements Leases {
   }
 
   /** @returns false if the replica cannot write now */
-  #commitExpiry({ id, keeper }: Lease, takenOver: boolean, writes: readonly Write[]): boolean {
+  #commitExpiry({ id, keeper }: Lease, takenOver: boolean, transaction: LeaseTransaction): boolean {
     // A rescue that still waits would bring the lease back, and nothing would end it again.
     this.#rescue.cancel(id);
     this.#expiring = true;
     try {
-      this.#ports.commit(writes).durable.catch(() => {});
+      transaction.commit().catch(() => {});
     } catch (error) {
       if (!(error instanceof EtcdError)) throw error;
       return false;

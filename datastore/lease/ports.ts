@@ -19,9 +19,15 @@ export interface LeasePorts {
   /**
    * Commits a transaction. When it returns, the writes are applied and the `onSystem` listeners have been
    * called.
+   * @param local the writes of keys that are `isLocal`; see `LeaseTransaction`
    * @throws EtcdError if the replica cannot write
    */
-  commit(writes: readonly Write[]): { readonly revision: number; readonly durable: Promise<void> };
+  commit(
+    writes: readonly Write[],
+    local?: readonly Write[],
+  ): { readonly revision: number; readonly durable: Promise<void> };
+  /** Whether a key is never sent to other replicas. */
+  isLocal(key: Key): boolean;
   /**
    * Resolves when the sync batch or large transaction that is being applied is complete; null if there is
    * none. A commit in between would first have to complete it, and block everything else meanwhile.

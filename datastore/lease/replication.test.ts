@@ -42,6 +42,7 @@ class LeaseMember {
       {
         slot: () => slot,
         commit: (writes) => replica.commit(writes),
+        isLocal: () => false,
         runExclusively: (steps, completed) => replica.change.prepare(steps, completed),
         checkQuota: () => {},
         saveCheckpoint: (body) => replica.note('lease', body),

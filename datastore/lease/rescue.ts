@@ -6,17 +6,18 @@ import type { Logger } from '../host/log.ts';
 import { KeyMap } from '../keyspace/key-map.ts';
 import type { KeyValue } from '../keyspace/types.ts';
 import { Revisions } from '../replica/commit/revisions.ts';
-import type { Key, LogId, Write } from '../replica/types.ts';
+import type { Key, LogId } from '../replica/types.ts';
 import { inContext, slotOf, Space } from '../replica/types.ts';
 import type { LeaseClock } from './lease-clock.ts';
 import type { Lease, LeaseTable } from './lease-table.ts';
 import type { IncomingRecord, LeasePorts } from './ports.ts';
 import { parseKey, parseSweptKey, putRecord } from './record.ts';
+import { LeaseTransaction } from './transaction.ts';
 
 export interface RescueOptions {
   readonly ports: Pick<
     LeasePorts,
-    'commit' | 'changeInProgress' | 'runExclusively' | 'get' | 'stampOf' | 'slot'
+    'commit' | 'isLocal' | 'changeInProgress' | 'runExclusively' | 'get' | 'stampOf' | 'slot'
   >;
   readonly clock: Clock;
   readonly leaseClock: LeaseClock;
@@ -54,9 +55,9 @@ interface PendingRescue {
  */
 export class Rescue {
   readonly #options: RescueOptions;
-  readonly #pending = new IdMap<PendingRescue>();
+  readonly #pending = IdMap.large<PendingRescue>();
   /** The keys of all pending rescues. */
-  #deleted = new KeyMap<DeletedKey>();
+  #deleted = KeyMap.large<DeletedKey>();
   /** The last expiry in each log. If it has several records, they share its revision. */
   readonly #expiries = new Map<LogId, { readonly revision: number; readonly id: bigint }>();
   count = 0;
@@ -80,7 +81,7 @@ export class Rescue {
   /** For a lease that this replica ends in the meantime. */
   cancel(id: bigint): void {
     if (!this.#pending.delete(id) || this.#pending.size > 0) return;
-    this.#deleted = new KeyMap();
+    this.#deleted = KeyMap.large();
     this.#expiries.clear();
   }
 
@@ -167,14 +168,17 @@ export class Rescue {
       return;
     }
     if (this.#pending.get(rescue.lease.id) !== rescue) return;
-    const writes: Write[] = [];
+    const { id, epoch, ttl } = rescue.lease;
+    const writes = new LeaseTransaction(ports);
+    // A record that has won over the expiry here wins everywhere.
+    if (rescue.isRecordDeleted) writes.add(putRecord(id, { keeper: ports.slot(), epoch: epoch + 1, ttl }));
     const steps = this.#collectWrites(rescue.keys, writes);
     if (steps.next().done === true) this.#commit(rescue, writes);
     else ports.runExclusively(steps, () => this.#commit(rescue, writes));
   }
 
   /** Adds the keys that are to be restored to `writes`, in their order. */
-  *#collectWrites(keys: DeletedKey[], writes: Write[]): Generator<undefined, void> {
+  *#collectWrites(keys: DeletedKey[], writes: LeaseTransaction): Generator<undefined, void> {
     const { ports, leases } = this.#options;
     const byKey = ({ kv: a }: DeletedKey, { kv: b }: DeletedKey): number =>
       a.key < b.key ? -1 : a.key > b.key ? 1 : 0;
@@ -182,26 +186,22 @@ export class Rescue {
     for (const [i, { kv, isWanted }] of sorted.entries()) {
       // Keep keys that were put in the meantime.
       if (isWanted && ports.get(kv.key) === null && (kv.lease === 0n || leases.has(kv.lease)))
-        writes.push({ space: Space.client, key: kv.key, value: kv.value, lease: kv.lease });
+        writes.add({ space: Space.client, key: kv.key, value: kv.value, lease: kv.lease });
       if ((i + 1) % limits.step_keys === 0) yield;
     }
   }
 
-  #commit(rescue: PendingRescue, keys: readonly Write[]): void {
-    const { ports, log } = this.#options;
-    const { id, epoch, ttl } = rescue.lease;
-    // A record that has won over the expiry here wins everywhere.
-    const record = rescue.isRecordDeleted
-      ? [putRecord(id, { keeper: ports.slot(), epoch: epoch + 1, ttl })]
-      : [];
-    if (record.length + keys.length === 0) return this.cancel(id);
+  #commit(rescue: PendingRescue, writes: LeaseTransaction): void {
+    const { log } = this.#options;
+    const { id } = rescue.lease;
+    if (writes.size === 0) return this.cancel(id);
     log.warn('another replica expired a lease that was renewed here; granting it again', {
       lease: id.toString(16),
     });
     try {
       this.count++;
       this.isWriting = true;
-      ports.commit([...record, ...keys]).durable.catch(() => {});
+      writes.commit().catch(() => {});
       this.cancel(id);
     } catch {
       this.#giveUp(rescue);

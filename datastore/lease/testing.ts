@@ -74,6 +74,9 @@ export class FakeLeaseReplica implements LeasePorts {
   slot(): number {
     return this.#slot;
   }
+  isLocal(): boolean {
+    return false;
+  }
   checkQuota(): void {
     if (this.full) throw errNoSpace();
   }

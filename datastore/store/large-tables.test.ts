@@ -1,9 +1,15 @@
 import { expect, test } from '@jest/globals';
+import { silent } from '../host/log.ts';
 import { decodeCheckpoint } from '../lease/checkpoint.ts';
+import { Lessor } from '../lease/lessor.ts';
+import type { LeasePorts } from '../lease/ports.ts';
 import { Space } from '../replica/types.ts';
 import { largestTableDuring } from '../testing/largest-table.ts';
+import { SimClock } from '../testing/sim-clock.ts';
+import { SimRandom } from '../testing/sim-random.ts';
 import { twoStores } from '../testing/two-stores.ts';
 import { FakeOutput, watchOf } from '../watch/testing.ts';
+import { leasePorts } from './lease-ports.ts';
 
 const COUNT = 6_000;
 
@@ -49,4 +55,31 @@ test('no Map or Set holds all leases that have just ended', async () => {
       await wait(Promise.all(ids.slice(at, at + 1_000).map((id) => a.leases.revoke(id))));
   };
   expect(await largestTableDuring(revoke)).toBeLessThan(5_000);
+});
+
+test('the end of a lease tells local keys from others in steps', async () => {
+  const { a, wait } = await twoStores();
+  await wait(a.leases.grant(1n, 3_600));
+  await wait(a.replica.commit(Array.from({ length: COUNT }, (_, i) => put(`key/${i}`, 1n))).durable);
+  let inStep = 0;
+  let most = 0;
+  const isLocal = (): boolean => {
+    most = Math.max(most, ++inStep);
+    return false;
+  };
+  const ports = leasePorts({ ...a, isLocal });
+  const runExclusively: LeasePorts['runExclusively'] = (steps, completed) => {
+    while (steps.next().done !== true) inStep = 0;
+    completed();
+  };
+  const lessor = new Lessor(
+    { clock: new SimClock(), random: new SimRandom(1) },
+    { ...ports, runExclusively },
+    silent,
+  );
+  lessor.run(null);
+  await wait(lessor.revoke(1n));
+  expect([...a.keyspace.leases.keysOf(1n)]).toEqual([]);
+  expect(most).toBeGreaterThan(0);
+  expect(most).toBeLessThanOrEqual(1_024);
 });

@@ -2,8 +2,7 @@
 import type { Keyspace } from '../keyspace/keyspace.ts';
 import type { LeasePorts } from '../lease/ports.ts';
 import type { Replica } from '../replica/replica.ts';
-import { Space } from '../replica/types.ts';
-import type { Key, Write } from '../replica/types.ts';
+import type { Key } from '../replica/types.ts';
 import { commitTransaction, errUnverifiedDisk } from './committer.ts';
 import type { Notes } from './notes.ts';
 import type { Quota } from './quota.ts';
@@ -29,14 +28,11 @@ export function leasePorts({
 }: LeaseNeighbours): LeasePorts {
   return {
     slot: () => replica.revisions.slot,
-    commit(writes) {
+    commit(writes, local = []) {
       if (replica.writesSuspended) throw errUnverifiedDisk();
-      // Another replica may have its own value of a local key, with another lease or none.
-      const writesLocalKey = ({ space, key }: Write): boolean => space === Space.client && isLocal(key);
-      const local = writes.filter(writesLocalKey);
-      const replicated = local.length === 0 ? writes : writes.filter((write) => !writesLocalKey(write));
-      return commitTransaction(replica, replicated, local);
+      return commitTransaction(replica, writes, local);
     },
+    isLocal,
     changeInProgress: () => replica.sync.pendingBatch(),
     runExclusively: (steps, completed) => replica.change.prepare(steps, completed),
     checkQuota: (bytes) => quota.check(bytes),

@@ -1,0 +1,36 @@
+import { Space } from '../replica/types.ts';
+import type { Write } from '../replica/types.ts';
+import type { LeasePorts } from './ports.ts';
+
+/**
+ * The writes of one commit that may include keys which this replica keeps for itself. Those are set apart
+ * one by one, because with very many writes, doing it at the commit would be a long step.
+ */
+export class LeaseTransaction {
+  readonly #ports: Pick<LeasePorts, 'commit' | 'isLocal'>;
+  readonly #replicated: Write[] = [];
+  readonly #local: Write[] = [];
+
+  constructor(ports: Pick<LeasePorts, 'commit' | 'isLocal'>, writes: readonly Write[] = []) {
+    this.#ports = ports;
+    for (const write of writes) this.add(write);
+  }
+
+  get size(): number {
+    return this.#replicated.length + this.#local.length;
+  }
+
+  add(write: Write): void {
+    // Another replica may have its own value of a local key, with another lease or none.
+    const isLocal = write.space === Space.client && this.#ports.isLocal(write.key);
+    (isLocal ? this.#local : this.#replicated).push(write);
+  }
+
+  /**
+   * Resolves when the writes are durable.
+   * @throws EtcdError if the replica cannot write
+   */
+  commit(): Promise<void> {
+    return this.#ports.commit(this.#replicated, this.#local).durable;
+  }
+}
