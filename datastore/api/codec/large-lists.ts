@@ -6,7 +6,7 @@ import type { Key } from '../../replica/types.ts';
 import { type GrpcFrame, type LargeFrame, framePrefixBytes, messageBytesMax } from './grpc-frame.ts';
 
 const itemsPerStep = 512;
-/** Items are encoded together up to this size. */
+/** Items are encoded together up to this size, and at most `itemsPerStep` of them. */
 const partBytes = 65_536;
 /** Memory that one item takes until it is encoded. */
 export const itemOverheadBytes = 8;
@@ -64,11 +64,12 @@ export function* encodeLargeList<T>(
     const itemLength = lengthOf(items[i]!);
     length += itemLength;
     partLength += itemLength;
-    if (partLength >= partBytes) {
+    const endsStep = i % itemsPerStep === itemsPerStep - 1;
+    if (endsStep || partLength >= partBytes) {
       ends.push(i + 1);
       partLength = 0;
     }
-    if (i % itemsPerStep === itemsPerStep - 1) yield;
+    if (endsStep) yield;
   }
   if (partLength > 0) ends.push(items.length);
   if (length > messageBytesMax) throw errResponseTooLarge();

@@ -45,6 +45,14 @@ testMany('LeaseLeasesResponse', (r) => {
   expect(pb.LeaseLeasesResponse.decode(bytesOf(frame)).leases.map(({ ID }) => ID)).toEqual(ids);
 });
 
+test('a part of a long list has few items, also if they are short', () => {
+  const ids = Array.from({ length: 3_000 }, (_, i) => 2n ** 62n + BigInt(i));
+  const frame = runAtOnce(encodeLargeList(frameOf(new Uint8Array()), ids, leaseItems));
+  const parts = [...frame.fields()].map((part) => pb.LeaseLeasesResponse.decode(Buffer.concat(part)).leases);
+  expect(parts.flat().map(({ ID }) => ID)).toEqual(ids);
+  expect(Math.max(...parts.map((part) => part.length))).toBeLessThanOrEqual(512);
+});
+
 testMany('LeaseTimeToLiveResponse', (r) => {
   const keys = list(r, 50, () => r.buffer(300));
   const message = pb.LeaseTimeToLiveResponse.fromPartial({ header: pbHeader(5), ID: 7n, TTL: 3n });
