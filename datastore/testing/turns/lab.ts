@@ -116,7 +116,8 @@ export class Lab {
       for (let i = from; i < from + count; i++) {
         const message = pb.WatchRequest.fromPartial({ request_union: request(i) });
         receiver.message(Buffer.from(pb.WatchRequest.encode(message).finish()));
-        if (i % 256 === 0) await soon();
+        // As in a server, whose connections get a few milliseconds of each turn.
+        if (i % 64 === 0) await soon();
       }
     };
     const create = (from: number, count: number, watched: Watched = 'one key'): Promise<void> =>
