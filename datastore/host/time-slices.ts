@@ -81,3 +81,20 @@ export function runAtOnce<T>(steps: Iterator<undefined, T>): T {
     if (next.done === true) return next.value;
   }
 }
+
+/** Runs steps that may fail, and reports the outcome. */
+export function* attemptSteps<R>(
+  steps: Iterator<undefined, R>,
+  succeeded: (result: R) => void,
+  failed: (error: Error) => void,
+): Generator<undefined, void> {
+  try {
+    for (;;) {
+      const next = steps.next();
+      if (next.done === true) return succeeded(next.value);
+      yield;
+    }
+  } catch (error) {
+    failed(error as Error);
+  }
+}

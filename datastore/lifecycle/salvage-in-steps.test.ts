@@ -30,7 +30,8 @@ test.each([
   expect(cluster.data()).toEqual({ text, a: '1', b: '1' });
 });
 
-test('the metadata of a large object that is created again is computed in steps', async () => {
+/** Only r2 holds a large object, and its log has been retired. */
+async function withRetiredLog(): Promise<SalvageCluster> {
   const cluster = new SalvageCluster();
   await cluster.start();
   await cluster.write(2, configMap({ text, more: text }));
@@ -38,8 +39,23 @@ test('the metadata of a large object that is created again is computed in steps'
   await cluster.decide(removing(3n), 0, 1);
   await cluster.exchange(8, 0, 1);
   expect(cluster.stores[0]!.replica.logs.retired.size).toBe(1);
+  return cluster;
+}
+
+test('the metadata of a large object that is created again is computed in steps', async () => {
+  const cluster = await withRetiredLog();
   const atOnce = jest.spyOn(Merger.prototype, 'metadataForWrite');
   await cluster.returnWithOldDisk();
   expect(atOnce.mock.calls.length).toBe(0);
   expect(cluster.data()).toEqual({ text, more: text });
+});
+
+test('an error while the metadata of a salvaged object is computed does not end the replica', async () => {
+  const cluster = await withRetiredLog();
+  const inSteps = jest.spyOn(Merger.prototype, 'metadataForWriteInSteps').mockImplementation(() => {
+    throw new RangeError('Array buffer allocation failed');
+  });
+  await cluster.returnWithOldDisk();
+  expect(inSteps).toHaveBeenCalled();
+  expect([cluster.failures, cluster.data()]).toEqual([[], { text, more: text }]);
 });

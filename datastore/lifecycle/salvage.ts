@@ -17,6 +17,7 @@ import { limits } from '../base/limits.ts';
 import { whenComplete } from '../base/when-complete.ts';
 import type { Host } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
+import { attemptSteps } from '../host/time-slices.ts';
 import { cutDamage } from '../journal/cut-damage.ts';
 import { DamagedError } from '../journal/errors.ts';
 import { replay } from '../journal/replay.ts';
@@ -304,7 +305,9 @@ export class Salvage {
         const writes = choose();
         const steps = replica.writer.prepare(writes);
         if (steps === null) return commit(writes);
-        return new Promise<void>((resolve) => replica.change.prepare(steps, () => resolve(commit(writes))));
+        // An error in a step would end the process. The commit repeats the work, and may fail harmlessly.
+        const safe = attemptSteps(steps, ignore, ignore);
+        return new Promise<void>((resolve) => replica.change.prepare(safe, () => resolve(commit(writes))));
       },
     );
     this.#checkRunning();
@@ -386,6 +389,7 @@ export class Salvage {
   }
 }
 
+const ignore = (): void => {};
 const stopping = (): Error => new Error('the replica is stopping');
 
 /** Whether a system call has failed, as with ENOSPC, EIO or EMFILE. A missing directory does not count. */

@@ -1,5 +1,5 @@
 import { EtcdError, errCompacted, errFutureRev, errKeyNotFound, errLeaseNotFound } from '../base/errors.ts';
-import { runAtOnce } from '../host/time-slices.ts';
+import { attemptSteps, runAtOnce } from '../host/time-slices.ts';
 import type { TimeSlices } from '../host/time-slices.ts';
 import type { Keyspace } from '../keyspace/keyspace.ts';
 import type { KeyValue, RangeRead } from '../keyspace/types.ts';
@@ -244,7 +244,7 @@ export class Engine implements Kv {
     return new Promise((resolve, reject) => {
       let outcome: (() => Promise<R>) | null = null;
       this.#committer.runExclusively(
-        attempt(
+        attemptSteps(
           steps,
           (result) => (outcome = () => finish(result)),
           (error) => (outcome = () => this.#refuse(error)),
@@ -325,21 +325,4 @@ function* assembleAfter(
 ): Generator<undefined, RangeResult> {
   const { kvs, count } = yield* reading;
   return yield* cancellable(assembleInSteps(request, kvs, count, revision), collected);
-}
-
-/** Runs steps that may fail, and reports the outcome. */
-function* attempt<R>(
-  steps: Iterator<undefined, R>,
-  succeeded: (result: R) => void,
-  failed: (error: Error) => void,
-): Generator<undefined, void> {
-  try {
-    for (;;) {
-      const next = steps.next();
-      if (next.done === true) return succeeded(next.value);
-      yield;
-    }
-  } catch (error) {
-    failed(error as Error);
-  }
 }

@@ -47,7 +47,8 @@ export class SlicedChange {
 
   /**
    * Like `run`, for steps that only read what a write depends on. Garbage is collected meanwhile, which
-   * changes no key: such steps may follow each other for as long as clients write.
+   * changes no key: such steps may follow each other for as long as clients write. Here, too, an error in a
+   * step ends the process; `attemptSteps` prevents that.
    * @param completed called in the turn of the last step, before anybody else can change anything. It may
    *   begin another change
    */
