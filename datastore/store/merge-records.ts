@@ -20,7 +20,7 @@ export interface MergeRecordsPort {
   /** null if this replica does not merge. */
   readonly siblings: SiblingIndex | null;
   commit(write: Write): void;
-  /** Runs steps in time slices, while no key changes. */
+  /** Runs steps in time slices, while no key changes. An error in a step ends the process. */
   prepare(steps: Iterator<undefined, unknown>): void;
   /** Whether this replica may write now. */
   ready(): boolean;
@@ -37,6 +37,8 @@ export class MergeRecords implements Service {
   #timer: Timer | null = null;
   /** Where the next turn continues: not all siblings can be looked at in one. */
   #position: Iterator<[Key, Siblings]> | null = null;
+  /** Siblings that have been merged in steps since the last turn. The next turn begins with them. */
+  #merged: Siblings | null = null;
   /** Since when another member could have written the merge record. */
   readonly #dueSinceMs = new WeakMap<Siblings, number>();
   #stopped = false;
@@ -73,13 +75,8 @@ export class MergeRecords implements Service {
     const deadline = this.#clock.monotonicMs() + limits.slice_ms;
     let written = 0;
     while (written < limits.merge_batch && this.#clock.monotonicMs() <= deadline) {
-      this.#position ??= index.entries();
-      const next = this.#position.next();
-      if (next.done === true) {
-        this.#position = null;
-        return;
-      }
-      const [key, siblings] = next.value;
+      const siblings = this.#next(index);
+      if (siblings === null) return;
       const { log } = siblings.highest.record;
       if (!siblings.heads.every(({ record }) => this.#port.stable(record))) {
         this.#dueSinceMs.delete(siblings);
@@ -89,12 +86,24 @@ export class MergeRecords implements Service {
       // A member that does not merge would let the record win over a write of its clients.
       if (!isOwn && (index.merger.lastWriterWins || !this.#isOverdue(siblings, members.indexOf(self))))
         continue;
-      // Siblings from a snapshot have not been merged yet. A later turn writes the record of large ones.
-      if (siblings.result === null && conflictBytesOf(siblings.heads) > limits.merge_at_once_bytes)
+      // Siblings from a snapshot have not been merged yet. Large ones are merged in steps first.
+      if (siblings.result === null && conflictBytesOf(siblings.heads) > limits.merge_at_once_bytes) {
+        this.#merged = siblings;
         return this.#port.prepare(index.finalResultInSteps(siblings));
-      this.#port.commit(recordOf(index, key, siblings));
+      }
+      this.#port.commit(recordOf(index, siblings));
       written++;
     }
+  }
+
+  /** @returns null after the last siblings; the next call begins with the first again */
+  #next(index: SiblingIndex): Siblings | null {
+    const merged = this.#merged;
+    this.#merged = null;
+    if (merged !== null && index.get(merged.key) === merged) return merged;
+    const next = (this.#position ??= index.entries()).next();
+    if (next.done !== true) return next.value[1];
+    return (this.#position = null);
   }
 
   /** @param rank among the members. Each waits longer than the one before, so that usually only one writes */
@@ -107,11 +116,11 @@ export class MergeRecords implements Service {
   }
 }
 
-function recordOf(index: SiblingIndex, key: Key, siblings: Siblings): Write {
+function recordOf(index: SiblingIndex, siblings: Siblings): Write {
   const result = index.finalResult(siblings);
   return {
     space: Space.client,
-    key,
+    key: siblings.key,
     value: result.value,
     lease: siblings.leaseOf(result),
     merged: true,

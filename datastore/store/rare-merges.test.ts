@@ -53,6 +53,27 @@ test('large siblings from a snapshot are merged in steps for their merge record'
   expect(cluster.stores[1]!.conflicts.entries).toHaveLength(1);
 });
 
+test('the merge record of large siblings from a snapshot does not wait for those of other keys', async () => {
+  const cluster = await started();
+  const keys = ['1', '2', '3', '4', '5', '6'].map((name) => MAP + name);
+  await cluster.write(0, ...keys.map((key) => ({ ...configMap({ text, a: '1' }), key })));
+  await cluster.raiseStamps(1, 10);
+  await cluster.write(1, ...keys.map((key) => ({ ...configMap({ text, b: '1' }), key })));
+  await cluster.pull(cluster.stores[1]!, cluster.stores[0]!);
+  await cluster.pull(cluster.stores[0]!, cluster.stores[1]!);
+  await restart(cluster, 1);
+  const index = cluster.stores[1]!.keyspace.siblings!;
+  // Decoded objects take several times the memory of their values.
+  const decodedKeys: number[] = [];
+  const finalResultInSteps = index.finalResultInSteps.bind(index);
+  jest.spyOn(index, 'finalResultInSteps').mockImplementation((siblings) => {
+    decodedKeys.push([...index.entries()].filter(([, { result }]) => result !== null).length);
+    return finalResultInSteps(siblings);
+  });
+  await cluster.exchange(5, 0, 1);
+  expect([decodedKeys, index.size]).toEqual([keys.map(() => 0), 0]);
+});
+
 test('a write that cannot wait for the merge of siblings from a snapshot is not undone', async () => {
   const cluster = await withSiblings();
   await restart(cluster, 1);
