@@ -21,7 +21,7 @@ export interface Clock {
   /** Calls `fn` in a later turn of the event loop, after pending I/O (setImmediate). */
   soon(fn: () => void): void;
   /** If it is set, periodic work runs at multiples of this time (base/timer-grid.ts). */
-  readonly gridMs?: number;
+  readonly gridMs?: number | undefined;
 }
 
 export interface Random {

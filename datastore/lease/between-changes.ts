@@ -7,6 +7,7 @@ import type { Clock } from '../host/host.ts';
  * @param changeInProgress resolves when the change in progress is complete; null: there is none
  */
 export const clockBetweenChanges = (clock: Clock, changeInProgress: () => Promise<void> | null): Clock => ({
+  gridMs: clock.gridMs,
   wallMs: () => clock.wallMs(),
   monotonicMs: () => clock.monotonicMs(),
   soon: (fn) => clock.soon(fn),
