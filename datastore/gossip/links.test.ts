@@ -46,7 +46,7 @@ describe('the handshake', () => {
     }
   });
 
-  test('a connection that is established too late is not closed as if the replica were stopping', async () => {
+  test('a connection that comes too late is not closed as if the replica were stopping', async () => {
     const cluster = new GossipCluster<ToyReplica>(toys, 1, 2, { delayMs: limits.dial_timeout_ms });
     const closed = new Set<number>();
     await cluster.net.machine('m1').listen('http://m1:2380', (link) => {

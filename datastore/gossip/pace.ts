@@ -36,7 +36,7 @@ export function pingTimes(peers: number, metered: boolean): PingTimes {
   if (peers > limits.ping_few_peers)
     return {
       pingMs: limits.ping_many_ms,
-      // Pulses take turns on the links, and reach each one about this often with 50 members.
+      // With up to about 50 members, a pulse arrives on each link within this time, and saves the ping.
       quietMs: limits.ping_many_ms,
       clockMs: limits.ping_clock_many_ms,
       silenceMs: limits.silence_many_ms,

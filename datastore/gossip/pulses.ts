@@ -42,7 +42,7 @@ export class Pulses {
   #samples: Sample[] = [];
   /** When reports were last relayed on a link; monotonic. */
   readonly #relayedMs = new WeakMap<ActiveLink, number>();
-  /** The links that get the next pulses come first. */
+  /** The links, in the order in which they get pulses. */
   #order: ActiveLink[] = [];
   #timer: Timer | null = null;
   #pulsedMs = 0;
@@ -104,7 +104,7 @@ export class Pulses {
     for (const link of this.#choose(links)) send(link, message);
   }
 
-  /** Links take turns in a random order, so that none is silent for long enough to be pinged. */
+  /** Links take turns in a random order, so that they are seldom silent for long enough to be pinged. */
   #choose(links: ActiveLink[]): readonly ActiveLink[] {
     if (links.length <= limits.pulse_all_peers) return links;
     const open = new Set(links);

@@ -15,7 +15,7 @@ import type { KeyspaceState } from './state.ts';
 import type { KeyVersion } from './version.ts';
 import { conflictBytesOf, weightOf } from './write-metadata.ts';
 
-/** The answer, and what was compared. */
+/** Whether the uids differ. It holds only while the key has this visible version and this merge result. */
 interface ComparedUids {
   readonly visible: KeyVersion;
   /** null: the write supersedes all siblings. */
@@ -90,7 +90,7 @@ export class PeerMerges {
     );
   }
 
-  /** A write may stay for long, and must not keep the decoded objects in memory. */
+  /** Frees the decoded objects when a write has been applied: the write itself stays in its log. */
   forget(write: RecordWrite): void {
     this.#compared.delete(write);
   }

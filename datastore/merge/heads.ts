@@ -90,7 +90,7 @@ export function* writesDifferentUid(
   return a !== null && b !== null && a.uid !== b.uid;
 }
 
-/** Whether it is known without decoding that such a write has the same uid. That is nearly always so. */
+/** Whether the metadata of a write shows that it updates the visible object, as it nearly always does. */
 export function continuesObject(
   before: Uint8Array,
   write: EncodedHead,

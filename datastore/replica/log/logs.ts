@@ -207,7 +207,7 @@ export class Logs implements ReadonlyLogs {
 
   /** Applies admitted updates to the documents, and tells new records from known ones by their stamps. */
   applyToDocs(updates: readonly LogUpdate[]): LogChanges {
-    // Only of the logs that change: a copy of the whole context would grow with the number of members.
+    // Only the entries that will change are saved, because the whole context grows with the cluster.
     const contextBefore = new Map<LogId, number | undefined>();
     for (const { log } of updates) contextBefore.set(log, this.context.get(log));
     const isKnown = ({ log, lamport }: StoredRecord): boolean => {
