@@ -1,4 +1,4 @@
-import { expect, test } from '@jest/globals';
+import { expect, jest, test } from '@jest/globals';
 import { random } from '../keyspace/testing/records.ts';
 import { largestTableDuring } from '../testing/largest-table.ts';
 import { hashOfText, LargeMap } from './large-map.ts';
@@ -51,4 +51,17 @@ test('no Map holds all keys that end in the same 128 bytes', async () => {
   expect(map.size).toBe(keys.length);
   for (const key of map.keys()) map.delete(key);
   expect(map.size).toBe(0);
+});
+
+test('a table that has been large keeps no empty shards', () => {
+  const map = new LargeMap<number>();
+  for (let n = 0; n < 6_000; n++) map.set(String(n), n);
+  for (let n = 0; n < 5_999; n++) map.delete(String(n));
+  expect([map.get('0'), map.has('1'), map.delete('2')]).toEqual([undefined, false, false]);
+  const visits = jest.spyOn(Map.prototype, 'values');
+  const left = [...map.values()];
+  const maps = visits.mock.calls.length;
+  visits.mockRestore();
+  // The first Map, and the shard of the last entry.
+  expect([left, maps]).toEqual([[5_999], 2]);
 });

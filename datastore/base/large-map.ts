@@ -19,10 +19,16 @@ export function hashOfText(text: string): number {
 /** The first entries stay in `map`, so a small table costs little, and no entry ever moves. */
 interface Table<V> {
   readonly map: Map<string, V>;
-  shards: Table<V>[] | null;
+  /** A shard is removed with its last entry, so that a table that shrinks releases its memory. */
+  shards: (Table<V> | undefined)[] | null;
+  /** The table that has this one in its `shards`, at `index`. */
+  readonly parent: Table<V> | null;
+  readonly index: number;
 }
 
-const newTable = <V>(): Table<V> => ({ map: new Map(), shards: null });
+function newTable<V>(parent: Table<V> | null, index: number): Table<V> {
+  return { map: new Map(), shards: null, parent, index };
+}
 
 /**
  * A Map for millions of entries. When a Map outgrows its capacity, it copies all entries at once, which
@@ -32,7 +38,7 @@ const newTable = <V>(): Table<V> => ({ map: new Map(), shards: null });
  * particular order, so one that is added meanwhile may be missed.
  */
 export class LargeMap<V> {
-  readonly #root = newTable<V>();
+  readonly #root = newTable<V>(null, 0);
   #size = 0;
 
   get size(): number {
@@ -48,23 +54,26 @@ export class LargeMap<V> {
   }
 
   set(key: string, value: V): void {
-    const table = this.#tableOf(key);
+    const table = this.#tableOf(key, true);
     const { map } = table;
     this.#size -= map.size;
     map.set(key, value);
     this.#size += map.size;
     if (map.size >= (table === this.#root ? FIRST_ENTRIES : SHARD_ENTRIES))
-      table.shards ??= Array.from({ length: SHARDS }, newTable<V>);
+      table.shards ??= new Array<Table<V> | undefined>(SHARDS);
   }
 
   delete(key: string): boolean {
-    const existed = this.#tableOf(key).map.delete(key);
-    if (existed) this.#size--;
-    return existed;
+    const { map, shards, parent, index } = this.#tableOf(key);
+    if (!map.delete(key)) return false;
+    this.#size--;
+    if (map.size === 0 && shards === null && parent !== null) parent.shards![index] = undefined;
+    return true;
   }
 
   clear(): void {
     for (const map of this.#maps()) map.clear();
+    this.#root.shards = null;
     this.#size = 0;
   }
 
@@ -82,22 +91,30 @@ export class LargeMap<V> {
 
   #maps(): Map<string, V>[] {
     const tables = [this.#root];
-    for (const { shards } of tables) if (shards !== null) tables.push(...shards);
+    for (const { shards } of tables)
+      if (shards !== null) tables.push(...shards.filter((shard) => shard !== undefined));
     return tables.map(({ map }) => map);
   }
 
-  #tableOf(key: string): Table<V> {
-    const root = this.#root;
-    if (root.shards === null || root.map.has(key)) return root;
-    const hash = hashOfText(key);
-    let table = root.shards[(hash ^ (hash >>> 16)) & (SHARDS - 1)]!;
-    // A client can choose keys with the same fast hash. With SHA-256, filling one more level takes it 256
-    // times as many attempts.
+  /** The table that has the key, if it exists. With `isForWrite`, also the right table for a new key. */
+  #tableOf(key: string, isForWrite = false): Table<V> {
+    let table = this.#root;
     let digest: string | undefined;
     for (let level = 0; table.shards !== null && !table.map.has(key); level++) {
-      digest ??= digestOf('sha256', key, 'binary');
-      table = table.shards[digest.charCodeAt(level)]!;
+      // A client can choose keys with the same fast hash. With SHA-256, filling one more level takes it 256
+      // times as many attempts.
+      const index =
+        level === 0
+          ? firstShardOf(key)
+          : (digest ??= digestOf('sha256', key, 'binary')).charCodeAt(level - 1);
+      if (table.shards[index] === undefined && !isForWrite) break;
+      table = table.shards[index] ??= newTable(table, index);
     }
     return table;
   }
+}
+
+function firstShardOf(key: string): number {
+  const hash = hashOfText(key);
+  return (hash ^ (hash >>> 16)) & (SHARDS - 1);
 }
