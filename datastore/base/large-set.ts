@@ -5,12 +5,12 @@ const PART_SIZE = 16_384;
  * A Set for hundreds of thousands of objects. A Set copies all its entries at once when it grows or shrinks,
  * so this one consists of several. A lookup asks each of them; `LargeMap` does not, but needs texts as keys.
  *
- * It may change during an iteration: an item that exists all the time is visited once. Once there are many,
- * they are in no particular order, so one that is added meanwhile may be missed.
+ * It may change during an iteration: an item that exists all the time is visited once, and an item that is
+ * added meanwhile may be missed. Items are in no particular order.
  */
 export class LargeSet<T> {
   readonly #first = new Set<T>();
-  /** Null saves memory, since most sets stay small. */
+  /** The parts after the first; null: none. Most sets stay small, and an empty array takes memory. */
   #further: Set<T>[] | null = null;
   #size = 0;
 

@@ -9,7 +9,7 @@ export function* sortInSteps<T>(
 ): Generator<undefined, T[]> {
   const { length } = items;
   let from = [...items];
-  // The memory for each of two long lists takes milliseconds.
+  // Allocating a long list takes milliseconds, so the two are allocated in different steps.
   if (length > comparisons) yield;
   let to = new Array<T>(length);
   let left = comparisons;

@@ -29,8 +29,9 @@ interface Check {
  */
 export class OrphanedKeys {
   readonly #options: OrphanedKeysOptions;
-  /** The leases to check, and a list of them with the earliest first. There may be as many as leases. */
+  /** The leases that have a check scheduled. All leases may end at the same time, so there may be many. */
   readonly #checks = IdMap.large<true>();
+  /** The checks as a linked list, the earliest first, because a large table keeps no order. */
   #first: Check | null = null;
   #last: Check | null = null;
   #timer: Timer | null = null;

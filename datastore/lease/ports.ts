@@ -19,7 +19,8 @@ export interface LeasePorts {
   /**
    * Commits a transaction. When it returns, the writes are applied and the `onSystem` listeners have been
    * called.
-   * @param local the writes of keys that are `isLocal`; see `LeaseTransaction`
+   * @param writes are replicated, whatever their keys. Use `LeaseTransaction` to write the keys of clients
+   * @param local the writes of keys that are `isLocal`
    * @throws EtcdError if the replica cannot write
    */
   commit(

@@ -3,8 +3,8 @@ import type { Write } from '../replica/types.ts';
 import type { LeasePorts } from './ports.ts';
 
 /**
- * The writes of one commit that may include keys which this replica keeps for itself. Those are set apart
- * one by one, because with very many writes, doing it at the commit would be a long step.
+ * Collects the writes of one commit, and separates those of local keys from the replicated ones. It does so
+ * as each write is added, because separating very many at the commit would be a long step.
  */
 export class LeaseTransaction {
   readonly #ports: Pick<LeasePorts, 'commit' | 'isLocal'>;

@@ -50,11 +50,14 @@ export class ServerWatchStream implements WatchStream, HubStream {
   readonly #hub: StreamHub;
   #nextId = 0n;
   #progressWanted = false;
-  /** Includes all watchers that wait for their start revision, so that progress requests visit no others. */
+  /**
+   * Watchers that could not start when they were created. A progress request visits only these, and removes
+   * those that have started since.
+   */
   readonly #unstarted = new LargeSet<Watcher>();
   #progressTimer: { cancel(): void } | null = null;
-  /** A watcher has asked for periodic progress since the last round began, which may miss new watchers. */
-  #progressAgain = false;
+  /** Whether periodic progress needs another round. New watchers set it, because a round may miss them. */
+  #needsNextRound = false;
 
   constructor(hub: StreamHub, output: WatchOutput) {
     this.#hub = hub;
@@ -139,11 +142,11 @@ export class ServerWatchStream implements WatchStream, HubStream {
   }
 
   #answerProgress(): void {
-    if (this.#tryToAnswer()) this.#hub.slices.add(this.#tryToAnswer);
+    if (this.#answerStep()) this.#hub.slices.add(this.#answerStep);
   }
 
-  /** @returns whether it takes another step to find out if all watchers have started */
-  readonly #tryToAnswer = (): boolean => {
+  /** Answers a progress request if all watchers have started. @returns whether another step is needed */
+  readonly #answerStep = (): boolean => {
     if (!this.#progressWanted || this.closed || !this.#hub.isUpToDate(this)) return false;
     const revision = this.#hub.visibleRevision;
     let left = WATCHERS_PER_STEP;
@@ -218,7 +221,7 @@ export class ServerWatchStream implements WatchStream, HubStream {
   }
 
   #startProgressTimer(): void {
-    this.#progressAgain = true;
+    this.#needsNextRound = true;
     this.#progressTimer ??= this.#hub.afterProgressInterval(() => {
       const steps = this.#periodicProgress();
       this.#hub.slices.add(() => steps.next().done !== true);
@@ -227,18 +230,18 @@ export class ServerWatchStream implements WatchStream, HubStream {
 
   /** As in etcd, skips a watcher that has received events since the last time (v3rpc/watch.go sendLoop). */
   *#periodicProgress(): Generator<undefined, void> {
-    this.#progressAgain = false;
+    this.#needsNextRound = false;
     let visited = 0;
     for (const watcher of this.watchers.values()) {
       if (watcher.progressNotify) {
-        this.#progressAgain = true;
+        this.#needsNextRound = true;
         if (!watcher.hadEvents) this.#sendProgress(watcher);
         watcher.hadEvents = false;
       }
       if (++visited % 64 === 0) yield;
     }
     this.#progressTimer = null;
-    if (this.#progressAgain && !this.closed) this.#startProgressTimer();
+    if (this.#needsNextRound && !this.closed) this.#startProgressTimer();
   }
 
   #sendProgress({ id, state, startRevision }: Watcher): void {
@@ -249,8 +252,8 @@ export class ServerWatchStream implements WatchStream, HubStream {
 }
 
 /**
- * An inactive watcher may wait to be canceled because of its foreign start revision. Progress would tell the
- * client that it is up to date.
+ * An inactive watcher has not started: it may be waiting to be canceled because of its foreign start
+ * revision, and progress would tell the client that it is up to date. A compacted one delays no progress.
  */
 const hasStarted = ({ state, startRevision }: Watcher, revision: number): boolean =>
   state === 'compacted' || (state !== 'inactive' && startRevision <= revision);

@@ -6,7 +6,7 @@ import type { Key } from '../../replica/types.ts';
 import { type GrpcFrame, type LargeFrame, framePrefixBytes, messageBytesMax } from './grpc-frame.ts';
 
 const itemsPerStep = 512;
-/** Items are encoded together up to this size, and at most `itemsPerStep` of them. */
+/** Items are encoded in parts. A part ends at this size, or after `itemsPerStep` items. */
 const partBytes = 65_536;
 /** Memory that one item takes until it is encoded. */
 export const itemOverheadBytes = 8;
