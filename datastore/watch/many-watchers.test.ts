@@ -151,9 +151,9 @@ test.each(['are closed', 'want no puts'])('watchers that %s end a step like all 
 
 test('the search for a free watch ID does not go through all that the client has chosen', () => {
   for (let id = COUNT; id < 2 * COUNT; id++) stream.create(watchOf('a', { watchId: BigInt(id) }));
-  const has = jest.spyOn(Map.prototype, 'has');
+  const has = jest.spyOn((stream as ServerWatchStream).watchers, 'has');
   stream.create(watchOf('a'));
-  const lookups = has.mock.calls.filter(([key]) => typeof key === 'bigint').length;
+  const lookups = has.mock.calls.length;
   has.mockRestore();
   expect(lookups).toBeLessThan(COUNT / 2);
   const ids = output.take().map(({ watchId }) => watchId);
