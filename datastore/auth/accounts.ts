@@ -77,12 +77,15 @@ export class Accounts {
 
   /** The permissions of a role, sorted by key. */
   permissionsOf(role: string): Permission[] {
+    return this.unsortedPermissionsOf(role).sort(byKey);
+  }
+
+  unsortedPermissionsOf(role: string): Permission[] {
     const roleId = this.roleId(role);
     return this.#facts
       .list('permission', role)
       .filter(([, permission]) => permission.roleId === roleId)
-      .map(([, { type, key, end }]) => ({ type, key, end }))
-      .sort(byKey);
+      .map(([, { type, key, end }]) => ({ type, key, end }));
   }
 
   /** What a user may access; undefined: there is no such user. */

@@ -13,6 +13,7 @@ import {
   errUserEmpty,
   errUserNotFound,
 } from '../base/errors.ts';
+import { limits } from '../base/limits.ts';
 import { whenComplete } from '../base/when-complete.ts';
 import type { Random } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
@@ -129,7 +130,7 @@ export class Administration {
       const roles = accounts.rolesOf(name);
       if (roles.includes(role)) return [];
       // The role root needs no permissions, and must stay available to repair anything.
-      if (role !== ROOT) checkUserSize(name, this.#permissionsIn([...roles, role]));
+      if (role !== ROOT) this.#checkUser(name, [...roles, role], 0);
       return facts.set('grant', name, role, { userId, roleId });
     });
     log.info('role granted', { user: name, role });
@@ -203,15 +204,21 @@ export class Administration {
   /** @throws EtcdError if the role, or a user who has it, cannot take another permission */
   #checkRoomFor(role: string, permission: Permission): void {
     const { facts, accounts } = this.#parts;
-    checkRoleSize(role, [...facts.list('permission', role).map(([, each]) => each), permission]);
+    checkRoleSize(role, [...accounts.unsortedPermissionsOf(role), permission]);
     for (const [user] of facts.list('user', '')) {
       const roles = facts.get('grant', user, role) === undefined ? [] : accounts.rolesOf(user);
-      if (roles.includes(role)) checkUserSize(user, this.#permissionsIn(roles) + 1);
+      if (roles.includes(role)) this.#checkUser(user, roles, 1);
     }
   }
 
-  #permissionsIn(roles: readonly string[]): number {
-    return roles.reduce((sum, role) => sum + this.#parts.facts.count('permission', role), 0);
+  /** @throws EtcdError if the user cannot have these roles and `added` more permissions */
+  #checkUser(user: string, roles: readonly string[], added: number): void {
+    const { facts, accounts } = this.#parts;
+    const total = (sizeOf: (role: string) => number) => roles.reduce((sum, r) => sum + sizeOf(r), added);
+    // This is faster, but includes the permissions of roles that have lost to others with their names.
+    if (total((role) => facts.count('permission', role)) <= limits.user_permissions) return;
+    const exact = total((role) => accounts.unsortedPermissionsOf(role).length);
+    checkUserSize(user, exact);
   }
 
   /**

@@ -125,6 +125,7 @@ test('replicas agree, whatever the order in which changes arrive', () => {
       else if (action < 0.6) replica.revoke();
       else if (action < 0.7) replica.space.commit(replica.facts.collect());
       else replica.hear(any());
+      expect(replica.facts.count('grant', 'alice')).toBe(replica.facts.list('grant', 'alice').length);
     }
     for (const to of replicas) for (const from of replicas) to.hear(from);
     for (const to of replicas) for (const from of replicas) to.hear(from);

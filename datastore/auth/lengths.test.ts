@@ -26,7 +26,7 @@ function withRoles(sizes: Record<string, number>, keyBytes = 0) {
   const users = [{ name: 'alice', hash: null, roles: Object.keys(sizes).slice(0, -1) }];
   space.commit(restoreAccounts(facts, nodeRandom, { enabled: false, users, roles }));
   const { auth } = memoryAuth({}, space);
-  return { auth, change: auth.administration };
+  return { auth, change: auth.administration, space };
 }
 
 test('a role has a limited number of permissions, and a revocation makes room', async () => {
@@ -64,4 +64,17 @@ test('a stored role above the limits works, and can be changed without growing',
   auth.requireAccess(alice, { start: 'a1' }, 'write');
   await change.revokePermission('a', 'a2', '');
   await change.grantRole('alice', 'root');
+});
+
+test('permissions of a role that has lost to another of the same name take no room', async () => {
+  const { auth, change, space } = withRoles({ a: limits.user_permissions, other: 0 });
+  // A site that has not seen this role creates one with its name, and wins.
+  const site = memoryAuth({}, new MemorySpace(1));
+  await site.auth.administration.addRole('a');
+  for (const record of site.space.records) space.apply(record);
+  expect(auth.accounts.permissionsOf('a')).toEqual([]);
+  await change.grantPermission('other', read('x'));
+  await change.grantRole('alice', 'other');
+  await change.grantRole('alice', 'a');
+  await change.grantPermission('a', read('x'));
 });
