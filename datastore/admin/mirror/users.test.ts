@@ -25,3 +25,7 @@ test('an import refuses a role or user with too many permissions before it copie
   await expect(check({ a: limits.role_key_bytes / 1_024 + 1 }, 1_024)).rejects.toThrow('bytes of keys');
   await expect(check({ ...full, c: 1 })).rejects.toThrow('cannot copy the user "alice"');
 });
+
+test('the permission that a store reports for the role root does not count', async () => {
+  await check({ ...full, root: 1 });
+});

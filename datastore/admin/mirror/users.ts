@@ -8,6 +8,7 @@ import * as pb from '../../api/generated/etcdserverpb/rpc.ts';
 import type { MessageCodec } from '../../api/services/rpc.ts';
 import { checkNameLength, checkPermissionLength, checkRoleSize, checkUserSize } from '../../auth/lengths.ts';
 import type { SavedAccounts, SavedRole, SavedUser } from '../../auth/saved-accounts.ts';
+import { ROOT } from '../../auth/types.ts';
 import { BackupReader } from '../../backup/read.ts';
 import { ConfigError } from '../../config/errors.ts';
 import { nodeDisk } from '../../host/node-disk.ts';
@@ -23,7 +24,8 @@ export async function checkUsersCanBeCopied(source: StoreClient, target: StoreCl
     const { perm } = await source.call('Auth/RoleGet', pb.AuthRoleGetRequest, pb.AuthRoleGetResponse, {
       role,
     });
-    sizes.set(role, perm.length);
+    // For root, the response has a permission for all keys, which is not stored.
+    if (role !== ROOT) sizes.set(role, perm.length);
     checkAccount('role', role, () => {
       const permissions = perm.map(({ key, range_end }) => ({ key, end: range_end }));
       for (const { key, end } of permissions) checkPermissionLength(key, end);
