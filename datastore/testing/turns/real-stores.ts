@@ -12,6 +12,7 @@ import { openStore } from '../../store/open-store.ts';
 import type { Store } from '../../store/store.ts';
 import type { StoreOptions } from '../../store/types.ts';
 import { plainMembers } from '../store-options.ts';
+import { soon } from './turn-meter.ts';
 
 export function openRealStore(dataDir: string, options: Partial<StoreOptions> = {}): Promise<Store> {
   const members = plainMembers(1);
@@ -83,8 +84,11 @@ export class RealStores {
     const { sync } = this.stores[from]!.replica;
     const response = sync.createResponse(replica.durable.vector, undefined, newestRetirement);
     const pieces: Frame[] = [];
-    for (let piece = await response.next(); piece !== null; piece = await response.next())
+    for (let piece = await response.next(); piece !== null; piece = await response.next()) {
       pieces.push(decodeFrame(piece));
+      // As `Donor` does. Awaiting a piece that is ready does not end the turn.
+      await soon();
+    }
     return async () => {
       await replica.sync.applyResponse(pieces);
       await replica.flushed();
