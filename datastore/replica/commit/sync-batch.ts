@@ -12,7 +12,9 @@
  *
  * The outcome is the same as if `ReplicaState.applyUpdates` were called once with all updates.
  */
+import { LargeMap } from '../../base/large-map.ts';
 import { limits } from '../../base/limits.ts';
+import { CounterMap } from '../log/counter-map.ts';
 import type { DocChanges } from '../log/doc-changes.ts';
 import type { LogDoc } from '../log/log-doc.ts';
 import type { LogUpdate } from '../log/log-update.ts';
@@ -66,10 +68,10 @@ class BatchChanges {
   /** The highest Lamport counter of a log that was known before the batch. */
   readonly #knownBefore: (log: LogId) => number;
   /** Records that have been added, with the log whose document contains them. */
-  readonly #added = new Map<StoredRecord, LogId>();
+  readonly #added = new CounterMap<StoredRecord, LogId>(({ lamport }) => lamport);
   readonly #addedInOrder = new StampOrder<StoredRecord>((record) => record);
   /** Records from before the batch that have left their segment. */
-  readonly #left = new Map<string, StoredRecord>();
+  readonly #left = new LargeMap<StoredRecord>();
   readonly #leftInOrder = new StampOrder<{ readonly key: string; readonly record: StoredRecord }>(
     ({ record }) => record,
   );

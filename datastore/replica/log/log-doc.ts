@@ -102,7 +102,7 @@ export class LogDoc {
   }
 
   /** Copies of other logs' records in this log, by log and Lamport counter. */
-  get copies(): ReadonlyMap<LogId, ReadonlyMap<number, StoredRecord>> {
+  get copies(): ReadonlyMap<LogId, Pick<ReadonlyMap<number, StoredRecord>, 'get' | 'size'>> {
     return this.#contents.copies;
   }
 
