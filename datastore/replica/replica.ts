@@ -82,7 +82,7 @@ export class Replica {
   #tick: Timer | null = null;
 
   constructor({ clock, sink, onFatal, layout = defaultLayout }: ReplicaOptions) {
-    const submit = (entry: JournalEntry): Promise<void> => this.#submit(entry);
+    const submit = (entry: JournalEntry | Uint8Array): Promise<void> => this.#submit(entry);
     const flushed = (): Promise<void> => this.flushed();
     const state = new ReplicaState(sink, layout);
     const { logs } = state;
@@ -381,8 +381,8 @@ export class Replica {
     return this.#writesSuspended || this.#incomplete;
   }
 
-  #submit(entry: JournalEntry): Promise<void> {
-    this.#queue.addEntry(encodeEntry(entry));
+  #submit(entry: JournalEntry | Uint8Array): Promise<void> {
+    this.#queue.addEntry(entry instanceof Uint8Array ? entry : encodeEntry(entry));
     return this.#groupCommit.request();
   }
 

@@ -20,6 +20,7 @@ import type { Clock } from '../../host/host.ts';
 import { limits } from '../../base/limits.ts';
 import { failureOfUpdate } from '../update-errors.ts';
 import type { ReplicaState } from '../commit/replica-state.ts';
+import { encodeBatchEnd } from '../commit/journal-entry.ts';
 import type { JournalEntry } from '../commit/journal-entry.ts';
 import type { SlicedChange } from '../commit/sliced-change.ts';
 import { FrameKind } from '../log/frame.ts';
@@ -64,7 +65,8 @@ export interface AdmittedBatch extends SyncBatch {
 export interface SyncBatchPorts {
   readonly clock: Clock;
   readonly sink: RecordSink;
-  submit(entry: JournalEntry): Promise<void>;
+  /** @param entry may be encoded already */
+  submit(entry: JournalEntry | Uint8Array): Promise<void>;
   flushed(): Promise<void>;
   /** True while new records wait to be written to the log, or anything waits for stable storage. */
   busy(): boolean;
@@ -327,8 +329,9 @@ export class SyncBatchApplier {
       // The journal contains no end of the batch, so after recovery none of it has been applied.
       throw failureOfUpdate(error, sender);
     }
+    const end = yield* encodeBatchEnd({ kind: 'batchEnd', revisions, retired, replaced });
     this.#ports.batchEnded();
-    void this.#ports.submit({ kind: 'batchEnd', revisions, retired, replaced });
+    void this.#ports.submit(end);
   }
 }
 
