@@ -37,9 +37,11 @@ export class Intake {
   readonly #awaitingAcks = new WeakSet<Session>();
   /** The latest `FrameOutcome.retryAfter`. */
   #awaitedChange: Promise<void> | null = null;
-  /** Spent on pushed frames since `#nextTurn`. */
+  /** Spent on pushed frames since `#endTurn`. */
   #spentMs = 0;
-  #nextTurnScheduled = false;
+  #endScheduled = false;
+  /** The last turn had no time left, so frames may be waiting for this one. */
+  #hasBacklog = false;
 
   constructor(env: IntakeEnvironment) {
     this.#env = env;
@@ -121,18 +123,23 @@ export class Intake {
     const result = this.receiveFrame(peer, session, frame);
     this.#spentMs += clock.monotonicMs() - startMs;
     // A few frames are not worth a callback.
-    if (this.#spentMs >= turnMs() / 10 && !this.#nextTurnScheduled) {
-      this.#nextTurnScheduled = true;
-      clock.soon(() => this.#nextTurn());
-    }
+    if (this.#spentMs >= turnMs() / 10) this.#scheduleEnd();
     return result;
   }
 
-  #nextTurn(): void {
-    const ranOut = this.#spentMs >= turnMs();
+  #scheduleEnd(): void {
+    if (this.#endScheduled) return;
+    this.#endScheduled = true;
+    this.#env.clock.soon(() => this.#endTurn());
+  }
+
+  /** Runs in the same turn as the reads from the sockets, so a backlog gets only the time that they left. */
+  #endTurn(): void {
+    if (this.#hasBacklog && this.#retryDeferred()) this.#applied(true);
+    this.#hasBacklog = this.#spentMs >= turnMs();
     this.#spentMs = 0;
-    this.#nextTurnScheduled = false;
-    if (ranOut && this.#retryDeferred()) this.#applied(true);
+    this.#endScheduled = false;
+    if (this.#hasBacklog) this.#scheduleEnd();
   }
 
   /** A single frame. @returns null if the session was closed because of it */

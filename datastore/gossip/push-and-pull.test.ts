@@ -318,7 +318,8 @@ describe('pushes', () => {
     const receiveFrame = replica.receiveFrame.bind(replica);
     const soon = clock.soon.bind(clock);
     jest.spyOn(clock, 'monotonicMs').mockImplementation(() => cluster.clock.monotonicMs() + workMs);
-    jest.spyOn(clock, 'soon').mockImplementation((fn) => soon(() => (framesByTurn.unshift(0), fn())));
+    // As in Node, a callback of `soon` is the end of a turn, which has begun with the reads from the sockets.
+    jest.spyOn(clock, 'soon').mockImplementation((fn) => soon(() => (fn(), framesByTurn.unshift(0))));
     jest.spyOn(replica, 'receiveFrame').mockImplementation((frame, from) => {
       workMs++;
       framesByTurn[0]!++;
@@ -329,7 +330,7 @@ describe('pushes', () => {
     for (let i = 0; i < 100; i++) b!.replica.put(`effect${i}`, '2');
     await cluster.clock.run(40);
     expect(replica.state()).toEqual(b!.replica.state());
-    expect(Math.max(...framesByTurn)).toBeLessThan(20);
+    expect(Math.max(...framesByTurn)).toBeLessThan(15);
     expect(cluster.stats('m2', 'm1').pulls).toBe(pulls);
     await cluster.stop();
   });
