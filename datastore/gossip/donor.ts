@@ -78,14 +78,9 @@ export class Donor {
 
   /** Sends this replica's frames, or holds them back. */
   push(batch: PushBatch): void {
-    if (this.#pushing) {
-      if (!this.#session.carries(batch.message.length)) return this.#dropQueue();
-      if (this.#session.bufferedBytes + batch.message.length > limits.peer_buffer_bytes)
-        return this.#overflow();
-      return this.#send(batch);
-    }
+    if (this.#pushing && this.#held.length === 0) return this.#send(batch);
     // Without a response under way, the response to the peer's next vector covers these frames.
-    if (this.#response === null || this.#overflowed) return;
+    if (!this.#pushing && (this.#response === null || this.#overflowed)) return;
     this.#held.push(batch);
     this.#heldBytes += batch.message.length;
     if (this.#heldBytes > limits.peer_buffer_bytes) this.#overflow();
@@ -191,14 +186,26 @@ export class Donor {
 
   #responded(): void {
     if (this.#overflowed) return this.#awaitDrain();
+    if (this.#pushing) return;
     this.#pushing = true;
-    const held = this.#held;
-    this.#held = [];
-    this.#heldBytes = 0;
-    for (const batch of held) this.push(batch);
+    this.#sendHeld();
+  }
+
+  /** In time slices: after a long response there may be `peer_buffer_bytes`, which the link has to copy. */
+  #sendHeld(): void {
+    const untilMs = this.#clock.monotonicMs() + limits.slice_ms;
+    while (this.#pushing && this.#held.length > 0) {
+      const batch = this.#held.shift()!;
+      this.#heldBytes -= batch.message.length;
+      this.#send(batch);
+      if (this.#clock.monotonicMs() >= untilMs) return this.#clock.soon(() => this.#sendHeld());
+    }
   }
 
   #send(batch: PushBatch): void {
+    if (!this.#session.carries(batch.message.length)) return this.#dropQueue();
+    if (this.#session.bufferedBytes + batch.message.length > limits.peer_buffer_bytes)
+      return this.#overflow();
     this.#stats.framesSent += batch.frames.length;
     const delayMs = this.#session.metered === null ? 0 : batch.meteredDelayMs();
     if (delayMs === 0 && batch.made !== null && (this.#session.hello?.versionMax ?? 0) >= MADE_VERSION)
