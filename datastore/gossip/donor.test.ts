@@ -11,13 +11,13 @@ const NOTHING = new Uint8Array(0);
 const HELD = 50;
 
 /** A donor whose response has just ended, with frames that were written meanwhile. */
-async function afterResponse() {
+async function afterResponse(metered: object | null = null) {
   const clock = new ManualClock();
   const sent: number[] = [];
   // Sending a frame takes a millisecond.
   clock.monotonicMs = () => sent.length;
   const session = {
-    metered: null,
+    metered,
     bufferedBytes: 0,
     carries: () => true,
     send() {},
@@ -65,4 +65,13 @@ test('no frame that was held back is sent after the stop', async () => {
   donor.stop();
   await clock.settle();
   expect(sent.length).toBe(limits.slice_ms);
+});
+
+test('on a metered link, a new response replaces the frames that are still held back', async () => {
+  const { clock, sent, push, ask } = await afterResponse({ drop() {} });
+  const responded = ask();
+  push(HELD);
+  await responded;
+  await clock.settle();
+  expect(sent.slice(limits.slice_ms)).toEqual([HELD]);
 });

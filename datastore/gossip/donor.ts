@@ -111,7 +111,7 @@ export class Donor {
     if (this.#session.metered !== null && !request.full) {
       // The response contains them, too. With a long queue, each request would double it.
       this.#session.metered.drop((message) => this.#pushed.has(message));
-      this.#pushing = false;
+      this.#stopPushing();
     }
     try {
       // From here on this replica's frames are held back, whether the response includes them or not.
@@ -220,12 +220,16 @@ export class Donor {
     this.#dropQueue();
   }
 
-  /** Pushes nothing more until the peer has fetched what it lacks, which a nudge asks for. */
-  #dropQueue(): void {
+  #stopPushing(): void {
     this.#pushing = false;
-    this.#overflowed = true;
     this.#held = [];
     this.#heldBytes = 0;
+  }
+
+  /** Pushes nothing more until the peer has fetched what it lacks, which a nudge asks for. */
+  #dropQueue(): void {
+    this.#stopPushing();
+    this.#overflowed = true;
     if (this.#response === null) this.#awaitDrain();
   }
 
