@@ -1,7 +1,9 @@
-import { expect, test } from '@jest/globals';
+import { expect, jest, test } from '@jest/globals';
 import { limits } from '../base/limits.ts';
 import { silent } from '../host/log.ts';
+import { GossipCluster } from '../testing/gossip-cluster.ts';
 import { ManualClock } from '../testing/manual-clock.ts';
+import { toys } from '../testing/toy-replica.ts';
 import { Donor } from './donor.ts';
 import type { DonorEvents } from './donor.ts';
 import type { Session } from './session.ts';
@@ -74,4 +76,28 @@ test('on a metered link, a new response replaces the frames that are still held 
   await responded;
   await clock.settle();
   expect(sent.slice(limits.slice_ms)).toEqual([HELD]);
+});
+
+test('a replica that stops just after a response still sends the frames that were held back', async () => {
+  const cluster = new GossipCluster(toys, 17, 2);
+  const [a, b] = await cluster.startAll();
+  await cluster.clock.run(3_000);
+  const { clock, gossip, replica } = a!;
+  const end = Promise.withResolvers<null>();
+  const respondTo = jest.spyOn(replica, 'respondTo').mockReturnValue({ next: () => end.promise, close() {} });
+  gossip.reconnect();
+  while (respondTo.mock.calls.length === 0) await cluster.clock.run(10);
+  for (let n = 0; n < HELD; n++) {
+    replica.put(`k${n}`, 'x');
+    await cluster.clock.run(limits.push_batch_ms + 1);
+  }
+  expect(b!.replica.state()).toEqual({});
+  // Each look at the clock takes a millisecond, so the frames need several slices.
+  let workMs = 0;
+  jest.spyOn(clock, 'monotonicMs').mockImplementation(() => cluster.clock.monotonicMs() + workMs++);
+  end.resolve(null);
+  await end.promise;
+  await cluster.clock.wait(gossip.stop(), limits.stop_ms + 100);
+  expect(Object.keys(b!.replica.state())).toHaveLength(HELD);
+  await cluster.stop();
 });

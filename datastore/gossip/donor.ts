@@ -134,6 +134,11 @@ export class Donor {
     this.#step();
   }
 
+  /** Sends at once the frames that wait for a later time slice: the link is about to be closed. */
+  flush(): void {
+    this.#sendHeld(Infinity);
+  }
+
   stop(): void {
     this.#stopped = true;
     this.#timer?.cancel();
@@ -192,8 +197,7 @@ export class Donor {
   }
 
   /** In time slices: after a long response there may be `peer_buffer_bytes`, which the link has to copy. */
-  #sendHeld(): void {
-    const untilMs = this.#clock.monotonicMs() + limits.slice_ms;
+  #sendHeld(untilMs = this.#clock.monotonicMs() + limits.slice_ms): void {
     while (this.#pushing && this.#held.length > 0) {
       const batch = this.#held.shift()!;
       this.#heldBytes -= batch.message.length;

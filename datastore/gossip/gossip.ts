@@ -161,6 +161,7 @@ export class Gossip {
   async stop(): Promise<void> {
     if (this.#state === 'stopped') return;
     this.#batcher.flush();
+    for (const { donor } of this.#peers.links) donor.flush();
     this.#state = 'stopped';
     this.#unsubscribe?.();
     this.#batcher.stop();
