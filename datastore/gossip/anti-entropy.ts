@@ -10,7 +10,7 @@
  */
 import type { Clock, Random, Timer } from '../host/host.ts';
 import { limits } from '../base/limits.ts';
-import { afterAbout } from '../base/timer-grid.ts';
+import { afterAbout } from '../host/timer-grid.ts';
 import type { ActiveLink } from './peer.ts';
 import type { Pull, PullQueue } from './pull.ts';
 

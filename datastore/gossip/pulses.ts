@@ -5,7 +5,7 @@
  * while in a full mesh nothing is relayed.
  */
 import { limits } from '../base/limits.ts';
-import { afterAbout } from '../base/timer-grid.ts';
+import { afterAbout } from '../host/timer-grid.ts';
 import type { Clock, Random, Timer } from '../host/host.ts';
 import type { LogId } from '../replica/types.ts';
 import { namesPresentLog } from './link-factory.ts';

@@ -8,7 +8,7 @@ import type { Logger } from '../host/log.ts';
 import { limits } from '../base/limits.ts';
 import type { SeedAddress } from '../discovery/discovery.ts';
 import { Backoff } from '../base/backoff.ts';
-import { afterAbout } from '../base/timer-grid.ts';
+import { afterAbout } from '../host/timer-grid.ts';
 import { closeReasons } from './close-codes.ts';
 import type { CloseReason } from './close-codes.ts';
 import type { Session } from './session.ts';

@@ -4,7 +4,7 @@
  */
 import { createHistogram } from 'node:perf_hooks';
 import type { RecordableHistogram } from 'node:perf_hooks';
-import { alignDelay } from '../base/timer-grid.ts';
+import { alignDelay } from './timer-grid.ts';
 import { GRID_MS } from './node-clock.ts';
 
 const BUSY_INTERVAL_MS = 10;

@@ -20,7 +20,7 @@ export interface Clock {
   after(delayMs: number, fn: () => void): Timer;
   /** Calls `fn` in a later turn of the event loop, after pending I/O (setImmediate). */
   soon(fn: () => void): void;
-  /** If it is set, periodic work runs at multiples of this time (base/timer-grid.ts). */
+  /** If it is set, periodic work runs at multiples of this time (timer-grid.ts). */
   readonly gridMs?: number | undefined;
 }
 

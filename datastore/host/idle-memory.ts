@@ -9,7 +9,7 @@ import { DatabaseSync } from 'node:sqlite';
 import { setFlagsFromString } from 'node:v8';
 import { measureMemory } from 'node:vm';
 import type { RunningService } from '../base/service.ts';
-import { afterAbout } from '../base/timer-grid.ts';
+import { afterAbout } from './timer-grid.ts';
 import { BurstMemory } from './burst-memory.ts';
 import type { Clock, Timer } from './host.ts';
 

@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net';
 import type { RawData, WebSocket } from 'ws';
 import { limits } from '../base/limits.ts';
-import { afterAbout } from '../base/timer-grid.ts';
+import { afterAbout } from './timer-grid.ts';
 import type { Clock, Link, PeerCertificate, Timer } from './host.ts';
 
 export interface Keepalive {

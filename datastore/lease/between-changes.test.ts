@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { afterAbout } from '../base/timer-grid.ts';
+import { afterAbout } from '../host/timer-grid.ts';
 import type { Clock } from '../host/host.ts';
 import { clockBetweenChanges } from './between-changes.ts';
 

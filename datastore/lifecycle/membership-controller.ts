@@ -10,7 +10,7 @@
  */
 import { limits } from '../base/limits.ts';
 import type { Service } from '../base/service.ts';
-import { afterAbout } from '../base/timer-grid.ts';
+import { afterAbout } from '../host/timer-grid.ts';
 import type { SeedAddress } from '../discovery/discovery.ts';
 import { closeReasons } from '../gossip/close-codes.ts';
 import type { CloseReason } from '../gossip/close-codes.ts';

@@ -6,7 +6,7 @@ import { errUnavailable } from '../base/errors.ts';
 import type { Clock, Random, Timer } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
 import { limits } from '../base/limits.ts';
-import { afterAbout } from '../base/timer-grid.ts';
+import { afterAbout } from '../host/timer-grid.ts';
 import { logName } from '../replica/types.ts';
 import type { LogId } from '../replica/types.ts';
 import { Agreement } from './agreement.ts';

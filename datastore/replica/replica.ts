@@ -9,7 +9,7 @@
  * This class connects the parts. Those that other folders need are public properties.
  */
 import type { Clock, Timer } from '../host/host.ts';
-import { afterAbout } from '../base/timer-grid.ts';
+import { afterAbout } from '../host/timer-grid.ts';
 import type { Journal } from '../journal/types.ts';
 import { CommitCycle } from './commit/commit-cycle.ts';
 import { CounterLimit } from './commit/counter-limit.ts';

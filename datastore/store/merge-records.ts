@@ -9,7 +9,7 @@
  */
 import { limits } from '../base/limits.ts';
 import type { Service } from '../base/service.ts';
-import { afterAbout } from '../base/timer-grid.ts';
+import { afterAbout } from '../host/timer-grid.ts';
 import type { Clock, Timer } from '../host/host.ts';
 import type { Siblings, SiblingIndex } from '../keyspace/siblings.ts';
 import { conflictBytesOf } from '../keyspace/write-metadata.ts';

@@ -4,7 +4,7 @@
  * forgotten.
  */
 import type { Clock, Timer } from '../../host/host.ts';
-import { afterAbout } from '../../base/timer-grid.ts';
+import { afterAbout } from '../../host/timer-grid.ts';
 import type { LogId, Stamp } from '../types.ts';
 
 /** Interval between samples of the log's position. */

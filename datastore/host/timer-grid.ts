@@ -2,7 +2,7 @@
  * Lets the timers of periodic work fire together. Waking the process often takes more processor time than the
  * work itself, and a replica has a dozen such timers, and one more for each link.
  */
-import type { Clock, Timer } from '../host/host.ts';
+import type { Clock, Timer } from './host.ts';
 
 /** Like `clock.after`, but up to half of `clock.gridMs` earlier or later. */
 export const afterAbout = (clock: Clock, delayMs: number, fn: () => void): Timer =>

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import type { Clock } from '../host/host.ts';
+import type { Clock } from './host.ts';
 import { afterAbout } from './timer-grid.ts';
 
 function firesAtMs(nowMs: number, delayMs: number, grid: Pick<Clock, 'gridMs'> = { gridMs: 250 }): number {
