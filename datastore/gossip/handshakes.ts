@@ -8,6 +8,7 @@ import { Admission } from './admission.ts';
 import { closeReasons } from './close-codes.ts';
 import type { CloseReason } from './close-codes.ts';
 import type { Hello } from './hello.ts';
+import { namesPresentLog } from './link-factory.ts';
 import type { GossipOptions } from './options.ts';
 import { IncompleteMessages } from './parts.ts';
 import type { Peer } from './peer.ts';
@@ -143,7 +144,7 @@ export class Handshakes {
 
   #admit(session: Session, peer: Peer): void {
     // This replica has begun a new log since its hello, and a link carries only the log that the hello names.
-    if (session.mine.log !== this.#options.replica.log) return session.close(closeReasons.duplicateLink);
+    if (!namesPresentLog(session, this.#options.replica)) return session.close(closeReasons.duplicateLink);
     this.#sessions.get(session)?.greeted(session, peer);
     this.#seeds?.admitted(session);
     this.#sessions.delete(session);

@@ -64,13 +64,19 @@ test('a write that a client waits for is acknowledged at once, even if it had to
   await cluster.stop();
 });
 
-test('a replica that begins a new log sends its peers a new hello before any frame of that log', async () => {
+/** `warnings` are those that `b` logs. */
+async function twoLinkedReplicas() {
   const warnings: string[] = [];
   const log: Logger = { ...silent, warn: (message) => void warnings.push(message), with: () => log };
   const cluster = new GossipCluster(smallReplicas, 7, 2);
   const a = await cluster.start('m0');
   const b = await cluster.start('m1', { log });
   await cluster.clock.run(1_000);
+  return { cluster, a, b, warnings };
+}
+
+test('a replica that begins a new log sends its peers a new hello before any frame of that log', async () => {
+  const { cluster, a, b, warnings } = await twoLinkedReplicas();
   // The frames that arrive meanwhile are acknowledged.
   for (let i = 0; i < 20; i++) b.replica.put(`b${i}`, 'x');
   await cluster.clock.run(5);
@@ -87,12 +93,7 @@ test('a replica that begins a new log sends its peers a new hello before any fra
 });
 
 test('a new log that begins during a handshake is not taken for a malformed frame', async () => {
-  const warnings: string[] = [];
-  const log: Logger = { ...silent, warn: (message) => void warnings.push(message), with: () => log };
-  const cluster = new GossipCluster(smallReplicas, 7, 2);
-  const a = await cluster.start('m0');
-  const b = await cluster.start('m1', { log });
-  await cluster.clock.run(1_000);
+  const { cluster, a, b, warnings } = await twoLinkedReplicas();
   const starts = jest.spyOn(Session.prototype, 'start');
   a.gossip.reconnect();
   const hasHello = (): boolean => starts.mock.contexts.some((s) => (s as Session).mine.name === 'm0');
