@@ -72,13 +72,6 @@ interface Remainder {
 /** Called between keys and steps of merges. Returns a promise when other work should have its turn. */
 export type Pause = () => Promise<void> | undefined;
 
-async function runWithPauses<T>(steps: Iterator<undefined, T>, pause: Pause): Promise<T> {
-  for (let next = steps.next(); ; next = steps.next()) {
-    if (next.done === true) return next.value;
-    await pause();
-  }
-}
-
 const isDeletion = ({ write }: Head): boolean => write.valueLength < 0;
 const hasStamp = ({ record }: Head, stamp: Stamp): boolean => compareStamps(record, stamp) === 0;
 const creationOf = ({ record, write }: Head): Stamp =>
@@ -105,7 +98,7 @@ export class OldKeys {
 
   async compare(pause: Pause): Promise<Comparison> {
     const comparison: Comparison = { deleted: [], deletedSystem: [], replaced: [], expired: [], lost: [] };
-    await runWithPauses(this.#compareHeads(comparison), pause);
+    for (const _ of this.#compareHeads(comparison)) await pause();
     await this.#compareOtherPuts(comparison, pause);
     return comparison;
   }
@@ -177,7 +170,7 @@ export class OldKeys {
     for (const entry of this.#old.keyspace.state.keys.values()) {
       for (const head of headsOf(this.#old, entry)) {
         if (this.#knows(head.record)) continue;
-        await runWithPauses(this.#mergeOldSiblings(entry.key), pause);
+        for (const _ of this.#mergeOldSiblings(entry.key)) await pause();
         // Another returning replica may have created the key again, and a client deleted it.
         const isUndisputed = this.#headsHere(entry.key).every(({ record }) =>
           supersedes(head.record, record),
