@@ -219,6 +219,8 @@ export const limits = {
   /** Duration of one ballot, and the pause before the next, which doubles and is randomised. */
   agreement_round_ms: 2_000,
   agreement_pause_ms: 100,
+  /** After another member's ballot, the proposers that wait begin within this time for each voter. */
+  agreement_spread_ms: 30,
   /** How long a membership change is attempted. */
   membership_change_ms: 5_000,
   /**

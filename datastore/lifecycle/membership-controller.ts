@@ -68,6 +68,7 @@ export class MembershipController implements MembershipPort, Service {
   readonly #store: Store;
   #timer: Timer | null = null;
   #joining = false;
+  #bindingLog = false;
   #stopped = false;
   /** The log of each member, and when it was first seen in the configuration; monotonic. */
   readonly #listed = new Map<bigint, { readonly log: LogId | null; readonly sinceMs: number }>();
@@ -247,8 +248,10 @@ export class MembershipController implements MembershipPort, Service {
 
   /** The disk is verified by a majority: the log that this replica writes now replaces the old one. */
   #bindNewLog(old: LogId): void {
+    if (this.#bindingLog) return;
+    this.#bindingLog = true;
     const { membership, replica, self } = this.#store;
-    membership
+    void membership
       .propose(
         joining({
           id: self.id,
@@ -262,7 +265,8 @@ export class MembershipController implements MembershipPort, Service {
       .then(
         () => this.#options.reconnect(),
         () => undefined,
-      );
+      )
+      .finally(() => (this.#bindingLog = false));
   }
 
   /**

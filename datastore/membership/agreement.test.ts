@@ -8,6 +8,7 @@ import { SimClock } from '../testing/sim-clock.ts';
 import type { MachineClock } from '../testing/sim-clock.ts';
 import { SimRandom } from '../testing/sim-random.ts';
 import { Agreement } from './agreement.ts';
+import { encodeAgreementMessage } from './agreement-messages.ts';
 import type { Vote } from './agreement-messages.ts';
 import { encodeConfiguration } from './codec.ts';
 import { adding, bindLog, evicting, firstConfiguration, removing, updating } from './configuration.ts';
@@ -198,6 +199,21 @@ describe('a change of the membership', () => {
     expect(seen.value).toBeInstanceOf(Error);
   });
 
+  test('is not held up for long by members that keep beginning ballots which they never finish', async () => {
+    const cluster = new VotingCluster(6, 5);
+    const begin = (proposer: bigint, round: number): void => {
+      const prepare = encodeAgreementMessage({ kind: 'prepare', number: 1, ballot: { round, proposer } });
+      for (const { agreement } of cluster.members.slice(0, 3)) agreement.receive(proposer, prepare);
+      cluster.clock.after(1_500, () => begin(proposer, round + 10_000));
+    };
+    begin(4n, 1);
+    cluster.clock.after(750, () => begin(5n, 5_001));
+    await cluster.clock.run(100);
+    const seen = outcome(cluster.members[0]!.agreement.propose(removing(4n), 5_000));
+    await cluster.clock.run(6_000);
+    expect(seen.value).toMatchObject({ number: 1 });
+  });
+
   test('the members agree even if a proposer dies after a minority has accepted', async () => {
     for (let seed = 100; seed < 130; seed++) {
       const cluster = new VotingCluster(seed, 3);
@@ -247,6 +263,8 @@ describe('a change of the membership', () => {
         member.up = true;
         member.start();
       }
+      // Gossip sends the configuration on every new link.
+      for (const member of cluster.members) for (const { id } of cluster.members) cluster.spread(member, id);
       await cluster.clock.run(10_000);
       const last = outcome(cluster.members[0]!.agreement.propose(joiner(999), 20_000));
       await cluster.clock.run(25_000);

@@ -1,7 +1,7 @@
 /**
  * How members agree on the next configuration (protocol rule 10): single-decree Paxos, once for each number,
  * among the voting members of the present configuration. Any member may propose. Of competing proposals one
- * is decided, and the others are worked out again on top of it.
+ * is decided, and the others are worked out again on top of it. Proposers take turns (ballot-pacer.ts).
  *
  *     proposer                    each voter (each answer is durable before it is sent)
  *     prepare(ballot)       ──►   promises to accept nothing lower; sends its view, and what it has accepted
@@ -21,6 +21,7 @@ import { errTimeout } from '../base/errors.ts';
 import { limits } from '../base/limits.ts';
 import { compareBallots, decodeAgreementMessage, encodeAgreementMessage } from './agreement-messages.ts';
 import type { AgreementMessage, Ballot, Vote } from './agreement-messages.ts';
+import { BallotPacer } from './ballot-pacer.ts';
 import { decodeConfiguration, encodeConfiguration } from './codec.ts';
 import { isOneStep, mergeViews, voters } from './configuration.ts';
 import type { ConfigurationChange, Configuration } from './configuration.ts';
@@ -63,6 +64,7 @@ const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex');
 
 export class Agreement {
   readonly #ports: AgreementPorts;
+  readonly #pacer: BallotPacer;
   #round: Round | null = null;
   #highest = 0;
   /** Resolves when the previous proposal of this replica has ended: there is one at a time. */
@@ -73,10 +75,12 @@ export class Agreement {
 
   constructor(ports: AgreementPorts) {
     this.#ports = ports;
+    this.#pacer = new BallotPacer(ports.clock, ports.random);
   }
 
   stop(): void {
     this.#stopped = true;
+    this.#pacer.stop();
     this.#round?.settle(false);
   }
 
@@ -114,7 +118,9 @@ export class Agreement {
 
   /** The configuration has changed: a ballot about its number is void. */
   configurationChanged(): void {
-    if (this.#round !== null && this.#round.number <= this.#ports.current().number) this.#round.settle(false);
+    const current = this.#ports.current();
+    if (this.#round !== null && this.#round.number <= current.number) this.#round.settle(false);
+    this.#pacer.decided(voters(current).length);
   }
 
   /** @throws MalformedError */
@@ -136,11 +142,15 @@ export class Agreement {
     const { clock, random } = this.#ports;
     /** The values proposed by this call. Another proposer may complete one of them. */
     const own = new Set<string>();
-    for (let attempt = 0; ; attempt++) {
+    for (let failures = 0; ;) {
       const base = this.#ports.current();
       if (own.has(hex(encodeConfiguration(base))) || change(base) === null) return base;
       const left = deadline - clock.monotonicMs();
       if (left <= 0 || this.#stopped) throw errTimeout();
+      if (!this.#pacer.takeTurn()) {
+        await this.#pacer.wait(deadline);
+        continue;
+      }
       const done = await this.#attempt(
         base,
         change,
@@ -150,7 +160,7 @@ export class Agreement {
       );
       if (done) continue;
       const pause = Math.min(
-        limits.agreement_pause_ms * 2 ** Math.min(attempt, 4) * random.float(),
+        limits.agreement_pause_ms * 2 ** Math.min(failures++, 4) * random.float(),
         Math.max(0, deadline - clock.monotonicMs()),
       );
       await new Promise<void>((resolve) => clock.after(pause, resolve));
@@ -298,8 +308,9 @@ export class Agreement {
     // removed.
     if (message.number <= current.number) return this.#ports.sendConfiguration(from);
     const electorate = voters(current);
-    if (message.number > current.number + 1 || !this.#ports.mayVote()) return;
-    if (!electorate.some((m) => m.id === self) || !electorate.some((m) => m.id === from)) return;
+    if (message.number > current.number + 1 || !electorate.some((m) => m.id === from)) return;
+    if (from !== self) this.#pacer.heard(from, message.kind, electorate.length);
+    if (!this.#ports.mayVote() || !electorate.some((m) => m.id === self)) return;
     const known = this.#ports.vote();
     const vote = known !== null && known.number === message.number ? known : null;
     if (vote !== null && compareBallots(vote.promised, message.ballot) > 0) {

@@ -293,6 +293,12 @@ export const plantedDefects: readonly PlantedDefect[] = [
     test: ['operator/reconcile/connection-balancer.test.ts', 'new replicas have their share'],
   },
   {
+    name: 'members that propose at the same time cancel each other for ever',
+    file: 'datastore/membership/agreement.ts',
+    edit: ['!this.#pacer.takeTurn()', 'false'],
+    test: ['datastore/testing/simulation/scenarios/many-proposers.test.ts', 'all members of a lost site'],
+  },
+  {
     name: 'the Lease outlives an uninstalled operator',
     file: 'operator/runtime/election.ts',
     edit: ['metadata: this.#newMetadata()', 'metadata: { namespace, name }'],
