@@ -12,7 +12,11 @@ import type { PlantedBug } from './cluster/planted-bug.ts';
 import type { Program } from './cluster/program.ts';
 import { shrinkLimits } from './cluster/small-limits.ts';
 import { Counters } from './counters.ts';
-import { followNoMajorityAlarm, updateInitialClusters } from './faults/administrator.ts';
+import {
+  followNoMajorityAlarm,
+  removeMembersThatNeverStarted,
+  updateInitialClusters,
+} from './faults/administrator.ts';
 import { Nemesis } from './faults/nemesis.ts';
 import {
   checkAtRest,
@@ -127,6 +131,7 @@ async function run(cluster: SimCluster): Promise<void> {
   await checkAll(cluster, watchers);
   await checkDigests(cluster);
   await checkAtRest(cluster, watchers);
+  await removeMembersThatNeverStarted(cluster);
   await checkCollected(cluster);
 }
 

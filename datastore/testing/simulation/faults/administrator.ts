@@ -1,4 +1,5 @@
 /** What an administrator does when a cluster cannot recover by itself. */
+import { limits } from '../../../base/limits.ts';
 import type { SimCluster } from '../cluster/cluster.ts';
 import { memberId } from '../cluster/node-settings.ts';
 
@@ -44,5 +45,21 @@ export function updateInitialClusters(cluster: SimCluster): void {
     node.initialCluster = new Map(cluster.nodes.map(({ name, slot }) => [name, slot]));
     node.kill('process');
     node.start();
+  }
+}
+
+/**
+ * A replica that is removed while it asks to join may be admitted again, although its machine is gone by
+ * then. Garbage collection waits for it, so it is removed once more, as the runbook GCStalled says.
+ */
+export async function removeMembersThatNeverStarted(cluster: SimCluster): Promise<void> {
+  const { membership, replica, cluster: members } = cluster.serving[0]!.process!.store!;
+  for (const { id, name, log } of membership.configuration.members) {
+    if (cluster.nodes.some(({ slot }) => memberId(slot) === id)) continue;
+    if (log !== null && replica.logs.docs.has(log)) continue;
+    cluster.counters.add('event removed a second time');
+    cluster.trace.add(name, 'is removed a second time');
+    cluster.background(async () => void (await members.remove(id)));
+    await cluster.advance(limits.membership_change_ms);
   }
 }
