@@ -18,6 +18,7 @@ import {
   updateInitialClusters,
 } from './faults/administrator.ts';
 import { Nemesis } from './faults/nemesis.ts';
+import { SimRandom } from '../sim-random.ts';
 import {
   checkAtRest,
   checkCollected,
@@ -62,7 +63,10 @@ export async function runSeed(
 ): Promise<RunResult> {
   const draw = (seed * 2_654_435_761) >>> 0;
   const replicas = [3, 3, 3, 3, 4, 4, 5, 5, 6, 7][draw % 10]!;
-  const cluster = new SimCluster({ seed, counters, bug, earlier, print: print ?? null }, replicas);
+  const cluster = new SimCluster(
+    { seed, counters, bug, earlier, distanceMs: drawDistanceMs(seed), print: print ?? null },
+    replicas,
+  );
   const restoreLimits = cluster.options.smallLimits
     ? shrinkLimits(cluster.random.fork('limits'), earlier === null)
     : null;
@@ -87,6 +91,12 @@ export async function runSeed(
     counters,
     lastLines: cluster.trace.lastLines,
   };
+}
+
+/** In some runs all sites are far apart: from another continent to a geostationary satellite. */
+function drawDistanceMs(seed: number): number {
+  const random = new SimRandom(seed).fork('distance');
+  return random.chance(0.1) ? 50 + random.float() * 350 : 0;
 }
 
 async function run(cluster: SimCluster): Promise<void> {

@@ -28,6 +28,8 @@ export interface SimulationConfig {
   readonly bug: PlantedBug;
   /** The release from which the cluster is upgraded. Default: all replicas run the present one. */
   readonly earlier?: Program | null;
+  /** See `Simulation.distanceMs`. Default: 0. */
+  readonly distanceMs?: number;
   /** Takes each line of the trace. */
   readonly print: ((line: string) => void) | null;
 }
@@ -59,6 +61,8 @@ export class Simulation {
    * timeouts.
    */
   readonly busyMs: number;
+  /** One-way delay that every link has on top of the usual one, also after the faults have ended. */
+  readonly distanceMs: number;
   /** The merge rules of replicas that run the earlier release. */
   readonly earlierMerging: MergerOptions;
   /** False if these rules differ from the present ones, or the earlier release applies them differently. */
@@ -72,11 +76,13 @@ export class Simulation {
   failure: unknown = null;
   readonly #expectedErrors = new WeakSet<Error>();
 
-  constructor({ seed, counters, bug, earlier = null, print }: SimulationConfig) {
+  constructor({ seed, counters, bug, earlier = null, distanceMs = 0, print }: SimulationConfig) {
     this.random = new SimRandom(seed);
-    this.busyMs = this.random.chance(0.7)
-      ? 1_000 + this.random.float() * 3_000
-      : 4_000 + this.random.float() * 11_000;
+    // Between distant sites, little happens in a few seconds.
+    this.busyMs =
+      this.random.chance(0.7) && distanceMs === 0
+        ? 1_000 + this.random.float() * 3_000
+        : 4_000 + this.random.float() * 11_000;
     if (this.random.fork('length').chance(0.04)) this.busyMs = LONG_MS;
     this.#earlier = earlier;
     this.mixesReleases = earlier !== null;
@@ -86,6 +92,7 @@ export class Simulation {
       : merging;
     this.mergesAlike =
       earlier === null || new earlier.Merger(this.earlierMerging).hash === new present.Merger(merging).hash;
+    this.distanceMs = distanceMs;
     this.counters = counters;
     this.bug = bug;
     this.leaseModel = new LeaseModel(counters);
@@ -93,7 +100,7 @@ export class Simulation {
     this.net = new MemoryNet({
       clock: this.clock,
       random: this.random.fork('net'),
-      defaults: { delayMs: this.random.float() * 20, jitterMs: this.random.float() * 20 },
+      defaults: { delayMs: distanceMs + this.random.float() * 20, jitterMs: this.random.float() * 20 },
     });
     this.options = drawOptions(this.random.fork('options'));
     this.sentFrames = new SentFrames(this.random.fork('frames'));

@@ -86,14 +86,13 @@ export class Nemesis {
 
   /** Ends all faults that last. */
   heal(): void {
-    const { nodes, net } = this.#cluster;
+    const { nodes, net, distanceMs } = this.#cluster;
+    const healthy = { cut: false, bytesPerMs: Infinity, delayMs: distanceMs + 2, jitterMs: 2 };
     this.#cluster.clone?.leave();
     for (const node of nodes) {
       node.diskFault = null;
       delete node.disk.files.options.capacityBytes;
-      for (const other of nodes)
-        if (other !== node)
-          net.shape(node.name, other.name, { cut: false, bytesPerMs: Infinity, delayMs: 2, jitterMs: 2 });
+      for (const other of nodes) if (other !== node) net.shape(node.name, other.name, healthy);
     }
     // Members verify disks and agree over direct links only. In a small cluster that lacks one, no majority
     // is left when a disk is lost.
@@ -319,7 +318,7 @@ export class Nemesis {
         clock.after(random.float() * 10_000, () =>
           net.shape(name, other, {
             bytesPerMs: Infinity,
-            delayMs: random.float() * 20,
+            delayMs: this.#cluster.distanceMs + random.float() * 20,
             jitterMs: random.float() * 20,
           }),
         );
