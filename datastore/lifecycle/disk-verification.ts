@@ -9,6 +9,8 @@
  */
 import { Reader, Writer } from '../base/bytes.ts';
 import { limits } from '../base/limits.ts';
+import { bandwidthOf } from '../config/peer-bandwidth.ts';
+import type { PeerBandwidth } from '../config/peer-bandwidth.ts';
 import type { Hello } from '../gossip/hello.ts';
 import type { Clock } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
@@ -21,6 +23,7 @@ export interface DiskVerificationOptions {
   readonly store: Store;
   readonly clock: Clock;
   readonly log: Logger;
+  readonly peerBandwidths?: readonly PeerBandwidth[] | undefined;
   /** Greets all peers again, to tell them which log this replica writes. */
   readonly reconnect: () => void;
 }
@@ -89,7 +92,7 @@ export class DiskVerification {
     const { clock, log, reconnect } = this.#options;
     if (this.#log !== null && this.#missing().length > 0) {
       const inTime = await new Promise<boolean>((resolve) => {
-        const timer = clock.after(limits.disk_verification_ms, () => resolve(false));
+        const timer = clock.after(this.#waitMs(), () => resolve(false));
         this.#release = () => {
           timer.cancel();
           resolve(true);
@@ -112,6 +115,15 @@ export class DiskVerification {
   stop(): void {
     this.#stopped = true;
     this.#release();
+  }
+
+  /**
+   * A new log is expensive on a metered link, because all that is still needed of the old one is sent again.
+   * Such links often go over a satellite, where connecting alone takes longer than the usual wait.
+   */
+  #waitMs(): number {
+    const isMetered = (name: string): boolean => bandwidthOf(this.#options.peerBandwidths, name) !== null;
+    return this.#missing().some(isMetered) ? limits.metered_verification_ms : limits.disk_verification_ms;
   }
 
   #evicted(): bigint[] {

@@ -87,7 +87,8 @@ export class Replication implements Service {
     const joined = settings.joining || membership.number > 0;
     this.#initialState = store.readiness === 'ready' ? 'ready' : joined ? 'existing' : 'new';
     const reconnect = (): void => this.gossip.reconnect();
-    this.#verification = new DiskVerification({ store, clock, log, reconnect });
+    const { peerBandwidths } = settings;
+    this.#verification = new DiskVerification({ store, clock, log, peerBandwidths, reconnect });
     this.#salvage = new Salvage({ host, dataDir: settings.dataDir, store, log });
     this.#controller = new MembershipController({
       store,

@@ -94,3 +94,15 @@ test('heartbeats that wait when the link breaks arrive on the next one', async (
   cluster.net.heal('r0', 'r1');
   await cluster.everywhere('lacks the heartbeat', ({ keyspace }) => keyspace.get(key) !== null);
 });
+
+test('a replica that restarts behind a satellite link continues its log, which is not sent again', async () => {
+  const cluster = await start();
+  await cluster.synchronize();
+  const { log } = cluster.store(1).replica;
+  cluster.net.shape('r0', 'r1', { delayMs: 700 });
+  cluster.net.shape('r1', 'r0', { delayMs: 700 });
+  cluster.node(1).kill('process');
+  cluster.node(1).start();
+  await cluster.synchronize();
+  expect(cluster.store(1).replica.log).toBe(log);
+});
