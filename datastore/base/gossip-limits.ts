@@ -59,6 +59,9 @@ export const gossipLimits = {
   clone_probe_ms: 1_500,
   /** Longer messages are sent in parts of this size, so that a slow link still shows activity. */
   part_bytes: 65_536,
+  /** A longer message is sent in time slices, until more than `send_backlog_bytes` wait (paced-output.ts). */
+  sent_at_once_bytes: 524_288,
+  send_backlog_bytes: 8 * 1_048_576,
   /** With at least this many peers, messages between these sizes are packed (packing.ts). */
   packing_peers: 4,
   packed_bytes_min: 200,

@@ -3,6 +3,7 @@
  * dialled a peer's URL (`peer.ts`), or it found an address where a member may be (`seeds.ts`).
  */
 import type { Link } from '../host/host.ts';
+import { TimeSlices } from '../host/time-slices.ts';
 import { limits } from '../base/limits.ts';
 import { Admission } from './admission.ts';
 import { closeReasons } from './close-codes.ts';
@@ -30,6 +31,7 @@ export class Handshakes {
   /** The sessions, each with the peer whose URL was dialled, if there was one. */
   readonly #sessions = new Map<Session, Peer | null>();
   readonly #incomplete = new IncompleteMessages();
+  readonly #slices: TimeSlices;
   readonly #admission: Admission;
   readonly #seeds: Seeds | null;
   #running = false;
@@ -38,6 +40,7 @@ export class Handshakes {
 
   constructor(options: GossipOptions, peers: ReadonlyMap<string, Peer>, events: HandshakeEvents) {
     this.#options = options;
+    this.#slices = new TimeSlices(options.clock);
     this.#peers = peers;
     this.#events = events;
     const { clock, random, net, log, seeds: find, membership } = options;
@@ -130,14 +133,24 @@ export class Handshakes {
    */
   #open(link: Link, dialled: boolean, expected: Peer | null): Session {
     const events = this.#events;
-    const session = new Session(link, dialled, events.ownHello(), this.#options.clock, this.#incomplete, {
+    const handlers: SessionEvents = {
       hello: (s, hello) => this.#admission.receiveHello(s, hello, expected?.name ?? null),
       message: (s, message) => events.message(s, message),
       config: (s, bytes) => events.config(s, bytes),
       join: (s, bytes) => events.join(s, bytes),
       failed: (s, error) => events.failed(s, error),
       closed: (s, reason, here) => events.closed(s, reason, here),
-    });
+    };
+    const { clock } = this.#options;
+    const session = new Session(
+      link,
+      dialled,
+      events.ownHello(),
+      clock,
+      this.#incomplete,
+      handlers,
+      this.#slices,
+    );
     this.#sessions.set(session, expected);
     return session;
   }

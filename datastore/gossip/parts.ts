@@ -5,17 +5,18 @@ import { closeReasons } from './close-codes.ts';
 import type { CloseReason } from './close-codes.ts';
 import { encodeMessage } from './wire.ts';
 
+/** Parts of a long message are not shorter than this, except the last one. */
+export const PART_BYTES_MIN = 4_096;
+
 /** A short message is its only part. */
-export function partsOf(message: Uint8Array, partBytes: number): Uint8Array[] {
-  if (message.length <= partBytes * 2) return [message];
-  const parts: Uint8Array[] = [];
+export const partsOf = (message: Uint8Array, partBytes: number): Iterable<Uint8Array, void> =>
+  message.length <= partBytes * 2 ? [message] : divide(message, partBytes);
+
+function* divide(message: Uint8Array, partBytes: number): Generator<Uint8Array, void> {
   for (let at = 0; at < message.length; at += partBytes) {
     const end = at + partBytes;
-    parts.push(
-      encodeMessage({ type: 'part', last: end >= message.length, bytes: message.subarray(at, end) }),
-    );
+    yield encodeMessage({ type: 'part', last: end >= message.length, bytes: message.subarray(at, end) });
   }
-  return parts;
 }
 
 interface Receiver {

@@ -15,14 +15,16 @@ import { closeReason, closeReasons } from './close-codes.ts';
 import type { CloseReason } from './close-codes.ts';
 import type { Hello } from './hello.ts';
 import { MalformedError } from '../base/bytes.ts';
+import { TimeSlices } from '../host/time-slices.ts';
 import { afterAbout } from '../host/timer-grid.ts';
 import { InvariantError } from '../replica/assert.ts';
 import { BundleCodec, mayBeBundled } from './metered/bundles.ts';
 import { MeteredSender } from './metered/sender.ts';
 import { pingTimes } from './pace.ts';
 import { PacedInput } from './paced-input.ts';
+import { PacedOutput } from './paced-output.ts';
 import { Packing } from './packing.ts';
-import { partsOf } from './parts.ts';
+import { PART_BYTES_MIN, partsOf } from './parts.ts';
 import type { IncompleteMessages } from './parts.ts';
 import type { PeerStats } from './types.ts';
 import {
@@ -42,8 +44,6 @@ import type { Message } from './wire.ts';
 
 /** At most this is added to what a message carries. */
 const MESSAGE_OVERHEAD_BYTES = 64;
-/** Parts of a long message are not shorter than this, except the last one. */
-const PART_BYTES_MIN = 4_096;
 
 export interface SessionEvents {
   /** The peer's hello. Call `accept` or `close`, now or later. */
@@ -86,6 +86,7 @@ export class Session {
   #early: Message[] = [];
   readonly #incomplete: IncompleteMessages;
   readonly #input: PacedInput;
+  readonly #output: PacedOutput;
   readonly #packing = new Packing();
   readonly #bundles = new BundleCodec();
   /** While a bundle is being received: the first bytes of its messages so far. */
@@ -94,7 +95,7 @@ export class Session {
   #peers: () => number = () => 0;
   #gone = false;
 
-  /** @param incomplete shared by all links of a replica */
+  /** @param incomplete shared by all links of a replica, as are `slices` */
   constructor(
     link: Link,
     dialled: boolean,
@@ -102,6 +103,7 @@ export class Session {
     clock: Clock,
     incomplete: IncompleteMessages,
     events: SessionEvents,
+    slices = new TimeSlices(clock),
   ) {
     this.remote = link.remote;
     this.dialled = dialled;
@@ -111,6 +113,10 @@ export class Session {
     this.#mine = mine;
     this.#incomplete = incomplete;
     this.#input = new PacedInput(link, clock);
+    this.#output = new PacedOutput(slices, (part) => {
+      if (this.stats !== null) this.stats.bytesSent += part.length;
+      link.send(part);
+    });
     this.#heardMs = clock.monotonicMs();
   }
 
@@ -159,7 +165,8 @@ export class Session {
   }
 
   get bufferedBytes(): number {
-    return this.#state === 'closed' ? 0 : this.#link.bufferedBytes + (this.metered?.queuedBytes ?? 0);
+    if (this.#state === 'closed') return 0;
+    return this.#link.bufferedBytes + this.#output.queuedBytes + (this.metered?.queuedBytes ?? 0);
   }
 
   /** When the last message arrived; monotonic. */
@@ -199,7 +206,9 @@ export class Session {
   /** Makes the link a metered one. If both sides name a bandwidth, the lower one counts. */
   meter(bytesPerS: number): void {
     if (this.#state !== 'accepted') return;
-    this.metered ??= new MeteredSender(this.#clock, Infinity, (bundle) => this.#transmit(bundle));
+    this.metered ??= new MeteredSender(this.#clock, Infinity, (bundle) =>
+      this.#output.send([bundle], bundle.length),
+    );
     const lower = Math.min(this.metered.bytesPerS, Math.max(limits.bandwidth_bytes_min, bytesPerS));
     this.stats!.bandwidth = this.metered.bytesPerS = lower;
   }
@@ -224,7 +233,7 @@ export class Session {
     const packs = this.#peers() >= limits.packing_peers && (this.hello?.versionMax ?? 0) >= PACKED_VERSION;
     const packed = packs ? this.#packing.pack(bytes) : null;
     if (packed !== null) bytes = encodeMessage(packed);
-    for (const part of partsOf(bytes, limits.part_bytes)) this.#transmit(part);
+    this.#output.send(partsOf(bytes, limits.part_bytes), bytes.length);
   }
 
   ping(): void {
@@ -235,6 +244,7 @@ export class Session {
   close(reason: CloseReason): void {
     if (this.#state === 'closed') return;
     this.metered?.stop();
+    this.#output.flush();
     this.#link.close(reason.code, reason.text);
     this.#ended(reason, true);
   }
@@ -247,16 +257,12 @@ export class Session {
     this.close(closeReasons.failed);
   }
 
-  #transmit(message: Uint8Array): void {
-    if (this.stats !== null) this.stats.bytesSent += message.length;
-    this.#link.send(message);
-  }
-
   #ended(reason: CloseReason | null, here: boolean): void {
     if (this.#state === 'closed') return;
     this.#state = 'closed';
     this.#timer?.cancel();
     this.metered?.stop();
+    this.#output.stop();
     this.#incomplete.drop(this);
     this.#events.closed(this, reason, here);
   }

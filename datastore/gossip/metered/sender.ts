@@ -109,7 +109,7 @@ export class MeteredSender {
     if (this.#parts.length === 0) {
       if (this.#head.length === 0) [this.#head, this.#tail] = [this.#tail.reverse(), this.#head];
       const message = this.#head.pop()!;
-      this.#parts = partsOf(message, limits.metered_part_bytes).reverse();
+      this.#parts = [...partsOf(message, limits.metered_part_bytes)].reverse();
       this.#queuedBytes += this.#parts.reduce((sum, { length }) => sum + length, -message.length);
     }
     const part = this.#parts.pop()!;
