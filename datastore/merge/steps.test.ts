@@ -1,6 +1,6 @@
 /** The work on a large object is divided into steps, which do not change its result. */
 import { expect, test } from '@jest/globals';
-import { customResource, largeObjects } from '../testing/turns/large-objects.ts';
+import { configMapWith, customResource, field, largeObjects } from '../testing/turns/large-objects.ts';
 import { cborToJsonInSteps } from './codec/cbor.ts';
 import { decode, encodeInSteps } from './codec/codec.ts';
 import { jsonToCbor, jsonToCborInSteps } from './codec/json-to-cbor.ts';
@@ -59,6 +59,16 @@ test.each([
   const { result, count } = run(encodeInSteps(decode(value)!));
   expect(Buffer.compare(result, value)).toBe(0);
   expect(count).toBeGreaterThanOrEqual(passes * (fields.length - 1));
+});
+
+test('objects are encoded as protobuf in steps, between which others can be encoded', () => {
+  const values = ['x', 'y'].map((letter) => {
+    const entry = (i: number) => field(2, field(1, `f${i}`) + field(2, letter.repeat(limits.step_bytes + i)));
+    return configMapWith(Array.from({ length: 8 }, (_, i) => entry(i)).join(''));
+  });
+  const [first, second] = values.map((value) => encodeInSteps(decode(value)!));
+  for (let i = 0; i < 4; i++) expect([first!.next().done, second!.next().done]).toEqual([false, false]);
+  expect([first!, second!].map((steps, i) => values[i]!.equals(run(steps).result))).toEqual([true, true]);
 });
 
 test('a large map whose names have different lengths is sorted in steps, in both directions', () => {

@@ -13,7 +13,8 @@ import { jsonToCborInSteps } from './json-to-cbor.ts';
 import { limits } from './limits.ts';
 import { MalformedObject } from './errors.ts';
 import { decodeJson, encodeJson } from './json.ts';
-import { decodeProtobuf, encodeProtobuf, isProtobuf } from './protobuf.ts';
+import { encodeProtobuf } from './protobuf-encoder.ts';
+import { decodeProtobuf, isProtobuf } from './protobuf.ts';
 import type { DecodedObject } from './types.ts';
 
 export type { DecodedObject, ObjectEnvelope } from './types.ts';
@@ -83,7 +84,7 @@ export function isTooLargeIfEscaped(value: Uint8Array): boolean {
 export const encode = (object: DecodedObject): Uint8Array => runAtOnce(encodeInSteps(object));
 
 export function* encodeInSteps(object: DecodedObject): Steps<Uint8Array> {
-  if (object.format === 'protobuf') return encodeProtobuf(object);
+  if (object.format === 'protobuf') return yield* encodeProtobuf(object);
   const json = yield* encodeJson(object);
   return object.format === 'cbor' ? ((yield* jsonToCborInSteps(json)) ?? json) : json;
 }
