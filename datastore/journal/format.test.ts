@@ -136,3 +136,13 @@ test('a large record is encoded in steps, with the same bytes', () => {
     decodeEntries(payload, header.entries)!.every((entry, i) => asBuffer(entry).equals(entries[i]!)),
   ).toBe(true);
 });
+
+test('a large entry is copied in steps', () => {
+  const entry = Buffer.alloc(2_000_000, 'abcdefg');
+  const whole = Buffer.alloc(recordBytes([entry]));
+  const steps = encodeRecordInSteps(whole, [entry], 5, 77);
+  steps.next();
+  expect(whole.lastIndexOf('a')).toBeLessThan(entry.length / 2);
+  for (const _ of steps);
+  expect(entry.equals(decodeEntries(whole.subarray(32, 36 + entry.length), 1)![0]!)).toBe(true);
+});

@@ -133,11 +133,15 @@ export function* encodeRecordInSteps(
   let stepEnd = end + STEP_BYTES;
   for (const entry of entries) {
     into.writeUInt32LE(entry.length, end);
-    into.set(entry, end + 4);
-    end += 4 + entry.length;
-    if (end < stepEnd) continue;
-    stepEnd = end + STEP_BYTES;
-    yield;
+    end += 4;
+    for (let at = 0; at < entry.length; at += STEP_BYTES) {
+      const piece = entry.length <= STEP_BYTES ? entry : entry.subarray(at, at + STEP_BYTES);
+      into.set(piece, end);
+      end += piece.length;
+      if (end < stepEnd) continue;
+      stepEnd = end + STEP_BYTES;
+      yield;
+    }
   }
   let payloadCrc = salt;
   for (let at = RECORD_HEADER_BYTES; at < end; at += STEP_BYTES) {

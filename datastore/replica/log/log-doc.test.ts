@@ -86,6 +86,14 @@ describe('a log document', () => {
     expect(stamps(doc)).toEqual(stamps(peer));
   });
 
+  test('prepares no append of a large record, which would be encoded twice', () => {
+    const doc = owner();
+    doc.write([record()], [], lamport);
+    const write = { space: 0, key: 'large', value: new Uint8Array(100_000), lease: 0n } as const;
+    const large = new RecordWriter().encode({ lamport: ++lamport, log }, 0, new Map(), [write]);
+    expect(doc.prepareAppend([large], lamport) === null).toBe(true);
+  });
+
   test('rejects a prepared append after another change', () => {
     const doc = owner();
     doc.write([record()], [], lamport);

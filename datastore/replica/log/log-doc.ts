@@ -49,8 +49,9 @@ export interface PreparedAppend {
   readonly applyToDoc: () => void;
 }
 
-/** For more records than this, `prepareAppend` takes longer than it saves. */
+/** For more records than this, or larger ones, `prepareAppend` takes longer than it saves. */
 const APPEND_RECORDS_MAX = 8;
+const APPEND_RECORD_BYTES_MAX = 65_536;
 
 const isWholeSegment = ({ segment, count }: SegmentPrefix): boolean => count === segment.records.length;
 
@@ -157,6 +158,7 @@ export class LogDoc {
       this.#lastInOpenSegment < 0 ||
       records.length === 0 ||
       records.length > APPEND_RECORDS_MAX ||
+      records.some(({ bytes }) => bytes.length > APPEND_RECORD_BYTES_MAX) ||
       !openSegment.hasRoomFor(records)
     )
       return null;

@@ -1,6 +1,6 @@
-import { describe, expect, test } from '@jest/globals';
+import { describe, expect, jest, test } from '@jest/globals';
 import fc from 'fast-check';
-import { MalformedError } from '../../base/bytes.ts';
+import { MalformedError, Writer } from '../../base/bytes.ts';
 import { crcOf, decodeRecord, encodeSubset, mergeMetadataOf, RecordWriter } from './record.ts';
 import { logId } from '../types.ts';
 import type { Write } from '../types.ts';
@@ -30,6 +30,18 @@ describe('records', () => {
     );
     const single = new RecordWriter().encode({ lamport: 1, log }, 2, new Map(), writes.slice(1, 2));
     expect(hex(single.bytes)).toBe('01010301efcdab01020001010162e59312b7');
+  });
+
+  test('a large record stays in the memory in which it was encoded, which has hardly more bytes', () => {
+    const value = new Uint8Array(200_000).fill(7);
+    const large = [...writes, { space: 0, key: 'd', value, lease: 5n, mergeMetadata: value } as const];
+    const raw = jest.spyOn(Writer.prototype, 'raw');
+    const { bytes } = new RecordWriter().encode({ lamport: 300, log }, 9, new Map([[other, 290]]), large);
+    const writer = raw.mock.contexts[0] as Writer;
+    raw.mockRestore();
+    expect(bytes.buffer === writer.view().buffer).toBe(true);
+    expect(bytes.buffer.byteLength - bytes.length).toBeLessThan(1_000);
+    expect(decodeRecord(bytes).writes.map(({ valueLength }) => valueLength)).toEqual([3, -1, 0, 200_000]);
   });
 
   test('a record keeps its decoded context only if that is large, or serves several writes', () => {

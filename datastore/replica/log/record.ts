@@ -34,6 +34,8 @@ export const RECORD_VERSION = 1;
 const HAS_REVISION = 1;
 const HAS_RETIREMENT = 2;
 const CRC_BYTES = 4;
+/** No head, entry of the context or write has more bytes of flags and numbers. */
+const NUMBERS_BYTES_MAX = 40;
 const SMALL_CONTEXT_LOGS = 8;
 
 /** Memory that a record uses besides its bytes, for objects in Yjs and in the index. */
@@ -132,7 +134,10 @@ export class RecordWriter {
    * @param held the highest Lamport counter held of every log; the stamp's own log is ignored
    */
   encode(stamp: Stamp, originRevision: number, held: Context, writes: readonly Write[]): StoredRecord {
-    const w = this.#writer.reset();
+    // A large record gets memory of its own, in which it stays: each copy takes a millisecond for a megabyte.
+    const capacity = capacityFor(held, writes);
+    const isLarge = capacity > this.#slabBytes;
+    const w = isLarge ? new Writer(capacity) : this.#writer.reset();
     writeHead(w, stamp, originRevision, held, this.#retired.newest);
     const decoded = writeWrites(
       w,
@@ -144,7 +149,7 @@ export class RecordWriter {
     return new StoredRecord(
       stamp,
       originOf(stamp, originRevision, decoded),
-      this.#keep(w.view()),
+      isLarge ? w.view() : this.#keep(w.view()),
       decoded,
       this.#retired,
     );
@@ -152,7 +157,7 @@ export class RecordWriter {
 
   #keep(bytes: Uint8Array): Uint8Array {
     if (this.#slab.length - this.#used < bytes.length) {
-      this.#slab = new Uint8Array(Math.max(this.#slabBytes, bytes.length));
+      this.#slab = new Uint8Array(this.#slabBytes);
       this.#used = 0;
     }
     const at = this.#used;
@@ -160,6 +165,14 @@ export class RecordWriter {
     this.#used += bytes.length;
     return this.#slab.subarray(at, at + bytes.length);
   }
+}
+
+/** At least the length of a record. */
+function capacityFor(held: Context, writes: readonly Write[]): number {
+  let bytes = NUMBERS_BYTES_MAX * (2 + held.size + writes.length);
+  for (const { key, value, mergeMetadata } of writes)
+    bytes += key.length + (value?.length ?? 0) + (mergeMetadata?.length ?? 0);
+  return bytes;
 }
 
 /** The same record with only some of its writes. */
