@@ -13,10 +13,11 @@ class SetMachine implements JournaledState {
   async loadSnapshot(chunks: AsyncIterable<Uint8Array>): Promise<void> {
     for await (const chunk of chunks) this.list.push(Buffer.from(chunk).toString('latin1'));
   }
-  applyEntry(bytes: Uint8Array): void {
+  applyEntryInSteps(bytes: Uint8Array): Iterable<void> {
     const text = Buffer.from(bytes).toString('latin1');
     if (text === 'clear') this.list = [];
     else this.list.push(text);
+    return [];
   }
   *encodeSnapshot(): Iterable<Uint8Array> {
     for (const text of this.list) yield entry(text);
@@ -42,7 +43,7 @@ async function openWithEstimate(world: JournalWorld, more: Partial<JournalOption
   });
   const append = async (text: string): Promise<void> => {
     await journal.append([entry(text)]);
-    state.applyEntry(entry(text));
+    state.applyEntryInSteps(entry(text));
     await settle();
   };
   return {

@@ -87,7 +87,7 @@ async function appends(clients: number, bytes: number): Promise<void> {
 
 const neverRead = {
   loadSnapshot: async () => {},
-  applyEntry: () => {},
+  applyEntryInSteps: () => [],
   encodeSnapshot: () => [],
 };
 

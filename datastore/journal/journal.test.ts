@@ -129,8 +129,8 @@ describe('recovery', () => {
     const { journal } = await world.open();
     await journal.append([entry('poison')]);
     await journal.close();
-    const applyEntry = ListMachine.prototype.applyEntry;
-    ListMachine.prototype.applyEntry = () => {
+    const applyEntryInSteps = ListMachine.prototype.applyEntryInSteps;
+    ListMachine.prototype.applyEntryInSteps = () => {
       throw new Error('what is this');
     };
     try {
@@ -138,7 +138,7 @@ describe('recovery', () => {
         'd/0000000000000001.journal: the entry at offset 64 cannot be applied: what is this',
       );
     } finally {
-      ListMachine.prototype.applyEntry = applyEntry;
+      ListMachine.prototype.applyEntryInSteps = applyEntryInSteps;
     }
   });
 

@@ -38,7 +38,7 @@ function startWriter(): { child: ChildProcess; acknowledged: () => number } {
       async loadSnapshot(chunks) {
         for await (const chunk of chunks) this.list.push(String(Buffer.from(chunk)));
       }
-      applyEntry(entry) { this.list.push(String(Buffer.from(entry))); }
+      *applyEntryInSteps(entry) { this.list.push(String(Buffer.from(entry))); }
       encodeSnapshot() { return this.list.map((text) => Buffer.from(text)); }
     }
     const host = createHost();

@@ -118,8 +118,7 @@ async function replayFile(
     }
     const result = await scanFile(reader, path, header, isNewest, slicer, function* (entry, offset) {
       try {
-        if (machine.applyEntryInSteps === undefined) machine.applyEntry(entry);
-        else yield* machine.applyEntryInSteps(entry);
+        yield* machine.applyEntryInSteps(entry);
       } catch (error) {
         throw new Error(
           `${path}: the entry at offset ${offset} cannot be applied: ${(error as Error).message}`,

@@ -19,8 +19,9 @@ export class ListMachine implements JournaledState {
     for await (const chunk of chunks) this.list.push(Buffer.from(chunk).toString('latin1'));
   }
 
-  applyEntry(entry: Uint8Array): void {
+  applyEntryInSteps(entry: Uint8Array): Iterable<void> {
     this.list.push(Buffer.from(entry).toString('latin1'));
+    return [];
   }
 
   *encodeSnapshot(): Iterable<Uint8Array> {

@@ -7,8 +7,8 @@
  */
 
 /**
- * The state that the journal recovers. `applyEntry` must be deterministic, so that a replay gives the same
- * state.
+ * The state that the journal recovers. Applying entries must be deterministic, so that a replay gives the
+ * same state.
  */
 export interface JournaledState {
   /**
@@ -16,10 +16,11 @@ export interface JournaledState {
    * entry.
    */
   loadSnapshot(chunks: AsyncIterable<Uint8Array>): Promise<void>;
-  /** Applies a recovered entry. Throws if it cannot; the process must not serve then. */
-  applyEntry(entry: Uint8Array): void;
-  /** The same, for a state in which one entry can take long. The steps must be run to their end. */
-  applyEntryInSteps?(entry: Uint8Array): Iterable<void>;
+  /**
+   * Applies a recovered entry. The steps must be run to their end. Throws if it cannot; the process must not
+   * serve then.
+   */
+  applyEntryInSteps(entry: Uint8Array): Iterable<void>;
   /**
    * The whole state, in chunks of at most a few MiB. Called only on a copy of the state in another process,
    * never on the thread that serves clients.

@@ -119,7 +119,10 @@ async function entriesOf(dir: string): Promise<JournalEntry[]> {
   const entries: JournalEntry[] = [];
   const machine = {
     loadSnapshot: () => Promise.reject(new Error('there is a snapshot')),
-    applyEntry: (bytes: Uint8Array) => void entries.push(decodeEntry(bytes.slice())),
+    applyEntryInSteps(bytes: Uint8Array) {
+      entries.push(decodeEntry(bytes.slice()));
+      return [];
+    },
     encodeSnapshot: () => [],
   };
   await (await openJournal(createHost(), dir, machine, never)).close();
@@ -164,7 +167,7 @@ test('a record missing on a disk is detected, raises an alarm, and is fetched fr
   if (identity?.kind !== 'identity') throw new Error('the disk has no identity');
   const neverRead = {
     loadSnapshot: () => Promise.reject(new Error('a snapshot')),
-    applyEntry: () => {},
+    applyEntryInSteps: () => [],
     encodeSnapshot: () => [],
   };
   const made = await openJournal(createHost(), `${dir}.damaged`, neverRead, never);

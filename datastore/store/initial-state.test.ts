@@ -54,9 +54,9 @@ test.each([0, limits.segment_records + 1])(
     await written.notes.put('readiness', new Uint8Array([1]));
     await replica.stop();
     const expected = new StateMachine({ clock });
-    for (const entry of journal.durable) expected.applyEntry(entry);
-    expected.applyEntry(encodeEntry({ kind: 'advance', revision, begin: true }));
-    expected.applyEntry(encodeEntry({ kind: 'compact', revision }));
+    for (const entry of journal.durable) expected.replica.recovery.replay(entry);
+    expected.replica.recovery.replay(encodeEntry({ kind: 'advance', revision, begin: true }));
+    expected.replica.recovery.replay(encodeEntry({ kind: 'compact', revision }));
 
     const loaded = await load(encode(() => [lease, ...keys]));
     checkInvariants(loaded.keyspace);

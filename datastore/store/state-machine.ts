@@ -98,10 +98,6 @@ export class StateMachine implements JournaledState {
     return Math.ceil(1.1 * Math.max(this.keyspace.bytes, logBytes)) + this.keyspace.size * KEY_BYTES;
   }
 
-  applyEntry(entry: Uint8Array): void {
-    this.replica.recovery.replay(entry);
-  }
-
   applyEntryInSteps(entry: Uint8Array): Iterable<void> {
     return this.replica.recovery.replayInSteps(entry);
   }

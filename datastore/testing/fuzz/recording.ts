@@ -66,8 +66,8 @@ async function record(): Promise<Recording> {
     replay({ disk, clock }, 'data', {
       loadSnapshot: () => Promise.reject(new Error('there is no snapshot')),
       encodeSnapshot: () => [],
-      applyEntry(entry) {
-        if (entries.push(new Uint8Array(entry)) <= SNAPSHOT_ENTRIES) machine.applyEntry(entry);
+      *applyEntryInSteps(entry) {
+        if (entries.push(new Uint8Array(entry)) <= SNAPSHOT_ENTRIES) yield* machine.applyEntryInSteps(entry);
       },
     }),
   );

@@ -33,9 +33,10 @@ class Contents implements JournaledState {
   async loadSnapshot(chunks: AsyncIterable<Uint8Array>): Promise<void> {
     for await (const chunk of chunks) this.parts.push(chunk);
   }
-  applyEntry(entry: Uint8Array): void {
+  applyEntryInSteps(entry: Uint8Array): Iterable<void> {
     decodeEntry(entry);
     this.parts.push(entry);
+    return [];
   }
   encodeSnapshot(): Iterable<Uint8Array> {
     return [];
