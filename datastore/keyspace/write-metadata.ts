@@ -5,9 +5,10 @@ import { runAtOnce } from '../host/time-slices.ts';
 import { isCbor } from '../merge/codec/cbor.ts';
 import { creationOfHead, creationOfResult } from '../merge/heads.ts';
 import type { EncodedHead } from '../merge/heads.ts';
-import { encodeCreation } from '../merge/merge-metadata.ts';
+import { encodeCreation, isObjectMetadata } from '../merge/merge-metadata.ts';
 import type { Steps } from '../merge/steps.ts';
 import { mergeMetadataOf } from '../replica/log/record.ts';
+import { compareStamps } from '../replica/types.ts';
 import type { Stamp, Write } from '../replica/types.ts';
 import type { KeyHead } from './head.ts';
 import { encodedHead } from './siblings.ts';
@@ -46,13 +47,20 @@ export function mergeBytesOf(
 /** How many times the bytes of a value count. CBOR has more fields per byte, and is converted first. */
 export const weightOf = (value: Uint8Array): number => (isCbor(value) ? 2 : 1);
 
-/** The work of merging versions, in bytes. Their metadata lists the changed fields, which may conflict. */
+/**
+ * The work of merging versions, in bytes. Their metadata lists the changed fields, which may conflict. That of
+ * a new object lists none, although all may conflict, so its value counts again.
+ */
 export function conflictBytesOf(heads: readonly Sibling[]): number {
   let bytes = 0;
   for (const { record, write } of heads) {
     if (write.valueLength < 0) continue;
-    bytes += weightOf(valueOf(record, write)) * write.valueLength;
-    bytes += mergeMetadataOf(record, write)?.length ?? 0;
+    const mergeMetadata = mergeMetadataOf(record, write);
+    const isNew =
+      isObjectMetadata(mergeMetadata) &&
+      compareStamps(creationOfHead({ mergeMetadata, stamp: record }), record) === 0;
+    bytes += (isNew ? 2 : 1) * weightOf(valueOf(record, write)) * write.valueLength;
+    bytes += mergeMetadata?.length ?? 0;
   }
   return bytes;
 }

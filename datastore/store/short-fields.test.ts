@@ -34,3 +34,20 @@ test.each([
     expect(Buffer.compare(a.keyspace.get(key)!.value, b.keyspace.get(key)!.value)).toBe(0);
   },
 );
+
+test.each([
+  ['CBOR', 2_000, 'gap'],
+  ['JSON', 3_000, 'gap'],
+  ['JSON', 500, 'applied'],
+] as const)(
+  'concurrent creations in %s with %i short fields: the frame is %s',
+  async (format, fields, result) => {
+    const { a, b, wait, pull } = await twoStores();
+    await pull(b, a);
+    const frames: Frame[] = [];
+    a.replica.outbox.onFrame(({ bytes }) => frames.push(decodeFrame(bytes)));
+    await wait(b.kv.put({ ...request, value: withShortFields(format, fields, 1) }));
+    await wait(a.kv.put({ ...request, value: withShortFields(format, fields, 2) }));
+    expect(frames.map((frame) => b.replica.sync.applyFrame(frame))).toEqual([result]);
+  },
+);

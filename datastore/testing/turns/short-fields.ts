@@ -15,7 +15,9 @@ export function withShortFields(format: 'JSON' | 'CBOR', fields: number, digit: 
 export const shortFields = (['CBOR', 'JSON'] as const).map((format): Case => ({
   name: `merge of short fields in ${format}`,
   async run(lab, measure) {
-    for (const [i, fields] of [4_000, 4_000, 4_000, 3_000, 2_000, 1_400].entries()) {
+    // With the last, two concurrent creations are just small enough to be merged in one turn.
+    const sizes = [4_000, 4_000, 4_000, 3_000, 2_000, format === 'JSON' ? 1_650 : 1_450];
+    for (const [i, fields] of sizes.entries()) {
       // The first ones compile the code.
       const report: typeof measure = i < 2 ? async (run) => void (await run()) : measure;
       const version = (digit: number): Buffer => withShortFields(format, fields, digit);
