@@ -112,7 +112,11 @@ export class OldKeys {
       for (const head of puts) isDeleted ||= yield* this.#wasDeleted(entry.key, head);
       if (isDeleted) deleted.push(entry.key);
       const gone = isDeleted ? puts : puts.filter((head) => this.#wasReplaced(entry.key, head));
-      if (!isDeleted && gone.length > 0) replaced.push(entry.key);
+      if (!isDeleted && gone.length > 0) {
+        replaced.push(entry.key);
+        // The salvage writes their value again.
+        yield* mergeSiblings(this.#store, entry.key);
+      }
       const losers = isDeleted ? puts : [...gone, ...(yield* this.#losers(entry.key, unseen))];
       for (const head of unseen)
         if (losers.includes(head) || this.#hasEnded(head.write.lease)) lost.push(oldWrite(head));
@@ -170,7 +174,8 @@ export class OldKeys {
     for (const entry of this.#old.keyspace.state.keys.values()) {
       for (const head of headsOf(this.#old, entry)) {
         if (this.#knows(head.record)) continue;
-        for (const _ of this.#mergeOldSiblings(entry.key)) await pause();
+        for (const store of [this.#old, this.#store])
+          for (const _ of mergeSiblings(store, entry.key)) await pause();
         // Another returning replica may have created the key again, and a client deleted it.
         const isUndisputed = this.#headsHere(entry.key).every(({ record }) =>
           supersedes(head.record, record),
@@ -183,12 +188,6 @@ export class OldKeys {
       await pause();
     }
     return writes;
-  }
-
-  /** Siblings from the snapshot of the directory have not been merged yet. */
-  *#mergeOldSiblings(key: Key): Steps<void> {
-    const index = this.#old.keyspace.siblings;
-    yield* index?.get(key)?.mergedInSteps(index.merger) ?? [];
   }
 
   #valueToCreate(entry: KeyEntry, head: Head): LeasedValue {
@@ -205,6 +204,7 @@ export class OldKeys {
   async remaining(writes: readonly OldWrite[], pause: Pause): Promise<Remainder> {
     const { unmerged, settled }: Remainder = { unmerged: [], settled: [] };
     for (const write of writes) {
+      for (const _ of mergeSiblings(this.#store, write.key)) await pause();
       const here = replicatedValue(this.#store, write.key);
       if (write.value === null || !isSameValue(write, here))
         (isSameValue(here, replicatedValue(this.#old, write.key)) ? settled : unmerged).push(write);
@@ -314,10 +314,11 @@ export class OldKeys {
   }
 
   *#hasExpired(key: Key): Steps<boolean> {
-    yield* this.#mergeOldSiblings(key);
+    yield* mergeSiblings(this.#old, key);
     const { leases, self } = this.#store;
     const { value, lease } = replicatedValue(this.#old, key);
     if (value === null || lease === 0n || leases.exists(lease)) return false;
+    yield* mergeSiblings(this.#store, key);
     if (replicatedValue(this.#store, key).value !== null) return false;
     const record = this.#old.keyspace.system.get(recordKey(lease));
     return record !== null && decodeRecord(record).keeper === self.slot;
@@ -331,6 +332,22 @@ export const NO_VALUE: LeasedValue = { value: null, lease: 0n };
 export function isSameValue(a: LeasedValue, b: LeasedValue): boolean {
   if (a.value === null || b.value === null) return a.value === b.value;
   return a.lease === b.lease && Buffer.compare(a.value, b.value) === 0;
+}
+
+/**
+ * Siblings from a snapshot have not been merged yet, and `replicatedValue` would merge them in one turn. A
+ * copy is merged, because the writes of peers can change the heads between the steps.
+ */
+function* mergeSiblings({ keyspace }: Pick<StateMachine, 'keyspace'>, key: Key): Steps<void> {
+  const siblings = keyspace.siblings?.get(key);
+  if (siblings === undefined || siblings.result !== null) return;
+  const { merger } = keyspace.siblings!;
+  const { lastWriterWins } = merger;
+  const heads = [...siblings.heads];
+  const result = yield* new Siblings(key, heads).mergedInSteps(merger);
+  const isUnchanged =
+    heads.length === siblings.heads.length && heads.every((h, i) => h === siblings.heads[i]);
+  if (isUnchanged && lastWriterWins === merger.lastWriterWins) siblings.result ??= result;
 }
 
 /** What the heads of a key say. Clients may see a local write instead, which must not reach the peers. */

@@ -1,10 +1,15 @@
 /** Large objects are decoded in steps after a restart, too, and while merge tables differ. */
 import { afterEach, expect, jest, test } from '@jest/globals';
+import { OldKeys, replicatedValue } from '../lifecycle/salvaged-keys.ts';
 import { defaultMergerOptions } from '../merge/merger.ts';
 import { decodeFrame } from '../replica/log/frame.ts';
 import type { Frame } from '../replica/log/frame.ts';
-import { configMap, MAP, SalvageCluster } from '../testing/salvage-cluster.ts';
+import { RecordWriter } from '../replica/log/record.ts';
+import { logId } from '../replica/types.ts';
+import { configMap, MAP, put, SalvageCluster } from '../testing/salvage-cluster.ts';
 import { LONG_TEXT as text, slowDownDecoding } from '../testing/slow-decoding.ts';
+import { StateMachine } from './state-machine.ts';
+import type { Store } from './store.ts';
 
 afterEach(() => void jest.restoreAllMocks());
 
@@ -32,6 +37,13 @@ async function restart(cluster: SalvageCluster, slot: number, merging = defaultM
   await cluster.wait(cluster.stores[slot]!.stop());
   cluster.stores[slot] = await cluster.open(slot, { merging });
   await cluster.wait(cluster.stores[slot].resume());
+}
+
+/** Applies a write of a third replica, which has seen nothing and has the highest stamp. */
+function addSibling({ keyspace, replica }: Store): void {
+  const stamp = { lamport: replica.logs.lamport + 1, log: logId(2, 1) };
+  const record = new RecordWriter().encode(stamp, 0, new Map(), [put(MAP, 'opaque')]);
+  keyspace.sink.applyRecord(record, replica.nextRevision);
 }
 
 /** The types of the events of the object at r0 when it pulls from r1. */
@@ -103,6 +115,28 @@ test.each([
   const { modRevision } = cluster.stores[0]!.keyspace.get(MAP)!;
   await cluster.wait(cluster.stores[0]!.stop());
   expect((await cluster.open(0)).keyspace.get(MAP)).toMatchObject({ modRevision });
+});
+
+test.each([
+  ['in steps', false],
+  ['without undoing a sibling that arrives meanwhile', true],
+])("a salvage merges large siblings from the replica's own snapshot %s", async (_, arrives) => {
+  const cluster = await withSiblings();
+  await restart(cluster, 0);
+  const store = cluster.stores[0]!;
+  const keys = new OldKeys(new StateMachine({ clock: cluster.clock }), store);
+  const decoded = slowDownDecoding(cluster.clock);
+  const countsAtPauses = new Set<number>();
+  const write = { key: MAP, value: null, lease: 0n, stamp: { lamport: 1, log: 1 } };
+  await keys.remaining([write], () => {
+    const isHalfway = decoded.count === 1 && !countsAtPauses.has(1);
+    countsAtPauses.add(decoded.count);
+    if (arrives && isHalfway) addSibling(store);
+    return undefined;
+  });
+  expect([...countsAtPauses].slice(0, 2)).toEqual([0, 1]);
+  const { live } = store.keyspace.state.keys.get(MAP)!;
+  expect(Buffer.compare(replicatedValue(store, MAP).value!, live!.value)).toBe(0);
 });
 
 test('a frame that updates a large object with merged siblings is applied at once', async () => {

@@ -1,7 +1,11 @@
 /** Merges after a restart, while merge tables differ, and of many siblings. */
 import { nodeClock } from '../../host/node-clock.ts';
+import { Slicer } from '../../journal/slicer.ts';
+import { OldKeys } from '../../lifecycle/salvaged-keys.ts';
 import { jsonToCbor } from '../../merge/codec/json-to-cbor.ts';
 import { defaultMergerOptions } from '../../merge/merger.ts';
+import { Space } from '../../replica/types.ts';
+import { StateMachine } from '../../store/state-machine.ts';
 import type { Case, Measure } from './cases.ts';
 import { configMapWith, customResource, field, largeObjects } from './large-objects.ts';
 import { RealStores } from './real-stores.ts';
@@ -61,6 +65,39 @@ const afterRestart = (format: string): Case => ({
   },
 });
 
+const withCollectedDeletion = (format: string): Case => ({
+  name: `rare merge: the owner of a deletion among siblings has collected it, ${format}`,
+  async run(_, measure) {
+    for (const isFromSnapshot of [false, true])
+      await RealStores.run(3, async (cluster) => {
+        // r2 deletes another object, so its deletion loses although it has the highest stamp.
+        for (let i = 0; i < 20; i++) await cluster.put(2, KEY, Buffer.from('another'));
+        const deletion = { space: Space.client, key: KEY, value: null, lease: 0n };
+        await cluster.stores[2]!.replica.commit([deletion]).durable;
+        await writeSiblings(cluster, format);
+        await cluster.pull(0, 2);
+        if (isFromSnapshot) await cluster.restartFromSnapshot(0);
+        const { sink, siblings } = cluster.stores[0]!.keyspace;
+        const { record, write } = siblings!.get(KEY)!.highest;
+        const drop = () => Promise.resolve(sink.dropped(record, [write]));
+        await measure(drop, isFromSnapshot ? 'siblings from a snapshot' : '');
+      });
+  },
+});
+
+const readBySalvage = (format: string): Case => ({
+  name: `rare merge: a salvage reads siblings from the replica's own snapshot, ${format}`,
+  run: (_, measure) =>
+    RealStores.run(2, async (cluster) => {
+      await writeSiblings(cluster, format);
+      await cluster.restartFromSnapshot(0);
+      const keys = new OldKeys(new StateMachine({ clock: nodeClock }), cluster.stores[0]!);
+      const write = { key: KEY, value: null, lease: 0n, stamp: { lamport: 1, log: 1 } };
+      const slicer = new Slicer(nodeClock);
+      await measure(() => keys.remaining([write], () => (slicer.due ? slicer.pause() : undefined)));
+    }),
+});
+
 const { policy } = defaultMergerOptions;
 const otherTables = { ...defaultMergerOptions, policy: { ...policy, kinds: policy.kinds.slice(1) } };
 
@@ -108,6 +145,8 @@ const manySiblings = (format: string, count: number): Case => ({
 
 export const rareMerges = [
   ...formats.map(afterRestart),
+  ...formats.map(withCollectedDeletion),
+  ...formats.map(readBySalvage),
   ...formats.map(withOtherTables),
   ...Object.keys(withLongField).map((format) => manySiblings(format, 12)),
 ];
