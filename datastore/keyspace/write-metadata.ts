@@ -48,8 +48,8 @@ export function mergeBytesOf(
 export const weightOf = (value: Uint8Array): number => (isCbor(value) ? 2 : 1);
 
 /**
- * The work of merging versions, in bytes. Their metadata lists the changed fields, which may conflict. That of
- * a new object lists none, although all may conflict, so its value counts again.
+ * The work of merging versions, in bytes. Their metadata lists the changed fields, which may conflict. That
+ * of a new object lists none, although all may conflict, so its value counts again.
  */
 export function conflictBytesOf(heads: readonly Sibling[]): number {
   let bytes = 0;

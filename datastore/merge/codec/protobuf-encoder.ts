@@ -1,6 +1,6 @@
 /**
- * Tree to protobuf (protobuf.ts), from the end to the front. gogo-protobuf writes fields in the order of their
- * numbers and maps sorted by key, and so does this encoder.
+ * Tree to protobuf (protobuf.ts), from the end to the front. gogo-protobuf writes fields in the order of
+ * their numbers and maps sorted by key, and so does this encoder.
  */
 import { ProtobufWriter } from '../../base/protobuf-writer.ts';
 import type { ScalarType, Schema, SchemaField, StructType } from '../schema/types.ts';
