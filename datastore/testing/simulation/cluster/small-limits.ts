@@ -23,6 +23,7 @@ const SMALL: readonly LimitValues[] = [
   { small_cluster_members: 2 },
   { unacked_entries: 4, conflict_entries: 8 },
   { shrinking_bytes_min: 500, shrinking_ticks: 3 },
+  { sent_at_once_bytes: 300, send_backlog_bytes: 2_000 },
 ];
 
 /** Ends after a few readings of a busy machine's clock. */
