@@ -17,6 +17,7 @@ import type { Lab, Watched } from './lab.ts';
 import { largeObjects } from './large-objects.ts';
 import type { LargeObject } from './large-objects.ts';
 import { largeRole } from './large-role.ts';
+import { massEnds } from './mass-ends.ts';
 import { oddObjects } from './odd-objects.ts';
 import { rareMerges } from './rare-merges.ts';
 import { salvages } from './salvages.ts';
@@ -269,6 +270,7 @@ export const cases: readonly Case[] = [
   watchers('watchers of different keys', 'keys'),
   watchers('watchers of different ranges', 'ranges'),
   ...bursts,
+  ...massEnds,
   {
     name: 'ten readers of 4 MB each',
     async run(lab, measure) {
