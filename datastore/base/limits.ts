@@ -83,6 +83,8 @@ export const limits = {
   late_handshake_bytes: 1_024,
   /** What OpenSSL gets of a client's input at a time: up to 186 records. */
   tls_piece_bytes: 4_096,
+  /** The end of a client's input and the closing of its socket count as one each, and TLS adds one or two. */
+  socket_ends_per_turn: 32,
 
   // ---- revisions (protocol rule 15)
 

@@ -13,6 +13,7 @@ import { inspectClients, paceClients } from '../../host/inspection/inspected-tls
 import { paceRecords } from '../../host/inspection/paced-records.ts';
 import { limitRekeying } from '../../host/inspection/rekeying.ts';
 import type { Logger } from '../../host/log.ts';
+import { PacedEnds } from '../../host/paced-ends.ts';
 import { UnprovenSockets } from '../../host/unproven-sockets.ts';
 import { PacedSocket } from '../http/paced-socket.ts';
 import type { MemoryBudget } from '../memory-budget.ts';
@@ -82,6 +83,12 @@ export class ApiListener {
     );
     // Sockets come from `#server`. Only a server that listens checks its timeouts.
     this.#http.emit('listening');
+    this.#http.on('clientError', (error: NodeJS.ErrnoException, socket) => {
+      const refuse = () => (socket as PacedSocket).refuse(error);
+      // Node reports all timeouts in one turn. Other errors come within the turn budget.
+      if (error.code === 'ERR_HTTP_REQUEST_TIMEOUT') PacedEnds.of(options.clock).run(refuse);
+      else refuse();
+    });
     if (options.address.tls) {
       const { tls: files } = options;
       if (files === null) throw new Error(`${options.address.url}: certificate and key are required`);
@@ -111,6 +118,7 @@ export class ApiListener {
     }
     this.#server.on('connection', (socket: net.Socket) => {
       socket.setNoDelay(true);
+      PacedEnds.of(options.clock).add(socket);
       this.#sockets.add(socket);
       socket.on('error', (error) =>
         options.log.debug('connection failed', { remote: socket.remoteAddress, error: error.message }),
@@ -167,6 +175,7 @@ export class ApiListener {
   }
 
   #secured(socket: tls.TLSSocket, remote: boolean): void {
+    PacedEnds.of(this.#options.clock).add(socket);
     limitRekeying(socket, this.#options.clock);
     socket.setNoDelay(true);
     socket.on('error', (error) => {
@@ -186,15 +195,20 @@ export class ApiListener {
 
   /** Reads until the protocol is clear, puts the bytes back, and passes the socket on. */
   #sniff(socket: net.Socket, secure?: tls.Server): void {
-    const { clock } = this.#options;
+    const { clock, turns } = this.#options;
     const timer = clock.after(firstBytesMs, () => socket.destroy());
     let seen: Buffer = Buffer.alloc(0);
+    let stopped = false;
     const stop = () => {
+      stopped = true;
       timer.cancel();
-      socket.off('readable', read);
+      socket.off('readable', readInTurn);
       socket.off('close', stop);
     };
+    // Thousands of open connections can send their first bytes at the same moment.
+    const readInTurn = () => turns.queueOf(socket).run(() => (read(), false));
     const read = () => {
+      if (stopped || socket.destroyed) return;
       const chunk = socket.read() as Buffer | null;
       if (chunk === null) return;
       seen = seen.length === 0 ? chunk : Buffer.concat([seen, chunk]);
@@ -207,7 +221,7 @@ export class ApiListener {
       else if (secure !== undefined && seen[0] === tlsHandshake) secure.emit('connection', socket);
       else this.#http1(socket);
     };
-    socket.on('readable', read);
+    socket.on('readable', readInTurn);
     socket.once('close', stop);
   }
 

@@ -5,6 +5,7 @@ import type { Duplex } from 'node:stream';
 import { Code, type EtcdError, errUnavailable } from '../../base/errors.ts';
 import type { Timer } from '../../host/host.ts';
 import type { Logger } from '../../host/log.ts';
+import { PacedEnds } from '../../host/paced-ends.ts';
 import type { TimeSlices } from '../../host/time-slices.ts';
 import { http2Request } from '../http/http2-request.ts';
 import type { HttpRequest, HttpResponse } from '../http/types.ts';
@@ -133,7 +134,7 @@ export class GrpcServer {
     });
     this.#connections.add(connection);
     const start = clock.after(this.#options.connectionStartMs ?? connectionStartMs, () => {
-      if (!connection.settled) connection.destroy();
+      if (!connection.settled) this.#timedOut(connection);
     });
     const keepalive = this.#keepAlive(connection);
     const endCalls = (which: (call: GrpcCall) => boolean, error: () => EtcdError): void => {
@@ -253,6 +254,10 @@ export class GrpcServer {
       : `unknown service ${service}`;
   }
 
+  #timedOut(connection: Http2Connection): void {
+    PacedEnds.of(this.#options.clock).run(() => connection.destroy());
+  }
+
   /** Pings the client regularly, and closes the connection if it does not answer. */
   #keepAlive(connection: Http2Connection): { cancel(): void } {
     const { clock, keepaliveIntervalMs, keepaliveTimeoutMs } = this.#options;
@@ -260,7 +265,7 @@ export class GrpcServer {
     let timer: Timer;
     const next = () => {
       timer = clock.after(keepaliveIntervalMs, () => {
-        timer = clock.after(keepaliveTimeoutMs, () => connection.destroy());
+        timer = clock.after(keepaliveTimeoutMs, () => this.#timedOut(connection));
         connection.ping(() => {
           timer.cancel();
           if (!connection.ended) next();

@@ -2,6 +2,7 @@
  * Stands between an HTTP/1.1 connection and node:http, so that its input is parsed within the turn budget.
  * Node would parse up to 2 MiB of each socket at once, which can be 70,000 requests or 350,000 chunks.
  */
+import { STATUS_CODES, type ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { Duplex } from 'node:stream';
 import { clientInfoOf, hostOfClient } from '../grpc/client-info.ts';
@@ -21,10 +22,19 @@ function endOfPiece(chunk: Buffer): number {
   return end;
 }
 
+/** As in node:http. Other errors of a client get 400. */
+const errorStatus: Readonly<Record<string, number>> = {
+  ERR_HTTP_REQUEST_TIMEOUT: 408,
+  HPE_CHUNK_EXTENSIONS_OVERFLOW: 413,
+  HPE_HEADER_OVERFLOW: 431,
+};
+
 type Done = (error?: Error | null) => void;
 
 export class PacedSocket extends Duplex {
   readonly socket: Socket;
+  /** Set by node:http: the response that is next on this connection. */
+  declare readonly _httpMessage?: ServerResponse | null;
   readonly #queue: ConnectionQueue;
   readonly #budget: MemoryBudget;
   readonly #input: WaitingInput;
@@ -55,6 +65,14 @@ export class PacedSocket extends Duplex {
     socket.on('close', () => this.destroy());
     // node:http pauses while a body or the responses are not read.
     this.on('resume', () => this.#continue());
+  }
+
+  /** Does what node:http does after a `clientError` without a listener. */
+  refuse({ code = '' }: NodeJS.ErrnoException): void {
+    const status = errorStatus[code] ?? 400;
+    if (this.writable && this._httpMessage?.headersSent !== true)
+      this.write(`HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\nConnection: close\r\n\r\n`);
+    this.destroy();
   }
 
   #receive(chunk: Buffer): void {

@@ -1,7 +1,8 @@
 /**
- * All that the inspection needs of Node's undocumented parts. The documented way, a stream below TLS, cannot
- * be removed after the handshake, and slows every request down.
+ * All that the inspection and `PacedEnds` need of Node's undocumented parts. The documented way, a stream
+ * below TLS, cannot be removed after the handshake, and slows every request down.
  */
+import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 
 interface HttpParser {
@@ -21,6 +22,8 @@ interface SocketInternals {
     /** Whether the socket wants more bytes. */
     readonly reading: boolean;
     onhandshakestart: () => void;
+    /** Gets no bytes at the end of the input, or after an error. */
+    onread: (bytes?: ArrayBuffer) => unknown;
     receive(bytes: Buffer): void;
     readStart(): void;
     readStop(): void;
@@ -32,7 +35,7 @@ const { HTTPParser } = process.getBuiltinModule('_http_common') as {
   HTTPParser: { new (): HttpParser; readonly REQUEST: number; readonly kOnExecute: number };
 };
 
-const internalsOf = (socket: TLSSocket) => socket as unknown as SocketInternals;
+const internalsOf = (socket: Socket) => socket as unknown as SocketInternals;
 
 /**
  * Gives what arrives at a connected socket to `onBytes` instead of OpenSSL, until the returned function is
@@ -76,6 +79,26 @@ export function resumeReads(socket: TLSSocket): void {
   const handle = internalsOf(socket)._handle;
   Reflect.deleteProperty(handle, 'readStart');
   if (handle.reading) handle.readStart();
+}
+
+/**
+ * Calls `listener` instead of Node's handler when the input ends or fails.
+ * @param listener `report` runs Node's handler, and is valid only during the call
+ */
+export function onEndOfInput(socket: Socket, listener: (report: () => void) => void): void {
+  if (socket.destroyed) return;
+  const handle = internalsOf(socket)._handle;
+  const { onread } = handle;
+  handle.onread = (bytes) =>
+    bytes === undefined ? listener(() => void onread.call(handle)) : onread.call(handle, bytes);
+}
+
+/** For a destroyed socket that is closed only later. Node would throw if bytes arrived in between. */
+export function dropReads(socket: Socket): void {
+  const handle = internalsOf(socket)._handle as SocketInternals['_handle'] | null;
+  if (handle === null) return;
+  handle.onread = () => {};
+  handle.readStop();
 }
 
 /** OpenSSL has handled the bytes when this returns. */

@@ -1,0 +1,138 @@
+/** Many connections that begin to speak, or end, at the same moment. */
+import { afterEach, expect, test } from '@jest/globals';
+import { once } from 'node:events';
+import net from 'node:net';
+import tls from 'node:tls';
+import { limits } from '../../base/limits.ts';
+import { parseAddresses } from '../../config/urls.ts';
+import { silent } from '../../host/log.ts';
+import { nodeClock } from '../../host/node-clock.ts';
+import { authority, member } from '../../testing/certificates.ts';
+import { ManualClock } from '../../testing/manual-clock.ts';
+import { MemoryBudget } from '../memory-budget.ts';
+import { tlsFiles } from '../testing/certificates.ts';
+import { until } from '../testing/harness.ts';
+import { unlimitedTurns } from '../testing/turns.ts';
+import { TurnBudget } from '../turn-budget.ts';
+import { CertificateReloader } from './certificate-reloader.ts';
+import { ApiListener } from './listener.ts';
+
+const COUNT = 2 * limits.socket_ends_per_turn;
+
+const closers: (() => unknown)[] = [];
+afterEach(async () => {
+  for (const close of closers.splice(0).reverse()) await close();
+});
+
+async function listen({ secure = false, turns = unlimitedTurns(), headersMs = 300_000 } = {}) {
+  /** While it is an array, the listener's turn does not end. */
+  let held: (() => void)[] | null = null;
+  const clock = { ...nodeClock, soon: (fn: () => void) => void (held?.push(fn) ?? nodeClock.soon(fn)) };
+  const read = (path: string) => Promise.resolve(Buffer.from(member[path as 'cert' | 'key']));
+  const files = tlsFiles({ trustedCaFile: '', clientCertAuth: false });
+  const certificates = await CertificateReloader.open(files, read, new ManualClock(), silent);
+  const served: net.Socket[] = [];
+  const listener = new ApiListener({
+    address: parseAddresses(`${secure ? 'https' : 'http'}://127.0.0.1:0`)[0]!,
+    protocols: 'grpc+http',
+    clock,
+    log: silent,
+    turns,
+    memory: new MemoryBudget(Infinity, silent, nodeClock),
+    tls: certificates,
+    headersMs,
+    onHttp2: (socket) => served.push(socket.resume()),
+    onRequest: (_request, response) => response.end(),
+    removeFile: () => Promise.resolve(),
+  });
+  const target = { host: '127.0.0.1', port: await listener.open() };
+  const release = (): void => {
+    for (const fn of held ?? []) nodeClock.soon(fn);
+    held = null;
+  };
+  closers.push(() => (release(), listener.close()));
+  const connect = (text: string) => {
+    const raw = net.connect(target);
+    const socket = secure ? tls.connect({ host: target.host, socket: raw, ca: authority }) : raw;
+    closers.push(() => socket.destroy());
+    const client = { raw, socket, answer: '' };
+    socket.on('error', () => {}).on('data', (bytes) => (client.answer += String(bytes)));
+    socket.write(text);
+    return client;
+  };
+  const connectMany = (text: string) => Array.from({ length: COUNT }, () => connect(text));
+  return { served, connect, connectMany, hold: () => void (held = []), release };
+}
+
+async function someTurns(): Promise<void> {
+  for (let turn = 0; turn < 10; turn++) await new Promise<void>((resolve) => nodeClock.soon(resolve));
+}
+
+test.each([
+  ['destroy', false],
+  ['destroy', true],
+  ['resetAndDestroy', false],
+  ['resetAndDestroy', true],
+] as const)('only some connections end in one turn (%s, TLS: %s)', async (how, secure) => {
+  const { served, connectMany, hold, release } = await listen({ secure });
+  const clients = connectMany('PRI ');
+  await until(() => served.length === COUNT);
+  let closed = 0;
+  for (const socket of served) socket.on('close', () => closed++);
+  await someTurns();
+  hold();
+  for (const { raw } of clients) raw[how]();
+  const ended = () => served.filter((socket) => socket.readableEnded || socket.destroyed).length;
+  await until(() => ended() > 0);
+  await someTurns();
+  expect(ended()).toBeLessThanOrEqual(limits.socket_ends_per_turn);
+  release();
+  await until(() => closed === COUNT);
+});
+
+test.each([false, true])('a socket that waits to be closed ignores input (TLS: %s)', async (secure) => {
+  const { served, connectMany, hold, release } = await listen({ secure });
+  const clients = connectMany('PRI ');
+  await until(() => served.length === COUNT);
+  hold();
+  for (const socket of served) socket.destroy();
+  for (const { socket } of clients) socket.write('more');
+  await someTurns();
+  const closed = () => clients.filter(({ socket }) => socket.destroyed).length;
+  expect(closed()).toBeLessThanOrEqual(limits.socket_ends_per_turn);
+  release();
+  await until(() => closed() === COUNT);
+});
+
+test('only some timeouts of HTTP/1.1 are answered in one turn', async () => {
+  const { connectMany, hold, release } = await listen({ headersMs: 20 });
+  hold();
+  const clients = connectMany('GET / HT');
+  const answered = () => clients.filter(({ answer }) => answer.startsWith('HTTP/1.1 408 ')).length;
+  await until(() => answered() > 0);
+  await new Promise<void>((resolve) => nodeClock.after(100, resolve));
+  expect(answered()).toBeLessThanOrEqual(limits.socket_ends_per_turn);
+  release();
+  await until(() => answered() === COUNT);
+});
+
+test.each([
+  ['400 Bad Request', 'nonsense\r\n'],
+  ['431 Request Header Fields Too Large', `GET / HTTP/1.1\r\nHost: ${'x'.repeat(20_000)}`],
+])('an invalid request gets %s', async (status, text) => {
+  const client = (await listen()).connect(text);
+  await once(client.socket, 'close');
+  expect(client.answer).toBe(`HTTP/1.1 ${status}\r\nConnection: close\r\n\r\n`);
+});
+
+test('the first bytes of connections are handled within the turn budget', async () => {
+  const clock = new ManualClock();
+  // The time of this turn is over after the first connection.
+  clock.lookMs = limits.slice_ms / 2;
+  const { served, connect } = await listen({ turns: new TurnBudget(clock) });
+  for (let i = 0; i < 5; i++) connect('PRI ');
+  await until(() => served.length > 0);
+  await someTurns();
+  expect(served.length).toBeLessThan(5);
+  await until(() => (clock.turn(), served.length === 5));
+});
