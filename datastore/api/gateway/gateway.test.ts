@@ -1,5 +1,7 @@
 import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globals';
 import http from 'node:http';
+import net from 'node:net';
+import { text } from 'node:stream/consumers';
 import { errUnavailable } from '../../base/errors.ts';
 import { Harness, until } from '../testing/harness.ts';
 import { LeaseGrantRequest, RangeRequest, TxnRequest } from '../generated/etcdserverpb/rpc.ts';
@@ -331,4 +333,22 @@ test.each([
   const splitter = new JsonSplitter(4_000_000);
   expect(splitter.push(Buffer.from(request(most).repeat(2)))).toHaveLength(2);
   expect(() => splitter.push(Buffer.from(request(most + 1)))).toThrow(`too many ${what}`);
+});
+
+describe('a client that closes its side after its requests', () => {
+  const request = (path: string, body: string) =>
+    `POST /v3/${path} HTTP/1.1\r\nHost: localhost\r\nContent-Length: ${body.length}\r\n\r\n${body}`;
+  const answerTo = (requests: string) => text(net.connect(h.port, '127.0.0.1').end(requests));
+  const cancelled = '{"code":1,"message":"context canceled"}';
+
+  test('is told that the calls which wait are cancelled, as by etcd', async () => {
+    h.backend.gate = () => new Promise(() => {});
+    const answer = await answerTo(request('kv/put', '{"key":"dw=="}').repeat(3));
+    expect(answer.match(/HTTP\/1.1 \d+/g)).toEqual(Array(3).fill('HTTP/1.1 499'));
+    expect(answer.split(cancelled)).toHaveLength(4);
+  });
+
+  test('is told that its watch is cancelled', async () => {
+    expect(await answerTo(request('watch', '{"create_request":{"key":"dw=="}}'))).toContain(cancelled);
+  });
 });

@@ -9,7 +9,7 @@ import { descriptors } from '../descriptors.ts';
 import type { ClientMemory, MemoryBudget } from '../memory-budget.ts';
 import { clientInfoOf, hostOfClient } from '../grpc/client-info.ts';
 import { errMessageTooLarge } from '../grpc/deframer.ts';
-import { logUnexpected } from '../grpc/status.ts';
+import { cancelledStatus, logUnexpected } from '../grpc/status.ts';
 import type { CallObserver, Method, Receiver } from '../grpc/types.ts';
 import { type HttpHandler, type HttpRequest, type HttpResponse, sendJson } from '../http/types.ts';
 import { headerBytes, OPEN_CALL_BYTES } from '../open-calls.ts';
@@ -167,6 +167,8 @@ function serveCall(
   };
   request.on('end', () => {
     complete.cancel();
+    // As in etcd. The client may be gone, and must not keep a watch or wait for a lock.
+    response.once('clientEnded', () => call.end(new EtcdError(Code.CANCELLED, cancelledStatus.message)));
     if (isBusy) endWaits = true;
     else attempt(end);
   });

@@ -128,6 +128,7 @@ export class PacedSocket extends Duplex {
     process.nextTick(() => {
       if (!this.#queue.idle) this.#queue.run(this.#endAfterJobs);
       else if (this.#writing) this.#endAfterWrite = true;
+      else if (this._httpMessage?.emit('clientEnded') === true) this.#endAfterJobs();
       else this.push(null);
     });
     return false;

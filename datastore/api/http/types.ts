@@ -23,7 +23,8 @@ export interface HttpResponse {
   setHeader(name: string, value: string): unknown;
   write(chunk: string | Uint8Array): boolean;
   end(chunk?: string | Uint8Array): unknown;
-  once(event: 'close' | 'drain', fn: () => void): unknown;
+  /** `clientEnded`: an HTTP/1.1 client has closed its side. Unless it ends now, the response is dropped. */
+  once(event: 'close' | 'drain' | 'clientEnded', fn: () => void): unknown;
 }
 
 export type HttpHandler = (request: HttpRequest, response: HttpResponse, url: URL) => void;
