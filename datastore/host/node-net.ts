@@ -182,7 +182,7 @@ export function nodeNetwork(options: NodeNetworkOptions): NodeNetwork {
         if (tls.requireClientCert === true) {
           inspectClients(server as TlsServer, options.clock, isAccepted);
           keepCertificateChains(server as TlsServer);
-        } else if (socketPath === null) paceClients(server as TlsServer, options.clock, (s) => proven.has(s));
+        } else paceClients(server as TlsServer, options.clock, (s) => proven.has(s));
         // Before Node's own listener closes the socket, which then has no address.
         server.prependListener('tlsClientError', (error: Error, socket: TLSSocket) =>
           tls.onFailure?.(error, socket),
@@ -198,9 +198,13 @@ export function nodeNetwork(options: NodeNetworkOptions): NodeNetwork {
           }
         });
       }
-      const unproven = new UnprovenSockets(options.clock, limits.handshake_ms, limits.unproven_sockets);
-      // The permissions of a socket file keep strangers out, and its connections have no addresses.
-      if (socketPath === null) server.on('connection', (socket: Socket) => unproven.add(socket));
+      const unproven = new UnprovenSockets(
+        options.clock,
+        limits.handshake_ms,
+        limits.unproven_sockets,
+        socketPath !== null,
+      );
+      server.on('connection', (socket: Socket) => unproven.add(socket));
       const liftLimit = new WeakMap<Socket, () => void>();
       server.on(secure ? 'secureConnection' : 'connection', (socket: Socket) =>
         liftLimit.set(socket, limitRequestHead(socket)),

@@ -1,5 +1,6 @@
 import type { Socket } from 'node:net';
 import type { Clock, Timer } from './host.ts';
+import { rawSocketOf } from './inspection/node-internals.ts';
 
 interface UnprovenSocket {
   readonly socket: Socket;
@@ -15,7 +16,9 @@ export function hostOf(address: string): string {
   return [...head, ...Array<string>(Math.max(0, zeros)).fill('0'), ...(tail ?? [])].slice(0, 4).join(':');
 }
 
-const keyOf = ({ localAddress, remoteAddress, remotePort }: Socket): string =>
+type Key = string | Socket;
+
+const addressesOf = ({ localAddress, remoteAddress, remotePort }: Socket): string =>
   `${localAddress} ${remoteAddress} ${remotePort}`;
 
 /**
@@ -27,16 +30,19 @@ export class UnprovenSockets {
   readonly #clock: Clock;
   readonly #timeMs: number;
   readonly #countMax: number;
-  readonly #entries = new Map<string, UnprovenSocket>();
+  readonly #entries = new Map<Key, UnprovenSocket>();
+  readonly #keyOf: (socket: Socket) => Key;
 
-  constructor(clock: Clock, timeMs: number, countMax: number) {
+  /** @param isSocketFile its connections have no addresses, and count as one host */
+  constructor(clock: Clock, timeMs: number, countMax: number, isSocketFile = false) {
+    this.#keyOf = isSocketFile ? rawSocketOf : addressesOf;
     this.#clock = clock;
     this.#timeMs = timeMs;
     this.#countMax = countMax;
   }
 
   add(socket: Socket): void {
-    const key = keyOf(socket);
+    const key = this.#keyOf(socket);
     // A connection that is not being read stays open after a reset. It has lost its address, or another one
     // can take it.
     this.#close(key);
@@ -52,7 +58,7 @@ export class UnprovenSockets {
 
   /** The other side is known now. @param socket the connection, or the TLS socket on top of it */
   release(socket: Socket): void {
-    const key = keyOf(socket);
+    const key = this.#keyOf(socket);
     const entry = this.#entries.get(key);
     if (entry !== undefined) this.#remove(key, entry);
   }
@@ -61,12 +67,12 @@ export class UnprovenSockets {
     for (const { socket } of this.#entries.values()) socket.destroy();
   }
 
-  #remove(key: string, entry: UnprovenSocket): void {
+  #remove(key: Key, entry: UnprovenSocket): void {
     entry.timer.cancel();
     if (this.#entries.get(key) === entry) this.#entries.delete(key);
   }
 
-  #close(key: string): void {
+  #close(key: Key): void {
     const entry = this.#entries.get(key);
     if (entry === undefined) return;
     this.#remove(key, entry);

@@ -1,6 +1,9 @@
 import { afterEach, expect, test } from '@jest/globals';
 import { once } from 'node:events';
+import { mkdtempSync, rmSync } from 'node:fs';
 import net from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { Duplex } from 'node:stream';
 import tls from 'node:tls';
 import { limits } from '../../base/limits.ts';
@@ -28,6 +31,7 @@ afterEach(async () => {
 async function listen({
   clientCertAuth = false,
   alsoPlaintext = false,
+  unix = false,
   turns = new TurnBudget(nodeClock),
 } = {}) {
   const clock = new ManualClock();
@@ -36,8 +40,11 @@ async function listen({
   const paths = tlsFiles({ trustedCaFile: clientCertAuth ? 'ca' : '', clientCertAuth });
   const read = (path: string) => Promise.resolve(Buffer.from(files[path]!));
   const warnings: unknown[] = [];
+  const folder = mkdtempSync(join(tmpdir(), 'listener-'));
+  closers.push(() => rmSync(folder, { recursive: true }));
+  const path = join(folder, 'socket');
   const listener = new ApiListener({
-    address: parseAddresses('https://127.0.0.1:0')[0]!,
+    address: parseAddresses(unix ? `unixs://${path}` : 'https://127.0.0.1:0')[0]!,
     alsoPlaintext,
     protocols: 'grpc',
     clock,
@@ -49,7 +56,7 @@ async function listen({
     onRequest: () => {},
     removeFile: () => Promise.resolve(),
   });
-  const target = { host: '127.0.0.1', port: await listener.open() };
+  const target = { host: '127.0.0.1', port: await listener.open(), ...(unix ? { path } : {}) };
   closers.push(() => listener.close());
   const keep = <S extends net.Socket>(socket: S): S => {
     closers.push(() => socket.destroy());
@@ -78,14 +85,18 @@ async function served(socket: tls.TLSSocket): Promise<tls.TLSSocket> {
   return socket;
 }
 
-test.each([false, true])('a handshake has a limited time (also plaintext: %s)', async (alsoPlaintext) => {
-  const { clock, connect, stall } = await listen({ alsoPlaintext });
-  const stalled = await stall();
-  const established = await served(connect());
-  clock.advance(limits.client_handshake_ms);
-  await until(() => stalled.destroyed);
-  await served(established);
-});
+test.each([{}, { alsoPlaintext: true }, { unix: true }])(
+  'a handshake has a limited time (%j)',
+  async (options) => {
+    const { clock, connect, stall } = await listen(options);
+    const stalled = await stall();
+    const established = await served(connect());
+    expect(stalled.destroyed).toBe(false);
+    clock.advance(limits.client_handshake_ms);
+    await until(() => stalled.destroyed);
+    await served(established);
+  },
+);
 
 test('the oldest unfinished handshake yields to a new one if there are too many', async () => {
   const { connect, stall } = await listen();
@@ -168,11 +179,11 @@ test('a record full of renegotiations closes the connection before OpenSSL sees 
   await until(() => client.destroyed);
 });
 
-test.each([false, true])(
-  'TLS records are decrypted within the turn budget (certificates: %s)',
-  async (clientCertAuth) => {
+test.each([{}, { clientCertAuth: true }, { unix: true }])(
+  'TLS records are decrypted within the turn budget (%j)',
+  async (options) => {
     const clock = new ManualClock();
-    const { connect } = await listen({ clientCertAuth, turns: new TurnBudget(clock) });
+    const { connect } = await listen({ ...options, turns: new TurnBudget(clock) });
     const client = await served(connect());
     let echoed = 0;
     client.on('data', (bytes: Buffer) => (echoed += bytes.length));

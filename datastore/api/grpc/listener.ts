@@ -56,8 +56,14 @@ const firstBytesMs = 300_000;
 const headersMs = 300_000;
 
 /** An unfinished handshake holds memory in OpenSSL, which the budget of the clients does not see. */
-function limitHandshakes(server: tls.Server, clock: Clock): void {
-  const unproven = new UnprovenSockets(clock, limits.client_handshake_ms, limits.client_handshakes);
+function limitHandshakes(server: tls.Server, { clock, address }: ListenerOptions): void {
+  const isSocketFile = address.scheme === 'unixs';
+  const unproven = new UnprovenSockets(
+    clock,
+    limits.client_handshake_ms,
+    limits.client_handshakes,
+    isSocketFile,
+  );
   server.on('connection', (socket: net.Socket) => unproven.add(socket));
   server.on('secureConnection', (socket) => unproven.release(socket));
 }
@@ -93,15 +99,13 @@ export class ApiListener {
       const { tls: files } = options;
       if (files === null) throw new Error(`${options.address.url}: certificate and key are required`);
       const server = tls.createServer({ ...files.options(), ALPNProtocols: this.#alpnProtocols() });
-      // The permissions of a socket file keep strangers out, and its connections have no addresses.
-      const remote = options.address.scheme !== 'unixs';
       const verifies = files.options().requestCert === true;
       if (verifies) {
         inspectClients(server, options.clock);
         keepCertificateChains(server);
-      } else if (remote) paceClients(server, options.clock);
-      if (remote) limitHandshakes(server, options.clock);
-      server.on('secureConnection', (socket) => this.#secured(socket, remote));
+      } else paceClients(server, options.clock);
+      limitHandshakes(server, options);
+      server.on('secureConnection', (socket) => this.#secured(socket));
       const logFailure = handshakeFailureLogger(options.clock, (level, remote, error) =>
         options.log[level]('rejected connection on client endpoint', { remote, error }),
       );
@@ -174,7 +178,7 @@ export class ApiListener {
     return protocols === 'http' ? ['http/1.1'] : ['h2', 'http/1.1'];
   }
 
-  #secured(socket: tls.TLSSocket, remote: boolean): void {
+  #secured(socket: tls.TLSSocket): void {
     PacedEnds.of(this.#options.clock).add(socket);
     limitRekeying(socket, this.#options.clock);
     socket.setNoDelay(true);
@@ -184,10 +188,8 @@ export class ApiListener {
       socket.destroy();
     });
     if (!this.#options.tls!.accepts(socket)) return void socket.destroy();
-    if (remote) {
-      const queue = this.#options.turns.queueOf(socket);
-      paceRecords(socket, (job) => queue.run(job));
-    }
+    const queue = this.#options.turns.queueOf(socket);
+    paceRecords(socket, (job) => queue.run(job));
     if (socket.alpnProtocol === 'h2') this.#http2(socket);
     else if (socket.alpnProtocol === 'http/1.1') this.#http1(socket);
     else this.#sniff(socket);

@@ -1,6 +1,6 @@
 /**
- * All that the inspection and `PacedEnds` need of Node's undocumented parts. The documented way, a stream
- * below TLS, cannot be removed after the handshake, and slows every request down.
+ * All that the inspection and the limits of sockets need of Node's undocumented parts. The documented way, a
+ * stream below TLS, cannot be removed after the handshake, and slows every request down.
  */
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
@@ -28,6 +28,8 @@ interface SocketInternals {
     readStart(): void;
     readStop(): void;
   };
+  /** The socket below a TLS socket. */
+  readonly _parent: Socket | null;
   _init: (this: TLSSocket, ...args: unknown[]) => void;
 }
 
@@ -36,6 +38,9 @@ const { HTTPParser } = process.getBuiltinModule('_http_common') as {
 };
 
 const internalsOf = (socket: Socket) => socket as unknown as SocketInternals;
+
+/** The socket itself, or the one below it if it is a TLS socket. */
+export const rawSocketOf = (socket: Socket): Socket => internalsOf(socket)._parent ?? socket;
 
 /**
  * Gives what arrives at a connected socket to `onBytes` instead of OpenSSL, until the returned function is
