@@ -9,11 +9,13 @@ import { objects } from './parsers/objects.ts';
 import { peerFrames } from './parsers/peer-frames.ts';
 import { peerMessages, peerProof } from './parsers/peer-messages.ts';
 import { tls } from './parsers/tls.ts';
+import { tlsRecords } from './parsers/tls-records.ts';
 import { tokens } from './parsers/tokens.ts';
 import type { Parser } from './runner.ts';
 
 export const parsers: readonly Parser[] = [
   tls,
+  tlsRecords,
   hpack,
   http2,
   grpc,
