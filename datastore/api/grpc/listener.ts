@@ -197,20 +197,15 @@ export class ApiListener {
 
   /** Reads until the protocol is clear, puts the bytes back, and passes the socket on. */
   #sniff(socket: net.Socket, secure?: tls.Server): void {
-    const { clock, turns } = this.#options;
+    const { clock } = this.#options;
     const timer = clock.after(firstBytesMs, () => socket.destroy());
     let seen: Buffer = Buffer.alloc(0);
-    let stopped = false;
     const stop = () => {
-      stopped = true;
       timer.cancel();
-      socket.off('readable', readInTurn);
+      socket.off('readable', read);
       socket.off('close', stop);
     };
-    // Thousands of open connections can send their first bytes at the same moment.
-    const readInTurn = () => turns.queueOf(socket).run(() => (read(), false));
     const read = () => {
-      if (stopped || socket.destroyed) return;
       const chunk = socket.read() as Buffer | null;
       if (chunk === null) return;
       seen = seen.length === 0 ? chunk : Buffer.concat([seen, chunk]);
@@ -223,7 +218,7 @@ export class ApiListener {
       else if (secure !== undefined && seen[0] === tlsHandshake) secure.emit('connection', socket);
       else this.#http1(socket);
     };
-    socket.on('readable', readInTurn);
+    socket.on('readable', read);
     socket.once('close', stop);
   }
 
