@@ -6,7 +6,7 @@ const CHUNK_OVERHEAD_BYTES = 256;
 /** From this size on, further input stays with the operating system, */
 const PAUSE_BYTES = 65_536;
 /** … except for what a paused socket still reads. */
-const READ_AHEAD_BYTES = 131_072;
+export const READ_AHEAD_BYTES = 131_072;
 
 const sizeOf = (chunk: Buffer | undefined): number =>
   chunk === undefined ? 0 : chunk.length + CHUNK_OVERHEAD_BYTES;

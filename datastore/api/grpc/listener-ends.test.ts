@@ -1,4 +1,4 @@
-/** Many connections that end at the same moment. */
+/** Many connections that begin to speak, or end, at the same moment. */
 import { afterEach, expect, test } from '@jest/globals';
 import { once } from 'node:events';
 import net from 'node:net';
@@ -13,6 +13,7 @@ import { MemoryBudget } from '../memory-budget.ts';
 import { tlsFiles } from '../testing/certificates.ts';
 import { until } from '../testing/harness.ts';
 import { unlimitedTurns } from '../testing/turns.ts';
+import { TurnBudget } from '../turn-budget.ts';
 import { CertificateReloader } from './certificate-reloader.ts';
 import { ApiListener } from './listener.ts';
 
@@ -23,7 +24,7 @@ afterEach(async () => {
   for (const close of closers.splice(0).reverse()) await close();
 });
 
-async function listen({ secure = false, headersMs = 300_000 } = {}) {
+async function listen({ secure = false, turns = unlimitedTurns(), headersMs = 300_000 } = {}) {
   /** While it is an array, the listener's turn does not end. */
   let held: (() => void)[] | null = null;
   const clock = { ...nodeClock, soon: (fn: () => void) => void (held?.push(fn) ?? nodeClock.soon(fn)) };
@@ -36,7 +37,7 @@ async function listen({ secure = false, headersMs = 300_000 } = {}) {
     protocols: 'grpc+http',
     clock,
     log: silent,
-    turns: unlimitedTurns(),
+    turns,
     memory: new MemoryBudget(Infinity, silent, nodeClock),
     tls: certificates,
     headersMs,
@@ -122,4 +123,16 @@ test.each([
   const client = (await listen()).connect(text);
   await once(client.socket, 'close');
   expect(client.answer).toBe(`HTTP/1.1 ${status}\r\nConnection: close\r\n\r\n`);
+});
+
+test('the first bytes of connections are handled within the turn budget', async () => {
+  const clock = new ManualClock();
+  // The time of this turn is over after the first connection.
+  clock.lookMs = limits.slice_ms / 2;
+  const { served, connect } = await listen({ turns: new TurnBudget(clock) });
+  for (let i = 0; i < 5; i++) connect('PRI ');
+  await until(() => served.length > 0);
+  await someTurns();
+  expect(served.length).toBeLessThan(5);
+  await until(() => (clock.turn(), served.length === 5));
 });

@@ -16,9 +16,11 @@ import type { Logger } from '../../host/log.ts';
 import { PacedEnds } from '../../host/paced-ends.ts';
 import { UnprovenSockets } from '../../host/unproven-sockets.ts';
 import { PacedSocket } from '../http/paced-socket.ts';
-import type { MemoryBudget } from '../memory-budget.ts';
+import type { ClientMemory, MemoryBudget } from '../memory-budget.ts';
 import type { TurnBudget } from '../turn-budget.ts';
+import { READ_AHEAD_BYTES } from '../waiting-input.ts';
 import type { CertificateReloader } from './certificate-reloader.ts';
+import { clientInfoOf, hostOfClient } from './client-info.ts';
 import { handshakeFailureLogger } from './handshake-failures.ts';
 
 /**
@@ -197,13 +199,30 @@ export class ApiListener {
 
   /** Reads until the protocol is clear, puts the bytes back, and passes the socket on. */
   #sniff(socket: net.Socket, secure?: tls.Server): void {
-    const { clock } = this.#options;
+    const { clock, turns, memory } = this.#options;
     const timer = clock.after(firstBytesMs, () => socket.destroy());
     let seen: Buffer = Buffer.alloc(0);
+    let isQueued = false;
+    let waiting: ClientMemory | undefined;
     const stop = () => {
       timer.cancel();
-      socket.off('readable', read);
+      waiting?.end();
+      socket.off('readable', readInTurn);
       socket.off('close', stop);
+    };
+    // Thousands of open connections can send their first bytes at the same moment.
+    const readInTurn = () => {
+      if (isQueued) return;
+      isQueued = true;
+      turns.queueOf(socket).run(() => {
+        isQueued = false;
+        waiting?.end();
+        if (!socket.destroyed) read();
+        return false;
+      });
+      if (!isQueued) return;
+      waiting = memory.open(hostOfClient(clientInfoOf(socket)), () => socket.destroy());
+      waiting.add(READ_AHEAD_BYTES);
     };
     const read = () => {
       const chunk = socket.read() as Buffer | null;
@@ -214,11 +233,14 @@ export class ApiListener {
       if (http2 && seen.length < preface.length) return;
       stop();
       socket.unshift(seen);
-      if (http2) this.#http2(socket);
-      else if (secure !== undefined && seen[0] === tlsHandshake) secure.emit('connection', socket);
+      if (http2) {
+        this.#http2(socket);
+        // Hands the bytes over within this job. Later they would count as new input, which need not wait.
+        socket.read();
+      } else if (secure !== undefined && seen[0] === tlsHandshake) secure.emit('connection', socket);
       else this.#http1(socket);
     };
-    socket.on('readable', read);
+    socket.on('readable', readInTurn);
     socket.once('close', stop);
   }
 
