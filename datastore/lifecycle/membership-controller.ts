@@ -288,8 +288,9 @@ export class MembershipController implements MembershipPort, Service {
       if (awayMs < evictAfterMs * AGREE_TO_EVICT_SHARE) continue;
       evictable.push(slot);
       if (awayMs < evictAfterMs || membership.mayNotVote || !this.#majorityMisses(slot)) continue;
-      // If the eviction fails it is tried again later.
-      if (now - (this.#proposedMs.get(id) ?? -Infinity) < evictAfterMs * (1 - AGREE_TO_EVICT_SHARE)) continue;
+      // An eviction may fail merely because others come first, as after the loss of a whole site.
+      const pauseMs = Math.min(evictAfterMs * (1 - AGREE_TO_EVICT_SHARE), limits.upkeep_pause_max_ms);
+      if (now - (this.#proposedMs.get(id) ?? -Infinity) < pauseMs) continue;
       this.#proposedMs.set(id, now);
       log.warn('evicting a member that has been away for too long', { member: name, awayMs });
       membership
