@@ -15,12 +15,6 @@ function ahead(a: number, b: number): number {
   return distance < BEATS / 2 ? distance : distance - BEATS;
 }
 
-interface MemberBeat {
-  beat: number;
-  /** When the beat last advanced here; monotonic. */
-  advancedMs: number;
-}
-
 export class Liveness {
   /** How long beats may wait on their way here, once this replica has had a metered link. */
   delayMs = 0;
@@ -29,7 +23,10 @@ export class Liveness {
   #startedMs: number;
   /** When this replica last counted its own beat; monotonic. */
   #countedMs: number;
-  readonly #members = new Map<number, MemberBeat>();
+  /** The highest beat known of each other member, by slot. */
+  readonly #beats = new Map<number, number>();
+  /** When that beat last advanced here, or the member itself has sent something; monotonic. */
+  readonly #heardMs = new Map<number, number>();
   /** Starts with the time of day, so that a restart is normally no step back. */
   #ownBeat: number;
 
@@ -47,7 +44,7 @@ export class Liveness {
   countOwn(): void {
     const now = this.#clock.monotonicMs();
     const pausedMs = Math.max(0, now - this.#countedMs - limits.relay_ms);
-    for (const member of this.#members.values()) member.advancedMs += pausedMs;
+    for (const [slot, atMs] of this.#heardMs) this.#heardMs.set(slot, atMs + pausedMs);
     this.#startedMs += pausedMs;
     this.#countedMs = now;
     this.#ownBeat = (this.#ownBeat + 1) % BEATS;
@@ -57,13 +54,12 @@ export class Liveness {
    * A member with an earlier protocol version, which sends no beats, has sent something: counts one for it.
    */
   countFor(slot: number): void {
-    this.learn(slot, ((this.#members.get(slot)?.beat ?? 0) + 1) % BEATS);
+    this.learn(slot, ((this.#beats.get(slot) ?? 0) + 1) % BEATS);
   }
 
-  /** The member in `slot` has itself sent a pulse. */
-  heard(slot: number): void {
-    const member = this.#members.get(slot);
-    if (member !== undefined) member.advancedMs = this.#clock.monotonicMs();
+  /** Something has arrived from the member in `slot` itself. */
+  heard(slot: number, atMs = this.#clock.monotonicMs()): void {
+    this.#heardMs.set(slot, Math.max(atMs, this.#heardMs.get(slot) ?? this.#startedMs));
   }
 
   learn(slot: number, beat: number): void {
@@ -73,32 +69,28 @@ export class Liveness {
       if (ahead(beat, this.#ownBeat) >= 0) this.#ownBeat = (beat + 1) % BEATS;
       return;
     }
-    const member = this.#members.get(slot);
-    if (member === undefined) this.#members.set(slot, { beat, advancedMs: this.#clock.monotonicMs() });
-    else if (ahead(beat, member.beat) > 0) {
-      member.beat = beat;
-      member.advancedMs = this.#clock.monotonicMs();
-    }
+    const known = this.#beats.get(slot);
+    if (known !== undefined && ahead(beat, known) <= 0) return;
+    this.#beats.set(slot, beat);
+    this.#heardMs.set(slot, this.#clock.monotonicMs());
   }
 
   /** How long nothing has been heard of the member in `slot`, beyond `delayMs`. A restart resets the time. */
   awayMs(slot: number): number {
     if (slot === this.#ownSlot) return 0;
     const now = Math.min(this.#clock.monotonicMs(), this.#countedMs + limits.relay_ms);
-    return Math.max(0, now - (this.#members.get(slot)?.advancedMs ?? this.#startedMs) - this.delayMs);
+    return Math.max(0, now - (this.#heardMs.get(slot) ?? this.#startedMs) - this.delayMs);
   }
 
   /** The highest beat known of each member, by slot. */
   beats(): Map<number, number> {
-    const beats = new Map([[this.#ownSlot, this.#ownBeat]]);
-    for (const [slot, { beat }] of this.#members) beats.set(slot, beat);
-    return beats;
+    return new Map([[this.#ownSlot, this.#ownBeat], ...this.#beats]);
   }
 
   /** Whether a replica that knows only these beats has not heard for a while of a member that is alive. */
   isBehind(theirs: ReadonlyMap<number, number>): boolean {
     const lag = limits.relay_ms / limits.pulse_ms;
-    for (const [slot, { beat }] of this.#members) {
+    for (const [slot, beat] of this.#beats) {
       const known = theirs.get(slot);
       if (known === undefined || ahead(beat, known) > lag) return true;
     }

@@ -187,6 +187,10 @@ class ReopenedLink implements Link {
     return this.link.bufferedBytes;
   }
 
+  get partialMs(): number {
+    return this.link.partialMs ?? -Infinity;
+  }
+
   allow(bytes: number): void {
     this.link.allow(bytes);
   }

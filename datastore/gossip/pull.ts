@@ -62,6 +62,8 @@ export class Pull {
   #peerReady = false;
   #startedMs = -Infinity;
   #progressMs = 0;
+  /** How many frames the peer had pushed when the request was sent. */
+  #framesBefore = 0;
   #applying = false;
   #timer: Timer | null = null;
   #fruitless = 0;
@@ -95,7 +97,10 @@ export class Pull {
    * When the request was sent or some of the response last arrived; monotonic. While it is applied: now.
    */
   get progressMs(): number {
-    return this.#applying ? this.#clock.monotonicMs() : Math.max(this.#progressMs, this.#session.partMs);
+    if (this.#applying) return this.#clock.monotonicMs();
+    // While the peer pushes, an incomplete message may be a frame, and the response far behind it.
+    const isPushing = this.#stats.framesReceived > this.#framesBefore;
+    return Math.max(this.#progressMs, this.#session.partMs, isPushing ? -Infinity : this.#session.partialMs);
   }
 
   get isMetered(): boolean {
@@ -145,6 +150,7 @@ export class Pull {
     this.#peerReady = this.#events.isPeerReady();
     this.#startedMs = this.#progressMs = this.#clock.monotonicMs();
     this.#stats.pulls++;
+    this.#framesBefore = this.#stats.framesReceived;
     const full = this.#full;
     this.#full = false;
     this.#isFull = full;

@@ -95,6 +95,8 @@ export class Pulses {
     for (const link of this.#env.links()) {
       const { hello, heardMs, metered } = link.session;
       if (metered !== null) liveness.delayMs = limits.metered_delay_ms;
+      // On a slow link, the peer's pulses may wait behind minutes of data.
+      liveness.heard(hello!.slot, heardMs);
       if (hello!.versionMax >= PULSE_VERSION) links.push(link);
       else if (heardMs > this.#pulsedMs) liveness.countFor(hello!.slot);
     }

@@ -169,9 +169,13 @@ export class Session {
     return this.#link.bufferedBytes + this.#output.queuedBytes + (this.metered?.queuedBytes ?? 0);
   }
 
-  /** When the last message arrived; monotonic. */
+  /** When anything last arrived, even if only some bytes of a message; monotonic. */
   get heardMs(): number {
-    return this.#heardMs;
+    return Math.max(this.#heardMs, this.partialMs);
+  }
+
+  get partialMs(): number {
+    return this.#link.partialMs ?? -Infinity;
   }
 
   /** When the newest ping that the peer has answered was sent; monotonic. */
@@ -388,7 +392,7 @@ export class Session {
     const now = this.#clock.monotonicMs();
     if (now - this.#heardMs >= quietMs || now - this.#pingedMs >= clockMs) this.ping();
     this.#timer = afterAbout(this.#clock, pingMs, () => {
-      if (this.#clock.monotonicMs() - this.#heardMs > silenceMs) return this.close(closeReasons.silent);
+      if (this.#clock.monotonicMs() - this.heardMs > silenceMs) return this.close(closeReasons.silent);
       this.#keepAlive();
     });
   }

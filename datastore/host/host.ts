@@ -88,6 +88,11 @@ export interface Link {
   send(message: Uint8Array): void;
   /** How much of the queued messages has not been sent yet. */
   readonly bufferedBytes: number;
+  /**
+   * When bytes last arrived that did not complete a message; monotonic. On a slow link, one message can take
+   * longer than any timeout.
+   */
+  readonly partialMs?: number;
   /** The address of the other side, for logs. */
   readonly remote: string;
   /** Path and query of the URL that was dialled; `/` if it had none. */

@@ -35,6 +35,7 @@ export class NodeLink implements Link {
   readonly remote: string;
   readonly path: string;
   readonly certificate: PeerCertificate | null;
+  partialMs = -Infinity;
   readonly #socket: WebSocket;
   readonly #connection: Socket;
   /** How much the peer may still send. */
@@ -42,6 +43,8 @@ export class NodeLink implements Link {
   #onAllowed: (() => void) | undefined;
   readonly #keepalive: Keepalive;
   #heardMs: number;
+  /** Whether the latest bytes from the connection have completed a message, a ping or a pong. */
+  #isComplete = false;
   #timer: Timer | undefined;
   #early: Uint8Array[] | undefined = [];
   #onMessage: (message: Uint8Array) => void = () => {};
@@ -62,6 +65,10 @@ export class NodeLink implements Link {
     this.certificate = certificate;
     // After the listener of ws: a message that lifts the limit has taken effect by then.
     connection.on('data', this.#count);
+    connection.on('data', () => {
+      if (!this.#isComplete) this.partialMs = this.#heardMs = keepalive.clock.monotonicMs();
+      this.#isComplete = false;
+    });
     this.#heardMs = keepalive.clock.monotonicMs();
     socket.on('message', (data: RawData, isBinary: boolean) => this.#receive(data, isBinary));
     socket.on('ping', () => this.#heard());
@@ -112,7 +119,7 @@ export class NodeLink implements Link {
       this.#timer?.cancel();
       this.#timer = undefined;
     } else if (this.#timer === undefined && this.#closed === undefined) {
-      this.#heard();
+      this.#heardMs = this.#keepalive.clock.monotonicMs();
       this.#watch();
     }
   }
@@ -140,6 +147,7 @@ export class NodeLink implements Link {
   };
 
   #heard(): void {
+    this.#isComplete = true;
     this.#heardMs = this.#keepalive.clock.monotonicMs();
   }
 

@@ -1,17 +1,18 @@
 import { createConnection } from 'node:net';
-import type { AddressInfo } from 'node:net';
+import type { AddressInfo, Socket } from 'node:net';
 import { createServer } from 'node:net';
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { once } from 'node:events';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { get } from 'node:http';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { tmpdir } from 'node:os';
 import type { IncomingMessage } from 'node:http';
 import { Agent, get as getTls } from 'node:https';
 import { connect as connectTls, createServer as createTlsServer } from 'node:tls';
 import type { TLSSocket } from 'node:tls';
 import { afterEach, describe, expect, test } from '@jest/globals';
-import { WebSocket } from 'ws';
+import { WebSocket, WebSocketServer } from 'ws';
 import { limits } from '../base/limits.ts';
 import { authority, member, renewed, stranger } from '../testing/certificates.ts';
 import { sendClientHello } from '../testing/client-hello.ts';
@@ -449,6 +450,27 @@ describe('keepalive', () => {
     expect(end).toEqual([1_006, 'no sign of life from the peer']);
   });
 
+  test('a link stays open while a message arrives slowly', async () => {
+    const clock = new ManualClock();
+    let socket!: Socket;
+    const server = new WebSocketServer({ host: '127.0.0.1', port: 0, autoPong: false });
+    server.on('connection', (_link, request) => (socket = request.socket));
+    await once(server, 'listening');
+    stops.push(() => (socket.destroy(), server.close()));
+    const link = await nodeNetwork({ clock }).dial(
+      `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
+    );
+    let ended = false;
+    link.onClose = () => (ended = true);
+    // The header of a binary message of 100 bytes, and the first of them.
+    for (const byte of [0x82, 100, 1, 2, 3, 4]) {
+      clock.advance(3_000);
+      expect(ended).toBe(false);
+      socket.write(Uint8Array.of(byte));
+      for (let i = 0; i < 100 && link.partialMs !== clock.monotonicMs(); i++) await sleep(5);
+    }
+  });
+
   test('a silent link stays open while keepalive is off', async () => {
     const clock = new ManualClock();
     const { dialled } = await pair(plain(), nodeNetwork({ clock }));
@@ -475,5 +497,6 @@ describe('keepalive', () => {
       await new Promise((resolve) => setTimeout(resolve, 20));
     }
     expect(ended).toBe(false);
+    expect(dialled.partialMs).toBe(-Infinity);
   });
 });

@@ -26,6 +26,8 @@ const CLOSED_ABNORMALLY = 1006;
 const REASON_BYTES = 123;
 /** How long a dial takes to fail if a direction is cut. */
 const DIAL_TIMEOUT_MS = 3_000;
+/** A longer message arrives bit by bit if the speed is limited. */
+const PACKET_BYTES = 1_500;
 
 export interface MemoryNetOptions {
   readonly clock: Clock;
@@ -248,6 +250,8 @@ class MemoryLink implements Link {
   /** What has been sent but has not left this machine, in order. */
   readonly #queue: QueuedMessage[] = [];
   #pumping = false;
+  /** When the last long message has left this end at a limited speed; Infinity while it is leaving. */
+  #trickledMs = -Infinity;
   /** When the previous message arrives: the next one must not be earlier. */
   #lastArrival = 0;
   #open = true;
@@ -287,6 +291,12 @@ class MemoryLink implements Link {
 
   get remote(): string {
     return this.to;
+  }
+
+  get partialMs(): number {
+    const { other } = this;
+    if (other === null || !other.#open || this.#net.isCut(this.to, this.from)) return -Infinity;
+    return Math.min(other.#trickledMs, this.#net.clock.monotonicMs());
   }
 
   /** Nothing is limited in memory. */
@@ -345,8 +355,10 @@ class MemoryLink implements Link {
       const departIn = queued.message === null ? 0 : queued.message.length / path.bytesPerMs;
       if (departIn > 0) {
         this.#pumping = true;
+        if (queued.message!.length > PACKET_BYTES) this.#trickledMs = Infinity;
         this.#net.clock.after(departIn, () => {
           this.#pumping = false;
+          this.#trickledMs = Math.min(this.#trickledMs, this.#net.clock.monotonicMs());
           if (!this.#open) return;
           if (!this.#net.isCut(this.from, this.to)) this.#depart(queued);
           this.pump();

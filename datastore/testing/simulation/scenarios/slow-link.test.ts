@@ -1,0 +1,50 @@
+/** Links that are slow, although no `--peer-bandwidth` says so. One message can take longer than a timeout. */
+import { expect, test } from '@jest/globals';
+import { SimRandom } from '../../sim-random.ts';
+import { peersOf, put } from './metered-cluster.ts';
+import { ScriptedCluster } from './scripted-cluster.ts';
+
+const VALUE_BYTES = 10_000;
+
+/** The last replica stops, misses some values, and starts again behind slow links. */
+async function fallBehind(cluster: ScriptedCluster, values: number, bytesPerMs: number): Promise<void> {
+  await cluster.synchronize();
+  const last = cluster.nodes.at(-1)!;
+  last.kill('process');
+  const random = new SimRandom(1);
+  for (let i = 1; i <= values; i++) await put(cluster, 0, `key ${i}`, random.bytes(VALUE_BYTES));
+  for (const { name } of cluster.nodes.slice(0, -1)) cluster.net.shape(name, last.name, { bytesPerMs });
+  last.start();
+}
+
+const caughtUp = (cluster: ScriptedCluster, values: number): Promise<void> =>
+  cluster.everywhere('has not caught up', ({ keyspace }) => keyspace.get(`key ${values}`) !== null);
+
+test('a replica catches up although one piece takes longer than a link may be silent', async () => {
+  const cluster = await ScriptedCluster.start({ replicas: 2 });
+  await fallBehind(cluster, 10, 3);
+  await caughtUp(cluster, 10);
+});
+
+test('a replica fetches what it has missed from one peer only', async () => {
+  const cluster = await ScriptedCluster.start({ replicas: 4 });
+  await fallBehind(cluster, 30, 16);
+  await caughtUp(cluster, 30);
+  await cluster.advance(20_000);
+  const bytes = peersOf(cluster, 3).reduce((sum, { bytesReceived }) => sum + bytesReceived, 0);
+  expect(bytes).toBeLessThan(1.2 * 30 * VALUE_BYTES);
+});
+
+test('a lease that is renewed does not expire while the pulses of its keeper wait behind data', async () => {
+  const cluster = await ScriptedCluster.start({ replicas: 2 });
+  const { leases, keyspace } = cluster.store(0);
+  await cluster.answer(leases.grant(7n, 10));
+  const revision = await cluster.write(0, 'leased', 'value', 7n);
+  await fallBehind(cluster, 90, 32);
+  for (let second = 0; second < 45; second++) {
+    await cluster.answer(leases.keepAlive(7n));
+    await cluster.advance(1_000);
+  }
+  await caughtUp(cluster, 90);
+  expect(keyspace.get('leased')?.modRevision).toBe(revision);
+});
