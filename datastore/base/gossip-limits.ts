@@ -17,7 +17,8 @@ export const gossipLimits = {
   /** Bounds of the backoff between attempts to reach a peer. */
   dial_backoff_min_ms: 100,
   dial_backoff_max_ms: 10_000,
-  dial_timeout_ms: 5_000,
+  /** One attempt. It takes up to five round trips: DNS, TCP, TLS, WebSocket and the proof of membership. */
+  dial_timeout_ms: 10_000,
   /** Time to resolve a host name, and the number of its addresses that are used. */
   resolve_ms: 4_000,
   resolved_addresses: 256,

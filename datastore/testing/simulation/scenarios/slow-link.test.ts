@@ -48,3 +48,12 @@ test('a lease that is renewed does not expire while the pulses of its keeper wai
   await caughtUp(cluster, 90);
   expect(keyspace.get('leased')?.modRevision).toBe(revision);
 });
+
+test('replicas connect although that takes more than 5 s', async () => {
+  const cluster = await ScriptedCluster.start({ replicas: 2, peerSecret: true });
+  // Here it takes two round trips. TCP, TLS, the WebSocket and the proof take four, so 1.4 s each are enough.
+  cluster.net.shape('r0', 'r1', { delayMs: 1_400 });
+  cluster.net.shape('r1', 'r0', { delayMs: 1_400 });
+  cluster.net.breakLinks('r0', 'r1');
+  await cluster.synchronize();
+});
