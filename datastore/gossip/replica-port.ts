@@ -135,6 +135,11 @@ export class ReplicaAdapter implements ReplicaPort {
   vector(unfinished: ReadonlyMap<LogId, number> = new Map()): Uint8Array {
     const held = new Map(this.#replica.durable.vector);
     for (const [log, clock] of this.#continued(unfinished)) held.set(log, { clock, lamport: 0 });
+    // A peer that does not know of a retirement yet would send the whole log.
+    const { logs, stability } = this.#replica;
+    const reports = [...stability.reports].filter((report) => report.newestRetirement < logs.retired.newest);
+    for (const [log, end] of reports.length > 0 ? logs.retired : [])
+      if (reports.some((report) => report.held.has(log))) held.set(log, end);
     const sorted = [...held].filter(([, { clock }]) => clock > 0).sort(([a], [b]) => a - b);
     const w = new Writer();
     writeVector(w, new Map(sorted));

@@ -1,6 +1,7 @@
-/** Links that are slow, although no `--peer-bandwidth` says so. One message can take longer than a timeout. */
+/** Links that are slow or long, although no `--peer-bandwidth` says so. */
 import { expect, test } from '@jest/globals';
 import { SimRandom } from '../../sim-random.ts';
+import { memberId } from '../cluster/node-settings.ts';
 import { peersOf, put } from './metered-cluster.ts';
 import { ScriptedCluster } from './scripted-cluster.ts';
 
@@ -17,6 +18,9 @@ async function fallBehind(cluster: ScriptedCluster, values: number, bytesPerMs: 
   last.start();
 }
 
+const bytesReceived = (cluster: ScriptedCluster, index: number): number =>
+  peersOf(cluster, index).reduce((sum, peer) => sum + peer.bytesReceived, 0);
+
 const caughtUp = (cluster: ScriptedCluster, values: number): Promise<void> =>
   cluster.everywhere('has not caught up', ({ keyspace }) => keyspace.get(`key ${values}`) !== null);
 
@@ -31,8 +35,7 @@ test('a replica fetches what it has missed from one peer only', async () => {
   await fallBehind(cluster, 30, 16);
   await caughtUp(cluster, 30);
   await cluster.advance(20_000);
-  const bytes = peersOf(cluster, 3).reduce((sum, { bytesReceived }) => sum + bytesReceived, 0);
-  expect(bytes).toBeLessThan(1.2 * 30 * VALUE_BYTES);
+  expect(bytesReceived(cluster, 3)).toBeLessThan(1.2 * 30 * VALUE_BYTES);
 });
 
 test('a lease that is renewed does not expire while the pulses of its keeper wait behind data', async () => {
@@ -56,4 +59,22 @@ test('replicas connect although that takes more than 5 s', async () => {
   cluster.net.shape('r1', 'r0', { delayMs: 1_400 });
   cluster.net.breakLinks('r0', 'r1');
   await cluster.synchronize();
+});
+
+test('a retired log is not fetched from peers that do not know of its retirement yet', async () => {
+  const cluster = await ScriptedCluster.start();
+  const { log } = cluster.store(2).replica;
+  await put(cluster, 2, 'key', new SimRandom(1).bytes(10 * VALUE_BYTES));
+  await cluster.synchronize();
+  cluster.net.shape('r0', 'r1', { delayMs: 300 });
+  cluster.node(2).kill('process');
+  await cluster.answer(cluster.store(0).cluster.remove(memberId(2)));
+  await cluster.everywhere('has not retired the log', ({ replica }) => replica.logs.retired.has(log), [
+    cluster.node(0),
+  ]);
+  const before = bytesReceived(cluster, 0);
+  // Each side begins a new link with a request.
+  cluster.net.breakLinks('r0', 'r1');
+  await cluster.advance(10_000);
+  expect(bytesReceived(cluster, 0) - before).toBeLessThan(VALUE_BYTES);
 });
