@@ -95,7 +95,7 @@ test('heartbeats that wait when the link breaks arrive on the next one', async (
   await cluster.everywhere('lacks the heartbeat', ({ keyspace }) => keyspace.get(key) !== null);
 });
 
-test('a replica that restarts behind a satellite link continues its log, which is not sent again', async () => {
+test('a replica that restarts behind a satellite link does not send its data again', async () => {
   const cluster = await start();
   await cluster.synchronize();
   const { log } = cluster.store(1).replica;
