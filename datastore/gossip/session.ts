@@ -26,6 +26,7 @@ import { PacedOutput } from './paced-output.ts';
 import { Packing } from './packing.ts';
 import { PART_BYTES_MIN, partsOf } from './parts.ts';
 import type { IncompleteMessages } from './parts.ts';
+import { Pings } from './pings.ts';
 import type { PeerStats } from './types.ts';
 import {
   BUNDLE,
@@ -80,8 +81,7 @@ export class Session {
   readonly #mine: Hello;
   #introduced = false;
   #askedToJoin = false;
-  #answeredMs = -Infinity;
-  #pingedMs = -Infinity;
+  readonly #pings: Pings;
   /** Messages that arrived before this side accepted the peer, which may take time. */
   #early: Message[] = [];
   readonly #incomplete: IncompleteMessages;
@@ -112,6 +112,7 @@ export class Session {
     this.#events = events;
     this.#mine = mine;
     this.#incomplete = incomplete;
+    this.#pings = new Pings(clock);
     this.#input = new PacedInput(link, clock);
     this.#output = new PacedOutput(slices, (part) => {
       if (this.stats !== null) this.stats.bytesSent += part.length;
@@ -180,7 +181,7 @@ export class Session {
 
   /** When the newest ping that the peer has answered was sent; monotonic. */
   get answeredMs(): number {
-    return this.#answeredMs;
+    return this.#pings.answeredMs;
   }
 
   /**
@@ -241,8 +242,7 @@ export class Session {
   }
 
   ping(): void {
-    this.#pingedMs = this.#clock.monotonicMs();
-    this.send({ type: 'ping', nonce: Math.ceil(this.#clock.monotonicMs() * 1_000), wallMs: this.#wallMs() });
+    this.send(this.#pings.ping());
   }
 
   close(reason: CloseReason): void {
@@ -316,9 +316,9 @@ export class Session {
         this.#link.allow(limits.early_bytes);
         return this.#events.hello(this, message.hello);
       case 'ping':
-        return this.send({ type: 'pong', nonce: message.nonce, wallMs: this.#wallMs() });
+        return this.send(this.#pings.pong(message.nonce));
       case 'pong':
-        return this.#pong(message.nonce, message.wallMs);
+        return this.#pings.receivePong(message.nonce, message.wallMs, this.stats);
       case 'part':
         return this.#part(message.bytes, message.last);
       case 'packed': {
@@ -375,29 +375,16 @@ export class Session {
     if (this.#state === 'accepted') this.#events.message(this, message);
   }
 
-  #pong(nonce: number, wallMs: number): void {
-    const sentMs = nonce / 1_000;
-    const rtt = this.#clock.monotonicMs() - sentMs;
-    if (this.stats === null || rtt < -0.001) return;
-    this.#answeredMs = Math.max(this.#answeredMs, sentMs);
-    this.stats.rttMs = Math.max(0, rtt);
-    this.stats.clockSkewMs = wallMs + rtt / 2 - this.#clock.wallMs();
-  }
-
   /** Pings the peer if the link is silent. Otherwise its messages show that it is alive. */
   #keepAlive(): void {
     const { pingMs, quietMs, clockMs, silenceMs } = pingTimes(this.#peers(), this.metered !== null);
     // With many links, the frequent pings of the transport would be most of the work of an idle replica.
     this.#link.setKeepalive?.(pingMs === limits.ping_ms);
     const now = this.#clock.monotonicMs();
-    if (now - this.#heardMs >= quietMs || now - this.#pingedMs >= clockMs) this.ping();
+    if (now - this.#heardMs >= quietMs || now - this.#pings.sentMs >= clockMs) this.ping();
     this.#timer = afterAbout(this.#clock, pingMs, () => {
       if (this.#clock.monotonicMs() - this.heardMs > silenceMs) return this.close(closeReasons.silent);
       this.#keepAlive();
     });
-  }
-
-  #wallMs(): number {
-    return Math.max(0, Math.floor(this.#clock.wallMs()));
   }
 }
