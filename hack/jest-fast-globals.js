@@ -4,6 +4,7 @@
  */
 import { runInContext } from 'node:vm';
 import { TestEnvironment } from 'jest-environment-node';
+import './jest-code-cache.js';
 
 const NAMES = `
   Array ArrayBuffer BigInt Buffer DataView Error Float64Array Int32Array JSON Map Math Number Object Promise
