@@ -9,6 +9,7 @@ export default {
   testMatch: ['<rootDir>/(datastore|operator|crds|hack|charts)/**/*.test.ts'],
   extensionsToTreatAsEsm: ['.ts'],
   transform: { '\\.ts$': '<rootDir>/hack/jest-strip-types.js' },
+  globalSetup: '<rootDir>/hack/jest-run-directory.js',
   testTimeout: 60_000,
   // Some tests mostly wait for processes, and would leave a processor idle.
   maxWorkers: availableParallelism() + 1,

@@ -4,12 +4,14 @@ import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { compiledProgram } from './testing/compiled-program.ts';
 
+const program = compiledProgram();
 const tempDir = mkdtempSync(join(tmpdir(), 'edgestore-main-'));
 afterAll(() => rmSync(tempDir, { recursive: true, force: true }));
 
 function edgestore(args: readonly string[], env: Record<string, string> = {}) {
-  const { status, stdout, stderr } = spawnSync(process.execPath, ['datastore/main.ts', ...args], {
+  const { status, stdout, stderr } = spawnSync(process.execPath, [program, ...args], {
     encoding: 'utf8',
     env: { PATH: process.env['PATH'] ?? '', ...env },
     timeout: 30_000,

@@ -6,6 +6,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { authority, member } from '../testing/certificates.ts';
+import { compiledProgram } from '../testing/compiled-program.ts';
 import { freePort } from '../testing/replica-urls.ts';
 import { credentialsFrom, endpointsFrom, targetFrom } from './target.ts';
 
@@ -55,6 +56,7 @@ describe('flags take precedence over the environment', () => {
 });
 
 describe('with a replica that requires client certificates', () => {
+  const program = compiledProgram();
   let folder: string;
   let replica: ChildProcess;
   let url: string;
@@ -71,7 +73,7 @@ describe('with a replica that requires client certificates', () => {
     replica = spawn(
       process.execPath,
       [
-        'datastore/main.ts',
+        program,
         '--data-dir',
         join(folder, 'data'),
         '--listen-client-urls',
@@ -110,7 +112,7 @@ describe('with a replica that requires client certificates', () => {
   });
 
   const run = (args: readonly string[], more: Record<string, string>) =>
-    spawnSync(process.execPath, ['--disable-warning=ExperimentalWarning', 'datastore/main.ts', ...args], {
+    spawnSync(process.execPath, [program, ...args], {
       encoding: 'utf8',
       env: { PATH: process.env['PATH'], ETCDCTL_ENDPOINTS: url.slice('https://'.length), ...more },
     });

@@ -1,61 +1,50 @@
-import { afterAll, beforeAll, expect, test } from '@jest/globals';
+import { expect, test } from '@jest/globals';
 import { spawnSync } from 'node:child_process';
-import { existsSync, mkdtempSync, readFileSync, readdirSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { existsSync, readFileSync, readdirSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { compiledProgram } from '../../datastore/testing/compiled-program.ts';
 import { ROOT } from '../files.ts';
 
-let dir: string;
+const dir = dirname(compiledProgram());
 const run = (...args: string[]) => spawnSync(process.execPath, args, { encoding: 'utf8', cwd: ROOT });
-
-beforeAll(() => {
-  dir = mkdtempSync(join(tmpdir(), 'edgestore-build-'));
-  const { status, stderr } = run('hack/build/main.ts', '--out', join(dir, 'program'));
-  expect([status, stderr]).toEqual([0, '']);
-});
-afterAll(() => rmSync(dir, { recursive: true, force: true }));
 
 test.each([
   ['edgestore', 'version', 'EdgeStore Version: '],
   ['edgestore-operator', '--help', '--leader-elect'],
   ['kubectl-edgestore', '--help', 'kubectl edgestore status'],
 ])('%s runs without sources and packages', (program, argument, expected) => {
-  const { stdout, stderr } = run(join(dir, `program/${program}.js`), argument);
+  const { stdout, stderr } = run(join(dir, `${program}.js`), argument);
   expect(stderr).toBe('');
   expect(stdout).toContain(expected);
 });
 
 test('the sources have only ASCII characters, and no imports of Node modules', () => {
-  const files = readdirSync(join(dir, 'program')).filter((name) => name.endsWith('.js'));
+  const files = readdirSync(dir).filter((name) => name.endsWith('.js'));
   const wrong = files.filter((name) =>
-    /[^\0-\x7f]|\bfrom ?"node:/.test(readFileSync(join(dir, 'program', name), 'utf8')),
+    /[^\0-\x7f]|\bfrom ?"node:/.test(readFileSync(join(dir, name), 'utf8')),
   );
   expect(wrong).toEqual([]);
 });
 
 test('only the module for backups to S3 loads the library of AWS', () => {
-  const source = (name: string): string =>
-    readFileSync(join(dir, 'program', name), 'utf8').replaceAll(/\\?\n/g, '');
+  const source = (name: string): string => readFileSync(join(dir, name), 'utf8').replaceAll(/\\?\n/g, '');
   const loaded = new Set(['edgestore.js', 'edgestore-operator.js']);
   for (const name of loaded)
     for (const [, next = ''] of source(name).matchAll(/"\.\/([\w-]+\.js)"/g))
-      if (!next.startsWith('s3-') && existsSync(join(dir, 'program', next))) loaded.add(next);
+      if (!next.startsWith('s3-') && existsSync(join(dir, next))) loaded.add(next);
   const withLibrary = (names: Iterable<string>) =>
     [...names].filter((name) => source(name).includes('smithy'));
   expect([...loaded]).toContainEqual(expect.stringMatching(/^serve-/));
   expect(withLibrary(loaded)).toEqual([]);
-  expect(withLibrary(readdirSync(join(dir, 'program')).filter((name) => name.endsWith('.js')))).not.toEqual(
-    [],
-  );
+  expect(withLibrary(readdirSync(dir).filter((name) => name.endsWith('.js')))).not.toEqual([]);
 });
 
 test('modules that run in processes of their own are found', () => {
-  const folder = join(dir, 'program');
-  const names = readdirSync(folder);
+  const names = readdirSync(dir);
   expect(names).toEqual(expect.arrayContaining(['snapshot-worker.js', 'worker-launcher.js']));
   for (const name of names.filter((one) => one.endsWith('.js'))) {
     // Long lines are broken, also within strings.
-    const source = readFileSync(join(folder, name), 'utf8').replaceAll('\\\n', '').replaceAll('\n', '');
+    const source = readFileSync(join(dir, name), 'utf8').replaceAll('\\\n', '').replaceAll('\n', '');
     for (const [, path = ''] of source.matchAll(/new URL\("([^"]*)",import\.meta\.url\)/g))
       expect(names).toContain(path.replace('./', ''));
   }
@@ -63,7 +52,7 @@ test('modules that run in processes of their own are found', () => {
 
 test('a package that is not in the bundle is missing for `require`, and not undefined', () => {
   // ws would otherwise use the functions of an optional package, and no message would reach a peer.
-  const source = readFileSync(join(dir, 'program/edgestore.js'), 'utf8').replaceAll(/\\?\n/g, '');
+  const source = readFileSync(join(dir, 'edgestore.js'), 'utf8').replaceAll(/\\?\n/g, '');
   const [definition = ''] = /const require=.*?return found}/.exec(source) ?? [];
   const load = new Function(`${definition}; return require`)() as (name: string) => unknown;
   expect(load('node:http')).toHaveProperty('createServer');
