@@ -10,6 +10,7 @@ export default {
   extensionsToTreatAsEsm: ['.ts'],
   transform: { '\\.ts$': '<rootDir>/hack/jest-strip-types.js' },
   globalSetup: '<rootDir>/hack/jest-run-directory.js',
+  testSequencer: '<rootDir>/hack/jest-order.js',
   testTimeout: 60_000,
   // Some tests mostly wait for processes, and would leave a processor idle.
   maxWorkers: availableParallelism() + 1,
