@@ -4,6 +4,7 @@
  * faults.
  */
 import type { Disk, DiskFile, Random } from '../host/host.ts';
+import { FileBytes, joined } from './file-bytes.ts';
 
 export type DiskOp =
   | 'open'
@@ -52,9 +53,9 @@ type FileChange = { position: number; bytes: Uint8Array; durable: boolean } | { 
 
 interface Inode {
   /** The contents as a running process sees them. */
-  live: Bytes;
+  live: FileBytes;
   /** The contents as of the last datasync. */
-  stable: Bytes;
+  stable: FileBytes;
   /** The changes since then, in order. */
   changes: FileChange[];
   /** The end of the last durable write: `certain` is mostly called for bytes just before it. */
@@ -148,12 +149,12 @@ export class MemoryDisk implements Disk {
 
   /** The contents of a file, for tests that damage them. */
   peek(path: string): Uint8Array {
-    return this.#find(path).live.view().slice();
+    return this.#find(path).live.slice(0, Infinity);
   }
 
   /** Creates or replaces a file, durably, without a call of the disk. */
   poke(path: string, content: Uint8Array): void {
-    const inode = { live: Bytes.of(content), stable: Bytes.of(content), changes: [], lastEnd: 0 };
+    const inode = { live: FileBytes.of(content), stable: FileBytes.of(content), changes: [], lastEnd: 0 };
     this.#live.set(path, inode);
     this.#stable.set(path, inode);
     this.#folders.add(folderOf(path));
@@ -164,7 +165,7 @@ export class MemoryDisk implements Disk {
     if (mode === 'create') {
       if (this.#live.has(path)) throw errno('EEXIST', path);
       if (!this.#folders.has(folderOf(path))) throw errno('ENOENT', path);
-      const inode: Inode = { live: new Bytes(), stable: new Bytes(), changes: [], lastEnd: 0 };
+      const inode: Inode = { live: new FileBytes(), stable: new FileBytes(), changes: [], lastEnd: 0 };
       this.#changeFolder([{ path, inode }]);
     }
     return this.#handle(path, this.#find(path), mode === 'read');
@@ -249,7 +250,7 @@ export class MemoryDisk implements Disk {
       chunks: readonly Uint8Array[],
       position: number,
     ): Promise<void> => {
-      const bytes = Buffer.concat(chunks);
+      const bytes = joined(chunks);
       const crash = await begin(kind, bytes.length);
       const room = (this.options.capacityBytes ?? Number.MAX_SAFE_INTEGER) - this.usedBytes;
       const fits = Math.max(0, Math.min(bytes.length, inode.live.length + room - position));
@@ -276,7 +277,7 @@ export class MemoryDisk implements Disk {
       },
       read: async (position, length) => {
         this.#end(await begin('read', length));
-        return inode.live.view().slice(position, position + length);
+        return inode.live.slice(position, position + length);
       },
       size: async () => {
         this.#end(await begin('size', 0));
@@ -357,7 +358,7 @@ function surviveTorn(inode: Inode, random: Random): void {
   inode.changes = [];
 }
 
-function writeTorn(to: Bytes, bytes: Uint8Array, position: number, random: Random): void {
+function writeTorn(to: FileBytes, bytes: Uint8Array, position: number, random: Random): void {
   const share = [0, 1, random.float()][Math.floor(random.float() * 3)]!;
   for (let from = 0; from < bytes.length;) {
     const end = Math.min(bytes.length, from + SECTOR_BYTES - ((position + from) % SECTOR_BYTES));
@@ -372,42 +373,4 @@ function folderOf(path: string): string {
 
 function errno(code: string, what: string): Error {
   return Object.assign(new Error(`${code}: ${what}`), { code });
-}
-
-/** A growing byte array. Bytes beyond its length are zero. */
-class Bytes {
-  #buffer = new Uint8Array(0);
-  length = 0;
-
-  static of(content: Uint8Array): Bytes {
-    const bytes = new Bytes();
-    bytes.write(content, 0);
-    return bytes;
-  }
-
-  view(): Uint8Array {
-    return this.#buffer.subarray(0, this.length);
-  }
-
-  write(bytes: Uint8Array, position: number): void {
-    if (bytes.length === 0) return;
-    const end = position + bytes.length;
-    if (end > this.#buffer.length) {
-      const grown = new Uint8Array(Math.max(end, this.#buffer.length * 2));
-      grown.set(this.view());
-      this.#buffer = grown;
-    }
-    this.#buffer.set(bytes, position);
-    this.length = Math.max(this.length, end);
-  }
-
-  truncate(length: number): void {
-    if (length < this.length) this.#buffer.fill(0, length, this.length);
-    else this.write(new Uint8Array(length - this.length), this.length);
-    this.length = length;
-  }
-
-  copy(): Bytes {
-    return Bytes.of(this.view());
-  }
 }
