@@ -4,6 +4,8 @@
  * records are written as soon as all heads of a key are stable.
  */
 import { expect, test } from '@jest/globals';
+// For inner loops, where `expect` is too slow.
+import assert from 'node:assert/strict';
 import { defaultMergerOptions, Merger } from '../merge/merger.ts';
 import type { EncodedHead } from '../merge/heads.ts';
 import { deployment, fieldsOf, mustDecode } from '../merge/testing/objects.ts';
@@ -70,16 +72,16 @@ class MergingReplica {
   }
 
   #see(change: KeyChange): void {
-    expect(change.revision).toBeGreaterThanOrEqual(this.lastSeen);
+    assert.ok(change.revision >= this.lastSeen);
     this.lastSeen = change.revision;
     const before = this.seen.get(change.kv.key);
-    expect(change.prev === null ? undefined : show(change.prev.value)).toBe(before);
+    assert.equal(change.prev === null ? undefined : show(change.prev.value), before);
     if (change.type === 'delete') this.seen.delete(change.kv.key);
     else this.seen.set(change.kv.key, show(change.kv.value));
     // An object never turns into another one: a deletion comes first.
     const uid = (text: string | undefined): string | undefined => /(?:^|,)u=(u\d+)/.exec(text ?? '')?.[1];
     if (change.type === 'put' && uid(before) !== undefined && change.kv.key !== 'plain')
-      expect(uid(show(change.kv.value))).toBe(uid(before));
+      assert.equal(uid(show(change.kv.value)), uid(before));
   }
 
   write(stable: (stamp: Stamp) => boolean, value: () => string): TestRecord {
@@ -149,7 +151,7 @@ class MergingReplica {
     const copy = record.copy();
     const visible = this.keyspace.sink.applyRecord(record, next, () => ++next);
     this.journal.push({ record: copy, recorded: visible ? next : 0 });
-    expect(this.keyspace.appliedRevision).toBe(visible ? next : first - 1);
+    assert.equal(this.keyspace.appliedRevision, visible ? next : first - 1);
     if (record.writes[0]!.merged === true && record.log === this.log) expect(visible).toBe(false);
   }
 
@@ -330,7 +332,7 @@ test.each(Array.from({ length: 25 }, (_, i) => i + 1))(
         for (const { record, recorded } of journal) {
           let next = keyspace.appliedRevision + 1;
           const visible = keyspace.sink.applyRecord(record.copy(), next, () => ++next, recorded);
-          expect(visible ? next : 0).toBe(recorded);
+          assert.equal(visible ? next : 0, recorded);
         }
         checkInvariants(keyspace);
         keyspace.sink.durable(keyspace.appliedRevision);

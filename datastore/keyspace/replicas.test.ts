@@ -3,6 +3,8 @@
  * and are dropped, durability lags behind, history is compacted, and replicas restart from snapshots.
  */
 import { expect, test } from '@jest/globals';
+// For inner loops, where `expect` is too slow.
+import assert from 'node:assert/strict';
 import type { Context } from '../replica/types.ts';
 import { compareStamps, inContext, logId } from '../replica/types.ts';
 import { checkInvariants } from './invariants.ts';
@@ -48,10 +50,10 @@ class LastWriterReplica {
   }
 
   #see(change: KeyChange): void {
-    expect(change.revision).toBeGreaterThanOrEqual(this.lastSeen);
+    assert.ok(change.revision >= this.lastSeen);
     this.lastSeen = change.revision;
     const before = this.seen.get(change.kv.key);
-    expect(change.prev === null ? undefined : Buffer.from(change.prev.value).toString()).toBe(before);
+    assert.equal(change.prev === null ? undefined : Buffer.from(change.prev.value).toString(), before);
     if (change.type === 'delete') this.seen.delete(change.kv.key);
     else this.seen.set(change.kv.key, Buffer.from(change.kv.value).toString());
   }
@@ -79,7 +81,7 @@ class LastWriterReplica {
     this.stored.set(name(record), record);
     const next = this.keyspace.appliedRevision + 1;
     const visible = this.keyspace.sink.applyRecord(record, next);
-    expect(this.keyspace.appliedRevision).toBe(visible ? next : next - 1);
+    assert.equal(this.keyspace.appliedRevision, visible ? next : next - 1);
   }
 
   housekeeping(): void {
