@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import {
   appendFileSync,
   chmodSync,
+  cpSync,
   mkdirSync,
   mkdtempSync,
   readFileSync,
@@ -40,9 +41,17 @@ class TestMachine extends SiteInstallation {
     super(mkdtempSync(join(folder, 'root-')), false, () => {});
   }
 
-  static async first(...flags: string[]): Promise<TestMachine> {
+  static async initialized(...flags: string[]): Promise<TestMachine> {
     const machine = new TestMachine();
     await machine.run(...INIT, ...flags);
+    return machine;
+  }
+
+  /** The first site of a cluster. Without flags it is a copy, because certificates take time. */
+  static async first(...flags: string[]): Promise<TestMachine> {
+    if (flags.length > 0) return TestMachine.initialized(...flags);
+    const machine = new TestMachine();
+    cpSync((await unchangedMachine()).root, machine.root, { recursive: true });
     return machine;
   }
 
@@ -82,8 +91,8 @@ class TestMachine extends SiteInstallation {
 }
 
 let shared: Promise<TestMachine> | undefined;
-/** One for all tests that change nothing, because its certificates take time. */
-const unchangedMachine = (): Promise<TestMachine> => (shared ??= TestMachine.first());
+/** One for all tests that change nothing. */
+const unchangedMachine = (): Promise<TestMachine> => (shared ??= TestMachine.initialized());
 
 describe('files', () => {
   test.each(LAYOUTS)('%s: keys are private, and a second run changes nothing', async (layout) => {
