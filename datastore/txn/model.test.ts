@@ -1,4 +1,6 @@
 import { expect, test } from '@jest/globals';
+// For inner loops, where `expect` is too slow.
+import assert from 'node:assert/strict';
 import { EtcdError } from '../base/errors.ts';
 import { checkInvariants } from '../keyspace/invariants.ts';
 import { Keyspace } from '../keyspace/keyspace.ts';
@@ -169,11 +171,11 @@ async function run(seed: number, steps: number): Promise<void> {
       listen();
       checkInvariants(keyspace);
       for (const [lamport, record] of records)
-        expect({ seed, lamport, live: copies.get(lamport)!.currentWrites }).toEqual({
-          seed,
-          lamport,
-          live: record.currentWrites,
-        });
+        assert.equal(
+          copies.get(lamport)!.currentWrites,
+          record.currentWrites,
+          `seed ${seed}, record ${lamport}`,
+        );
     }
   }
   expect(seen).toEqual(model.changes);
