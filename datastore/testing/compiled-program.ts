@@ -17,8 +17,8 @@ function isFirstToCreate(dir: string): boolean {
 }
 
 /**
- * Returns the path of the compiled `edgestore`; the other programs are beside it. The first test file of a run
- * that needs them compiles them, and the others wait for it.
+ * Returns the path of the compiled `edgestore`; the other programs are beside it. The first test file of a
+ * run that needs them compiles them, and the others wait for it.
  */
 export function compiledProgram(): string {
   const dir = join(process.env['TEST_RUN_DIR']!, 'build');
