@@ -3,14 +3,18 @@
  * option for a cache, so this module wraps the two functions of `node:vm` with which it compiles. Only the
  * code is shared: each test file still evaluates every module anew, in its own sandbox.
  */
+import { cachedDataVersionTag } from 'node:v8';
 import vm from 'node:vm';
 
-/** The keys have the whole source, because V8 would accept the cached code of any source of that length. */
+/**
+ * The keys have the whole source, because V8 would accept the cached code of any source of that length. They
+ * have the version tag, because V8 rejects older code once a test has set one of its flags.
+ */
 const moduleCode = new Map();
 
 vm.SourceTextModule = class extends vm.SourceTextModule {
   constructor(source, options) {
-    const key = `${options.identifier}\n${source}`;
+    const key = `${cachedDataVersionTag()} ${options.identifier}\n${source}`;
     super(source, { ...options, cachedData: moduleCode.get(key) });
     if (!moduleCode.has(key)) moduleCode.set(key, this.createCachedData());
   }
