@@ -255,6 +255,15 @@ test('pipelined watches of the JSON gateway count as memory, even without a requ
   await until(() => h.server.memoryBytes === 0);
 });
 
+test('pipelined watches end with their connection, even if a CONNECT request follows them', async () => {
+  h = await Harness.start();
+  const socket = connect().resume();
+  socket.write('POST /v3/watch HTTP/1.1\r\nHost: localhost\r\nContent-Length: 0\r\n\r\n'.repeat(3));
+  await until(() => h.backend.streams.size === 3);
+  socket.write('CONNECT a:1 HTTP/1.1\r\n\r\n');
+  await until(() => h.server.memoryBytes === 0 && h.backend.streams.size === 0);
+});
+
 /** Opens all streams first, then sends 64,000 bytes of a larger request on each. */
 function holdIncompleteRequests(count: number): net.Socket {
   const socket = connect();

@@ -87,7 +87,10 @@ export class ApiListener {
         requestTimeout: 0,
         connectionsCheckingInterval: Math.min(30_000, options.headersMs ?? headersMs),
       },
-      options.onRequest,
+      (request, response) => {
+        (request.socket as unknown as PacedSocket).closeWithConnection(response);
+        options.onRequest(request, response);
+      },
     );
     // Sockets come from `#server`. Only a server that listens checks its timeouts.
     this.#http.emit('listening');

@@ -38,6 +38,7 @@ export class PacedSocket extends Duplex {
   readonly #queue: ConnectionQueue;
   readonly #budget: MemoryBudget;
   readonly #input: WaitingInput;
+  readonly #responses = new Set<ServerResponse>();
   /** What node:http has not been given yet of the present chunk. */
   #rest: Buffer | undefined;
   /** The client has closed its side, and node:http does not know yet. */
@@ -65,6 +66,12 @@ export class PacedSocket extends Duplex {
     socket.on('close', () => this.destroy());
     // node:http pauses while a body or the responses are not read.
     this.on('resume', () => this.#continue());
+  }
+
+  /** After a CONNECT request, node:http closes the connection, but not the responses that wait on it. */
+  closeWithConnection(response: ServerResponse): void {
+    this.#responses.add(response);
+    response.once('close', () => this.#responses.delete(response));
   }
 
   /** Does what node:http does after a `clientError` without a listener. */
@@ -158,6 +165,7 @@ export class PacedSocket extends Duplex {
   override _destroy(error: Error | null, done: Done): void {
     this.#input.clear();
     this.socket.destroy();
+    for (const response of this.#responses) response.destroy();
     done(error);
   }
 
