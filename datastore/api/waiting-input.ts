@@ -1,15 +1,22 @@
 /** What a connection has received and not handled yet, because it waits for its turn (turn-budget.ts). */
 import type { Duplex } from 'node:stream';
+import { bufferedChunksOf } from '../host/inspection/node-internals.ts';
 
 /** Memory that a chunk takes besides its bytes. */
 const CHUNK_OVERHEAD_BYTES = 256;
 /** From this size on, further input stays with the operating system, */
 const PAUSE_BYTES = 65_536;
 /** … except for what a paused socket still reads. */
-export const READ_AHEAD_BYTES = 131_072;
+const READ_AHEAD_BYTES = 131_072;
 
 const sizeOf = (chunk: Buffer | undefined): number =>
   chunk === undefined ? 0 : chunk.length + CHUNK_OVERHEAD_BYTES;
+
+/** The memory of the input that a socket has buffered. A full socket no longer tells what it still reads. */
+export function unreadBytesOf(socket: Duplex): number {
+  const bytes = socket.readableLength + bufferedChunksOf(socket) * CHUNK_OVERHEAD_BYTES;
+  return bytes < PAUSE_BYTES ? bytes : bytes + READ_AHEAD_BYTES;
+}
 
 export class WaitingInput {
   readonly #socket: Pick<Duplex, 'pause' | 'resume'>;

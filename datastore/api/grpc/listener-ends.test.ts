@@ -32,13 +32,14 @@ async function listen({ secure = false, turns = unlimitedTurns(), headersMs = 30
   const files = tlsFiles({ trustedCaFile: '', clientCertAuth: false });
   const certificates = await CertificateReloader.open(files, read, new ManualClock(), silent);
   const served: net.Socket[] = [];
+  const memory = new MemoryBudget(Infinity, silent, nodeClock);
   const listener = new ApiListener({
     address: parseAddresses(`${secure ? 'https' : 'http'}://127.0.0.1:0`)[0]!,
     protocols: 'grpc+http',
     clock,
     log: silent,
     turns,
-    memory: new MemoryBudget(Infinity, silent, nodeClock),
+    memory,
     tls: certificates,
     headersMs,
     onHttp2: (socket) => served.push(socket.resume()),
@@ -61,7 +62,7 @@ async function listen({ secure = false, turns = unlimitedTurns(), headersMs = 30
     return client;
   };
   const connectMany = (text: string) => Array.from({ length: COUNT }, () => connect(text));
-  return { served, connect, connectMany, hold: () => void (held = []), release };
+  return { served, memory, connect, connectMany, hold: () => void (held = []), release };
 }
 
 async function someTurns(): Promise<void> {
@@ -135,4 +136,21 @@ test('the first bytes of connections are handled within the turn budget', async 
   await someTurns();
   expect(served.length).toBeLessThan(5);
   await until(() => (clock.turn(), served.length === 5));
+});
+
+test('first bytes that wait for their turn count as the memory that they take', async () => {
+  const clock = new ManualClock();
+  // No connection is handled as its bytes arrive.
+  const turns = new TurnBudget(clock);
+  turns.queueOf({}).run(() => false);
+  clock.lookMs = limits.slice_ms;
+  const { served, memory, connect } = await listen({ turns });
+  const { socket } = connect('PRI ');
+  await until(() => memory.usedBytes > 0);
+  expect(memory.usedBytes).toBeLessThan(1_000);
+  socket.write(Buffer.alloc(50_000));
+  await until(() => memory.usedBytes > 50_000);
+  clock.lookMs = 0;
+  await until(() => (clock.turn(), served.length === 1));
+  expect(memory.usedBytes).toBe(0);
 });

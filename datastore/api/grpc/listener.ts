@@ -18,7 +18,7 @@ import { UnprovenSockets } from '../../host/unproven-sockets.ts';
 import { PacedSocket } from '../http/paced-socket.ts';
 import type { ClientMemory, MemoryBudget } from '../memory-budget.ts';
 import type { TurnBudget } from '../turn-budget.ts';
-import { READ_AHEAD_BYTES } from '../waiting-input.ts';
+import { unreadBytesOf } from '../waiting-input.ts';
 import type { CertificateReloader } from './certificate-reloader.ts';
 import { clientInfoOf, hostOfClient } from './client-info.ts';
 import { handshakeFailureLogger } from './handshake-failures.ts';
@@ -215,17 +215,20 @@ export class ApiListener {
     };
     // Thousands of open connections can send their first bytes at the same moment.
     const readInTurn = () => {
-      if (isQueued) return;
-      isQueued = true;
-      turns.queueOf(socket).run(() => {
-        isQueued = false;
-        waiting?.end();
-        if (!socket.destroyed) read();
-        return false;
-      });
+      if (!isQueued) {
+        isQueued = true;
+        turns.queueOf(socket).run(readQueued);
+      }
       if (!isQueued) return;
-      waiting = memory.open(hostOfClient(clientInfoOf(socket)), () => socket.destroy());
-      waiting.add(READ_AHEAD_BYTES);
+      waiting ??= memory.open(hostOfClient(clientInfoOf(socket)), () => socket.destroy());
+      waiting.add(unreadBytesOf(socket) - waiting.bytes);
+    };
+    const readQueued = () => {
+      isQueued = false;
+      waiting?.end();
+      waiting = undefined;
+      if (!socket.destroyed) read();
+      return false;
     };
     const read = () => {
       const chunk = socket.read() as Buffer | null;

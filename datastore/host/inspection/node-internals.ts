@@ -3,6 +3,7 @@
  * stream below TLS, cannot be removed after the handshake, and slows every request down.
  */
 import type { Socket } from 'node:net';
+import type { Readable } from 'node:stream';
 import { TLSSocket } from 'node:tls';
 
 interface HttpParser {
@@ -41,6 +42,10 @@ const internalsOf = (socket: Socket) => socket as unknown as SocketInternals;
 
 /** The socket itself, or the one below it if it is a TLS socket. */
 export const rawSocketOf = (socket: Socket): Socket => internalsOf(socket)._parent ?? socket;
+
+/** How many chunks wait to be read. */
+export const bufferedChunksOf = (stream: Readable): number =>
+  (stream as unknown as { readableBuffer: unknown[] }).readableBuffer.length;
 
 /**
  * Gives what arrives at a connected socket to `onBytes` instead of OpenSSL, until the returned function is
