@@ -66,6 +66,8 @@ export class PacedSocket extends Duplex {
     socket.on('close', () => this.destroy());
     // node:http pauses while a body or the responses are not read.
     this.on('resume', () => this.#continue());
+    // Until its first read, a stream buffers what is pushed. All of that would then be parsed in one go.
+    this.read(0);
   }
 
   /** After a CONNECT request, node:http closes the connection, but not the responses that wait on it. */
