@@ -348,6 +348,13 @@ describe('a client that closes its side after its requests', () => {
     expect(answer.split(cancelled)).toHaveLength(4);
   });
 
+  test('gets all of a response that is sent in parts', async () => {
+    const value = b64('x'.repeat(90_000));
+    for (let i = 0; i < 15; i++) await post('/v3/kv/put', { key: b64(`k${i}`), value });
+    const answer = await answerTo(request('kv/range', `{"key":"${b64('k')}","range_end":"${b64('l')}"}`));
+    expect(answer.slice(-30)).toMatch(/}\r\n0\r\n\r\n$/);
+  });
+
   test('is told that its watch is cancelled', async () => {
     expect(await answerTo(request('watch', '{"create_request":{"key":"dw=="}}'))).toContain(cancelled);
   });

@@ -135,9 +135,11 @@ export class PacedSocket extends Duplex {
    */
   readonly #endAfterJobs = (): boolean => {
     process.nextTick(() => {
+      const response = this._httpMessage;
       if (!this.#queue.idle) this.#queue.run(this.#endAfterJobs);
       else if (this.#writing) this.#endAfterWrite = true;
-      else if (this._httpMessage?.emit('clientEnded') === true) this.#endAfterJobs();
+      // A call that listens for this event completes its response, which may take many turns.
+      else if (response?.emit('clientEnded') === true) response.once('close', this.#endAfterJobs);
       else this.push(null);
     });
     return false;
