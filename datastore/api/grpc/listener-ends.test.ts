@@ -1,7 +1,9 @@
 /** Many connections that begin to speak, or end, at the same moment. */
 import { afterEach, expect, test } from '@jest/globals';
 import { once } from 'node:events';
+import type { ServerResponse } from 'node:http';
 import net from 'node:net';
+import { Duplex } from 'node:stream';
 import tls from 'node:tls';
 import { limits } from '../../base/limits.ts';
 import { parseAddresses } from '../../config/urls.ts';
@@ -27,7 +29,12 @@ afterEach(async () => {
 async function listen({ secure = false, turns = unlimitedTurns(), headersMs = 300_000 } = {}) {
   /** While it is an array, the listener's turn does not end. */
   let held: (() => void)[] | null = null;
-  const clock = { ...nodeClock, soon: (fn: () => void) => void (held?.push(fn) ?? nodeClock.soon(fn)) };
+  const clock = {
+    ...nodeClock,
+    soon: (fn: () => void) => void (held?.push(fn) ?? nodeClock.soon(fn)),
+    after: (ms: number, fn: () => void) => nodeClock.after(ms === limits.lost_write_check_ms ? 5 : ms, fn),
+  };
+  const responses: ServerResponse[] = [];
   const read = (path: string) => Promise.resolve(Buffer.from(member[path as 'cert' | 'key']));
   const files = tlsFiles({ trustedCaFile: '', clientCertAuth: false });
   const certificates = await CertificateReloader.open(files, read, new ManualClock(), silent);
@@ -43,7 +50,7 @@ async function listen({ secure = false, turns = unlimitedTurns(), headersMs = 30
     tls: certificates,
     headersMs,
     onHttp2: (socket) => served.push(socket.resume()),
-    onRequest: (_request, response) => response.end(),
+    onRequest: (_request, response) => responses.push(response.end('answer')),
     removeFile: () => Promise.resolve(),
   });
   const target = { host: '127.0.0.1', port: await listener.open() };
@@ -62,7 +69,7 @@ async function listen({ secure = false, turns = unlimitedTurns(), headersMs = 30
     return client;
   };
   const connectMany = (text: string) => Array.from({ length: COUNT }, () => connect(text));
-  return { served, memory, connect, connectMany, hold: () => void (held = []), release };
+  return { target, served, responses, memory, connect, connectMany, hold: () => void (held = []), release };
 }
 
 async function someTurns(): Promise<void> {
@@ -153,4 +160,32 @@ test('first bytes that wait for their turn count as the memory that they take', 
   clock.lookMs = 0;
   await until(() => (clock.turn(), served.length === 1));
   expect(memory.usedBytes).toBe(0);
+});
+
+test('a connection that is reset right after its TLS handshake and a request is closed', async () => {
+  const { target, responses } = await listen({ secure: true });
+  const raw = net.connect(target);
+  const records: Buffer[] = [];
+  const write = (chunk: Buffer, _encoding: string, done: () => void): void => {
+    if (raw.bytesWritten === 0) raw.write(chunk);
+    else records.push(chunk);
+    done();
+  };
+  const below = new Duplex({ read() {}, write });
+  raw.on('data', (bytes) => below.push(bytes));
+  const socket = tls.connect({ host: target.host, socket: below, ca: authority });
+  closers.push(() => socket.destroy());
+  await new Promise((resolve) => socket.write('GET / HTTP/1.1\r\nHost: x\r\n\r\n', resolve));
+  raw.write(Buffer.concat(records));
+  raw.resetAndDestroy();
+  await until(() => responses[0]?.closed === true);
+});
+
+test('a TLS connection whose client does not read stays open', async () => {
+  const { served, connect } = await listen({ secure: true });
+  connect('PRI ').socket.pause();
+  await until(() => served.length === 1);
+  served[0]!.write(Buffer.alloc(16 * 1_048_576));
+  await new Promise<void>((resolve) => nodeClock.after(50, resolve));
+  expect(served[0]!.destroyed).toBe(false);
 });

@@ -10,6 +10,7 @@ import type { Address } from '../../config/urls.ts';
 import { keepCertificateChains } from '../../host/certificate-chains.ts';
 import type { Clock } from '../../host/host.ts';
 import { inspectClients, paceClients } from '../../host/inspection/inspected-tls.ts';
+import { closeAfterLostWrite } from '../../host/inspection/lost-writes.ts';
 import { paceRecords } from '../../host/inspection/paced-records.ts';
 import { limitRekeying } from '../../host/inspection/rekeying.ts';
 import type { Logger } from '../../host/log.ts';
@@ -186,6 +187,7 @@ export class ApiListener {
   #secured(socket: tls.TLSSocket): void {
     PacedEnds.of(this.#options.clock).add(socket);
     limitRekeying(socket, this.#options.clock);
+    closeAfterLostWrite(socket, this.#options.clock);
     socket.setNoDelay(true);
     socket.on('error', (error) => {
       this.#options.log.debug('connection failed', { remote: socket.remoteAddress, error: error.message });

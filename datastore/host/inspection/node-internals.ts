@@ -19,7 +19,7 @@ interface HttpParser {
 interface SocketInternals {
   /** `_parent` is the handle of the connection. */
   readonly _handle: {
-    readonly _parent: object;
+    readonly _parent: { readonly bytesWritten: number; readonly writeQueueSize: number };
     /** Whether the socket wants more bytes. */
     readonly reading: boolean;
     onhandshakestart: () => void;
@@ -109,6 +109,12 @@ export function dropReads(socket: Socket): void {
   if (handle === null) return;
   handle.onread = () => {};
   handle.readStop();
+}
+
+/** What TLS has passed to the connection, and how much of that the kernel has not taken yet. */
+export function outputBelow(socket: TLSSocket): { writtenBytes: number; queuedBytes: number } {
+  const { bytesWritten, writeQueueSize } = internalsOf(socket)._handle._parent;
+  return { writtenBytes: bytesWritten, queuedBytes: writeQueueSize };
 }
 
 /** OpenSSL has handled the bytes when this returns. */
