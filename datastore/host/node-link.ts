@@ -1,6 +1,7 @@
 import type { Socket } from 'node:net';
 import type { RawData, WebSocket } from 'ws';
 import { limits } from '../base/limits.ts';
+import { encryptedBytesRead } from './inspection/node-internals.ts';
 import { afterAbout } from './timer-grid.ts';
 import type { Clock, Link, PeerCertificate, Timer } from './host.ts';
 
@@ -35,7 +36,6 @@ export class NodeLink implements Link {
   readonly remote: string;
   readonly path: string;
   readonly certificate: PeerCertificate | null;
-  partialMs = -Infinity;
   readonly #socket: WebSocket;
   readonly #connection: Socket;
   /** How much the peer may still send. */
@@ -43,6 +43,9 @@ export class NodeLink implements Link {
   #onAllowed: (() => void) | undefined;
   readonly #keepalive: Keepalive;
   #heardMs: number;
+  #partialMs = -Infinity;
+  /** `encryptedBytesRead` when it was last looked at. */
+  #encryptedBytes: number;
   /** Whether the latest bytes from the connection have completed a message, a ping or a pong. */
   #isComplete = false;
   #timer: Timer | undefined;
@@ -66,9 +69,11 @@ export class NodeLink implements Link {
     // After the listener of ws: a message that lifts the limit has taken effect by then.
     connection.on('data', this.#count);
     connection.on('data', () => {
-      if (!this.#isComplete) this.partialMs = this.#heardMs = keepalive.clock.monotonicMs();
+      if (!this.#isComplete) this.#partialMs = keepalive.clock.monotonicMs();
       this.#isComplete = false;
+      this.#encryptedBytes = encryptedBytesRead(connection);
     });
+    this.#encryptedBytes = encryptedBytesRead(connection);
     this.#heardMs = keepalive.clock.monotonicMs();
     socket.on('message', (data: RawData, isBinary: boolean) => this.#receive(data, isBinary));
     socket.on('ping', () => this.#heard());
@@ -101,6 +106,14 @@ export class NodeLink implements Link {
 
   get bufferedBytes(): number {
     return this.#socket.bufferedAmount;
+  }
+
+  /** No event tells of the bytes of an incomplete TLS record, which has up to 16 KiB. */
+  get partialMs(): number {
+    const bytes = encryptedBytesRead(this.#connection);
+    if (bytes > this.#encryptedBytes) this.#partialMs = this.#keepalive.clock.monotonicMs();
+    this.#encryptedBytes = bytes;
+    return this.#partialMs;
   }
 
   get proven(): boolean {
@@ -165,7 +178,7 @@ export class NodeLink implements Link {
   #watch(): void {
     const { clock, pingMs, deadMs } = this.#keepalive;
     this.#timer = afterAbout(clock, pingMs, () => {
-      if (clock.monotonicMs() - this.#heardMs >= deadMs) {
+      if (clock.monotonicMs() - Math.max(this.#heardMs, this.partialMs) >= deadMs) {
         this.#finish(CLOSE_BROKEN, 'no sign of life from the peer');
         this.#socket.terminate();
         return;

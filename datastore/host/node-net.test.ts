@@ -471,6 +471,39 @@ describe('keepalive', () => {
     }
   });
 
+  test('a link stays open while a TLS record arrives slowly', async () => {
+    const clock = new ManualClock();
+    const tls = { ...member, ca: authority };
+    let accepted!: Link;
+    const listener = await nodeNetwork({ clock: nodeClock, tls, pingMs: 60_000 }).listen(
+      'https://127.0.0.1:0',
+      (link) => (accepted = link),
+    );
+    let near!: Socket;
+    let far!: Socket;
+    const proxy = createServer((socket) => {
+      near = socket.on('error', () => {});
+      far = createConnection(Number(new URL(listener.url).port), '127.0.0.1').on('error', () => {});
+      near.pipe(far).pipe(near);
+    }).listen(0, '127.0.0.1');
+    await once(proxy, 'listening');
+    stops.push(() => (near.destroy(), far.destroy(), proxy.close(), listener.close()));
+    const link = await nodeNetwork({ clock, tls }).dial(
+      `https://127.0.0.1:${(proxy.address() as AddressInfo).port}`,
+    );
+    let ended = false;
+    link.onClose = () => (ended = true);
+    far.unpipe(near);
+    accepted.send(new Uint8Array(100));
+    const [record] = (await once(far.resume(), 'data')) as [Buffer];
+    for (const byte of record.subarray(0, 6)) {
+      clock.advance(3_000);
+      expect(ended).toBe(false);
+      near.write(Uint8Array.of(byte));
+      for (let i = 0; i < 100 && link.partialMs !== clock.monotonicMs(); i++) await sleep(5);
+    }
+  });
+
   test('a silent link stays open while keepalive is off', async () => {
     const clock = new ManualClock();
     const { dialled } = await pair(plain(), nodeNetwork({ clock }));

@@ -19,7 +19,8 @@ interface HttpParser {
 interface SocketInternals {
   /** `_parent` is the handle of the connection. */
   readonly _handle: {
-    readonly _parent: { readonly bytesWritten: number; readonly writeQueueSize: number };
+    /** Absent without TLS. */
+    readonly _parent?: Readonly<Record<'bytesRead' | 'bytesWritten' | 'writeQueueSize', number>>;
     /** Whether the socket wants more bytes. */
     readonly reading: boolean;
     onhandshakestart: () => void;
@@ -47,6 +48,10 @@ export const rawSocketOf = (socket: Socket): Socket => internalsOf(socket)._pare
 export const bufferedChunksOf = (stream: Readable): number =>
   (stream as unknown as { readableBuffer: unknown[] }).readableBuffer.length;
 
+/** How much has arrived below TLS; 0 without TLS. `bytesRead` counts only complete records. */
+export const encryptedBytesRead = (socket: Socket): number =>
+  (internalsOf(socket)._handle as SocketInternals['_handle'] | null)?._parent?.bytesRead ?? 0;
+
 /**
  * Gives what arrives at a connected socket to `onBytes` instead of OpenSSL, until the returned function is
  * called. Writes, errors and the end of the connection are not affected.
@@ -61,7 +66,7 @@ export function divertReads(socket: TLSSocket, onBytes: (bytes: Buffer) => void)
   parser.execute(Buffer.from('CONNECT a:1 HTTP/1.1\r\n\r\n'));
   parser.execute(Buffer.of(0));
   parser[HTTPParser.kOnExecute] = () => onBytes(parser.getCurrentBuffer());
-  parser.consume(internalsOf(socket)._handle._parent);
+  parser.consume(internalsOf(socket)._handle._parent!);
   let diverted = true;
   const restore = (): void => {
     if (!diverted) return;
@@ -113,7 +118,7 @@ export function dropReads(socket: Socket): void {
 
 /** What TLS has passed to the connection, and how much of that the kernel has not taken yet. */
 export function outputBelow(socket: TLSSocket): { writtenBytes: number; queuedBytes: number } {
-  const { bytesWritten, writeQueueSize } = internalsOf(socket)._handle._parent;
+  const { bytesWritten, writeQueueSize } = internalsOf(socket)._handle._parent!;
   return { writtenBytes: bytesWritten, queuedBytes: writeQueueSize };
 }
 
