@@ -7,6 +7,10 @@
  * when the second peer's turn comes, nothing is missing any more. If a peer makes no progress, the next pull
  * starts; its response still counts when it comes. A pull over a metered link may take hours, so pulls over
  * other links do not wait for it.
+ *
+ * A response repeats the pushed frames that are still on their way. With one request after another, a queue
+ * would never shrink again on a link that is more than half used. So after a slow response, the replica waits
+ * for such frames instead of requesting them.
  */
 import type { Clock, Random, Timer } from '../host/host.ts';
 import { limits } from '../base/limits.ts';
@@ -34,9 +38,23 @@ export class AntiEntropy implements PullQueue {
       const links = this.#links();
       const logs = links.map(({ session }) => session.hello!.log);
       const due = links.filter(({ pull, deferred }) => pull.isDue(logs, deferred.occupied));
-      due[Math.floor(this.#random.float() * due.length)]?.pull.request();
+      const pull = due[Math.floor(this.#random.float() * due.length)]?.pull;
+      // The rest of any link counts: all of them may share one slow line.
+      const isResting = links.some((link) => link.pull.isResting);
+      if (pull !== undefined && !(isResting && this.wouldRepeat(pull))) pull.request();
       this.run();
     });
+  }
+
+  /** Whether a response would, as far as is known, contain only frames that are being pushed. */
+  wouldRepeat(pull: Pull): boolean {
+    const sinceMs = this.#clock.monotonicMs() - limits.pull_stall_ms;
+    const busy = this.#links().filter(
+      ({ session, deferred }) => deferred.occupied || session.dataMs > sinceMs,
+    );
+    // If the frames of all these links wait, they need something that none of the links brings.
+    if (busy.every(({ deferred }) => deferred.occupied)) return false;
+    return !pull.hasMoreThan(busy.map(({ session }) => session.hello!.log));
   }
 
   stop(): void {
@@ -71,8 +89,7 @@ export class AntiEntropy implements PullQueue {
 
   #watch(pull: Pull): void {
     const timer = this.#clock.after(limits.pull_stall_ms, () => {
-      const stallMs = pull.isMetered ? limits.pull_stall_metered_ms : limits.pull_stall_ms;
-      if (this.#clock.monotonicMs() - pull.progressMs >= stallMs) this.#running.delete(pull);
+      if (pull.isStalled) this.#running.delete(pull);
       else this.#watch(pull);
       // Meanwhile it may also have become known which links are metered.
       this.#next();

@@ -18,16 +18,24 @@ export class DeferredFrames {
   readonly #retry: (frame: Uint8Array) => boolean;
   readonly #giveUp: () => void;
   readonly #waitMs: () => number;
+  readonly #mayWaitLonger: () => boolean;
   #frames: Uint8Array[] = [];
   #bytes = 0;
   #timer: Timer | null = null;
 
   /** @param giveUp called when frames have waited for too long or are too many: request what is missing */
-  constructor(clock: Clock, retry: (frame: Uint8Array) => boolean, giveUp: () => void, waitMs: () => number) {
+  constructor(
+    clock: Clock,
+    retry: (frame: Uint8Array) => boolean,
+    giveUp: () => void,
+    waitMs: () => number,
+    mayWaitLonger: () => boolean,
+  ) {
     this.#clock = clock;
     this.#retry = retry;
     this.#giveUp = giveUp;
     this.#waitMs = waitMs;
+    this.#mayWaitLonger = mayWaitLonger;
   }
 
   /** True if frames are waiting. Later frames of the same peer must wait behind them. */
@@ -42,10 +50,7 @@ export class DeferredFrames {
       this.clear();
       return this.#giveUp();
     }
-    this.#timer ??= this.#clock.after(this.#waitMs(), () => {
-      this.#timer = null;
-      this.#giveUp();
-    });
+    this.#wait();
   }
 
   /** Tries the first frames again after others have been applied. @returns whether one of them is done */
@@ -56,12 +61,7 @@ export class DeferredFrames {
     for (const frame of this.#frames.splice(0, left)) this.#bytes -= FRAME_BYTES + frame.length;
     this.#timer?.cancel();
     this.#timer = null;
-    if (this.#frames.length > 0) {
-      this.#timer = this.#clock.after(this.#waitMs(), () => {
-        this.#timer = null;
-        this.#giveUp();
-      });
-    }
+    if (this.#frames.length > 0) this.#wait();
     return true;
   }
 
@@ -70,5 +70,13 @@ export class DeferredFrames {
     this.#timer = null;
     this.#frames = [];
     this.#bytes = 0;
+  }
+
+  #wait(): void {
+    this.#timer ??= this.#clock.after(this.#waitMs(), () => {
+      this.#timer = null;
+      if (this.#mayWaitLonger()) this.#wait();
+      else this.#giveUp();
+    });
   }
 }

@@ -79,6 +79,7 @@ test('empty frames, which compress to nothing, count against the limit of deferr
     () => false,
     () => (gaveUp = true),
     () => 100,
+    () => true,
   );
   const empty = new Uint8Array(0);
   for (let i = 0; i < limits.frame_wait_bytes / 100; i++) deferred.add(empty);

@@ -69,6 +69,8 @@ export class Pull {
   #fruitless = 0;
   /** The next request is not sent earlier; monotonic. */
   #notBeforeMs = -Infinity;
+  /** See `isResting`; monotonic. */
+  #restUntilMs = -Infinity;
   #stopped = false;
 
   constructor(
@@ -103,6 +105,16 @@ export class Pull {
     return Math.max(this.#progressMs, this.#session.partMs, isPushing ? -Infinity : this.#session.partialMs);
   }
 
+  /** Whether the response has made no progress for so long that other pulls should not wait for it. */
+  get isStalled(): boolean {
+    const { progressMs } = this;
+    // Once it has begun, a pause is most likely TCP repeating packets that a full link has lost.
+    const isSlow = this.isMetered || progressMs > this.#startedMs;
+    return (
+      this.#clock.monotonicMs() - progressMs >= (isSlow ? limits.pull_stall_slow_ms : limits.pull_stall_ms)
+    );
+  }
+
   get isMetered(): boolean {
     return this.#session.metered !== null;
   }
@@ -110,6 +122,16 @@ export class Pull {
   /** A peer announces that a new link is metered before it answers the first ping. */
   get mayBeMetered(): boolean {
     return this.isMetered || this.#session.answeredMs === -Infinity;
+  }
+
+  /** A request is under way, or the last one has ended recently, compared with the time that it took. */
+  get isResting(): boolean {
+    return !this.isMetered && (this.#state === 'asking' || this.#clock.monotonicMs() < this.#restUntilMs);
+  }
+
+  /** Whether the peer has reported something that is missing here, apart from writes of these logs. */
+  hasMoreThan(logs: readonly LogId[]): boolean {
+    return this.#replica.lacksReported(this.#session.hello!.log, new Set(logs));
   }
 
   /**
@@ -121,7 +143,7 @@ export class Pull {
     if (!this.isMetered) return true;
     if (this.#clock.monotonicMs() - this.#startedMs >= limits.anti_entropy_metered_ms) return true;
     const { log } = this.#session.hello!;
-    return this.#replica.lacksReported(log, new Set(linked.filter((other) => hasDeferred || other !== log)));
+    return this.hasMoreThan(linked.filter((other) => hasDeferred || other !== log));
   }
 
   /**
@@ -172,6 +194,8 @@ export class Pull {
     if (chunk.mismatch) this.#events.mismatch();
     if (chunk.piece.length > 0 && !this.#add(chunk.piece)) return;
     if (!chunk.last) return;
+    const restMs = (this.#progressMs - this.#startedMs) * limits.pull_rest_factor;
+    this.#restUntilMs = this.#progressMs + Math.min(restMs, limits.anti_entropy_metered_ms);
     const response = this.#response;
     this.#response = new ResponsePieces();
     if (response.pieces.length === 0) return this.#finish('known', chunk.mismatch);

@@ -77,6 +77,7 @@ export class Session {
   readonly #events: SessionEvents;
   #state: 'hello' | 'accepted' | 'closed' = 'hello';
   #heardMs: number;
+  #framesMs = -Infinity;
   #timer: Timer | null = null;
   readonly #mine: Hello;
   #introduced = false;
@@ -177,6 +178,11 @@ export class Session {
 
   get partialMs(): number {
     return this.#link.partialMs ?? -Infinity;
+  }
+
+  /** When pushed frames or some of a long message last arrived; monotonic. */
+  get dataMs(): number {
+    return Math.max(this.#framesMs, this.partMs, this.partialMs);
   }
 
   /** When the newest ping that the peer has answered was sent; monotonic. */
@@ -372,6 +378,7 @@ export class Session {
   }
 
   #pass(message: Message): void {
+    if (message.type === 'frames') this.#framesMs = this.#heardMs;
     if (this.#state === 'accepted') this.#events.message(this, message);
   }
 

@@ -38,6 +38,35 @@ test('a replica fetches what it has missed from one peer only', async () => {
   expect(bytesReceived(cluster, 3)).toBeLessThan(1.2 * 30 * VALUE_BYTES);
 });
 
+test.each([1, 2])('a link that is 70 %% used recovers from a burst, with %i writers', async (writers) => {
+  const bytesPerS = 8_000;
+  const cluster = await ScriptedCluster.start({ replicas: writers + 1 });
+  await cluster.synchronize();
+  for (let i = 0; i < writers; i++)
+    cluster.net.shape(`r${i}`, `r${writers}`, { bytesPerMs: bytesPerS / 1_000, delayMs: 150 });
+  const random = new SimRandom(1);
+  await put(cluster, 0, 'burst', random.bytes(7 * bytesPerS));
+  for (let second = 1; second <= 70; second++) {
+    for (let i = 0; i < writers; i++) await put(cluster, i, `${i} ${second}`, random.bytes(0.7 * bytesPerS));
+    await cluster.advance(1_000);
+  }
+  await cluster.advance(3_000);
+  expect(cluster.store(writers).keyspace.get('0 70')).not.toBeNull();
+});
+
+test('a pause in a response does not make a replica fetch the same from the next peer', async () => {
+  const cluster = await ScriptedCluster.start();
+  await fallBehind(cluster, 30, 16);
+  await cluster.advance(8_000);
+  const donor = peersOf(cluster, 2).find(({ bytesReceived }) => bytesReceived > VALUE_BYTES)!.name;
+  cluster.net.shape(donor, 'r2', { cut: true });
+  await cluster.advance(8_000);
+  cluster.net.shape(donor, 'r2', { cut: false });
+  await caughtUp(cluster, 30);
+  await cluster.advance(20_000);
+  expect(bytesReceived(cluster, 2)).toBeLessThan(1.2 * 30 * VALUE_BYTES);
+});
+
 test('a lease that is renewed does not expire while the pulses of its keeper wait behind data', async () => {
   const cluster = await ScriptedCluster.start({ replicas: 2 });
   const { leases, keyspace } = cluster.store(0);
