@@ -94,13 +94,15 @@ export class Admission {
   }
 
   /**
-   * A name or an address may lead to another member than before. If that member has a link already, it must
-   * not get this replica's hello: it would prefer the new link and close the old one.
+   * A member that has a link already must not get this replica's hello: it may prefer the new link and close
+   * the old one, whose data fill a slow line while the new one's handshake times out. Either both have
+   * dialled, or a name or an address leads to another member than before.
    */
   #redundant(session: Session, theirs: Hello, mine: Hello, expected: string | null): CloseReason | null {
-    if (!session.dialled || theirs.clusterId !== mine.clusterId || theirs.name === expected) return null;
+    if (!session.dialled || theirs.clusterId !== mine.clusterId) return null;
     const linked = this.#env.peer(theirs.name)?.link?.session.hello?.run === theirs.run;
-    if (expected === null) return linked || theirs.run === mine.run ? closeReasons.duplicateLink : null;
+    if (expected === null || expected === theirs.name)
+      return linked || theirs.run === mine.run ? closeReasons.duplicateLink : null;
     return linked ? closeReasons.notTheOneDialled : null;
   }
 

@@ -57,7 +57,11 @@ export interface ClosedLink {
 
 export function logClosedLink(log: Logger, { session, peer, reason, here, rejected }: ClosedLink): void {
   const level = reason?.level ?? 'info';
-  const fields = { peer: peer?.name, remote: session.remote, reason: reason?.text };
+  const fields = {
+    peer: peer?.name,
+    remote: session.remote,
+    reason: reason?.text ?? (session.endText || undefined),
+  };
   if (here) log[level]('closed the connection to a peer', fields);
   else if (reason === null) log.info('connection to a peer broke', fields);
   else if (rejected) log[level]('peer rejected the connection', fields);

@@ -57,6 +57,31 @@ describe('the handshake', () => {
     expect([...closed]).toEqual([closeReasons.handshakeTimeout.code]);
   });
 
+  test('a link in use is not replaced by one whose dialling has taken longer', async () => {
+    const cluster = new GossipCluster<ToyReplica>(toys, 1, 2);
+    const net = cluster.net.machine('m0');
+    const dial = (url: string): Promise<Link> =>
+      new Promise<void>((resolve) => cluster.clock.after(2_000, resolve)).then(() => net.dial(url));
+    await cluster.start('m0', { gossip: { net: { ...net, dial } } });
+    await cluster.clock.run(1_000);
+    await cluster.start('m1');
+    await cluster.clock.run(10_000);
+    expect(cluster.stats('m0', 'm1')).toMatchObject({ connected: true, connects: 1, refusals: 0 });
+    expect(cluster.stats('m1', 'm0')).toMatchObject({ connected: true, connects: 1, refusals: 0 });
+    await cluster.stop();
+  });
+
+  test('the log says why the transport has ended a link', async () => {
+    const reasons: unknown[] = [];
+    const log: Logger = { ...silent, info: (_message, fields) => reasons.push(fields?.['reason']) };
+    const cluster = new GossipCluster<ToyReplica>(toys, 1, 2);
+    await cluster.start('m0', { log });
+    const link = await cluster.clock.wait(cluster.net.machine('m1').dial('http://m0:2380'), 1_000);
+    link.close(1_006, 'no sign of life from the peer');
+    await cluster.clock.run(1_000);
+    expect(reasons).toContain('no sign of life from the peer');
+  });
+
   test('a link without a hello is closed after a timeout', async () => {
     const { cluster, closed } = await byHand();
     await cluster.clock.run(limits.handshake_ms + 100);

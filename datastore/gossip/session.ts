@@ -72,6 +72,8 @@ export class Session {
   metered: MeteredSender | null = null;
   /** When a part of a long message last arrived; monotonic. */
   partMs = -Infinity;
+  /** The transport's reason for the end of the link, which may be empty; null before the end. */
+  endText: string | null = null;
   readonly #link: Link;
   readonly #clock: Clock;
   readonly #events: SessionEvents;
@@ -94,7 +96,6 @@ export class Session {
   #bundled: Set<number> | null = null;
   /** How many peers this replica has. */
   #peers: () => number = () => 0;
-  #gone = false;
 
   /** @param incomplete shared by all links of a replica, as are `slices` */
   constructor(
@@ -130,8 +131,8 @@ export class Session {
     this.#limitHandshake(limits.handshake_ms);
     if (!this.dialled) this.introduce();
     this.#link.onMessage = (bytes) => this.#input.handle(() => this.#received(bytes));
-    this.#link.onClose = (code) => {
-      this.#gone = true;
+    this.#link.onClose = (code, text) => {
+      this.endText = text;
       this.#input.handle(() => this.#ended(closeReason(code), false));
     };
   }
@@ -145,7 +146,7 @@ export class Session {
 
   /** The link is closed at both ends: what was sent has been delivered, or never will be. */
   get gone(): boolean {
-    return this.#gone;
+    return this.endText !== null;
   }
 
   /** The hello of this side. */
