@@ -275,8 +275,8 @@ export const limits = {
    * of a new incarnation.
    */
   disk_verification_ms: 2_000,
-  /** The same, if `--peer-bandwidth` names one of these members. */
-  metered_verification_ms: 8_000,
+  /** The same, if all of them are about to confirm, or if `--peer-bandwidth` names one of them. */
+  slow_verification_ms: 8_000,
   /** A replica that has received changes for this long without writing anything appends a record. */
   log_marker_ms: 300_000,
   /** Interval at which a drain checks whether the other members hold everything. */

@@ -290,6 +290,11 @@ export class Gossip {
     );
   }
 
+  /** See `Peer.isInReach`. */
+  isInReach(name: string): boolean {
+    return this.#peers.get(name)?.isInReach === true;
+  }
+
   /** The log that a member writes; null: it has no link. */
   connectedLog(memberId: bigint): LogId | null {
     return this.#peers.linkedMember(memberId)?.link?.session.hello?.log ?? null;

@@ -64,7 +64,8 @@ export class Peer {
   #attempt = 0;
   /** The session of a link that was dialled here, during its handshake. */
   #greeting: Session | null = null;
-  #dialling = false;
+  /** The attempt to connect that is under way. */
+  #dialling: { isAnswered: boolean } | null = null;
   #timer: Timer | null = null;
   #stopped = false;
   /** The last error logged for each URL. Only a different one is logged as a warning again. */
@@ -108,6 +109,12 @@ export class Peer {
   set urls(urls: readonly string[]) {
     this.#urls = urls;
     for (const url of this.#errors.keys()) if (!urls.includes(url)) this.#errors.delete(url);
+  }
+
+  /** Whether the peer is ready and has a link, or its host has answered and the handshakes are under way. */
+  get isInReach(): boolean {
+    if (this.link !== null) return this.stats.state === 'ready';
+    return this.#greeting !== null || this.#dialling?.isAnswered === true;
   }
 
   /** Makes this the link in use, and closes the previous one. */
@@ -185,17 +192,17 @@ export class Peer {
   }
 
   #dial(): void {
-    if (this.#stopped || this.link !== null || this.#greeting !== null || this.#dialling) return;
+    if (this.#stopped || this.link !== null || this.#greeting !== null || this.#dialling !== null) return;
     const url = this.#urls[this.#attempt++ % Math.max(1, this.#urls.length)];
     if (url === undefined) return;
-    this.#dialling = true;
+    const attempt = (this.#dialling = { isAnswered: false as boolean });
     let settled = false;
     /** Ends the attempt. @returns whether its outcome still matters */
     const over = (): boolean => {
       if (settled) return false;
       timeout.cancel();
       settled = true;
-      this.#dialling = false;
+      this.#dialling = null;
       return !this.#stopped;
     };
     const failed = (error: unknown): void => {
@@ -205,7 +212,8 @@ export class Peer {
       this.#dialLater(false);
     };
     const timeout = this.#clock.after(limits.dial_timeout_ms, () => failed(new Error('timed out')));
-    this.#net.dial(url).then((link) => {
+    const onAnswer = (): void => void (attempt.isAnswered = true);
+    this.#net.dial(url, undefined, onAnswer).then((link) => {
       if (over()) return this.#greet(link);
       const { code, text } = this.#stopped ? closeReasons.stopping : closeReasons.handshakeTimeout;
       link.close(code, text);

@@ -55,9 +55,9 @@ const equal = (a: Uint8Array, b: Uint8Array): boolean => a.length === b.length &
 export function provenNetwork(net: Network, options: ProofOptions): Network {
   const { secrets, acceptUnproven } = options;
   return {
-    async dial(url, address) {
+    async dial(url, address, onAnswer) {
       const offers = secrets.length > 0;
-      const link = await net.dial(offers ? url + OFFER : url, address);
+      const link = await net.dial(offers ? url + OFFER : url, address, onAnswer);
       if (offers) return proveAsDialler(link, options);
       if (link.proven || acceptUnproven) return link;
       link.close(closeReasons.unproven.code, closeReasons.unproven.text);

@@ -124,8 +124,9 @@ export interface Network {
    * Connects to a peer URL (`http://`, `https://`), or rejects. The host name is resolved for each attempt.
    * If it has several addresses, each attempt begins with another one.
    * @param address connect to this address instead; certificates are still verified against the URL's host
+   * @param onAnswer called when the host has accepted the connection, some round trips before there is a link
    */
-  dial(url: string, address?: string): Promise<Link>;
+  dial(url: string, address?: string, onAnswer?: () => void): Promise<Link>;
   /**
    * Accepts connections on a URL. Resolves once it listens. `close` breaks the connections that were
    * accepted.

@@ -115,6 +115,13 @@ export function networkContract(name: string, make: () => Promise<NetworkUnderTe
       expect(atNear.closes[0]![0]).toBe(4_001);
     });
 
+    test('the answer of the host is reported before there is a link', async () => {
+      const { network, listener, settled } = await setUp();
+      let answers = 0;
+      await settled(network.dial(listener.url, undefined, () => answers++));
+      expect(answers).toBe(1);
+    });
+
     test('a given address is dialled instead of those of the host name', async () => {
       const { dial, listener, address, until } = await setUp();
       const url = new URL(listener.url);

@@ -106,16 +106,14 @@ export function nodeNetwork(options: NodeNetworkOptions): NodeNetwork {
     const first = turn % all.length;
     return [...all.slice(first), ...all.slice(0, first)];
   };
-  const finishRequest = (request: ClientRequest): void => {
-    request
-      .end()
-      .once('socket', (socket: TLSSocket) =>
-        socket.once('secureConnect', () => limitRekeying(socket, options.clock)),
-      );
-  };
 
   return {
-    async dial(url, address) {
+    async dial(url, address, onAnswer = () => {}) {
+      const finishRequest = (request: ClientRequest): void => {
+        request.end().once('socket', (socket: TLSSocket) => {
+          socket.once('connect', onAnswer).once('secureConnect', () => limitRekeying(socket, options.clock));
+        });
+      };
       const { secure, host, port, socketPath, target } = parsePeerUrl(url);
       const authority = `${isIPv6(host) ? `[${host}]` : host}:${port}`;
       const route =
@@ -129,7 +127,8 @@ export function nodeNetwork(options: NodeNetworkOptions): NodeNetwork {
           handshakeTimeout: options.dialTimeoutMs ?? 5_000,
           ...(secure ? throughTls(host) : {}),
           ...route,
-          ...(secure ? { ...material(tls), ...tls.outgoing, generateMask, finishRequest } : {}),
+          ...(secure ? { ...material(tls), ...tls.outgoing, generateMask } : {}),
+          finishRequest,
         });
         // The listener stays: an error without one would end the process.
         socket.on('error', reject);

@@ -24,6 +24,8 @@ export interface DiskVerificationOptions {
   readonly clock: Clock;
   readonly log: Logger;
   readonly peerBandwidths?: readonly PeerBandwidth[] | undefined;
+  /** Whether the member with this name is likely to confirm within a few round trips. */
+  readonly isInReach: (name: string) => boolean;
   /** Greets all peers again, to tell them which log this replica writes. */
   readonly reconnect: () => void;
 }
@@ -89,15 +91,12 @@ export class DiskVerification {
    * Rejects if the replica stops first.
    */
   async finished(): Promise<void> {
-    const { clock, log, reconnect } = this.#options;
+    const { log, reconnect } = this.#options;
     if (this.#log !== null && this.#missing().length > 0) {
-      const inTime = await new Promise<boolean>((resolve) => {
-        const timer = clock.after(this.#waitMs(), () => resolve(false));
-        this.#release = () => {
-          timer.cancel();
-          resolve(true);
-        };
-      });
+      const inTime =
+        (await this.#wait(limits.disk_verification_ms)) ||
+        (this.#isWorthWaiting() &&
+          (await this.#wait(limits.slow_verification_ms - limits.disk_verification_ms)));
       if (!inTime && !this.#stopped) {
         log.warn('disk not verified by all members; writing to the log of a new incarnation', {
           missing: this.#missing(),
@@ -117,13 +116,26 @@ export class DiskVerification {
     this.#release();
   }
 
+  /** @returns false if the time has passed without a release */
+  #wait(ms: number): Promise<boolean> {
+    if (this.#stopped || this.#missing().length === 0) return Promise.resolve(true);
+    return new Promise((resolve) => {
+      const timer = this.#options.clock.after(ms, () => resolve(false));
+      this.#release = () => {
+        timer.cancel();
+        resolve(true);
+      };
+    });
+  }
+
   /**
-   * A new log is expensive on a metered link, because all that is still needed of the old one is sent again.
-   * Such links often go over a satellite, where connecting alone takes longer than the usual wait.
+   * A new log is expensive, because all that is still needed of the old one is sent again. A confirmation
+   * takes six round trips, so members that are 300 ms away cannot give it within the usual wait.
    */
-  #waitMs(): number {
-    const isMetered = (name: string): boolean => bandwidthOf(this.#options.peerBandwidths, name) !== null;
-    return this.#missing().some(isMetered) ? limits.metered_verification_ms : limits.disk_verification_ms;
+  #isWorthWaiting(): boolean {
+    const { peerBandwidths, isInReach } = this.#options;
+    const missing = this.#missing();
+    return missing.every(isInReach) || missing.some((name) => bandwidthOf(peerBandwidths, name) !== null);
   }
 
   #evicted(): bigint[] {

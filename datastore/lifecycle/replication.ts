@@ -88,7 +88,8 @@ export class Replication implements Service {
     this.#initialState = store.readiness === 'ready' ? 'ready' : joined ? 'existing' : 'new';
     const reconnect = (): void => this.gossip.reconnect();
     const { peerBandwidths } = settings;
-    this.#verification = new DiskVerification({ store, clock, log, peerBandwidths, reconnect });
+    const isInReach = (name: string): boolean => this.gossip.isInReach(name);
+    this.#verification = new DiskVerification({ store, clock, log, peerBandwidths, reconnect, isInReach });
     this.#salvage = new Salvage({ host, dataDir: settings.dataDir, store, log });
     this.#controller = new MembershipController({
       store,

@@ -56,8 +56,8 @@ export class MemoryNet {
   /** The network as seen by one machine. */
   machine(name: string): Network {
     return {
-      dial: (url, address) =>
-        this.#dial(name, address === undefined ? url : url.replace(new URL(url).hostname, address)),
+      dial: (url, address, onAnswer) =>
+        this.#dial(name, address === undefined ? url : url.replace(new URL(url).hostname, address), onAnswer),
       listen: (url, onLink) => {
         if (this.#listeners.has(url)) return Promise.reject(new Error(`address in use: ${url}`));
         const listener: MemoryListener = { machine: name, onLink };
@@ -191,7 +191,7 @@ export class MemoryNet {
     return path.delayMs + path.jitterMs * this.random.float();
   }
 
-  #dial(from: string, dialled: string): Promise<Link> {
+  #dial(from: string, dialled: string, onAnswer?: () => void): Promise<Link> {
     this.stats.dials++;
     const url = dialled.replace(/\/\?.*$/, '');
     const path = dialled.slice(url.length) || '/';
@@ -213,6 +213,7 @@ export class MemoryNet {
         there.other = here;
         this.#links.add(here).add(there);
 
+        onAnswer?.();
         listener.onLink(there);
         resolve(here);
       });

@@ -177,10 +177,10 @@ export function networkOf(process: SimProcess, net: Network): Network {
   const fail = (): Promise<never> =>
     Promise.reject(Object.assign(new Error('the process is dead'), { code: 'ECRASHED' }));
   return {
-    dial: (url) =>
+    dial: (url, _address, onAnswer) =>
       process.dead
         ? fail()
-        : net.dial(url).then((link) => {
+        : net.dial(url, undefined, onAnswer).then((link) => {
             if (!process.dead) return link;
             link.close(1001, 'gone');
             return fail();

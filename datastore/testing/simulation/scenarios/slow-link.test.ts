@@ -90,6 +90,18 @@ test('replicas connect although that takes more than 5 s', async () => {
   await cluster.synchronize();
 });
 
+test('a replica that restarts far from its peers continues its log', async () => {
+  const cluster = await ScriptedCluster.start({ replicas: 2, peerSecret: true });
+  await cluster.synchronize();
+  const { log } = cluster.store(1).replica;
+  cluster.net.shape('r0', 'r1', { delayMs: 500 });
+  cluster.net.shape('r1', 'r0', { delayMs: 500 });
+  cluster.node(1).kill('process');
+  cluster.node(1).start();
+  await cluster.synchronize();
+  expect(cluster.store(1).replica.log).toBe(log);
+});
+
 test('a retired log is not fetched from peers that do not know of its retirement yet', async () => {
   const cluster = await ScriptedCluster.start();
   const { log } = cluster.store(2).replica;
