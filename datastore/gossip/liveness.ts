@@ -40,11 +40,12 @@ export class Liveness {
   /**
    * Counts the next beat of this replica. Time in which it counted none was a pause of this process or
    * machine, and no absence of the others.
+   * @param isDeaf no beats can have arrived since the last call, so none of that time counts
    */
-  countOwn(): void {
+  countOwn(isDeaf = false): void {
     const now = this.#clock.monotonicMs();
-    const pausedMs = Math.max(0, now - this.#countedMs - limits.relay_ms);
-    for (const [slot, atMs] of this.#heardMs) this.#heardMs.set(slot, atMs + pausedMs);
+    const pausedMs = Math.max(0, now - this.#countedMs - (isDeaf ? 0 : limits.relay_ms));
+    for (const [slot, atMs] of this.#heardMs) this.#heardMs.set(slot, Math.min(now, atMs + pausedMs));
     this.#startedMs += pausedMs;
     this.#countedMs = now;
     this.#ownBeat = (this.#ownBeat + 1) % BEATS;

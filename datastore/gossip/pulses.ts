@@ -46,6 +46,8 @@ export class Pulses {
   #order: ActiveLink[] = [];
   #timer: Timer | null = null;
   #pulsedMs = 0;
+  /** When the last pulse of any peer arrived; monotonic. */
+  #receivedMs = -Infinity;
 
   constructor(env: PulsesEnvironment) {
     this.#env = env;
@@ -71,7 +73,7 @@ export class Pulses {
     liveness.heard(slot);
     membership?.receiveAbsentMembers(slot, pulse.absent);
     if (liveness.isBehind(pulse.beats)) send(link, this.#encode());
-    const now = clock.monotonicMs();
+    const now = (this.#receivedMs = clock.monotonicMs());
     if (now - (this.#relayedMs.get(link) ?? -Infinity) < limits.relay_ms) return;
     const lacking = this.#lacking(pulse.reports, link.session.hello!.log);
     if (lacking.size === 0 || !namesPresentLog(link.session, replica)) return;
@@ -87,7 +89,7 @@ export class Pulses {
   #pulse(): void {
     const { clock, liveness, replica } = this.#env;
     const now = clock.monotonicMs();
-    liveness.countOwn();
+    liveness.countOwn(this.#isDeaf(now));
     const samples = this.#samples;
     samples.push({ atMs: now, numbers: replica.reportNumbers() });
     while (samples.length > 1 && samples[1]!.atMs <= now - this.#overdueMs) samples.shift();
@@ -104,6 +106,19 @@ export class Pulses {
     if (links.length === 0) return;
     const message = this.#encode();
     for (const link of this.#choose(links)) send(link, message);
+  }
+
+  /** No pulses arrive, because they wait behind a long message. Nothing is known of other members then. */
+  #isDeaf(now: number): boolean {
+    if (now - this.#receivedMs < 2 * limits.pulse_ms) return false;
+    return this.#env
+      .links()
+      .some(
+        ({ session: { hello, metered, partMs, partialMs } }) =>
+          metered === null &&
+          hello!.versionMax >= PULSE_VERSION &&
+          Math.max(partMs, partialMs) > this.#receivedMs,
+      );
   }
 
   /** Links take turns in a random order, so that they are seldom silent for long enough to be pinged. */

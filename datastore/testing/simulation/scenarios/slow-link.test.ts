@@ -67,12 +67,16 @@ test('a pause in a response does not make a replica fetch the same from the next
   expect(bytesReceived(cluster, 2)).toBeLessThan(1.2 * 30 * VALUE_BYTES);
 });
 
-test('a lease that is renewed does not expire while the pulses of its keeper wait behind data', async () => {
-  const cluster = await ScriptedCluster.start({ replicas: 2 });
+test.each([
+  ['its pulses', 2],
+  ['relayed pulses', 3],
+])('a lease that its keeper renews does not expire while %s wait behind data', async (_, replicas) => {
+  const cluster = await ScriptedCluster.start({ replicas });
   const { leases, keyspace } = cluster.store(0);
   await cluster.answer(leases.grant(7n, 10));
   const revision = await cluster.write(0, 'leased', 'value', 7n);
   await fallBehind(cluster, 90, 32);
+  if (replicas > 2) cluster.net.shape('r0', 'r2', { cut: true });
   for (let second = 0; second < 45; second++) {
     await cluster.answer(leases.keepAlive(7n));
     await cluster.advance(1_000);
