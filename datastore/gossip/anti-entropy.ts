@@ -48,7 +48,7 @@ export class AntiEntropy implements PullQueue {
 
   /** Whether a response would, as far as is known, contain only frames that are being pushed. */
   wouldRepeat(pull: Pull): boolean {
-    const sinceMs = this.#clock.monotonicMs() - limits.pull_stall_ms;
+    const sinceMs = this.#clock.monotonicMs() - limits.pull_stall_slow_ms;
     const busy = this.#links().filter(
       ({ session, deferred }) => deferred.occupied || session.dataMs > sinceMs,
     );

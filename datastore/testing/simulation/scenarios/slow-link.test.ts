@@ -54,6 +54,21 @@ test.each([1, 2])('a link that is 70 %% used recovers from a burst, with %i writ
   expect(cluster.store(writers).keyspace.get('0 70')).not.toBeNull();
 });
 
+test('frames are not requested a second time because a full link pauses', async () => {
+  const cluster = await ScriptedCluster.start({ replicas: 2 });
+  await cluster.synchronize();
+  cluster.net.shape('r0', 'r1', { bytesPerMs: 8 });
+  const random = new SimRandom(1);
+  for (let i = 1; i <= 20; i++) await put(cluster, 0, `key ${i}`, random.bytes(VALUE_BYTES));
+  await cluster.advance(10_000);
+  const { pulls } = peersOf(cluster, 1)[0]!;
+  cluster.net.shape('r0', 'r1', { cut: true });
+  await cluster.advance(11_000);
+  cluster.net.shape('r0', 'r1', { cut: false });
+  await cluster.advance(30_000);
+  expect(peersOf(cluster, 1)[0]!.pulls).toBe(pulls);
+});
+
 test('a pause in a response does not make a replica fetch the same from the next peer', async () => {
   const cluster = await ScriptedCluster.start();
   await fallBehind(cluster, 30, 16);
