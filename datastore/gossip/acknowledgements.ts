@@ -46,7 +46,10 @@ export class Acknowledgements {
   /** A peer has a new link. Must be called before a report is sent on it. */
   linked(peer: Peer, session: Session): void {
     const { log } = session.hello!;
-    if (peer.log !== log) peer.ackedClock = 0;
+    if (peer.log !== log) {
+      peer.ackedClock = 0;
+      peer.logSinceMs = this.#clock.monotonicMs();
+    }
     peer.log = log;
     peer.delay.follow(log);
     peer.directClock = 0;
@@ -111,8 +114,11 @@ export class Acknowledgements {
   }
 
   /** Brings the figures of a peer that depend on the time up to date. */
-  updateStats({ stats, ackedClock, link }: Peer): void {
-    const beyond = this.#unacked.beyond(ackedClock, this.#clock.monotonicMs());
+  updateStats({ stats, ackedClock, link, logSinceMs }: Peer): void {
+    const now = this.#clock.monotonicMs();
+    const beyond = this.#unacked.beyond(ackedClock, now);
+    // A new member lacks writes whose age is no longer known, because all others hold them.
+    if (this.#unacked.hasForgotten(ackedClock)) beyond.ageMs = Math.max(beyond.ageMs, now - logSinceMs);
     // On a metered link, a heartbeat waits by design, and then its acknowledgement does.
     stats.lagMs = Math.max(
       0,

@@ -287,6 +287,21 @@ describe('the handshake', () => {
     await cluster.stop();
   });
 
+  test('a member that has lost its data has a lag until it has caught up', async () => {
+    const cluster = new GossipCluster(toys, 9, 2);
+    const [a] = await cluster.startAll();
+    a!.replica.put('x', 'a'.repeat(100_000));
+    await cluster.clock.run(5_000);
+    cluster.crash('m1');
+    cluster.net.shape('m0', 'm1', { bytesPerMs: 4 });
+    await cluster.start('m1', { incarnation: 5, state: 'existing' });
+    await cluster.clock.run(15_000);
+    expect(cluster.stats('m0', 'm1').lagMs).toBeGreaterThan(10_000);
+    await cluster.clock.run(30_000);
+    expect(cluster.stats('m0', 'm1').lagMs).toBe(0);
+    await cluster.stop();
+  });
+
   test('a removed member has no link until it is added again', async () => {
     const cluster = new GossipCluster(toys, 9, 3);
     const [a, b] = await cluster.startAll();

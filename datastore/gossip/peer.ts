@@ -49,6 +49,8 @@ export class Peer {
   candidate: Session | null = null;
   /** The log that the peer writes; null before its first link. */
   log: LogId | null = null;
+  /** Since when that log is known here; monotonic. */
+  logSinceMs = Infinity;
   /** Up to which clock the peer has acknowledged this replica's log. */
   ackedClock = 0;
   /**

@@ -53,6 +53,11 @@ export class Unacked {
     return this.#spans[this.#firstAfter(clock)] ?? null;
   }
 
+  /** Whether frames after `clock` have been forgotten. */
+  hasForgotten(clock: number): boolean {
+    return clock < this.#forgotten.clock;
+  }
+
   /** Every peer holds this replica's log up to `clock`. */
   forget(clock: number): void {
     const index = this.#firstAfter(clock);
