@@ -52,8 +52,8 @@ export class AntiEntropy implements PullQueue {
     const busy = this.#links().filter(
       ({ session, deferred }) => deferred.occupied || session.dataMs > sinceMs,
     );
-    // If the frames of all these links wait, they need something that none of the links brings.
-    if (busy.every(({ deferred }) => deferred.occupied)) return false;
+    // If the frames of all these links are stuck, they need something that none of the links brings.
+    if (busy.every(({ deferred }) => deferred.isStuck)) return false;
     return !pull.hasMoreThan(busy.map(({ session }) => session.hello!.log));
   }
 

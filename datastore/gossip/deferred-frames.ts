@@ -21,6 +21,8 @@ export class DeferredFrames {
   readonly #mayWaitLonger: () => boolean;
   #frames: Uint8Array[] = [];
   #bytes = 0;
+  /** Since when the first frame has been the first; monotonic. */
+  #sinceMs = 0;
   #timer: Timer | null = null;
 
   /** @param giveUp called when frames have waited for too long or are too many: request what is missing */
@@ -43,7 +45,13 @@ export class DeferredFrames {
     return this.#frames.length > 0;
   }
 
+  /** True if they have waited for longer than it takes this replica to find the time for them. */
+  get isStuck(): boolean {
+    return this.occupied && this.#clock.monotonicMs() - this.#sinceMs >= limits.pull_stall_ms;
+  }
+
   add(frame: Uint8Array): void {
+    if (!this.occupied) this.#sinceMs = this.#clock.monotonicMs();
     this.#frames.push(frame);
     this.#bytes += FRAME_BYTES + frame.length;
     if (this.#bytes > limits.frame_wait_bytes) {
@@ -58,6 +66,7 @@ export class DeferredFrames {
     let left = 0;
     while (left < Math.min(this.#frames.length, FRAMES_PER_RETRY) && this.#retry(this.#frames[left]!)) left++;
     if (left === 0) return false;
+    this.#sinceMs = this.#clock.monotonicMs();
     for (const frame of this.#frames.splice(0, left)) this.#bytes -= FRAME_BYTES + frame.length;
     this.#timer?.cancel();
     this.#timer = null;
