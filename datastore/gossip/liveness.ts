@@ -40,13 +40,13 @@ export class Liveness {
   /**
    * Counts the next beat of this replica. Time in which it counted none was a pause of this process or
    * machine, and no absence of the others.
-   * @param isDeaf no beats can have arrived since the last call, so none of that time counts
+   * @param deafMs a time in which no beats could arrive; it is no absence either
    */
-  countOwn(isDeaf = false): void {
+  countOwn(deafMs = 0): void {
     const now = this.#clock.monotonicMs();
-    const pausedMs = Math.max(0, now - this.#countedMs - (isDeaf ? 0 : limits.relay_ms));
+    const pausedMs = Math.max(deafMs, now - this.#countedMs - limits.relay_ms);
     for (const [slot, atMs] of this.#heardMs) this.#heardMs.set(slot, Math.min(now, atMs + pausedMs));
-    this.#startedMs += pausedMs;
+    this.#startedMs = Math.min(now, this.#startedMs + pausedMs);
     this.#countedMs = now;
     this.#ownBeat = (this.#ownBeat + 1) % BEATS;
   }

@@ -48,6 +48,8 @@ export class Pulses {
   #pulsedMs = 0;
   /** When the last pulse of any peer arrived; monotonic. */
   #receivedMs = -Infinity;
+  /** Up to when `#takeDeafMs` has counted; monotonic. */
+  #deafUntilMs = -Infinity;
 
   constructor(env: PulsesEnvironment) {
     this.#env = env;
@@ -89,7 +91,7 @@ export class Pulses {
   #pulse(): void {
     const { clock, liveness, replica } = this.#env;
     const now = clock.monotonicMs();
-    liveness.countOwn(this.#isDeaf(now));
+    liveness.countOwn(this.#takeDeafMs());
     const samples = this.#samples;
     samples.push({ atMs: now, numbers: replica.reportNumbers() });
     while (samples.length > 1 && samples[1]!.atMs <= now - this.#overdueMs) samples.shift();
@@ -108,17 +110,20 @@ export class Pulses {
     for (const link of this.#choose(links)) send(link, message);
   }
 
-  /** No pulses arrive, because they wait behind a long message. Nothing is known of other members then. */
-  #isDeaf(now: number): boolean {
-    if (now - this.#receivedMs < 2 * limits.pulse_ms) return false;
-    return this.#env
-      .links()
-      .some(
-        ({ session: { hello, metered, partMs, partialMs } }) =>
-          metered === null &&
-          hello!.versionMax >= PULSE_VERSION &&
-          Math.max(partMs, partialMs) > this.#receivedMs,
-      );
+  /**
+   * For how much longer pulses have waited behind a long message, so that nothing was known of other members.
+   * The time ends with the last bytes that have arrived: the sender may have died in the middle.
+   */
+  #takeDeafMs(): number {
+    const sinceMs = Math.max(this.#deafUntilMs, this.#receivedMs + 2 * limits.pulse_ms);
+    let deafMs = 0;
+    for (const { session } of this.#env.links()) {
+      if (session.metered !== null || session.hello!.versionMax < PULSE_VERSION) continue;
+      const untilMs = Math.max(session.partMs, session.partialMs);
+      deafMs = Math.max(deafMs, untilMs - Math.max(sinceMs, session.openedMs));
+      this.#deafUntilMs = Math.max(this.#deafUntilMs, untilMs);
+    }
+    return deafMs;
   }
 
   /** Links take turns in a random order, so that they are seldom silent for long enough to be pinged. */

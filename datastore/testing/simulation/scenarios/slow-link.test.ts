@@ -1,5 +1,6 @@
 /** Links that are slow or long, although no `--peer-bandwidth` says so. */
 import { expect, test } from '@jest/globals';
+import { limits } from '../../../base/limits.ts';
 import { SimRandom } from '../../sim-random.ts';
 import { memberId } from '../cluster/node-settings.ts';
 import { peersOf, put } from './metered-cluster.ts';
@@ -98,6 +99,19 @@ test.each([
   }
   await caughtUp(cluster, 90);
   expect(keyspace.get('leased')?.modRevision).toBe(revision);
+});
+
+test('a lease expires in time if its keeper vanishes in the middle of a message', async () => {
+  const cluster = await ScriptedCluster.start({ replicas: 2 });
+  await cluster.answer(cluster.store(0).leases.grant(7n, 10));
+  await cluster.write(0, 'leased', 'value', 7n);
+  await cluster.synchronize();
+  cluster.net.shape('r0', 'r1', { bytesPerMs: 200 });
+  await put(cluster, 0, 'long', new SimRandom(1).bytes(20 * VALUE_BYTES));
+  await cluster.advance(500);
+  cluster.net.cut('r0', 'r1');
+  await cluster.advance(10_000 + limits.lease_takeover_grace_ms + 2_000);
+  expect(cluster.store(1).keyspace.get('leased')).toBeNull();
 });
 
 test('replicas connect although that takes more than 5 s', async () => {
