@@ -49,11 +49,8 @@ export class Admission {
   readonly #probes = new Map<Session, Timer>();
   /** Logs that two running processes have written. */
   readonly #clones = new Set<LogId>();
-  /**
-   * Sessions whose peer is about to send a newer configuration, which decides whether it is a member; with
-   * the name of the peer that was dialled.
-   */
-  readonly #awaitingConfiguration = new Map<Session, string | null>();
+  /** Sessions whose peer is about to send a newer configuration, which decides whether it is a member. */
+  readonly #awaitingConfiguration = new Set<Session>();
 
   constructor(env: AdmissionEnvironment) {
     this.#env = env;
@@ -68,12 +65,17 @@ export class Admission {
     const redundant = this.#redundant(session, theirs, mine, expected);
     if (redundant !== null) return session.close(redundant);
     session.introduce();
+    this.#decide(session, theirs, mine);
+  }
+
+  /** The peer has this replica's hello and may use the link already, so both must apply the same rules. */
+  #decide(session: Session, theirs: Hello, mine: Hello): void {
     const exchangesConfigurations =
       theirs.clusterId === mine.clusterId && (commonVersion(mine, theirs) ?? 0) >= MEMBERSHIP_VERSION;
     if (exchangesConfigurations && theirs.configNumber < mine.configNumber)
       this.#env.sendConfiguration(session);
     if (exchangesConfigurations && theirs.configNumber > mine.configNumber)
-      return void this.#awaitingConfiguration.set(session, expected);
+      return void this.#awaitingConfiguration.add(session);
     const reason =
       rejectionOf(mine, theirs, this.#env.connected(), (name) => this.#env.peer(name) !== null) ??
       this.#env.checkMember(theirs);
@@ -108,10 +110,8 @@ export class Admission {
 
   /** The peer's configuration has arrived: decide now, if that was postponed. */
   configurationReceived(session: Session): void {
-    const expected = this.#awaitingConfiguration.get(session);
-    if (expected === undefined || session.state !== 'hello' || session.hello === null) return;
-    this.#awaitingConfiguration.delete(session);
-    this.receiveHello(session, session.hello, expected);
+    if (!this.#awaitingConfiguration.delete(session) || session.state !== 'hello') return;
+    this.#decide(session, session.hello!, this.#env.ownHello());
   }
 
   closed(session: Session): void {

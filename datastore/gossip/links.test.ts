@@ -11,6 +11,7 @@ import { toys } from '../testing/toy-replica.ts';
 import type { ToyReplica } from '../testing/toy-replica.ts';
 import { closeReasons } from './close-codes.ts';
 import { BundleCodec } from './metered/bundles.ts';
+import type { MembershipPort } from './types.ts';
 import { decodeMessage, encodeMessage, withoutChecksum } from './wire.ts';
 
 /** A link to m0 on which the test itself sends and receives. */
@@ -68,6 +69,28 @@ describe('the handshake', () => {
     await cluster.clock.run(10_000);
     expect(cluster.stats('m0', 'm1')).toMatchObject({ connected: true, connects: 1, refusals: 0 });
     expect(cluster.stats('m1', 'm0')).toMatchObject({ connected: true, connects: 1, refusals: 0 });
+    await cluster.stop();
+  });
+
+  test('members that dial each other at once keep a link, although one lacks a configuration', async () => {
+    const cluster = new GossipCluster<ToyReplica>(toys, 1, 2, { delayMs: 300, jitterMs: 0 });
+    const membership: MembershipPort = {
+      diskUnverified: false,
+      encodedConfiguration: new Uint8Array(1),
+      receiveConfiguration: () => void (cluster.nodes.get('m0')!.replica.configNumber = 2),
+      receiveAgreementMessage: () => {},
+      answerJoin: (bytes) => Promise.resolve(bytes),
+      checkMember: () => null,
+      continuedLog: () => null,
+      absentMembers: () => [],
+      receiveAbsentMembers: () => {},
+      onRejected: () => {},
+    };
+    const [, m1] = await cluster.startAll({ gossip: { membership } });
+    m1!.replica.configNumber = 2;
+    await cluster.clock.run(10_000);
+    expect(cluster.stats('m0', 'm1').connected).toBe(true);
+    expect(cluster.net.stats.dials).toBe(2);
     await cluster.stop();
   });
 
