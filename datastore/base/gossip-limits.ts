@@ -88,7 +88,10 @@ export const gossipLimits = {
   ping_clock_metered_ms: 600_000,
   /** `frame_wait_ms` of a metered link: the other frame may be a heartbeat that waits. */
   frame_wait_metered_ms: 9_000,
-  /** `pull_stall_ms` of a metered link, where one bundle can take 13 s, and of a response that has begun. */
+  /**
+   * `pull_stall_ms` of a metered link, where one bundle can take 13 s, and of a response that has begun. A
+   * link also counts as busy for this long after its last data.
+   */
   pull_stall_slow_ms: 15_000,
   /** Interval of anti-entropy while the peer reports nothing that is missing. */
   anti_entropy_metered_ms: 600_000,
@@ -134,7 +137,10 @@ export const gossipLimits = {
   anti_entropy_ms: 5_000,
   /** Shortest interval between two pulls from the same peer. */
   pull_interval_ms: 50,
-  /** While frames arrive, they are not requested for this many times as long as the last response took. */
+  /**
+   * After a response, frames that seem to be on their way are not requested for this many times as long as it
+   * took, and at most for `anti_entropy_metered_ms`.
+   */
   pull_rest_factor: 20,
   /** After this long without progress a pull no longer blocks the next one. */
   pull_stall_ms: 3_000,

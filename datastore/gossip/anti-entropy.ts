@@ -39,7 +39,7 @@ export class AntiEntropy implements PullQueue {
       const logs = links.map(({ session }) => session.hello!.log);
       const due = links.filter(({ pull, deferred }) => pull.isDue(logs, deferred.occupied));
       const pull = due[Math.floor(this.#random.float() * due.length)]?.pull;
-      // The rest of any link counts: all of them may share one slow line.
+      // It is enough that one link is resting: all of them may share one slow line.
       const isResting = links.some((link) => link.pull.isResting);
       if (pull !== undefined && !(isResting && this.wouldRepeat(pull))) pull.request();
       this.run();

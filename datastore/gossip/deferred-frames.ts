@@ -25,7 +25,10 @@ export class DeferredFrames {
   #sinceMs = 0;
   #timer: Timer | null = null;
 
-  /** @param giveUp called when frames have waited for too long or are too many: request what is missing */
+  /**
+   * @param giveUp called when frames have waited for too long or are too many: request what is missing
+   * @param mayWaitLonger asked after each `waitMs`: whether what is missing seems to be on its way
+   */
   constructor(
     clock: Clock,
     retry: (frame: Uint8Array) => boolean,
@@ -45,7 +48,7 @@ export class DeferredFrames {
     return this.#frames.length > 0;
   }
 
-  /** True if they have waited for longer than it takes this replica to find the time for them. */
+  /** True if the first frame has waited so long that it must lack another frame, not just its turn. */
   get isStuck(): boolean {
     return this.occupied && this.#clock.monotonicMs() - this.#sinceMs >= limits.pull_stall_ms;
   }

@@ -124,7 +124,7 @@ export class Pull {
     return this.isMetered || this.#session.answeredMs === -Infinity;
   }
 
-  /** A request is under way, or the last one has ended recently, compared with the time that it took. */
+  /** Whether a request is under way, or the pause after the last response lasts (`pull_rest_factor`). */
   get isResting(): boolean {
     return !this.isMetered && (this.#state === 'asking' || this.#clock.monotonicMs() < this.#restUntilMs);
   }
