@@ -46,9 +46,12 @@ export class AntiEntropy implements PullQueue {
     });
   }
 
-  /** Whether a response would, as far as is known, contain only frames that are being pushed. */
-  wouldRepeat(pull: Pull): boolean {
-    const sinceMs = this.#clock.monotonicMs() - limits.pull_stall_slow_ms;
+  /**
+   * Whether a response would, as far as is known, contain only frames that are being pushed.
+   * @param isUrgent a client waits for `--write-acks`, and would time out while a dead link counts as busy
+   */
+  wouldRepeat(pull: Pull, isUrgent = false): boolean {
+    const sinceMs = this.#clock.monotonicMs() - (isUrgent ? limits.pull_stall_ms : limits.pull_stall_slow_ms);
     const busy = this.#links().filter(
       ({ session, deferred }) => deferred.occupied || session.dataMs > sinceMs,
     );

@@ -77,6 +77,11 @@ export class Intake {
     if (session.state !== 'closed') this.#releaseHeartbeats(peer, frames, ackWanted);
   }
 
+  /** Whether the clients of this peer wait for acknowledgements. */
+  isAwaitingAcks(session: Session): boolean {
+    return this.#awaitingAcks.has(session);
+  }
+
   /**
    * Frames of a peer may depend on heartbeats that this replica holds back on a metered link to a third
    * member. That member defers the frames until it has them, so they may wait no longer than the frames.

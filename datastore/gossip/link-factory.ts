@@ -91,7 +91,7 @@ export class LinkFactory {
       (frame) => this.#retry(peer, session, frame),
       () => pull.request(),
       () => (session.metered !== null && allLinked() ? limits.frame_wait_metered_ms : limits.frame_wait_ms),
-      () => pull.isResting && this.#antiEntropy.wouldRepeat(pull),
+      () => pull.isResting && this.#antiEntropy.wouldRepeat(pull, this.#intake.isAwaitingAcks(session)),
     );
     return { session, donor, pull, reports: new ReportStream(session), deferred };
   }

@@ -70,6 +70,20 @@ test('frames are not requested a second time because a full link pauses', async 
   expect(peersOf(cluster, 1)[0]!.pulls).toBe(pulls);
 });
 
+test('after a slow response, writes are still acknowledged when a third member vanishes', async () => {
+  const cluster = await ScriptedCluster.start({ writeAcks: 2 });
+  await cluster.synchronize();
+  cluster.net.shape('r2', 'r1', { delayMs: 1_000 });
+  const pulls = (): number => peersOf(cluster, 2).find(({ name }) => name === 'r1')!.pullsDone;
+  for (const before = pulls(); pulls() < before + 2;) await cluster.advance(100);
+  cluster.net.shape('r2', 'r1', { delayMs: 1 });
+  await cluster.synchronize();
+  cluster.net.cut('r0', 'r2');
+  await cluster.write(0, 'only at r1', 'value');
+  cluster.net.cut('r0', 'r1');
+  await expect(cluster.write(1, 'later', 'value')).resolves.toBeGreaterThan(0);
+});
+
 test('a pause in a response does not make a replica fetch the same from the next peer', async () => {
   const cluster = await ScriptedCluster.start();
   await fallBehind(cluster, 30, 16);
