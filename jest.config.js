@@ -4,9 +4,13 @@
  */
 import { availableParallelism } from 'node:os';
 
+/** These start many clusters of real processes, and take too long for `npm test`. `npm run e2e` runs them. */
+const CLUSTERS = '**/datastore/server/(cluster|damaged-journal).test.ts';
+const ALL = '<rootDir>/(datastore|operator|crds|hack|charts)/**/*.test.ts';
+
 export default {
   testEnvironment: '<rootDir>/hack/jest-fast-globals.js',
-  testMatch: ['<rootDir>/(datastore|operator|crds|hack|charts)/**/*.test.ts'],
+  testMatch: process.env.TEST_CLUSTERS === '1' ? [CLUSTERS] : [ALL, `!${CLUSTERS}`],
   extensionsToTreatAsEsm: ['.ts'],
   transform: { '\\.ts$': '<rootDir>/hack/jest-strip-types.js' },
   globalSetup: '<rootDir>/hack/jest-run-directory.js',
