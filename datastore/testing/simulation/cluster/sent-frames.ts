@@ -38,8 +38,14 @@ export class SentFrames {
   replay(replica: Replica): boolean {
     if (this.#frames.length === 0) return true;
     try {
-      for (let n = 1 + this.#random.below(6); n > 0; n--)
-        replica.sync.applyFrame(decodeFrame(this.#random.pick(this.#frames)));
+      for (let n = 1 + this.#random.below(6); n > 0; n--) {
+        if (replica.sync.applyFrame(decodeFrame(this.#random.pick(this.#frames))) !== 'applied') continue;
+        // The frame has bypassed gossip, which would tell the peers once it is durable.
+        replica.flushed().then(
+          () => replica.sync.reportChanged(),
+          () => {},
+        );
+      }
     } catch (error) {
       if (!(error instanceof StaleDiskError)) throw error;
       return false;
