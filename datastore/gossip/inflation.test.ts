@@ -1,8 +1,8 @@
 /** A few bytes from a peer can inflate to a thousand times as many. They must not all be handled at once. */
 import { expect, test } from '@jest/globals';
 import { limits } from '../base/limits.ts';
-import type { Link } from '../host/host.ts';
 import { hello } from '../testing/hello.ts';
+import { idleLink } from '../testing/idle-link.ts';
 import { ManualClock } from '../testing/manual-clock.ts';
 import { DeferredFrames } from './deferred-frames.ts';
 import { BundleCodec } from './metered/bundles.ts';
@@ -16,19 +16,9 @@ function accepted() {
   const current = hello({ versionMax: WIRE_VERSION });
   const clock = new ManualClock();
   const seen = { messages: 0, messagesAtClose: -1, paused: false };
-  const link: Link = {
-    remote: '',
-    path: '/',
-    certificate: null,
-    proven: true,
-    bufferedBytes: 0,
-    send() {},
-    allow() {},
-    close() {},
-    onMessage() {},
-    onClose() {},
+  const link = idleLink({
     setPaused: (paused) => void (seen.paused = paused),
-  };
+  });
   const session: Session = new Session(link, false, current, clock, new IncompleteMessages(), {
     hello: () => session.accept(emptyStats('m1'), () => 1),
     message: () => void seen.messages++,

@@ -1,8 +1,8 @@
 import { expect, test } from '@jest/globals';
 import { limits } from '../base/limits.ts';
-import type { Link } from '../host/host.ts';
 import { TimeSlices } from '../host/time-slices.ts';
 import { hello } from '../testing/hello.ts';
+import { idleLink } from '../testing/idle-link.ts';
 import { ManualClock } from '../testing/manual-clock.ts';
 import { closeReasons } from './close-codes.ts';
 import { IncompleteMessages } from './parts.ts';
@@ -26,21 +26,13 @@ function sessions(count: number) {
   const current = hello({ versionMax: WIRE_VERSION });
   const links = Array.from({ length: count }, () => {
     const sent: string[] = [];
-    const link: Link = {
-      remote: '',
-      path: '/',
-      certificate: null,
-      proven: true,
-      bufferedBytes: 0,
+    const link = idleLink({
       send(bytes) {
         const message = decodeMessage(bytes);
         sent.push(message.type === 'part' && message.last ? 'last part' : message.type);
       },
-      allow() {},
       close: () => void sent.push('close'),
-      onMessage() {},
-      onClose() {},
-    };
+    });
     const events = { hello() {}, message() {}, closed() {}, config() {}, join() {}, failed() {} };
     const session = new Session(link, false, current, clock, new IncompleteMessages(), events, slices);
     session.start();

@@ -1,6 +1,6 @@
 import { expect, jest, test } from '@jest/globals';
-import type { Link } from '../host/host.ts';
 import { hello } from '../testing/hello.ts';
+import { idleLink } from '../testing/idle-link.ts';
 import { ManualClock } from '../testing/manual-clock.ts';
 import { closeReasons } from './close-codes.ts';
 import { IncompleteMessages } from './parts.ts';
@@ -9,18 +9,7 @@ import type { SessionEvents } from './session.ts';
 import { encodeMessage } from './wire.ts';
 
 test('a second request to join ends the link, so that requests cannot pile up while one is decided', () => {
-  const link: Link = {
-    remote: '',
-    path: '/',
-    certificate: null,
-    proven: true,
-    bufferedBytes: 0,
-    send() {},
-    allow() {},
-    close() {},
-    onMessage() {},
-    onClose() {},
-  };
+  const link = idleLink();
   const join = jest.fn<SessionEvents['join']>();
   const closed = jest.fn<SessionEvents['closed']>();
   const events = { join, closed, hello() {}, message() {}, config() {}, failed() {} };
