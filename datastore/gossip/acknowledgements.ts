@@ -11,7 +11,7 @@ import type { Peer } from './peer.ts';
 import type { Session } from './session.ts';
 import type { ReplicaPort } from './types.ts';
 import { Unacked } from './unacked.ts';
-import { PACKED_VERSION } from './wire.ts';
+import { PACKED_VERSION } from './versions.ts';
 
 export class Acknowledgements {
   readonly #clock: Clock;

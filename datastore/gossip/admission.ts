@@ -20,7 +20,7 @@ import type { Hello } from './hello.ts';
 import type { Peer } from './peer.ts';
 import type { Session } from './session.ts';
 import type { GossipAlarm } from './types.ts';
-import { MEMBERSHIP_VERSION } from './wire.ts';
+import { MEMBERSHIP_VERSION } from './versions.ts';
 
 export interface AdmissionEnvironment {
   readonly clock: Clock;

@@ -17,7 +17,8 @@ import type { PushBatch } from './push-batcher.ts';
 import { closeReasons } from './close-codes.ts';
 import type { Session } from './session.ts';
 import type { ResponseSource, PeerStats, ReplicaPort } from './types.ts';
-import { encodeMessage, MADE_VERSION, PULSE_VERSION } from './wire.ts';
+import { MADE_VERSION, PULSE_VERSION } from './versions.ts';
+import { encodeMessage } from './wire.ts';
 import type { Message } from './wire.ts';
 
 type VectorMessage = Extract<Message, { type: 'vector' }>;

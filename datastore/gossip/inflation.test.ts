@@ -10,7 +10,8 @@ import { Packing } from './packing.ts';
 import { IncompleteMessages } from './parts.ts';
 import { Session } from './session.ts';
 import { emptyStats } from './types.ts';
-import { encodeMessage, WIRE_VERSION, withoutChecksum } from './wire.ts';
+import { WIRE_VERSION } from './versions.ts';
+import { encodeMessage, withoutChecksum } from './wire.ts';
 
 function accepted() {
   const current = hello({ versionMax: WIRE_VERSION });

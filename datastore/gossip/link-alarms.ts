@@ -6,7 +6,7 @@ import type { CloseReason } from './close-codes.ts';
 import type { GossipOptions } from './options.ts';
 import type { Peer } from './peer.ts';
 import type { Session } from './session.ts';
-import { METERED_VERSION } from './wire.ts';
+import { METERED_VERSION } from './versions.ts';
 
 /** False if the peer's certificate does not say which member it belongs to. */
 function hasOwnCertificate(peer: Peer): boolean {

@@ -13,7 +13,7 @@ import { ReportStream } from './report-stream.ts';
 import { UnfinishedResponse } from './response-pieces.ts';
 import type { Session } from './session.ts';
 import type { ReplicaPort } from './types.ts';
-import { MADE_VERSION } from './wire.ts';
+import { MADE_VERSION } from './versions.ts';
 
 /**
  * Whether the hello sent on this link names the log that this replica writes now. If not, the link is about

@@ -2,7 +2,7 @@
 import type { Hello } from './hello.ts';
 import type { MemberState } from './member-state.ts';
 import type { GossipOptions } from './options.ts';
-import { WIRE_VERSION, WIRE_VERSION_MIN } from './wire.ts';
+import { WIRE_VERSION, WIRE_VERSION_MIN } from './versions.ts';
 
 export class OwnHello {
   readonly #options: GossipOptions;

@@ -8,7 +8,8 @@ import { closeReasons } from './close-codes.ts';
 import { IncompleteMessages } from './parts.ts';
 import { Session } from './session.ts';
 import { emptyStats } from './types.ts';
-import { decodeMessage, encodeMessage, WIRE_VERSION } from './wire.ts';
+import { WIRE_VERSION } from './versions.ts';
+import { decodeMessage, encodeMessage } from './wire.ts';
 
 const PARTS = 16;
 const longMessage = (parts = PARTS): Uint8Array =>

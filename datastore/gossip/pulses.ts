@@ -14,7 +14,8 @@ import { backgroundReportMs } from './pace.ts';
 import type { ActiveLink } from './peer.ts';
 import { decodePulse, encodePulse } from './pulse.ts';
 import type { MembershipPort, ReplicaPort } from './types.ts';
-import { encodeMessage, PULSE_VERSION } from './wire.ts';
+import { PULSE_VERSION } from './versions.ts';
+import { encodeMessage } from './wire.ts';
 
 export interface PulsesEnvironment {
   readonly clock: Clock;

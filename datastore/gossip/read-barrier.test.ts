@@ -11,7 +11,7 @@ import { emptyStats } from './types.ts';
 import type { LinearizableReads } from './types.ts';
 import { ReadBarrier } from './read-barrier.ts';
 import type { Session } from './session.ts';
-import { CLOCK_VERSION, PULSE_VERSION } from './wire.ts';
+import { CLOCK_VERSION, PULSE_VERSION } from './versions.ts';
 
 async function start(linearizableReads: LinearizableReads, delayMs = 1) {
   const cluster = new GossipCluster<SmallReplica>(smallReplicas, 1, 3, { delayMs });

@@ -14,7 +14,7 @@ import type { Clock, Timer } from '../host/host.ts';
 import { namesPresentLog } from './link-factory.ts';
 import type { Session } from './session.ts';
 import type { LinearizableReads, PeerStats, ReplicaPort } from './types.ts';
-import { CLOCK_VERSION } from './wire.ts';
+import { CLOCK_VERSION } from './versions.ts';
 
 /**
  * A peer counts as far away once its responses, none of them fast, have taken this long together. A busy

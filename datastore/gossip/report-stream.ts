@@ -4,7 +4,8 @@
  */
 import { MalformedError, Reader, Writer } from '../base/bytes.ts';
 import type { Session } from './session.ts';
-import { encodeMessage, PULSE_VERSION } from './wire.ts';
+import { PULSE_VERSION } from './versions.ts';
+import { encodeMessage } from './wire.ts';
 
 /** Equal bytes between two changes that are sent all the same, since another change would take as many. */
 const GAP_BYTES = 2;

@@ -13,7 +13,7 @@ import { namesPresentLog } from './link-factory.ts';
 import { backgroundReportMs } from './pace.ts';
 import type { ActiveLink } from './peer.ts';
 import type { ReplicaPort } from './types.ts';
-import { PULSE_VERSION } from './wire.ts';
+import { PULSE_VERSION } from './versions.ts';
 
 /** For a report that includes no other member's. */
 const NO_OTHERS: ReadonlySet<LogId> = new Set();

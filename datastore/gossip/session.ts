@@ -28,6 +28,7 @@ import { PART_BYTES_MIN, partsOf } from './parts.ts';
 import type { IncompleteMessages } from './parts.ts';
 import { Pings } from './pings.ts';
 import type { PeerStats } from './types.ts';
+import { METERED_VERSION, PACKED_VERSION, WIRE_VERSION } from './versions.ts';
 import {
   BUNDLE,
   decodeMessage,
@@ -35,11 +36,8 @@ import {
   encodeMessage,
   MalformedMessage,
   messageBytesMax,
-  METERED_VERSION,
-  PACKED_VERSION,
   PART,
   PRIORITY,
-  WIRE_VERSION,
 } from './wire.ts';
 import type { Message } from './wire.ts';
 

@@ -59,9 +59,7 @@ import { decodeHello, encodeHello } from './hello.ts';
 import type { Hello } from './hello.ts';
 import { stateByNumber, stateNumber } from './member-state.ts';
 import type { MemberState } from './member-state.ts';
-
-export const WIRE_VERSION = 6;
-export const WIRE_VERSION_MIN = 1;
+import { LONG_MESSAGE_VERSION } from './versions.ts';
 
 export type Message =
   | { readonly type: 'hello'; readonly hello: Hello }
@@ -103,20 +101,6 @@ export type Message =
 
 /** Messages of the membership, opaque to gossip. */
 export type MembershipType = 'config' | 'agree' | 'join' | 'joined';
-/** The first protocol version with the messages of the membership. */
-export const MEMBERSHIP_VERSION = 2;
-/** The first protocol version with `made`. */
-export const MADE_VERSION = 3;
-/** The first protocol version with `pulse` and `reportChange`. */
-export const PULSE_VERSION = 4;
-/** The first protocol version with `clockRequest` and `clock`. */
-export const CLOCK_VERSION = 5;
-/** Replicas with this version check the permissions of users. */
-export const AUTH_VERSION = 5;
-/** The first protocol version with `packed` and `drain`. */
-export const PACKED_VERSION = 5;
-/** The first protocol version with `bandwidth` and `bundle`. */
-export const METERED_VERSION = 6;
 
 /** A message that cannot be decoded. The link is closed: later messages cannot be trusted either. */
 export class MalformedMessage extends Error {
@@ -167,8 +151,6 @@ const LENGTH_BYTES = 5;
 /** Type, flags, counts, lengths and checksum around what a message carries. */
 const OVERHEAD_BYTES = 64;
 export const MESSAGE_BYTES_MAX = limits.frame_bytes + OVERHEAD_BYTES;
-/** The first protocol version with longer messages. They are sent in parts. */
-export const LONG_MESSAGE_VERSION = 4;
 const LONG_MESSAGE_BYTES_MAX = limits.long_message_bytes + OVERHEAD_BYTES;
 
 /** The length of a message that a replica with this protocol version accepts. */

@@ -6,7 +6,7 @@ import type { AuthPorts } from '../auth/types.ts';
 import { limits } from '../base/limits.ts';
 import { ConfigError } from '../config/errors.ts';
 import type { Settings } from '../config/settings.ts';
-import { AUTH_VERSION } from '../gossip/wire.ts';
+import { AUTH_VERSION } from '../gossip/versions.ts';
 import type { PasswordHasher } from '../host/bcrypt.ts';
 import type { Host } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';

@@ -1,6 +1,6 @@
 import type { Auth } from '../auth/auth.ts';
 import type { Settings } from '../config/settings.ts';
-import { AUTH_VERSION } from '../gossip/wire.ts';
+import { AUTH_VERSION } from '../gossip/versions.ts';
 import type { Host } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
 import type { DrainController } from '../lifecycle/drain.ts';
