@@ -35,6 +35,7 @@ async function afterResponse(metered: object | null = null) {
     donor.push({
       message: Uint8Array.of(n),
       frames: [],
+      clock: 1,
       ackWanted: false,
       made: null,
       meteredDelayMs: () => 0,

@@ -16,6 +16,8 @@ import type { ReadyReason } from './bootstrap.ts';
 import { closeReasons, isNotListed } from './close-codes.ts';
 import type { CloseReason } from './close-codes.ts';
 import { behindMs, measureDelay, peerClocks } from './delays.ts';
+import { Fanout } from './forwarding/fanout.ts';
+import { Forwarder } from './forwarding/forwarder.ts';
 import { Handshakes } from './handshakes.ts';
 import type { Hello } from './hello.ts';
 import { Inbox } from './inbox.ts';
@@ -35,7 +37,7 @@ import { ReadBarrier } from './read-barrier.ts';
 import { Reporter } from './reporter.ts';
 import type { Session } from './session.ts';
 import type { PeerAddress, PeerStats } from './types.ts';
-import type { Message } from './wire.ts';
+import type { Message } from './message.ts';
 
 export class Gossip {
   /** Which members are alive. */
@@ -46,6 +48,7 @@ export class Gossip {
   readonly #handshakes: Handshakes;
   readonly #acks: Acknowledgements;
   readonly #batcher: PushBatcher;
+  readonly #fanout: Fanout;
   readonly #reporter: Reporter;
   readonly #intake: Intake;
   readonly #antiEntropy: AntiEntropy;
@@ -70,9 +73,8 @@ export class Gossip {
       options.onAck?.(peer, upTo),
     );
     const members = () => this.#peers.size + 1;
-    this.#batcher = new PushBatcher(clock, members, (batch) => {
-      for (const peer of this.#peers.values()) peer.link?.donor.push(batch);
-    });
+    const fanout = (this.#fanout = new Fanout(clock, random, this.#peers));
+    this.#batcher = new PushBatcher(clock, members, (batch) => fanout.send(batch));
     this.#batcher.ackWanted = options.ackWanted ?? false;
     const links = () => this.#peers.links;
     this.#reporter = new Reporter({ clock, replica, members, links });
@@ -111,7 +113,9 @@ export class Gossip {
       waitFor: options.linearizableReads ?? 'local',
       flush: () => this.#batcher.flush(),
     });
-    this.#inbox = new Inbox(options, this.#intake, this.#bootstrap, this.#pulses, this.#readBarrier);
+    const parts = { intake: this.#intake, bootstrap: this.#bootstrap, readBarrier: this.#readBarrier };
+    const forwarder = new Forwarder(clock, replica, this.#peers, this.#intake);
+    this.#inbox = new Inbox(options, { ...parts, fanout, forwarder, pulses: this.#pulses });
     this.#links = new LinkFactory(options, this.#acks, this.#intake, this.#antiEntropy, this.#bootstrap);
     this.#handshakes = new Handshakes(options, this.#peers, {
       ownHello: () => ownHello.current(this.#bootstrap.state),
@@ -160,6 +164,7 @@ export class Gossip {
   /** Sends what is queued and closes all links. Waits until the peers have taken it, at most `stop_ms`. */
   async stop(): Promise<void> {
     if (this.#state === 'stopped') return;
+    this.#fanout.pause();
     this.#batcher.flush();
     for (const { donor } of this.#peers.links) donor.flush();
     this.#state = 'stopped';
@@ -239,6 +244,7 @@ export class Gossip {
 
   /** Asks the peers to report at once what they durably hold. */
   requestReports(): void {
+    this.#fanout.pause();
     this.#batcher.hurry();
     this.#peers.broadcast({ type: 'frames', ackWanted: true, frames: [] });
   }
@@ -326,6 +332,7 @@ export class Gossip {
   #withhold(writes: WithheldWrites): void {
     this.#followLog();
     this.#acks.add(writes);
+    this.#fanout.pause();
     this.#batcher.flush();
     for (const { link } of this.#peers.linked) link!.donor.withhold();
     this.#reporter.changed(false);

@@ -1,43 +1,47 @@
 /** Passes on the messages of admitted peers, each to the part that deals with it. */
 import type { Bootstrap } from './bootstrap.ts';
 import { closeReasons } from './close-codes.ts';
+import type { Fanout } from './forwarding/fanout.ts';
+import type { Forwarder } from './forwarding/forwarder.ts';
 import type { Intake } from './intake.ts';
 import { receiveAgreementMessage, receiveOrClose } from './membership-messages.ts';
 import type { GossipOptions } from './options.ts';
 import type { ActiveLink, Peer } from './peer.ts';
 import type { Pulses } from './pulses.ts';
 import type { ReadBarrier } from './read-barrier.ts';
-import type { Message } from './wire.ts';
+import type { Message } from './message.ts';
+
+export interface InboxParts {
+  readonly intake: Intake;
+  readonly fanout: Fanout;
+  readonly forwarder: Forwarder;
+  readonly bootstrap: Bootstrap;
+  readonly pulses: Pulses;
+  readonly readBarrier: ReadBarrier;
+}
 
 export class Inbox {
   readonly #options: Pick<GossipOptions, 'replica' | 'membership' | 'onPeerReport' | 'onAck'>;
-  readonly #intake: Intake;
-  readonly #bootstrap: Bootstrap;
-  readonly #pulses: Pulses;
-  readonly #readBarrier: ReadBarrier;
+  readonly #parts: InboxParts;
 
-  constructor(
-    options: Pick<GossipOptions, 'replica' | 'membership' | 'onPeerReport' | 'onAck'>,
-    intake: Intake,
-    bootstrap: Bootstrap,
-    pulses: Pulses,
-    readBarrier: ReadBarrier,
-  ) {
+  constructor(options: GossipOptions, parts: InboxParts) {
     this.#options = options;
-    this.#intake = intake;
-    this.#bootstrap = bootstrap;
-    this.#pulses = pulses;
-    this.#readBarrier = readBarrier;
+    this.#parts = parts;
   }
 
   /** @param link the link in use with the peer */
   receive(peer: Peer, link: ActiveLink, message: Message): void {
     const { replica, membership } = this.#options;
+    const { intake, fanout, forwarder, bootstrap, pulses, readBarrier } = this.#parts;
     const { session, reports } = link;
     const { log } = session.hello!;
     switch (message.type) {
       case 'frames':
-        return this.#intake.receivePushed(peer, session, message.frames, message.ackWanted);
+        return void intake.receivePushed(peer, session, message.frames, message.ackWanted);
+      case 'forward':
+        return forwarder.receive(peer, link, message);
+      case 'forwarded':
+        return fanout.receiveConfirmation(link, message.request, message.missed);
       case 'vector':
         return link.donor.receiveVector(message);
       case 'chunk':
@@ -53,11 +57,12 @@ export class Inbox {
           this.#receiveReport(peer, link, reports.receiveChanges(message.changes)),
         );
       case 'pulse':
-        return void receiveOrClose(session, () => this.#pulses.receive(link, message.bytes));
+        return void receiveOrClose(session, () => pulses.receive(link, message.bytes));
       case 'clockRequest':
-        return this.#readBarrier.respond(session);
+        readBarrier.respond(session);
+        return fanout.repeatFor(link);
       case 'clock':
-        return this.#readBarrier.receive(session, message.clock);
+        return readBarrier.receive(session, message.clock);
       case 'bandwidth':
         return session.meter(message.bytesPerS);
       case 'drain':
@@ -69,10 +74,10 @@ export class Inbox {
         return receiveAgreementMessage(membership, session, message.bytes);
       case 'status':
         peer.stats.state = message.state;
-        this.#bootstrap.learnState(peer.name, message.state);
+        bootstrap.learnState(peer.name, message.state);
         if (message.state === 'ready') this.#options.onAck?.(peer.name, peer.directClock);
         // What the peer has sent before it was ready may have been incomplete.
-        if (message.state === 'ready' && this.#bootstrap.state === 'existing') link.pull.request();
+        if (message.state === 'ready' && bootstrap.state === 'existing') link.pull.request();
         return;
       default:
         session.close(closeReasons.unexpected);
@@ -80,7 +85,7 @@ export class Inbox {
   }
 
   #receiveReport(peer: Peer, { session }: ActiveLink, report: Uint8Array): void {
-    if (this.#intake.receiveFrame(peer, session, report) === null) return;
+    if (this.#parts.intake.receiveFrame(peer, session, report) === null) return;
     // The peer may have become ready since its hello.
     this.#options.onPeerReport?.({ ...session.hello!, state: peer.stats.state ?? 'new' });
   }

@@ -50,31 +50,37 @@ export class Intake {
   /**
    * Frames that a peer has pushed, in order. `ackWanted`: one of its clients waits until they are durable
    * here.
+   * @returns whether each of them was new, and has been applied
    */
-  receivePushed(peer: Peer, session: Session, frames: readonly Uint8Array[], ackWanted: boolean): void {
+  receivePushed(peer: Peer, session: Session, frames: readonly Uint8Array[], ackWanted: boolean): boolean {
     // A peer that waits for the report sends no frames (`Gossip.requestReports`).
     if (frames.length === 0 && ackWanted) {
       this.#env.reportRequested(peer.link!);
-      return this.#env.durable(true);
+      this.#env.durable(true);
+      return false;
     }
     if (ackWanted) this.#awaitingAcks.add(session);
     // The frames may be deferred. Their acknowledgement must not wait for the next bundle then.
     if (ackWanted && session.metered !== null) this.#env.reportRequested(peer.link!);
     const waiting = peer.link!.deferred;
-    let applied = false;
+    let applied = 0;
     peer.stats.framesReceived += frames.length;
     // They would wait in memory until the disk has space.
-    if (!this.#env.replica.writable) return waiting.clear();
+    if (!this.#env.replica.writable) {
+      waiting.clear();
+      return false;
+    }
     for (const frame of frames) {
       const result = waiting.occupied ? 'waiting' : this.receivePushedFrame(peer, session, frame);
       if (result === null) break;
-      if (result === 'applied') applied = true;
+      if (result === 'applied') applied++;
       if (result !== 'waiting') continue;
       peer.stats.framesWaited++;
       waiting.add(frame);
     }
-    if (applied) this.#applied(ackWanted);
+    if (applied > 0) this.#applied(ackWanted);
     if (session.state !== 'closed') this.#releaseHeartbeats(peer, frames, ackWanted);
+    return applied > 0 && applied === frames.length;
   }
 
   /** Whether the clients of this peer wait for acknowledgements. */

@@ -6,7 +6,7 @@
 import { deflateRawSync, inflateRawSync } from 'node:zlib';
 import { limits } from '../base/limits.ts';
 import { PACKABLE } from './wire.ts';
-import type { Message } from './wire.ts';
+import type { Message } from './message.ts';
 
 const OPTIONS = { windowBits: 13, memLevel: 5, chunkSize: limits.packed_bytes } as const;
 

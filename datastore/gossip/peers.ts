@@ -1,7 +1,7 @@
 /** The peers of this replica, by name: the other members of the configuration, connected or not. */
 import type { ActiveLink, Peer } from './peer.ts';
 import { encodeMessage } from './wire.ts';
-import type { Message } from './wire.ts';
+import type { Message } from './message.ts';
 
 export class Peers extends Map<string, Peer> {
   /** Those that have a link. */

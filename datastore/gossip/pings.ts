@@ -1,7 +1,7 @@
 /** The pings on one link. They measure the round-trip time, and how far the peer's clock is from this one. */
 import type { Clock } from '../host/host.ts';
 import type { PeerStats } from './types.ts';
-import type { Message } from './wire.ts';
+import type { Message } from './message.ts';
 
 export class Pings {
   /** When the newest ping was sent; monotonic. */

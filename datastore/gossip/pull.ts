@@ -13,7 +13,7 @@ import { ResponsePieces } from './response-pieces.ts';
 import type { UnfinishedResponse } from './response-pieces.ts';
 import type { Session } from './session.ts';
 import type { FrameOutcome, PeerStats, ReplicaPort } from './types.ts';
-import type { Message } from './wire.ts';
+import type { Message } from './message.ts';
 
 type Chunk = Extract<Message, { type: 'chunk' }>;
 

@@ -7,12 +7,14 @@ import { encodeMessage } from './wire.ts';
 /** At most this is added to each small frame in a message. */
 const FRAME_OVERHEAD_BYTES = 8;
 /** Of batches that are delayed, one in this many has a `made` message. */
-const BATCHES_PER_MADE = 4;
+const BATCHES_PER_MADE = 16;
 
 /** Frames that are sent together; encoded once for all peers. */
 export interface PushBatch {
   readonly message: Uint8Array;
   readonly frames: readonly Uint8Array[];
+  /** The clock of this replica's log after the last frame. */
+  readonly clock: number;
   readonly ackWanted: boolean;
   /** A `made` message (wire.ts) with the time of the first frame; null most of the time. */
   readonly made: Uint8Array | null;
@@ -34,6 +36,7 @@ export class PushBatcher {
   #frames: Uint8Array[] = [];
   /** Of the first frame in the batch. */
   #first: { clock: number; wallMs: number } | null = null;
+  #lastClock = 0;
   #madeMs = -Infinity;
   #bytes = 0;
   #lastMs = -Infinity;
@@ -62,6 +65,7 @@ export class PushBatcher {
     this.#delayed = delayMs > 0;
     this.#first ??= { clock, wallMs: Math.max(0, Math.floor(this.#clock.wallMs())) };
     this.#frames.push(frame);
+    this.#lastClock = clock;
     this.#bytes += frame.length;
     const wait = this.ackWanted ? 0 : dueInMs() + delayMs;
     if (wait <= 0 || this.#bytes >= limits.push_batch_bytes) this.flush();
@@ -89,6 +93,7 @@ export class PushBatcher {
     this.#send({
       message: encodeMessage({ type: 'frames', ackWanted: this.ackWanted, frames }),
       frames,
+      clock: this.#lastClock,
       ackWanted: this.ackWanted,
       made: tell ? encodeMessage({ type: 'made', ...first }) : null,
       meteredDelayMs: () => (delayMs ??= delayOfFrames(frames)),

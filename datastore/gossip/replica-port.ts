@@ -1,6 +1,6 @@
 import { limits } from '../base/limits.ts';
 import { MalformedError, Reader, Writer } from '../base/bytes.ts';
-import { decodeFrame, FrameKind } from '../replica/log/frame.ts';
+import { decodeFrame, encodeFrame, FrameKind } from '../replica/log/frame.ts';
 import type { Frame } from '../replica/log/frame.ts';
 import { CounterAheadError, StaleDiskError } from '../replica/replica.ts';
 import type { Replica } from '../replica/replica.ts';
@@ -79,6 +79,36 @@ export class ReplicaAdapter implements ReplicaPort {
     } catch (error) {
       if (error instanceof StaleDiskError) return { result: 'stale', acks: [] };
       if (error instanceof CounterAheadError) return { result: 'ahead', acks: [] };
+      throw error;
+    }
+  }
+
+  framesToForward(frames: readonly Uint8Array[], from: LogId): Uint8Array[] | null {
+    let clock = this.#replica.logs.docs.get(from)?.clock ?? 0;
+    const forwarded: Uint8Array[] = [];
+    for (const bytes of frames) {
+      const frame = this.#decodeAhead(bytes);
+      if (frame?.kind !== FrameKind.push) return null;
+      if (frame.reports.length + frame.retired.size + frame.digests.size > 0) return null;
+      const before = clock;
+      for (const { log, fromClock, toClock } of frame.updates) {
+        // An update that is known here would not be validated.
+        if (log !== from || fromClock !== clock || toClock <= before) return null;
+        clock = toClock;
+      }
+      forwarded.push(encodeFrame({ ...frame, sender: this.#replica.log }));
+    }
+    return forwarded;
+  }
+
+  /** @returns null if it is malformed, which `receiveFrame` will report */
+  #decodeAhead(bytes: Uint8Array): Frame | null {
+    try {
+      const frame = decodeFrame(bytes);
+      this.#decoded.set(bytes, frame);
+      return frame;
+    } catch (error) {
+      if (error instanceof MalformedError) return null;
       throw error;
     }
   }

@@ -39,7 +39,7 @@ import {
   PART,
   PRIORITY,
 } from './wire.ts';
-import type { Message } from './wire.ts';
+import type { Message } from './message.ts';
 
 /** At most this is added to what a message carries. */
 const MESSAGE_OVERHEAD_BYTES = 64;
@@ -377,7 +377,7 @@ export class Session {
   }
 
   #pass(message: Message): void {
-    if (message.type === 'frames') this.#framesMs = this.#heardMs;
+    if (message.type === 'frames' || message.type === 'forward') this.#framesMs = this.#heardMs;
     if (this.#state === 'accepted') this.#events.message(this, message);
   }
 

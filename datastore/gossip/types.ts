@@ -98,6 +98,11 @@ export interface ReplicaPort {
    */
   receiveFrame(frame: Uint8Array, from: LogId): FrameOutcome;
   /**
+   * The same frames with this replica as their sender. Call it before they are applied.
+   * @returns null unless they contain exactly what comes next in the log `from`, and nothing else
+   */
+  framesToForward(frames: readonly Uint8Array[], from: LogId): Uint8Array[] | null;
+  /**
    * What is durable here of every log. Replicas that hold the same return the same bytes.
    * @param unfinished up to which clock of each log there are pieces of a response that was cut off
    */
@@ -212,6 +217,8 @@ export const emptyStats = (name: string) => ({
   unackedBytes: 0,
   bufferedBytes: 0,
   framesSent: 0,
+  /** … of which another member had written. */
+  framesForwarded: 0,
   framesReceived: 0,
   framesApplied: 0,
   framesKnown: 0,

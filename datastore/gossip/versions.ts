@@ -1,6 +1,6 @@
 /** The versions of the protocol between replicas. wire.ts lists the messages that each has added. */
 
-export const WIRE_VERSION = 6;
+export const WIRE_VERSION = 7;
 export const WIRE_VERSION_MIN = 1;
 
 /** The first protocol version with the messages of the membership. */
@@ -19,3 +19,5 @@ export const AUTH_VERSION = 5;
 export const PACKED_VERSION = 5;
 /** The first protocol version with `bandwidth` and `bundle`. */
 export const METERED_VERSION = 6;
+/** The first protocol version with `forward` and `forwarded`. */
+export const FORWARD_VERSION = 7;

@@ -41,7 +41,7 @@
  *     18 clockRequest  (empty)                     "up to where have you acknowledged your own writes?"
  *     19 clock         clock                       the response: the clock of the sender's own log. All
  *                                                  frames up to there are sent before (read-barrier.ts)
- *     20 packed  type, bytes                       a frames, report or pulse message, deflated (packing.ts)
+ *     20 packed  type, bytes                       a message of a `PACKABLE` type, deflated (packing.ts)
  *     21 drain   draining                          whether the sender is being drained: then its
  *                                                  acknowledgements do not count for --write-acks
  *
@@ -49,6 +49,11 @@
  *
  *     22 bandwidth  bytes per second               the link is metered from now on (metered/sender.ts)
  *     23 bundle     bytes                          messages without their checksums (metered/bundles.ts)
+ *
+ * From version 7 on, `frames` may also contain updates of another member's log, and there are:
+ *
+ *     24 forward    request, slots, count, frames…   "take these frames, and pass them on" (forwarding/)
+ *     25 forwarded  request, slots                   the response: the members that have not been sent them
  */
 import * as encoding from 'lib0/encoding';
 import * as decoding from 'lib0/decoding';
@@ -56,51 +61,9 @@ import { crc32 } from 'node:zlib';
 import { limits } from '../base/limits.ts';
 import { encoderFor, encodedBytes } from '../base/encoder.ts';
 import { decodeHello, encodeHello } from './hello.ts';
-import type { Hello } from './hello.ts';
 import { stateByNumber, stateNumber } from './member-state.ts';
-import type { MemberState } from './member-state.ts';
+import type { Message } from './message.ts';
 import { LONG_MESSAGE_VERSION } from './versions.ts';
-
-export type Message =
-  | { readonly type: 'hello'; readonly hello: Hello }
-  /** `ackWanted`: a client waits until the frames are durable; report that at once. */
-  | { readonly type: 'frames'; readonly ackWanted: boolean; readonly frames: readonly Uint8Array[] }
-  /** `full`: respond with everything, whatever the vector says, because digests differed. */
-  | {
-      readonly type: 'vector';
-      readonly request: number;
-      readonly full: boolean;
-      readonly vector: Uint8Array;
-      readonly digest: Uint8Array;
-    }
-  /** `mismatch`: vectors were equal, but digests were not. An empty piece carries nothing. */
-  | {
-      readonly type: 'chunk';
-      readonly request: number;
-      readonly last: boolean;
-      readonly mismatch: boolean;
-      readonly piece: Uint8Array;
-    }
-  | { readonly type: 'report'; readonly report: Uint8Array }
-  | { readonly type: 'ping'; readonly nonce: number; readonly wallMs: number }
-  | { readonly type: 'pong'; readonly nonce: number; readonly wallMs: number }
-  | { readonly type: 'made'; readonly clock: number; readonly wallMs: number }
-  | { readonly type: 'pulse'; readonly bytes: Uint8Array }
-  | { readonly type: 'reportChange'; readonly changes: Uint8Array }
-  | { readonly type: 'nudge' }
-  | { readonly type: 'clockRequest' }
-  | { readonly type: 'clock'; readonly clock: number }
-  /** `of`: the type of the message that it contains, as a number. */
-  | { readonly type: 'packed'; readonly of: number; readonly bytes: Uint8Array }
-  | { readonly type: 'drain'; readonly draining: boolean }
-  | { readonly type: 'bandwidth'; readonly bytesPerS: number }
-  | { readonly type: 'bundle'; readonly bytes: Uint8Array }
-  | { readonly type: 'status'; readonly state: MemberState }
-  | { readonly type: 'part'; readonly last: boolean; readonly bytes: Uint8Array }
-  | { readonly type: MembershipType; readonly bytes: Uint8Array };
-
-/** Messages of the membership, opaque to gossip. */
-export type MembershipType = 'config' | 'agree' | 'join' | 'joined';
 
 /** A message that cannot be decoded. The link is closed: later messages cannot be trusted either. */
 export class MalformedMessage extends Error {
@@ -134,9 +97,11 @@ const Type = {
   drain: 21,
   bandwidth: 22,
   bundle: 23,
+  forward: 24,
+  forwarded: 25,
 } as const;
 /** The first bytes of the messages that may be packed. */
-export const PACKABLE: ReadonlySet<number> = new Set([Type.frames, Type.report, Type.pulse]);
+export const PACKABLE: ReadonlySet<number> = new Set([Type.frames, Type.forward, Type.report, Type.pulse]);
 /** The first bytes of a part, a packed message and a bundle. */
 export const PART = Type.part;
 export const PACKED = Type.packed;
@@ -157,15 +122,25 @@ const LONG_MESSAGE_BYTES_MAX = limits.long_message_bytes + OVERHEAD_BYTES;
 export const messageBytesMax = (version: number): number =>
   version >= LONG_MESSAGE_VERSION ? LONG_MESSAGE_BYTES_MAX : MESSAGE_BYTES_MAX;
 
+function writeFrames(to: encoding.Encoder, frames: readonly Uint8Array[]): void {
+  encoding.writeVarUint(to, frames.length);
+  for (const frame of frames) encoding.writeVarUint8Array(to, frame);
+}
+
 function writeBody(to: encoding.Encoder, message: Message): void {
   switch (message.type) {
     case 'hello':
       return encodeHello(to, message.hello);
     case 'frames':
       encoding.writeVarUint(to, message.ackWanted ? 1 : 0);
-      encoding.writeVarUint(to, message.frames.length);
-      for (const frame of message.frames) encoding.writeVarUint8Array(to, frame);
-      return;
+      return writeFrames(to, message.frames);
+    case 'forward':
+      encoding.writeVarUint(to, message.request);
+      encoding.writeVarUint8Array(to, Uint8Array.from(message.slots));
+      return writeFrames(to, message.frames);
+    case 'forwarded':
+      encoding.writeVarUint(to, message.request);
+      return encoding.writeVarUint8Array(to, Uint8Array.from(message.missed));
     case 'vector':
       encoding.writeVarUint(to, message.request);
       encoding.writeVarUint(to, message.full ? 1 : 0);
@@ -229,6 +204,7 @@ function writeBody(to: encoding.Encoder, message: Message): void {
 function sizeOf(message: Message): number {
   switch (message.type) {
     case 'frames':
+    case 'forward':
       return message.frames.reduce((sum, frame) => sum + frame.length + LENGTH_BYTES, OVERHEAD_BYTES);
     case 'chunk':
       return OVERHEAD_BYTES + message.piece.length;
@@ -261,15 +237,20 @@ export function encodeMessage(message: Message): Uint8Array {
   return encodedBytes(to);
 }
 
-function readFrames(from: decoding.Decoder): Message {
-  const flags = decoding.readVarUint(from);
+function readFrames(from: decoding.Decoder): Uint8Array[] {
   const count = decoding.readVarUint(from);
   // Each frame takes at least one byte, its length. So an impossible count is rejected before anything is
   // allocated.
   if (count > from.arr.length - from.pos) throw new MalformedMessage('more frames than bytes');
   const frames: Uint8Array[] = [];
   for (let i = 0; i < count; i++) frames.push(decoding.readVarUint8Array(from));
-  return { type: 'frames', ackWanted: (flags & 1) !== 0, frames };
+  return frames;
+}
+
+function readSlots(from: decoding.Decoder): number[] {
+  const slots = decoding.readVarUint8Array(from);
+  if (slots.length > limits.slots) throw new MalformedMessage('too many slots');
+  return [...slots];
 }
 
 function readBody(type: number, from: decoding.Decoder): Message {
@@ -277,7 +258,13 @@ function readBody(type: number, from: decoding.Decoder): Message {
     case Type.hello:
       return { type: 'hello', hello: decodeHello(from) };
     case Type.frames:
-      return readFrames(from);
+      return { type: 'frames', ackWanted: (decoding.readVarUint(from) & 1) !== 0, frames: readFrames(from) };
+    case Type.forward: {
+      const request = decoding.readVarUint(from);
+      return { type: 'forward', request, slots: readSlots(from), frames: readFrames(from) };
+    }
+    case Type.forwarded:
+      return { type: 'forwarded', request: decoding.readVarUint(from), missed: readSlots(from) };
     case Type.vector: {
       const request = decoding.readVarUint(from);
       const flags = decoding.readVarUint(from);

@@ -19,6 +19,7 @@ const peerMetricValues: Partial<Record<MetricName, (peer: PeerStats) => number>>
   edgestore_peer_bandwidth_bytes: (peer) => peer.bandwidth,
   edgestore_peer_overflows_total: (peer) => peer.overflows,
   edgestore_deltas_sent_total: (peer) => peer.framesSent,
+  edgestore_deltas_forwarded_total: (peer) => peer.framesForwarded,
   edgestore_deltas_received_total: (peer) => peer.framesReceived,
   edgestore_deltas_applied_total: (peer) => peer.framesApplied,
   edgestore_deltas_duplicate_total: (peer) => peer.framesKnown,

@@ -1,5 +1,7 @@
 /** Measures what replicas send and how busy they are, at rest and while one client writes. */
+import { limits } from '../../base/limits.ts';
 import { SimCluster } from './cluster/cluster.ts';
+import type { SimNode } from './cluster/node.ts';
 import { defaultOptions } from './cluster/options.ts';
 import { noBug } from './cluster/planted-bug.ts';
 import { Counters } from './counters.ts';
@@ -7,6 +9,8 @@ import { Counters } from './counters.ts';
 export interface Traffic {
   /** Sent by each replica, without the headers of WebSocket and TCP. */
   readonly bytesPerS: number;
+  /** The most that one replica has sent. */
+  readonly highestBytesPerS: number;
   readonly messagesPerS: number;
   /** Processor time of each replica, as a share of one core. The simulation itself is included. */
   readonly busy: number;
@@ -17,6 +21,9 @@ const START_MS = 60_000;
 const SETTLE_MS = 15_000;
 export const WRITES_PER_S = 10;
 export const VALUE_BYTES = 64;
+
+const sentBy = (node: SimNode): number =>
+  node.process!.replication!.gossip.stats().reduce((sum, { bytesSent }) => sum + bytesSent, 0);
 
 /** @param seconds the duration of each measurement */
 export async function measureTraffic(
@@ -32,30 +39,37 @@ export async function measureTraffic(
     () => 'not all replicas serve',
   );
   await cluster.advance(SETTLE_MS);
-  const measure = async (write: (n: number) => void): Promise<Traffic> => {
-    const before = { ...cluster.net.stats };
-    const cpu = process.cpuUsage();
-    for (let n = 0; n < seconds * WRITES_PER_S; n++) {
+  const load = async (write: (n: number) => void, forSeconds: number): Promise<void> => {
+    for (let n = 0; n < forSeconds * WRITES_PER_S; n++) {
       write(n);
       await cluster.advance(1_000 / WRITES_PER_S);
     }
+  };
+  const measure = async (write: (n: number) => void): Promise<Traffic> => {
+    const before = { ...cluster.net.stats };
+    const sentBefore = cluster.nodes.map(sentBy);
+    const cpu = process.cpuUsage();
+    await load(write, seconds);
     const { user, system } = process.cpuUsage(cpu);
     const { stats } = cluster.net;
     return {
       bytesPerS: (stats.bytes - before.bytes) / seconds / replicas,
+      highestBytesPerS: Math.max(...cluster.nodes.map((node, i) => sentBy(node) - sentBefore[i]!)) / seconds,
       messagesPerS: (stats.messages - before.messages) / seconds / replicas,
       busy: (user + system) / 1e6 / seconds / replicas,
     };
   };
   const { kv } = cluster.nodes[0]!.process!.store!;
   const atRest = await measure(() => {});
-  const oneWriter = await measure((n) =>
+  const put = (n: number): void =>
     cluster.background(async () => {
-      const value = Buffer.from(String(n).padEnd(VALUE_BYTES, '.'));
+      const value = Buffer.from(cluster.random.bytes(VALUE_BYTES / 2)).toString('hex');
       const options = { lease: 0n, prevKv: false, ignoreValue: false, ignoreLease: false };
-      await kv.put({ key: `k${n % 10}`, value, ...options });
-    }),
-  );
+      await kv.put({ key: `k${n % 10}`, value: Buffer.from(value), ...options });
+    });
+  // Only the writes of a steady writer are forwarded.
+  if (replicas > limits.forward_peers) await load(put, limits.forward_pause_ms / 1_000 + 1);
+  const oneWriter = await measure(put);
   cluster.busy = false;
   return { atRest, oneWriter };
 }

@@ -126,18 +126,22 @@ async function measureProcesses(replicas: number): Promise<void> {
 async function measureSimulated(replicas: number): Promise<void> {
   const { atRest, oneWriter } = await measureTraffic(replicas, seconds);
   for (const [name, load] of Object.entries({ 'one client writes': oneWriter, 'at rest': atRest })) {
-    const { bytesPerS, messagesPerS, busy } = load;
+    const { bytesPerS, highestBytesPerS, messagesPerS, busy } = load;
     printRow(
       replicas,
       name,
-      (bytesPerS / 1_000).toFixed(1),
+      [bytesPerS, highestBytesPerS].map((bytes) => (bytes / 1_000).toFixed(1)).join(' / '),
       (busy * 100).toFixed(2),
       messagesPerS.toFixed(0),
     );
   }
 }
 
-if (!values.simulated) console.log("Each cell: mean / the client's replica / highest of the others.\n");
+console.log(
+  values.simulated
+    ? 'Traffic: mean / highest.\n'
+    : "Each cell: mean / the client's replica / highest of the others.\n",
+);
 printRow('replicas', 'load', 'sent, kB/s', '% of a core', values.simulated ? 'messages/s' : 'memory, MiB');
 printRow('--:', '---', '--:', '--:', '--:');
 for (const replicas of values.replicas.split(',').map(Number))

@@ -12,7 +12,7 @@ import { Session } from '../../../gossip/session.ts';
 import { emptyStats } from '../../../gossip/types.ts';
 import { WIRE_VERSION, WIRE_VERSION_MIN } from '../../../gossip/versions.ts';
 import { encodeMessage, withoutChecksum } from '../../../gossip/wire.ts';
-import type { Message } from '../../../gossip/wire.ts';
+import type { Message } from '../../../gossip/message.ts';
 import type { Clock, Link } from '../../../host/host.ts';
 import { decodeAgreementMessage, encodeAgreementMessage } from '../../../membership/agreement-messages.ts';
 import {
@@ -106,6 +106,8 @@ async function validMessages(): Promise<Message[]> {
   return [
     { type: 'frames', ackWanted: true, frames: frames.slice(3, 6) },
     { type: 'frames', ackWanted: false, frames: frames.slice(0, 1) },
+    { type: 'forward', request: 1, slots: [0, 2], frames: frames.slice(0, 2) },
+    { type: 'forwarded', request: 1, missed: [2] },
     {
       type: 'vector',
       request: 1,
@@ -136,7 +138,7 @@ async function validMessages(): Promise<Message[]> {
 
 /** Decodes what a message carries, as its receiver does. */
 function decodeContent(message: Message, reports: ReportStream): void {
-  if (message.type === 'frames') for (const frame of message.frames) decodeFrame(frame);
+  if ('frames' in message) for (const frame of message.frames) decodeFrame(frame);
   else if (message.type === 'chunk') decodeFrame(message.piece);
   else if (message.type === 'vector') {
     readVector(new Reader(message.vector));

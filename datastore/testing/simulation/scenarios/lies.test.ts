@@ -2,7 +2,7 @@
 import { expect, test } from '@jest/globals';
 import { limits } from '../../../base/limits.ts';
 import { encodeMessage } from '../../../gossip/wire.ts';
-import type { Message } from '../../../gossip/wire.ts';
+import type { Message } from '../../../gossip/message.ts';
 import { forceRemove } from '../../../lifecycle/force-remove.ts';
 import { encodeAgreementMessage } from '../../../membership/agreement-messages.ts';
 import { encodeConfiguration } from '../../../membership/codec.ts';

@@ -1,0 +1,170 @@
+/**
+ * Gets this replica's batches to all peers. Normally each peer gets them directly. In a large cluster that
+ * multiplies the traffic of a steady writer by the number of members, so it sends a batch to one peer only,
+ * which forwards it to the others (forwarder.ts). The peers take turns.
+ *
+ * Forwarding only saves traffic. What it loses is sent directly after all, or fetched by anti-entropy.
+ */
+import { limits } from '../../base/limits.ts';
+import type { Clock, Random, Timer } from '../../host/host.ts';
+import { pushDelayMs } from '../pace.ts';
+import type { ActiveLink, Peer } from '../peer.ts';
+import type { Peers } from '../peers.ts';
+import type { PushBatch } from '../push-batcher.ts';
+
+interface ForwardedBatch {
+  readonly request: number;
+  readonly batch: PushBatch;
+  /** The links on which it has not been sent directly. */
+  readonly targets: Map<ActiveLink, Peer>;
+}
+
+const slotOf = ({ session }: ActiveLink): number => session.hello!.slot;
+
+export class Fanout {
+  readonly #clock: Clock;
+  readonly #random: Random;
+  readonly #peers: Peers;
+  #lastMs = -Infinity;
+  /** Batches are sent directly until then; monotonic. */
+  #directUntilMs = -Infinity;
+  /** The batches that have followed each other closely. Through different peers they could change order. */
+  #burst = { batches: 0, bytes: 0 };
+  #forwarder: { readonly peer: Peer; readonly link: ActiveLink } | null = null;
+  #requests = 0;
+  #unconfirmed: ForwardedBatch[] = [];
+  /** The last batch that has been forwarded. It may still be on its way. */
+  #confirmed: ForwardedBatch | null = null;
+  /** Runs while a batch is unconfirmed. */
+  #timer: Timer | null = null;
+  /** When each peer last took too long to forward; monotonic. */
+  readonly #failedMs = new WeakMap<Peer, number>();
+
+  constructor(clock: Clock, random: Random, peers: Peers) {
+    this.#clock = clock;
+    this.#random = random;
+    this.#peers = peers;
+  }
+
+  send(batch: PushBatch): void {
+    const targets = this.#isSteady(batch) ? this.#targets() : null;
+    if (targets !== null && this.#chooseForwarder(targets)) return this.#forward(batch, targets);
+    this.#repeatForAll();
+    for (const peer of this.#peers.values()) peer.link?.donor.push(batch);
+  }
+
+  /** Somebody waits until all peers hold this replica's writes. */
+  pause(): void {
+    this.#directUntilMs = this.#clock.monotonicMs() + limits.forward_pause_ms;
+    this.#repeatForAll();
+  }
+
+  /** Sends directly what may not have reached this peer yet. Later frames are of no use without it. */
+  repeatFor(link: ActiveLink): void {
+    for (const forwarded of [this.#confirmed, ...this.#unconfirmed]) this.#repeat(forwarded, link);
+  }
+
+  /** A peer has answered a request. @param missed the slots of the members that it has not sent the batch */
+  receiveConfirmation(from: ActiveLink, request: number, missed: readonly number[]): void {
+    const [first] = this.#unconfirmed;
+    if (from !== this.#forwarder?.link || request !== first?.request) return;
+    this.#unconfirmed.shift();
+    if (this.#unconfirmed.length === 0) this.#cancelTimer();
+    for (const link of first.targets.keys()) {
+      if (!missed.includes(slotOf(link))) continue;
+      this.#repeat(this.#confirmed, link);
+      this.#repeat(first, link);
+    }
+    this.#confirmed = first;
+  }
+
+  /** Whether this replica has been writing small batches for a while, neither rarely nor very often. */
+  #isSteady({ message, ackWanted }: PushBatch): boolean {
+    if (ackWanted || this.#peers.size < limits.forward_peers) return false;
+    const now = this.#clock.monotonicMs();
+    const intervals = (now - this.#lastMs) / this.#intervalMs;
+    this.#lastMs = now;
+    if (intervals >= 0.5) this.#burst = { batches: 0, bytes: 0 };
+    this.#burst.batches++;
+    this.#burst.bytes += message.length;
+    const isHeavy = this.#burst.batches > limits.forward_batches || this.#burst.bytes > limits.forward_bytes;
+    if (isHeavy || intervals > limits.forward_gap_intervals) this.pause();
+    return now >= this.#directUntilMs;
+  }
+
+  /** Between two batches of small frames. */
+  get #intervalMs(): number {
+    return limits.push_batch_ms + pushDelayMs(this.#peers.size + 1);
+  }
+
+  /** @returns null if they are too few to be worth it */
+  #targets(): Map<ActiveLink, Peer> | null {
+    const peers = this.#peers.linked.filter(
+      ({ link, stats }) => stats.state === 'ready' && link!.donor.takesForwarded,
+    );
+    return 2 * peers.length > limits.forward_peers ? new Map(peers.map((peer) => [peer.link!, peer])) : null;
+  }
+
+  /** @returns whether there is one */
+  #chooseForwarder(targets: ReadonlyMap<ActiveLink, Peer>): boolean {
+    const last = this.#forwarder;
+    if (last !== null && (this.#unconfirmed.length > 0 || this.#burst.batches > 1))
+      return targets.has(last.link);
+    const sinceMs = this.#clock.monotonicMs() - limits.forwarder_rest_ms;
+    const able = [...targets.values()].filter(
+      (peer) => peer.stats.rttMs < this.#intervalMs / 2 && (this.#failedMs.get(peer) ?? -Infinity) < sinceMs,
+    );
+    // Otherwise a few peers would send what this replica saves.
+    if (2 * able.length < targets.size) return false;
+    able.sort((a, b) => slotOf(a.link!) - slotOf(b.link!));
+    const peer =
+      last === null
+        ? able[Math.floor(this.#random.float() * able.length)]!
+        : (able.find(({ link }) => slotOf(link!) > slotOf(last.link)) ?? able[0]!);
+    this.#forwarder = { peer, link: peer.link! };
+    return true;
+  }
+
+  #forward(batch: PushBatch, targets: Map<ActiveLink, Peer>): void {
+    const forwarder = this.#forwarder!;
+    for (const link of this.#peers.links) {
+      if (targets.has(link)) {
+        link.donor.announce(batch);
+        continue;
+      }
+      this.repeatFor(link);
+      link.donor.push(batch);
+    }
+    targets.delete(forwarder.link);
+    const request = ++this.#requests;
+    this.#unconfirmed.push({ request, batch: { ...batch, made: null }, targets });
+    this.#timer ??= this.#clock.after(limits.forward_wait_ms, () => {
+      this.#failedMs.set(forwarder.peer, this.#clock.monotonicMs());
+      this.#forwarder = null;
+      this.pause();
+    });
+    forwarder.peer.stats.framesSent += batch.frames.length;
+    const slots = [...targets.keys()].map(slotOf);
+    forwarder.link.session.send({ type: 'forward', request, slots, frames: batch.frames });
+  }
+
+  #repeatForAll(): void {
+    if (this.#confirmed === null && this.#unconfirmed.length === 0) return;
+    for (const link of this.#peers.links) this.repeatFor(link);
+    this.#confirmed = null;
+    this.#unconfirmed = [];
+    this.#cancelTimer();
+  }
+
+  #repeat(forwarded: ForwardedBatch | null, link: ActiveLink): void {
+    const peer = forwarded?.targets.get(link);
+    if (forwarded === null || peer?.link !== link) return;
+    forwarded.targets.delete(link);
+    if (peer.ackedClock < forwarded.batch.clock) link.donor.push(forwarded.batch);
+  }
+
+  #cancelTimer(): void {
+    this.#timer?.cancel();
+    this.#timer = null;
+  }
+}

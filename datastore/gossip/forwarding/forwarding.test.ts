@@ -1,0 +1,193 @@
+/** Protocol rule 27, in a cluster whose limits make ten members count as many. */
+import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
+import { limits } from '../../base/limits.ts';
+import { GossipCluster } from '../../testing/gossip-cluster.ts';
+import type { NodeOptions } from '../../testing/gossip-cluster.ts';
+import { smallReplicas } from '../../testing/small-replica.ts';
+import type { SmallReplica } from '../../testing/small-replica.ts';
+import type { PeerStats } from '../types.ts';
+import { encodeMessage } from '../wire.ts';
+import { Forwarder } from './forwarder.ts';
+
+const MEMBERS = 10;
+const PEERS = MEMBERS - 1;
+const DELAY_MS = 2;
+/** The longest flush of a `SmallReplica`. */
+const FLUSH_MS = 3;
+const WRITE_MS = 100;
+/** A write waits for its batch, and then takes two hops. */
+const LAG_MS = limits.push_batch_ms + limits.push_delay_max_ms + 2 * (DELAY_MS + FLUSH_MS);
+
+const before = { ...limits };
+let cluster: GossipCluster<SmallReplica>;
+let writes: number;
+const node = (name: string) => cluster.nodes.get(name)!;
+const total = (name: string, figure: keyof PeerStats): number =>
+  node(name)
+    .gossip.stats()
+    .reduce((sum, stats) => sum + Number(stats[figure]), 0);
+const totalOfAll = (figure: keyof PeerStats): number =>
+  [...cluster.nodes.keys()].reduce((sum, name) => sum + total(name, figure), 0);
+
+/** m0 writes steadily. @returns the longest lag of a peer */
+async function write(ms: number): Promise<number> {
+  const { replica } = node('m0');
+  let lagMs = 0;
+  for (let left = ms; left > 0; left -= WRITE_MS) {
+    replica.put('x', String(++writes));
+    await cluster.clock.run(WRITE_MS);
+    for (const reader of cluster.nodes.values())
+      lagMs = Math.max(lagMs, (writes - Number(reader.replica.state()['x'] ?? 0)) * WRITE_MS);
+  }
+  return lagMs;
+}
+
+/** @returns to how many peers m0 has sent each of its writes, on average */
+async function copiesWhile(writing: () => Promise<unknown>): Promise<number> {
+  const [sent, written] = [total('m0', 'framesSent'), writes];
+  await writing();
+  return (total('m0', 'framesSent') - sent) / (writes - written);
+}
+
+/** Starts the cluster, and writes until the batches are forwarded. */
+async function start(optionsOf: (name: string) => NodeOptions = () => ({})): Promise<void> {
+  await Promise.all(cluster.names.map((name) => cluster.start(name, optionsOf(name))));
+  await cluster.clock.run(3_000);
+  await write(limits.forward_pause_ms + 1_000);
+}
+
+/** From now on, these forwarders apply the frames, but neither forward nor confirm them. */
+function mute(isMuted: (name: string) => boolean): void {
+  const { receive } = Forwarder.prototype;
+  jest.spyOn(Forwarder.prototype, 'receive').mockImplementation(function (
+    this: Forwarder,
+    from,
+    link,
+    message,
+  ) {
+    const changes = isMuted(link.session.mine.name) ? { request: 0, slots: [] } : {};
+    receive.call(this, from, link, { ...message, ...changes });
+  });
+}
+
+beforeEach(() => {
+  writes = 0;
+  Object.assign(limits, { forward_peers: PEERS, small_cluster_members: 1, push_delay_member_ms: 100 });
+  Object.assign(limits, { forward_pause_ms: 1_000 });
+  cluster = new GossipCluster(smallReplicas, 1, MEMBERS, { delayMs: DELAY_MS, jitterMs: 0 });
+});
+afterEach(async () => {
+  jest.restoreAllMocks();
+  await cluster.stop();
+  Object.assign(limits, before);
+});
+
+test('a steady writer sends each write once, and its peers take turns in forwarding', async () => {
+  await start();
+  const sentBefore = cluster.names.map((name) => total(name, 'framesSent'));
+  expect(await write(15_000)).toBeLessThanOrEqual(LAG_MS);
+  const sent = cluster.names.map((name, i) => total(name, 'framesSent') - sentBefore[i]!);
+  expect(Math.max(...sent)).toBeLessThan((1.2 * 15_000) / WRITE_MS);
+  expect(totalOfAll('framesGap')).toBe(0);
+  expect(await cluster.converge()).toBeLessThanOrEqual(LAG_MS);
+});
+
+test('a smaller cluster does not forward', async () => {
+  Object.assign(limits, { forward_peers: PEERS + 1 });
+  await start();
+  expect(await copiesWhile(() => write(5_000))).toBeGreaterThan(PEERS - 1);
+  expect(total('m1', 'framesSent')).toBe(0);
+});
+
+test('writes that clients wait for with --write-acks are not forwarded', async () => {
+  await start(() => ({ gossip: { ackWanted: true } }));
+  expect(await copiesWhile(() => write(1_000))).toBe(PEERS);
+});
+
+test('a write after a gap goes directly to all peers, without the batch before it', async () => {
+  await start();
+  await cluster.clock.run(5_000);
+  expect(await copiesWhile(() => write(WRITE_MS))).toBe(PEERS);
+});
+
+test('a peer that a forwarder has no link to gets the batch from the writer', async () => {
+  cluster.net.setMissing('m1', 'm2', true);
+  await start();
+  const copies = await copiesWhile(async () => expect(await write(10_000)).toBeLessThanOrEqual(LAG_MS));
+  expect(copies).toBeLessThan(1.5);
+  expect(totalOfAll('framesGap')).toBe(0);
+});
+
+test('a member with metered links neither forwards nor gets forwarded frames', async () => {
+  const peerBandwidths = [{ name: '*', bytesPerS: 1_000_000 }];
+  await start((name) => (name === 'm1' ? { gossip: { peerBandwidths } } : {}));
+  await write(5_000);
+  expect(total('m1', 'framesSent')).toBe(0);
+  expect(total('m1', 'framesReceived')).toBe(cluster.stats('m1', 'm0').framesReceived);
+  expect(total('m2', 'framesSent')).toBeGreaterThan(0);
+});
+
+test('a batch that is not confirmed is sent directly, and its forwarder is not asked again', async () => {
+  await start();
+  let requests = 0;
+  mute((name) => name === 'm4' && ++requests > 0);
+  expect(await write(10_000)).toBeLessThanOrEqual(LAG_MS + limits.forward_wait_ms);
+  const requestsBefore = requests;
+  expect(await copiesWhile(() => write(10_000))).toBeLessThan(1.1);
+  expect(requests).toBe(requestsBefore);
+});
+
+test('frames that are lost after their confirmation are fetched when the next ones arrive', async () => {
+  await start();
+  cluster.net.cutOneWay('m1', 'm5');
+  // A request over the failed link may be under way, and the next one waits for it.
+  expect(await write(10_000)).toBeLessThanOrEqual(2 * LAG_MS + limits.pull_stall_ms);
+  expect(total('m5', 'framesGap')).toBeGreaterThan(0);
+});
+
+test('a linearizable read does not depend on a forwarder', async () => {
+  await start(() => ({ gossip: { linearizableReads: 'reachable' } }));
+  mute(() => true);
+  await write(WRITE_MS);
+  await cluster.clock.wait(node('m5').gossip.readBarrier()!, 1_000);
+  expect(node('m5').replica.state()).toEqual(node('m0').replica.state());
+  expect(total('m5', 'readTimeouts')).toBe(0);
+});
+
+test.each([
+  ['waits for all peers', () => node('m0').gossip.requestReports()],
+  ['stops', () => void node('m0').gossip.stop()],
+])('a replica that %s does not depend on a forwarder', async (_, act) => {
+  await start();
+  mute(() => true);
+  await write(6 * WRITE_MS);
+  act();
+  expect(await cluster.converge()).toBeLessThanOrEqual(DELAY_MS + FLUSH_MS);
+});
+
+test('heavy load is sent directly, so that no peer has to carry it for the writer', async () => {
+  await start();
+  const forwarded = totalOfAll('framesSent') - total('m0', 'framesSent');
+  for (let n = 0; n < 200; n++) {
+    node('m0').replica.put('x', 'x'.repeat(limits.packed_bytes));
+    await cluster.clock.run(10);
+  }
+  const more = totalOfAll('framesSent') - total('m0', 'framesSent') - forwarded;
+  expect(more).toBeLessThan(2 * limits.forward_batches * PEERS);
+  expect(totalOfAll('framesGap')).toBe(0);
+});
+
+test('a member cannot make another one forward more than its share', async () => {
+  await cluster.startAll();
+  await cluster.clock.run(3_000);
+  const { replica } = node('m0');
+  const slots = cluster.names.map((_, slot) => slot).slice(2);
+  replica.port.onFrame(({ bytes }) =>
+    cluster.net.inject('m0', 'm1', encodeMessage({ type: 'forward', request: 0, slots, frames: [bytes] })),
+  );
+  for (let n = 0; n < 40; n++) {
+    replica.put('x', String(n));
+    await cluster.clock.run(10);
+  }
+  expect(total('m1', 'framesSent')).toBe(limits.forward_batches * slots.length);
+});
