@@ -14,6 +14,7 @@ import type { Key, LogRecord, RecordWrite, Stamp } from '../replica/types.ts';
 import { compareStamps, inContext, Space } from '../replica/types.ts';
 import type { ConflictListener } from './conflict.ts';
 import type { KeyHead } from './head.ts';
+import type { KeyEntry } from './key-entry.ts';
 import { KeyMap } from './key-map.ts';
 import { valueOf } from './version.ts';
 
@@ -339,13 +340,14 @@ export class SiblingIndex {
    * @param isHidden the key shows a local write, so its value does not depend on the siblings
    * @throws ForgottenDeletionError
    */
-  dropHead(entry: KeyHead, key: Key, record: LogRecord, isHidden: boolean): void {
+  dropHead(entry: KeyEntry, record: LogRecord, isHidden: boolean): void {
+    const { key } = entry;
     const siblings = this.get(key);
     if (siblings === undefined) return;
     const index = siblings.heads.findIndex((head) => head.record === record);
     if (index < 0) return;
     // If neither case applies, this disk lacks a deletion that the others have forgotten.
-    if (siblings.highest.record === record && !isHidden && !this.#isCollectedDeletion(siblings, index))
+    if (siblings.highest.record === record && !isHidden && !this.#isCollectedDeletion(entry, siblings, index))
       throw new ForgottenDeletionError();
     siblings.heads.splice(index, 1);
     siblings.result = null;
@@ -364,11 +366,14 @@ export class SiblingIndex {
     this.#keys.delete(key);
   }
 
-  /** Whether a head is a deletion without which the others merge to the same value. */
-  #isCollectedDeletion(siblings: Siblings, index: number): boolean {
+  /** Whether the highest head is a deletion without which the others merge to the same value. */
+  #isCollectedDeletion({ live }: KeyEntry, siblings: Siblings, index: number): boolean {
     if (siblings.heads[index]!.write.valueLength >= 0) return false;
     // The journal may have been written with other merge tables.
     if (this.merger.lastWriterWins) return true;
+    // Large siblings take long to merge. If one of them were opaque, the deletion would have won.
+    const heads = siblings.heads.map(({ record, write }) => encodedHead(record, write));
+    if (live !== null && this.merger.deletesNothing(heads[index]!, heads)) return true;
     const before = siblings.merged(this.merger).value;
     const after = new Siblings(siblings.key, siblings.heads.toSpliced(index, 1)).merged(this.merger).value;
     return sameValue(before, after);

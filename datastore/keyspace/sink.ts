@@ -337,7 +337,7 @@ export class KeyspaceSink implements RecordSink {
         entry.record === record &&
         this.#siblings?.merger.lastWriterWins === true &&
         !this.#keepsLocalWrite(entry);
-      this.#siblings?.dropHead(entry, write.key, record, isHidden);
+      this.#siblings?.dropHead(entry, record, isHidden);
       dropFromHead(entry, record, write);
       // At a replay with other merge tables, a deletion may have hidden a write that had won at first.
       if (hadWon && entry.live === null && entry.record !== null && entry.write!.valueLength >= 0)

@@ -1,5 +1,6 @@
 /** Merging as the keyspace uses it: bytes in, bytes out. */
 import { createHash } from 'node:crypto';
+import { inContext } from '../base/stamp.ts';
 import type { Context, Stamp } from '../base/stamp.ts';
 import { runAtOnce } from '../host/time-slices.ts';
 import {
@@ -302,6 +303,20 @@ export class Merger {
     if (before === null || before.value === null || after.value === null) return false;
     const [a, b] = [this.#creationDotOf(before), this.#creationDotOf(after)];
     return a !== null && b !== null && !sameStamp(a, b);
+  }
+
+  /**
+   * Whether the metadata shows that a deletion has no part in what the heads merge to: its author had seen
+   * none of their objects, and no head is a merge record that it could have overwritten.
+   * @param heads with the deletion. None may be opaque, which their metadata does not always show
+   */
+  deletesNothing(deletion: EncodedHead, heads: readonly EncodedHead[]): boolean {
+    return heads.every((head) => {
+      if (decodeReplaced(head.mergeMetadata, head.stamp).length > 0) return false;
+      if (head.value === null) return true;
+      const created = this.#creationDotOf(head);
+      return created !== null && !inContext(deletion.context(), created);
+    });
   }
 
   decode(head: EncodedHead): DecodedHead {
