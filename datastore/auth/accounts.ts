@@ -38,9 +38,13 @@ export class Accounts {
 
   /** The names of all users, sorted. */
   users(): string[] {
-    const names = this.#facts.list('user', '').map(([name]) => name);
-    if (this.#enabled !== undefined && !names.includes(ROOT)) names.push(ROOT);
-    return names.sort();
+    return this.unsortedUsers().sort();
+  }
+
+  unsortedUsers(): string[] {
+    const names = this.#facts.names('user', '');
+    if (this.#enabled !== undefined && this.#facts.get('user', '', ROOT) === undefined) names.push(ROOT);
+    return names;
   }
 
   user(name: string): UserFact | undefined {
@@ -60,10 +64,20 @@ export class Accounts {
 
   /** The names of all roles, sorted. */
   roles(): string[] {
-    return this.#facts
-      .list('role', '')
-      .map(([name]) => name)
-      .sort();
+    return this.unsortedRoles().sort();
+  }
+
+  unsortedRoles(): string[] {
+    return this.#facts.names('role', '');
+  }
+
+  /** The users to whom a role has been granted. */
+  holdersOf(role: string): string[] {
+    const roleId = this.roleId(role);
+    return this.#facts.grantees(role).filter((user) => {
+      const grant = this.#facts.get('grant', user, role)!;
+      return grant.roleId === roleId && grant.userId === this.user(user)?.id;
+    });
   }
 
   hasRole(name: string): boolean {

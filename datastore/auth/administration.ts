@@ -163,9 +163,8 @@ export class Administration {
     await this.#change(true, () => {
       if (name === ROOT && accounts.enabled !== undefined) throw errInvalidAuthMgmt();
       if (!accounts.hasRole(name)) throw errRoleNotFound();
-      const holders = accounts.users().filter((user) => accounts.rolesOf(user).includes(name));
       return [
-        ...holders.flatMap((user) => facts.remove('grant', user, name)),
+        ...accounts.holdersOf(name).flatMap((user) => facts.remove('grant', user, name)),
         ...facts.clearAll('permission', name),
         ...facts.remove('role', '', name),
       ];
@@ -203,12 +202,9 @@ export class Administration {
 
   /** @throws EtcdError if the role, or a user who has it, cannot take another permission */
   #checkRoomFor(role: string, permission: Permission): void {
-    const { facts, accounts } = this.#parts;
+    const { accounts } = this.#parts;
     checkRoleSize(role, [...accounts.unsortedPermissionsOf(role), permission]);
-    for (const [user] of facts.list('user', '')) {
-      const roles = facts.get('grant', user, role) === undefined ? [] : accounts.rolesOf(user);
-      if (roles.includes(role)) this.#checkUser(user, roles, 1);
-    }
+    for (const user of accounts.holdersOf(role)) this.#checkUser(user, accounts.rolesOf(user), 1);
   }
 
   /** @throws EtcdError if the user cannot have these roles and `added` more permissions */

@@ -14,6 +14,7 @@
  *
  * The result depends only on the keys, so it is the same at all replicas, in whatever order changes arrive.
  */
+import { limits } from '../base/limits.ts';
 import { compareStamps } from '../base/stamp.ts';
 import type { Stamp } from '../base/stamp.ts';
 import { AUTH_PREFIX } from '../keyspace/system.ts';
@@ -64,8 +65,12 @@ export class Facts {
   readonly #port: FactsPort;
   /** By `<kind>/<owner>`, then by name. */
   readonly #groups = new Map<string, Map<string, Fact>>();
-  /** How many facts of each group exist. */
-  readonly #counts = new Map<string, number>();
+  /** The names of the facts that exist, by `<kind>/<owner>`. */
+  readonly #names = new Map<string, Set<string>>();
+  /** The users that have a grant, by its role. */
+  readonly #grantees = new Map<string, Set<string>>();
+  /** The facts that have removals, in the order in which `collect` looks at them. */
+  readonly #removed = new Set<Fact>();
   readonly #listeners: (() => void)[] = [];
 
   constructor(port: FactsPort) {
@@ -98,7 +103,17 @@ export class Facts {
 
   /** The length of `list`, without the work. */
   count(kind: FactKind, owner: string): number {
-    return this.#counts.get(`${kind}/${owner}`) ?? 0;
+    return this.#names.get(`${kind}/${owner}`)?.size ?? 0;
+  }
+
+  /** The names in `list`, in no particular order. Copying 100,000 takes about a millisecond. */
+  names(kind: FactKind, owner: string): string[] {
+    return [...(this.#names.get(`${kind}/${owner}`) ?? [])];
+  }
+
+  /** The owners of the existing grants with the name of a role. */
+  grantees(role: string): string[] {
+    return [...(this.#grantees.get(role) ?? [])];
   }
 
   /** The writes that set a fact. */
@@ -146,7 +161,8 @@ export class Facts {
 
   /**
    * The writes that drop what is no longer needed: versions that have lost to a removal, and removals that
-   * every member knows, since no change can appear any more that they would have to win over.
+   * every member knows, since no change can appear any more that they would have to win over. If there
+   * are many removals, each call looks at the next few.
    */
   collect(): Write[] {
     const { space } = this.#port;
@@ -155,12 +171,14 @@ export class Facts {
       return stamp !== null && space.isKnownToAll(stamp);
     };
     const writes: Write[] = [];
-    for (const group of this.#groups.values()) {
-      for (const { versions, removals } of group.values()) {
-        if (removals.size === 0) continue;
-        if (versions.size > 0) for (const key of versions.keys()) writes.push(write(key, null));
-        else if ([...removals].every(isStable)) for (const key of removals) writes.push(write(key, null));
-      }
+    let left = Math.min(this.#removed.size, limits.auth_collected_facts);
+    for (const fact of this.#removed) {
+      if (left-- === 0) break;
+      this.#removed.delete(fact);
+      this.#removed.add(fact);
+      const { versions, removals } = fact;
+      if (versions.size > 0) for (const key of versions.keys()) writes.push(write(key, null));
+      else if ([...removals].every(isStable)) for (const key of removals) writes.push(write(key, null));
     }
     return writes;
   }
@@ -190,14 +208,13 @@ export class Facts {
     if (group === undefined) this.#groups.set(groupKey, (group = new Map<string, Fact>()));
     let fact = group.get(name);
     if (fact === undefined) group.set(name, (fact = { versions: new Map(), removals: new Set() }));
-    const existed = exists(fact);
     const isValid = this.#update(fact, kind, key, value, isNews);
-    this.#counts.set(groupKey, (this.#counts.get(groupKey) ?? 0) + Number(exists(fact)) - Number(existed));
+    setMember(this.#names, groupKey, name, exists(fact));
+    if (kind === 'grant') setMember(this.#grantees, name, owner, exists(fact));
+    if (fact.removals.size > 0) this.#removed.add(fact);
+    else this.#removed.delete(fact);
     if (fact.versions.size === 0 && fact.removals.size === 0) group.delete(name);
-    if (group.size === 0) {
-      this.#groups.delete(groupKey);
-      this.#counts.delete(groupKey);
-    }
+    if (group.size === 0) this.#groups.delete(groupKey);
     return isValid;
   }
 
@@ -245,6 +262,13 @@ export class Facts {
       value: describeFact(version),
     });
   }
+}
+
+/** Adds to one of several sets, or removes from it. No set stays empty. */
+function setMember(sets: Map<string, Set<string>>, key: string, member: string, isMember: boolean): void {
+  const set = sets.get(key);
+  if (isMember) sets.set(key, (set ?? new Set<string>()).add(member));
+  else if (set?.delete(member) === true && set.size === 0) sets.delete(key);
 }
 
 const path = (...parts: readonly [kind: FactKind, owner: string, name: string]): string =>

@@ -305,6 +305,8 @@ export const limits = {
   role_key_bytes: 131_072,
   /** Permissions in all roles of one user, which are combined in one turn. */
   user_permissions: 2_000,
+  /** Removed users, roles, grants and permissions that one change of them tries to collect. */
+  auth_collected_facts: 128,
   /** Passwords that wait to be hashed. More are refused. */
   password_queue: 1_000,
   /** Logins that wait for the check of their passwords, from all hosts together. */
