@@ -31,3 +31,14 @@ export function* sortInSteps<T>(
   }
   return from;
 }
+
+/** Fewer texts are sorted in one step. */
+const SHORT_LIST = 1_024;
+
+/** The order is that of `Array.sort`. May change `texts`. */
+export function* sortTextsInSteps<T extends string>(texts: T[]): Generator<undefined, T[]> {
+  if (texts.length < SHORT_LIST) return texts.sort();
+  // The caller has just built the list, and copying it takes as long again.
+  yield;
+  return yield* sortInSteps(texts, (a, b) => (a < b ? -1 : 1));
+}

@@ -1,5 +1,5 @@
 /** The keys that are attached to a lease. There may be hundreds of thousands, so they are read in steps. */
-import { sortInSteps } from '../base/sort.ts';
+import { sortTextsInSteps } from '../base/sort.ts';
 import type { Key, Write } from '../replica/types.ts';
 import type { LeasePorts } from './ports.ts';
 import { deleteKey } from './record.ts';
@@ -14,7 +14,7 @@ export function* attachedKeys(ports: LeasePorts, id: bigint): Generator<undefine
     keys.push(key);
     if (keys.length % KEYS_PER_STEP === 0) yield;
   }
-  return keys.length < KEYS_PER_STEP ? keys.sort() : yield* sortInSteps(keys, (a, b) => (a < b ? -1 : 1));
+  return yield* sortTextsInSteps(keys);
 }
 
 /**

@@ -1,4 +1,4 @@
-/** Encodes responses with very many small items: all leases, and the keys of a lease. */
+/** Encodes responses with very many small items: all leases, users or roles, and the keys of a lease. */
 import { errResponseTooLarge } from '../../base/errors.ts';
 import { varuintLength } from '../../base/bytes.ts';
 import { ProtobufWriter } from '../../base/protobuf-writer.ts';
@@ -47,6 +47,21 @@ export const keyItems: ItemCodec<Key> = {
     w.latin1(key);
     w.varint(key.length);
     w.byte(0x2a);
+  },
+};
+
+/** `repeated string users = 2` of an AuthUserListResponse, and `roles = 2` of an AuthRoleListResponse. */
+export const nameItems: ItemCodec<string> = {
+  lengthOf(name) {
+    const length = Buffer.byteLength(name);
+    return 1 + varuintLength(length) + length;
+  },
+  write(name) {
+    const length = Buffer.byteLength(name);
+    w.reserve(16 + length);
+    w.utf8(name, length);
+    w.varint(length);
+    w.byte(0x12);
   },
 };
 

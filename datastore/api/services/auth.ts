@@ -7,12 +7,16 @@ import {
   errRoleNotFound,
   errUserNotFound,
 } from '../../base/errors.ts';
+import { sortTextsInSteps } from '../../base/sort.ts';
+import { encodeLargeList, nameItems } from '../codec/large-lists.ts';
 import { type ServiceContext, headerOf } from '../context.ts';
 import { type Permission, Permission_Type } from '../generated/authpb/auth.ts';
 import * as pb from '../generated/etcdserverpb/rpc.ts';
 import type { Method } from '../grpc/types.ts';
 import { hostOfClient } from '../grpc/client-info.ts';
-import { unary } from './rpc.ts';
+import { LongLists } from './long-lists.ts';
+import { decodeRequest, encodeFrame, unary } from './rpc.ts';
+import type { MessageCodec } from './rpc.ts';
 
 const service = 'etcdserverpb.Auth';
 
@@ -29,6 +33,26 @@ export function authService(context: ServiceContext): Method[] {
   const { auth } = context;
   const { accounts, administration: change } = auth;
   const header = () => headerOf(context, context.maintenance.revision());
+  const lists = new LongLists(context);
+
+  /** Only the quota limits the number of names, so they are sorted and encoded in steps. */
+  const list = <A>(
+    name: string,
+    request: MessageCodec<object>,
+    response: MessageCodec<A> & { fromPartial(fields: { header: pb.ResponseHeader }): A },
+    unsorted: () => string[],
+  ): Method => ({
+    service,
+    name,
+    type: 'unary',
+    async handle(bytes, call) {
+      decodeRequest(request, `${name} request`, bytes);
+      const names = await lists.collect(call, bytes, () => sortTextsInSteps(unsorted()));
+      const frame = encodeFrame(response, response.fromPartial({ header: header() }));
+      return context.slices.begin(encodeLargeList(frame, names, nameItems));
+    },
+  });
+
   return [
     unary(service, 'AuthEnable', pb.AuthEnableRequest, pb.AuthEnableResponse, async () => {
       await change.enable();
@@ -63,9 +87,7 @@ export function authService(context: ServiceContext): Method[] {
       if (accounts.user(name) === undefined) throw errUserNotFound();
       return pb.AuthUserGetResponse.fromPartial({ header: header(), roles: accounts.rolesOf(name) });
     }),
-    unary(service, 'UserList', pb.AuthUserListRequest, pb.AuthUserListResponse, () =>
-      pb.AuthUserListResponse.fromPartial({ header: header(), users: accounts.users() }),
-    ),
+    list('UserList', pb.AuthUserListRequest, pb.AuthUserListResponse, () => accounts.unsortedUsers()),
     unary(service, 'UserDelete', pb.AuthUserDeleteRequest, pb.AuthUserDeleteResponse, async ({ name }) => {
       await change.deleteUser(name);
       return pb.AuthUserDeleteResponse.fromPartial({ header: header() });
@@ -116,9 +138,7 @@ export function authService(context: ServiceContext): Method[] {
         })),
       });
     }),
-    unary(service, 'RoleList', pb.AuthRoleListRequest, pb.AuthRoleListResponse, () =>
-      pb.AuthRoleListResponse.fromPartial({ header: header(), roles: accounts.roles() }),
-    ),
+    list('RoleList', pb.AuthRoleListRequest, pb.AuthRoleListResponse, () => accounts.unsortedRoles()),
     unary(service, 'RoleDelete', pb.AuthRoleDeleteRequest, pb.AuthRoleDeleteResponse, async ({ role }) => {
       await change.deleteRole(role);
       return pb.AuthRoleDeleteResponse.fromPartial({ header: header() });

@@ -1,5 +1,4 @@
 /** The Lease service. */
-import { errClientMemory } from '../../base/errors.ts';
 import { type ServiceContext, headerOf } from '../context.ts';
 import {
   LeaseGrantRequest,
@@ -15,35 +14,17 @@ import {
 } from '../generated/etcdserverpb/rpc.ts';
 import { checkCaller, checkRequest } from '../authorization/guard.ts';
 import type { Method, RpcCall, StreamCall } from '../grpc/types.ts';
-import { encodeLargeList, itemOverheadBytes, keyItems, leaseItems } from '../codec/large-lists.ts';
+import { encodeLargeList, keyItems, leaseItems } from '../codec/large-lists.ts';
 import { WaitingMessages } from '../memory-budget.ts';
-import { holdUntilEnd } from './held-memory.ts';
+import { LongLists } from './long-lists.ts';
 import { bidiStream, decodeRequest, encodeFrame, toSafeInteger, unary } from './rpc.ts';
-import { SerialJobs } from '../serial-jobs.ts';
 
 const service = 'etcdserverpb.Lease';
 
 export function leaseService(context: ServiceContext): Method[] {
   const { leases, maintenance, slices, readBarrier, readDurable } = context;
   const header = () => headerOf(context, maintenance.revision());
-  const listing = new SerialJobs();
-
-  /** Collects a list. A long one waits for its turn, and then counts as memory of the client. */
-  async function collect<T>(
-    call: RpcCall,
-    bytes: Buffer,
-    steps: () => Iterator<undefined, T[]>,
-  ): Promise<T[]> {
-    const first = steps().next();
-    if (first.done === true) return first.value;
-    return listing.run(call, async () => {
-      if (call.memory.full) throw errClientMemory();
-      const list = await slices.run(steps());
-      await checkRequest(context, call, bytes);
-      holdUntilEnd(call, itemOverheadBytes * list.length);
-      return list;
-    });
-  }
+  const lists = new LongLists(context);
 
   /** Checks the permissions again, and reads in the same moment unless the check takes several steps. */
   function readPermitted<T>(call: RpcCall, bytes: Buffer, read: () => Promise<T>): Promise<T> {
@@ -52,7 +33,7 @@ export function leaseService(context: ServiceContext): Method[] {
 
   async function timeToLive(call: RpcCall, bytes: Buffer, ID: bigint, withKeys: boolean) {
     const { keys, ttl, grantedTTL } = await readPermitted(call, bytes, async () => {
-      const attached = withKeys ? await collect(call, bytes, () => leases.keysInSteps(ID)) : [];
+      const attached = withKeys ? await lists.collect(call, bytes, () => leases.keysInSteps(ID)) : [];
       // Read last: the lease may have been revoked meanwhile.
       return { ...leases.timeToLive(ID, false), keys: attached };
     });
@@ -62,7 +43,9 @@ export function leaseService(context: ServiceContext): Method[] {
   }
 
   async function allLeases(call: RpcCall, bytes: Buffer) {
-    const ids = await readPermitted(call, bytes, () => collect(call, bytes, () => leases.listInSteps()));
+    const ids = await readPermitted(call, bytes, () =>
+      lists.collect(call, bytes, () => leases.listInSteps()),
+    );
     const response = LeaseLeasesResponse.fromPartial({ header: header() });
     return slices.begin(encodeLargeList(encodeFrame(LeaseLeasesResponse, response), ids, leaseItems));
   }
