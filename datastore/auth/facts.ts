@@ -14,6 +14,7 @@
  *
  * The result depends only on the keys, so it is the same at all replicas, in whatever order changes arrive.
  */
+import { LargeMap } from '../base/large-map.ts';
 import { limits } from '../base/limits.ts';
 import { compareStamps } from '../base/stamp.ts';
 import type { Stamp } from '../base/stamp.ts';
@@ -64,11 +65,11 @@ export const setsFact = ({ key, value }: Write): boolean => value !== null && ke
 export class Facts {
   readonly #port: FactsPort;
   /** By `<kind>/<owner>`, then by name. */
-  readonly #groups = new Map<string, Map<string, Fact>>();
-  /** The names of the facts that exist, by `<kind>/<owner>`. */
-  readonly #names = new Map<string, Set<string>>();
+  readonly #groups = new LargeMap<LargeMap<Fact>>();
+  /** The names of the facts that exist, by `<kind>/<owner>`. V8 copies a plain Set fast. */
+  readonly #names = new LargeMap<Set<string>>();
   /** The users that have a grant, by its role. */
-  readonly #grantees = new Map<string, Set<string>>();
+  readonly #grantees = new LargeMap<Set<string>>();
   /** The facts that have removals, in the order in which `collect` looks at them. */
   readonly #removed = new Set<Fact>();
   readonly #listeners: (() => void)[] = [];
@@ -106,7 +107,7 @@ export class Facts {
     return this.#names.get(`${kind}/${owner}`)?.size ?? 0;
   }
 
-  /** The names in `list`, in no particular order. Copying 100,000 takes about a millisecond. */
+  /** The names in `list`, in no particular order. */
   names(kind: FactKind, owner: string): string[] {
     return [...(this.#names.get(`${kind}/${owner}`) ?? [])];
   }
@@ -205,7 +206,7 @@ export class Facts {
     const [kind, owner, name] = parts;
     const groupKey = `${kind}/${owner}`;
     let group = this.#groups.get(groupKey);
-    if (group === undefined) this.#groups.set(groupKey, (group = new Map<string, Fact>()));
+    if (group === undefined) this.#groups.set(groupKey, (group = new LargeMap<Fact>()));
     let fact = group.get(name);
     if (fact === undefined) group.set(name, (fact = { versions: new Map(), removals: new Set() }));
     const isValid = this.#update(fact, kind, key, value, isNews);
@@ -265,7 +266,7 @@ export class Facts {
 }
 
 /** Adds to one of several sets, or removes from it. No set stays empty. */
-function setMember(sets: Map<string, Set<string>>, key: string, member: string, isMember: boolean): void {
+function setMember(sets: LargeMap<Set<string>>, key: string, member: string, isMember: boolean): void {
   const set = sets.get(key);
   if (isMember) sets.set(key, (set ?? new Set<string>()).add(member));
   else if (set?.delete(member) === true && set.size === 0) sets.delete(key);

@@ -1,4 +1,5 @@
 /** A system space in memory, whose records a test exchanges with other spaces. */
+import { LargeMap } from '../../base/large-map.ts';
 import { compareStamps } from '../../base/stamp.ts';
 import type { Stamp } from '../../base/stamp.ts';
 import type { Key, Write } from '../../replica/types.ts';
@@ -13,9 +14,9 @@ export class MemorySpace implements FactSpace {
   readonly records: MemoryRecord[] = [];
   /** Whether all members hold everything. */
   stable = false;
-  readonly #heads = new Map<Key, { stamp: Stamp; value: Uint8Array | null }>();
+  readonly #heads = new LargeMap<{ stamp: Stamp; value: Uint8Array | null }>();
   readonly #listeners: ((key: Key, value: Uint8Array | null) => void)[] = [];
-  readonly #known = new Set<string>();
+  readonly #known = new LargeMap<true>();
   #lamport = 0;
 
   constructor(slot = 0) {
@@ -30,7 +31,7 @@ export class MemorySpace implements FactSpace {
   apply(record: MemoryRecord): void {
     const name = `${record.lamport}@${record.log}`;
     if (this.#known.has(name)) return;
-    this.#known.add(name);
+    this.#known.set(name, true);
     this.records.push(record);
     this.#lamport = Math.max(this.#lamport, record.lamport);
     for (const { key, value } of record.writes) {
