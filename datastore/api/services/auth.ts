@@ -16,7 +16,7 @@ import type { Method } from '../grpc/types.ts';
 import { hostOfClient } from '../grpc/client-info.ts';
 import { LongLists } from './long-lists.ts';
 import { decodeRequest, encodeFrame, unary } from './rpc.ts';
-import type { MessageCodec } from './rpc.ts';
+import type { MessageCodec, RequestCodec } from './rpc.ts';
 
 const service = 'etcdserverpb.Auth';
 
@@ -38,7 +38,7 @@ export function authService(context: ServiceContext): Method[] {
   /** Only the quota limits the number of names, so they are sorted and encoded in steps. */
   const list = <A>(
     name: string,
-    request: MessageCodec<object>,
+    request: RequestCodec<object>,
     response: MessageCodec<A> & { fromPartial(fields: { header: pb.ResponseHeader }): A },
     unsorted: () => string[],
   ): Method => ({

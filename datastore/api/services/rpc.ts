@@ -13,7 +13,7 @@ export interface MessageCodec<T> {
 }
 
 /** Generated codecs also take a reader. */
-interface RequestCodec<T> {
+export interface RequestCodec<T> {
   readonly decode: (input: BinaryReader | Uint8Array) => T;
 }
 
