@@ -225,6 +225,10 @@ export const limits = {
   agreement_pause_ms: 100,
   /** After another member's ballot, the proposers that wait begin within this time for each voter. */
   agreement_spread_ms: 30,
+  /** A ballot's round is at most this much above the last one. */
+  ballot_step: 1_000,
+  /** The highest round in 1970. It grows by `ballot_step` in each millisecond, until the year 2255. */
+  ballot_rounds: 2 ** 40,
   /** How long a membership change is attempted. */
   membership_change_ms: 5_000,
   /**

@@ -3,13 +3,14 @@
  * with what was durable.
  */
 import { describe, expect, test } from '@jest/globals';
+import { limits } from '../base/limits.ts';
 import { logId } from '../replica/types.ts';
 import { SimClock } from '../testing/sim-clock.ts';
 import type { MachineClock } from '../testing/sim-clock.ts';
 import { SimRandom } from '../testing/sim-random.ts';
 import { Agreement } from './agreement.ts';
-import { encodeAgreementMessage } from './agreement-messages.ts';
-import type { Vote } from './agreement-messages.ts';
+import { decodeAgreementMessage, encodeAgreementMessage } from './agreement-messages.ts';
+import type { AgreementMessage, Ballot, Vote } from './agreement-messages.ts';
 import { encodeConfiguration } from './codec.ts';
 import { adding, bindLog, evicting, firstConfiguration, removing, updating } from './configuration.ts';
 import type { Configuration } from './configuration.ts';
@@ -83,6 +84,7 @@ class VotingCluster {
   readonly cut = new Set<string>();
   readonly decided = new Map<number, string>();
   loss = 0;
+  delayMs = 0;
   starts = 0;
 
   constructor(seed: number, count: number) {
@@ -101,7 +103,7 @@ class VotingCluster {
     if (member === undefined || this.cut.has(`${from} ${to}`)) return;
     for (let copies = this.random.chance(0.1) ? 2 : 1; copies > 0; copies--) {
       if (this.random.chance(this.loss)) continue;
-      this.clock.after(this.random.float() * 50, () => {
+      this.clock.after(this.delayMs + this.random.float() * 50, () => {
         if (member.up) deliver(member);
       });
     }
@@ -273,4 +275,73 @@ describe('a change of the membership', () => {
         expect(member.current.number).toBe(cluster.members[0]!.current.number);
     },
   );
+});
+
+describe.each([3, 5])('one of %i members is removed although it', (count) => {
+  type Tell = (message: AgreementMessage) => void;
+  /** @returns how the liar reacts to the beginning of a ballot */
+  type Lies = (cluster: VotingCluster, tell: Tell) => ((ballot: Ballot) => void) | void;
+  const liar = BigInt(count);
+  const prepare = (round: number, proposer = liar) =>
+    ({ kind: 'prepare', number: 1, ballot: { round, proposer } }) as const;
+  const every = (cluster: VotingCluster, ms: number, fn: () => void): void => {
+    fn();
+    cluster.clock.after(ms, () => every(cluster, ms, fn));
+  };
+  const promising =
+    (forged: { view?: Uint8Array; value?: Uint8Array }): Lies =>
+    ({ members }, tell) =>
+    (ballot) => {
+      const { view = encodeConfiguration(members[0]!.current), value } = forged;
+      const accepted = value === undefined ? null : { ballot, value };
+      tell({ kind: 'promise', number: 1, ballot, accepted, view });
+    };
+
+  const LIES: Record<string, Lies> = {
+    'makes the others confirm a forged configuration, over slow links'(cluster) {
+      cluster.delayMs = 300;
+      for (const [i, { agreement }] of cluster.members.slice(0, -1).entries()) {
+        const ask = () => void agreement.completeAccepted().then(() => cluster.clock.after(400, ask));
+        cluster.clock.after(i * 200, ask);
+      }
+    },
+    'has begun a ballot with the highest round': (_, tell) => tell(prepare(Number.MAX_SAFE_INTEGER)),
+    'keeps using the highest round that is allowed': (cluster, tell) =>
+      every(cluster, 20, () =>
+        tell(prepare(limits.ballot_rounds + cluster.members[0]!.clock.wallMs() * limits.ballot_step)),
+      ),
+    'begins ballots without pause'(cluster, tell) {
+      let round = 0;
+      every(cluster, 4, () => tell(prepare((round += 10_000))));
+    },
+    'outbids each ballot': (_, tell) => (ballot) => tell(prepare(ballot.round + 1)),
+    'outbids each ballot in the name of its proposer': (_, tell) => (ballot) =>
+      tell(prepare(ballot.round + 1, ballot.proposer)),
+    'refuses each ballot': (_, tell) => (ballot) =>
+      tell({ kind: 'refused', number: 1, ballot, promised: ballot }),
+    'claims to have accepted nonsense': promising({ value: Uint8Array.of(0) }),
+    'sends nonsense as its view': promising({ view: Uint8Array.of(0) }),
+  };
+
+  test.each(Object.keys(LIES))('%s', async (name) => {
+    for (let seed = 300; seed < 302; seed++) {
+      const cluster = new VotingCluster(seed, count);
+      const honest = cluster.members.slice(0, -1);
+      // The liar is faster than all others.
+      const react = LIES[name]!(cluster, (message) => {
+        for (const { agreement } of honest) agreement.receive(liar, encodeAgreementMessage(message));
+      });
+      cluster.members.at(-1)!.agreement.receive = (_, bytes) => {
+        const { kind, ballot } = decodeAgreementMessage(bytes);
+        if (kind === 'prepare') react?.(ballot);
+      };
+      await cluster.clock.run(cluster.random.below(12_000));
+      const { agreement } = honest[0]!;
+      const seen = outcome(
+        agreement.ignoring(liar, () => agreement.propose(removing(liar), limits.membership_change_ms)),
+      );
+      for (let ms = 0; seen.value === null && ms < 10_000; ms += 100) await cluster.clock.run(100);
+      expect(seen.value).toMatchObject({ number: 1 });
+    }
+  });
 });

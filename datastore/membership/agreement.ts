@@ -46,6 +46,8 @@ export interface AgreementPorts {
   decided(configuration: Configuration): Promise<void>;
 }
 
+type Request = Extract<AgreementMessage, { kind: 'prepare' | 'accept' }>;
+
 /** A ballot under way. */
 interface Round {
   readonly number: number;
@@ -66,7 +68,12 @@ export class Agreement {
   readonly #ports: AgreementPorts;
   readonly #pacer: BallotPacer;
   #round: Round | null = null;
-  #highest = 0;
+  /** The highest round seen in ballots about the configuration with this number. */
+  #highest = { number: 0, round: 0 };
+  /** See `ignoring`. */
+  readonly #ignored: bigint[] = [];
+  /** The newest request of each proposer that waits for the disk. So a flood does not delay the others. */
+  readonly #requests = new Map<bigint, Request>();
   /** Resolves when the previous proposal of this replica has ended: there is one at a time. */
   #turn: Promise<unknown> = Promise.resolve();
   /** Resolves when the previous vote is durable and sent: there is one at a time. */
@@ -101,10 +108,23 @@ export class Agreement {
     return made;
   }
 
-  /** Runs one ballot, which decides what a voter has accepted already, if anything. Never rejects. */
+  /**
+   * Ignores a member during `work`, whenever the others in reach are a majority. Otherwise a faulty member
+   * could prevent its removal by refusing each ballot, or by claiming to have accepted something else.
+   */
+  ignoring<T>(id: bigint, work: () => Promise<T>): Promise<T> {
+    this.#ignored.push(id);
+    return work().finally(() => this.#ignored.splice(this.#ignored.indexOf(id), 1));
+  }
+
+  /**
+   * Runs one ballot, which decides what a voter has accepted already, if anything. Does nothing soon after
+   * another ballot, which has the same effect: a forged configuration must not keep the voters busy. Never rejects.
+   */
   async completeAccepted(): Promise<void> {
     const attempt = () =>
       this.#stopped ||
+      !this.#pacer.isQuiet ||
       this.#attempt(this.#ports.current(), () => null, new Set(), limits.agreement_round_ms, null);
     this.#turn = this.#turn.then(attempt).catch(() => {});
     await this.#turn;
@@ -126,12 +146,30 @@ export class Agreement {
   /** @throws MalformedError */
   receive(from: bigint, bytes: Uint8Array): void {
     const message = decodeAgreementMessage(bytes);
-    this.#highest = Math.max(this.#highest, message.ballot.round);
-    if (message.kind === 'prepare' || message.kind === 'accept') {
-      this.#voting = this.#voting.then(() => this.#vote(from, message)).catch(() => {});
-      return;
-    }
-    this.#receiveAnswer(from, message);
+    if (from !== this.#ports.self && this.#shouldIgnore(from, message)) return;
+    if (message.kind !== 'prepare' && message.kind !== 'accept') return this.#receiveAnswer(from, message);
+    if (message.ballot.proposer !== from) return;
+    const vote = (): Promise<void> => {
+      const newest = this.#requests.get(from)!;
+      this.#requests.delete(from);
+      return this.#vote(from, newest);
+    };
+    if (!this.#requests.has(from)) this.#voting = this.#voting.then(vote).catch(() => {});
+    this.#requests.set(from, message);
+  }
+
+  #shouldIgnore(from: bigint, message: AgreementMessage): boolean {
+    // A promise of the highest possible round would last for ever, so the limit grows with time.
+    const roundMax = limits.ballot_rounds + this.#ports.clock.wallMs() * limits.ballot_step;
+    if (message.kind === 'refused' && message.promised.round > roundMax) return true;
+    if (message.ballot.proposer === from && message.ballot.round > roundMax) return true;
+    if (!this.#ignored.includes(from)) return false;
+    const all = voters(this.#ports.current());
+    return all.filter(({ id }) => !this.#ignored.includes(id) && this.#isInReach(id)).length * 2 > all.length;
+  }
+
+  #isInReach(id: bigint): boolean {
+    return id === this.#ports.self || this.#ports.hasLink(id);
   }
 
   async #propose(
@@ -180,7 +218,7 @@ export class Agreement {
     const isLost = lostDisk !== null && electorate.has(lostDisk);
     const round: Round = {
       number: base.number + 1,
-      ballot: { round: this.#nextRound(), proposer: self },
+      ballot: { round: this.#nextRound(base.number + 1), proposer: self },
       suffices: (agreeing) =>
         agreeing.size * 2 > electorate.size ||
         (isLost && (agreeing.size - (agreeing.has(lostDisk) ? 1 : 0)) * 2 > electorate.size - 1),
@@ -191,7 +229,7 @@ export class Agreement {
       settle: () => {},
     };
     // Each ballot costs every voter in reach a write to its disk, and many callers try again without end.
-    const inReach = [...electorate].filter((id) => id === self || this.#ports.hasLink(id));
+    const inReach = [...electorate].filter((id) => this.#isInReach(id));
     if (!round.suffices(new Set(inReach))) return false;
     this.#round = round;
     try {
@@ -221,10 +259,15 @@ export class Agreement {
    * Higher than every round seen, also before a restart. A replica that does not vote remembers none, so a
    * random step keeps its ballots distinct.
    */
-  #nextRound(): number {
-    const kept = this.#ports.vote()?.promised.round ?? 0;
-    this.#highest = Math.max(this.#highest, kept) + 1 + Math.floor(this.#ports.random.float() * 1_000);
-    return this.#highest;
+  #nextRound(number: number): number {
+    const vote = this.#ports.vote();
+    this.#noteRound(number, vote?.number === number ? vote.promised.round : 0);
+    return (this.#highest.round += 1 + Math.floor(this.#ports.random.float() * limits.ballot_step));
+  }
+
+  /** Each number starts with low rounds again, which a voter accepts even if its clock is wrong. */
+  #noteRound(number: number, round: number): void {
+    if (number !== this.#highest.number || round > this.#highest.round) this.#highest = { number, round };
   }
 
   /**
@@ -271,7 +314,10 @@ export class Agreement {
     });
   }
 
-  #receiveAnswer(from: bigint, message: Exclude<AgreementMessage, { kind: 'prepare' | 'accept' }>): void {
+  #receiveAnswer(from: bigint, message: Exclude<AgreementMessage, Request>): void {
+    // Also after the ballot has ended, or the next one would fail for the same reason.
+    if (message.kind === 'refused' && message.number === this.#highest.number)
+      this.#noteRound(message.number, message.promised.round);
     const round = this.#round;
     if (
       round === null ||
@@ -280,10 +326,7 @@ export class Agreement {
       !round.electorate.has(from)
     )
       return;
-    if (message.kind === 'refused') {
-      this.#highest = Math.max(this.#highest, message.promised.round);
-      return round.settle(false);
-    }
+    if (message.kind === 'refused') return round.settle(false);
     if (message.kind === 'promise') {
       round.promises.set(from, message);
       if (round.phase === 'prepare' && round.suffices(round.promises)) round.settle(true);
@@ -293,10 +336,7 @@ export class Agreement {
     }
   }
 
-  async #vote(
-    from: bigint,
-    message: Extract<AgreementMessage, { kind: 'prepare' | 'accept' }>,
-  ): Promise<void> {
+  async #vote(from: bigint, message: Request): Promise<void> {
     const { self } = this.#ports;
     const current = this.#ports.current();
     const reply = (answer: AgreementMessage): void => {
@@ -309,10 +349,13 @@ export class Agreement {
     if (message.number <= current.number) return this.#ports.sendConfiguration(from);
     const electorate = voters(current);
     if (message.number > current.number + 1 || !electorate.some((m) => m.id === from)) return;
-    if (from !== self) this.#pacer.heard(from, message.kind, electorate.length);
-    if (!this.#ports.mayVote() || !electorate.some((m) => m.id === self)) return;
     const known = this.#ports.vote();
     const vote = known !== null && known.number === message.number ? known : null;
+    const isPromised = vote !== null && compareBallots(vote.promised, message.ballot) === 0;
+    if (!isPromised && !this.#pacer.mayInterrupt(from) && from !== self) return;
+    this.#noteRound(message.number, message.ballot.round);
+    if (from !== self) this.#pacer.heard(from, message.kind, electorate.length);
+    if (!this.#ports.mayVote() || !electorate.some((m) => m.id === self)) return;
     if (vote !== null && compareBallots(vote.promised, message.ballot) > 0) {
       return reply({
         kind: 'refused',

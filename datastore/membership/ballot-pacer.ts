@@ -9,6 +9,9 @@
 import { limits } from '../base/limits.ts';
 import type { Clock, Random } from '../host/host.ts';
 
+/** Time for a change whose first ballot is interrupted. */
+const QUIET_MAX_MS = 2 * limits.membership_change_ms;
+
 export class BallotPacer {
   readonly #clock: Clock;
   readonly #random: Random;
@@ -19,6 +22,13 @@ export class BallotPacer {
   readonly #served = new Set<string>();
   /** This member begins no ballot before that time; monotonic. */
   #notBeforeMs = 0;
+  /** The members that have begun a ballot about the next configuration. */
+  readonly #proposers = new Set<bigint>();
+  /** How many ballots they have begun. */
+  #ballots = 0;
+  #quietFromMs = 0;
+  /** The member whose ballots this voter protects, and until when; monotonic. */
+  #protected: { readonly proposer: bigint; readonly untilMs: number } | null = null;
   #wake: () => void = () => {};
 
   constructor(clock: Clock, random: Random) {
@@ -34,10 +44,33 @@ export class BallotPacer {
     this.#notBeforeMs = this.#afterRandomPause(voters) + limits.agreement_round_ms;
   }
 
+  /**
+   * A member begins a ballot. @returns whether this voter should take part. A faulty member does not wait for
+   * its turn, so only the first ballot of each member may interrupt the turn of another one.
+   */
+  mayInterrupt(proposer: bigint): boolean {
+    const nowMs = this.#clock.monotonicMs();
+    this.#quietFromMs = nowMs + Math.min(++this.#ballots * limits.agreement_round_ms, QUIET_MAX_MS);
+    const isFirst = !this.#proposers.has(proposer);
+    this.#proposers.add(proposer);
+    if (this.#protected?.proposer === proposer) return true;
+    if (this.#protected !== null && nowMs < this.#protected.untilMs) return isFirst;
+    this.#protected = { proposer, untilMs: nowMs + limits.agreement_round_ms };
+    return true;
+  }
+
+  /** Whether no member has begun a ballot lately. The more ballots have decided nothing, the longer that is. */
+  get isQuiet(): boolean {
+    return this.#clock.monotonicMs() >= this.#quietFromMs;
+  }
+
   /** The next configuration has been decided, so no ballot is under way any more. */
   decided(voters: number): void {
     if (this.#served.size > 0) this.#notBeforeMs = this.#afterRandomPause(voters);
     this.#served.clear();
+    this.#proposers.clear();
+    this.#protected = null;
+    this.#ballots = this.#quietFromMs = 0;
     this.#wake();
   }
 

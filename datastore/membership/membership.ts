@@ -229,6 +229,11 @@ export class Membership {
     );
   }
 
+  /** Removes or evicts a member, which may be faulty and try to prevent it. @throws EtcdError, errTimeout */
+  proposeAgainst(id: bigint, change: ConfigurationChange): Promise<Configuration> {
+    return this.agreement.ignoring(id, () => this.propose(change));
+  }
+
   /**
    * Evicts an absent member with the consent of a majority. If the member has returned by the time of the
    * vote, it stays: it may have the only other intact disk, and its own vote may be the one that makes the

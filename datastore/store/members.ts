@@ -107,12 +107,12 @@ export class Members {
 
   /** Removes a member for good. To keep all of its data, drain it first. */
   async remove(id: bigint): Promise<readonly ListedMember[]> {
-    return this.#list(await this.#membership.propose(removing(id)));
+    return this.#list(await this.#membership.proposeAgainst(id, removing(id)));
   }
 
   /** Removes the log of a member. The member keeps its slot and may return as a new incarnation. */
   async evict(id: bigint): Promise<readonly ListedMember[]> {
-    return this.#list(await this.#membership.propose(evicting(id)));
+    return this.#list(await this.#membership.proposeAgainst(id, evicting(id)));
   }
 
   /**

@@ -4,7 +4,7 @@ import { limits } from '../../../base/limits.ts';
 import { encodeMessage } from '../../../gossip/wire.ts';
 import type { Message } from '../../../gossip/message.ts';
 import { forceRemove } from '../../../lifecycle/force-remove.ts';
-import { encodeAgreementMessage } from '../../../membership/agreement-messages.ts';
+import { decodeAgreementMessage, encodeAgreementMessage } from '../../../membership/agreement-messages.ts';
 import { encodeConfiguration } from '../../../membership/codec.ts';
 import { evicting, joining } from '../../../membership/configuration.ts';
 import type { Configuration, ConfigurationChange } from '../../../membership/configuration.ts';
@@ -129,6 +129,23 @@ test('nobody votes for a configuration that removes several members at once', as
   const ballot = { round: 1, proposer: memberId(2) };
   const bytes = encodeAgreementMessage({ kind: 'accept', number: 2, ballot, value });
   await expectRejected(cluster, { type: 'agree', bytes }, { type: 'config', bytes: value });
+});
+
+test('a member that outbids and refuses all ballots is removed', async () => {
+  const cluster = await ScriptedCluster.start({ replicas: 5 });
+  const { agreement } = cluster.store(4).membership;
+  agreement.receive = (_from, bytes) => {
+    const { kind, number, ballot } = decodeAgreementMessage(bytes);
+    if (kind !== 'prepare') return;
+    const promised = { round: ballot.round + 1, proposer: memberId(4) };
+    for (const lie of [
+      encodeAgreementMessage({ kind: 'refused', number, ballot, promised }),
+      encodeAgreementMessage({ kind: 'prepare', number, ballot: promised }),
+    ])
+      for (const victim of ['r0', 'r1', 'r2', 'r3'])
+        cluster.net.inject('r4', victim, encodeMessage({ type: 'agree', bytes: lie }));
+  };
+  expect(await cluster.answer(cluster.store(0).cluster.remove(memberId(4)))).toHaveLength(4);
 });
 
 test('a true configuration is adopted although only one voter has heard of it', async () => {
