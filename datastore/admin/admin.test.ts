@@ -4,6 +4,9 @@ import type { AddressInfo } from 'node:net';
 import { Server, ServerCredentials } from '@grpc/grpc-js';
 import type { Channel, ClientOptions } from '@grpc/grpc-js';
 import { StatusRequest, StatusResponse } from '../api/generated/etcdserverpb/rpc.ts';
+import { sendText } from '../api/http/types.ts';
+import { Harness } from '../api/testing/harness.ts';
+import { errUnavailable } from '../base/errors.ts';
 import { fetchStatus, openClient, parseEndpoint } from './client.ts';
 import { parseExposition } from './exposition.ts';
 import { status } from './status.ts';
@@ -68,6 +71,18 @@ describe('edgestore status', () => {
     expect(code).toBe(1);
     expect(JSON.parse(text)).toMatchObject([{ endpoint: `127.0.0.1:${port}`, error: expect.any(String) }]);
     expect((await run(['--endpoints', `127.0.0.1:${port}`])).text).toContain('unreachable');
+  });
+
+  test('a replica that catches up is not ready, rather than unreachable', async () => {
+    const harness = await Harness.start({
+      metrics: (_request, response) =>
+        sendText(response, 200, 'text/plain', 'edgestore_replica_info{name="joiner",slot="3"} 1\n'),
+    });
+    harness.backend.serve(errUnavailable('catching up with the cluster'));
+    const { code, text } = await run(['--endpoints', `127.0.0.1:${harness.port}`]);
+    await harness.close();
+    expect(code).toBe(1);
+    expect(text).toMatch(/joiner +3 .* not ready: .*catching up with the cluster/);
   });
 
   test('a bad command line', async () => {

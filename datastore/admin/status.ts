@@ -1,5 +1,6 @@
 /** `edgestore status`: the state of replicas, side by side. Each replica reports only about itself. */
 import { parseArgs } from 'node:util';
+import type { StatusResponse } from '../api/generated/etcdserverpb/rpc.ts';
 import { ConfigError } from '../config/errors.ts';
 import { fetchPage, fetchStatus } from './client.ts';
 import type { ClientCredentials, Endpoint } from './client.ts';
@@ -60,6 +61,14 @@ interface QuarantinedStatus {
 /** A replica that is further behind than this is marked. */
 const BEHIND_S = 5;
 
+const figuresOf = ({ header, version, dbSize }: StatusResponse): Partial<ReplicaFigures> => ({
+  memberId: (header?.member_id ?? 0n).toString(16),
+  clusterId: (header?.cluster_id ?? 0n).toString(16),
+  etcdVersion: version,
+  revision: Number(header?.revision ?? 0n),
+  dbSizeBytes: Number(dbSize),
+});
+
 async function fetchEndpointStatus(
   endpoint: Endpoint,
   credentials: ClientCredentials,
@@ -67,24 +76,22 @@ async function fetchEndpointStatus(
 ): Promise<EndpointStatus> {
   try {
     const [status, ready, metrics, admin] = await Promise.all([
-      fetchStatus(endpoint, credentials, timeoutMs),
+      fetchStatus(endpoint, credentials, timeoutMs).catch((error: Error) => error),
       fetchPage(endpoint, credentials, '/readyz?verbose', timeoutMs),
       fetchPage(endpoint, credentials, '/metrics', timeoutMs),
       fetchPage(endpoint, credentials, '/admin/status', timeoutMs),
     ]);
+    const notReady = /^\[-\](.*)$/m.exec(ready.body)?.[1];
+    // A replica that is catching up or drained refuses gRPC calls, but serves its pages.
+    if (status instanceof Error && (ready.status !== 503 || notReady === undefined)) throw status;
     const { behindSeconds, problems, quarantined } = (
       admin.status === 200 ? JSON.parse(admin.body) : {}
     ) as Pick<EndpointStatus, 'behindSeconds' | 'problems' | 'quarantined'>;
     const figures = parseFigures(metrics.status === 200 ? metrics.body : '');
-    const notReady = /^\[-\](.*)$/m.exec(ready.body)?.[1];
     return {
       endpoint: endpoint.address,
       ...figures,
-      memberId: (status.header?.member_id ?? 0n).toString(16),
-      clusterId: (status.header?.cluster_id ?? 0n).toString(16),
-      etcdVersion: status.version,
-      revision: Number(status.header?.revision ?? 0n),
-      dbSizeBytes: Number(status.dbSize),
+      ...(status instanceof Error ? {} : figuresOf(status)),
       ...(ready.status === 200 ? {} : { notReady: notReady ?? `HTTP ${ready.status}` }),
       peersConnected: figures.links.filter(({ connected }) => connected).length,
       peers: figures.links.length,
