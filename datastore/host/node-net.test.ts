@@ -267,10 +267,11 @@ describe('errors', () => {
   test('a server that never answers', async () => {
     const mute = createServer((socket) => void socket.resume().on('error', () => {}));
     await new Promise<void>((resolve) => mute.listen(0, '127.0.0.1', resolve));
-    const network = nodeNetwork({ clock: nodeClock, dialTimeoutMs: 50 });
-    await expect(network.dial(`http://127.0.0.1:${(mute.address() as AddressInfo).port}`)).rejects.toThrow(
-      'timed out',
-    );
+    const clock = new ManualClock();
+    const dialled = nodeNetwork({ clock }).dial(`http://127.0.0.1:${(mute.address() as AddressInfo).port}`);
+    await once(mute, 'connection');
+    clock.advance(limits.dial_timeout_ms);
+    await expect(dialled).rejects.toThrow(/^timed out$/);
     await new Promise((resolve) => mute.close(resolve));
   });
 

@@ -48,8 +48,6 @@ export interface NodeNetworkOptions {
   /** Default: the system's resolver. */
   readonly names?: Resolver;
   readonly tls?: TlsMaterial;
-  /** The time limit for a connection, including TLS and the upgrade. */
-  readonly dialTimeoutMs?: number;
   /** The interval of pings. */
   readonly pingMs?: number;
   /** A link is closed if nothing has arrived for this long. */
@@ -124,12 +122,17 @@ export function nodeNetwork(options: NodeNetworkOptions): NodeNetwork {
         const socket = new WebSocket(`${secure ? 'wss' : 'ws'}://${authority}${target}`, {
           perMessageDeflate: false,
           maxPayload,
-          handshakeTimeout: options.dialTimeoutMs ?? 5_000,
           ...(secure ? throughTls(host) : {}),
           ...route,
           ...(secure ? { ...material(tls), ...tls.outgoing, generateMask } : {}),
           finishRequest,
         });
+        // Not the `handshakeTimeout` of ws, which starts again with each byte that arrives.
+        const timeout = options.clock.after(limits.dial_timeout_ms, () => {
+          reject(new Error('timed out'));
+          socket.terminate();
+        });
+        socket.once('open', () => timeout.cancel()).once('close', () => timeout.cancel());
         // The listener stays: an error without one would end the process.
         socket.on('error', reject);
         socket.once('unexpected-response', (_request, { statusCode, headers }) => {
