@@ -85,6 +85,8 @@ export const limits = {
   tls_piece_bytes: 4_096,
   /** The end of a client's input and the closing of its socket count as one each, and TLS adds one or two. */
   socket_ends_per_turn: 32,
+  /** How long a connection stays open for the response to an invalid HTTP/1.1 request. */
+  error_response_ms: 1_000,
   /** How often a TLS connection is checked for a write that Node has lost (lost-writes.ts). */
   lost_write_check_ms: 15_000,
 

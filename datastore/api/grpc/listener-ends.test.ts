@@ -1,9 +1,10 @@
 /** Many connections that begin to speak, or end, at the same moment. */
-import { afterEach, expect, test } from '@jest/globals';
+import { afterEach, expect, jest, test } from '@jest/globals';
 import { once } from 'node:events';
 import type { ServerResponse } from 'node:http';
 import net from 'node:net';
 import { Duplex } from 'node:stream';
+import { text as readText } from 'node:stream/consumers';
 import tls from 'node:tls';
 import { limits } from '../../base/limits.ts';
 import { parseAddresses } from '../../config/urls.ts';
@@ -11,6 +12,7 @@ import { silent } from '../../host/log.ts';
 import { nodeClock } from '../../host/node-clock.ts';
 import { authority, member } from '../../testing/certificates.ts';
 import { ManualClock } from '../../testing/manual-clock.ts';
+import { PacedSocket } from '../http/paced-socket.ts';
 import { MemoryBudget } from '../memory-budget.ts';
 import { tlsFiles } from '../testing/certificates.ts';
 import { until } from '../testing/harness.ts';
@@ -112,14 +114,20 @@ test.each([false, true])('a socket that waits to be closed ignores input (TLS: %
   await until(() => closed() === COUNT);
 });
 
-test('only some timeouts of HTTP/1.1 are answered in one turn', async () => {
-  const { connectMany, hold, release } = await listen({ headersMs: 20 });
+test('only some timeouts of HTTP/1.1 are answered in one turn, and the others stay timeouts', async () => {
+  const { responses, connectMany, hold, release } = await listen({ headersMs: 20 });
+  const timedOut = jest.spyOn(PacedSocket.prototype, 'ignoreInput');
+  closers.push(() => timedOut.mockRestore());
   hold();
   const clients = connectMany('GET / HT');
   const answered = () => clients.filter(({ answer }) => answer.startsWith('HTTP/1.1 408 ')).length;
-  await until(() => answered() > 0);
-  await new Promise<void>((resolve) => nodeClock.after(100, resolve));
+  await until(() => timedOut.mock.calls.length === COUNT && answered() > 0);
+  await someTurns();
   expect(answered()).toBeLessThanOrEqual(limits.socket_ends_per_turn);
+  // A client that gets 408 must be sure that its request has had no effect.
+  for (const { socket, answer } of clients) if (answer === '') socket.write('TP/1.1\r\nHost: x\r\n\r\n');
+  await someTurns();
+  expect(responses.length).toBe(0);
   release();
   await until(() => answered() === COUNT);
 });
@@ -162,8 +170,8 @@ test('first bytes that wait for their turn count as the memory that they take', 
   expect(memory.usedBytes).toBe(0);
 });
 
-test('a connection that is reset right after its TLS handshake and a request is closed', async () => {
-  const { target, responses } = await listen({ secure: true });
+/** Sends a request in one packet with the end of the TLS handshake. */
+async function sendWithHandshake(target: { host: string; port: number }, request: string) {
   const raw = net.connect(target);
   const records: Buffer[] = [];
   const write = (chunk: Buffer, _encoding: string, done: () => void): void => {
@@ -172,11 +180,22 @@ test('a connection that is reset right after its TLS handshake and a request is 
     done();
   };
   const below = new Duplex({ read() {}, write });
-  raw.on('data', (bytes) => below.push(bytes));
+  raw.on('data', (bytes) => below.push(bytes)).on('end', () => below.push(null));
   const socket = tls.connect({ host: target.host, socket: below, ca: authority });
   closers.push(() => socket.destroy());
-  await new Promise((resolve) => socket.write('GET / HTTP/1.1\r\nHost: x\r\n\r\n', resolve));
+  await new Promise((resolve) => socket.write(request, resolve));
   raw.write(Buffer.concat(records));
+  return { raw, socket };
+}
+
+test('an invalid request that arrives with the end of the TLS handshake gets 400', async () => {
+  const { socket } = await sendWithHandshake((await listen({ secure: true })).target, 'nonsense\r\n');
+  expect(await readText(socket)).toBe('HTTP/1.1 400 Bad Request\r\nConnection: close\r\n\r\n');
+});
+
+test('a connection that is reset right after its TLS handshake and a request is closed', async () => {
+  const { target, responses } = await listen({ secure: true });
+  const { raw } = await sendWithHandshake(target, 'GET / HTTP/1.1\r\nHost: x\r\n\r\n');
   raw.resetAndDestroy();
   await until(() => responses[0]?.closed === true);
 });

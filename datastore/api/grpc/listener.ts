@@ -96,7 +96,9 @@ export class ApiListener {
     // Sockets come from `#server`. Only a server that listens checks its timeouts.
     this.#http.emit('listening');
     this.#http.on('clientError', (error: NodeJS.ErrnoException, socket) => {
-      const refuse = () => (socket as PacedSocket).refuse(error);
+      const paced = socket as PacedSocket;
+      const refuse = () => paced.refuse(error, options.clock);
+      paced.ignoreInput();
       // Node reports all timeouts in one turn. Other errors come within the turn budget.
       if (error.code === 'ERR_HTTP_REQUEST_TIMEOUT') PacedEnds.of(options.clock).run(refuse);
       else refuse();

@@ -5,6 +5,8 @@
 import { STATUS_CODES, type ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { Duplex } from 'node:stream';
+import { limits } from '../../base/limits.ts';
+import type { Clock } from '../../host/host.ts';
 import { clientInfoOf, hostOfClient } from '../grpc/client-info.ts';
 import type { ClientMemory, MemoryBudget } from '../memory-budget.ts';
 import type { ConnectionQueue } from '../turn-budget.ts';
@@ -47,6 +49,8 @@ export class PacedSocket extends Duplex {
   #memory: ClientMemory | null = null;
   #queued = false;
   #writing = false;
+  #ignoresInput = false;
+  #closesAfterWrite = false;
   /** Like `#endWaits`, but all input has been parsed, and the end waits only for a write. */
   #endAfterWrite = false;
 
@@ -60,7 +64,7 @@ export class PacedSocket extends Duplex {
     socket.allowHalfOpen = true;
     socket.on('data', (chunk: Buffer) => this.#receive(chunk));
     socket.on('end', () => {
-      this.#endWaits = true;
+      this.#endWaits = !this.#ignoresInput;
       this.#continue();
     });
     socket.on('close', () => this.destroy());
@@ -76,16 +80,32 @@ export class PacedSocket extends Duplex {
     response.once('close', () => this.#responses.delete(response));
   }
 
-  /** Does what node:http does after a `clientError` without a listener. */
-  refuse({ code = '' }: NodeJS.ErrnoException): void {
+  /** A request that will be refused must not be completed and take effect in the meantime. */
+  ignoreInput(): void {
+    this.#ignoresInput = true;
+    this.#endWaits = false;
+    this.#rest = undefined;
+    this.#input.clear();
+  }
+
+  /**
+   * Does what node:http does after a `clientError` without a listener, but lets the write end: right after a
+   * handshake, TLS is still sending records of its own.
+   */
+  refuse({ code = '' }: NodeJS.ErrnoException, clock: Pick<Clock, 'after'>): void {
     const status = errorStatus[code] ?? 400;
-    if (this.writable && this._httpMessage?.headersSent !== true)
-      this.write(`HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\nConnection: close\r\n\r\n`);
+    if (this.writable && this._httpMessage?.headersSent !== true) {
+      const close = () => void this.socket.destroy();
+      const timer = clock.after(limits.error_response_ms, close);
+      this.socket.once('close', () => timer.cancel());
+      this.socket.write(`HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\nConnection: close\r\n\r\n`, close);
+      this.#closesAfterWrite = true;
+    }
     this.destroy();
   }
 
   #receive(chunk: Buffer): void {
-    if (this.destroyed) return;
+    if (this.destroyed || this.#ignoresInput) return;
     this.#input.add(chunk, () => {
       this.#rest ??= this.#input.take();
       this.#continue();
@@ -168,7 +188,7 @@ export class PacedSocket extends Duplex {
 
   override _destroy(error: Error | null, done: Done): void {
     this.#input.clear();
-    this.socket.destroy();
+    if (!this.#closesAfterWrite) this.socket.destroy();
     for (const response of this.#responses) response.destroy();
     done(error);
   }
