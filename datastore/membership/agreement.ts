@@ -58,6 +58,7 @@ interface Round {
   readonly promises: Map<bigint, Extract<AgreementMessage, { kind: 'promise' }>>;
   readonly accepted: Set<bigint>;
   phase: 'prepare' | 'accept';
+  timedOut?: true;
   /** Ends a phase. `won`: a majority has agreed. */
   settle: (won: boolean) => void;
 }
@@ -72,6 +73,8 @@ export class Agreement {
   #highest = { number: 0, round: 0 };
   /** See `ignoring`. */
   readonly #ignored: bigint[] = [];
+  /** The last ballot has timed out, so this one counts ignored members, too: a link may be dead. */
+  #needsAll = false;
   /** The newest request of each proposer that waits for the disk. So a flood does not delay the others. */
   readonly #requests = new Map<bigint, Request>();
   /** Resolves when the previous proposal of this replica has ended: there is one at a time. */
@@ -163,7 +166,7 @@ export class Agreement {
     const roundMax = limits.ballot_rounds + this.#ports.clock.wallMs() * limits.ballot_step;
     if (message.kind === 'refused' && message.promised.round > roundMax) return true;
     if (message.ballot.proposer === from && message.ballot.round > roundMax) return true;
-    if (!this.#ignored.includes(from)) return false;
+    if (!this.#ignored.includes(from) || (this.#needsAll && message.ballot.proposer !== from)) return false;
     const all = voters(this.#ports.current());
     return all.filter(({ id }) => !this.#ignored.includes(id) && this.#isInReach(id)).length * 2 > all.length;
   }
@@ -252,6 +255,7 @@ export class Agreement {
       return true;
     } finally {
       this.#round = null;
+      this.#needsAll = round.timedOut === true && !this.#needsAll;
     }
   }
 
@@ -298,7 +302,10 @@ export class Agreement {
   #phase(round: Round, message: AgreementMessage, withinMs: number): Promise<boolean> {
     const { clock, self } = this.#ports;
     return new Promise<boolean>((resolve) => {
-      const timer = clock.after(withinMs, () => round.settle(false));
+      const timer = clock.after(withinMs, () => {
+        round.timedOut = true;
+        round.settle(false);
+      });
       round.settle = (won) => {
         timer.cancel();
         round.settle = () => {};
