@@ -122,7 +122,7 @@ export class Agreement {
 
   /**
    * Runs one ballot, which decides what a voter has accepted already, if anything. Does nothing soon after
-   * another ballot, which has the same effect: a forged configuration must not keep the voters busy. Never rejects.
+   * another ballot, so that a forged configuration cannot keep the voters busy. Never rejects.
    */
   async completeAccepted(): Promise<void> {
     const attempt = () =>

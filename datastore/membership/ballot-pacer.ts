@@ -59,7 +59,7 @@ export class BallotPacer {
     return true;
   }
 
-  /** Whether no member has begun a ballot lately. The more ballots have decided nothing, the longer that is. */
+  /** Whether no member has begun a ballot for a while, which grows with each one that decides nothing. */
   get isQuiet(): boolean {
     return this.#clock.monotonicMs() >= this.#quietFromMs;
   }
