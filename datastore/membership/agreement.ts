@@ -123,14 +123,15 @@ export class Agreement {
   /**
    * Runs one ballot, which decides what a voter has accepted already, if anything. Does nothing soon after
    * another ballot, so that a forged configuration cannot keep the voters busy. Never rejects.
+   * @returns false if the ballot was postponed
    */
-  async completeAccepted(): Promise<void> {
-    const attempt = () =>
-      this.#stopped ||
-      !this.#pacer.isQuiet ||
-      this.#attempt(this.#ports.current(), () => null, new Set(), limits.agreement_round_ms, null);
-    this.#turn = this.#turn.then(attempt).catch(() => {});
-    await this.#turn;
+  completeAccepted(): Promise<boolean> {
+    const attempt = async () => {
+      if (this.#stopped || !this.#pacer.takeTurnToConfirm()) return false;
+      await this.#attempt(this.#ports.current(), () => null, new Set(), limits.agreement_round_ms, null);
+      return true;
+    };
+    return (this.#turn = this.#turn.then(attempt).catch(() => true));
   }
 
   /** Whether this replica has voted for this encoded configuration. */

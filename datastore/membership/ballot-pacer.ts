@@ -9,9 +9,6 @@
 import { limits } from '../base/limits.ts';
 import type { Clock, Random } from '../host/host.ts';
 
-/** Time for a change whose first ballot is interrupted. */
-const QUIET_MAX_MS = 2 * limits.membership_change_ms;
-
 export class BallotPacer {
   readonly #clock: Clock;
   readonly #random: Random;
@@ -24,9 +21,10 @@ export class BallotPacer {
   #notBeforeMs = 0;
   /** The members that have begun a ballot about the next configuration. */
   readonly #proposers = new Set<bigint>();
-  /** How many ballots they have begun. */
-  #ballots = 0;
+  /** This member confirms no configuration before that time; monotonic. */
   #quietFromMs = 0;
+  /** The members whose ballots have postponed this member's next confirmation. Each may do that only once. */
+  readonly #postponedBy = new Set<bigint>();
   /** The member whose ballots this voter protects, and until when; monotonic. */
   #protected: { readonly proposer: bigint; readonly untilMs: number } | null = null;
   #wake: () => void = () => {};
@@ -50,7 +48,8 @@ export class BallotPacer {
    */
   mayInterrupt(proposer: bigint): boolean {
     const nowMs = this.#clock.monotonicMs();
-    this.#quietFromMs = nowMs + Math.min(++this.#ballots * limits.agreement_round_ms, QUIET_MAX_MS);
+    if (!this.#postponedBy.has(proposer)) this.#quietFromMs = nowMs + limits.membership_change_ms;
+    this.#postponedBy.add(proposer);
     const isFirst = !this.#proposers.has(proposer);
     this.#proposers.add(proposer);
     if (this.#protected?.proposer === proposer) return true;
@@ -59,9 +58,11 @@ export class BallotPacer {
     return true;
   }
 
-  /** Whether no member has begun a ballot for a while, which grows with each one that decides nothing. */
-  get isQuiet(): boolean {
-    return this.#clock.monotonicMs() >= this.#quietFromMs;
+  /** Like `takeTurn`, for a ballot that only confirms a configuration. It leaves time for a whole change. */
+  takeTurnToConfirm(): boolean {
+    if (this.#clock.monotonicMs() < this.#quietFromMs) return false;
+    this.#postponedBy.clear();
+    return true;
   }
 
   /** The next configuration has been decided, so no ballot is under way any more. */
@@ -69,8 +70,9 @@ export class BallotPacer {
     if (this.#served.size > 0) this.#notBeforeMs = this.#afterRandomPause(voters);
     this.#served.clear();
     this.#proposers.clear();
+    this.#postponedBy.clear();
     this.#protected = null;
-    this.#ballots = this.#quietFromMs = 0;
+    this.#quietFromMs = 0;
     this.#wake();
   }
 

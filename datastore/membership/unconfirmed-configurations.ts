@@ -58,6 +58,8 @@ export class UnconfirmedConfigurations {
   #sinceMs = 0;
   #rejected: Received | null = null;
   #asking = false;
+  /** When the last ballot that has ended was requested; monotonic. */
+  #askedMs = -Infinity;
 
   constructor(ports: UnconfirmedPorts) {
     this.#ports = ports;
@@ -102,7 +104,9 @@ export class UnconfirmedConfigurations {
     this.#adoptConfirmed();
     const [waiting] = this.#received.values();
     if (waiting === undefined) return;
-    const overdueMs = clock.monotonicMs() - limits.unconfirmed_configuration_ms;
+    const nowMs = clock.monotonicMs();
+    // Ballots can be postponed, and without one nothing is known about a configuration.
+    const overdueMs = Math.min(nowMs - limits.unconfirmed_configuration_ms, this.#askedMs);
     if (this.#sinceMs <= overdueMs) {
       const isNew = this.problem === null;
       this.#rejected = waiting;
@@ -112,7 +116,10 @@ export class UnconfirmedConfigurations {
     for (const [key, { atMs }] of this.#received) if (atMs <= overdueMs) this.#received.delete(key);
     if (this.#asking) return;
     this.#asking = true;
-    void membership.agreement.completeAccepted().then(() => (this.#asking = false));
+    void membership.agreement.completeAccepted().then((hasAsked) => {
+      this.#asking = false;
+      if (hasAsked) this.#askedMs = nowMs;
+    });
   }
 
   #adoptConfirmed(): void {

@@ -5,6 +5,7 @@ import { encodeMessage } from '../../../gossip/wire.ts';
 import type { Message } from '../../../gossip/message.ts';
 import { forceRemove } from '../../../lifecycle/force-remove.ts';
 import { decodeAgreementMessage, encodeAgreementMessage } from '../../../membership/agreement-messages.ts';
+import type { AgreementMessage } from '../../../membership/agreement-messages.ts';
 import { encodeConfiguration } from '../../../membership/codec.ts';
 import { evicting, joining } from '../../../membership/configuration.ts';
 import type { Configuration, ConfigurationChange } from '../../../membership/configuration.ts';
@@ -148,16 +149,31 @@ test('a member that outbids and refuses all ballots is removed', async () => {
   expect(await cluster.answer(cluster.store(0).cluster.remove(memberId(4)))).toHaveLength(4);
 });
 
-test('a true configuration is adopted although only one voter has heard of it', async () => {
+test.each([
+  ['', 0, 0, 3_000],
+  [', right after many ballots that decided nothing', 6, 0, 8_000],
+  [', while a member keeps beginning ballots', 6, 1, 8_000],
+])('a true configuration that only one voter knows is adopted%s', async (_, before, perSecond, withinMs) => {
   const cluster = await ScriptedCluster.start();
   await cluster.synchronize();
+  const tell = (from: string, to: string, message: AgreementMessage) =>
+    cluster.net.inject(from, to, encodeMessage({ type: 'agree', bytes: encodeAgreementMessage(message) }));
+  let round = 0;
+  const beginBallots = async (count: number, ms: number) => {
+    for (let i = 0; i < count; i++) {
+      tell('r1', 'r0', { kind: 'prepare', number: 2, ballot: { round: ++round, proposer: memberId(1) } });
+      await cluster.advance(50);
+    }
+    await cluster.advance(ms);
+  };
+  await beginBallots(before, 0);
   const value = encodeConfiguration(evicting(memberId(0))(cluster.store(2).membership.configuration)!);
-  const ballot = { round: 1, proposer: memberId(2) };
-  const bytes = encodeAgreementMessage({ kind: 'accept', number: 2, ballot, value });
-  cluster.net.inject('r2', 'r1', encodeMessage({ type: 'agree', bytes }));
+  tell('r2', 'r1', { kind: 'accept', number: 2, ballot: { round: 1, proposer: memberId(2) }, value });
   cluster.net.inject('r2', 'r0', encodeMessage({ type: 'config', bytes: value }));
   cluster.net.partition(['r0', 'r1'], ['r2']);
-  await cluster.advance(3_000);
+  // After 10 s, an alarm would tell the administrator to remove r2 by force.
+  for (let ms = 0; ms < withinMs && cluster.store(1).membership.number < 2; ms += 1_000)
+    await beginBallots(perSecond, 1_000);
   expect(cluster.store(1).membership.number).toBe(2);
 });
 
