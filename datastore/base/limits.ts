@@ -281,7 +281,7 @@ export const limits = {
    * of a new incarnation.
    */
   disk_verification_ms: 2_000,
-  /** The same, if all of them are about to confirm. */
+  /** The same, if all of them are about to confirm, or if `--peer-bandwidth` names one of them. */
   slow_verification_ms: 8_000,
   /** A replica that has received changes for this long without writing anything appends a record. */
   log_marker_ms: 300_000,

@@ -9,6 +9,8 @@
  */
 import { Reader, Writer } from '../base/bytes.ts';
 import { limits } from '../base/limits.ts';
+import { bandwidthOf } from '../config/peer-bandwidth.ts';
+import type { PeerBandwidth } from '../config/peer-bandwidth.ts';
 import type { Hello } from '../gossip/hello.ts';
 import type { Clock } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
@@ -21,6 +23,7 @@ export interface DiskVerificationOptions {
   readonly store: Store;
   readonly clock: Clock;
   readonly log: Logger;
+  readonly peerBandwidths?: readonly PeerBandwidth[] | undefined;
   /** Whether the member with this name is likely to confirm within a few round trips. */
   readonly isInReach: (name: string) => boolean;
   /** Greets all peers again, to tell them which log this replica writes. */
@@ -130,7 +133,9 @@ export class DiskVerification {
    * takes six round trips, so members that are 300 ms away cannot give it within the usual wait.
    */
   #isWorthWaiting(): boolean {
-    return this.#missing().every(this.#options.isInReach);
+    const { peerBandwidths, isInReach } = this.#options;
+    const missing = this.#missing();
+    return missing.every(isInReach) || missing.some((name) => bandwidthOf(peerBandwidths, name) !== null);
   }
 
   #evicted(): bigint[] {

@@ -87,8 +87,9 @@ export class Replication implements Service {
     const joined = settings.joining || membership.number > 0;
     this.#initialState = store.readiness === 'ready' ? 'ready' : joined ? 'existing' : 'new';
     const reconnect = (): void => this.gossip.reconnect();
+    const { peerBandwidths } = settings;
     const isInReach = (name: string): boolean => this.gossip.isInReach(name);
-    this.#verification = new DiskVerification({ store, clock, log, reconnect, isInReach });
+    this.#verification = new DiskVerification({ store, clock, log, peerBandwidths, reconnect, isInReach });
     this.#salvage = new Salvage({ host, dataDir: settings.dataDir, store, log });
     this.#controller = new MembershipController({
       store,
