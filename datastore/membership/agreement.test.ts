@@ -35,13 +35,13 @@ class Voter {
     this.start();
   }
 
-  start(): void {
+  start(random = this.#cluster.random.fork(`${this.id} ${this.#cluster.starts++}`)): void {
     const cluster = this.#cluster;
     this.clock = cluster.clock.machine();
     const { clock } = this;
     this.agreement = new Agreement({
       clock,
-      random: cluster.random.fork(`${this.id} ${cluster.starts++}`),
+      random,
       self: this.id,
       current: () => this.current,
       mayVote: () => this.mayVote,
@@ -199,6 +199,30 @@ describe('a change of the membership', () => {
     const seen = outcome(cluster.members[0]!.agreement.propose(joiner(50), 3_000));
     await cluster.clock.run(6_000);
     expect(seen.value).toBeInstanceOf(Error);
+  });
+
+  test('a proposer that has forgotten its ballot in a restart cannot use it for another value', async () => {
+    const cluster = new VotingCluster(7, 5);
+    const [proposer, ...others] = cluster.members as [Voter, ...Voter[]];
+    proposer.mayVote = false;
+    const restart = (): void => {
+      proposer.crash();
+      proposer.up = true;
+      proposer.start(new SimRandom(1));
+    };
+    restart();
+    outcome(proposer.agreement.propose(joiner(50), 5_000));
+    await cluster.clock.until(() => others.every(({ vote }) => vote !== null), 1_000);
+    for (const { id } of others.slice(1)) cluster.cut.add(`${proposer.id} ${id}`);
+    await cluster.clock.run(500);
+    const first = others[0]!.vote!.accepted!;
+    restart();
+    cluster.cut.clear();
+    cluster.isolate(others[0]!);
+    const seen = outcome(proposer.agreement.propose(joiner(51), 5_000));
+    await cluster.clock.run(5_000);
+    expect(seen.value).toMatchObject({ number: 1 });
+    expect(others[1]!.vote!.accepted!.ballot).not.toEqual(first.ballot);
   });
 
   test('is not held up for long by members that keep beginning ballots which they never finish', async () => {

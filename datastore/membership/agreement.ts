@@ -262,7 +262,7 @@ export class Agreement {
 
   /**
    * Higher than every round seen, also before a restart. A replica that does not vote remembers none, so a
-   * random step keeps its ballots distinct.
+   * random step makes it unlikely that it repeats a ballot, which the voters would ignore.
    */
   #nextRound(number: number): number {
     const vote = this.#ports.vote();
@@ -360,6 +360,8 @@ export class Agreement {
     const known = this.#ports.vote();
     const vote = known !== null && known.number === message.number ? known : null;
     const isPromised = vote !== null && compareBallots(vote.promised, message.ballot) === 0;
+    // A proposer that has restarted could use the ballot for a second value.
+    if (isPromised && message.kind === 'prepare') return;
     if (!isPromised && !this.#pacer.mayInterrupt(from) && from !== self) return;
     this.#noteRound(message.number, message.ballot.round);
     if (from !== self) this.#pacer.heard(from, message.kind, electorate.length);
