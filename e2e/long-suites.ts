@@ -171,6 +171,13 @@ export const longSuites: readonly Suite[] = [
     { long: true },
   ),
   suite(
+    'robustness/slow-links',
+    'Real TCP behind lines of a few kB/s: catch-up, bursts, leases, restarts, membership, a missing link',
+    ['e2e/robustness/slow-links/main.ts'],
+    12,
+    { debian: ['tunnels'], root: true, long: true },
+  ),
+  suite(
     'robustness/attacks-long',
     'robustness/attacks for 30 min',
     ['e2e/robustness/attacks/main.ts', '--seconds', '1800', '--each', '20'],

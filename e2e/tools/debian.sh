@@ -9,6 +9,7 @@
 #   images       pdftoppm: pages of reports as pictures
 #   systemd      systemd-analyze: checks the units of a site
 #   python       Python with venv: client libraries and their tests
+#   tunnels      socat, ip, openssl: hosts whose packets go through a test
 set -euo pipefail
 
 declare -A packages=(
@@ -18,6 +19,7 @@ declare -A packages=(
   [python]="python3-venv"
   [systemd]="systemd"
   [images]="poppler-utils"
+  [tunnels]="socat iproute2 openssl"
 )
 
 if [[ $# -eq 0 ]]; then

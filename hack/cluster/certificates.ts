@@ -16,7 +16,7 @@ export interface Certificates {
   readonly path: (file: string) => string;
 }
 
-function authority(path: (file: string) => string, name: string): void {
+export function authority(path: (file: string) => string, name: string): void {
   sh(
     'openssl',
     'req',
@@ -37,7 +37,7 @@ function authority(path: (file: string) => string, name: string): void {
   );
 }
 
-function certificate(
+export function certificate(
   path: (file: string) => string,
   ca: string,
   name: string,

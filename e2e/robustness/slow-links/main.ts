@@ -1,0 +1,45 @@
+/**
+ * Real replicas with real TCP and TLS behind slow lines (docs/reports/slow-links.md). The simulation models
+ * neither TCP nor a line that several connections share, and the proxies of other suites end TCP.
+ *
+ *   node e2e/robustness/slow-links/main.ts [--only REGEXP]
+ *
+ * It needs root, and the group `tunnels` of e2e/tools/debian.sh. The scenarios mostly wait, so they run at the
+ * same time. EDGESTORE_MAIN names another version to test.
+ */
+import { parseArgs } from 'node:util';
+import { Steps } from '../../operator/steps.ts';
+import { TempDir } from '../../support/temp.ts';
+import { isolate } from './network.ts';
+import { scenarios } from './scenarios.ts';
+import type { Scenario } from './scenarios.ts';
+import { Sites } from './sites.ts';
+import type { Replica } from './sites.ts';
+
+const { values } = parseArgs({ options: { only: { type: 'string' } } });
+const steps = new Steps('robustness/slow-links', values.only);
+if (process.getuid?.() !== 0) {
+  steps.skip('all scenarios', 'network namespaces need root');
+  process.exit(0);
+}
+isolate();
+
+/** Clusters start one after another, because only starting takes much processor time. */
+let starting: Promise<unknown> = Promise.resolve();
+
+async function play(scenario: Scenario): Promise<string> {
+  await using dir = TempDir.create(`slow-links-${/\w+/.exec(scenario.name)![0]}`);
+  await using sites = new Sites(dir, scenario.sites);
+  const started = starting.then(() => sites.start());
+  starting = started.catch(() => undefined);
+  try {
+    await started;
+    return await scenario.run(sites, sites.replicas as [Replica, Replica, Replica]);
+  } catch (error) {
+    const logs = sites.replicas.map(({ program }) => `end of the log of ${program.name}:\n${program.tail(8)}`);
+    throw new Error([(error as Error).message, ...logs].join('\n'), { cause: error });
+  }
+}
+
+await Promise.all(scenarios.map((scenario) => steps.run(scenario.name, () => play(scenario))));
+process.exit(steps.failed ? 1 : 0);
