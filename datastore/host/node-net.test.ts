@@ -472,6 +472,25 @@ describe('keepalive', () => {
     }
   });
 
+  test('a closed link does not wait for all that the peer still sends', async () => {
+    const clock = new ManualClock();
+    let socket!: Socket;
+    const server = new WebSocketServer({ host: '127.0.0.1', port: 0 });
+    server.on('connection', (_link, request) => (socket = request.socket));
+    await once(server, 'listening');
+    stops.push(() => (socket.destroy(), server.close()));
+    const link = await nodeNetwork({ clock }).dial(
+      `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
+    );
+    const ended = new Promise((resolve) => (link.onClose = resolve));
+    // The answer to the close never comes, as if it waited behind data.
+    socket.cork();
+    link.close(1000, '');
+    clock.advance(limits.stop_ms);
+    await ended;
+    // Less than the 30 s after which ws gives up by itself.
+  }, 25_000);
+
   test('a link stays open while a TLS record arrives slowly', async () => {
     const clock = new ManualClock();
     const tls = { ...member, ca: authority };
