@@ -71,6 +71,7 @@ export class LinkFactory {
     const events: PullEvents = {
       apply: (response) => this.#intake.receiveResponse(peer, session, response),
       isPeerReady: () => peer.stats.state === 'ready',
+      isHeld: () => this.#options.holdsPulls?.() === true,
       caughtUp: () => this.#caughtUp(peer),
       tooLarge: () => this.#options.alarm?.({ type: 'responseTooLarge', peer: peer.name }),
       mismatch,

@@ -48,6 +48,8 @@ export interface GossipOptions {
   readonly peerBandwidths?: readonly PeerBandwidth[];
   /** The memory for one anti-entropy response. Default: no limit. */
   readonly responseBytesMax?: number;
+  /** Whether to request no data for now: a response could fill a line that other handshakes need. */
+  readonly holdsPulls?: () => boolean;
   readonly alarm?: (alarm: GossipAlarm) => void;
   /** A peer has acknowledged this replica's log up to `clock`. */
   readonly onAck?: (peer: string, clock: number) => void;

@@ -34,6 +34,8 @@ export interface PullEvents {
    * Whether the peer has the cluster's data. One that is still catching up may respond with next to nothing.
    */
   isPeerReady(): boolean;
+  /** See `GossipOptions.holdsPulls`. */
+  isHeld(): boolean;
   /** The response does not fit into memory. */
   tooLarge(): void;
   mismatch(): void;
@@ -159,8 +161,13 @@ export class Pull {
     // After responses that did not help, the next request waits longer.
     const interval = limits.pull_interval_ms * 2 ** Math.min(this.#fruitless, 6);
     const wait = Math.max(this.#startedMs + interval, this.#notBeforeMs) - this.#clock.monotonicMs();
-    if (wait <= 0) return this.#turns.enqueue(this);
-    this.#timer = this.#clock.after(wait, () => this.#turns.enqueue(this));
+    if (wait <= 0) return this.#enqueue();
+    this.#timer = this.#clock.after(wait, () => this.#enqueue());
+  }
+
+  #enqueue(): void {
+    if (!this.#events.isHeld()) return this.#turns.enqueue(this);
+    this.#timer = this.#clock.after(limits.pull_interval_ms, () => this.#enqueue());
   }
 
   /** Sends the request: it is this pull's turn. */

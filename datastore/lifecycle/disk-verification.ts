@@ -47,6 +47,7 @@ export class DiskVerification {
   /** Ends the wait of `finished`. */
   #release: () => void = () => {};
   #isStale = false;
+  #isSlow = false;
   #stopped = false;
 
   constructor(options: DiskVerificationOptions) {
@@ -59,6 +60,11 @@ export class DiskVerification {
     this.#evictedBefore = new Set(this.#evicted().filter((id) => !this.#evictedLater.has(id)));
     store.membership.onChange(() => this.#noteEvictions());
     this.updateVote();
+  }
+
+  /** Whether the usual wait is over, and the replica waits on for members behind slow links. */
+  get isSlow(): boolean {
+    return this.#isSlow;
   }
 
   /**
@@ -93,10 +99,9 @@ export class DiskVerification {
   async finished(): Promise<void> {
     const { log, reconnect } = this.#options;
     if (this.#log !== null && this.#missing().length > 0) {
-      const inTime =
-        (await this.#wait(limits.disk_verification_ms)) ||
-        (this.#isWorthWaiting() &&
-          (await this.#wait(limits.slow_verification_ms - limits.disk_verification_ms)));
+      let inTime = await this.#wait(limits.disk_verification_ms);
+      this.#isSlow = !inTime && this.#isWorthWaiting();
+      if (this.#isSlow) inTime = await this.#wait(limits.slow_verification_ms - limits.disk_verification_ms);
       if (!inTime && !this.#stopped) {
         log.warn('disk not verified by all members; writing to the log of a new incarnation', {
           missing: this.#missing(),
@@ -105,6 +110,7 @@ export class DiskVerification {
         await this.#store.reincarnate();
         reconnect();
       }
+      this.#isSlow = false;
     }
     if (this.#stopped) throw new Error('the replica is stopping');
     if (this.#evictedLater.size > 0) this.#saveEvictions([]);

@@ -317,6 +317,7 @@ export class Replication implements Service {
       responseBytesMax: memoryBytes() / 2,
       alarm: (alarm) => this.#onAlarm(alarm),
       onMemberLog: (slot, log) => this.#controller.learnMemberLog(slot, log),
+      holdsPulls: () => this.#verification.isSlow,
       onPeerReport: (hello) => this.#verification.confirm(hello),
       membership: this.#controller,
       acceptsUnnamedCertificates: acceptsUnnamedCertificates(settings.peerTls),

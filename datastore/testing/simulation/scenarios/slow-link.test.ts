@@ -149,6 +149,23 @@ test('a replica that restarts far from its peers continues its log', async () =>
   expect(cluster.store(1).replica.log).toBe(log);
 });
 
+test('after a restart behind slow links, no response competes with the handshakes', async () => {
+  const cluster = await ScriptedCluster.start({ peerSecret: true });
+  await fallBehind(cluster, 1, Infinity);
+  for (const [name, delayMs] of Object.entries({ r0: 500, r1: 800 })) {
+    cluster.net.shape(name, 'r2', { delayMs });
+    cluster.net.shape('r2', name, { delayMs });
+  }
+  const peers = () => cluster.node(2).process?.replication?.peers() ?? [];
+  while (!peers().some(({ connected }) => connected)) await cluster.advance(100);
+  await cluster.advance(500);
+  expect(peers().map(({ connected, pulls }) => [connected, pulls])).toEqual([
+    [true, 0],
+    [false, 0],
+  ]);
+  await caughtUp(cluster, 1);
+});
+
 test('a retired log is not fetched from peers that do not know of its retirement yet', async () => {
   const cluster = await ScriptedCluster.start();
   const { log } = cluster.store(2).replica;
