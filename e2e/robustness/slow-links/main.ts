@@ -36,7 +36,9 @@ async function play(scenario: Scenario): Promise<string> {
     await started;
     return await scenario.run(sites, sites.replicas as [Replica, Replica, Replica]);
   } catch (error) {
-    const logs = sites.replicas.map(({ program }) => `end of the log of ${program.name}:\n${program.tail(8)}`);
+    const logs = sites.replicas.map(
+      ({ program }) => `end of the log of ${program.name}:\n${program.tail(8)}`,
+    );
     throw new Error([(error as Error).message, ...logs].join('\n'), { cause: error });
   }
 }

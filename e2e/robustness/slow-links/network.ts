@@ -102,7 +102,12 @@ export class Network implements AsyncDisposable {
       name: `socat ${device}`,
       command: 'socat',
       // socat wants an address. The device loses it when it moves to its namespace.
-      args: ['-d', '-d', `TUN:${this.address(host)}/24,tun-name=${device},iff-no-pi`, `UDP4:${LOOPBACK}:${port}`],
+      args: [
+        '-d',
+        '-d',
+        `TUN:${this.address(host)}/24,tun-name=${device},iff-no-pi`,
+        `UDP4:${LOOPBACK}:${port}`,
+      ],
       logFile: dir.join(`${device}.log`),
     });
     this.#tunnels.push(tunnel);

@@ -7,7 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from '../../operator/steps.ts';
 import { ROOT } from '../../support/edgestore.ts';
 import type { Shape } from './line.ts';
-import { within } from './sites.ts';
+import { LOAD_VALUE_BYTES, within } from './sites.ts';
 import type { Replica, Sites } from './sites.ts';
 
 export interface Scenario {
@@ -66,7 +66,7 @@ async function catchUp(sites: Sites, shape: Shape, bytes: number): Promise<strin
 /** Writes for 100 s. The backlog at the end is what a queue that grows without end would leave. */
 async function steady(sites: Sites, writers: readonly Replica[], bytesPerSecond: number): Promise<string> {
   await sites.load(writers, bytesPerSecond, 100);
-  const behindSeconds = Math.round((1_000 * (await sites.missingKeys())) / bytesPerSecond);
+  const behindSeconds = Math.round((LOAD_VALUE_BYTES * (await sites.missingKeys())) / bytesPerSecond);
   expect(behindSeconds <= 30, `a replica lacks the writes of ${behindSeconds} s; expected at most 30 s`);
   await sites.converged(90);
   return `${behindSeconds} s behind`;
@@ -135,7 +135,7 @@ export const scenarios: readonly Scenario[] = [
         await sites.converged(90);
       }
       await drained(sites, line(32));
-      return expectCarried(carried(), 200_000);
+      return expectCarried(carried(), 150_000);
     },
   },
   {

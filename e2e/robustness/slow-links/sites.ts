@@ -10,6 +10,7 @@ import type { TempDir } from '../../support/temp.ts';
 import { Network } from './network.ts';
 
 const START_MS = 180_000;
+export const LOAD_VALUE_BYTES = 4_000;
 
 /** Waits until `isDone`. An error counts as "not yet". @returns the seconds that it took */
 export async function within(seconds: number, what: string, isDone: () => Promise<boolean>): Promise<number> {
@@ -129,20 +130,22 @@ export class Sites implements AsyncDisposable {
   }
 
   /** Writes new keys with this many bytes in all. */
-  async write(replica: Replica, bytes: number, valueBytes = Math.min(bytes, 10_000)): Promise<void> {
+  async write(replica: Replica, bytes: number): Promise<void> {
+    const valueBytes = Math.min(bytes, 10_000);
     for (let left = bytes; left > 0; left -= valueBytes) {
       await replica.put(`key-${this.#keys++}`, valueBytes);
       this.writtenBytes += valueBytes;
     }
   }
 
-  /** Writes values of 1 kB at these replicas in turn. */
+  /** Writes at these replicas in turn. No write waits for another, so a busy machine keeps the rate. */
   async load(writers: readonly Replica[], bytesPerSecond: number, seconds: number): Promise<void> {
-    const startMs = performance.now();
-    for (let kB = 0; kB < (bytesPerSecond * seconds) / 1_000; kB++) {
-      await sleep(Math.max(0, startMs + (kB * 1e6) / bytesPerSecond - performance.now()));
-      await this.write(writers[kB % writers.length]!, 1_000);
-    }
+    const count = Math.round((bytesPerSecond * seconds) / LOAD_VALUE_BYTES);
+    const writes = Array.from({ length: count }, async (_, index) => {
+      await sleep((1_000 * seconds * index) / count);
+      await this.write(writers[index % writers.length]!, LOAD_VALUE_BYTES);
+    });
+    await Promise.all(writes);
   }
 
   /** How many of the written keys are missing at the replica that has the fewest. */
