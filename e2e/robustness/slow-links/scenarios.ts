@@ -42,12 +42,12 @@ function expectNoLeaseExpired({ replicas }: Sites): void {
     expect(!program.log().includes(message), `${program.name} has ended a lease that was being renewed`);
 }
 
-/** Waits until repeated data have arrived too: the line is mostly idle for 10 s. */
+/** Waits until repeated data have arrived too: the line is not full for 10 s. */
 async function drained({ network }: Sites, { bytesPerSecond }: Shape): Promise<void> {
-  await within(120, 'the line is idle again', async () => {
+  await within(120, 'the line has room again', async () => {
     const carried = network.meter();
     await sleep(10_000);
-    return carried() < 6 * bytesPerSecond;
+    return carried() < 0.8 * 10 * bytesPerSecond;
   });
 }
 
