@@ -30,8 +30,8 @@ export const gossipLimits = {
   seed_dials: 8,
   /** A link that lasted this long resets its backoff. */
   link_steady_ms: 5_000,
-  /** Time for the peer's hello to arrive. */
-  handshake_ms: 5_000,
+  /** Time for the peer's hello to arrive. The side that was dialled allows as much for TLS and the proof. */
+  handshake_ms: 10_000,
   /** Inbound links whose handshake is not over. The oldest one yields to a new one. */
   unknown_links: 64,
   /** Inbound connections, in all and before the peer's hello. One of them yields to a new one. */

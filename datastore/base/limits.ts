@@ -283,6 +283,8 @@ export const limits = {
   disk_verification_ms: 2_000,
   /** The same, if all of them are about to confirm, or if `--peer-bandwidth` names one of them. */
   slow_verification_ms: 8_000,
+  /** The same, if all of them are still about to confirm then: four handshakes take 10 s at 2 kB/s. */
+  slowest_verification_ms: 15_000,
   /** A replica that has received changes for this long without writing anything appends a record. */
   log_marker_ms: 300_000,
   /** Interval at which a drain checks whether the other members hold everything. */

@@ -101,7 +101,7 @@ export class DiskVerification {
     if (this.#log !== null && this.#missing().length > 0) {
       let inTime = await this.#wait(limits.disk_verification_ms);
       this.#isSlow = !inTime && this.#isWorthWaiting();
-      if (this.#isSlow) inTime = await this.#wait(limits.slow_verification_ms - limits.disk_verification_ms);
+      if (this.#isSlow) inTime = await this.#waitLonger();
       if (!inTime && !this.#stopped) {
         log.warn('disk not verified by all members; writing to the log of a new incarnation', {
           missing: this.#missing(),
@@ -132,6 +132,12 @@ export class DiskVerification {
         resolve(true);
       };
     });
+  }
+
+  async #waitLonger(): Promise<boolean> {
+    if (await this.#wait(limits.slow_verification_ms - limits.disk_verification_ms)) return true;
+    if (!this.#missing().every(this.#options.isInReach)) return false;
+    return this.#wait(limits.slowest_verification_ms - limits.slow_verification_ms);
   }
 
   /**

@@ -137,14 +137,31 @@ test('replicas connect although that takes more than 5 s', async () => {
   await cluster.synchronize();
 });
 
-test('a replica that restarts far from its peers continues its log', async () => {
+test('replicas connect although one step of the handshake takes more than 5 s', async () => {
+  const cluster = await ScriptedCluster.start({ replicas: 2 });
+  cluster.net.shape('r0', 'r1', { delayMs: 3_000 });
+  cluster.net.shape('r1', 'r0', { delayMs: 3_000 });
+  cluster.net.breakLinks('r0', 'r1');
+  await cluster.synchronize();
+});
+
+test.each([
+  ['far from its peers', { delayMs: 500 }],
+  ['behind a line on which the handshakes take more than 8 s', { delayMs: 500, bytesPerMs: 0.05 }],
+])('a replica that restarts %s continues its log', async (_, shape) => {
   const cluster = await ScriptedCluster.start({ replicas: 2, peerSecret: true });
   await cluster.synchronize();
   const { log } = cluster.store(1).replica;
-  cluster.net.shape('r0', 'r1', { delayMs: 500 });
-  cluster.net.shape('r1', 'r0', { delayMs: 500 });
+  cluster.net.shape('r0', 'r1', shape);
+  cluster.net.shape('r1', 'r0', shape);
   cluster.node(1).kill('process');
   cluster.node(1).start();
+  await cluster.advance(limits.slow_verification_ms + 500);
+  for (const [from, to] of [
+    ['r0', 'r1'],
+    ['r1', 'r0'],
+  ] as const)
+    cluster.net.shape(from, to, { bytesPerMs: Infinity });
   await cluster.synchronize();
   expect(cluster.store(1).replica.log).toBe(log);
 });
