@@ -73,6 +73,8 @@ export class Pull {
   #notBeforeMs = -Infinity;
   /** See `isResting`; monotonic. */
   #restUntilMs = -Infinity;
+  /** Only links that are slow come up while pulls are held. */
+  #wasHeld = false;
   #stopped = false;
 
   constructor(
@@ -111,7 +113,7 @@ export class Pull {
   get isStalled(): boolean {
     const { progressMs } = this;
     // Once it has begun, a pause is most likely TCP repeating packets that a full link has lost.
-    const isSlow = this.isMetered || progressMs > this.#startedMs;
+    const isSlow = this.isMetered || this.#wasHeld || progressMs > this.#startedMs;
     return (
       this.#clock.monotonicMs() - progressMs >= (isSlow ? limits.pull_stall_slow_ms : limits.pull_stall_ms)
     );
@@ -167,6 +169,7 @@ export class Pull {
 
   #enqueue(): void {
     if (!this.#events.isHeld()) return this.#turns.enqueue(this);
+    this.#wasHeld = true;
     this.#timer = this.#clock.after(limits.pull_interval_ms, () => this.#enqueue());
   }
 

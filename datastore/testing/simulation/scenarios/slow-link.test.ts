@@ -166,14 +166,19 @@ test.each([
   expect(cluster.store(1).replica.log).toBe(log);
 });
 
-test('after a restart behind slow links, no response competes with the handshakes', async () => {
+/** The last replica restarts so far from its peers that no link is up within the usual wait. */
+async function restartFarAway() {
   const cluster = await ScriptedCluster.start({ peerSecret: true });
   await fallBehind(cluster, 1, Infinity);
   for (const [name, delayMs] of Object.entries({ r0: 500, r1: 800 })) {
     cluster.net.shape(name, 'r2', { delayMs });
     cluster.net.shape('r2', name, { delayMs });
   }
-  const peers = () => cluster.node(2).process?.replication?.peers() ?? [];
+  return { cluster, peers: () => cluster.node(2).process?.replication?.peers() ?? [] };
+}
+
+test('after a restart behind slow links, no response competes with the handshakes', async () => {
+  const { cluster, peers } = await restartFarAway();
   while (!peers().some(({ connected }) => connected)) await cluster.advance(100);
   await cluster.advance(500);
   expect(peers().map(({ connected, pulls }) => [connected, pulls])).toEqual([
@@ -181,6 +186,15 @@ test('after a restart behind slow links, no response competes with the handshake
     [false, 0],
   ]);
   await caughtUp(cluster, 1);
+});
+
+test('after a restart behind slow links, a response that begins late is not requested twice', async () => {
+  const { cluster, peers } = await restartFarAway();
+  const asked = () => peers().filter(({ pulls }) => pulls > 0);
+  while (asked().length === 0) await cluster.advance(100);
+  cluster.net.shape(asked()[0]!.name, 'r2', { cut: true });
+  await cluster.advance(2 * limits.pull_stall_ms);
+  expect(asked()).toHaveLength(1);
 });
 
 test('a retired log is not fetched from peers that do not know of its retirement yet', async () => {
