@@ -115,7 +115,7 @@ export const scenarios: readonly Scenario[] = [
     async run(sites, [near]) {
       sites.network.shape(line(16));
       const carried = sites.network.meter();
-      await sites.write(near, 150_000);
+      await sites.write(near, 300_000);
       const figures = await steady(sites, [near], 0.7 * 16_000);
       return `${figures}, ${expectCarried(carried(), 1.6 * sites.writtenBytes)}`;
     },
