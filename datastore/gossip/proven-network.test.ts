@@ -1,4 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
+import { limits } from '../base/limits.ts';
 import type { Link, Network } from '../host/host.ts';
 import { networkContract } from '../host/network.contract.ts';
 import { GossipCluster } from '../testing/gossip-cluster.ts';
@@ -134,7 +135,7 @@ describe('without a proof', () => {
 
   test('a stranger that offers a proof gets only a challenge, for a limited time', async () => {
     const { cluster, received, closed } = await stranger('/?proof=1');
-    await cluster.clock.run(6_000);
+    await cluster.clock.run(limits.handshake_ms + 1_000);
     expect(received.map(({ length }) => length)).toEqual([37]);
     expect(closed).toEqual([closeReasons.handshakeTimeout.code]);
   });

@@ -73,7 +73,7 @@ export class Pull {
   #notBeforeMs = -Infinity;
   /** See `isResting`; monotonic. */
   #restUntilMs = -Infinity;
-  /** Only links that are slow come up while pulls are held. */
+  /** Whether the next request, or the one under way, had to wait for slow handshakes. */
   #wasHeld = false;
   #stopped = false;
 
@@ -247,6 +247,7 @@ export class Pull {
 
   #finish(result: FrameOutcome['result'], mismatch: boolean): void {
     this.#state = 'idle';
+    this.#wasHeld = false;
     this.#turns.finished(this);
     if (result === 'applied' || result === 'known') {
       this.#stats.pullsDone++;

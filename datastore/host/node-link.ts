@@ -150,8 +150,8 @@ export class NodeLink implements Link {
   close(code: number, reason: string): void {
     if (this.#socket.readyState !== this.#socket.OPEN) return;
     this.#socket.close(code, Buffer.from(reason).subarray(0, REASON_BYTES));
-    // The peer's answer waits behind all that it has sent. That is of no use now, but can fill a slow line for
-    // so long that no new link gets through. Only a reset makes the peer's kernel drop it.
+    // The peer's answer waits behind all that it has sent. That is of no use now, but can fill a slow line
+    // for so long that no new link gets through. Only a reset makes the peer's kernel drop it.
     this.#timer?.cancel();
     this.#timer = this.#keepalive.clock.after(limits.stop_ms, () => this.#socket.terminate());
   }

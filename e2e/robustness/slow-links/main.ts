@@ -4,8 +4,8 @@
  *
  *   node e2e/robustness/slow-links/main.ts [--only REGEXP]
  *
- * It needs root, and the group `tunnels` of e2e/tools/debian.sh. The scenarios mostly wait, so they run at the
- * same time. EDGESTORE_MAIN names another version to test.
+ * It needs root, and the group `tunnels` of e2e/tools/debian.sh. The scenarios mostly wait, so they run at
+ * the same time. EDGESTORE_MAIN names another version to test.
  */
 import { parseArgs } from 'node:util';
 import { Steps } from '../../operator/steps.ts';
