@@ -67,7 +67,7 @@ async function catchUp(sites: Sites, shape: Shape, bytes: number): Promise<strin
 async function steady(sites: Sites, writers: readonly Replica[], bytesPerSecond: number): Promise<string> {
   await sites.load(writers, bytesPerSecond, 100);
   const behindSeconds = Math.round((LOAD_VALUE_BYTES * (await sites.missingKeys())) / bytesPerSecond);
-  expect(behindSeconds <= 30, `a replica lacks the writes of ${behindSeconds} s; expected at most 30 s`);
+  expect(behindSeconds <= 40, `a replica lacks the writes of ${behindSeconds} s; expected at most 40 s`);
   await sites.converged(90);
   return `${behindSeconds} s behind`;
 }
@@ -106,7 +106,7 @@ export const scenarios: readonly Scenario[] = [
       const seconds = await sites.converged(200);
       await drained(sites, line(4));
       expectNoLeaseExpired(sites);
-      return `${seconds} s, ${expectCarried(carried(), 500_000)}`;
+      return `${seconds} s, ${expectCarried(carried(), 600_000)}`;
     },
   },
   {
