@@ -12,7 +12,7 @@ import type { ReplicaPort } from '../types.ts';
 import { encodeMessage } from '../wire.ts';
 import type { Message } from '../message.ts';
 
-type ForwardRequest = Extract<Message, { type: 'forward' }>;
+export type ForwardRequest = Extract<Message, { type: 'forward' }>;
 
 /** What a peer has asked for since `sinceMs`, which is monotonic. */
 interface Usage {
@@ -38,7 +38,8 @@ export class Forwarder {
   receive(author: Peer, { session }: ActiveLink, { request, slots, frames }: ForwardRequest): void {
     const replica = this.#replica;
     const { log } = replica;
-    const isAllowed = this.#count(author, frames);
+    // On a full disk, the flush may never end.
+    const isAllowed = replica.writable && this.#count(author, frames);
     const own = isAllowed ? replica.framesToForward(frames, session.hello!.log) : null;
     const isApplied = this.#intake.receivePushed(author, session, frames, false);
     const confirm = (missed: readonly number[]): void => session.send({ type: 'forwarded', request, missed });

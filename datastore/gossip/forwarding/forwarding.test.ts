@@ -8,6 +8,7 @@ import type { SmallReplica } from '../../testing/small-replica.ts';
 import type { PeerStats } from '../types.ts';
 import { encodeMessage } from '../wire.ts';
 import { Forwarder } from './forwarder.ts';
+import type { ForwardRequest } from './forwarder.ts';
 
 const MEMBERS = 10;
 const PEERS = MEMBERS - 1;
@@ -56,8 +57,8 @@ async function start(optionsOf: (name: string) => NodeOptions = () => ({})): Pro
   await write(limits.forward_pause_ms + 1_000);
 }
 
-/** From now on, these forwarders apply the frames, but neither forward nor confirm them. */
-function mute(isMuted: (name: string) => boolean): void {
+/** From now on, forwarders act as if the requests had these changes. */
+function intercept(changesOf: (name: string, request: ForwardRequest) => Partial<ForwardRequest>): void {
   const { receive } = Forwarder.prototype;
   jest.spyOn(Forwarder.prototype, 'receive').mockImplementation(function (
     this: Forwarder,
@@ -65,10 +66,13 @@ function mute(isMuted: (name: string) => boolean): void {
     link,
     message,
   ) {
-    const changes = isMuted(link.session.mine.name) ? { request: 0, slots: [] } : {};
-    receive.call(this, from, link, { ...message, ...changes });
+    receive.call(this, from, link, { ...message, ...changesOf(link.session.mine.name, message) });
   });
 }
+
+/** From now on, these forwarders apply the frames, but neither forward nor confirm them. */
+const mute = (isMuted: (name: string) => boolean): void =>
+  intercept((name) => (isMuted(name) ? { request: 0, slots: [] } : {}));
 
 beforeEach(() => {
   writes = 0;
@@ -143,6 +147,15 @@ test('frames that are lost after their confirmation are fetched when the next on
   // A request over the failed link may be under way, and the next one waits for it.
   expect(await write(10_000)).toBeLessThanOrEqual(2 * LAG_MS + limits.pull_stall_ms);
   expect(total('m5', 'framesGap')).toBeGreaterThan(0);
+});
+
+test('requests do not pile up at a forwarder whose disk is full', async () => {
+  await start();
+  const { port } = node('m1').replica;
+  jest.spyOn(port, 'writable', 'get').mockReturnValue(false);
+  const flushed = jest.spyOn(port, 'flushed').mockReturnValue(new Promise(() => {}));
+  cluster.net.inject('m0', 'm1', encodeMessage({ type: 'forward', request: 0, slots: [2], frames: [] }));
+  expect(flushed).not.toHaveBeenCalled();
 });
 
 test('a linearizable read does not depend on a forwarder', async () => {
