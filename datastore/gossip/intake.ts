@@ -179,7 +179,7 @@ export class Intake {
   #handle(
     peer: Peer,
     session: Session,
-    { result, acks, retryAfter }: FrameOutcome,
+    { result, acks, retryAfter, isMissing }: FrameOutcome,
   ): FrameOutcome['result'] | null {
     for (const [log, clock] of acks) this.#env.acked(log, clock, session);
     switch (result) {
@@ -194,7 +194,8 @@ export class Intake {
         break;
       case 'gap':
         peer.stats.framesGap++;
-        peer.link?.pull.request();
+        // Forwarded frames show one gap on many links. Each further response would repeat what is on its way.
+        peer.link?.pull.request(false, isMissing);
         break;
       case 'ahead':
         // Without an answer to a ping the peer's clock is not known yet, and this replica's may be wrong.

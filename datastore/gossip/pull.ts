@@ -17,6 +17,9 @@ import type { Message } from './message.ts';
 
 type Chunk = Extract<Message, { type: 'chunk' }>;
 
+const ALWAYS = (): boolean => true;
+const NEVER = (): boolean => false;
+
 /** Decides which pull runs next: see `anti-entropy.ts`. */
 export interface PullQueue {
   /** Calls `pull.start()` when it is this pull's turn. */
@@ -54,6 +57,8 @@ export class Pull {
   #state: 'idle' | 'waiting' | 'asking' = 'idle';
   /** Requested again while a request was under way: run once more. */
   #again = false;
+  /** Whether the next request is still of use when its turn comes. */
+  #isNeeded = NEVER;
   #full = false;
   /** Whether the request under way is for everything. */
   #isFull = false;
@@ -153,10 +158,12 @@ export class Pull {
   /**
    * Requests what is missing here, now or soon; not while the disk is full, since requests are repeated in
    * the background. `full`: request everything.
+   * @param isNeeded asked when the request is about to be sent; it replaces that of an earlier call
    */
-  request(full = false): void {
+  request(full = false, isNeeded = ALWAYS): void {
     if (this.#stopped || !this.#replica.writable) return;
     if (full) this.#full = true;
+    if (this.#isNeeded !== ALWAYS) this.#isNeeded = isNeeded;
     if (this.#state === 'asking') this.#again = true;
     if (this.#state !== 'idle') return;
     this.#state = 'waiting';
@@ -176,7 +183,9 @@ export class Pull {
   /** Sends the request: it is this pull's turn. */
   start(): void {
     if (this.#stopped || this.#state !== 'waiting') return this.#turns.finished(this);
-    this.#state = 'asking';
+    this.#state = this.#isNeeded() ? 'asking' : 'idle';
+    this.#isNeeded = NEVER;
+    if (this.#state === 'idle') return this.#turns.finished(this);
     this.#again = false;
     this.#request++;
     this.#peerReady = this.#events.isPeerReady();
@@ -249,7 +258,8 @@ export class Pull {
     this.#state = 'idle';
     this.#wasHeld = false;
     this.#turns.finished(this);
-    if (result === 'applied' || result === 'known') {
+    const isDone = result === 'applied' || result === 'known';
+    if (isDone) {
       this.#stats.pullsDone++;
       this.#fruitless = result === 'applied' || !this.#again ? 0 : this.#fruitless + 1;
       if (!mismatch && this.#peerReady) this.#events.caughtUp();
@@ -263,7 +273,7 @@ export class Pull {
     }
     if (this.#again || this.#full) {
       this.#again = false;
-      this.request();
+      this.request(false, isDone ? this.#isNeeded : ALWAYS);
     }
   }
 }

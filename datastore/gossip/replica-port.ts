@@ -2,6 +2,7 @@ import { limits } from '../base/limits.ts';
 import { MalformedError, Reader, Writer } from '../base/bytes.ts';
 import { decodeFrame, encodeFrame, FrameKind } from '../replica/log/frame.ts';
 import type { Frame } from '../replica/log/frame.ts';
+import type { LogUpdate } from '../replica/log/log-update.ts';
 import { CounterAheadError, StaleDiskError } from '../replica/replica.ts';
 import type { Replica } from '../replica/replica.ts';
 import type { LogId } from '../replica/types.ts';
@@ -72,6 +73,9 @@ export class ReplicaAdapter implements ReplicaPort {
     if (frame.reports.some(({ log }) => log === from)) this.#verifiedBy.add(from);
     try {
       const result = this.#replica.sync.applyFrame(frame);
+      const last = frame.updates.at(-1);
+      if (result === 'gap' && last !== undefined && frame === received)
+        return { result, acks, isMissing: this.#isMissing(last) };
       if (result === 'waiting') this.#decoded.set(bytes, frame);
       const retryAfter = result === 'waiting' ? this.#replica.change.pending : null;
       const outcome: FrameOutcome = retryAfter === null ? { result, acks } : { result, acks, retryAfter };
@@ -81,6 +85,11 @@ export class ReplicaAdapter implements ReplicaPort {
       if (error instanceof CounterAheadError) return { result: 'ahead', acks: [] };
       throw error;
     }
+  }
+
+  /** Keeps only two numbers in memory, not the frame. */
+  #isMissing({ log, toClock }: LogUpdate): () => boolean {
+    return () => (this.#replica.logs.docs.get(log)?.clock ?? 0) < toClock;
   }
 
   framesToForward(frames: readonly Uint8Array[], from: LogId): Uint8Array[] | null {

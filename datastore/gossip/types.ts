@@ -46,6 +46,8 @@ export interface FrameOutcome {
   readonly acks: readonly (readonly [LogId, number])[];
   /** With `waiting`, if the replica is busy with a change in time slices: resolves at its end. */
   readonly retryAfter?: Promise<void>;
+  /** With `gap`: whether the frame's updates have still not arrived in another way. */
+  readonly isMissing?: () => boolean;
   /** It says that a member holds more of this replica's log than exists, but has no record to prove it. */
   readonly unproven?: true;
 }

@@ -5,6 +5,7 @@ import { GossipCluster } from '../../testing/gossip-cluster.ts';
 import type { NodeOptions } from '../../testing/gossip-cluster.ts';
 import { smallReplicas } from '../../testing/small-replica.ts';
 import type { SmallReplica } from '../../testing/small-replica.ts';
+import { Donor } from '../donor.ts';
 import type { PeerStats } from '../types.ts';
 import { encodeMessage } from '../wire.ts';
 import { Forwarder } from './forwarder.ts';
@@ -18,6 +19,7 @@ const FLUSH_MS = 3;
 const WRITE_MS = 100;
 /** A write waits for its batch, and then takes two hops. */
 const LAG_MS = limits.push_batch_ms + limits.push_delay_max_ms + 2 * (DELAY_MS + FLUSH_MS);
+const NO_BACKGROUND_PULLS = { anti_entropy_ms: 600_000 };
 
 const before = { ...limits };
 let cluster: GossipCluster<SmallReplica>;
@@ -147,6 +149,25 @@ test('frames that are lost after their confirmation are fetched when the next on
   // A request over the failed link may be under way, and the next one waits for it.
   expect(await write(10_000)).toBeLessThanOrEqual(2 * LAG_MS + limits.pull_stall_ms);
   expect(total('m5', 'framesGap')).toBeGreaterThan(0);
+});
+
+test('a gap that shows on many links is fetched only once', async () => {
+  Object.assign(limits, NO_BACKGROUND_PULLS);
+  await start();
+  // As on a slow line, several batches arrive before the response to the first request.
+  const { receiveVector } = Donor.prototype;
+  jest.spyOn(Donor.prototype, 'receiveVector').mockImplementation(function (this: Donor, request) {
+    cluster.clock.after(2_200, () => receiveVector.call(this, request));
+  });
+  const pulls = total('m5', 'pulls');
+  let requests = 0;
+  intercept((name, { slots }) =>
+    name !== 'm5' && ++requests === 1 ? { slots: slots.filter((slot) => slot !== 5) } : {},
+  );
+  await write(6_000);
+  expect(total('m5', 'framesGap')).toBeGreaterThan(15);
+  expect(total('m5', 'pulls') - pulls).toBe(1);
+  expect(await cluster.converge()).toBeLessThanOrEqual(LAG_MS);
 });
 
 test('requests do not pile up at a forwarder whose disk is full', async () => {
