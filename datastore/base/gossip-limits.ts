@@ -108,6 +108,8 @@ export const gossipLimits = {
   /** The time that a peer has to forward. If it fails, it is not asked again for `forwarder_rest_ms`. */
   forward_wait_ms: 1_000,
   forwarder_rest_ms: 600_000,
+  /** If no batch follows, the peers that have not reported the last one by then get it directly. */
+  forward_repeat_ms: 3_000,
   /** Batches are sent directly for this long after a failure, a gap, heavy load, or a wait for all peers. */
   forward_pause_ms: 10_000,
 

@@ -35,7 +35,7 @@ export class Fanout {
   #unconfirmed: ForwardedBatch[] = [];
   /** The last batch that has been forwarded. It may still be on its way. */
   #confirmed: ForwardedBatch | null = null;
-  /** Runs while a batch is unconfirmed. */
+  /** Runs while a batch is unconfirmed, and after the last one. */
   #timer: Timer | null = null;
   /** When each peer last took too long to forward; monotonic. */
   readonly #failedMs = new WeakMap<Peer, number>();
@@ -69,7 +69,8 @@ export class Fanout {
     const [first] = this.#unconfirmed;
     if (from !== this.#forwarder?.link || request !== first?.request) return;
     this.#unconfirmed.shift();
-    if (this.#unconfirmed.length === 0) this.#cancelTimer();
+    // If the last batch is lost after all, no later one shows the gap.
+    if (this.#unconfirmed.length === 0) this.#setTimer(limits.forward_repeat_ms, () => this.#repeatForAll());
     for (const link of first.targets.keys()) {
       if (!missed.includes(slotOf(link))) continue;
       this.#repeat(this.#confirmed, link);
@@ -137,15 +138,19 @@ export class Fanout {
     }
     targets.delete(forwarder.link);
     const request = ++this.#requests;
+    // Later batches do not extend the time: a slow forwarder would keep its turn for ever.
+    if (this.#unconfirmed.length === 0)
+      this.#setTimer(limits.forward_wait_ms, () => this.#fail(forwarder.peer));
     this.#unconfirmed.push({ request, batch: { ...batch, made: null }, targets });
-    this.#timer ??= this.#clock.after(limits.forward_wait_ms, () => {
-      this.#failedMs.set(forwarder.peer, this.#clock.monotonicMs());
-      this.#forwarder = null;
-      this.pause();
-    });
     forwarder.peer.stats.framesSent += batch.frames.length;
     const slots = [...targets.keys()].map(slotOf);
     forwarder.link.session.send({ type: 'forward', request, slots, frames: batch.frames });
+  }
+
+  #fail(forwarder: Peer): void {
+    this.#failedMs.set(forwarder, this.#clock.monotonicMs());
+    this.#forwarder = null;
+    this.pause();
   }
 
   #repeatForAll(): void {
@@ -153,7 +158,7 @@ export class Fanout {
     for (const link of this.#peers.links) this.repeatFor(link);
     this.#confirmed = null;
     this.#unconfirmed = [];
-    this.#cancelTimer();
+    this.#timer?.cancel();
   }
 
   #repeat(forwarded: ForwardedBatch | null, link: ActiveLink): void {
@@ -163,8 +168,8 @@ export class Fanout {
     if (peer.ackedClock < forwarded.batch.clock) link.donor.push(forwarded.batch);
   }
 
-  #cancelTimer(): void {
+  #setTimer(ms: number, fn: () => void): void {
     this.#timer?.cancel();
-    this.#timer = null;
+    this.#timer = this.#clock.after(ms, fn);
   }
 }

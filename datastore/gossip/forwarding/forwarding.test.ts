@@ -170,6 +170,14 @@ test('a gap that shows on many links is fetched only once', async () => {
   expect(await cluster.converge()).toBeLessThanOrEqual(LAG_MS);
 });
 
+test('the last batch is sent directly to the peers that do not report it', async () => {
+  Object.assign(limits, NO_BACKGROUND_PULLS);
+  await start();
+  intercept(() => ({ slots: [] }));
+  await write(WRITE_MS);
+  expect(await cluster.converge()).toBeLessThanOrEqual(LAG_MS + limits.forward_repeat_ms);
+});
+
 test('requests do not pile up at a forwarder whose disk is full', async () => {
   await start();
   const { port } = node('m1').replica;
