@@ -1,7 +1,7 @@
 /**
  * Gossip: the links between this replica and its peers, and what they carry. This replica's frames are pushed
- * to every peer. What a broken link lost is fetched by anti-entropy, from any peer. Reports tell every peer
- * what is durable here.
+ * to every peer, directly or through another one. What a broken link lost is fetched by anti-entropy, from
+ * any peer. Reports tell every peer what is durable here.
  */
 import type { Network } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
