@@ -1,12 +1,17 @@
 /** Protocol rule 27, in a cluster whose limits make ten members count as many. */
 import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
 import { limits } from '../../base/limits.ts';
+import { decodeFrame, encodeFrame, FrameKind } from '../../replica/log/frame.ts';
+import type { Frame } from '../../replica/log/frame.ts';
+import { logId } from '../../replica/types.ts';
 import { GossipCluster } from '../../testing/gossip-cluster.ts';
 import type { NodeOptions } from '../../testing/gossip-cluster.ts';
 import { smallReplicas } from '../../testing/small-replica.ts';
 import type { SmallReplica } from '../../testing/small-replica.ts';
 import { Donor } from '../donor.ts';
+import { OwnHello } from '../own-hello.ts';
 import type { PeerStats } from '../types.ts';
+import { FORWARD_VERSION } from '../versions.ts';
 import { encodeMessage } from '../wire.ts';
 import { Forwarder } from './forwarder.ts';
 import type { ForwardRequest } from './forwarder.ts';
@@ -133,6 +138,59 @@ test('a member with metered links neither forwards nor gets forwarded frames', a
   expect(total('m2', 'framesSent')).toBeGreaterThan(0);
 });
 
+test('a forwarder sends nothing over a metered link', async () => {
+  const peerBandwidths = [{ name: 'm2', bytesPerS: 1_000_000 }];
+  await start((name) => (name === 'm1' ? { gossip: { peerBandwidths } } : {}));
+  await write(5_000);
+  expect(cluster.stats('m1', 'm3').framesForwarded).toBeGreaterThan(0);
+  expect(cluster.stats('m1', 'm2').framesForwarded).toBe(0);
+});
+
+test('a member with an earlier version neither forwards nor gets forwarded frames', async () => {
+  const { current } = OwnHello.prototype;
+  jest.spyOn(OwnHello.prototype, 'current').mockImplementation(function (this: OwnHello, state) {
+    const hello = current.call(this, state);
+    return hello.name === 'm1' ? { ...hello, versionMax: FORWARD_VERSION - 1 } : hello;
+  });
+  await start();
+  await write(5_000);
+  expect(total('m1', 'framesSent')).toBe(0);
+  expect(total('m1', 'framesReceived')).toBe(cluster.stats('m1', 'm0').framesReceived);
+  expect(total('m2', 'framesSent')).toBeGreaterThan(0);
+});
+
+test.each([
+  [4, 'only the others forward', 5],
+  [5, 'nothing is forwarded', 0],
+])('if %d of nine peers are far away, %s', async (far, _, forwarders) => {
+  for (const name of cluster.names.slice(1, far + 1)) cluster.net.shape(name, 'm0', { delayMs: 300 });
+  await start();
+  await write(4_000);
+  expect(cluster.names.filter((name) => total(name, 'framesForwarded') > 0)).toHaveLength(forwarders);
+});
+
+test('the peers still learn when the forwarded writes were made', async () => {
+  const onConverged = jest.fn();
+  await start(() => ({ gossip: { onConverged } }));
+  onConverged.mockClear();
+  await write(9_000);
+  expect(onConverged.mock.calls.length).toBeGreaterThanOrEqual(PEERS);
+});
+
+test('only the forwarder can confirm a batch', async () => {
+  await start();
+  intercept((name, { request }) => {
+    cluster.net.inject(
+      name === 'm1' ? 'm2' : 'm1',
+      'm0',
+      encodeMessage({ type: 'forwarded', request, missed: [] }),
+    );
+    return { request: 0, slots: [] };
+  });
+  await write(WRITE_MS);
+  expect(await cluster.converge()).toBeLessThanOrEqual(LAG_MS + limits.forward_wait_ms);
+});
+
 test('a batch that is not confirmed is sent directly, and its forwarder is not asked again', async () => {
   await start();
   let requests = 0;
@@ -219,17 +277,67 @@ test('heavy load is sent directly, so that no peer has to carry it for the write
   expect(totalOfAll('framesGap')).toBe(0);
 });
 
-test('a member cannot make another one forward more than its share', async () => {
+test('a large write is sent directly at once', async () => {
+  await start();
+  node('m0').replica.put('y', 'y'.repeat(limits.forward_bytes));
+  await cluster.clock.run(limits.push_batch_ms + 2 * FLUSH_MS + DELAY_MS);
+  expect(node('m5').replica.state()['y']).toBeDefined();
+});
+
+test('batches that follow each other closely take the same way, so that they keep their order', async () => {
+  await start();
+  // Each forwarder would be faster than the one before it.
+  cluster.names.forEach((name, i) => i > 0 && cluster.net.shape(name, 'm5', { delayMs: 400 - 40 * i }));
+  for (let n = 0; n < 4; n++) {
+    node('m0').replica.put(`k${n}`, 'x'.repeat(limits.packed_bytes));
+    await cluster.clock.run(20);
+  }
+  await cluster.converge();
+  expect(totalOfAll('framesGap')).toBe(0);
+});
+
+/** From now on, m0 asks m1 to forward each of its frames, with these changes. */
+async function startAsking(changesOf: (frame: Frame) => Partial<Frame> = () => ({})): Promise<void> {
   await cluster.startAll();
   await cluster.clock.run(3_000);
-  const { replica } = node('m0');
   const slots = cluster.names.map((_, slot) => slot).slice(2);
-  replica.port.onFrame(({ bytes }) =>
-    cluster.net.inject('m0', 'm1', encodeMessage({ type: 'forward', request: 0, slots, frames: [bytes] })),
-  );
+  node('m0').replica.port.onFrame(({ bytes }) => {
+    const frame = decodeFrame(bytes);
+    const frames = [encodeFrame({ ...frame, ...changesOf(frame) })];
+    cluster.net.inject('m0', 'm1', encodeMessage({ type: 'forward', request: 0, slots, frames }));
+  });
+}
+
+test.each([
+  ['small', 1, limits.forward_batches],
+  ['large', limits.forward_bytes / 4, 3],
+])('a member cannot make another one forward more than its share of %s frames', async (_, bytes, share) => {
+  await startAsking();
   for (let n = 0; n < 40; n++) {
-    replica.put('x', String(n));
+    node('m0').replica.put(`k${n}`, 'x'.repeat(bytes));
     await cluster.clock.run(10);
   }
-  expect(total('m1', 'framesSent')).toBe(limits.forward_batches * slots.length);
+  expect(total('m1', 'framesSent')).toBe(share * (PEERS - 1));
+});
+
+test.each<[string, (frame: Frame) => Partial<Frame>]>([
+  ['a report', () => ({ reports: [node('m2').replica.replica.sync.report()] })],
+  ['another kind', () => ({ kind: FrameKind.repair })],
+  ['a false dependency', () => ({ dependencies: new Map([[logId(200, 1), { clock: 1, lamport: 1 }]]) })],
+  ['a damaged update', ({ updates }) => ({ updates: [{ ...updates[0]!, update: Uint8Array.of(1) }] })],
+])('a frame with %s is not forwarded', async (_, changesOf) => {
+  await startAsking(changesOf);
+  await write(WRITE_MS);
+  expect(total('m1', 'framesSent')).toBe(0);
+});
+
+test('frames are forwarded only once they are durable', async () => {
+  await startAsking();
+  const flush = Promise.withResolvers<void>();
+  jest.spyOn(node('m1').replica.port, 'flushed').mockReturnValue(flush.promise);
+  await write(WRITE_MS);
+  expect(total('m1', 'framesSent')).toBe(0);
+  flush.resolve();
+  await cluster.clock.run(1);
+  expect(total('m1', 'framesSent')).toBe(PEERS - 1);
 });
