@@ -69,7 +69,7 @@ export const gossipLimits = {
   packed_bytes: 4_096,
   /** A link that has inflated this much continues in the next turn (paced-input.ts). */
   inflated_turn_bytes: 65_536,
-  /** How long a replica that stops, or closes a link, waits until the peer has received what was sent. */
+  /** How long a replica that stops, or closes a link, goes on sending. The rest is lost, with the reason. */
   stop_ms: 2_000,
 
   // ---- metered links (protocol rule 26)

@@ -62,9 +62,9 @@ export class DiskVerification {
     this.updateVote();
   }
 
-  /** Whether the usual wait is over, and the replica waits on for members behind slow links. */
+  /** Whether the usual wait is over, and a confirmation may be on its way over a slow link. */
   get isSlow(): boolean {
-    return this.#isSlow;
+    return this.#isSlow && this.#missing().some(this.#options.isInReach);
   }
 
   /**
@@ -135,6 +135,7 @@ export class DiskVerification {
   }
 
   async #waitLonger(): Promise<boolean> {
+    this.#options.log.info('waiting longer for members to verify the disk', { missing: this.#missing() });
     if (await this.#wait(limits.slow_verification_ms - limits.disk_verification_ms)) return true;
     if (!this.#missing().every(this.#options.isInReach)) return false;
     return this.#wait(limits.slowest_verification_ms - limits.slow_verification_ms);

@@ -197,6 +197,18 @@ test('after a restart behind slow links, a response that begins late is not requ
   expect(asked()).toHaveLength(1);
 });
 
+test('a replica catches up while it waits for a metered peer that is down', async () => {
+  const cluster = await ScriptedCluster.start({ peerBandwidths: [{ name: 'r1', bytesPerS: 10_000 }] });
+  await fallBehind(cluster, 1, Infinity);
+  cluster.net.partition(['r0'], ['r1'], ['r2']);
+  await cluster.advance(limits.disk_verification_ms + 200);
+  cluster.net.heal('r0', 'r2');
+  await cluster.advance(limits.slow_verification_ms - limits.disk_verification_ms - 1_000);
+  const { replica, keyspace } = cluster.store(2);
+  expect(replica.writesSuspended).toBe(true);
+  expect(keyspace.get('key 1')).not.toBeNull();
+});
+
 test('a retired log is not fetched from peers that do not know of its retirement yet', async () => {
   const cluster = await ScriptedCluster.start();
   const { log } = cluster.store(2).replica;
