@@ -8,7 +8,8 @@ import type { Clock } from '../host/host.ts';
 export class LeaseClock {
   readonly #clock: Clock;
   #base = 0;
-  #start: number;
+  /** Null during a pause. */
+  #start: number | null;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -20,7 +21,16 @@ export class LeaseClock {
     this.#start = this.#clock.monotonicMs();
   }
 
+  pause(): void {
+    this.#base = this.nowMs();
+    this.#start = null;
+  }
+
+  resume(): void {
+    this.#start ??= this.#clock.monotonicMs();
+  }
+
   nowMs(): number {
-    return this.#base + this.#clock.monotonicMs() - this.#start;
+    return this.#start === null ? this.#base : this.#base + this.#clock.monotonicMs() - this.#start;
   }
 }

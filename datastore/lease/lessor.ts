@@ -57,10 +57,10 @@ export interface LeaseStats {
  * keeper, by one record. If nothing is heard of a keeper for long, the others end its leases (`Expiry`).
  */
 export class Lessor implements Leases {
+  readonly clock: LeaseClock;
   readonly #host: Pick<Host, 'clock' | 'random'>;
   readonly #ports: LeasePorts;
   readonly #log: Logger;
-  readonly #clock: LeaseClock;
   readonly #leases = new LeaseTable();
   readonly #expiry: Expiry;
   readonly #orphanedKeys: OrphanedKeys;
@@ -75,12 +75,12 @@ export class Lessor implements Leases {
     this.#host = host;
     this.#ports = ports;
     this.#log = log;
-    this.#clock = new LeaseClock(host.clock);
+    this.clock = new LeaseClock(host.clock);
     const slot = () => ports.slot();
     const clock = clockBetweenChanges(host.clock, () => ports.changeInProgress?.() ?? null);
     this.#expiry = new Expiry({
       clock,
-      leaseClock: this.#clock,
+      leaseClock: this.clock,
       leases: this.#leases,
       slot,
       awayMs: (other) => ports.awayMs(other),
@@ -101,7 +101,7 @@ export class Lessor implements Leases {
     this.#rescue = new Rescue({
       ports,
       clock: host.clock,
-      leaseClock: this.#clock,
+      leaseClock: this.clock,
       leases: this.#leases,
       log,
       ended: (id) => this.#remove(id),
@@ -109,7 +109,7 @@ export class Lessor implements Leases {
     this.#slices = new TimeSlices(host.clock);
     this.#checkpoints = new Checkpoints({
       clock: host.clock,
-      leaseClock: this.#clock,
+      leaseClock: this.clock,
       leases: this.#leases,
       slices: this.#slices,
       slot,
@@ -120,11 +120,13 @@ export class Lessor implements Leases {
   /**
    * Starts with the recovered state, before clients are served.
    * @param checkpoint the last one that `LeasePorts.saveCheckpoint` was given; null: none
+   * @param isPaused clients cannot renew their leases yet, so no time passes until `clock.resume`
    */
-  run(checkpoint: Uint8Array | null): void {
+  run(checkpoint: Uint8Array | null, isPaused = false): void {
     const saved = checkpoint === null ? null : decodeCheckpoint(checkpoint);
-    if (saved !== null) this.#clock.continueFrom(saved.clockMs);
-    const now = this.#clock.nowMs();
+    if (saved !== null) this.clock.continueFrom(saved.clockMs);
+    if (isPaused) this.clock.pause();
+    const now = this.clock.nowMs();
     for (const [key, value] of this.#ports.systemEntries()) {
       const named = parseKey(key);
       if (named === null || named.expired) continue;
@@ -325,7 +327,7 @@ export class Lessor implements Leases {
   #renewedHere(id: bigint): Lease | undefined {
     const lease = this.#leases.get(id);
     if (lease === undefined) return undefined;
-    lease.deadline = lease.promisedUntil = this.#clock.nowMs() + lease.ttl * 1000;
+    lease.deadline = lease.promisedUntil = this.clock.nowMs() + lease.ttl * 1000;
     this.#checkpoints.changed();
     return lease;
   }
@@ -349,7 +351,7 @@ export class Lessor implements Leases {
 
   #onRecord(id: bigint, record: LeaseRecord): void {
     const before = this.#leases.get(id);
-    let deadline = this.#clock.nowMs() + record.ttl * 1000;
+    let deadline = this.clock.nowMs() + record.ttl * 1000;
     if (before?.ttl === record.ttl && record.keeper === this.#ports.slot()) {
       // A rescue is no renewal. The deadline of a lease that another replica kept is only an estimate.
       if (before.keeper === record.keeper) deadline = before.deadline;
@@ -366,7 +368,7 @@ export class Lessor implements Leases {
     const writes = [markExpired(lease.id), deleteRecord(lease.id)];
     withKeyDeletions(this.#ports, lease.id, writes, (transaction) => {
       // Clients may have renewed the lease while its keys were collected.
-      const isDue = takenOver || lease.deadline <= this.#clock.nowMs();
+      const isDue = takenOver || lease.deadline <= this.clock.nowMs();
       const isEnded = isDue && this.#commitExpiry(lease, takenOver, transaction);
       if (ended === null) ended = isEnded;
       else if (!isEnded) this.#expiry.tryAgain(lease);

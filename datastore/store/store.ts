@@ -213,7 +213,7 @@ export class Store implements Service {
     this.#updateMembers();
     if (this.readiness === 'ready') this.counter.begin();
     this.#started = true;
-    this.leases.run(this.notes.get('lease') ?? null);
+    this.leases.run(this.notes.get('lease') ?? null, replica.writesSuspended);
     membership.ready = this.readiness === 'ready';
   }
 
@@ -290,6 +290,7 @@ export class Store implements Service {
   /** The disk was in use before the restart, has the cluster's data, and may be written now. */
   async resume(): Promise<void> {
     this.replica.writesSuspended = false;
+    this.leases.clock.resume();
     if (this.mergeTables.haveChanged(this.self.slot)) await this.floor.raiseHere();
     await this.#startServices();
   }

@@ -226,3 +226,17 @@ test('a retired log is not fetched from peers that do not know of its retirement
   await cluster.advance(10_000);
   expect(bytesReceived(cluster, 0) - before).toBeLessThan(VALUE_BYTES);
 });
+
+test('the time in which a disk is verified does not count against the leases of its replica', async () => {
+  const cluster = await ScriptedCluster.start({ peerBandwidths: [{ name: 'r1', bytesPerS: 10_000 }] });
+  await cluster.answer(cluster.store(2).leases.grant(7n, 6));
+  await cluster.write(2, 'leased', 'value', 7n);
+  cluster.node(2).kill('process');
+  cluster.net.cut('r1', 'r2');
+  cluster.node(2).start();
+  await cluster.advance(limits.slow_verification_ms + 2_000);
+  expect(cluster.store(2).replica.writesSuspended).toBe(false);
+  expect(cluster.store(2).keyspace.get('leased')).not.toBeNull();
+  await cluster.advance(6_000);
+  expect(cluster.store(2).keyspace.get('leased')).toBeNull();
+});
