@@ -26,6 +26,7 @@ export class Fanout {
   readonly #random: Random;
   readonly #peers: Peers;
   #lastMs = -Infinity;
+  #pingedMs = -Infinity;
   /** Batches are sent directly until then; monotonic. */
   #directUntilMs = -Infinity;
   /** The batches that have followed each other closely. Through different peers they could change order. */
@@ -112,8 +113,8 @@ export class Fanout {
     if (last !== null && (this.#unconfirmed.length > 0 || this.#burst.batches > 1))
       return targets.has(last.link);
     const sinceMs = this.#clock.monotonicMs() - limits.forwarder_rest_ms;
-    const able = [...targets.values()].filter(
-      (peer) => peer.stats.rttMs < this.#intervalMs / 2 && (this.#failedMs.get(peer) ?? -Infinity) < sinceMs,
+    const able = this.#nearby([...targets.values()]).filter(
+      (peer) => (this.#failedMs.get(peer) ?? -Infinity) < sinceMs,
     );
     // Otherwise a few peers would send what this replica saves.
     if (2 * able.length < targets.size) return false;
@@ -124,6 +125,17 @@ export class Fanout {
         : (able.find(({ link }) => slotOf(link!) > slotOf(last.link)) ?? able[0]!);
     this.#forwarder = { peer, link: peer.link! };
     return true;
+  }
+
+  /** The others are pinged now and then: a link's last ping may be minutes old, and from a busy start. */
+  #nearby(peers: readonly Peer[]): Peer[] {
+    const isNear = ({ stats }: Peer): boolean => stats.rttMs < this.#intervalMs / 2;
+    const now = this.#clock.monotonicMs();
+    if (now - this.#pingedMs >= limits.forward_pause_ms) {
+      this.#pingedMs = now;
+      for (const peer of peers) if (!isNear(peer)) peer.link!.session.ping();
+    }
+    return peers.filter(isNear);
   }
 
   #forward(batch: PushBatch, targets: Map<ActiveLink, Peer>): void {

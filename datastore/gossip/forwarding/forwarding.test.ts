@@ -103,6 +103,19 @@ test('a steady writer sends each write once, and its peers take turns in forward
   expect(await cluster.converge()).toBeLessThanOrEqual(LAG_MS);
 });
 
+test('a round trip that was slow when the links were made is measured again', async () => {
+  const setDelay = (delayMs: number): void => {
+    for (const name of cluster.names.slice(1)) cluster.net.shape(name, 'm0', { delayMs });
+  };
+  Object.assign(limits, { ping_few_peers: 1 });
+  setDelay(limits.push_delay_max_ms / 2 + 50);
+  await start();
+  expect(totalOfAll('framesForwarded')).toBe(0);
+  setDelay(DELAY_MS);
+  await write(limits.forward_pause_ms + 1_500);
+  expect(totalOfAll('framesForwarded')).toBeGreaterThan(0);
+});
+
 test('a smaller cluster does not forward', async () => {
   Object.assign(limits, { forward_peers: PEERS + 1 });
   await start();
