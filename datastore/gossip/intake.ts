@@ -70,8 +70,11 @@ export class Intake {
       waiting.clear();
       return false;
     }
+    // A small message is not divided between turns: a forwarder passes on only what it has applied at once.
+    const isSmall = frames.reduce((bytes, frame) => bytes + frame.length, 0) <= limits.packed_bytes;
+    const budgetMs = isSmall && this.#spentMs < turnMs() ? Infinity : turnMs();
     for (const frame of frames) {
-      const result = waiting.occupied ? 'waiting' : this.receivePushedFrame(peer, session, frame);
+      const result = waiting.occupied ? 'waiting' : this.receivePushedFrame(peer, session, frame, budgetMs);
       if (result === null) break;
       if (result === 'applied') applied++;
       if (result !== 'waiting') continue;
@@ -127,8 +130,13 @@ export class Intake {
   }
 
   /** Like `receiveFrame`, but the result is 'waiting' if this turn has no time left for frames. */
-  receivePushedFrame(peer: Peer, session: Session, frame: Uint8Array): FrameOutcome['result'] | null {
-    if (this.#spentMs >= turnMs()) return 'waiting';
+  receivePushedFrame(
+    peer: Peer,
+    session: Session,
+    frame: Uint8Array,
+    budgetMs = turnMs(),
+  ): FrameOutcome['result'] | null {
+    if (this.#spentMs >= budgetMs) return 'waiting';
     const { clock } = this.#env;
     const startMs = clock.monotonicMs();
     const result = this.receiveFrame(peer, session, frame);

@@ -116,6 +116,18 @@ test('a round trip that was slow when the links were made is measured again', as
   expect(totalOfAll('framesForwarded')).toBeGreaterThan(0);
 });
 
+test('a batch is forwarded even if its first frame takes all the time of a turn', async () => {
+  await start();
+  for (const { replica } of cluster.nodes.values()) {
+    const receiveFrame = replica.port.receiveFrame.bind(replica.port);
+    jest.spyOn(replica.port, 'receiveFrame').mockImplementation((frame, from) => {
+      if (decodeFrame(frame).updates.length > 0) cluster.clock.spend(2 * limits.slice_ms);
+      return receiveFrame(frame, from);
+    });
+  }
+  expect(await copiesWhile(() => write(3_000))).toBeLessThan(1.5);
+});
+
 test('a smaller cluster does not forward', async () => {
   Object.assign(limits, { forward_peers: PEERS + 1 });
   await start();
