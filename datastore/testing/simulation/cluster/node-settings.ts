@@ -59,7 +59,8 @@ export const storeOptions: Partial<StoreOptions> = {
     groupSegments: 4,
     pieceRecords: 3,
     pieceBytes: 512,
-    recordWrites: 2,
+    // An expiry begins with two writes of its own. Its keys can be rescued only if that record has one, too.
+    recordWrites: 3,
     recordBytes: 700,
   },
   journalSizes: {
