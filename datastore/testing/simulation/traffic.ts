@@ -29,6 +29,7 @@ const sentBy = (node: SimNode): number =>
 export async function measureTraffic(
   replicas: number,
   seconds: number,
+  valueOf = (n: number): string => String(n).padEnd(VALUE_BYTES, '.'),
 ): Promise<{ readonly atRest: Traffic; readonly oneWriter: Traffic }> {
   const cluster = new SimCluster({ seed: 1, counters: new Counters(), bug: noBug, print: null }, replicas);
   Object.assign(cluster.options, defaultOptions);
@@ -63,9 +64,8 @@ export async function measureTraffic(
   const atRest = await measure(() => {});
   const put = (n: number): void =>
     cluster.background(async () => {
-      const value = Buffer.from(cluster.random.bytes(VALUE_BYTES / 2)).toString('hex');
       const options = { lease: 0n, prevKv: false, ignoreValue: false, ignoreLease: false };
-      await kv.put({ key: `k${n % 10}`, value: Buffer.from(value), ...options });
+      await kv.put({ key: `k${n % 10}`, value: Buffer.from(valueOf(n)), ...options });
     });
   // Only the writes of a steady writer are forwarded.
   if (replicas > limits.forward_peers) await load(put, limits.forward_pause_ms / 1_000 + 1);

@@ -38,6 +38,7 @@ const START_MS = 600_000;
 const SETTLE_S = 30;
 const TICKS_PER_S = 100;
 
+const randomValue = (): string => randomBytes(VALUE_BYTES / 2).toString('hex');
 const mean = (numbers: readonly number[]): number => sum(numbers) / numbers.length;
 
 /** A metric of each member, summed over its peers. */
@@ -79,7 +80,7 @@ async function write(rpc: Rpc): Promise<void> {
   const startMs = performance.now();
   for (let n = 1; n <= seconds * WRITES_PER_S; n++) {
     // A slow answer must not lower the rate.
-    puts.push(rpc.put(`k${n % 10}`, randomBytes(VALUE_BYTES / 2).toString('hex')));
+    puts.push(rpc.put(`k${n % 10}`, randomValue()));
     await sleep(Math.max(0, startMs + (n * 1_000) / WRITES_PER_S - performance.now()));
   }
   await Promise.all(puts);
@@ -124,7 +125,7 @@ async function measureProcesses(replicas: number): Promise<void> {
 }
 
 async function measureSimulated(replicas: number): Promise<void> {
-  const { atRest, oneWriter } = await measureTraffic(replicas, seconds);
+  const { atRest, oneWriter } = await measureTraffic(replicas, seconds, randomValue);
   for (const [name, load] of Object.entries({ 'one client writes': oneWriter, 'at rest': atRest })) {
     const { bytesPerS, highestBytesPerS, messagesPerS, busy } = load;
     printRow(
