@@ -17,8 +17,15 @@ import type { Message } from './message.ts';
 
 type Chunk = Extract<Message, { type: 'chunk' }>;
 
+/** A request that has not been sent yet. */
+interface NextRequest {
+  /** It asks for everything. */
+  readonly isFull: boolean;
+  /** Whether it is still of use when its turn comes. */
+  readonly isNeeded: () => boolean;
+}
+
 const ALWAYS = (): boolean => true;
-const NEVER = (): boolean => false;
 
 /** Decides which pull runs next: see `anti-entropy.ts`. */
 export interface PullQueue {
@@ -55,11 +62,8 @@ export class Pull {
   readonly #unfinished: UnfinishedResponse;
   readonly #bytesMax: number;
   #state: 'idle' | 'waiting' | 'asking' = 'idle';
-  /** Requested again while a request was under way: run once more. */
-  #again = false;
-  /** Whether the next request is still of use when its turn comes. */
-  #isNeeded = NEVER;
-  #full = false;
+  /** Waits for its turn, or for the end of the request under way. */
+  #next: NextRequest | null = null;
   /** Whether the request under way is for everything. */
   #isFull = false;
   #request = 0;
@@ -162,9 +166,10 @@ export class Pull {
    */
   request(full = false, isNeeded = ALWAYS): void {
     if (this.#stopped || !this.#replica.writable) return;
-    if (full) this.#full = true;
-    if (this.#isNeeded !== ALWAYS) this.#isNeeded = isNeeded;
-    if (this.#state === 'asking') this.#again = true;
+    this.#next = {
+      isFull: full || this.#next?.isFull === true,
+      isNeeded: this.#next?.isNeeded === ALWAYS ? ALWAYS : isNeeded,
+    };
     if (this.#state !== 'idle') return;
     this.#state = 'waiting';
     // After responses that did not help, the next request waits longer.
@@ -183,17 +188,15 @@ export class Pull {
   /** Sends the request: it is this pull's turn. */
   start(): void {
     if (this.#stopped || this.#state !== 'waiting') return this.#turns.finished(this);
-    this.#state = this.#isNeeded() ? 'asking' : 'idle';
-    this.#isNeeded = NEVER;
+    const { isFull: full, isNeeded } = this.#next!;
+    this.#next = null;
+    this.#state = isNeeded() ? 'asking' : 'idle';
     if (this.#state === 'idle') return this.#turns.finished(this);
-    this.#again = false;
     this.#request++;
     this.#peerReady = this.#events.isPeerReady();
     this.#startedMs = this.#progressMs = this.#clock.monotonicMs();
     this.#stats.pulls++;
     this.#framesBefore = this.#stats.framesReceived;
-    const full = this.#full;
-    this.#full = false;
     this.#isFull = full;
     this.#response = full ? new ResponsePieces() : this.#unfinished.take();
     const { clocks } = this.#response;
@@ -258,22 +261,19 @@ export class Pull {
     this.#state = 'idle';
     this.#wasHeld = false;
     this.#turns.finished(this);
-    const isDone = result === 'applied' || result === 'known';
-    if (isDone) {
+    if (result === 'applied' || result === 'known') {
       this.#stats.pullsDone++;
-      this.#fruitless = result === 'applied' || !this.#again ? 0 : this.#fruitless + 1;
+      this.#fruitless = result === 'applied' || this.#next === null ? 0 : this.#fruitless + 1;
       if (!mismatch && this.#peerReady) this.#events.caughtUp();
-    } else if (result === 'ahead') {
-      this.#again = true;
+      if (this.#next !== null) this.request(false, this.#next.isNeeded);
+      return;
+    }
+    if (result === 'ahead') {
       this.#notBeforeMs = this.#clock.monotonicMs() + limits.counter_ahead_retry_ms;
     } else if (result !== 'full') {
       this.#fruitless++;
-      this.#again = true;
       this.#log.warn('anti-entropy response is incomplete; requesting it again', { result });
     }
-    if (this.#again || this.#full) {
-      this.#again = false;
-      this.request(false, isDone ? this.#isNeeded : ALWAYS);
-    }
+    if (result !== 'full' || this.#next !== null) this.request();
   }
 }
