@@ -17,7 +17,7 @@ export const gossipLimits = {
   /** Bounds of the backoff between attempts to reach a peer. */
   dial_backoff_min_ms: 100,
   dial_backoff_max_ms: 10_000,
-  /** One attempt. It takes up to five round trips: DNS, TCP, TLS, WebSocket and the proof of membership. */
+  /** Time to open a connection: TCP, TLS and WebSocket. The proof of membership has `handshake_ms`. */
   dial_timeout_ms: 10_000,
   /** Time to resolve a host name, and the number of its addresses that are used. */
   resolve_ms: 4_000,

@@ -47,15 +47,18 @@ describe('the handshake', () => {
     }
   });
 
-  test('a connection that comes too late is not closed as if the replica were stopping', async () => {
-    const cluster = new GossipCluster<ToyReplica>(toys, 1, 2, { delayMs: limits.dial_timeout_ms });
-    const closed = new Set<number>();
-    await cluster.net.machine('m1').listen('http://m1:2380', (link) => {
-      link.onClose = (code) => closed.add(code);
-    });
-    await cluster.start('m0');
-    await cluster.clock.run(5 * limits.dial_timeout_ms);
-    expect([...closed]).toEqual([closeReasons.handshakeTimeout.code]);
+  test('a connection is used although resolving, connecting and the proof took long together', async () => {
+    const cluster = new GossipCluster<ToyReplica>(toys, 1, 2);
+    const takesMs = limits.resolve_ms + limits.dial_timeout_ms;
+    for (const name of ['m0', 'm1']) {
+      const net = cluster.net.machine(name);
+      const dial = (url: string): Promise<Link> =>
+        new Promise<void>((resolve) => cluster.clock.after(takesMs, resolve)).then(() => net.dial(url));
+      await cluster.start(name, { gossip: { net: { ...net, dial } } });
+    }
+    await cluster.clock.run(2 * takesMs);
+    expect(cluster.stats('m0', 'm1')).toMatchObject({ connected: true, dialFailures: 0 });
+    await cluster.stop();
   });
 
   test('a link in use is not replaced by one whose dialling has taken longer', async () => {

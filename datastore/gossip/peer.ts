@@ -198,27 +198,20 @@ export class Peer {
     const url = this.#urls[this.#attempt++ % Math.max(1, this.#urls.length)];
     if (url === undefined) return;
     const attempt = (this.#dialling = { isAnswered: false as boolean });
-    let settled = false;
-    /** Ends the attempt. @returns whether its outcome still matters */
-    const over = (): boolean => {
-      if (settled) return false;
-      timeout.cancel();
-      settled = true;
-      this.#dialling = null;
-      return !this.#stopped;
-    };
-    const failed = (error: unknown): void => {
-      if (!over()) return;
-      this.stats.dialFailures++;
-      this.#logUnreachable(url, reasonOf(error));
-      this.#dialLater(false);
-    };
-    const timeout = this.#clock.after(limits.dial_timeout_ms, () => failed(new Error('timed out')));
     const onAnswer = (): void => void (attempt.isAnswered = true);
-    this.#net.dial(url, undefined, onAnswer).then((link) => {
-      if (over()) return this.#greet(link);
-      const { code, text } = this.#stopped ? closeReasons.stopping : closeReasons.handshakeTimeout;
-      link.close(code, text);
-    }, failed);
+    this.#net.dial(url, undefined, onAnswer).then(
+      (link) => {
+        this.#dialling = null;
+        if (this.#stopped) return link.close(closeReasons.stopping.code, closeReasons.stopping.text);
+        this.#greet(link);
+      },
+      (error: unknown) => {
+        this.#dialling = null;
+        if (this.#stopped) return;
+        this.stats.dialFailures++;
+        this.#logUnreachable(url, reasonOf(error));
+        this.#dialLater(false);
+      },
+    );
   }
 }

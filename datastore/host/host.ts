@@ -121,8 +121,8 @@ export interface Link {
 /** Connections to peers. Every implementation passes `network.contract.ts`. */
 export interface Network {
   /**
-   * Connects to a peer URL (`http://`, `https://`), or rejects. The host name is resolved for each attempt.
-   * If it has several addresses, each attempt begins with another one.
+   * Connects to a peer URL (`http://`, `https://`), or rejects; callers need no timeout of their own. The
+   * host name is resolved each time. If it has several addresses, each attempt begins with another one.
    * @param address connect to this address instead; certificates are still verified against the URL's host
    * @param onAnswer called when the host has accepted the connection, some round trips before there is a link
    */
