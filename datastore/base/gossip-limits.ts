@@ -88,10 +88,7 @@ export const gossipLimits = {
   ping_clock_metered_ms: 600_000,
   /** `frame_wait_ms` of a metered link: the other frame may be a heartbeat that waits. */
   frame_wait_metered_ms: 9_000,
-  /**
-   * `pull_stall_ms` of a metered link, where one bundle can take 13 s, and of a response that has begun. A
-   * link also counts as busy for this long after its last data.
-   */
+  /** `pull_stall_ms` of a metered link, where one bundle can take 13 s, and of a response that has begun. */
   pull_stall_slow_ms: 15_000,
   /** Interval of anti-entropy while the peer reports nothing that is missing. */
   anti_entropy_metered_ms: 600_000,
@@ -103,6 +100,8 @@ export const gossipLimits = {
   /** Of the batches that follow each other closely, one peer forwards at most this many, and this size. */
   forward_batches: 8,
   forward_bytes: 32_768,
+  /** A forwarder refuses more than that from one writer within this time. */
+  forward_window_ms: 1_000,
   /** A writer is steady while its batches are at most this many of their usual intervals apart. */
   forward_gap_intervals: 4,
   /** The time that a peer has to forward. If it fails, it is not asked again for `forwarder_rest_ms`. */
@@ -156,9 +155,13 @@ export const gossipLimits = {
   pull_interval_ms: 50,
   /**
    * After a response, frames that seem to be on their way are not requested for this many times as long as it
-   * took, and at most for `anti_entropy_metered_ms`.
+   * took, up to the maximum.
    */
   pull_rest_factor: 20,
+  pull_rest_max_ms: 600_000,
+  /** Frames may be on their way on a link for this long after its last data; less if a client waits. */
+  link_busy_ms: 15_000,
+  link_busy_urgent_ms: 3_000,
   /** After this long without progress a pull no longer blocks the next one. */
   pull_stall_ms: 3_000,
   /** Shortest interval between two exchanges of the whole state with a peer, unless the link is new. */

@@ -51,7 +51,7 @@ export class AntiEntropy implements PullQueue {
    * @param isUrgent a client waits for `--write-acks`, and would time out while a dead link counts as busy
    */
   wouldRepeat(pull: Pull, isUrgent = false): boolean {
-    const sinceMs = this.#clock.monotonicMs() - (isUrgent ? limits.pull_stall_ms : limits.pull_stall_slow_ms);
+    const sinceMs = this.#clock.monotonicMs() - (isUrgent ? limits.link_busy_urgent_ms : limits.link_busy_ms);
     const busy = this.#links().filter(
       ({ session, deferred }) => deferred.occupied || session.dataMs > sinceMs,
     );

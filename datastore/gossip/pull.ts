@@ -217,7 +217,7 @@ export class Pull {
     if (chunk.piece.length > 0 && !this.#add(chunk.piece)) return;
     if (!chunk.last) return;
     const restMs = (this.#progressMs - this.#startedMs) * limits.pull_rest_factor;
-    this.#restUntilMs = this.#progressMs + Math.min(restMs, limits.anti_entropy_metered_ms);
+    this.#restUntilMs = this.#progressMs + Math.min(restMs, limits.pull_rest_max_ms);
     const response = this.#response;
     this.#response = new ResponsePieces();
     if (response.pieces.length === 0) return this.#finish('known', chunk.mismatch);

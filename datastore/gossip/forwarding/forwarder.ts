@@ -58,7 +58,7 @@ export class Forwarder {
   #count(author: Peer, frames: readonly Uint8Array[]): boolean {
     const now = this.#clock.monotonicMs();
     let usage = this.#usage.get(author);
-    if (usage === undefined || now - usage.sinceMs >= limits.forward_wait_ms)
+    if (usage === undefined || now - usage.sinceMs >= limits.forward_window_ms)
       this.#usage.set(author, (usage = { sinceMs: now, batches: 0, bytes: 0 }));
     usage.batches++;
     for (const frame of frames) usage.bytes += frame.length;
