@@ -362,7 +362,7 @@ export class Agreement {
     const isPromised = vote !== null && compareBallots(vote.promised, message.ballot) === 0;
     // A proposer that has restarted could use the ballot for a second value.
     if (isPromised && message.kind === 'prepare') return;
-    if (!isPromised && !this.#pacer.mayInterrupt(from) && from !== self) return;
+    if (!isPromised && !this.#pacer.admitBallot(from) && from !== self) return;
     this.#noteRound(message.number, message.ballot.round);
     if (from !== self) this.#pacer.heard(from, message.kind, electorate.length);
     if (!this.#ports.mayVote() || !electorate.some((m) => m.id === self)) return;

@@ -43,13 +43,13 @@ export class BallotPacer {
   }
 
   /**
-   * A member begins a ballot. @returns whether this voter should take part. A faulty member does not wait for
-   * its turn, so only the first ballot of each member may interrupt the turn of another one.
+   * Records that a member begins a ballot. A faulty member does not wait for its turn, so only the first
+   * ballot of each member may interrupt the turn of another one.
+   * @returns whether this voter should take part
    */
-  mayInterrupt(proposer: bigint): boolean {
+  admitBallot(proposer: bigint): boolean {
     const nowMs = this.#clock.monotonicMs();
-    if (!this.#postponedBy.has(proposer)) this.#quietFromMs = nowMs + limits.membership_change_ms;
-    this.#postponedBy.add(proposer);
+    this.#postponeConfirmation(proposer);
     const isFirst = !this.#proposers.has(proposer);
     this.#proposers.add(proposer);
     if (this.#protected?.proposer === proposer) return true;
@@ -97,6 +97,12 @@ export class BallotPacer {
 
   stop(): void {
     this.#wake();
+  }
+
+  #postponeConfirmation(proposer: bigint): void {
+    if (this.#postponedBy.has(proposer)) return;
+    this.#postponedBy.add(proposer);
+    this.#quietFromMs = this.#clock.monotonicMs() + limits.membership_change_ms;
   }
 
   #afterRandomPause(voters: number): number {
