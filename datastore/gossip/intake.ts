@@ -49,10 +49,16 @@ export class Intake {
 
   /**
    * Frames that a peer has pushed, in order. `ackWanted`: one of its clients waits until they are durable
-   * here.
+   * here. `budgetMs`: frames wait for the next turn once all frames of this one have taken that long.
    * @returns whether each of them was new, and has been applied
    */
-  receivePushed(peer: Peer, session: Session, frames: readonly Uint8Array[], ackWanted: boolean): boolean {
+  receivePushed(
+    peer: Peer,
+    session: Session,
+    frames: readonly Uint8Array[],
+    ackWanted: boolean,
+    budgetMs = turnMs(),
+  ): boolean {
     // A peer that waits for the report sends no frames (`Gossip.requestReports`).
     if (frames.length === 0 && ackWanted) {
       this.#env.reportRequested(peer.link!);
@@ -70,9 +76,6 @@ export class Intake {
       waiting.clear();
       return false;
     }
-    // A small message is not divided between turns: a forwarder passes on only what it has applied at once.
-    const isSmall = frames.reduce((bytes, frame) => bytes + frame.length, 0) <= limits.packed_bytes;
-    const budgetMs = isSmall && this.#spentMs < turnMs() ? Infinity : turnMs();
     for (const frame of frames) {
       const result = waiting.occupied ? 'waiting' : this.receivePushedFrame(peer, session, frame, budgetMs);
       if (result === null) break;
@@ -84,6 +87,16 @@ export class Intake {
     if (applied > 0) this.#applied(ackWanted);
     if (session.state !== 'closed') this.#releaseHeartbeats(peer, frames, ackWanted);
     return applied > 0 && applied === frames.length;
+  }
+
+  /**
+   * Like `receivePushed`, for a batch to forward. Only what was applied at once is passed on, so it is not
+   * divided between turns, unless it is larger than a writer makes it.
+   */
+  receiveToForward(peer: Peer, session: Session, frames: readonly Uint8Array[]): boolean {
+    const isSmall = frames.reduce((bytes, frame) => bytes + frame.length, 0) <= limits.packed_bytes;
+    const budgetMs = isSmall && this.#spentMs < turnMs() ? Infinity : turnMs();
+    return this.receivePushed(peer, session, frames, false, budgetMs);
   }
 
   /** Whether the clients of this peer wait for acknowledgements. */

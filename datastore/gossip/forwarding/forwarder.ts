@@ -41,7 +41,7 @@ export class Forwarder {
     // On a full disk, the flush may never end.
     const isAllowed = replica.writable && this.#count(author, frames);
     const own = isAllowed ? replica.framesToForward(frames, session.hello!.log) : null;
-    const isApplied = this.#intake.receivePushed(author, session, frames, false);
+    const isApplied = this.#intake.receiveToForward(author, session, frames);
     const confirm = (missed: readonly number[]): void => session.send({ type: 'forwarded', request, missed });
     // Without an answer the author sends its frames directly. Waiting for each of them would take memory.
     if (!isAllowed) return;
