@@ -31,6 +31,8 @@ function killAll(): void {
 
 // A test that throws or is interrupted must not leave a server running. The `exit` event comes in both cases.
 process.on('exit', killAll);
+// Each running command and temporary directory adds a listener, too, and more than ten are no sign of a leak.
+process.setMaxListeners(100);
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
   process.once(signal, () => process.exit(128 + constants.signals[signal]));
 }
