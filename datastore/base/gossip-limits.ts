@@ -51,6 +51,12 @@ export const gossipLimits = {
   ping_few_peers: 15,
   ping_many_ms: 15_000,
   silence_many_ms: 50_000,
+  /**
+   * The round trip of a slow link. If one has taken this long within `slow_link_memory_ms`, the link gets
+   * `silence_many_ms`: TCP repeats a lost packet after more than a round trip, and doubles that each time.
+   */
+  slow_link_ms: 1_000,
+  slow_link_memory_ms: 30_000,
   /** Other links are pinged at this interval, to measure the difference between the clocks. */
   ping_clock_ms: 30_000,
   ping_clock_many_ms: 120_000,

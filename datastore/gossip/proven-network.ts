@@ -191,6 +191,10 @@ class ReopenedLink implements Link {
     return this.link.partialMs ?? -Infinity;
   }
 
+  get isSlow(): boolean {
+    return this.link.isSlow === true;
+  }
+
   allow(bytes: number): void {
     this.link.allow(bytes);
   }

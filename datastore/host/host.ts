@@ -93,6 +93,8 @@ export interface Link {
    * longer than any timeout.
    */
   readonly partialMs?: number;
+  /** Whether round trips have lately been so long that a long silence is no sign of a dead peer. */
+  readonly isSlow?: boolean;
   /** The address of the other side, for logs. */
   readonly remote: string;
   /** Path and query of the URL that was dialled; `/` if it had none. */

@@ -44,6 +44,9 @@ export class NodeLink implements Link {
   readonly #keepalive: Keepalive;
   #heardMs: number;
   #partialMs = -Infinity;
+  /** When the oldest ping since the last pong was sent; Infinity: there is none. */
+  #pingedMs = Infinity;
+  #latePongMs = -Infinity;
   /** `encryptedBytesRead` when it was last looked at. */
   #encryptedBytes: number;
   /** Whether the latest bytes from the connection have completed a message, a ping or a pong. */
@@ -77,7 +80,7 @@ export class NodeLink implements Link {
     this.#heardMs = keepalive.clock.monotonicMs();
     socket.on('message', (data: RawData, isBinary: boolean) => this.#receive(data, isBinary));
     socket.on('ping', () => this.#heard());
-    socket.on('pong', () => this.#heard());
+    socket.on('pong', () => this.#receivePong());
     // ws closes the socket after an error, and emits `close`.
     socket.on('error', (error) => (this.#lastError = error.message));
     socket.on('close', (code, reason) => this.#finish(code, reason.toString() || this.#lastError));
@@ -114,6 +117,15 @@ export class NodeLink implements Link {
     if (bytes > this.#encryptedBytes) this.#partialMs = this.#keepalive.clock.monotonicMs();
     this.#encryptedBytes = bytes;
     return this.#partialMs;
+  }
+
+  /** Silence alone does not make a link slow: only what has arrived counts. */
+  get isSlow(): boolean {
+    const heardMs = Math.max(this.#heardMs, this.partialMs);
+    return (
+      heardMs - this.#pingedMs >= limits.slow_link_ms ||
+      heardMs - this.#latePongMs < limits.slow_link_memory_ms
+    );
   }
 
   get proven(): boolean {
@@ -169,6 +181,12 @@ export class NodeLink implements Link {
     this.#heardMs = this.#keepalive.clock.monotonicMs();
   }
 
+  #receivePong(): void {
+    this.#heard();
+    if (this.#heardMs - this.#pingedMs >= limits.slow_link_ms) this.#latePongMs = this.#heardMs;
+    this.#pingedMs = Infinity;
+  }
+
   #receive(data: RawData, isBinary: boolean): void {
     this.#heard();
     if (!isBinary) return this.close(CLOSE_TEXT, 'binary messages only');
@@ -183,12 +201,14 @@ export class NodeLink implements Link {
   #watch(): void {
     const { clock, pingMs, deadMs } = this.#keepalive;
     this.#timer = afterAbout(clock, pingMs, () => {
-      if (clock.monotonicMs() - Math.max(this.#heardMs, this.partialMs) >= deadMs) {
+      const silentMs = clock.monotonicMs() - Math.max(this.#heardMs, this.partialMs);
+      if (silentMs >= (this.isSlow ? limits.silence_many_ms : deadMs)) {
         this.#finish(CLOSE_BROKEN, 'no sign of life from the peer');
         this.#socket.terminate();
         return;
       }
       if (this.#socket.readyState === this.#socket.OPEN) this.#socket.ping(undefined, undefined, ignore);
+      this.#pingedMs = Math.min(this.#pingedMs, clock.monotonicMs());
       this.#watch();
     });
   }

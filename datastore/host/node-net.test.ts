@@ -451,6 +451,40 @@ describe('keepalive', () => {
     expect(end).toEqual([1_006, 'no sign of life from the peer']);
   });
 
+  test.each([
+    ['is late', 2_000, 0, 51_000],
+    ['is overtaken by data', null, 0, 51_000],
+    ['was late a minute ago', 2_000, 20, 12_000],
+    ['is in time', 500, 0, 12_000],
+  ])('the silence that a link survives if a pong %s', async (_, pongMs, promptPongs, expectedMs) => {
+    const clock = new ManualClock();
+    const server = new WebSocketServer({ host: '127.0.0.1', port: 0, autoPong: false });
+    await once(server, 'listening');
+    const accepted = once(server, 'connection');
+    const link = await nodeNetwork({ clock }).dial(
+      `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
+    );
+    const [peer] = (await accepted) as [WebSocket];
+    stops.push(() => (peer.terminate(), server.close()));
+    /** Lets one interval of pings pass, in which the peer sends something. */
+    const answer = async (afterMs: number, isPong: boolean): Promise<void> => {
+      clock.advance(afterMs);
+      if (isPong) peer.pong();
+      peer.send(Uint8Array.of(1));
+      await new Promise((resolve) => (link.onMessage = resolve));
+      clock.advance(3_000 - afterMs);
+    };
+    clock.advance(3_000);
+    await answer(pongMs ?? 2_000, pongMs !== null);
+    for (let i = 0; i < promptPongs; i++) await answer(0, true);
+    let ended = false;
+    link.onClose = () => (ended = true);
+    clock.advance(expectedMs - 6_000);
+    expect(ended).toBe(false);
+    clock.advance(6_000);
+    expect(ended).toBe(true);
+  });
+
   test('a link stays open while a message arrives slowly', async () => {
     const clock = new ManualClock();
     let socket!: Socket;
