@@ -122,10 +122,18 @@ export class Pull {
   get isStalled(): boolean {
     const { progressMs } = this;
     // Once it has begun, a pause is most likely TCP repeating packets that a full link has lost.
-    const isSlow = this.isMetered || this.#wasHeld || progressMs > this.#startedMs;
+    const isSlow = this.isMetered || this.#wasHeld || progressMs > this.#startedMs || this.#mayBeQueued;
     return (
       this.#clock.monotonicMs() - progressMs >= (isSlow ? limits.pull_stall_slow_ms : limits.pull_stall_ms)
     );
+  }
+
+  /**
+   * Whether the response may wait in the queue of a full line. A second peer would then send the same, and
+   * make that queue longer for the third.
+   */
+  get #mayBeQueued(): boolean {
+    return this.#session.answeredMs === -Infinity || this.#stats.rttMs >= limits.slow_link_ms;
   }
 
   get isMetered(): boolean {

@@ -39,6 +39,25 @@ test('a replica fetches what it has missed from one peer only', async () => {
   expect(bytesReceived(cluster, 3)).toBeLessThan(1.2 * 30 * VALUE_BYTES);
 });
 
+test('a replica asks one peer at a time although each response takes 4 s to begin', async () => {
+  const cluster = await ScriptedCluster.start({ replicas: 5 });
+  await cluster.synchronize();
+  const random = new SimRandom(1);
+  for (const name of ['r0', 'r1', 'r2', 'r3']) cluster.net.setMissing(name, 'r4', true);
+  await put(cluster, 0, 'key 1', random.bytes(10 * VALUE_BYTES));
+  for (const name of ['r1', 'r2', 'r3']) {
+    cluster.net.shape(name, 'r4', { delayMs: 4_000 });
+    cluster.net.setMissing(name, 'r4', false);
+  }
+  const before = bytesReceived(cluster, 4);
+  // The first request is sent before any round trip is known, and the following ones afterwards.
+  await caughtUp(cluster, 1);
+  await put(cluster, 0, 'key 2', random.bytes(10 * VALUE_BYTES));
+  await caughtUp(cluster, 2);
+  await cluster.advance(20_000);
+  expect(bytesReceived(cluster, 4) - before).toBeLessThan(25 * VALUE_BYTES);
+});
+
 test.each([1, 2])('a link that is 70 %% used recovers from a burst, with %i writers', async (writers) => {
   const bytesPerS = 8_000;
   const cluster = await ScriptedCluster.start({ replicas: writers + 1 });
