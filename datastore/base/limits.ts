@@ -209,6 +209,8 @@ export const limits = {
    */
   lease_takeover_grace_ms: 10_000,
   lease_takeover_step_ms: 1_000,
+  /** A catch-up, which may bring a renewal at another replica, delays an expiry by at most this time. */
+  lease_catch_up_ms: 60_000,
   /** Keys whose lease no longer exists are deleted after this time. */
   lease_orphan_ms: 10_000,
   /** Shortest interval between two checkpoints of the remaining TTLs; */

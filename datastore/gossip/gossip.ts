@@ -15,7 +15,7 @@ import { Bootstrap } from './bootstrap.ts';
 import type { ReadyReason } from './bootstrap.ts';
 import { closeReasons, isNotListed } from './close-codes.ts';
 import type { CloseReason } from './close-codes.ts';
-import { behindMs, measureDelay, peerClocks } from './delays.ts';
+import { behindMs, catchUpMs, measureDelay, peerClocks } from './delays.ts';
 import { Fanout } from './forwarding/fanout.ts';
 import { Forwarder } from './forwarding/forwarder.ts';
 import { Handshakes } from './handshakes.ts';
@@ -257,6 +257,10 @@ export class Gossip {
   /** Age of the oldest write of a connected peer that is not durable here. */
   behindMs(): number {
     return behindMs(this.#peers.linked, this.#options.clock, this.#options.replica);
+  }
+
+  catchUpMs(): number {
+    return catchUpMs(this.#peers.values(), this.#options.clock, this.#options.replica, this.liveness);
   }
 
   /** How many peers durably hold this replica's log up to `clock`. */

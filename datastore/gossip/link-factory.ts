@@ -127,6 +127,7 @@ export class LinkFactory {
   }
 
   #caughtUp(peer: Peer): void {
+    peer.catchUpSinceMs = null;
     if (this.#bootstrap.state === 'ready') return;
     this.#options.replica.flushed().then(
       () => this.#bootstrap.caughtUp(peer.name),

@@ -51,6 +51,8 @@ export class Peer {
   log: LogId | null = null;
   /** Since when that log is known here; monotonic. */
   logSinceMs = Infinity;
+  /** When its latest link came up; monotonic. null once a response on that link has been applied. */
+  catchUpSinceMs: number | null = null;
   /** Up to which clock the peer has acknowledged this replica's log. */
   ackedClock = 0;
   /**
@@ -123,6 +125,7 @@ export class Peer {
   useLink(link: ActiveLink): void {
     const old = this.link;
     this.link = link;
+    this.catchUpSinceMs = this.#clock.monotonicMs();
     this.stats.connected = true;
     this.stats.connects++;
     this.#errors.clear();

@@ -13,6 +13,7 @@ export interface ExpiryOptions {
   readonly leases: LeaseTable;
   readonly slot: () => number;
   readonly awayMs: (slot: number) => number;
+  readonly catchUpMs: () => number;
   /**
    * Ends a lease. @returns false if the replica cannot write now. If that turns out later, it calls
    * `tryAgain`
@@ -21,10 +22,16 @@ export interface ExpiryOptions {
   readonly expire: (lease: Lease, takenOver: boolean) => boolean;
 }
 
+/** A client that has used the lease here during the catch-up has not left for another replica before it. */
+function mayHaveMoved({ promisedUntil, ttl }: Lease, nowMs: number, catchUpMs: number): boolean {
+  return catchUpMs > 0 && (promisedUntil === 0 || promisedUntil - ttl * 1000 < nowMs - catchUpMs);
+}
+
 /**
  * Decides when leases end. A lease that this replica keeps ends at its deadline. A lease of another keeper
  * ends here only when that keeper has been away, and the lease's record unchanged, for the TTL and a grace
  * period (protocol rule 21); the period differs between replicas, so that usually one of them ends the lease.
+ * Both wait for a catch-up, which may bring a change of the keeper.
  *
  * At most `limits.lease_expire_batch` leases end in a tenth of a second (etcd: 1,000 in a second), and a turn
  * takes at most `limits.slice_ms`.
@@ -112,14 +119,16 @@ export class Expiry {
     const { clock, leaseClock, leases, slot } = this.#options;
     const sliceEnd = clock.monotonicMs() + limits.slice_ms;
     const now = leaseClock.nowMs();
+    const catchUpMs = this.#options.catchUpMs();
     for (let ended = 0; this.#deadlines.earliest <= now;) {
       if (ended >= limits.lease_expire_batch || clock.monotonicMs() > sliceEnd)
         return this.#setTimerIn(limits.lease_expire_pause_ms, now);
       const lease = this.#deadlines.pop();
       if (leases.get(lease.id) !== lease) continue;
       const end = this.#endOf(lease);
+      const waits = now < end + limits.lease_catch_up_ms && mayHaveMoved(lease, now, catchUpMs);
       if (end > now) this.#deadlines.schedule(lease, end);
-      else if (this.#options.expire(lease, lease.keeper !== slot())) ended++;
+      else if (!waits && this.#options.expire(lease, lease.keeper !== slot())) ended++;
       else this.#deadlines.schedule(lease, now + limits.lease_retry_ms);
     }
     this.#setTimer();

@@ -84,6 +84,7 @@ export class Lessor implements Leases {
       leases: this.#leases,
       slot,
       awayMs: (other) => ports.awayMs(other),
+      catchUpMs: () => ports.catchUpMs?.() ?? 0,
       expire: (lease, takenOver) => this.#expire(lease, takenOver),
     });
     this.#orphanedKeys = new OrphanedKeys({

@@ -70,4 +70,6 @@ export interface LeasePorts {
    * If only the link between two replicas is down, neither takes over the leases of the other.
    */
   awayMs(slot: number): number;
+  /** How long this replica has been fetching what it had missed when a link came up; 0: it is not. */
+  catchUpMs?(): number;
 }

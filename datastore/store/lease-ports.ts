@@ -6,6 +6,7 @@ import type { Key } from '../replica/types.ts';
 import { commitTransaction, errUnverifiedDisk } from './committer.ts';
 import type { Notes } from './notes.ts';
 import type { Quota } from './quota.ts';
+import type { StoreOptions } from './types.ts';
 
 export interface LeaseNeighbours {
   readonly replica: Replica;
@@ -14,18 +15,13 @@ export interface LeaseNeighbours {
   readonly quota: Quota;
   /** Whether a key is never sent to other replicas. */
   readonly isLocal: (key: Key) => boolean;
-  /** How long the member in a slot has been away. By default, all others count as lost. */
-  readonly awayMs?: ((slot: number) => number) | undefined;
 }
 
-export function leasePorts({
-  replica,
-  keyspace,
-  notes,
-  quota,
-  isLocal,
-  awayMs = () => Infinity,
-}: LeaseNeighbours): LeasePorts {
+/** By default, all other members count as lost. */
+export function leasePorts(
+  { replica, keyspace, notes, quota, isLocal }: LeaseNeighbours,
+  { awayMs = () => Infinity, catchUpMs = () => 0 }: Pick<StoreOptions, 'awayMs' | 'catchUpMs'> = {},
+): LeasePorts {
   return {
     slot: () => replica.revisions.slot,
     commit(writes, local = []) {
@@ -46,5 +42,6 @@ export function leasePorts({
     onSystem: (listener) => keyspace.system.onChange(listener),
     onVisible: (listener) => keyspace.onVisible(listener),
     awayMs,
+    catchUpMs,
   };
 }

@@ -132,7 +132,7 @@ export class Store implements Service {
       onError: (error) => log.error('cannot raise the NOSPACE alarm', { error }),
     }));
     const isLocal = localKeys(options.localKeys, () => !this.sequentialRevisions);
-    const ports = leasePorts({ replica, keyspace, notes, quota, isLocal, awayMs: options.awayMs });
+    const ports = leasePorts({ replica, keyspace, notes, quota, isLocal }, options);
     this.leases = new Lessor(host, ports, log);
     const slices = new TimeSlices(host.clock);
     this.written = new WrittenBytes(slices, options.mergePrefix);

@@ -38,6 +38,8 @@ export interface StoreOptions {
   readonly autoCompaction: AutoCompactionOptions;
   /** How long nothing has been heard of the replica with this slot. Absent: there are no other replicas. */
   readonly awayMs?: (slot: number) => number;
+  /** See `LeasePorts.catchUpMs`. */
+  readonly catchUpMs?: () => number;
   /**
    * Called with the clock of this replica's log when a write is durable here. Resolves when the write may be
    * acknowledged to the client.

@@ -89,6 +89,7 @@ export class SimProcess {
         autoCompaction: { mode: 'periodic', retention: 30_000 },
         ...(settings.writeAcks > 1 ? { acknowledged: (clock: number) => acks.wait(clock) } : {}),
         awayMs: (slot) => this.replication?.awayMs(slot) ?? 0,
+        catchUpMs: () => this.replication?.gossip.catchUpMs() ?? 0,
         onFatal,
         ...options,
       },

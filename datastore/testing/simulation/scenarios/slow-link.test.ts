@@ -9,10 +9,16 @@ import { ScriptedCluster } from './scripted-cluster.ts';
 const VALUE_BYTES = 10_000;
 
 /** The last replica stops, misses some values, and starts again behind slow links. */
-async function fallBehind(cluster: ScriptedCluster, values: number, bytesPerMs: number): Promise<void> {
+async function fallBehind(
+  cluster: ScriptedCluster,
+  values: number,
+  bytesPerMs: number,
+  meanwhile?: () => unknown,
+): Promise<void> {
   await cluster.synchronize();
   const last = cluster.nodes.at(-1)!;
   last.kill('process');
+  await meanwhile?.();
   const random = new SimRandom(1);
   for (let i = 1; i <= values; i++) await put(cluster, 0, `key ${i}`, random.bytes(VALUE_BYTES));
   for (const { name } of cluster.nodes.slice(0, -1)) cluster.net.shape(name, last.name, { bytesPerMs });
@@ -258,4 +264,53 @@ test('the time in which a disk is verified does not count against the leases of 
   expect(cluster.store(2).keyspace.get('leased')).not.toBeNull();
   await cluster.advance(6_000);
   expect(cluster.store(2).keyspace.get('leased')).toBeNull();
+});
+
+/** The last replica keeps a lease of 10 s, and starts again with this many values to fetch at 32 kB/s. */
+async function restartKeeper(values: number, meanwhile?: (cluster: ScriptedCluster) => Promise<unknown>) {
+  const cluster = await ScriptedCluster.start({ replicas: 2 });
+  await cluster.answer(cluster.store(1).leases.grant(7n, 10));
+  await cluster.write(1, 'leased', 'value', 7n);
+  await fallBehind(cluster, values, 32, () => meanwhile?.(cluster));
+  return cluster;
+}
+
+test('a former keeper does not end a lease that has moved, while it catches up', async () => {
+  const renew = (cluster: ScriptedCluster) => cluster.answer(cluster.store(0).leases.keepAlive(7n));
+  const cluster = await restartKeeper(60, renew);
+  const { modRevision } = cluster.store(0).keyspace.get('leased')!;
+  for (let second = 0; second < 30; second++) {
+    await renew(cluster);
+    await cluster.advance(1_000);
+  }
+  await caughtUp(cluster, 60);
+  expect(cluster.store(0).keyspace.get('leased')?.modRevision).toBe(modRevision);
+});
+
+test('a lease that has not moved ends when its keeper has caught up', async () => {
+  const cluster = await restartKeeper(60);
+  await caughtUp(cluster, 60);
+  await cluster.advance(2 * limits.lease_retry_ms);
+  cluster.expectEverywhere('leased', null);
+});
+
+test('a lease does not wait for a catch-up whose peer has died', async () => {
+  const cluster = await restartKeeper(60);
+  await cluster.advance(3_000);
+  cluster.node(0).kill('process');
+  await cluster.advance(limits.silence_ms + 3 * limits.lease_retry_ms);
+  expect(cluster.store(1).leases.list()).toEqual([]);
+});
+
+test('a long catch-up delays no lease that is used here, and the others only for a limited time', async () => {
+  const cluster = await restartKeeper(60);
+  cluster.net.shape('r0', 'r1', { bytesPerMs: 4 });
+  await cluster.everywhere('', () => true);
+  const { leases, keyspace } = cluster.store(1);
+  await cluster.answer(leases.grant(8n, 5));
+  await cluster.advance(5_500);
+  expect(leases.list()).toEqual([7n]);
+  await cluster.advance(6_000 + limits.lease_catch_up_ms);
+  expect(leases.list()).toEqual([]);
+  expect(keyspace.get('key 60')).toBeNull();
 });
