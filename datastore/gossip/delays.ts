@@ -1,8 +1,5 @@
 /** How long the writes of the peers take until they are durable here (replication-delay.ts). */
-import { limits } from '../base/limits.ts';
 import type { Clock } from '../host/host.ts';
-import { slotOf } from '../replica/types.ts';
-import type { Liveness } from './liveness.ts';
 import type { Peer } from './peer.ts';
 import type { ReplicaPort } from './types.ts';
 
@@ -26,27 +23,6 @@ export function behindMs(linked: readonly Peer[], clock: Clock, replica: Replica
   const behind = ({ delay, log, stats }: Peer): number =>
     log === null ? 0 : delay.behindMs(replica.clockOf(log), wallMs + stats.clockSkewMs);
   return Math.max(0, ...linked.map(behind));
-}
-
-/**
- * How long this replica has been fetching what a peer had when their link came up; 0: it is not. The link may
- * be gone for a moment, as when this replica begins a new log.
- */
-export function catchUpMs(
-  peers: Iterable<Peer>,
-  clock: Clock,
-  replica: ReplicaPort,
-  liveness: Liveness,
-): number {
-  // A replica with a full disk fetches nothing.
-  if (!replica.writable) return 0;
-  let longestMs = 0;
-  for (const { catchUpSinceMs, log, stats } of peers) {
-    if (catchUpSinceMs === null || log === null || stats.state !== 'ready') continue;
-    if (liveness.awayMs(slotOf(log)) < limits.silence_ms && replica.lacksReported(log, new Set()))
-      longestMs = Math.max(longestMs, clock.monotonicMs() - catchUpSinceMs);
-  }
-  return longestMs;
 }
 
 /** Wall clocks of the connected peers that have answered a ping. */

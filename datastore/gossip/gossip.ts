@@ -13,9 +13,10 @@ import { Acknowledgements } from './acknowledgements.ts';
 import { AntiEntropy } from './anti-entropy.ts';
 import { Bootstrap } from './bootstrap.ts';
 import type { ReadyReason } from './bootstrap.ts';
+import { CatchUps } from './catch-ups.ts';
 import { closeReasons, isNotListed } from './close-codes.ts';
 import type { CloseReason } from './close-codes.ts';
-import { behindMs, catchUpMs, measureDelay, peerClocks } from './delays.ts';
+import { behindMs, measureDelay, peerClocks } from './delays.ts';
 import { Fanout } from './forwarding/fanout.ts';
 import { Forwarder } from './forwarding/forwarder.ts';
 import { Handshakes } from './handshakes.ts';
@@ -42,6 +43,7 @@ import type { Message } from './message.ts';
 export class Gossip {
   /** Which members are alive. */
   readonly liveness: Liveness;
+  readonly catchUps: CatchUps;
   readonly #options: GossipOptions;
   readonly #log: Logger;
   readonly #peers = new Peers();
@@ -79,6 +81,7 @@ export class Gossip {
     const links = () => this.#peers.links;
     this.#reporter = new Reporter({ clock, replica, members, links });
     const liveness = (this.liveness = new Liveness(clock, options.self.slot));
+    this.catchUps = new CatchUps(clock, replica, this.#peers, liveness);
     this.#pulses = new Pulses({ clock, random, replica, membership, liveness, members, links });
     this.#intake = new Intake({
       clock,
@@ -257,10 +260,6 @@ export class Gossip {
   /** Age of the oldest write of a connected peer that is not durable here. */
   behindMs(): number {
     return behindMs(this.#peers.linked, this.#options.clock, this.#options.replica);
-  }
-
-  catchUpMs(): number {
-    return catchUpMs(this.#peers.values(), this.#options.clock, this.#options.replica, this.liveness);
   }
 
   /** How many peers durably hold this replica's log up to `clock`. */

@@ -67,7 +67,8 @@ export interface LeasePorts {
   onVisible(listener: (changes: VisibleLeaseChanges) => void): void;
   /**
    * How long nothing has been heard of the replica in a slot, directly or through others (protocol rule 20).
-   * If only the link between two replicas is down, neither takes over the leases of the other.
+   * If only the link between two replicas is down, neither takes over the leases of the other. A replica
+   * that is joining again counts as away.
    */
   awayMs(slot: number): number;
   /** How long this replica has been fetching what it had missed when a link came up; 0: it is not. */

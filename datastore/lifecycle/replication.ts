@@ -224,6 +224,11 @@ export class Replication implements Service {
     return this.gossip.liveness.awayMs(slot);
   }
 
+  /** Like `awayMs`, for leases. A replica that joins again is alive, but neither renews nor ends them. */
+  keeperAwayMs(slot: number): number {
+    return Math.max(this.awayMs(slot), this.gossip.catchUps.joiningMs(slot));
+  }
+
   /** Names of the members that have not reported yet that they durably hold all data of this replica. */
   laggingMembers(): readonly string[] {
     return this.#controller.laggingMembers(this.#store.replica.durable.vector);

@@ -6,7 +6,6 @@ import type { Settings } from '../config/settings.ts';
 import { Discovery } from '../discovery/discovery.ts';
 import type { Logger } from '../host/log.ts';
 import { BcryptThread } from '../host/bcrypt.ts';
-import type { Gossip } from '../gossip/gossip.ts';
 import { IdleMemory } from '../host/idle-memory.ts';
 import { createHost } from '../host/node-host.ts';
 import { NodeWorkers } from '../host/workers.ts';
@@ -113,7 +112,7 @@ async function start(
   services.add(workers);
   services.add(new IdleMemory(host.clock));
   let openedStore: Store | null = null;
-  let gossip: Gossip | null = null;
+  let started: Replication | null = null;
   const store = await openStore(
     host,
     {
@@ -135,8 +134,8 @@ async function start(
       mergePrefix: settings.mergePrefix,
       ...(settings.writeAcks > 1 ? { acknowledged: (clock: number) => acks.wait(clock) } : {}),
       journalObserver: telemetry.journal,
-      awayMs: (slot) => gossip?.liveness.awayMs(slot) ?? 0,
-      catchUpMs: () => gossip?.catchUpMs() ?? 0,
+      awayMs: (slot) => started?.keeperAwayMs(slot) ?? 0,
+      catchUpMs: () => started?.gossip.catchUps.ownMs() ?? 0,
       onFatal: (error) =>
         onFatal(openedStore === null ? error : explainFatalError(error, openedStore, settings.dataDir)),
     },
@@ -164,7 +163,7 @@ async function start(
     log,
     onFatal,
   );
-  gossip = replication.gossip;
+  started = replication;
   acks.holders = (clock) => replication.gossip.countHolders(clock);
 
   let caughtUp = false;

@@ -314,3 +314,12 @@ test('a long catch-up delays no lease that is used here, and the others only for
   expect(leases.list()).toEqual([]);
   expect(keyspace.get('key 60')).toBeNull();
 });
+
+test('a lease ends although its keeper, which has lost its disk, is still fetching the data', async () => {
+  const cluster = await ScriptedCluster.start({ replicas: 2 });
+  await cluster.answer(cluster.store(1).leases.grant(7n, 10));
+  await fallBehind(cluster, 30, 4, () => cluster.node(1).loseDisk());
+  await cluster.advance(10_000 + limits.lease_takeover_grace_ms + 5_000);
+  expect(cluster.node(1).serving).toBe(false);
+  expect(cluster.store(0).leases.list()).toEqual([]);
+});
