@@ -46,7 +46,9 @@ export class NodeLink implements Link {
   #partialMs = -Infinity;
   /** When the oldest ping since the last pong was sent; Infinity: there is none. */
   #pingedMs = Infinity;
-  #latePongMs = -Infinity;
+  /** When a late pong last arrived, or a long handshake ended. */
+  #slowMs = -Infinity;
+  readonly #openedMs: number;
   /** `encryptedBytesRead` when it was last looked at. */
   #encryptedBytes: number;
   /** Whether the latest bytes from the connection have completed a message, a ping or a pong. */
@@ -77,7 +79,7 @@ export class NodeLink implements Link {
       this.#encryptedBytes = encryptedBytesRead(connection);
     });
     this.#encryptedBytes = encryptedBytesRead(connection);
-    this.#heardMs = keepalive.clock.monotonicMs();
+    this.#heardMs = this.#openedMs = keepalive.clock.monotonicMs();
     socket.on('message', (data: RawData, isBinary: boolean) => this.#receive(data, isBinary));
     socket.on('ping', () => this.#heard());
     socket.on('pong', () => this.#receivePong());
@@ -123,8 +125,7 @@ export class NodeLink implements Link {
   get isSlow(): boolean {
     const heardMs = Math.max(this.#heardMs, this.partialMs);
     return (
-      heardMs - this.#pingedMs >= limits.slow_link_ms ||
-      heardMs - this.#latePongMs < limits.slow_link_memory_ms
+      heardMs - this.#pingedMs >= limits.slow_link_ms || heardMs - this.#slowMs < limits.slow_link_memory_ms
     );
   }
 
@@ -134,7 +135,12 @@ export class NodeLink implements Link {
 
   allow(bytes: number): void {
     this.#allowedBytes = bytes;
-    if (bytes === Infinity) this.#connection.off('data', this.#count);
+    if (bytes === Infinity) {
+      this.#connection.off('data', this.#count);
+      // A catch-up may fill the line before the first ping.
+      const nowMs = this.#keepalive.clock.monotonicMs();
+      if (nowMs - this.#openedMs >= limits.slow_link_ms) this.#slowMs = nowMs;
+    }
     this.#onAllowed?.();
     this.#onAllowed = undefined;
   }
@@ -183,7 +189,7 @@ export class NodeLink implements Link {
 
   #receivePong(): void {
     this.#heard();
-    if (this.#heardMs - this.#pingedMs >= limits.slow_link_ms) this.#latePongMs = this.#heardMs;
+    if (this.#heardMs - this.#pingedMs >= limits.slow_link_ms) this.#slowMs = this.#heardMs;
     this.#pingedMs = Infinity;
   }
 

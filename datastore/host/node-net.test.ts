@@ -485,6 +485,17 @@ describe('keepalive', () => {
     expect(ended).toBe(true);
   });
 
+  test.each([
+    [500, false],
+    [1_500, true],
+  ])('before the first ping, a handshake of %i ms tells whether the link is slow', async (ms, isSlow) => {
+    const clock = new ManualClock();
+    const { dialled } = await pair(plain(), nodeNetwork({ clock }));
+    clock.advance(ms);
+    dialled.allow(Infinity);
+    expect(dialled.isSlow).toBe(isSlow);
+  });
+
   test('a link stays open while a message arrives slowly', async () => {
     const clock = new ManualClock();
     let socket!: Socket;
