@@ -37,8 +37,8 @@ export class CatchUps {
   }
 
   /**
-   * How long the peer in a slot has been linked without having the cluster's data; 0: it has them, or there is
-   * no link to tell.
+   * How long the peer in a slot has been linked without having the cluster's data; 0: it has them, or there
+   * is no link to tell.
    */
   joiningMs(slot: number): number {
     for (const { link, stats } of this.#peers.values())

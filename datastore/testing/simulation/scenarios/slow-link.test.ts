@@ -302,7 +302,7 @@ test('a lease does not wait for a catch-up whose peer has died', async () => {
   expect(cluster.store(1).leases.list()).toEqual([]);
 });
 
-test('a long catch-up delays no lease that is used here, and the others only for a limited time', async () => {
+test('a long catch-up delays no lease that is used here, and the others for a limited time', async () => {
   const cluster = await restartKeeper(60);
   cluster.net.shape('r0', 'r1', { bytesPerMs: 4 });
   await cluster.everywhere('', () => true);
