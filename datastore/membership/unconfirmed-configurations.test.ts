@@ -21,7 +21,7 @@ test('a configuration is not rejected while the ballot that could confirm it is 
   const unconfirmed = new UnconfirmedConfigurations({
     clock,
     log: silent,
-    membership: { configuration, agreement: agreement as Agreement },
+    membership: { configuration, agreement: agreement as Agreement, self: 0n },
     mayObject: () => true,
     runningLog: (id) => logId(Number(id), 1),
     adopt: () => {},

@@ -29,7 +29,7 @@ const FROM_STRANGER =
 export interface UnconfirmedPorts {
   readonly clock: Clock;
   readonly log: Logger;
-  readonly membership: Pick<Membership, 'configuration' | 'agreement'>;
+  readonly membership: Pick<Membership, 'configuration' | 'agreement' | 'self'>;
   /** False while this replica's own configuration may be outdated for good, as on an old copy of a disk. */
   mayObject(): boolean;
   /** The log that a member writes, if it is this replica or has a link; otherwise null. */
@@ -73,6 +73,14 @@ export class UnconfirmedConfigurations {
     if (configuration.number <= membership.configuration.number) return null;
     if (clock.monotonicMs() - atMs > limits.peer_alarm_ms) return null;
     const name = membership.configuration.members.find(({ id }) => id === sender)?.name ?? 'a peer';
+    const suspect = changedMember(membership.configuration, configuration);
+    // With its own vote, that member can have made a majority that it now denies.
+    if (suspect !== undefined && suspect.id !== sender && suspect.id !== membership.self)
+      return (
+        `${name} has sent a list of members that changes ${suspect.name}, and ${suspect.name} does not ` +
+        `confirm it. Either ${name} or ${suspect.name} is faulty. Find out which one, stop it, and then ` +
+        'remove it'
+      );
     // A member that has adopted the configuration belongs to the other part, too.
     const others = membership.configuration.members
       .map(({ id }) => id)
@@ -147,6 +155,15 @@ export class UnconfirmedConfigurations {
       unaware.every((member) => staysIn(next, member, runningLog(member.id)!))
     );
   }
+}
+
+/** The member that gets other URLs or another log, if `next` follows `current` directly. */
+function changedMember(current: Configuration, next: Configuration): ConfiguredMember | undefined {
+  if (next.number !== current.number + 1) return undefined;
+  return current.members.find(({ id, log, peerURLs }) => {
+    const listed = next.members.find((member) => member.id === id);
+    return listed !== undefined && (listed.log !== log || listed.peerURLs.join() !== peerURLs.join());
+  });
 }
 
 /** Whether a member that writes `log` can go on as it is. */

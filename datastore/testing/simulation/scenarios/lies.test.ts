@@ -7,7 +7,7 @@ import { forceRemove } from '../../../lifecycle/force-remove.ts';
 import { decodeAgreementMessage, encodeAgreementMessage } from '../../../membership/agreement-messages.ts';
 import type { AgreementMessage } from '../../../membership/agreement-messages.ts';
 import { encodeConfiguration } from '../../../membership/codec.ts';
-import { evicting, joining } from '../../../membership/configuration.ts';
+import { evicting, joining, updating } from '../../../membership/configuration.ts';
 import type { Configuration, ConfigurationChange } from '../../../membership/configuration.ts';
 import { assert } from '../../../replica/assert.ts';
 import { memberId } from '../cluster/node-settings.ts';
@@ -240,4 +240,28 @@ test('writes wait for the proof of a report, but not again and again', async () 
     waited.push(cluster.clock.monotonicMs() - startMs >= limits.proof_wait_ms);
   }
   expect(waited).toEqual([true, false]);
+});
+
+test('the alarm does not advise removing the honest member that passes on a change', async () => {
+  const cluster = await ScriptedCluster.start();
+  await cluster.synchronize();
+  const faulty = cluster.store(2).membership;
+  faulty.agreement.receive = () => {};
+  faulty.receiveConfiguration = () => false;
+  const value = encodeConfiguration(
+    updating(memberId(2), ['http://r2:2380', 'http://r2:1'])(faulty.configuration)!,
+  );
+  const ballot = { round: 1, proposer: memberId(2) };
+  const bytes = encodeAgreementMessage({ kind: 'accept', number: 2, ballot, value });
+  cluster.net.inject('r2', 'r0', encodeMessage({ type: 'agree', bytes }));
+  await cluster.advance(100);
+  cluster.net.inject('r2', 'r0', encodeMessage({ type: 'config', bytes: value }));
+  await cluster.advance(30_000);
+  expect(cluster.node(1).process!.replication!.problems().join()).toContain('Either r0 or r2 is faulty');
+  // The advice of the alarm.
+  cluster.net.partition(['r0', 'r1'], ['r2']);
+  await cluster.advance(40_000);
+  await cluster.answer(cluster.store(0).cluster.remove(memberId(2)));
+  await cluster.advance(1_000);
+  expect(alarmsAt(cluster, 1)).toEqual([]);
 });
