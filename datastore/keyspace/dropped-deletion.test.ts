@@ -1,9 +1,12 @@
 /** The owner of a deletion has collected it, while it is the highest of several siblings here. */
 import { expect, jest, test } from '@jest/globals';
+import { decodeFrame } from '../replica/log/frame.ts';
+import type { Frame } from '../replica/log/frame.ts';
 import { Space } from '../replica/types.ts';
 import { ForgottenDeletionError } from '../replica/update-errors.ts';
 import type { Store } from '../store/store.ts';
 import { twoStores } from '../testing/two-stores.ts';
+import { encodedHead } from './siblings.ts';
 
 const key = '/registry/foos/x';
 const object = (metadata: object): Buffer =>
@@ -45,4 +48,54 @@ test.each([
 ])('a deletion that %s cannot be dropped', async (_, value, isSeen) => {
   const { drop } = await besideDeletion(value, isSeen);
   expect(drop).toThrow(ForgottenDeletionError);
+});
+
+/** A deletion stands beside a merge record, so only a merge shows that it has no effect. `b` collects it. */
+async function collectedBesideMergeRecord(text: string) {
+  const { a, b, wait, pull, simulated } = await twoStores();
+  const write = ({ replica }: Store, key: string, value: Buffer | null, more = {}) =>
+    wait(replica.commit([{ space: Space.client, key, value, lease: 0n, ...more }]).durable);
+  const value = object({ name: 'x', uid: '1', annotations: { text } });
+  await write(a, key, value);
+  const { merger } = a.keyspace.siblings!;
+  const entry = a.keyspace.state.keys.get(key)!;
+  const result = merger.resolve([merger.decode(encodedHead(entry.record!, entry.write!))], [value]);
+  await write(a, key, value, { merged: true, mergeMetadata: merger.metadataForMergeRecord(result) });
+  for (let i = 0; i < 9; i++) await write(b, 'filler', Buffer.alloc(1));
+  await write(b, key, null);
+  await write(b, 'filler', Buffer.alloc(1_100_000));
+  await pull(a, b);
+  expect(a.keyspace.siblings!.get(key)!.highest.write.valueLength).toBe(-1);
+  const frames: Frame[] = [];
+  b.replica.outbox.onFrame(({ bytes }) => frames.push(decodeFrame(bytes)));
+  b.replica.setMembers([{ slot: b.self.slot, log: b.replica.log }]);
+  await write(b, 'filler', Buffer.alloc(1));
+  await simulated.run(5_000);
+  return { a, value, frames, pull: () => pull(a, b) };
+}
+
+test('large siblings are merged in steps before a deletion among them is dropped', async () => {
+  const { a, value, frames, pull } = await collectedBesideMergeRecord('x'.repeat(40_000));
+  const { sink, siblings } = a.keyspace;
+  const resolve = jest.spyOn(siblings!.merger, 'resolveInSteps');
+  const dropped = sink.dropped.bind(sink);
+  let mergesAtOnce = 0;
+  jest.spyOn(sink, 'dropped').mockImplementation((record, writes) => {
+    const before = resolve.mock.calls.length;
+    dropped(record, writes);
+    mergesAtOnce += resolve.mock.calls.length - before;
+  });
+  // A frame is applied in one turn, so the replica asks for a sync batch instead.
+  expect(frames.map((frame) => a.replica.sync.applyFrame(frame))).toContain('gap');
+  await pull();
+  expect(resolve).toHaveBeenCalled();
+  expect(mergesAtOnce).toBe(0);
+  expect(siblings!.size).toBe(0);
+  expect(value.equals(a.keyspace.get(key)!.value)).toBe(true);
+});
+
+test('a frame that drops a deletion among small siblings is applied at once', async () => {
+  const { a, frames } = await collectedBesideMergeRecord('x');
+  for (const frame of frames) expect(a.replica.sync.applyFrame(frame)).toBe('applied');
+  expect(a.keyspace.siblings!.size).toBe(0);
 });

@@ -1,7 +1,7 @@
 /**
  * The work that a record of a peer causes at keys that have siblings, or get them: the merge, and finding out
  * whether another object replaces the visible one. For large objects it is done in steps before the record is
- * applied.
+ * applied. So is the check of a deletion that a peer drops while it has siblings here.
  */
 import { runAtOnce } from '../host/time-slices.ts';
 import { continuesObject, hasDifferentUid, sameValue, writesDifferentUid } from '../merge/heads.ts';
@@ -10,7 +10,7 @@ import type { Steps } from '../merge/steps.ts';
 import { Space } from '../replica/types.ts';
 import type { LogRecord, RecordWrite } from '../replica/types.ts';
 import { encodedHead, supersedes } from './siblings.ts';
-import type { Sibling, SiblingIndex } from './siblings.ts';
+import type { Sibling, SiblingIndex, Siblings } from './siblings.ts';
 import type { KeyspaceState } from './state.ts';
 import type { KeyVersion } from './version.ts';
 import { conflictBytesOf, weightOf } from './write-metadata.ts';
@@ -62,6 +62,18 @@ export class PeerMerges {
     }
   }
 
+  /** See `RecordSink.dropBytes`. The siblings are merged with and without the deletion. */
+  bytesOfDrop(record: LogRecord): number {
+    return this.#siblingsOfDeletions(record).reduce((sum, { heads }) => sum + 2 * conflictBytesOf(heads), 0);
+  }
+
+  *prepareDrop(record: LogRecord): Steps<void> {
+    for (const siblings of this.#siblingsOfDeletions(record)) {
+      yield* this.#index!.prepareDrop(this.#state.keys.get(siblings.key)!, siblings);
+      yield;
+    }
+  }
+
   /**
    * Whether siblings merge to another object than the visible one, now that `write` is among them.
    * @param earlier what they merged to before; null if there were none, or they come from a snapshot
@@ -102,6 +114,16 @@ export class PeerMerges {
 
   #merges({ space, key }: RecordWrite): boolean {
     return space === Space.client && this.#index?.merger.appliesTo(key) === true;
+  }
+
+  /** The siblings whose highest head is a deletion in this record. */
+  #siblingsOfDeletions(record: LogRecord): Siblings[] {
+    const index = this.#index;
+    if (index === null || index.size === 0 || record.currentWrites === 0) return [];
+    return record.writes.flatMap(({ space, key, valueLength }) => {
+      const siblings = space === Space.client && valueLength < 0 ? index.get(key) : undefined;
+      return siblings?.highest.record === record ? [siblings] : [];
+    });
   }
 
   #siblingsWith(record: LogRecord, write: RecordWrite): readonly Sibling[] {

@@ -130,6 +130,8 @@ export class SiblingIndex {
   readonly #prepared = new WeakMap<RecordWrite, PreparedMerge>();
   /** Siblings whose merge was prepared, and whose conflicts wait for `reportPreparedConflicts`. */
   readonly #unreported: Siblings[] = [];
+  /** The deletions that `prepareDrop` has checked. */
+  readonly #collected = new WeakSet<RecordWrite>();
 
   constructor(merger: Merger, onConflict: ConflictListener) {
     this.merger = merger;
@@ -347,7 +349,9 @@ export class SiblingIndex {
     const index = siblings.heads.findIndex((head) => head.record === record);
     if (index < 0) return;
     // If neither case applies, this disk lacks a deletion that the others have forgotten.
-    if (siblings.highest.record === record && !isHidden && !this.#isCollectedDeletion(entry, siblings, index))
+    const { record: highestRecord, write } = siblings.highest;
+    const isChecked = highestRecord !== record || isHidden || this.#collected.has(write);
+    if (!isChecked && !runAtOnce(this.#isCollectedDeletion(entry, siblings)))
       throw new ForgottenDeletionError();
     siblings.heads.splice(index, 1);
     siblings.result = null;
@@ -355,6 +359,13 @@ export class SiblingIndex {
     const { highest } = siblings;
     setHead(entry, highest.record, highest.write);
     if (siblings.heads.length === 1) this.#keys.delete(key);
+  }
+
+  /** Does the merges that dropping the highest head needs, in steps. The drop must follow at once. */
+  *prepareDrop(entry: KeyEntry, siblings: Siblings): Steps<void> {
+    // Only the merge tells whether a deleted key shows a local deletion.
+    if (entry.live === null) yield* siblings.mergedInSteps(this.merger);
+    if (yield* this.#isCollectedDeletion(entry, siblings)) this.#collected.add(siblings.highest.write);
   }
 
   /** Forgets the siblings of a key. Its entry keeps the highest head. */
@@ -367,16 +378,17 @@ export class SiblingIndex {
   }
 
   /** Whether the highest head is a deletion without which the others merge to the same value. */
-  #isCollectedDeletion({ live }: KeyEntry, siblings: Siblings, index: number): boolean {
+  *#isCollectedDeletion({ live }: KeyEntry, siblings: Siblings): Steps<boolean> {
+    const index = siblings.heads.indexOf(siblings.highest);
     if (siblings.heads[index]!.write.valueLength >= 0) return false;
     // The journal may have been written with other merge tables.
     if (this.merger.lastWriterWins) return true;
     // Large siblings take long to merge. If one of them were opaque, the deletion would have won.
     const heads = siblings.heads.map(({ record, write }) => encodedHead(record, write));
     if (live !== null && this.merger.deletesNothing(heads[index]!, heads)) return true;
-    const before = siblings.merged(this.merger).value;
-    const after = new Siblings(siblings.key, siblings.heads.toSpliced(index, 1)).merged(this.merger).value;
-    return sameValue(before, after);
+    const { value } = yield* siblings.mergedInSteps(this.merger);
+    const others = new Siblings(siblings.key, siblings.heads.toSpliced(index, 1));
+    return sameValue(value, (yield* others.mergedInSteps(this.merger)).value);
   }
 }
 

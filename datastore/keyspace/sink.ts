@@ -262,6 +262,14 @@ export class KeyspaceSink implements RecordSink {
     return this.#siblings?.reportPreparedConflicts() ?? [];
   }
 
+  dropBytes(record: LogRecord): number {
+    return this.#peerMerges.bytesOfDrop(record);
+  }
+
+  prepareDrop(record: LogRecord): Iterable<void> {
+    return this.#peerMerges.prepareDrop(record);
+  }
+
   forgetCollected(
     arriving: Iterable<LogRecord>,
     isLeaving: (record: LogRecord, write: RecordWrite) => boolean,

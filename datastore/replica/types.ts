@@ -103,6 +103,10 @@ export interface RecordSink {
   prepareMerges?(record: LogRecord): Iterable<void>;
   /** `applyRecord` leaves the conflicts of prepared merges to this, which must follow it. */
   reportPreparedConflicts?(): Iterable<void>;
+  /** Like `conflictBytes`, if a record is dropped now. Only deletions cause such work. */
+  dropBytes?(record: LogRecord): number;
+  /** Does that work in steps, so that `dropped` need not. */
+  prepareDrop?(record: LogRecord): Iterable<void>;
   /**
    * Precedes the records of a batch that also removes deletions (keyspace/collected-deletions.ts).
    * @param isLeaving whether the batch removes a write from its place, and no log has a copy

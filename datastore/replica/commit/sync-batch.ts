@@ -206,8 +206,10 @@ export function* applySyncBatch(
   for (let next = dropped.next(); next !== undefined; next = dropped.next()) {
     const { record, writes: gone } = next;
     replaceCurrentCopy(sink, record, (one) => logs.findCopy(one, batch.retired));
+    const bytes = sink.dropBytes?.(record) ?? 0;
+    if (bytes > limits.merge_at_once_bytes) yield* sink.prepareDrop?.(record) ?? [];
     sink.dropped(record, gone);
-    if (isStepOver(record)) yield;
+    if (isStepOver(record) || bytes > 0) yield;
   }
   for (const [log, retirement] of batch.retired) {
     logs.retire(log, retirement);

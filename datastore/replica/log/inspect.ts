@@ -3,7 +3,7 @@ import * as Y from 'yjs';
 import { MalformedError } from '../../base/bytes.ts';
 import { MARKER } from './doc-changes.ts';
 import { contentOf } from './items.ts';
-import type { Struct } from './items.ts';
+import type { ClockRanges, Struct } from './items.ts';
 import { ROOT } from './log-doc.ts';
 import type { LogDoc } from './log-doc.ts';
 import type { LogUpdate } from './log-update.ts';
@@ -18,6 +18,8 @@ class ViewDecoder extends Y.UpdateDecoderV1 {
     return readVarUint8Array(this.restDecoder);
   }
 }
+
+export type RecordListener = (record: StoredRecord, isRemoved: boolean) => void;
 
 /** Finds a struct by its clock; undefined: it is not here yet. */
 type Lookup = (clock: number) => Struct | Y.Skip | undefined;
@@ -89,14 +91,15 @@ function writesKeyTwice({ writes }: StoredRecord): boolean {
  * @throws MalformedError unless the update is one contiguous run of structs by the log's owner that ends at
  *   `toClock` and contains only valid records
  * @param doc the log as it is here, if it is
- * @param onRecord gets each record, so that nobody has to decode it again to look at it
+ * @param onRecord gets each record, so that nobody has to decode it again to look at it; and each record of
+ *   `doc` with a current deletion that the update removes
  * @param retired for the contexts of these records, which do not list retired logs
  * @returns the highest Lamport counter in it
  */
 export function inspectUpdate(
   { log, fromClock, toClock, lamport, update }: LogUpdate,
   doc?: LogDoc,
-  onRecord?: (record: StoredRecord) => void,
+  onRecord?: RecordListener,
   retired?: Retirements,
 ): number {
   const fail = (what: string): never => {
@@ -129,15 +132,21 @@ export function inspectUpdate(
       fail('contains a record above the stated Lamport counter');
     // Copies of other logs' records may have higher counters than this log.
     highest = Math.max(highest, record.lamport);
-    onRecord?.(record);
+    onRecord?.(record, false);
   }
   if (at !== toClock) fail('ends at another clock than stated');
   for (const [deleted, ranges] of decoded.ds.clients) {
     if (deleted !== client) fail('deletes structs of another client');
     if (ranges.some(({ clock, len }) => clock + len > toClock)) fail('deletes structs that come later');
+    if (onRecord !== undefined)
+      for (const record of doc?.currentDeletionsIn(ranges) ?? []) onRecord(record, true);
   }
   return highest;
 }
+
+/** The clocks that a valid update deletes. */
+export const deletedRanges = ({ log, update }: LogUpdate): ClockRanges =>
+  Y.decodeUpdate(update).ds.clients.get(incarnationOf(log)) ?? [];
 
 /** The records in a valid update. */
 export const recordsIn = (update: Uint8Array, retired?: Retirements): StoredRecord[] =>

@@ -10,6 +10,18 @@ const NEWEST_STRUCTS = 16;
 export const contentOf = (struct: Struct | Y.Skip): Uint8Array | null =>
   struct instanceof Y.Item && struct.content instanceof Y.ContentBinary ? struct.content.content : null;
 
+export type ClockRanges = readonly { readonly clock: number; readonly len: number }[];
+
+/** The structs in ranges of clocks that have not been deleted. The ranges may reach beyond the last one. */
+export function* existingStructs(structs: Struct[], ranges: ClockRanges): IterableIterator<Struct> {
+  const last = structs.at(-1);
+  for (const { clock, len } of ranges) {
+    if (last === undefined || clock >= last.id.clock + last.length) continue;
+    for (let i = Y.findIndexSS(structs, clock); i < structs.length && structs[i]!.id.clock < clock + len; i++)
+      if (!structs[i]!.deleted) yield structs[i]!;
+  }
+}
+
 /**
  * The items of an array from an index to its end. They are usually the newest structs of the document,
  * whereas Yjs would walk the whole array to find them.

@@ -26,13 +26,14 @@ import { MalformedError } from '../../base/bytes.ts';
 import { DocChanges, MARKER } from './doc-changes.ts';
 import type { SegmentGroup } from './doc-changes.ts';
 import type { Garbage } from './garbage.ts';
-import { contentOf, itemsFrom } from './items.ts';
-import type { Struct } from './items.ts';
+import { contentOf, existingStructs, itemsFrom } from './items.ts';
+import type { ClockRanges, Struct } from './items.ts';
 import { LogContents } from './log-contents.ts';
 import type { LogUpdate } from './log-update.ts';
 import { LogWalk } from './log-walk.ts';
 import { countWrites } from './record.ts';
 import type { StoredRecord } from './record.ts';
+import { hasCurrentDeletion } from './relocations.ts';
 import { Retirements } from './retirements.ts';
 import { defaultLayout } from './segment.ts';
 import type { LogLayout, Segment, SegmentPrefix } from './segment.ts';
@@ -280,26 +281,31 @@ export class LogDoc {
   }
 
   /**
-   * Estimates the work of applying an update, besides its size: the number of existing writes that it
-   * deletes. Stops counting at `max`.
+   * Estimates the work of applying an update, besides its size: the number of existing writes in the
+   * ranges that it deletes. Stops counting at `max`.
    */
-  countDeletions({ update }: LogUpdate, max: number): number {
-    const structs = this.#structs;
+  countDeletions(ranges: ClockRanges, max: number): number {
     let count = 0;
-    for (const { clock, len } of Y.decodeUpdate(update).ds.clients.get(this.client) ?? []) {
-      if (clock >= this.clock) continue;
-      for (
-        let i = Y.findIndexSS(structs, clock);
-        i < structs.length && structs[i]!.id.clock < clock + len;
-        i++
-      ) {
-        const struct = structs[i]!;
-        const record = contentOf(struct);
-        if (!struct.deleted) count += record === null ? struct.length : countWrites(record);
-        if (count >= max) return count;
-      }
+    for (const struct of existingStructs(this.#structs, ranges)) {
+      const record = contentOf(struct);
+      count += record === null ? struct.length : countWrites(record);
+      if (count >= max) break;
     }
     return count;
+  }
+
+  /** The records in these ranges that contain a current deletion. */
+  currentDeletionsIn(ranges: ClockRanges): StoredRecord[] {
+    const segments = new Set<Segment>();
+    const contents = new Set<Uint8Array | null>();
+    for (const struct of existingStructs(this.#structs, ranges)) {
+      const segment = this.#contents.segmentOf((struct as Y.Item).parent);
+      if (segment === undefined || segment.tombstones === 0) continue;
+      segments.add(segment);
+      contents.add(contentOf(struct));
+    }
+    const isFound = (record: StoredRecord) => contents.has(record.bytes) && hasCurrentDeletion(record);
+    return [...segments].flatMap(({ records }) => records.filter(isFound));
   }
 
   // ---- encoding

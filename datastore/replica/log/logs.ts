@@ -2,6 +2,7 @@
 import type { Frame } from './frame.ts';
 import { FrameKind } from './frame.ts';
 import { inspectUpdate } from './inspect.ts';
+import type { RecordListener } from './inspect.ts';
 import { LogDoc } from './log-doc.ts';
 import type { LogUpdate } from './log-update.ts';
 import type { StoredRecord } from './record.ts';
@@ -156,7 +157,7 @@ export class Logs implements ReadonlyLogs {
     frame: Frame,
     own: LogDoc,
     inspected = false,
-    onRecord?: (record: StoredRecord) => void,
+    onRecord?: RecordListener,
   ): LogUpdate[] | 'gap' | 'waiting' {
     this.#checkOwnLogs(frame, own);
     const clocks = new Map<LogId, number>();
@@ -186,7 +187,7 @@ export class Logs implements ReadonlyLogs {
    * @param isRepair the copy of the log here may be damaged, so the update is not compared with it
    * @throws MalformedError, CounterAheadError
    */
-  inspect(update: LogUpdate, isRepair = false, onRecord?: (record: StoredRecord) => void): void {
+  inspect(update: LogUpdate, isRepair = false, onRecord?: RecordListener): void {
     const doc = isRepair ? undefined : this.docs.get(update.log);
     if (!this.acceptsLamport(inspectUpdate(update, doc, onRecord, this.retired)))
       throw new CounterAheadError(update.log);

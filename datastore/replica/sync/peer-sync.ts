@@ -65,8 +65,8 @@ export class PeerSync {
     // The sender knows of retired logs that are unknown here. Anti-entropy transfers that knowledge.
     if (frame.newestRetirement > logs.retired.newest) return 'gap';
     let conflictBytes = 0;
-    const updates = logs.admit(frame, state.ownLog, false, (record) => {
-      conflictBytes += batches.conflictBytes(record);
+    const updates = logs.admit(frame, state.ownLog, false, (record, isRemoved) => {
+      conflictBytes += batches.conflictBytes(record, isRemoved);
     });
     if (!Array.isArray(updates)) return updates;
     if (updates.length === 0) return 'known';

@@ -25,7 +25,7 @@ import type { JournalEntry } from '../commit/journal-entry.ts';
 import type { SlicedChange } from '../commit/sliced-change.ts';
 import { FrameKind } from '../log/frame.ts';
 import type { Frame } from '../log/frame.ts';
-import { recordsIn } from '../log/inspect.ts';
+import { deletedRanges, recordsIn } from '../log/inspect.ts';
 import type { LogUpdate } from '../log/log-update.ts';
 import type { Retirement } from '../log/retirements.ts';
 import type { LogLayout } from '../log/segment.ts';
@@ -146,9 +146,10 @@ export class SyncBatchApplier {
     });
   }
 
-  /** See `RecordSink`. */
-  conflictBytes(record: LogRecord): number {
-    return this.#ports.sink.conflictBytes?.(record) ?? 0;
+  /** The work of merging if a record is added or removed now; see `RecordSink`. */
+  conflictBytes(record: LogRecord, isRemoved = false): number {
+    const { sink } = this.#ports;
+    return (isRemoved ? sink.dropBytes?.(record) : sink.conflictBytes?.(record)) ?? 0;
   }
 
   /** Completes what is partly applied synchronously, for a caller that cannot wait. */
@@ -265,9 +266,16 @@ export class SyncBatchApplier {
     for (const { update } of updates) bytes += update.length;
     if (bytes > segmentBytes * SMALL_SHARE) return false;
     let deleted = 0;
-    for (const update of updates)
-      deleted += this.#state.logs.docs.get(update.log)?.countDeletions(update, segmentRecords) ?? 0;
-    return deleted < segmentRecords && !this.#mayMergeMuch(updates);
+    let dropBytes = 0;
+    for (const update of updates) {
+      const doc = this.#state.logs.docs.get(update.log);
+      if (doc === undefined) continue;
+      const ranges = deletedRanges(update);
+      deleted += doc.countDeletions(ranges, segmentRecords);
+      if (deleted >= segmentRecords) return false;
+      for (const record of doc.currentDeletionsIn(ranges)) dropBytes += this.conflictBytes(record, true);
+    }
+    return dropBytes <= limits.merge_at_once_bytes && !this.#mayMergeMuch(updates);
   }
 
   /** Short values and deletions can meet large objects here. */

@@ -1,11 +1,14 @@
 /** Merges after a restart, while merge tables differ, and of many siblings. */
+import { limits } from '../../base/limits.ts';
 import { nodeClock } from '../../host/node-clock.ts';
 import { Slicer } from '../../journal/slicer.ts';
 import { OldKeys } from '../../lifecycle/salvaged-keys.ts';
 import { jsonToCbor } from '../../merge/codec/json-to-cbor.ts';
 import { defaultMergerOptions } from '../../merge/merger.ts';
+import { decodeFrame } from '../../replica/log/frame.ts';
 import { Space } from '../../replica/types.ts';
 import { StateMachine } from '../../store/state-machine.ts';
+import type { Store } from '../../store/store.ts';
 import type { Case, Measure } from './cases.ts';
 import { configMapWith, customResource, field, largeObjects } from './large-objects.ts';
 import { RealStores } from './real-stores.ts';
@@ -20,10 +23,13 @@ export function largeVersions(format: string): readonly [Buffer, Buffer, Buffer]
   return [object(fields, () => 1), object(fields, (i) => (i === 7 ? 2 : 1)), object(fields, () => 1, 'y')];
 }
 
-/** Gives r0 siblings, of which it has written the highest. */
-async function writeSiblings(cluster: RealStores, format: string): Promise<void> {
+const pause = (): Promise<void> => new Promise((resolve) => nodeClock.after(50, resolve));
+
+/** Gives r0 siblings, of which it has written the highest. @param created runs when only r0 has the key */
+async function writeSiblings(cluster: RealStores, format: string, created = async () => {}): Promise<void> {
   const [first, second, third] = largeVersions(format);
   await cluster.put(0, KEY, first);
+  await created();
   await cluster.pull(1, 0);
   await cluster.put(1, KEY, second);
   for (let i = 0; i < 5; i++) await cluster.put(0, 'raises the stamp', Buffer.alloc(0));
@@ -39,11 +45,14 @@ async function measureMergeRecord(cluster: RealStores, measure: Measure): Promis
   for (let slot = 1; slot <= others.length; slot++) await cluster.pull(slot, 0);
   await measure(async () => {
     for (const { replica } of others) first!.replica.sync.learnReport(replica.sync.report());
-    while (first!.keyspace.siblings!.size > 0)
-      await new Promise<void>((resolve) => nodeClock.after(50, resolve));
+    while (first!.keyspace.siblings!.size > 0) await pause();
     await first!.replica.flushed();
   }, 'the merge record');
 }
+
+const OTHER_KEY = '/registry/foos/y';
+const withUid = (uid: string): Buffer =>
+  Buffer.from(JSON.stringify({ apiVersion: 'a.example/v1', kind: 'Foo', metadata: { name: 'y', uid } }));
 
 const afterRestart = (format: string): Case => ({
   name: `rare merge: siblings from a snapshot, ${format}`,
@@ -62,6 +71,19 @@ const afterRestart = (format: string): Case => ({
         const what = isSuperseding ? 'a write that supersedes them' : 'another sibling';
         await measure(await cluster.fetch(0, 1), what);
       });
+    await RealStores.run(3, async (cluster) => {
+      await writeSiblings(cluster, format);
+      await cluster.pull(1, 0);
+      const [{ replica }, store] = cluster.stores as [Store, Store];
+      await cluster.put(1, OTHER_KEY, withUid('1'));
+      await store.maintenance.defragment();
+      // The uids are compared only if the record has used two revisions: its other write replaces an object.
+      replica.outbox.onFrame(({ bytes }) => store.replica.sync.applyFrame(decodeFrame(bytes)));
+      const write = { space: Space.client, key: KEY, value: largeVersions(format)[0], lease: 0n };
+      await replica.commit([write, { ...write, key: OTHER_KEY, value: withUid('2') }]).durable;
+      await store.stop();
+      await measure(() => cluster.open(1), 'the replay of a write that supersedes them');
+    });
   },
 });
 
@@ -69,18 +91,23 @@ const withCollectedDeletion = (format: string): Case => ({
   name: `rare merge: the owner of a deletion among siblings has collected it, ${format}`,
   async run(_, measure) {
     for (const isFromSnapshot of [false, true])
-      await RealStores.run(3, async (cluster) => {
-        // r2 deletes another object, so its deletion loses although it has the highest stamp.
-        for (let i = 0; i < 20; i++) await cluster.put(2, KEY, Buffer.from('another'));
-        const deletion = { space: Space.client, key: KEY, value: null, lease: 0n };
-        await cluster.stores[2]!.replica.commit([deletion]).durable;
-        await writeSiblings(cluster, format);
-        await cluster.pull(0, 2);
+      await RealStores.run(4, async (cluster) => {
+        // r2 deletes the siblings, and r3 nothing. The key stays deleted, which only a merge shows.
+        await writeSiblings(cluster, format, async () => {
+          await cluster.pull(2, 0);
+          await cluster.put(2, KEY, null);
+        });
+        for (let i = 0; i < 20; i++) await cluster.put(3, 'filler', Buffer.alloc(0));
+        await cluster.put(3, KEY, null);
+        await cluster.put(3, 'filler', Buffer.alloc(limits.segment_bytes));
+        for (const slot of [2, 3]) await cluster.pull(0, slot);
         if (isFromSnapshot) await cluster.restartFromSnapshot(0);
-        const { sink, siblings } = cluster.stores[0]!.keyspace;
-        const { record, write } = siblings!.get(KEY)!.highest;
-        const drop = () => Promise.resolve(sink.dropped(record, [write]));
-        await measure(drop, isFromSnapshot ? 'siblings from a snapshot' : '');
+        // As if the others had been evicted.
+        const { replica, keyspace } = cluster.stores[3]!;
+        replica.setMembers([{ slot: 3, log: replica.log }], replica.stability.configNumber);
+        await cluster.put(3, 'filler', Buffer.alloc(0));
+        while (keyspace.state.keys.get(KEY)?.record != null) await pause();
+        await measure(await cluster.fetch(0, 3), isFromSnapshot ? 'siblings from a snapshot' : '');
       });
   },
 });

@@ -73,7 +73,7 @@ export class RealStores {
     await (await this.open(slot, options)).resume();
   }
 
-  async put(slot: number, key: string, value: Uint8Array): Promise<void> {
+  async put(slot: number, key: string, value: Uint8Array | null): Promise<void> {
     await this.stores[slot]!.replica.commit([{ space: Space.client, key, value, lease: 0n }]).durable;
   }
 
