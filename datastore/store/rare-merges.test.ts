@@ -169,6 +169,23 @@ test('a large object that wins while merge tables differ is decoded in steps', a
   expect(decoded.inTurnMax).toBe(1);
 });
 
+test('a replay of a frame compares an update of large siblings from a snapshot in steps', async () => {
+  const cluster = await withSiblings();
+  const [r0, r1] = cluster.stores as [Store, Store];
+  // Objects are compared only if the record has used two revisions, so its other write replaces one.
+  const other = (uid: string) => ({ ...configMap({}, uid), key: `${MAP}2` });
+  await cluster.write(1, other('loses'));
+  await cluster.wait(r1.maintenance.defragment());
+  const results: string[] = [];
+  r0.replica.outbox.onFrame(({ bytes }) => results.push(r1.replica.sync.applyFrame(decodeFrame(bytes))));
+  await cluster.wait(r0.replica.commit([configMap({ text, c: '1' }), other('wins')]).durable);
+  expect(results).toEqual(['applied']);
+  await cluster.wait(r1.stop());
+  const decoded = slowDownDecoding(cluster.clock);
+  expect((await cluster.open(1)).keyspace.get(MAP)!.modRevision).toBe(r1.keyspace.get(MAP)!.modRevision);
+  expect(decoded).toEqual({ count: 2, inTurnMax: 1 });
+});
+
 test('a replay merges large siblings in steps, with the same result', async () => {
   const cluster = await withSiblings();
   const { value, modRevision } = cluster.stores[0]!.keyspace.get(MAP)!;

@@ -110,20 +110,19 @@ export class ReplicaState implements Recovery {
   /**
    * Applies updates to the documents, and the records in them to the sink. New records are applied in the
    * order of their stamps, so that causes precede effects, and each gets a revision of its own.
-   * @param recorded when replaying, the revisions that the records got the first time
    * @returns the revision of each new record, 0 for those that needed none
    */
-  applyUpdates(updates: readonly LogUpdate[], recorded?: readonly number[]): number[] {
+  applyUpdates(updates: readonly LogUpdate[]): number[] {
     const changes = this.logs.applyToDocs(updates);
-    if (changes.added.length > 0) this.#reportCollected(changes);
+    this.#reportCollected(changes);
     // First what supersedes, then what is removed because of it, in the order in which the owner did it.
-    const revisions = changes.added.map((record, i) => this.assignRevision(record, recorded?.[i]));
+    const revisions = changes.added.map((record) => this.assignRevision(record));
     reportRelocations(this.#sink, changes, (record) => this.logs.findCopy(record));
     return revisions;
   }
 
   #reportCollected({ added, copied, moved, removed }: LogChanges): void {
-    if (moved.length + removed.length === 0) return;
+    if (added.length === 0 || moved.length + removed.length === 0) return;
     const arriving = [...added, ...copied, ...moved.map(([, to]) => to)];
     const leaving = new Set([...removed, ...moved.map(([from]) => from)].filter(hasCurrentDeletion));
     for (const _ of reportCollected(this.#sink, arriving, leaving, (record) => this.logs.findCopy(record)));
@@ -208,7 +207,10 @@ export class ReplicaState implements Recovery {
       case 'identity':
         return this.identify(entry.log, entry.striding);
       case 'commit':
-        return assertSameRevisions(this.applyUpdates(entry.updates, entry.revisions), entry.revisions);
+        return assertSameRevisions(
+          yield* this.#replayUpdates(entry.updates, entry.revisions),
+          entry.revisions,
+        );
       case 'batchPart':
         if (entry.first) this.#batchParts = [];
         // Copied, because the entry is a view into a larger buffer.
@@ -268,6 +270,22 @@ export class ReplicaState implements Recovery {
       logs: this.logs.docs.values(),
       batchParts: this.#batchParts,
     });
+  }
+
+  /** Like `applyUpdates`. What took no time at first may do so now: siblings from a snapshot are not merged. */
+  *#replayUpdates(updates: readonly LogUpdate[], recorded: readonly number[]): Generator<void, number[]> {
+    const sink = this.#sink;
+    const changes = this.logs.applyToDocs(updates);
+    this.#reportCollected(changes);
+    const revisions: number[] = [];
+    for (const record of changes.added) {
+      const inSteps = (sink.conflictBytes?.(record) ?? 0) > limits.merge_at_once_bytes;
+      if (inSteps) yield* sink.prepareMerges?.(record) ?? [];
+      revisions.push(this.assignRevision(record, recorded[revisions.length]));
+      if (inSteps) yield* sink.reportPreparedConflicts?.() ?? [];
+    }
+    reportRelocations(sink, changes, (record) => this.logs.findCopy(record));
+    return revisions;
   }
 
   #replayBatch(
