@@ -3,7 +3,7 @@ import * as Y from 'yjs';
 import { MalformedError } from '../../base/bytes.ts';
 import { MARKER } from './doc-changes.ts';
 import { contentOf } from './items.ts';
-import type { ClockRanges, Struct } from './items.ts';
+import type { ClockRange, Struct } from './items.ts';
 import { ROOT } from './log-doc.ts';
 import type { LogDoc } from './log-doc.ts';
 import type { LogUpdate } from './log-update.ts';
@@ -145,7 +145,7 @@ export function inspectUpdate(
 }
 
 /** The clocks that a valid update deletes. */
-export const deletedRanges = ({ log, update }: LogUpdate): ClockRanges =>
+export const deletedRanges = ({ log, update }: LogUpdate): readonly ClockRange[] =>
   Y.decodeUpdate(update).ds.clients.get(incarnationOf(log)) ?? [];
 
 /** The records in a valid update. */

@@ -3,23 +3,52 @@ import * as Y from 'yjs';
 
 export type Struct = Y.Item | Y.GC;
 
+export interface ClockRange {
+  readonly clock: number;
+  readonly len: number;
+}
+
 /** `itemsFrom` searches this many of the newest structs, and those appended, before it falls back to Yjs. */
 const NEWEST_STRUCTS = 16;
+/** Smaller records are copied in no time. */
+const UNCOPIED_BYTES_MIN = 65_536;
+const NO_BYTES = new Uint8Array(0);
 
 /** The content of a struct; null if it was deleted or is not binary. */
 export const contentOf = (struct: Struct | Y.Skip): Uint8Array | null =>
   struct instanceof Y.Item && struct.content instanceof Y.ContentBinary ? struct.content.content : null;
 
-export type ClockRanges = readonly { readonly clock: number; readonly len: number }[];
-
 /** The structs in ranges of clocks that have not been deleted. The ranges may reach beyond the last one. */
-export function* existingStructs(structs: Struct[], ranges: ClockRanges): IterableIterator<Struct> {
+export function* existingStructs(structs: Struct[], ranges: readonly ClockRange[]): IterableIterator<Struct> {
   const last = structs.at(-1);
   for (const { clock, len } of ranges) {
     if (last === undefined || clock >= last.id.clock + last.length) continue;
     for (let i = Y.findIndexSS(structs, clock); i < structs.length && structs[i]!.id.clock < clock + len; i++)
       if (!structs[i]!.deleted) yield structs[i]!;
   }
+}
+
+/** Whether a record is large, and keeping it holds hardly any other memory. */
+const isKeptUncopied = ({ length, buffer }: Uint8Array): boolean =>
+  length > UNCOPIED_BYTES_MIN && buffer.byteLength - length < length / 64;
+
+/**
+ * Appends items within a transaction. Yjs copies what it is given, so it gets a placeholder for a large item.
+ * @param structs returns all structs of the document, in the order of their clocks
+ * @returns the items as the document holds them
+ */
+export function pushItems(
+  array: Y.Array<Uint8Array>,
+  items: readonly Uint8Array[],
+  structs: () => readonly Struct[],
+): Uint8Array[] {
+  array.push(items.map((bytes) => (isKeptUncopied(bytes) ? NO_BYTES : bytes)));
+  const all = structs();
+  return items.map((bytes, i) => {
+    const binary = (all[all.length - items.length + i] as Y.Item).content as Y.ContentBinary;
+    if (isKeptUncopied(bytes)) binary.content = bytes;
+    return binary.content;
+  });
 }
 
 /**

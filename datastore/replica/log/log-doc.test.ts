@@ -1,4 +1,4 @@
-import { describe, expect, test } from '@jest/globals';
+import { describe, expect, jest, test } from '@jest/globals';
 import * as Y from 'yjs';
 import { InvariantError } from '../assert.ts';
 import { MalformedError } from '../../base/bytes.ts';
@@ -50,6 +50,30 @@ describe('a log document', () => {
     const { added, removed } = peer.apply(update);
     expect([added.length, removed.length, peer.clock, peer.lamport]).toEqual([10, 0, doc.clock, lamport]);
     expect(peer.digest).toBe(doc.digest);
+  });
+
+  test('keeps a large record without a copy, and copies it once for the update', () => {
+    const large = record('k', 'v'.repeat(200_000));
+    const { bytes } = large;
+    const set = jest.spyOn(Uint8Array.prototype, 'set');
+    const update = owner().write([record(), large, record()], [], lamport);
+    const copies = set.mock.calls.filter(([source]) => source.length > 100_000).length;
+    set.mockRestore();
+    expect([large.bytes === bytes, copies]).toEqual([true, 1]);
+    expect(Buffer.compare(new LogDoc(log).apply(update).added[1]!.bytes, bytes)).toBe(0);
+  });
+
+  test('encodes its updates exactly like Yjs, with deleted records, segments, groups and markers', () => {
+    const doc = owner();
+    doc.write(records(1), [], lamport);
+    let expected: Uint8Array = new Uint8Array(0);
+    doc.segments.get(0)!.array.doc!.on('update', (update: Uint8Array) => (expected = update));
+    for (let round = 0; round < 60; round++) {
+      const sealed = [...doc.segments.values()].filter((segment) => segment.sealed).slice(0, round % 3);
+      const remove = sealed.map((segment) => (round % 2 === 0 ? whole(segment) : { segment, count: 1 }));
+      const some = round % 20 === 7 ? [record('k', 'v'.repeat(70_000))] : records(round % 5 < 2 ? 0 : 3);
+      expect(Buffer.compare(doc.write(some, remove, lamport).update, expected)).toBe(0);
+    }
   });
 
   test('can encode an append before it is applied, with the same result', () => {

@@ -26,11 +26,11 @@ import { MalformedError } from '../../base/bytes.ts';
 import { DocChanges, MARKER } from './doc-changes.ts';
 import type { SegmentGroup } from './doc-changes.ts';
 import type { Garbage } from './garbage.ts';
-import { contentOf, existingStructs, itemsFrom } from './items.ts';
-import type { ClockRanges, Struct } from './items.ts';
+import { contentOf, existingStructs, pushItems } from './items.ts';
+import type { ClockRange, Struct } from './items.ts';
 import { LogContents } from './log-contents.ts';
 import type { LogUpdate } from './log-update.ts';
-import { LogWalk } from './log-walk.ts';
+import { encodeUpdate, LogWalk } from './log-walk.ts';
 import { countWrites } from './record.ts';
 import type { StoredRecord } from './record.ts';
 import { hasCurrentDeletion } from './relocations.ts';
@@ -73,10 +73,6 @@ export class LogDoc {
   /** The Yjs clock of the last record in the open segment; -1 if unknown. */
   #lastInOpenSegment = -1;
   #owned = false;
-  /** The update of the last local transaction. */
-  #update: Uint8Array | null = null;
-  /** Listens only at the owner: Yjs encodes every update again if there is a listener. */
-  readonly #onUpdate = (update: Uint8Array): void => void (this.#update = update);
   /** The events of the last remote transaction. */
   #events: Y.YEvent<never>[] = [];
   readonly #layout: LogLayout;
@@ -131,7 +127,6 @@ export class LogDoc {
   takeOwnership(): void {
     this.#doc.clientID = this.client;
     this.#owned = true;
-    this.#doc.on('update', this.#onUpdate);
     for (const segment of this.segments.values()) {
       if (segment.number === this.#contents.nextSegment - 1 && !segment.full) this.#openSegment = segment;
       else this.garbage.seal(segment);
@@ -141,7 +136,6 @@ export class LogDoc {
   /** This replica writes to another log from now on. Updates that only peers hold may still arrive. */
   releaseOwnership(): void {
     this.#owned = false;
-    this.#doc.off('update', this.#onUpdate);
     this.#openSegment = null;
     // Any other id will do, since nothing is written here. Yjs complains about remote changes by its own
     // client.
@@ -208,28 +202,27 @@ export class LogDoc {
       'records are removed only from sealed segments',
     );
     const fromClock = this.clock;
-    const runs: { segment: Segment; start: number; records: readonly StoredRecord[] }[] = [];
-    this.#update = null;
-    this.#doc.transact(() => {
+    const appendedTo: Segment[] = [];
+    const { deleteSet } = this.#doc.transact((transaction) => {
       for (let at = 0; at < records.length;) {
         const segment = this.#segmentForAppend();
         const start = segment.records.length;
         while (at < records.length && !segment.full) this.#contents.addRecord(segment, records[at++]!);
         const run = segment.records.slice(start);
-        segment.array.push(run.map((record) => record.bytes));
-        runs.push({ segment, start, records: run });
+        const items = run.map((record) => record.bytes);
+        // The records refer to the document's bytes, or each value would be in memory twice.
+        const stored = pushItems(segment.array, items, () => this.#structs);
+        for (let i = 0; i < run.length; i++) run[i]!.bytes = stored[i]!;
+        appendedTo.push(segment);
       }
       if (records.length === 0) this.#groupFor(this.#contents.nextSegment).set(MARKER, fromClock);
       for (const prefix of remove) {
         if (isWholeSegment(prefix)) this.#deleteFromDoc(prefix.segment);
         else prefix.segment.array.delete(0, prefix.count);
       }
+      return transaction;
     });
-    for (const { segment, start, records: run } of runs) {
-      // Y.Array.push copies the bytes. The records refer to that copy, or each value would be in memory
-      // twice.
-      const stored = itemsFrom(segment.array, start, this.#structs);
-      for (let i = 0; i < run.length; i++) run[i]!.bytes = stored[i]!;
+    for (const segment of appendedTo) {
       if (!segment.full) continue;
       this.garbage.seal(segment);
       if (segment === this.#openSegment) this.#openSegment = null;
@@ -239,11 +232,10 @@ export class LogDoc {
       else
         for (const record of prefix.segment.removeFirst(prefix.count)) this.#contents.recordRemoved(record);
     }
-    assert(this.#update !== null, 'a transaction that writes produces an update');
-    const update: Uint8Array = this.#update;
-    this.#update = null;
     this.#readClock();
     assert(this.clock > fromClock, 'every transaction moves the clock');
+    const added = this.#structs.slice(Y.findIndexSS(this.#structs, fromClock));
+    const update = encodeUpdate(this.client, fromClock, added, deleteSet.clients.get(this.client) ?? []);
     // Deletions create no structs, so the last struct is the last record.
     if (records.length > 0) this.#lastInOpenSegment = this.clock - 1;
     this.lamport = Math.max(this.lamport, lamport);
@@ -284,7 +276,7 @@ export class LogDoc {
    * Estimates the work of applying an update, besides its size: the number of existing writes in the
    * ranges that it deletes. Stops counting at `max`.
    */
-  countDeletions(ranges: ClockRanges, max: number): number {
+  countDeletions(ranges: readonly ClockRange[], max: number): number {
     let count = 0;
     for (const struct of existingStructs(this.#structs, ranges)) {
       const record = contentOf(struct);
@@ -295,7 +287,7 @@ export class LogDoc {
   }
 
   /** The records in these ranges that contain a current deletion. */
-  currentDeletionsIn(ranges: ClockRanges): StoredRecord[] {
+  currentDeletionsIn(ranges: readonly ClockRange[]): StoredRecord[] {
     const segments = new Set<Segment>();
     const contents = new Set<Uint8Array | null>();
     for (const struct of existingStructs(this.#structs, ranges)) {

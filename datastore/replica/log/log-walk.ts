@@ -10,17 +10,12 @@
 import * as encoding from 'lib0/encoding';
 import * as Y from 'yjs';
 import { encodedBytes, encoderFor } from '../../base/encoder.ts';
-import type { Struct } from './items.ts';
+import type { ClockRange, Struct } from './items.ts';
 
 /** Below the peer's clock, one call skips this many structs. */
 const SKIP_STRUCTS = 8_192;
 /** Approximate size of an encoded struct without its content. */
 const STRUCT_BYTES = 24;
-
-interface ClockRange {
-  readonly clock: number;
-  readonly len: number;
-}
 
 export interface LogPiece {
   readonly fromClock: number;
@@ -72,16 +67,8 @@ export class LogWalk {
     }
     const last = structs[end - 1]!;
     this.#at = last.id.clock + last.length;
-    const encoder = new Y.UpdateEncoderV1();
-    encoder.restEncoder = encoderFor(size + STRUCT_BYTES * 2);
-    encoding.writeVarUint(encoder.restEncoder, 1);
-    encoding.writeVarUint(encoder.restEncoder, end - first);
-    encoder.writeClient(this.#client);
-    encoding.writeVarUint(encoder.restEncoder, fromClock);
-    structs[first]!.write(encoder, fromClock - structs[first]!.id.clock);
-    for (let i = first + 1; i < end; i++) structs[i]!.write(encoder, 0);
-    encoding.writeVarUint(encoder.restEncoder, 0);
-    return { fromClock, toClock: this.#at, update: encodedBytes(encoder.restEncoder) };
+    const update = encodeUpdate(this.#client, fromClock, structs.slice(first, end), []);
+    return { fromClock, toClock: this.#at, update };
   }
 
   /** All deletions so far, as an update without structs. */
@@ -114,21 +101,42 @@ export class LogWalk {
   }
 }
 
-/** A V1 update that contains only deletions. */
-export function encodeDeletions(client: number, ranges: readonly ClockRange[]): Uint8Array {
+/**
+ * A V1 update, as Yjs encodes it. But Yjs copies each record twice, and this function once.
+ * @param structs without gaps. The first one contains `fromClock`
+ * @param deleted sorted, and without ranges that touch
+ */
+export function encodeUpdate(
+  client: number,
+  fromClock: number,
+  structs: readonly Struct[],
+  deleted: readonly ClockRange[],
+): Uint8Array {
+  const size = structs.reduce((sum, struct) => sum + sizeOf(struct), STRUCT_BYTES * (2 + deleted.length));
   const encoder = new Y.UpdateEncoderV1();
-  const rest = encoder.restEncoder;
-  encoding.writeVarUint(rest, 0);
-  encoding.writeVarUint(rest, ranges.length === 0 ? 0 : 1);
-  if (ranges.length === 0) return encoder.toUint8Array();
-  encoding.writeVarUint(rest, client);
-  encoding.writeVarUint(rest, ranges.length);
-  for (const { clock, len } of ranges) {
-    encoding.writeVarUint(rest, clock);
-    encoding.writeVarUint(rest, len);
+  const rest = (encoder.restEncoder = encoderFor(size));
+  encoding.writeVarUint(rest, structs.length === 0 ? 0 : 1);
+  if (structs.length > 0) {
+    encoding.writeVarUint(rest, structs.length);
+    encoder.writeClient(client);
+    encoding.writeVarUint(rest, fromClock);
+    for (const struct of structs) struct.write(encoder, Math.max(0, fromClock - struct.id.clock));
   }
-  return encoder.toUint8Array();
+  encoding.writeVarUint(rest, deleted.length === 0 ? 0 : 1);
+  if (deleted.length > 0) {
+    encoding.writeVarUint(rest, client);
+    encoding.writeVarUint(rest, deleted.length);
+    for (const { clock, len } of deleted) {
+      encoding.writeVarUint(rest, clock);
+      encoding.writeVarUint(rest, len);
+    }
+  }
+  return encodedBytes(rest);
 }
+
+/** A V1 update that contains only deletions. */
+export const encodeDeletions = (client: number, ranges: readonly ClockRange[]): Uint8Array =>
+  encodeUpdate(client, 0, [], ranges);
 
 /**
  * Splits the deletions of an update into updates that cover at most `clocks` clocks each. The highest clocks
