@@ -27,6 +27,7 @@ import type { Tokens } from './tokens.ts';
 import { ROOT } from './types.ts';
 import type { AuthPorts, Identity, LeaseKeys } from './types.ts';
 import { withWholeBatches } from './whole-batches.ts';
+import type { Freezable } from './whole-batches.ts';
 
 /** A user name in the log: clients can send names of any length. */
 const LOGGED_CHARACTERS = 200;
@@ -67,7 +68,7 @@ export class Auth {
 
   constructor(options: AuthOptions) {
     const { random, log } = options;
-    const ports = withWholeBatches(options.ports);
+    const ports = withWholeBatches(options.ports, (): Freezable[] => [this.#revision, facts]);
     this.#options = options;
     this.leases = ports.leases;
     this.#revision = new AuthRevision(ports.space);

@@ -24,13 +24,14 @@ import { Space } from '../replica/types.ts';
 import { decodeFact, describeFact, encodeFact } from './fact-values.ts';
 import type { FactKind, FactValues, StoredFact } from './fact-values.ts';
 import type { AuthConflict, FactSpace } from './types.ts';
+import type { Freezable } from './whole-batches.ts';
 
 const FACT = `${AUTH_PREFIX}fact/`;
 const REMOVED = `${AUTH_PREFIX}removed/`;
 const PRESENT = new Uint8Array([1]);
 
 interface Version extends StoredFact {
-  /** Of its write. The system space may be ahead of the facts, and have the stamp of a deletion. */
+  /** Of its write. */
   readonly stamp: Stamp;
 }
 
@@ -62,7 +63,7 @@ export const isFactKey = (key: Key): boolean => key.startsWith(FACT) || key.star
 /** Whether a write sets a fact, and does not only remove something. */
 export const setsFact = ({ key, value }: Write): boolean => value !== null && key.startsWith(FACT);
 
-export class Facts {
+export class Facts implements Freezable {
   readonly #port: FactsPort;
   /** By `<kind>/<owner>`, then by name. */
   readonly #groups = new LargeMap<LargeMap<Fact>>();
@@ -73,13 +74,30 @@ export class Facts {
   /** The facts that have removals, in the order in which `collect` looks at them. */
   readonly #removed = new Set<Fact>();
   readonly #listeners: (() => void)[] = [];
+  /** While frozen: what the facts were that have changed since, like `#groups`. null: one did not exist. */
+  #before: LargeMap<LargeMap<StoredFact | null>> | null = null;
 
   constructor(port: FactsPort) {
     this.#port = port;
     for (const [key, value] of port.space.entries()) this.#learn(key, value, false);
     port.space.onChange((key, value) => {
-      if (this.#learn(key, value, true)) for (const listener of this.#listeners) listener();
+      if (this.#learn(key, value, true) && this.#before === null) this.#announce();
     });
+  }
+
+  /** Affects `get`, `list` and `names`. The other methods are for changes, which wait for `thaw`. */
+  freeze(): void {
+    this.#before = new LargeMap();
+  }
+
+  thaw(): void {
+    const hasChanged = this.#before!.size > 0;
+    this.#before = null;
+    if (hasChanged) this.#announce();
+  }
+
+  #announce(): void {
+    for (const listener of this.#listeners) listener();
   }
 
   /** Calls the listener after each change, before it is durable. */
@@ -88,6 +106,8 @@ export class Facts {
   }
 
   get<K extends FactKind>(kind: K, owner: string, name: string): FactValues[K] | undefined {
+    const before = this.#before?.get(`${kind}/${owner}`)?.get(name);
+    if (before !== undefined) return before?.value as FactValues[K] | undefined;
     const fact = this.#groups.get(`${kind}/${owner}`)?.get(name);
     return fact === undefined ? undefined : (this.#current(fact)?.value as FactValues[K] | undefined);
   }
@@ -95,10 +115,13 @@ export class Facts {
   /** The existing facts of an owner, by name. */
   list<K extends FactKind>(kind: K, owner: string): [string, FactValues[K]][] {
     const found: [string, FactValues[K]][] = [];
+    const before = this.#before?.get(`${kind}/${owner}`);
     for (const [name, fact] of this.#groups.get(`${kind}/${owner}`) ?? []) {
-      const current = this.#current(fact);
+      const current = before?.has(name) === true ? undefined : this.#current(fact);
       if (current !== undefined) found.push([name, current.value as FactValues[K]]);
     }
+    for (const [name, fact] of before ?? [])
+      if (fact !== null) found.push([name, fact.value as FactValues[K]]);
     return found;
   }
 
@@ -109,6 +132,7 @@ export class Facts {
 
   /** The names in `list`, in no particular order. */
   names(kind: FactKind, owner: string): string[] {
+    if (this.#before?.has(`${kind}/${owner}`) === true) return this.list(kind, owner).map(([name]) => name);
     return [...(this.#names.get(`${kind}/${owner}`) ?? [])];
   }
 
@@ -209,6 +233,7 @@ export class Facts {
     if (group === undefined) this.#groups.set(groupKey, (group = new LargeMap<Fact>()));
     let fact = group.get(name);
     if (fact === undefined) group.set(name, (fact = { versions: new Map(), removals: new Set() }));
+    this.#keepIfFrozen(groupKey, name, fact);
     const isValid = this.#update(fact, kind, key, value, isNews);
     setMember(this.#names, groupKey, name, exists(fact));
     if (kind === 'grant') setMember(this.#grantees, name, owner, exists(fact));
@@ -217,6 +242,13 @@ export class Facts {
     if (fact.versions.size === 0 && fact.removals.size === 0) group.delete(name);
     if (group.size === 0) this.#groups.delete(groupKey);
     return isValid;
+  }
+
+  #keepIfFrozen(groupKey: string, name: string, fact: Fact): void {
+    if (this.#before === null) return;
+    let group = this.#before.get(groupKey);
+    if (group === undefined) this.#before.set(groupKey, (group = new LargeMap()));
+    if (!group.has(name)) group.set(name, this.#current(fact) ?? null);
   }
 
   /** @returns false if the value is malformed */

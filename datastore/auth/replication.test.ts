@@ -4,28 +4,10 @@ import { expect, jest, test } from '@jest/globals';
 import type { Backup } from '../backup/backup.ts';
 import { accountsOf } from '../backup/users.ts';
 import { limits } from '../base/limits.ts';
-import { systemCommitter } from '../store/committer.ts';
-import type { Store } from '../store/store.ts';
 import { put, SalvageCluster } from '../testing/salvage-cluster.ts';
 import type { Auth } from './auth.ts';
 import { enableAuth, memoryAuth } from './testing/memory-auth.ts';
-
-function authOf({ replica, keyspace: { system }, self }: Store): Auth {
-  return memoryAuth({
-    ports: {
-      space: {
-        entries: () => system.entries(),
-        onChange: (listener) => system.onChange(listener),
-        stampOf: (key) => system.heads.get(key)?.record ?? null,
-        isKnownToAll: (stamp) => replica.isKnownToAll(stamp),
-      },
-      commit: systemCommitter(replica),
-      changeInProgress: () => replica.sync.pendingBatch(),
-      partlyApplied: () => replica.change.partlyApplied,
-      slot: () => self.slot,
-    },
-  }).auth;
-}
+import { authOf } from './testing/store-auth.ts';
 
 async function withAuthEnabled(): Promise<{ cluster: SalvageCluster; auths: Auth[] }> {
   const cluster = new SalvageCluster();
@@ -99,6 +81,32 @@ test('a password that has lost a conflict is not valid during a catch-up that re
   await cluster.write(0, ...largeWrites);
   const hashes = await duringCatchUp(cluster, () => auths[1]!.accounts.user('alice')?.hash);
   expect(hashes).not.toContain('plain:loser');
+});
+
+test('missed changes of users are learned in the steps of a catch-up, and shown at its end', async () => {
+  const { cluster, auths } = await withAuthEnabled();
+  const { administration } = auths[0]!;
+  const { accounts } = auths[1]!;
+  await cluster.wait(administration.addRole('old'));
+  await cluster.wait(administration.grantRole('alice', 'old'));
+  await cluster.exchange(1, 0, 1);
+  await cluster.wait(administration.deleteRole('old'));
+  await cluster.wait(administration.addRole('new'));
+  await cluster.wait(administration.grantRole('alice', 'new'));
+  for (let i = 0; i < 60; i++) await cluster.wait(administration.addUser(`u${i}`, null));
+  const shown = () =>
+    JSON.stringify([accounts.users(), accounts.roles(), accounts.rolesOf('alice'), auths[1]!.revision]);
+  const before = shown();
+  // Each version of a fact is parsed once.
+  const parse = jest.spyOn(JSON, 'parse');
+  const turns = await duringCatchUp(cluster, () => ({
+    shown: shown(),
+    parsed: parse.mock.calls.splice(0).length,
+  }));
+  parse.mockRestore();
+  expect(Math.max(...turns.map(({ parsed }) => parsed))).toBeLessThan(10);
+  expect(new Set(turns.map((turn) => turn.shown))).toEqual(new Set([before, shown()]));
+  expect([accounts.users().length, accounts.rolesOf('alice')]).toEqual([62, ['new']]);
 });
 
 test('a change from a peer takes effect at once while writes wait for something else', async () => {

@@ -2,6 +2,7 @@ import { AUTH_PREFIX } from '../keyspace/system.ts';
 import type { Write } from '../replica/types.ts';
 import { Space } from '../replica/types.ts';
 import type { FactSpace } from './types.ts';
+import type { Freezable } from './whole-batches.ts';
 
 const PREFIX = `${AUTH_PREFIX}revision/`;
 
@@ -9,9 +10,10 @@ const PREFIX = `${AUTH_PREFIX}revision/`;
  * The auth revision: 1 plus the number of changes of users and roles. Each replica counts its own changes in
  * the system key `auth/revision/<slot>`. With a single replica it is the same number as in etcd.
  */
-export class AuthRevision {
+export class AuthRevision implements Freezable {
   readonly #counts = new Map<string, number>();
   #value = 1;
+  #frozen: number | null = null;
 
   constructor(space: FactSpace) {
     for (const [key, value] of space.entries()) this.#learn(key, value);
@@ -19,7 +21,15 @@ export class AuthRevision {
   }
 
   get value(): number {
-    return this.#value;
+    return this.#frozen ?? this.#value;
+  }
+
+  freeze(): void {
+    this.#frozen = this.#value;
+  }
+
+  thaw(): void {
+    this.#frozen = null;
   }
 
   /** The write that counts a change made by the replica in this slot. */

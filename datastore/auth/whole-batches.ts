@@ -4,50 +4,46 @@
  * root may be deleted long before the new one arrives. Authentication would be disabled in between.
  */
 import { AUTH_PREFIX } from '../keyspace/system.ts';
-import type { Key } from '../replica/types.ts';
-import type { AuthPorts, FactSpace } from './types.ts';
+import type { AuthPorts } from './types.ts';
 
-type Listener = Parameters<FactSpace['onChange']>[0];
+/** State that learns each change at once, because a batch can have too many for one turn. */
+export interface Freezable {
+  /** Readers see the present state until `thaw`. */
+  freeze(): void;
+  thaw(): void;
+}
 
-/** The same ports, but they pass on the changes of a batch together, at its end. */
-export function withWholeBatches(ports: AuthPorts): AuthPorts {
-  const { space } = ports;
-  const listeners: Listener[] = [];
-  const held: [Key, Uint8Array | null][] = [];
-  /** The batch that `held` belongs to. */
-  let heldOf: Promise<void> | null = null;
+/**
+ * Freezes state while a batch changes it. Must be called before that state listens to changes.
+ * @returns the same ports, for changes that must know the whole batch
+ */
+export function withWholeBatches(ports: AuthPorts, states: () => readonly Freezable[]): AuthPorts {
+  let frozenFor: Promise<void> | null = null;
 
-  const passOn = (key: Key, value: Uint8Array | null): void => {
-    for (const listener of listeners) listener(key, value);
+  /** Does nothing while the batch is still being applied. */
+  const thaw = (): void => {
+    if (frozenFor === null || ports.partlyApplied() === frozenFor) return;
+    frozenFor = null;
+    for (const state of states()) state.thaw();
   };
-  /** Does nothing while the batch of the held changes is still being applied. */
-  const release = (): void => {
-    if (ports.partlyApplied() !== heldOf) for (const [key, value] of held.splice(0)) passOn(key, value);
-  };
 
-  space.onChange((key, value) => {
+  ports.space.onChange((key) => {
     if (!key.startsWith(AUTH_PREFIX)) return;
-    release();
+    thaw();
     const batch = ports.partlyApplied();
-    if (batch === null) return passOn(key, value);
+    if (batch === null || frozenFor !== null) return;
+    frozenFor = batch;
+    for (const state of states()) state.freeze();
     // If the batch fails, the process ends.
-    if (held.length === 0) batch.then(release, () => {});
-    held.push([key, value]);
-    heldOf = batch;
+    batch.then(thaw, () => {});
   });
 
   return {
     ...ports,
     changeInProgress() {
-      // A change that has waited for the batch may continue before `release` has had its turn.
-      release();
+      // A change that has waited for the batch may continue before `thaw` has had its turn.
+      thaw();
       return ports.changeInProgress();
-    },
-    space: {
-      entries: () => space.entries(),
-      onChange: (listener) => void listeners.push(listener),
-      stampOf: (key) => space.stampOf(key),
-      isKnownToAll: (stamp) => space.isKnownToAll(stamp),
     },
   };
 }

@@ -17,7 +17,7 @@ import type { Lab, Watched } from './lab.ts';
 import { largeObjects } from './large-objects.ts';
 import type { LargeObject } from './large-objects.ts';
 import { largeRole } from './large-role.ts';
-import { manyUsers } from './many-users.ts';
+import { manyUsers, sharedRole } from './many-users.ts';
 import { massEnds } from './mass-ends.ts';
 import { oddObjects } from './odd-objects.ts';
 import { rareMerges } from './rare-merges.ts';
@@ -288,6 +288,7 @@ export const cases: readonly Case[] = [
   ...sameHash,
   largeRole,
   manyUsers,
+  sharedRole,
   {
     name: 'txn: updates of 32 objects that merge, with 4,000 fields each',
     async run(lab, measure) {

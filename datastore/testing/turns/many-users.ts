@@ -1,5 +1,11 @@
 import * as pb from '../../api/generated/etcdserverpb/rpc.ts';
+import type { Auth } from '../../auth/auth.ts';
+import { restoreAccounts } from '../../auth/saved-accounts.ts';
+import { authOf } from '../../auth/testing/store-auth.ts';
+import { accountFacts, accountsOf } from '../../backup/users.ts';
+import { nodeRandom } from '../../host/node-random.ts';
 import type { Case } from './cases.ts';
+import { RealStores } from './real-stores.ts';
 import { soon } from './turn-meter.ts';
 
 export const manyUsers: Case = {
@@ -7,12 +13,11 @@ export const manyUsers: Case = {
   async run(lab, measure, count) {
     const { administration } = lab.backend.auth;
     const nameOf = (i: number): string => `name-${(i * 7_919) % count}`;
-    await administration.addRole('shared');
     await measure(async () => {
       for (let i = 0; i < count; i++) {
         await administration.addUser(nameOf(i), null);
         await administration.addRole(nameOf(i));
-        await administration.grantRole(nameOf(i), i < 1_000 ? 'shared' : nameOf(i));
+        await administration.grantRole(nameOf(i), nameOf(i));
         if (i % 16 === 0) await soon();
       }
     }, 'the creation');
@@ -21,9 +26,27 @@ export const manyUsers: Case = {
     await measure(() => administration.addUser('another', null), 'another user');
     await measure(() => administration.grantPermission(own, permission), 'a permission for one user');
     await measure(() => administration.deleteRole(own), 'deleting the role of one user');
-    await measure(() => administration.grantPermission('shared', permission), 'a permission for 1,000 users');
-    await measure(() => administration.deleteRole('shared'), 'deleting the role of 1,000 users');
     await measure(lab.call('Auth/UserList', pb.AuthUserListRequest, {}), 'the list of users');
     await measure(lab.call('Auth/RoleList', pb.AuthRoleListRequest, {}), 'the list of roles');
   },
+};
+
+export const sharedRole: Case = {
+  name: 'a role that all users have',
+  run: (_, measure, count) =>
+    RealStores.run(2, async (cluster) => {
+      const { replica, keyspace } = cluster.stores[0]!;
+      const [{ administration }, peer] = cluster.stores.map(authOf) as [Auth, Auth];
+      const users = Array.from({ length: count }, (_, i) => ({ name: `u${i}`, hash: null, roles: ['all'] }));
+      const saved = { enabled: false, users, roles: [{ name: 'all', permissions: [] }] };
+      const facts = accountFacts(keyspace.system, nodeRandom);
+      await replica.commit(restoreAccounts(facts, nodeRandom, saved)).durable;
+      await measure(await cluster.fetch(1, 0), 'a peer learns of the users');
+      await measure(async () => accountsOf(keyspace.system), 'reading them for a backup');
+      const permission = { type: 'READ', key: 'k', end: '' } as const;
+      await measure(() => administration.grantPermission('all', permission), 'a permission');
+      await measure(() => administration.deleteRole('all'), 'deleting the role');
+      await measure(await cluster.fetch(1, 0), 'a peer learns of that');
+      if (peer.accounts.rolesOf('u0').length > 0) throw new Error('the peer still has the role');
+    }),
 };

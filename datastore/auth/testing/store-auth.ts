@@ -1,0 +1,22 @@
+import type { Store } from '../../store/store.ts';
+import type { Auth } from '../auth.ts';
+import { memoryAuth } from './memory-auth.ts';
+
+/** The users and roles of a real store that has no gossip. */
+export function authOf({ replica, keyspace: { system }, self }: Store): Auth {
+  return memoryAuth({
+    ports: {
+      space: {
+        entries: () => system.entries(),
+        onChange: (listener) => system.onChange(listener),
+        stampOf: (key) => system.heads.get(key)?.record ?? null,
+        isKnownToAll: (stamp) => replica.isKnownToAll(stamp),
+      },
+      commit: (writes) => replica.commit(writes).durable,
+      changeInProgress: () => replica.sync.pendingBatch(),
+      runExclusively: (steps, completed) => replica.change.prepare(steps, completed),
+      partlyApplied: () => replica.change.partlyApplied,
+      slot: () => self.slot,
+    },
+  }).auth;
+}
