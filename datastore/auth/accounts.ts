@@ -71,13 +71,14 @@ export class Accounts {
     return this.#facts.names('role', '');
   }
 
-  /** The users to whom a role has been granted. */
-  holdersOf(role: string): string[] {
+  /** Visits the users to whom a role has been granted, one in each step. Nothing may change meanwhile. */
+  *visitHolders(role: string, visit: (user: string) => void): Generator<undefined, void> {
     const roleId = this.roleId(role);
-    return this.#facts.grantees(role).filter((user) => {
+    for (const user of this.#facts.grantees(role)) {
       const grant = this.#facts.get('grant', user, role)!;
-      return grant.roleId === roleId && grant.userId === this.user(user)?.id;
-    });
+      if (grant.roleId === roleId && grant.userId === this.user(user)?.id) visit(user);
+      yield;
+    }
   }
 
   hasRole(name: string): boolean {

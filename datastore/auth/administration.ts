@@ -17,6 +17,7 @@ import { limits } from '../base/limits.ts';
 import { whenComplete } from '../base/when-complete.ts';
 import type { Random } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
+import { attemptSteps } from '../host/time-slices.ts';
 import type { Key, Write } from '../replica/types.ts';
 import type { Accounts } from './accounts.ts';
 import { permissionName } from './fact-values.ts';
@@ -37,6 +38,10 @@ export interface AdministrationParts {
   readonly revision: AuthRevision;
   readonly passwords: Passwords;
 }
+
+type Steps<T> = Generator<undefined, T>;
+/** Checks a change and returns its writes; in steps if it visits all users who have a role. */
+type Plan = () => Write[] | Steps<Write[]>;
 
 export class Administration {
   readonly #parts: AdministrationParts;
@@ -160,14 +165,12 @@ export class Administration {
 
   async deleteRole(name: string): Promise<void> {
     const { facts, accounts, log } = this.#parts;
-    await this.#change(true, () => {
+    await this.#change(true, function* () {
       if (name === ROOT && accounts.enabled !== undefined) throw errInvalidAuthMgmt();
       if (!accounts.hasRole(name)) throw errRoleNotFound();
-      return [
-        ...accounts.holdersOf(name).flatMap((user) => facts.remove('grant', user, name)),
-        ...facts.clearAll('permission', name),
-        ...facts.remove('role', '', name),
-      ];
+      const writes: Write[] = [];
+      yield* accounts.visitHolders(name, (user) => writes.push(...facts.remove('grant', user, name)));
+      return writes.concat(facts.clearAll('permission', name), facts.remove('role', '', name));
     });
     log.info('role deleted', { role: name });
   }
@@ -176,13 +179,13 @@ export class Administration {
     const { facts, accounts, log } = this.#parts;
     if (key === '' || !(end === '' || end === '\0' || key < end)) throw errInvalidAuthMgmt();
     checkPermissionLength(key, end);
-    await this.#change(true, () => {
+    const checkRoom = (): Steps<void> => this.#checkRoomFor(role, { type, key, end });
+    await this.#change(true, function* () {
       const roleId = accounts.roleId(role);
       if (roleId === undefined || !accounts.hasRole(role)) throw errRoleNotFound();
       const name = permissionName({ key, end });
       // The type of a permission can be changed even in a role that is above the limits.
-      if (facts.get('permission', role, name)?.roleId !== roleId)
-        this.#checkRoomFor(role, { type, key, end });
+      if (facts.get('permission', role, name)?.roleId !== roleId) yield* checkRoom();
       return facts.set('permission', role, name, { roleId, type, key, end });
     });
     log.info('permission granted', { role, type, key, end });
@@ -201,10 +204,10 @@ export class Administration {
   }
 
   /** @throws EtcdError if the role, or a user who has it, cannot take another permission */
-  #checkRoomFor(role: string, permission: Permission): void {
+  *#checkRoomFor(role: string, permission: Permission): Steps<void> {
     const { accounts } = this.#parts;
     checkRoleSize(role, [...accounts.unsortedPermissionsOf(role), permission]);
-    for (const user of accounts.holdersOf(role)) this.#checkUser(user, accounts.rolesOf(user), 1);
+    yield* accounts.visitHolders(role, (user) => this.#checkUser(user, accounts.rolesOf(user), 1));
   }
 
   /** @throws EtcdError if the user cannot have these roles and `added` more permissions */
@@ -221,26 +224,37 @@ export class Administration {
    * Resolves when the change is durable here and at all connected members.
    * @param counts whether the change raises the auth revision. As in etcd, all do except enabling
    */
-  #change(counts: boolean, plan: () => readonly Write[]): Promise<void> {
-    return whenComplete(
-      () => this.#parts.ports.changeInProgress(),
-      () => this.#commit(counts, plan()),
-    );
+  async #change(counts: boolean, plan: Plan): Promise<void> {
+    const { ports } = this.#parts;
+    const { promise, resolve, reject } = Promise.withResolvers<void>();
+    let writes: readonly Write[] | undefined;
+    const steps = attemptSteps(this.#writesOf(counts, plan), (planned) => (writes = planned), reject);
+    // There is nothing to write if the request repeats one that has timed out.
+    const commit = async (): Promise<void> => (writes?.length ? ports.commit(writes) : undefined);
+    const committed = (): Promise<void> => {
+      ports.runExclusively(steps, () => resolve(commit()));
+      return promise;
+    };
+    await whenComplete(() => ports.changeInProgress(), committed);
+    await ports.replicated();
   }
 
-  async #commit(counts: boolean, writes: readonly Write[]): Promise<void> {
+  /** The planned writes, the new auth revision, and the deletion of some garbage. */
+  *#writesOf(counts: boolean, plan: Plan): Steps<Write[]> {
     const { ports, facts, revision } = this.#parts;
-    // The request may repeat one that has timed out.
-    if (writes.length === 0) return ports.replicated();
+    const planned = plan();
+    const writes = Array.isArray(planned) ? planned : yield* planned;
+    if (writes.length === 0) return writes;
+    const garbage = new Map(facts.collect().map((write) => [write.key, write]));
+    let added = 0;
+    for (const [i, write] of writes.entries()) {
+      garbage.delete(write.key);
+      if (setsFact(write)) added += write.key.length + write.value!.length;
+      if ((i + 1) % limits.step_keys === 0) yield;
+    }
     // Even with a full quota, permissions can be revoked and authentication enabled.
-    const added = writes
-      .filter(setsFact)
-      .reduce((sum, { key, value }) => sum + key.length + value!.length, 0);
     if (counts && added > 0) ports.checkQuota(added);
-    const planned = new Set(writes.map(({ key }) => key));
-    const garbage = facts.collect().filter(({ key }) => !planned.has(key));
-    await ports.commit([...writes, ...(counts ? [revision.next(ports.slot())] : []), ...garbage]);
-    await ports.replicated();
+    return writes.concat(counts ? [revision.next(ports.slot())] : [], [...garbage.values()]);
   }
 
   #newSecret(): string {

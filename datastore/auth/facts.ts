@@ -137,8 +137,8 @@ export class Facts implements Freezable {
   }
 
   /** The owners of the existing grants with the name of a role. */
-  grantees(role: string): string[] {
-    return [...(this.#grantees.get(role) ?? [])];
+  grantees(role: string): Iterable<string> {
+    return this.#grantees.get(role) ?? [];
   }
 
   /** The writes that set a fact. */

@@ -20,7 +20,7 @@ test('a change of a role visits only the users who have it', async () => {
   await change.grantPermission('r', { type: 'READ', key: 'k', end: '' });
   await change.deleteRole('r');
   expect(get.mock.calls.length).toBeLessThan(30);
-  expect(accounts.holdersOf('r')).toEqual([]);
+  expect(accounts.rolesOf('u7')).toEqual([]);
 });
 
 test('each change looks at a few removals, and those that must stay do not hold up the others', async () => {

@@ -6,6 +6,7 @@ import { accountsOf } from '../backup/users.ts';
 import { limits } from '../base/limits.ts';
 import { put, SalvageCluster } from '../testing/salvage-cluster.ts';
 import type { Auth } from './auth.ts';
+import { Facts } from './facts.ts';
 import { enableAuth, memoryAuth } from './testing/memory-auth.ts';
 import { authOf } from './testing/store-auth.ts';
 
@@ -107,6 +108,44 @@ test('missed changes of users are learned in the steps of a catch-up, and shown 
   expect(Math.max(...turns.map(({ parsed }) => parsed))).toBeLessThan(10);
   expect(new Set(turns.map((turn) => turn.shown))).toEqual(new Set([before, shown()]));
   expect([accounts.users().length, accounts.rolesOf('alice')]).toEqual([62, ['new']]);
+});
+
+test.each(['a new permission', 'the deletion'])('%s of a role visits its users in steps', async (what) => {
+  const { cluster, auths } = await withAuthEnabled();
+  const { clock } = cluster;
+  const { administration, accounts } = auths[0]!;
+  await cluster.wait(administration.addRole('shared'));
+  const users = Array.from({ length: 20 }, (_, i) => `u${i}`);
+  for (const user of users) await cluster.wait(administration.addUser(user, null));
+  for (const user of users) await cluster.wait(administration.grantRole(user, 'shared'));
+  const get = jest.spyOn(Facts.prototype, 'get');
+  // Every step takes a whole time slice.
+  let nowMs = clock.monotonicMs();
+  jest.spyOn(clock, 'monotonicMs').mockImplementation(() => (nowMs += limits.slice_ms));
+  const soon = clock.soon.bind(clock);
+  const visits: number[] = [];
+  const holders = new Set<number>();
+  jest.spyOn(clock, 'soon').mockImplementation((callback) =>
+    soon(() => {
+      visits.push(get.mock.calls.filter(([kind]) => kind === 'grant').length);
+      holders.add(users.filter((user) => accounts.rolesOf(user).length > 0).length);
+      get.mockClear();
+      callback();
+    }),
+  );
+  const isDeleted = what === 'the deletion';
+  const change = isDeleted
+    ? administration.deleteRole('shared')
+    : administration.grantPermission('shared', { type: 'READ', key: 'k', end: '' });
+  // This change waits for the first one.
+  const [, grant] = await cluster.wait(
+    Promise.allSettled([change, administration.grantRole('alice', 'shared')]),
+  );
+  jest.restoreAllMocks();
+  expect(Math.max(...visits)).toBe(1);
+  expect([...holders]).toEqual(isDeleted ? [20, 0] : [20]);
+  expect(grant.status).toBe(isDeleted ? 'rejected' : 'fulfilled');
+  expect(accounts.permissionsOf('shared')).toHaveLength(isDeleted ? 0 : 1);
 });
 
 test('a change from a peer takes effect at once while writes wait for something else', async () => {

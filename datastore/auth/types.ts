@@ -62,10 +62,12 @@ export interface AuthPorts {
   readonly leases: LeaseKeys;
   /** @param bytes that a change adds @throws errNoSpace */
   checkQuota(bytes: number): void;
-  /** Resolves when the writes are durable. They take effect at once. */
+  /** Resolves when the writes are durable. They take effect together, before any other write. */
   commit(writes: readonly Write[]): Promise<void>;
   /** While writes must wait, as for a sync batch: resolves at the end of that. */
   changeInProgress(): Promise<void> | null;
+  /** Runs steps in time slices while nothing else is written, then `completed`. They must not throw. */
+  runExclusively(steps: Iterator<undefined, void>, completed: () => void): void;
   /** While a sync batch is applied in part: resolves at its end. */
   partlyApplied(): Promise<void> | null;
   /**

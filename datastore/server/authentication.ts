@@ -12,7 +12,7 @@ import type { Host } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
 import type { Replication } from '../lifecycle/replication.ts';
 import type { WriteAcks } from '../lifecycle/write-acks.ts';
-import { durableClock, systemCommitter } from '../store/committer.ts';
+import { commitSystemNow, durableClock } from '../store/committer.ts';
 import type { Store } from '../store/store.ts';
 
 export interface AuthenticationParts {
@@ -74,8 +74,9 @@ function authPorts(store: Store, replication: Replication, acks: WriteAcks): Aut
       keysOf: (id) => keyspace.leases.keysOf(id),
     },
     checkQuota: (bytes) => quota.checkAuth(bytes),
-    commit: systemCommitter(replica),
+    commit: (writes) => commitSystemNow(replica, writes),
     changeInProgress: () => replica.sync.pendingBatch(),
+    runExclusively: (steps, completed) => replica.change.prepare(steps, completed),
     partlyApplied: () => replica.change.partlyApplied,
     async replicated() {
       await acks.wait(durableClock(replica));

@@ -62,13 +62,15 @@ export function committer(
   };
 }
 
+/** For a caller that has waited for `pendingBatch` itself. */
+export const commitSystemNow = (replica: Replica, writes: readonly Write[]): Promise<void> =>
+  replica.writesSuspended ? Promise.reject(errUnverifiedDisk()) : replica.commit(writes).durable;
+
 /** Commits writes to the system space. */
-export const systemCommitter = (replica: Replica): CommitSystem => {
-  const commit = (writes: readonly Write[]): Promise<void> =>
-    replica.writesSuspended ? Promise.reject(errUnverifiedDisk()) : replica.commit(writes).durable;
-  return (writes) =>
+export const systemCommitter =
+  (replica: Replica): CommitSystem =>
+  (writes) =>
     whenComplete(
       () => replica.sync.pendingBatch(),
-      () => commit(writes),
+      () => commitSystemNow(replica, writes),
     );
-};
