@@ -29,7 +29,7 @@ export class SystemSpace {
   /** Size of all system keys, deleted ones included until they are collected. */
   bytes = 0;
   /** The keys of `heads` that hold users and roles. There may be a million others, those of leases. */
-  readonly #authKeys = new Set<Key>();
+  readonly #authKeys = new LargeMap<true>();
   readonly #onConflict: ConflictListener;
   readonly #listeners: SystemListener[] = [];
 
@@ -56,7 +56,7 @@ export class SystemSpace {
 
   /** Like `entries`, but only those of users and roles. */
   authEntries(): IterableIterator<[Key, Uint8Array]> {
-    return this.#entriesOf(this.#authKeys);
+    return this.#entriesOf(this.#authKeys.keys());
   }
 
   *#entriesOf(keys: Iterable<Key>): IterableIterator<[Key, Uint8Array]> {
@@ -77,7 +77,7 @@ export class SystemSpace {
   /** For the loader of snapshots. */
   restore(key: Key, head: KeyHead): void {
     this.heads.set(key, head);
-    if (key.startsWith(AUTH_PREFIX)) this.#authKeys.add(key);
+    if (key.startsWith(AUTH_PREFIX)) this.#authKeys.set(key, true);
     this.bytes += systemKeyBytes(key.length, valueLength(head));
   }
 

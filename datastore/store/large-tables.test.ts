@@ -31,6 +31,12 @@ test('no Map or Set holds all keys or leases, since it would grow in one step', 
   expect(largest).toBeLessThan(5_000);
 });
 
+test('no Map or Set holds all keys of users and roles', async () => {
+  const { a, wait } = await twoStores();
+  const writes = Array.from({ length: COUNT }, (_, i) => ({ ...put(`auth/${i}`, 0n), space: Space.system }));
+  expect(await largestTableDuring(() => wait(a.replica.commit(writes).durable))).toBeLessThan(5_000);
+});
+
 test('no table has the IDs of leases or watchers as bigints, which a client can make collide', async () => {
   const { a, wait } = await twoStores();
   const ids = Array.from({ length: 100 }, (_, i) => BigInt(i + 1));
