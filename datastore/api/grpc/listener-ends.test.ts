@@ -153,6 +153,19 @@ test('the first bytes of connections are handled within the turn budget', async 
   await until(() => (clock.turn(), served.length === 5));
 });
 
+test("a client's address is looked up when it connects, not when thousands send their first bytes", async () => {
+  const turns = new TurnBudget(nodeClock);
+  const queueOf = jest.spyOn(turns, 'queueOf');
+  const { served, connect } = await listen({ turns });
+  const { socket } = connect('');
+  await once(socket, 'connect');
+  await someTurns();
+  expect(queueOf).toHaveBeenCalledTimes(1);
+  socket.write('PRI ');
+  await until(() => served.length === 1);
+  expect(queueOf).toHaveBeenCalledTimes(1);
+});
+
 test('first bytes that wait for their turn count as the memory that they take', async () => {
   const clock = new ManualClock();
   // No connection is handled as its bytes arrive.

@@ -208,6 +208,9 @@ export class ApiListener {
   #sniff(socket: net.Socket, secure?: tls.Server): void {
     const { clock, turns, memory } = this.#options;
     const timer = clock.after(firstBytesMs, () => socket.destroy());
+    // Now, because the address takes a system call, and only one connection is accepted in a turn.
+    const queue = turns.queueOf(socket);
+    const host = hostOfClient(clientInfoOf(socket));
     let seen: Buffer = Buffer.alloc(0);
     let isQueued = false;
     let waiting: ClientMemory | undefined;
@@ -221,10 +224,10 @@ export class ApiListener {
     const readInTurn = () => {
       if (!isQueued) {
         isQueued = true;
-        turns.queueOf(socket).run(readQueued);
+        queue.run(readQueued);
       }
       if (!isQueued) return;
-      waiting ??= memory.open(hostOfClient(clientInfoOf(socket)), () => socket.destroy());
+      waiting ??= memory.open(host, () => socket.destroy());
       waiting.add(unreadBytesOf(socket) - waiting.bytes);
     };
     const readQueued = () => {
