@@ -153,7 +153,7 @@ test('the first bytes of connections are handled within the turn budget', async 
   await until(() => (clock.turn(), served.length === 5));
 });
 
-test("a client's address is looked up when it connects, not when thousands send their first bytes", async () => {
+test("a client's address is looked up when it connects, not with its first bytes", async () => {
   const turns = new TurnBudget(nodeClock);
   const queueOf = jest.spyOn(turns, 'queueOf');
   const { served, connect } = await listen({ turns });

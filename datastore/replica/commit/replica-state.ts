@@ -272,7 +272,7 @@ export class ReplicaState implements Recovery {
     });
   }
 
-  /** Like `applyUpdates`. What took no time at first may do so now: siblings from a snapshot are not merged. */
+  /** Like `applyUpdates`. Siblings from a snapshot are not merged, so any write may take long. */
   *#replayUpdates(updates: readonly LogUpdate[], recorded: readonly number[]): Generator<void, number[]> {
     const sink = this.#sink;
     const changes = this.logs.applyToDocs(updates);
