@@ -36,11 +36,6 @@ export class Accounts {
     return this.#enabled;
   }
 
-  /** The names of all users, sorted. */
-  users(): string[] {
-    return this.unsortedUsers().sort();
-  }
-
   unsortedUsers(): string[] {
     const names = this.#facts.names('user', '');
     if (this.#enabled !== undefined && this.#facts.get('user', '', ROOT) === undefined) names.push(ROOT);
@@ -60,11 +55,6 @@ export class Accounts {
       .map(([role]) => role);
     if (name === ROOT && this.#enabled !== undefined && !roles.includes(ROOT)) roles.push(ROOT);
     return roles.sort();
-  }
-
-  /** The names of all roles, sorted. */
-  roles(): string[] {
-    return this.unsortedRoles().sort();
   }
 
   unsortedRoles(): string[] {

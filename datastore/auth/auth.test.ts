@@ -366,7 +366,8 @@ test('thousands of streams are told of changes over several turns, and all hear 
   const clock = new ManualClock();
   const { auth } = memoryAuth({ clock });
   const heard = new Array<number>(5_000).fill(0);
-  for (const index of heard.keys()) auth.onChange(() => (heard[index] = auth.accounts.roles().length));
+  for (const index of heard.keys())
+    auth.onChange(() => (heard[index] = auth.accounts.unsortedRoles().length));
   await auth.administration.addRole('first');
   expect(heard.filter((roles) => roles > 0).length).toBeLessThanOrEqual(limits.step_keys);
   await auth.administration.addRole('second');

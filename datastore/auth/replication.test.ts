@@ -2,8 +2,10 @@
 import { buffer } from 'node:stream/consumers';
 import { expect, jest, test } from '@jest/globals';
 import type { Backup } from '../backup/backup.ts';
+import { collectContents } from '../backup/contents.ts';
 import { accountsOf } from '../backup/users.ts';
 import { limits } from '../base/limits.ts';
+import { runAtOnce } from '../host/time-slices.ts';
 import { put, SalvageCluster } from '../testing/salvage-cluster.ts';
 import type { Auth } from './auth.ts';
 import { Facts } from './facts.ts';
@@ -64,12 +66,32 @@ test('a backup that is asked for during such a catch-up has authentication enabl
   const { keyspace, maintenance } = cluster.stores[1]!;
   let begun: Promise<Backup> | undefined;
   await duringCatchUp(cluster, () => {
-    if (!accountsOf(keyspace.system).enabled) begun ??= maintenance.snapshot();
+    if (!runAtOnce(accountsOf(keyspace.system)).enabled) begun ??= maintenance.snapshot();
   });
   const backup = await cluster.wait(begun!);
   const file = await cluster.wait(buffer(backup.chunks));
   backup.release();
   expect(file.includes('authEnabled\x01')).toBe(true);
+});
+
+test('a backup reads users in steps, and has them as they were when it began', async () => {
+  const { cluster, auths } = await withAuthEnabled();
+  const { administration } = auths[0]!;
+  for (let i = 0; i < 20; i++) await cluster.wait(administration.addUser(`u${i}`, 'old'));
+  const { keyspace } = cluster.stores[0]!;
+  const before = runAtOnce(accountsOf(keyspace.system));
+
+  const get = jest.spyOn(keyspace.system, 'get');
+  collectContents(keyspace, keyspace.compactor.openView()).next();
+  expect(get.mock.calls.length).toBeLessThan(5);
+
+  const steps = accountsOf(keyspace.system);
+  steps.next();
+  await cluster.wait(administration.changePassword('u18', 'new', ''));
+  await cluster.wait(administration.deleteUser('u19'));
+  await cluster.wait(administration.addUser('late', 'new'));
+  await cluster.wait(administration.disable());
+  expect(runAtOnce(steps)).toEqual(before);
 });
 
 test('a password that has lost a conflict is not valid during a catch-up that replaces it', async () => {
@@ -96,7 +118,12 @@ test('missed changes of users are learned in the steps of a catch-up, and shown 
   await cluster.wait(administration.grantRole('alice', 'new'));
   for (let i = 0; i < 60; i++) await cluster.wait(administration.addUser(`u${i}`, null));
   const shown = () =>
-    JSON.stringify([accounts.users(), accounts.roles(), accounts.rolesOf('alice'), auths[1]!.revision]);
+    JSON.stringify([
+      accounts.unsortedUsers().sort(),
+      accounts.unsortedRoles().sort(),
+      accounts.rolesOf('alice'),
+      auths[1]!.revision,
+    ]);
   const before = shown();
   // Each version of a fact is parsed once.
   const parse = jest.spyOn(JSON, 'parse');
@@ -107,7 +134,7 @@ test('missed changes of users are learned in the steps of a catch-up, and shown 
   parse.mockRestore();
   expect(Math.max(...turns.map(({ parsed }) => parsed))).toBeLessThan(10);
   expect(new Set(turns.map((turn) => turn.shown))).toEqual(new Set([before, shown()]));
-  expect([accounts.users().length, accounts.rolesOf('alice')]).toEqual([62, ['new']]);
+  expect([accounts.unsortedUsers().length, accounts.rolesOf('alice')]).toEqual([62, ['new']]);
 });
 
 test.each(['a new permission', 'the deletion'])('%s of a role visits its users in steps', async (what) => {
@@ -167,5 +194,5 @@ test('a user stays deleted if an evicted replica had reported a change of it, bu
   // Each change also collects the removals that all members know.
   await cluster.wait(auths[0]!.administration.addRole('other'));
   await cluster.returnWithOldDisk();
-  expect(auths[0]!.accounts.users()).toEqual(['root']);
+  expect(auths[0]!.accounts.unsortedUsers()).toEqual(['root']);
 });

@@ -1,4 +1,5 @@
 /** All users and roles of a store, as they are saved in backups. */
+import { sortTextsInSteps } from '../base/sort.ts';
 import type { Random } from '../host/host.ts';
 import type { Write } from '../replica/types.ts';
 import type { Accounts } from './accounts.ts';
@@ -25,13 +26,20 @@ export interface SavedAccounts {
   readonly roles: readonly SavedRole[];
 }
 
-export const saveAccounts = (accounts: Accounts): SavedAccounts => ({
-  enabled: accounts.enabled !== undefined,
-  users: accounts
-    .users()
-    .map((name) => ({ name, hash: accounts.user(name)?.hash ?? null, roles: accounts.rolesOf(name) })),
-  roles: accounts.roles().map((name) => ({ name, permissions: accounts.permissionsOf(name) })),
-});
+/** One user or role in each step. The accounts must not change meanwhile. */
+export function* saveAccounts(accounts: Accounts): Generator<undefined, SavedAccounts> {
+  const users: SavedUser[] = [];
+  const roles: SavedRole[] = [];
+  for (const name of yield* sortTextsInSteps(accounts.unsortedUsers())) {
+    users.push({ name, hash: accounts.user(name)?.hash ?? null, roles: accounts.rolesOf(name) });
+    yield;
+  }
+  for (const name of yield* sortTextsInSteps(accounts.unsortedRoles())) {
+    roles.push({ name, permissions: accounts.permissionsOf(name) });
+    yield;
+  }
+  return { enabled: accounts.enabled !== undefined, users, roles };
+}
 
 /** The writes that create users and roles in a store that has none. */
 export function restoreAccounts(facts: Facts, random: Random, saved: SavedAccounts): Write[] {

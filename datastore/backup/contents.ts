@@ -35,7 +35,7 @@ export function* collectContents(
   view: KeyspaceView,
 ): Generator<undefined, readonly BucketContents[]> {
   const { revision } = view;
-  const users = userBuckets(accountsOf(keyspace.system));
+  const users = yield* userBuckets(yield* accountsOf(keyspace.system));
   const leases = yield* collectLeases(keyspace);
   // A batch that is not full is known to be the last one.
   const order = new RevisionOrder(view, Math.min(limits.backup_batch_keys, view.keysMax + 1));

@@ -31,7 +31,7 @@ const saved: SavedAccounts = {
 };
 
 test('users and roles are the same after a backup and its restore', async () => {
-  const plan = runAtOnce(planDatabase(userBuckets(saved)));
+  const plan = runAtOnce(planDatabase(runAtOnce(userBuckets(saved))));
   const bytes = Buffer.concat([...plan.chunks()].filter((chunk) => chunk !== undefined));
   const file = {
     size: () => Promise.resolve(bytes.length),
@@ -51,5 +51,5 @@ test('users and roles are the same after a backup and its restore', async () => 
   });
   const accounts = new Accounts(facts);
   space.commit(restoreAccounts(facts, nodeRandom, read));
-  expect(saveAccounts(accounts)).toEqual(saved);
+  expect(runAtOnce(saveAccounts(accounts))).toEqual(saved);
 });

@@ -7,9 +7,10 @@ import { Accounts } from '../auth/accounts.ts';
 import { Facts } from '../auth/facts.ts';
 import { saveAccounts } from '../auth/saved-accounts.ts';
 import type { SavedAccounts, SavedRole, SavedUser } from '../auth/saved-accounts.ts';
-import type { Permission, PermissionType } from '../auth/types.ts';
+import type { FactSpace, Permission, PermissionType } from '../auth/types.ts';
+import { sortInSteps } from '../base/sort.ts';
 import type { DatabaseReader } from '../bbolt/reader.ts';
-import type { BucketContents } from '../bbolt/writer.ts';
+import type { BucketContents, BucketEntry } from '../bbolt/writer.ts';
 import type { Random } from '../host/host.ts';
 import type { SystemSpace } from '../keyspace/system.ts';
 import { Bucket } from './buckets.ts';
@@ -20,18 +21,32 @@ const REVISION = 'authRevision';
 /** In the order of their numbers. */
 const types: readonly PermissionType[] = ['READ', 'WRITE', 'READWRITE'];
 
-/** The users and roles of a store, at this moment. */
-export const accountsOf = (system: SystemSpace): SavedAccounts =>
-  saveAccounts(new Accounts(accountFacts(system)));
+type Steps<T> = Generator<undefined, T>;
 
-/** The facts in a store. They do not follow its changes. */
-export function accountFacts(system: SystemSpace, random?: Random): Facts {
+/** The users and roles of a store, as they are at the first step. */
+export function* accountsOf(system: SystemSpace): Steps<SavedAccounts> {
+  const copy = yield* system.copyAuthEntries();
+  let learn: Parameters<FactSpace['onChange']>[0] = () => {};
+  const facts = detachedFacts(undefined, {
+    onChange: (listener) => void (learn = listener),
+    stampOf: (key) => copy.get(key)?.stamp ?? null,
+  });
+  for (const [key, entry] of copy) {
+    if (entry !== null) learn(key, entry.value);
+    yield;
+  }
+  return yield* saveAccounts(new Accounts(facts));
+}
+
+/** Facts that are empty at first, and belong to no replica. */
+export function detachedFacts(random?: Random, space?: Pick<FactSpace, 'onChange' | 'stampOf'>): Facts {
   return new Facts({
     space: {
-      entries: () => system.authEntries(),
-      onChange: () => undefined,
-      stampOf: (key) => system.heads.get(key)?.record ?? null,
+      entries: () => [],
+      onChange: () => {},
+      stampOf: () => null,
       isKnownToAll: () => false,
+      ...space,
     },
     newId: () => Buffer.from(random?.bytes(8) ?? []).toString('hex'),
     slot: () => 0,
@@ -40,23 +55,17 @@ export function accountFacts(system: SystemSpace, random?: Random): Facts {
   });
 }
 
-export function userBuckets({ enabled, users, roles }: SavedAccounts): BucketContents[] {
+export function* userBuckets({ enabled, users, roles }: SavedAccounts): Steps<BucketContents[]> {
   const revision = Buffer.alloc(8);
   revision.writeBigUInt64BE(BigInt(1 + users.length + roles.length));
-  const settings: [string, Buffer][] = [
-    [ENABLED, Buffer.from([enabled ? 1 : 0])],
-    [REVISION, revision],
+  const settings = [
+    { name: ENABLED, value: Buffer.from([enabled ? 1 : 0]) },
+    { name: REVISION, value: revision },
   ];
   return [
-    bucket(Bucket.auth, settings),
-    bucket(
-      Bucket.users,
-      users.map((user) => [user.name, encodeUser(user)]),
-    ),
-    bucket(
-      Bucket.roles,
-      roles.map((role) => [role.name, encodeRole(role)]),
-    ),
+    yield* bucket(Bucket.auth, settings, ({ value }) => value),
+    yield* bucket(Bucket.users, users, encodeUser),
+    yield* bucket(Bucket.roles, roles, encodeRole),
   ];
 }
 
@@ -72,15 +81,20 @@ export async function readAccounts(database: DatabaseReader): Promise<SavedAccou
   return { enabled: enabled?.[0] === 1, users, roles };
 }
 
-function bucket(name: string, values: readonly [key: string, value: Buffer][]): BucketContents {
-  const entries = values
-    .map(([key, value]) => ({
-      key: Buffer.from(key),
-      valueBytes: value.length,
-      writeValue: (into: Buffer, at: number) => void into.set(value, at),
-    }))
-    .sort((a, b) => Buffer.compare(a.key, b.key));
-  return { name, entries: () => entries };
+function* bucket<T extends { readonly name: string }>(
+  name: string,
+  items: readonly T[],
+  encode: (item: T) => Buffer,
+): Steps<BucketContents> {
+  const entries: BucketEntry[] = [];
+  for (const item of items) {
+    const value = encode(item);
+    const writeValue = (into: Buffer, at: number): void => into.set(value, at);
+    entries.push({ key: Buffer.from(item.name), valueBytes: value.length, writeValue });
+    yield;
+  }
+  const sorted = yield* sortInSteps(entries, (a, b) => Buffer.compare(a.key, b.key));
+  return { name, entries: () => sorted };
 }
 
 /** A field with its length. */

@@ -1,4 +1,5 @@
 import { LargeMap } from '../base/large-map.ts';
+import type { Stamp } from '../base/stamp.ts';
 import type { Key, LogRecord, RecordWrite } from '../replica/types.ts';
 import type { ConflictListener } from './conflict.ts';
 import type { KeyHead } from './head.ts';
@@ -20,6 +21,9 @@ const OVERHEAD_BYTES = 1_024;
 export const systemKeyBytes = (keyLength: number, valueLength: number): number =>
   keyLength + Math.max(0, valueLength) + OVERHEAD_BYTES;
 
+/** null: the key had no value. */
+export type AuthCopy = LargeMap<{ readonly value: Uint8Array; readonly stamp: Stamp } | null>;
+
 /**
  * The cluster's own state (leases, users, alarms, settings). It is replicated in records like any other,
  * under keys that no client can reach. System keys have a current value only: no revisions and no history.
@@ -30,6 +34,8 @@ export class SystemSpace {
   bytes = 0;
   /** The keys of `heads` that hold users and roles. There may be a million others, those of leases. */
   readonly #authKeys = new LargeMap<true>();
+  /** The copies that `copyAuthEntries` is making. */
+  readonly #copies = new Set<AuthCopy>();
   readonly #onConflict: ConflictListener;
   readonly #listeners: SystemListener[] = [];
 
@@ -59,6 +65,29 @@ export class SystemSpace {
     return this.#entriesOf(this.#authKeys.keys());
   }
 
+  /** Like `authEntries`, in steps. The result is the state at the first step, whatever changes later. */
+  *copyAuthEntries(): Generator<undefined, AuthCopy> {
+    const copy: AuthCopy = new LargeMap();
+    this.#copies.add(copy);
+    for (const key of this.#authKeys.keys()) {
+      this.#copyEntry(key, copy);
+      yield;
+    }
+    this.#copies.delete(copy);
+    return copy;
+  }
+
+  #beforeChange(key: Key): void {
+    if (this.#copies.size > 0 && key.startsWith(AUTH_PREFIX))
+      for (const copy of this.#copies) this.#copyEntry(key, copy);
+  }
+
+  #copyEntry(key: Key, copy: AuthCopy): void {
+    if (copy.has(key)) return;
+    const value = this.get(key);
+    copy.set(key, value === null ? null : { value, stamp: this.heads.get(key)!.record! });
+  }
+
   *#entriesOf(keys: Iterable<Key>): IterableIterator<[Key, Uint8Array]> {
     for (const key of keys) {
       const value = this.get(key);
@@ -67,6 +96,7 @@ export class SystemSpace {
   }
 
   applyWrite(record: LogRecord, write: RecordWrite, revision: number): void {
+    this.#beforeChange(write.key);
     const head = this.#head(write.key);
     const before = valueLength(head);
     if (!applyLastWriter(head, record, write, this.#onConflict)) return;
@@ -99,6 +129,7 @@ export class SystemSpace {
   dropWrite(record: LogRecord, write: RecordWrite): void {
     const head = this.heads.get(write.key);
     if (head === undefined) return;
+    this.#beforeChange(write.key);
     dropFromHead(head, record, write);
     if (head.record !== null || head.storedWrites > 0) return;
     this.heads.delete(write.key);

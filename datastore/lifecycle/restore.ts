@@ -9,12 +9,11 @@ import { limits } from '../base/limits.ts';
 import { restoreAccounts } from '../auth/saved-accounts.ts';
 import { BackupReader } from '../backup/read.ts';
 import type { BackupSummary, Progress } from '../backup/read.ts';
-import { accountFacts } from '../backup/users.ts';
+import { detachedFacts } from '../backup/users.ts';
 import { ConfigError } from '../config/errors.ts';
 import type { Host } from '../host/host.ts';
 import { unfinishedInitialSnapshot, writeInitialSnapshot } from '../journal/initial-snapshot.ts';
 import { hasPrefix } from '../keyspace/prefixes.ts';
-import { SystemSpace } from '../keyspace/system.ts';
 import type { KeyValue } from '../keyspace/types.ts';
 import { putRecord } from '../lease/record.ts';
 import { encodeSaved, unfounded } from '../membership/saved-membership.ts';
@@ -114,7 +113,7 @@ async function convert(
   const leaseIds = await backup.leaseIds();
   const log = logId(slot, random.uint32());
   // If authentication was enabled, it still is, with the same passwords.
-  const noFacts = accountFacts(new SystemSpace(() => {}), random);
+  const noFacts = detachedFacts(random);
   const accounts = restoreAccounts(noFacts, random, await backup.accounts());
   const clusterId = Buffer.from(random.bytes(8)).toString('hex').replace(/^0+/, '');
   // Clients may know revisions that are higher than those in the backup.

@@ -2,7 +2,7 @@ import * as pb from '../../api/generated/etcdserverpb/rpc.ts';
 import type { Auth } from '../../auth/auth.ts';
 import { restoreAccounts } from '../../auth/saved-accounts.ts';
 import { authOf } from '../../auth/testing/store-auth.ts';
-import { accountFacts, accountsOf } from '../../backup/users.ts';
+import { detachedFacts } from '../../backup/users.ts';
 import { nodeRandom } from '../../host/node-random.ts';
 import type { Case } from './cases.ts';
 import { RealStores } from './real-stores.ts';
@@ -35,14 +35,14 @@ export const sharedRole: Case = {
   name: 'a role that all users have',
   run: (_, measure, count) =>
     RealStores.run(2, async (cluster) => {
-      const { replica, keyspace } = cluster.stores[0]!;
+      const { replica, maintenance } = cluster.stores[0]!;
       const [{ administration }, peer] = cluster.stores.map(authOf) as [Auth, Auth];
       const users = Array.from({ length: count }, (_, i) => ({ name: `u${i}`, hash: null, roles: ['all'] }));
       const saved = { enabled: false, users, roles: [{ name: 'all', permissions: [] }] };
-      const facts = accountFacts(keyspace.system, nodeRandom);
+      const facts = detachedFacts(nodeRandom);
       await replica.commit(restoreAccounts(facts, nodeRandom, saved)).durable;
       await measure(await cluster.fetch(1, 0), 'a peer learns of the users');
-      await measure(async () => accountsOf(keyspace.system), 'reading them for a backup');
+      await measure(async () => (await maintenance.snapshot()).release(), 'the start of a backup');
       const permission = { type: 'READ', key: 'k', end: '' } as const;
       await measure(() => administration.grantPermission('all', permission), 'a permission');
       await measure(() => administration.deleteRole('all'), 'deleting the role');
