@@ -44,9 +44,9 @@ export function applyLastWriter(
       );
     }
     if (order < 0) return false;
-    old.currentWrites--;
+    old.countCurrent(head.write!, -1);
   }
-  record.currentWrites++;
+  record.countCurrent(write, 1);
   head.record = record;
   head.write = write;
   return true;
@@ -71,8 +71,8 @@ export const isHead = (head: KeyHead | undefined, record: LogRecord): boolean =>
 export function moveHead(head: KeyHead, from: LogRecord, to: LogRecord, write: RecordWrite): void {
   if (head.record !== from) return;
   if (from !== to) {
-    from.currentWrites--;
-    to.currentWrites++;
+    from.countCurrent(head.write!, -1);
+    to.countCurrent(write, 1);
     head.record = to;
   }
   head.write = write;
@@ -93,7 +93,7 @@ export function dropFromHead(head: KeyHead, record: LogRecord, write: RecordWrit
 
 /** The key has no current write in any log from now on. */
 export function releaseHead(head: KeyHead): void {
-  head.record!.currentWrites--;
+  head.record!.countCurrent(head.write!, -1);
   head.record = null;
   head.write = null;
 }

@@ -186,10 +186,10 @@ export class SiblingIndex {
     const left: Sibling[] = [];
     for (const head of siblings.heads) {
       assert(compareStamps(record, head.record) !== 0, 'a write is applied once');
-      if (supersedes(record, head.record)) head.record.currentWrites--;
+      if (supersedes(record, head.record)) head.record.countCurrent(head.write, -1);
       else left.push(head);
     }
-    record.currentWrites++;
+    record.countCurrent(write, 1);
     left.push({ record, write, decoded: null });
     siblings.result = null;
     if (left.length === 1) {
@@ -209,7 +209,7 @@ export class SiblingIndex {
       assert(compareStamps(record, head) !== 0, 'a write is applied once');
       if (supersedes(head, record)) return 'superseded';
       if (!supersedes(record, head)) {
-        record.currentWrites++;
+        record.countCurrent(write, 1);
         this.add(write.key, [
           { record: head, write: entry.write! },
           { record, write },
@@ -217,9 +217,9 @@ export class SiblingIndex {
         if (compareStamps(record, head) > 0) setHead(entry, record, write);
         return 'sibling';
       }
-      head.currentWrites--;
+      head.countCurrent(entry.write!, -1);
     }
-    record.currentWrites++;
+    record.countCurrent(write, 1);
     setHead(entry, record, write);
     return 'only-head';
   }
@@ -322,10 +322,14 @@ export class SiblingIndex {
     }
   }
 
-  /** Points a sibling at the record that holds its stamp now. */
-  moveHead(from: LogRecord, to: LogRecord, write: RecordWrite): void {
+  /** Points a sibling at the record that holds its stamp now. The head of the entry is moved separately. */
+  moveHead(entry: KeyHead, from: LogRecord, to: LogRecord, write: RecordWrite): void {
     const head = this.get(write.key)?.heads.find(({ record }) => record === from);
     if (head === undefined) return;
+    if (entry.record !== from) {
+      from.countCurrent(head.write, -1);
+      to.countCurrent(write, 1);
+    }
     head.record = to;
     head.write = write;
   }
@@ -353,9 +357,9 @@ export class SiblingIndex {
     const isChecked = highestRecord !== record || isHidden || this.#collected.has(write);
     if (!isChecked && !runAtOnce(this.#isCollectedDeletion(entry, siblings)))
       throw new ForgottenDeletionError();
+    record.countCurrent(siblings.heads[index]!.write, -1);
     siblings.heads.splice(index, 1);
     siblings.result = null;
-    record.currentWrites--;
     const { highest } = siblings;
     setHead(entry, highest.record, highest.write);
     if (siblings.heads.length === 1) this.#keys.delete(key);
@@ -373,7 +377,7 @@ export class SiblingIndex {
     const siblings = this.get(key);
     if (siblings === undefined) return;
     const { highest } = siblings;
-    for (const head of siblings.heads) if (head !== highest) head.record.currentWrites--;
+    for (const head of siblings.heads) if (head !== highest) head.record.countCurrent(head.write, -1);
     this.#keys.delete(key);
   }
 

@@ -314,11 +314,7 @@ export class KeyspaceSink implements RecordSink {
       }
       const entry = this.#state.keys.get(write.key);
       if (entry === undefined) continue;
-      if (this.#siblings?.has(write.key, from) === true && entry.record !== from) {
-        from.currentWrites--;
-        to.currentWrites++;
-      }
-      this.#siblings?.moveHead(from, to, write);
+      this.#siblings?.moveHead(entry, from, to, write);
       moveHead(entry, from, to, write);
       // Older versions keep the old bytes until they are compacted: finding them costs more than it frees.
       const { latest } = entry;

@@ -216,7 +216,7 @@ export class KeyspaceLoader {
         record !== undefined && write !== undefined,
         'the snapshot has the record of every current write',
       );
-      record.currentWrites++;
+      record.countCurrent(write, 1);
       heads.push({ record, write });
     }
     let top = heads[0]!;
@@ -226,7 +226,7 @@ export class KeyspaceLoader {
       else {
         // Merging has been switched off since: the highest stamp wins.
         top = heads.reduce((a, b) => (compareStamps(a.record, b.record) > 0 ? a : b));
-        for (const { record } of heads) if (record !== top.record) record.currentWrites--;
+        for (const { record, write } of heads) if (record !== top.record) record.countCurrent(write, -1);
       }
     }
     head.record = top.record;

@@ -98,7 +98,7 @@ export class DetachedRecord implements LogRecord {
   readonly originRevision: number;
   bytes: Uint8Array;
   writes: RecordWrite[];
-  currentWrites = 0;
+  readonly currentWrites = 0;
 
   constructor(lamport: number, log: LogId, originRevision: number, write: Write) {
     this.lamport = lamport;
@@ -120,4 +120,7 @@ export class DetachedRecord implements LogRecord {
   context(): Context {
     return NO_CONTEXT;
   }
+
+  /** Never used either. */
+  countCurrent(): void {}
 }

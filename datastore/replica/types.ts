@@ -43,11 +43,12 @@ export interface LogRecord {
   /** Decoded on demand. Includes the record itself, and every retired log that the author knew. */
   context(): Context;
   /**
-   * The number of `writes` that are the current write of their key; tombstones count. It starts at 0, and
-   * only the sink changes it. At 0 the owner may drop the record. This is an accessor with side effects,
-   * because segments count their live records, so assign it only when it changes.
+   * The number of `writes` that are the current write of their key; tombstones count. It starts at 0. At 0
+   * the owner may drop the record.
    */
-  currentWrites: number;
+  readonly currentWrites: number;
+  /** One of `writes` has become current, or no longer is. Only the sink calls it. */
+  countCurrent(write: RecordWrite, change: 1 | -1): void;
 }
 
 /** One write in a record. */

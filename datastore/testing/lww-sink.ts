@@ -44,9 +44,9 @@ export class LwwSink implements RecordSink {
       this.#physical.set(name, (this.#physical.get(name) ?? 0) + 1);
       const current = this.#current.get(name);
       if (current !== undefined && compareStamps(current.record, record) > 0) continue;
-      if (current !== undefined) current.record.currentWrites--;
+      if (current !== undefined) current.record.countCurrent(current.write, -1);
       this.#current.set(name, { record, write });
-      record.currentWrites++;
+      record.countCurrent(write, 1);
       used ||= write.space === 0;
     }
     if (used) this.revision = revision;
@@ -68,8 +68,8 @@ export class LwwSink implements RecordSink {
       const current = this.#current.get(this.#name(write));
       if (current?.record !== from) continue;
       this.#current.set(this.#name(write), { record: to, write });
-      to.currentWrites++;
-      from.currentWrites--;
+      to.countCurrent(write, 1);
+      from.countCurrent(current.write, -1);
     }
   }
 
@@ -90,7 +90,7 @@ export class LwwSink implements RecordSink {
       );
       assert(left === 0, `a deletion goes last: ${name} of ${record.log}/${record.lamport}`);
       this.#current.delete(name);
-      record.currentWrites--;
+      record.countCurrent(current.write, -1);
     }
   }
 

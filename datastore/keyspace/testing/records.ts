@@ -42,6 +42,10 @@ export class TestRecord implements LogRecord {
     this.bytes = w.take();
   }
 
+  countCurrent(_write: RecordWrite, change: 1 | -1): void {
+    this.currentWrites += change;
+  }
+
   context(): Context {
     return this.#context;
   }

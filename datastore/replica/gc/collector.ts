@@ -3,7 +3,7 @@
  * (see garbage.ts) are rewritten in pieces: live records are appended at the end of the log with their
  * original stamps, and the old piece is deleted in the same transaction.
  *
- * A record is garbage if none of its writes must be kept:
+ * Garbage is counted by the write, since one key of a transaction may stay long after the others:
  *
  * - A superseded write is dropped at once.
  * - A copy of another log's record is dropped if the log of a lower member has the record, too.
@@ -11,7 +11,7 @@
  *   here. No event announces that this has become true, so segments with deletions are searched in turn.
  */
 import type { LogDoc } from '../log/log-doc.ts';
-import { decodeRecord, encodeSubset } from '../log/record.ts';
+import { costOfSubset, decodeRecord, encodeSubset, writeBytes } from '../log/record.ts';
 import type { StoredRecord } from '../log/record.ts';
 import type { LogLayout, Segment, SegmentPrefix } from '../log/segment.ts';
 import type { Retirements } from '../log/retirements.ts';
@@ -62,7 +62,7 @@ interface SegmentSearch {
   readonly segment: Segment;
   /** The records before this one have been looked at; */
   at: number;
-  /** … and this is the cost of those that can be dropped. */
+  /** … and this is the cost of what can be dropped from them. */
   removableCost: number;
 }
 
@@ -159,13 +159,11 @@ export class Collector {
     while (search.at < records.length) {
       if (left <= 0) return left;
       const record = records[search.at++]!;
-      const isRemovable =
-        record.currentWrites === 0 ||
-        record.writes.every((write) => {
-          left--;
-          return !this.mustKeep(record, write);
-        });
-      if (isRemovable) search.removableCost += record.cost;
+      const writes = record.currentWrites === 0 ? [] : record.writes;
+      left -= writes.length;
+      const kept = writes.filter((write) => this.mustKeep(record, write));
+      const keptBytes = kept.reduce((sum, write) => sum + writeBytes(record, write), 0);
+      search.removableCost += record.cost - costOfSubset(record, kept.length, keptBytes);
     }
     return Math.max(1, left);
   }

@@ -22,11 +22,11 @@ function segment(valueBytes = 1): StoredRecord[] {
     ]),
   );
   doc.write(records, [], lamport);
-  for (const record of records) record.currentWrites = 1;
+  for (const record of records) record.countCurrent(record.writes[0]!, 1);
   return records;
 }
 const supersede = (records: readonly StoredRecord[]): void => {
-  for (const record of records) record.currentWrites = 0;
+  for (const record of records) if (record.currentWrites > 0) record.countCurrent(record.writes[0]!, -1);
 };
 const numbers = (prefixes: readonly SegmentPrefix[]): (readonly [number, number])[] =>
   prefixes.map(({ segment: { number }, count }) => [number, count]);

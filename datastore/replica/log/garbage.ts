@@ -136,8 +136,8 @@ function choosePrefix(
     prefix.count++;
     prefix.writes += record.writes.length;
     prefix.cost += record.cost;
-    if (record.currentWrites > 0) prefix.liveCost += record.cost;
-    else if (gainOf(prefix) >= gainOf(best)) best = { ...prefix };
+    prefix.liveCost += record.liveCost;
+    if (record.liveCost < record.cost && gainOf(prefix) >= gainOf(best)) best = { ...prefix };
   }
   // Keeping a segment for a few records would cost more than copying them.
   const rest = segment.records.length - best.count;

@@ -36,6 +36,8 @@ const HAS_RETIREMENT = 2;
 const CRC_BYTES = 4;
 /** No head, entry of the context or write has more bytes of flags and numbers. */
 const NUMBERS_BYTES_MAX = 40;
+/** Those of a write with a lease. */
+const NUMBERS_BYTES_USUAL = 12;
 const SMALL_CONTEXT_LOGS = 8;
 
 /** Memory that a record uses besides its bytes, for objects in Yjs and in the index. */
@@ -45,8 +47,8 @@ const RECORD_OVERHEAD_BYTES = 256;
 export interface RecordContainer {
   /** The log that the segment belongs to. */
   readonly log: LogId;
-  /** `record.currentWrites` has become 0, or is no longer 0. */
-  liveChanged(record: StoredRecord, isLive: boolean): void;
+  /** The `liveCost` of one of its records has changed. */
+  liveCostChanged(difference: number): void;
 }
 
 export class StoredRecord implements LogRecord {
@@ -58,6 +60,8 @@ export class StoredRecord implements LogRecord {
   /** null while the record is in no document. */
   container: RecordContainer | null = null;
   #currentWrites = 0;
+  /** The size of these writes. Counted only if the record has several. */
+  #currentBytes = 0;
   #context: RecordContext | null = null;
   readonly #retired: Retirements;
 
@@ -80,16 +84,21 @@ export class StoredRecord implements LogRecord {
     return this.#currentWrites;
   }
 
-  set currentWrites(value: number) {
-    const before = this.#currentWrites;
-    this.#currentWrites = value;
-    if (this.container !== null && (before === 0) !== (value === 0))
-      this.container.liveChanged(this, value !== 0);
+  countCurrent(write: RecordWrite, change: 1 | -1): void {
+    const before = this.liveCost;
+    this.#currentWrites += change;
+    if (this.writes.length > 1) this.#currentBytes += change * writeBytes(this, write);
+    this.container?.liveCostChanged(this.liveCost - before);
   }
 
   /** Approximate memory use in bytes. */
   get cost(): number {
     return this.bytes.length + RECORD_OVERHEAD_BYTES;
+  }
+
+  /** The cost that remains if the record is rewritten with only its current writes. */
+  get liveCost(): number {
+    return costOfSubset(this, this.#currentWrites, this.#currentBytes);
   }
 
   context(): RecordContext {
@@ -99,6 +108,17 @@ export class StoredRecord implements LogRecord {
     if (context.size > SMALL_CONTEXT_LOGS || this.writes.length > 1) this.#context = context;
     return context;
   }
+}
+
+/** The size of a write in its record, without flags and numbers. */
+export const writeBytes = (record: Pick<LogRecord, 'bytes'>, write: RecordWrite): number =>
+  write.key.length + Math.max(0, write.valueLength) + (mergeMetadataOf(record, write)?.length ?? 0);
+
+/** About what a record costs with only some of its writes. @param bytes the sum of their `writeBytes` */
+export function costOfSubset(record: StoredRecord, writes: number, bytes: number): number {
+  if (writes === 0) return 0;
+  if (writes === record.writes.length) return record.cost;
+  return Math.min(record.cost, RECORD_OVERHEAD_BYTES + writes * NUMBERS_BYTES_USUAL + bytes);
 }
 
 /** The context of a record. Look-ups of retired logs, which it does not list, work as well. */
@@ -178,7 +198,7 @@ function capacityFor(held: Context, writes: readonly Write[]): number {
 /** The same record with only some of its writes. */
 export function encodeSubset(record: StoredRecord, writes: readonly RecordWrite[]): Uint8Array<ArrayBuffer> {
   const origin = record.bytes[1]! & HAS_REVISION ? record.originRevision : 0;
-  const w = new Writer(record.bytes.length + 16);
+  const w = new Writer(writes.reduce((sum, x) => sum + writeBytes(record, x) + NUMBERS_BYTES_MAX, 1_024));
   writeHead(w, record, origin, record.context(), record.context().newest);
   writeWrites(
     w,

@@ -53,7 +53,7 @@ export class Segment implements RecordContainer {
   readonly number: number;
   readonly array: Y.Array<Uint8Array>;
   readonly records: StoredRecord[] = [];
-  /** Cost of all records (see `StoredRecord.cost`), and of the live ones. */
+  /** Cost of all records (see `StoredRecord.cost`), and of their current writes. */
   cost = 0;
   liveCost = 0;
   bytes = 0;
@@ -104,7 +104,7 @@ export class Segment implements RecordContainer {
     this.records.push(record);
     this.bytes += record.bytes.length;
     this.cost += record.cost;
-    if (record.currentWrites > 0) this.liveCost += record.cost;
+    this.liveCost += record.liveCost;
     this.tombstones += tombstonesOf(record);
     record.container = this;
   }
@@ -125,7 +125,7 @@ export class Segment implements RecordContainer {
     let liveCost = 0;
     for (const record of removed) {
       cost += record.cost;
-      if (record.currentWrites > 0) liveCost += record.cost;
+      liveCost += record.liveCost;
       this.bytes -= record.bytes.length;
       this.tombstones -= tombstonesOf(record);
     }
@@ -135,8 +135,7 @@ export class Segment implements RecordContainer {
     return removed;
   }
 
-  liveChanged(record: StoredRecord, isLive: boolean): void {
-    const difference = isLive ? record.cost : -record.cost;
+  liveCostChanged(difference: number): void {
     this.liveCost += difference;
     if (this.rank >= 0) this.#observer.liveCostChanged(this, difference);
   }
