@@ -50,6 +50,10 @@ const relations: readonly (readonly [boolean, string])[] = [
     limits.journal_reserve_bytes <= limits.journal_step_bytes / 2,
     'the reserve must exist when preallocation begins',
   ],
+  [
+    limits.slots * (limits.peer_urls_bytes + 2 * limits.hello_text_bytes) < limits.early_bytes,
+    'the largest configuration must reach a member that has missed it',
+  ],
   [limits.answer_chunk_bytes < limits.frame_bytes, 'a piece of a response must fit into a message'],
   [
     limits.conflict_value_bytes * 16 <= limits.conflict_bytes,

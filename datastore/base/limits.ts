@@ -233,6 +233,8 @@ export const limits = {
   ballot_step: 1_000,
   /** The highest round in 1970. It grows by `ballot_step` in each millisecond, until the year 2255. */
   ballot_rounds: 2 ** 40,
+  /** The peer URLs that a client gives a member. The configuration is sent before a link is accepted. */
+  peer_urls_bytes: 2_048,
   /** How long a membership change is attempted. */
   membership_change_ms: 5_000,
   /**

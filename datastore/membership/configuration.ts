@@ -134,7 +134,7 @@ export function mergeViews(a: Configuration, b: Configuration): Configuration {
 export const settleLogs: ConfigurationChange = (from) => (from.number > 0 ? null : { ...from, number: 1 });
 
 export const sameUrls = (a: readonly string[], b: readonly string[]): boolean =>
-  a.length === b.length && [...a].sort().every((url, i) => url === [...b].sort()[i]);
+  JSON.stringify(a.toSorted()) === JSON.stringify(b.toSorted());
 
 /** The lowest slot from `base` on that neither a member nor a removed log has. */
 export function freeSlot(from: Configuration, base: number): number {

@@ -1,5 +1,6 @@
 /** The Cluster service. As in etcd, its response headers have no revision. */
-import { errMemberBadURLs, errNoLearners } from '../../base/errors.ts';
+import { errMemberBadURLs, errNoLearners, errTooLong } from '../../base/errors.ts';
+import { limits } from '../../base/limits.ts';
 import { type ServiceContext, headerOf } from '../context.ts';
 import {
   MemberAddRequest,
@@ -39,12 +40,13 @@ export function clusterService(context: ServiceContext): Method[] {
         members: (await cluster.remove(ID)).map(memberMessage),
       }),
     ),
-    unary(service, 'MemberUpdate', MemberUpdateRequest, MemberUpdateResponse, async ({ ID, peerURLs }) =>
-      MemberUpdateResponse.fromPartial({
+    unary(service, 'MemberUpdate', MemberUpdateRequest, MemberUpdateResponse, async ({ ID, peerURLs }) => {
+      checkUrls(peerURLs);
+      return MemberUpdateResponse.fromPartial({
         header: header(),
         members: (await cluster.update(ID, peerURLs)).map(memberMessage),
-      }),
-    ),
+      });
+    }),
     unary(service, 'MemberList', MemberListRequest, MemberListResponse, async ({ linearizable }) =>
       MemberListResponse.fromPartial({
         header: header(),
@@ -72,9 +74,11 @@ function memberMessage(member: ListedMember) {
 
 /**
  * As etcd (NewURLs in client/pkg/types): at least one URL, each http(s) or unix(s), with an address and no
- * path.
+ * path. etcd does not limit their size.
  */
 function checkUrls(urls: readonly string[]): void {
-  const valid = (url: string) => /^unixs?:\/\/.+$/.test(url) || /^https?:\/\/[^/]+:\d+$/.test(url.trim());
+  if (Buffer.byteLength(urls.join()) > limits.peer_urls_bytes)
+    throw errTooLong('list of peer URLs', `${limits.peer_urls_bytes} bytes`);
+  const valid = (url: string) => /^unixs?:\/\/.+$/.test(url) || /^https?:\/\/[^/\s]+:\d+$/.test(url.trim());
   if (urls.length === 0 || !urls.every(valid)) throw errMemberBadURLs();
 }

@@ -206,6 +206,23 @@ describe('reflection', () => {
 });
 
 describe('Cluster, Maintenance and Auth', () => {
+  test.each([
+    ['none', []],
+    ['one that is no URL', ['10.0.0.1:2380']],
+    ['one with a line break', ['http://a\nb:2380']],
+    ['a huge one', [`unix://${'x'.repeat(100_000)}`]],
+    ['very many', Array.from({ length: 1_000 }, (_, i) => `http://a:${i}`)],
+  ])('MemberAdd and MemberUpdate refuse peer URLs: %s', async (_name, peerURLs) => {
+    const add = method('/etcdserverpb.Cluster/MemberAdd', pb.MemberAddRequest, pb.MemberAddResponse);
+    const path = '/etcdserverpb.Cluster/MemberUpdate';
+    const update = method(path, pb.MemberUpdateRequest, pb.MemberUpdateResponse);
+    const refused = { code: Code.INVALID_ARGUMENT };
+    const adding = pb.MemberAddRequest.fromPartial({ peerURLs });
+    await expect(call(client, add, adding)).rejects.toMatchObject(refused);
+    const updating = pb.MemberUpdateRequest.fromPartial({ ID: h.backend.cluster.memberId, peerURLs });
+    await expect(call(client, update, updating)).rejects.toMatchObject(refused);
+  });
+
   test('members', async () => {
     const { members, header } = await call(
       client,
