@@ -105,3 +105,12 @@ test('close reasons have distinct application codes, and texts that fit into a c
   }
   expect(closeReason(1006)).toBeNull();
 });
+
+test('a peer URL that cannot be parsed does not keep members out', () => {
+  const certificate = { names: (name: string) => name === 'host' };
+  const odd = { name: 'a', urls: ['http://a:99999'] };
+  const member = { name: 'b', urls: ['http://b:99999', 'http://host:2380'] };
+  expect(isWrongCertificate(certificate, member, [odd, member], false)).toBe(false);
+  expect(isWrongCertificate(certificate, { name: 'c', urls: [] }, [odd], true)).toBe(false);
+  expect(isWrongCertificate(certificate, odd, [odd, member], true)).toBe(true);
+});

@@ -49,7 +49,16 @@ export type NamedMember = Pick<PeerAddress, 'name' | 'urls'>;
 
 /** Whether a certificate is the member's own: it names the member, or the host of one of its peer URLs. */
 export const isCertificateOf = (certificate: PeerCertificate, { name, urls }: NamedMember): boolean =>
-  certificate.names(name) || urls.some((url) => certificate.names(parsePeerUrl(url).host));
+  certificate.names(name) || urls.flatMap(hostsOf).some((host) => certificate.names(host));
+
+/** As in etcd, a client can give a member a URL that leads nowhere, such as one with the port 99999. */
+function hostsOf(url: string): string[] {
+  try {
+    return [parsePeerUrl(url).host];
+  } catch {
+    return [];
+  }
+}
 
 /**
  * Whether a replica that claims to be `claimed` has shown a certificate that is not this member's.
