@@ -154,7 +154,7 @@ export class KeyspaceSink implements RecordSink {
       this.#showMerged(entry, siblings, result, revision, replaces);
       return true;
     }
-    if (write.merged === true && sharesBytes(entry, record, write)) return false;
+    if (write.merged === true && sharesBytes(state, entry, record, write)) return false;
     if (recorded === 0) {
       // With other merge tables a merge record that changed nothing at first changes something at replay. It
       // holds what the other replicas show, so it is applied, but no revision was used for it.

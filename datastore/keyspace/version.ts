@@ -1,7 +1,13 @@
+import { mergeMetadataOf } from '../replica/log/record.ts';
 import type { Context, LogId, LogRecord, RecordWrite, Write } from '../replica/types.ts';
 import type { KeyValue } from './types.ts';
 
 const OVERHEAD_BYTES = 64;
+/**
+ * Merge metadata counts in place of the value if it exceeds it by more than this. Usually it is far smaller,
+ * but it repeats a long name in the path of each field below it, and can be a hundred times as large.
+ */
+const FREE_METADATA_BYTES = 1_024;
 const EMPTY = new Uint8Array(0);
 const NO_CONTEXT: Context = new Map();
 
@@ -55,7 +61,8 @@ export class KeyVersion implements KeyValue {
   }
   /** What the version adds to the size of the store. */
   get bytes(): number {
-    return versionBytes(this.write.key.length, Math.max(0, this.write.valueLength));
+    const metadataBytes = mergeMetadataOf(this.record, this.write)?.length ?? 0;
+    return versionBytes(this.key.length, Math.max(this.valueLength, metadataBytes - FREE_METADATA_BYTES));
   }
 }
 
@@ -82,8 +89,12 @@ const NO_LOG: LogId = -1;
 const LOCAL = 0;
 const COMPUTED = 1;
 
+/** Copies the value, which may be a small part of a large request or of the journal. */
 export const localRecord = (revision: number, write: Write): LogRecord =>
-  new DetachedRecord(LOCAL, NO_LOG, revision, write);
+  new DetachedRecord(LOCAL, NO_LOG, revision, {
+    ...write,
+    value: write.value && new Uint8Array(write.value),
+  });
 
 export const computedRecord = (revision: number, write: Write): LogRecord =>
   new DetachedRecord(COMPUTED, NO_LOG, revision, write);

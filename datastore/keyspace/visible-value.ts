@@ -3,6 +3,7 @@ import type { MergeResult } from '../merge/heads.ts';
 import type { LogRecord, RecordWrite } from '../replica/types.ts';
 import type { KeyEntry } from './key-entry.ts';
 import type { SiblingIndex } from './siblings.ts';
+import type { KeyspaceState } from './state.ts';
 import { valueOf } from './version.ts';
 
 /**
@@ -25,7 +26,12 @@ export function differs({ live }: KeyEntry, lease: bigint, { value }: MergeResul
  * A merge record normally holds what the key shows already: then the latest version refers to the record's
  * bytes from now on, and nothing changes for readers. @returns false if the record holds something else
  */
-export function sharesBytes(entry: KeyEntry, record: LogRecord, write: RecordWrite): boolean {
+export function sharesBytes(
+  state: KeyspaceState,
+  entry: KeyEntry,
+  record: LogRecord,
+  write: RecordWrite,
+): boolean {
   const { latest, live } = entry;
   if (write.valueLength < 0) return live === null;
   if (
@@ -35,7 +41,10 @@ export function sharesBytes(entry: KeyEntry, record: LogRecord, write: RecordWri
     Buffer.compare(live.value, valueOf(record, write)) !== 0
   )
     return false;
+  // The size depends on the merge metadata.
+  state.bytes -= latest.bytes;
   latest.record = record;
   latest.write = write;
+  state.bytes += latest.bytes;
   return true;
 }

@@ -1,0 +1,40 @@
+/** What a write keeps in memory counts toward the quota. */
+import { expect, test } from '@jest/globals';
+import { checkInvariants } from '../keyspace/invariants.ts';
+import { twoStores } from '../testing/two-stores.ts';
+
+const request = { lease: 0n, prevKv: false, ignoreValue: false, ignoreLease: false };
+
+/** A small object in which the path of each field is long. */
+function withLongPaths(value: number): Buffer {
+  const fields = Object.fromEntries(Array.from({ length: 120 }, (_, i) => [`f${i}`, value]));
+  const spec = { ['n'.repeat(1_000)]: fields };
+  return Buffer.from(JSON.stringify({ apiVersion: 'x.io/v1', kind: 'Foo', metadata: { uid: 'u' }, spec }));
+}
+
+test('merge metadata that is much larger than its object counts toward the quota', async () => {
+  const { a, b, wait, pull } = await twoStores();
+  const key = '/registry/foos/x';
+  for (const value of [1, 2]) await wait(a.kv.put({ ...request, key, value: withLongPaths(value) }));
+  await pull(b, a);
+  for (const { kv, keyspace } of [a, b]) {
+    await wait(kv.compact(keyspace.visibleRevision, true));
+    const heldBytes = keyspace.get(key)!.record.bytes.length;
+    expect(heldBytes).toBeGreaterThan(100_000);
+    expect(keyspace.bytes).toBeGreaterThan(0.9 * heldBytes);
+  }
+  // A merge record with the same value takes the place of this version, and lists no fields.
+  const { keyspace, replica } = a;
+  const merged = { space: 0, key, value: withLongPaths(2), lease: 0n, merged: true } as const;
+  await wait(replica.commit([merged]).durable);
+  expect(keyspace.bytes).toBeLessThan(10_000);
+  checkInvariants(keyspace);
+});
+
+test('the value of a local key does not keep its request in memory', async () => {
+  const { a, wait } = await twoStores(undefined, ['local/']);
+  const value = Buffer.alloc(1_000_000, 'v').subarray(0, 100);
+  await wait(a.kv.put({ ...request, key: 'local/x', value }));
+  const stored = a.keyspace.get('local/x')!.value;
+  expect([value.equals(stored), stored.buffer.byteLength]).toEqual([true, value.length]);
+});
