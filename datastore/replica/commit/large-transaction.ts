@@ -21,9 +21,12 @@ export class LargeTransaction {
   readonly #localEntries: Uint8Array[] = [];
   /** Size of the updates that the peers must fetch. */
   bytes = 0;
+  /** Number of writes that are no deletions. */
+  puts = 0;
 
   addRecord(applied: AppliedRecord): void {
     this.#records.push(applied);
+    for (const { valueLength } of applied.record.writes) if (valueLength >= 0) this.puts++;
   }
 
   addLocalWrites(revision: number, writes: readonly Write[]): void {

@@ -16,6 +16,8 @@ import type { RecordSink } from '../types.ts';
 
 /** A larger update is split, because an update must fit into a frame. */
 const UPDATE_BYTES = limits.frame_bytes / 4;
+/** The collector looks at four writes for each new one, and a request has at most about 8,000 puts. */
+const COLLECTED_FOR_PUTS = 2_048;
 
 /** The content of one group commit. */
 export interface PreparedEntries {
@@ -106,10 +108,10 @@ export class CommitQueue {
       runBytes += item.record.bytes.length;
       if (runBytes > UPDATE_BYTES) addUpdate(this.#writeToDoc(own!, run, null, []));
     }
-    const rewrite =
-      own === null || !collect
-        ? null
-        : this.#collector.nextRewrite(own, { records: run.length, writes: writesIn(run), bytes: runBytes });
+    // Otherwise large transactions that follow each other without a pause would outrun the collection.
+    const writes = large.reduce((sum, { puts }) => sum + Math.min(puts, COLLECTED_FOR_PUTS), writesIn(run));
+    const bytes = large.reduce((sum, transaction) => sum + transaction.bytes, runBytes);
+    const rewrite = own === null || !collect ? null : this.#collector.nextRewrite(own, { writes, bytes });
     const adopted = own === null || !collect ? [] : this.#adoption.nextCopies(own);
     const hasMaintenance = rewrite !== null || adopted.length > 0;
     const prepared = hasMaintenance

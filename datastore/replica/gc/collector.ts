@@ -31,7 +31,6 @@ export interface Rewrite {
 
 /** Size of the new records in a transaction. */
 export interface NewRecords {
-  readonly records: number;
   readonly writes: number;
   readonly bytes: number;
 }
@@ -62,8 +61,17 @@ interface SegmentSearch {
   readonly segment: Segment;
   /** The records before this one have been looked at; */
   at: number;
-  /** … and this is the cost of what can be dropped from them. */
+  /** … this is the cost of what can be dropped from them, */
   removableCost: number;
+  /** … and this of the values that would have to be copied. */
+  valueCost: number;
+}
+
+const isPut = ({ valueLength }: RecordWrite): boolean => valueLength >= 0;
+
+function costOf(record: StoredRecord, writes: readonly RecordWrite[]): number {
+  const bytes = writes.reduce((sum, write) => sum + writeBytes(record, write), 0);
+  return costOfSubset(record, writes.length, bytes);
 }
 
 export class Collector {
@@ -71,7 +79,8 @@ export class Collector {
   /** Position of the search for removable deletions. */
   #searched: Iterator<Segment> | null = null;
   #search: SegmentSearch | null = null;
-  #recordsSinceSearch = 0;
+  /** How many segments the writes since the last search would fill. */
+  #addedSegments = 0;
   /** Segments of which at least half can be dropped, thanks to removable deletions. */
   readonly #removable = new Set<Segment>();
 
@@ -97,8 +106,8 @@ export class Collector {
    */
   nextRewrite(log: LogDoc, added: NewRecords): Rewrite | null {
     const { pieceBytes, pieceRecords, segmentBytes, segmentRecords } = this.#ports.layout;
-    this.#recordsSinceSearch += added.records;
-    if (this.#recordsSinceSearch >= segmentRecords) this.findRemovableTombstones(log);
+    this.#addedSegments += Math.max(added.writes / segmentRecords, added.bytes / segmentBytes);
+    if (this.#addedSegments >= 1) this.findRemovableTombstones(log, 2 * Math.floor(this.#addedSegments));
     const writes = Math.max(pieceRecords, added.writes * LOOKED_AT_PER_NEW);
     // Bounded by the size of a segment, because the transaction must fit into a frame.
     const bytes = Math.max(pieceBytes, Math.min(added.bytes * COPIED_PER_NEW, segmentBytes));
@@ -127,7 +136,7 @@ export class Collector {
 
   /** Continues the search for deletions that can be dropped, through at most this many segments. */
   findRemovableTombstones(log: LogDoc, segments = 2): void {
-    this.#recordsSinceSearch = 0;
+    this.#addedSegments = 0;
     let writesLeft = SEARCHED_WRITES;
     for (let left = segments; left > 0; left--) {
       this.#search ??= this.#nextSearch(log);
@@ -136,9 +145,11 @@ export class Collector {
       if (segment.sealed && segment.tombstones > 0) {
         writesLeft = this.#continueSearch(this.#search, writesLeft);
         if (writesLeft <= 0) return;
-        // Expired leases leave deletions in nearly every segment, and a shrinking log must copy little.
-        const share = log.garbage.isShrinking ? 7 / 8 : 1 / 2;
-        if (this.#search.removableCost >= share * segment.cost) this.#removable.add(segment);
+        // Expired leases leave deletions in nearly every segment, and a shrinking log must copy few values.
+        // Deletions do not count: they may be waiting for the garbage beside them to be dropped.
+        const { removableCost, valueCost } = this.#search;
+        const mustWait = log.garbage.isShrinking && valueCost > segment.cost / 8;
+        if (removableCost >= segment.cost / 2 && !mustWait) this.#removable.add(segment);
       }
       this.#search = null;
     }
@@ -147,7 +158,7 @@ export class Collector {
   #nextSearch(log: LogDoc): SegmentSearch | null {
     this.#searched ??= log.segments.values();
     const next = this.#searched.next();
-    if (next.done !== true) return { segment: next.value, at: 0, removableCost: 0 };
+    if (next.done !== true) return { segment: next.value, at: 0, removableCost: 0, valueCost: 0 };
     this.#searched = null;
     return null;
   }
@@ -162,8 +173,8 @@ export class Collector {
       const writes = record.currentWrites === 0 ? [] : record.writes;
       left -= writes.length;
       const kept = writes.filter((write) => this.mustKeep(record, write));
-      const keptBytes = kept.reduce((sum, write) => sum + writeBytes(record, write), 0);
-      search.removableCost += record.cost - costOfSubset(record, kept.length, keptBytes);
+      search.removableCost += record.cost - costOf(record, kept);
+      search.valueCost += costOf(record, kept.filter(isPut));
     }
     return Math.max(1, left);
   }

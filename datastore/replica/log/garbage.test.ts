@@ -130,6 +130,21 @@ describe('a large log whose records are superseded in no particular order', () =
     expect(collector.hasWork(doc)).toBe(false);
   });
 
+  test('is rewritten where only deletions would be copied, which may be waiting for that', () => {
+    shrink();
+    const deletions = Array.from({ length: SEGMENT }, (_, i) =>
+      writer.encode({ lamport: ++lamport, log }, 0, new Map(), [
+        { space: 0, key: `d${i}`, value: null, lease: 0n },
+      ]),
+    );
+    doc.write(deletions, [], lamport);
+    for (const record of deletions.slice(0, SEGMENT / 4)) record.countCurrent(record.writes[0]!, 1);
+    const ports = { sink: { isCurrent: () => true }, isStable: () => false };
+    const collector = new Collector(ports as unknown as CollectorPorts);
+    collector.findRemovableTombstones(doc, doc.segments.size);
+    expect([doc.garbage.isShrinking, doc.garbage.due, collector.hasWork(doc)]).toEqual([true, false, true]);
+  });
+
   test('does not grow beyond the size that it could have before', () => {
     shrink();
     for (let i = 0; i < 3; i++) supersede(segment(8_000).slice(1));

@@ -1,0 +1,40 @@
+/** The collection keeps up with clients that write many keys at a time, and never pause. */
+import { expect, test } from '@jest/globals';
+import { limits } from '../../base/limits.ts';
+import type { Write } from '../types.ts';
+import { A, B, cluster } from '../../testing/small-cluster.ts';
+import type { SmallMember } from '../../testing/small-cluster.ts';
+import { twoStores } from '../../testing/two-stores.ts';
+
+const writesOf = (count: number, prefix: string, value: Uint8Array | null): Write[] =>
+  Array.from({ length: count }, (_, i) => ({ space: 0, key: `${prefix}/${i}`, value, lease: 0n }));
+
+test('large transactions that overwrite the same keys do not let the log grow', async () => {
+  const { a, wait } = await twoStores();
+  const { replica } = a;
+  const writes = writesOf(4 * limits.record_writes, 'k', new Uint8Array(100));
+  let mostRecords = 0;
+  await wait(
+    (async () => {
+      for (let i = 0; i < 16; i++) {
+        await replica.commit(writes).durable;
+        mostRecords = Math.max(mostRecords, replica.logs.docs.get(replica.log)!.records);
+      }
+    })(),
+  );
+  // Four are live, and a segment has ten.
+  expect(mostRecords).toBeLessThan(25);
+});
+
+test('keys that are created and deleted again and again do not let the log grow', async () => {
+  const members = await cluster(A, B);
+  const [a, b] = members as [SmallMember, SmallMember];
+  for (let i = 0; i < 300; i++) {
+    for (const value of [new Uint8Array(0), null]) await a.write(...writesOf(2, `${i}`.padEnd(500), value));
+    if (i % 10 > 0) continue;
+    // No time passes, so only the writes drive the search for deletions.
+    await b.pull(a);
+    b.reportTo(a);
+  }
+  expect(a.replica.logs.docs.get(A)!.records).toBeLessThan(60);
+});
