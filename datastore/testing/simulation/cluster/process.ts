@@ -88,7 +88,7 @@ export class SimProcess {
         watch: { progressIntervalMs: 5_000 },
         autoCompaction: { mode: 'periodic', retention: 30_000 },
         ...(settings.writeAcks > 1 ? { acknowledged: (clock: number) => acks.wait(clock) } : {}),
-        awayMs: (slot) => this.replication?.keeperAwayMs(slot) ?? 0,
+        awayMs: (slot) => (this.replication === null ? 0 : keeperAwayMs(this.replication, slot)),
         catchUpMs: () => this.replication?.gossip.catchUps.ownMs() ?? 0,
         onFatal,
         ...options,
@@ -171,6 +171,14 @@ export class SimProcess {
     for (const close of [...this.connections]) close();
     this.connections.clear();
   }
+}
+
+/** An earlier release (`--earlier`) may have only `awayMs`. */
+function keeperAwayMs(
+  replication: Pick<Replication, 'awayMs'> & Partial<Pick<Replication, 'keeperAwayMs'>>,
+  slot: number,
+): number {
+  return replication.keeperAwayMs?.(slot) ?? replication.awayMs(slot);
 }
 
 /** The network as a process uses it. Once the process is dead, every call fails. */
