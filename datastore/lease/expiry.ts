@@ -119,16 +119,21 @@ export class Expiry {
     const { clock, leaseClock, leases, slot } = this.#options;
     const sliceEnd = clock.monotonicMs() + limits.slice_ms;
     const now = leaseClock.nowMs();
-    const catchUpMs = this.#options.catchUpMs();
+    // Finding it visits all peers, and most turns only see that leases have been renewed.
+    let catchUpMs: number | undefined;
     for (let ended = 0; this.#deadlines.earliest <= now;) {
       if (ended >= limits.lease_expire_batch || clock.monotonicMs() > sliceEnd)
         return this.#setTimerIn(limits.lease_expire_pause_ms, now);
       const lease = this.#deadlines.pop();
       if (leases.get(lease.id) !== lease) continue;
       const end = this.#endOf(lease);
+      if (end > now) {
+        this.#deadlines.schedule(lease, end);
+        continue;
+      }
+      catchUpMs ??= this.#options.catchUpMs();
       const waits = now < end + limits.lease_catch_up_ms && mayHaveMoved(lease, now, catchUpMs);
-      if (end > now) this.#deadlines.schedule(lease, end);
-      else if (!waits && this.#options.expire(lease, lease.keeper !== slot())) ended++;
+      if (!waits && this.#options.expire(lease, lease.keeper !== slot())) ended++;
       else this.#deadlines.schedule(lease, now + limits.lease_retry_ms);
     }
     this.#setTimer();
