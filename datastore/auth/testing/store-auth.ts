@@ -1,3 +1,4 @@
+import { commitSystemNow } from '../../store/committer.ts';
 import type { Store } from '../../store/store.ts';
 import type { Auth } from '../auth.ts';
 import { memoryAuth } from './memory-auth.ts';
@@ -12,7 +13,7 @@ export function authOf({ replica, keyspace: { system }, self }: Store): Auth {
         stampOf: (key) => system.heads.get(key)?.record ?? null,
         isKnownToAll: (stamp) => replica.isKnownToAll(stamp),
       },
-      commit: (writes) => replica.commit(writes).durable,
+      commit: (writes) => commitSystemNow(replica, writes),
       changeInProgress: () => replica.sync.pendingBatch(),
       runExclusively: (steps, completed) => replica.change.prepare(steps, completed),
       partlyApplied: () => replica.change.partlyApplied,
