@@ -99,3 +99,12 @@ test('a frame that drops a deletion among small siblings is applied at once', as
   for (const frame of frames) expect(a.replica.sync.applyFrame(frame)).toBe('applied');
   expect(a.keyspace.siblings!.size).toBe(0);
 });
+
+test('a frame that repeats its deletions does not have them looked up again and again', async () => {
+  const { a, frames } = await collectedBesideMergeRecord('x'.repeat(40_000));
+  const frame = frames.find((one) => a.replica.sync.applyFrame(one) === 'gap')!;
+  const dropBytes = jest.spyOn(a.keyspace.sink, 'dropBytes');
+  const updates = Array.from({ length: 100 }, () => frame.updates).flat();
+  expect(a.replica.sync.applyFrame({ ...frame, updates })).toBe('gap');
+  expect(dropBytes).toHaveBeenCalledTimes(1);
+});

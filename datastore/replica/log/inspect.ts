@@ -11,6 +11,7 @@ import { decodeRecord } from './record.ts';
 import type { StoredRecord } from './record.ts';
 import type { Retirements } from './retirements.ts';
 import { incarnationOf, logName } from '../types.ts';
+import type { LogId } from '../types.ts';
 
 /** Decodes records as views into the update. Yjs would allocate a buffer for each, only to be inspected. */
 class ViewDecoder extends Y.UpdateDecoderV1 {
@@ -19,7 +20,11 @@ class ViewDecoder extends Y.UpdateDecoderV1 {
   }
 }
 
-export type RecordListener = (record: StoredRecord, isRemoved: boolean) => void;
+/** Gets what is in an update, so that nobody has to decode it again to look at it. */
+export interface UpdateListener {
+  record(record: StoredRecord): void;
+  deletions(log: LogId, ranges: readonly ClockRange[]): void;
+}
 
 /** Finds a struct by its clock; undefined: it is not here yet. */
 type Lookup = (clock: number) => Struct | Y.Skip | undefined;
@@ -91,15 +96,13 @@ function writesKeyTwice({ writes }: StoredRecord): boolean {
  * @throws MalformedError unless the update is one contiguous run of structs by the log's owner that ends at
  *   `toClock` and contains only valid records
  * @param doc the log as it is here, if it is
- * @param onRecord gets each record, so that nobody has to decode it again to look at it; and each record of
- *   `doc` with a current deletion that the update removes
  * @param retired for the contexts of these records, which do not list retired logs
  * @returns the highest Lamport counter in it
  */
 export function inspectUpdate(
   { log, fromClock, toClock, lamport, update }: LogUpdate,
   doc?: LogDoc,
-  onRecord?: RecordListener,
+  listener?: UpdateListener,
   retired?: Retirements,
 ): number {
   const fail = (what: string): never => {
@@ -132,14 +135,16 @@ export function inspectUpdate(
       fail('contains a record above the stated Lamport counter');
     // Copies of other logs' records may have higher counters than this log.
     highest = Math.max(highest, record.lamport);
-    onRecord?.(record, false);
+    listener?.record(record);
   }
   if (at !== toClock) fail('ends at another clock than stated');
   for (const [deleted, ranges] of decoded.ds.clients) {
     if (deleted !== client) fail('deletes structs of another client');
     if (ranges.some(({ clock, len }) => clock + len > toClock)) fail('deletes structs that come later');
-    if (onRecord !== undefined)
-      for (const record of doc?.currentDeletionsIn(ranges) ?? []) onRecord(record, true);
+    // Yjs sorts and joins them. Otherwise a few bytes could make this replica walk the whole log once more.
+    if (ranges.some(({ clock }, i) => i > 0 && clock < ranges[i - 1]!.clock + ranges[i - 1]!.len))
+      fail('has deletions that overlap or are not sorted');
+    listener?.deletions(log, ranges);
   }
   return highest;
 }

@@ -5,6 +5,7 @@ import { MalformedError } from '../../base/bytes.ts';
 import { inspectUpdate } from './inspect.ts';
 import { LogDoc, ROOT } from './log-doc.ts';
 import type { LogUpdate } from './log-update.ts';
+import { encodeDeletions } from './log-walk.ts';
 import { decodeRecord, RecordWriter } from './record.ts';
 import type { SegmentPrefix, Segment } from './segment.ts';
 import { logId } from '../types.ts';
@@ -271,6 +272,16 @@ describe('a log document', () => {
     );
     expect(peer.clock).toBe(0);
     inspectUpdate(update);
+  });
+
+  test('rejects deletions that overlap, because Yjs would walk the log once for each of them', () => {
+    const inspect = (...ranges: [clock: number, len: number][]) => {
+      const deleted = ranges.map(([clock, len]) => ({ clock, len }));
+      inspectUpdate({ log, fromClock: 9, toClock: 9, lamport: 0, update: encodeDeletions(4242, deleted) });
+    };
+    inspect([0, 3], [3, 2], [7, 2]);
+    expect(() => inspect([0, 9], [0, 9])).toThrow(MalformedError);
+    expect(() => inspect([0, 5], [5, 0], [1, 0], [1, 4])).toThrow(MalformedError);
   });
 
   test('inspection never crashes on flipped bits', () => {
