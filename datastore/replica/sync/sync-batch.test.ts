@@ -424,6 +424,9 @@ describe('a sync batch', () => {
     let waiting: Promise<void> | null = null;
     for (let i = 0; i < 400 && !over; i++) {
       if (i < 300) b.replica.commit([put('lease', `${i}`)]);
+      // A group commit ends only when the next write is waiting, so the replica is never idle.
+      b.journal.held = i < 300;
+      b.journal.release();
       await b.clock.turns(1);
       const pending = i < 300 ? b.replica.sync.pendingBatch() : null;
       if (pending === null || pending !== waiting) appends = b.journal.appends;
