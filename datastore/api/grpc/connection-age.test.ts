@@ -82,18 +82,28 @@ test('open requests are answered before the connection is closed', async () => {
 });
 
 test('clients do not notice that connections are closed', async () => {
-  let connections = 0;
-  // `random` is called once for each connection.
-  h = await Harness.start({
-    connectionAgeMs: 15,
-    connectionAgeGraceMs: 60_000,
-    random: () => (connections++ % 10) / 10,
-  });
-  const client = h.client();
-  const worker = async (): Promise<void> => {
-    while (connections < 10) await call(client, put, request);
+  const connectionAgeMs = 123_456;
+  const aging: (() => void)[] = [];
+  const clock: Clock = {
+    ...nodeClock,
+    after: (ms, run) =>
+      ms === connectionAgeMs ? (aging.push(run), { cancel() {} }) : nodeClock.after(ms, run),
   };
-  await Promise.all([worker(), worker(), worker(), worker()]);
+  h = await Harness.start({ clock, connectionAgeMs, connectionAgeGraceMs: 60_000, random: () => 0.5 });
+  const client = h.client();
+  const calls = [0, 0, 0, 0];
+  let closed = 0;
+  // A client repeats a refused call only once, so each call may meet only one closing connection.
+  const worker = async (index: number): Promise<void> => {
+    while (closed < 10) {
+      await call(client, put, request);
+      calls[index]!++;
+      if (closed === aging.length || calls.some((count) => count < 5)) continue;
+      calls.fill(0);
+      aging[closed++]!();
+    }
+  };
+  await Promise.all([...calls.keys()].map(worker));
 });
 
 test('watches end at once, other calls after the grace period', async () => {
