@@ -8,7 +8,7 @@ import type { VisibleListener } from './change-feed.ts';
 import { Compactor } from './compactor.ts';
 import type { ConflictListener } from './conflict.ts';
 import type { LeaseIndex } from './lease-index.ts';
-import { SiblingIndex } from './siblings.ts';
+import { SiblingIndex } from './sibling-index.ts';
 import { KeyspaceSink } from './sink.ts';
 import { KeyspaceState } from './state.ts';
 import { SystemSpace } from './system.ts';

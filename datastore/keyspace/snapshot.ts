@@ -28,7 +28,7 @@ import type { KeyEntry } from './key-entry.ts';
 import type { KeyHead } from './head.ts';
 import type { ChangeHistory } from './history.ts';
 import type { Keyspace } from './keyspace.ts';
-import type { SiblingIndex } from './siblings.ts';
+import type { SiblingIndex } from './sibling-index.ts';
 import { DetachedRecord, KeyVersion } from './version.ts';
 
 const FORMAT_VERSION = 2;

@@ -2,7 +2,7 @@
 import type { MergeResult } from '../merge/heads.ts';
 import type { LogRecord, RecordWrite } from '../replica/types.ts';
 import type { KeyEntry } from './key-entry.ts';
-import type { SiblingIndex } from './siblings.ts';
+import type { SiblingIndex } from './sibling-index.ts';
 import type { KeyspaceState } from './state.ts';
 import { valueOf } from './version.ts';
 

@@ -12,7 +12,8 @@ import { compareStamps } from '../replica/types.ts';
 import type { Stamp, Write } from '../replica/types.ts';
 import type { KeyHead } from './head.ts';
 import { encodedHead } from './siblings.ts';
-import type { Sibling, SiblingIndex, Siblings } from './siblings.ts';
+import type { SiblingIndex } from './sibling-index.ts';
+import type { Sibling, Siblings } from './siblings.ts';
 import { valueOf } from './version.ts';
 
 /**

@@ -1,0 +1,313 @@
+import { runAtOnce } from '../host/time-slices.ts';
+import { limits } from '../merge/codec/limits.ts';
+import type { Decision } from '../merge/resolve/decision.ts';
+import { sameValue } from '../merge/heads.ts';
+import type { MergeResult } from '../merge/heads.ts';
+import type { Merger } from '../merge/merger.ts';
+import { StepCounter } from '../merge/steps.ts';
+import type { Steps } from '../merge/steps.ts';
+import { assert } from '../replica/assert.ts';
+import { ForgottenDeletionError } from '../replica/update-errors.ts';
+import type { Key, LogRecord, RecordWrite } from '../replica/types.ts';
+import { compareStamps, Space } from '../replica/types.ts';
+import type { ConflictListener } from './conflict.ts';
+import type { KeyHead } from './head.ts';
+import type { KeyEntry } from './key-entry.ts';
+import { KeyMap } from './key-map.ts';
+import { encodedHead, Siblings, supersedes } from './siblings.ts';
+import type { Sibling } from './siblings.ts';
+
+/**
+ * What a new write is to its key: superseded by a head whose author had seen it; the only head, because its
+ * author had seen all others; or one of several heads.
+ */
+export type WritePlacement = 'superseded' | 'only-head' | 'sibling';
+
+/** The siblings that a key will have after a write, already merged. */
+interface PreparedMerge {
+  readonly siblings: Siblings;
+  /** See `Merger`. */
+  readonly lastWriterWins: boolean;
+}
+
+/**
+ * The keys that have siblings. Few keys have any, so they are kept here and not in the keys' entries; an
+ * entry holds the head with the highest stamp.
+ */
+export class SiblingIndex {
+  readonly merger: Merger;
+  readonly #keys = new KeyMap<Siblings>();
+  readonly #onConflict: ConflictListener;
+  readonly #prepared = new WeakMap<RecordWrite, PreparedMerge>();
+  /** Siblings whose merge was prepared, and whose conflicts wait for `reportPreparedConflicts`. */
+  readonly #unreported: Siblings[] = [];
+  /** The deletions that `prepareDrop` has checked. */
+  readonly #collected = new WeakSet<RecordWrite>();
+
+  constructor(merger: Merger, onConflict: ConflictListener) {
+    this.merger = merger;
+    this.#onConflict = onConflict;
+  }
+
+  get size(): number {
+    return this.#keys.size;
+  }
+
+  /** Keys with siblings, the oldest conflict first. */
+  *entries(): IterableIterator<[Key, Siblings]> {
+    for (const siblings of this.#keys.values()) yield [siblings.key, siblings];
+  }
+
+  get(key: Key): Siblings | undefined {
+    return this.#keys.size === 0 ? undefined : this.#keys.get(key);
+  }
+
+  has(key: Key, record: LogRecord): boolean {
+    return this.get(key)?.heads.some((head) => head.record === record) ?? false;
+  }
+
+  /**
+   * The sibling with the same stamp as a record, which is the record itself or a copy; null: there is none.
+   */
+  findStamp(key: Key, record: LogRecord): LogRecord | null {
+    return this.get(key)?.heads.find((head) => compareStamps(head.record, record) === 0)?.record ?? null;
+  }
+
+  /**
+   * Registers the siblings of a key that has none here. Their records' `currentWrites` includes them already.
+   */
+  add(key: Key, heads: readonly Omit<Sibling, 'decoded'>[]): Siblings {
+    const siblings = new Siblings(
+      key,
+      heads.map((head) => ({ ...head, decoded: null })),
+    );
+    this.#keys.set(key, siblings);
+    return siblings;
+  }
+
+  /**
+   * Compares a new write with the heads of its key. Updates them, `currentWrites` of all records, and the
+   * entry.
+   */
+  place(entry: KeyHead, record: LogRecord, write: RecordWrite): WritePlacement {
+    entry.storedWrites++;
+    const siblings = this.get(write.key);
+    if (siblings === undefined) return this.#placeBesideHead(entry, record, write);
+    if (siblings.heads.some((head) => supersedes(head.record, record))) return 'superseded';
+    const left: Sibling[] = [];
+    for (const head of siblings.heads) {
+      assert(compareStamps(record, head.record) !== 0, 'a write is applied once');
+      if (supersedes(record, head.record)) head.record.countCurrent(head.write, -1);
+      else left.push(head);
+    }
+    record.countCurrent(write, 1);
+    left.push({ record, write, decoded: null });
+    siblings.result = null;
+    if (left.length === 1) {
+      this.#keys.delete(write.key);
+      setHead(entry, record, write);
+      return 'only-head';
+    }
+    siblings.heads.splice(0, siblings.heads.length, ...left);
+    const { highest } = siblings;
+    setHead(entry, highest.record, highest.write);
+    return 'sibling';
+  }
+
+  #placeBesideHead(entry: KeyHead, record: LogRecord, write: RecordWrite): WritePlacement {
+    const head = entry.record;
+    if (head !== null) {
+      assert(compareStamps(record, head) !== 0, 'a write is applied once');
+      if (supersedes(head, record)) return 'superseded';
+      if (!supersedes(record, head)) {
+        record.countCurrent(write, 1);
+        this.add(write.key, [
+          { record: head, write: entry.write! },
+          { record, write },
+        ]);
+        if (compareStamps(record, head) > 0) setHead(entry, record, write);
+        return 'sibling';
+      }
+      head.countCurrent(entry.write!, -1);
+    }
+    record.countCurrent(write, 1);
+    setHead(entry, record, write);
+    return 'only-head';
+  }
+
+  /** The siblings that `place` would leave for a write; none if it would not become one of several heads. */
+  siblingsWith(entry: KeyHead | undefined, record: LogRecord, write: RecordWrite): Sibling[] {
+    if (entry === undefined || entry.record === null) return [];
+    const heads = this.get(write.key)?.heads ?? [
+      { record: entry.record, write: entry.write!, decoded: null },
+    ];
+    const left = heads.filter((head) => !supersedes(record, head.record));
+    const isKnown = (head: Sibling): boolean =>
+      compareStamps(head.record, record) === 0 || supersedes(head.record, record);
+    return left.length === 0 || left.some(isKnown) ? [] : [...left, { record, write, decoded: null }];
+  }
+
+  /**
+   * Merges siblings before the write is placed, in steps.
+   * @param heads from `siblingsWith`
+   */
+  *prepareMerge(write: RecordWrite, heads: readonly Sibling[]): Steps<MergeResult> {
+    const { lastWriterWins } = this.merger;
+    const siblings = new Siblings(write.key, [...heads]);
+    const result = yield* siblings.mergedInSteps(this.merger);
+    if (lastWriterWins === this.merger.lastWriterWins)
+      this.#prepared.set(write, { siblings, lastWriterWins });
+    yield;
+    return result;
+  }
+
+  /**
+   * What siblings merge to, now that a write has been placed among them. Reports their conflicts, unless the
+   * merge was prepared.
+   */
+  mergedWith(siblings: Siblings, write: RecordWrite): MergeResult {
+    const prepared = this.#prepared.get(write);
+    this.#prepared.delete(write);
+    if (prepared?.lastWriterWins === this.merger.lastWriterWins) {
+      const { heads, result } = prepared.siblings;
+      if (
+        heads.length === siblings.heads.length &&
+        heads.every((head, i) => head.write === siblings.heads[i]!.write)
+      ) {
+        siblings.heads.splice(0, heads.length, ...heads);
+        siblings.result = result;
+        this.#unreported.push(siblings);
+        return result!;
+      }
+    }
+    runAtOnce(this.#reportConflicts(siblings));
+    return siblings.merged(this.merger);
+  }
+
+  /**
+   * What siblings merge to for good. Those from a snapshot may have been merged under other merge tables
+   * before, so their conflicts are reported again.
+   */
+  finalResult(siblings: Siblings): MergeResult {
+    return siblings.result ?? runAtOnce(this.finalResultInSteps(siblings));
+  }
+
+  /** The heads must not change between the steps. */
+  *finalResultInSteps(siblings: Siblings): Steps<MergeResult> {
+    const result = yield* siblings.mergedInSteps(this.merger);
+    yield* this.#reportConflicts(siblings, new StepCounter(limits.step_fields));
+    return result;
+  }
+
+  /** Reports the conflicts of the prepared merges that have been applied, in steps. */
+  *reportPreparedConflicts(): Steps<void> {
+    const step = new StepCounter(limits.step_fields);
+    for (const siblings of this.#unreported.splice(0)) yield* this.#reportConflicts(siblings, step);
+  }
+
+  /** Reports what is lost by merging the siblings, each loss once. */
+  *#reportConflicts(siblings: Siblings, step?: StepCounter): Steps<void> {
+    const { kind, decisions, value, values } = siblings.merged(this.merger);
+    // Members that cannot reach each other may each have written the same merge record.
+    if (siblings.heads.every(({ write }, i) => write.merged === true && sameValue(values[i]!, value))) return;
+    let previous: Decision | undefined;
+    let reported!: Set<string>;
+    for (const decision of decisions) {
+      if (step?.isOverAfter(1) === true) yield;
+      const { rule, path, winner, loser, lost } = decision;
+      // One write can lose thousands of fields to another.
+      if (rule !== previous?.rule || winner !== previous.winner || loser !== previous.loser)
+        reported = siblings.reportedPaths(decision);
+      previous = decision;
+      if (reported.size === reported.add(path).size) continue;
+      this.#onConflict({
+        key: siblings.key,
+        space: Space.client,
+        kind,
+        rule,
+        path,
+        winner: { lamport: winner.lamport, log: winner.log },
+        loser: { lamport: loser.lamport, log: loser.log },
+        value: lost === undefined ? siblings.valueAt(loser) : Buffer.from(lost),
+      });
+    }
+  }
+
+  /** Points a sibling at the record that holds its stamp now. The head of the entry is moved separately. */
+  moveHead(entry: KeyHead, from: LogRecord, to: LogRecord, write: RecordWrite): void {
+    const head = this.get(write.key)?.heads.find(({ record }) => record === from);
+    if (head === undefined) return;
+    if (entry.record !== from) {
+      from.countCurrent(head.write, -1);
+      to.countCurrent(write, 1);
+    }
+    head.record = to;
+    head.write = write;
+  }
+
+  /**
+   * The log's owner has dropped a sibling. The key's value stays as it is, in both of these cases:
+   *
+   * - The owner does not merge this key (merging is off there, or it has raised the alarm MERGE-TABLES), so
+   *   to the owner a later stamp has simply won. With different merge rules the later write wins here, too.
+   * - It is a deletion that the owner had collected before a returning replica brought the other siblings.
+   *   If it had won over them, that replica would have deleted the key again (protocol rule 16), or the
+   *   deletion would be gone already (collected-deletions.ts).
+   *
+   * @param isHidden the key shows a local write, so its value does not depend on the siblings
+   * @throws ForgottenDeletionError
+   */
+  dropHead(entry: KeyEntry, record: LogRecord, isHidden: boolean): void {
+    const { key } = entry;
+    const siblings = this.get(key);
+    if (siblings === undefined) return;
+    const index = siblings.heads.findIndex((head) => head.record === record);
+    if (index < 0) return;
+    // If neither case applies, this disk lacks a deletion that the others have forgotten.
+    const { record: highestRecord, write } = siblings.highest;
+    const isChecked = highestRecord !== record || isHidden || this.#collected.has(write);
+    if (!isChecked && !runAtOnce(this.#isCollectedDeletion(entry, siblings)))
+      throw new ForgottenDeletionError();
+    record.countCurrent(siblings.heads[index]!.write, -1);
+    siblings.heads.splice(index, 1);
+    siblings.result = null;
+    const { highest } = siblings;
+    setHead(entry, highest.record, highest.write);
+    if (siblings.heads.length === 1) this.#keys.delete(key);
+  }
+
+  /** Does the merges that dropping the highest head needs, in steps. The drop must follow at once. */
+  *prepareDrop(entry: KeyEntry, siblings: Siblings): Steps<void> {
+    // Only the merge tells whether a deleted key shows a local deletion.
+    if (entry.live === null) yield* siblings.mergedInSteps(this.merger);
+    if (yield* this.#isCollectedDeletion(entry, siblings)) this.#collected.add(siblings.highest.write);
+  }
+
+  /** Forgets the siblings of a key. Its entry keeps the highest head. */
+  keepOnlyHighest(key: Key): void {
+    const siblings = this.get(key);
+    if (siblings === undefined) return;
+    const { highest } = siblings;
+    for (const head of siblings.heads) if (head !== highest) head.record.countCurrent(head.write, -1);
+    this.#keys.delete(key);
+  }
+
+  /** Whether the highest head is a deletion without which the others merge to the same value. */
+  *#isCollectedDeletion({ live }: KeyEntry, siblings: Siblings): Steps<boolean> {
+    const index = siblings.heads.indexOf(siblings.highest);
+    if (siblings.heads[index]!.write.valueLength >= 0) return false;
+    // The journal may have been written with other merge tables.
+    if (this.merger.lastWriterWins) return true;
+    // Large siblings take long to merge. If one of them were opaque, the deletion would have won.
+    const heads = siblings.heads.map(({ record, write }) => encodedHead(record, write));
+    if (live !== null && this.merger.deletesNothing(heads[index]!, heads)) return true;
+    const { value } = yield* siblings.mergedInSteps(this.merger);
+    const others = new Siblings(siblings.key, siblings.heads.toSpliced(index, 1));
+    return sameValue(value, (yield* others.mergedInSteps(this.merger)).value);
+  }
+}
+
+function setHead(entry: KeyHead, record: LogRecord, write: RecordWrite): void {
+  entry.record = record;
+  entry.write = write;
+}
