@@ -1,6 +1,7 @@
 /** The collection keeps up with clients that write many keys at a time, and never pause. */
-import { expect, test } from '@jest/globals';
+import { expect, jest, test } from '@jest/globals';
 import { limits } from '../../base/limits.ts';
+import type { LogDoc } from '../log/log-doc.ts';
 import type { Write } from '../types.ts';
 import { A, B, cluster } from '../../testing/small-cluster.ts';
 import type { SmallMember } from '../../testing/small-cluster.ts';
@@ -37,4 +38,22 @@ test('keys that are created and deleted again and again do not let the log grow'
     b.reportTo(a);
   }
   expect(a.replica.logs.docs.get(A)!.records).toBeLessThan(60);
+});
+
+test('a transaction does not wait for the copying of thousands of writes', async () => {
+  const { a, wait } = await twoStores();
+  const { replica } = a;
+  const own = replica.logs.docs.get(replica.log)!;
+  const write = jest.spyOn(own as LogDoc, 'write');
+  const all = writesOf(20_000, 'k', new Uint8Array(100));
+  await wait(replica.commit(all).durable);
+  // Each of them supersedes a few writes of every record.
+  for (let turn = 0; turn < 12; turn++)
+    await wait(replica.commit(all.filter((_, i) => i % 20 === turn)).durable);
+  const copied = write.mock.calls
+    .filter(([, removed]) => removed.length > 0)
+    .map(([records]) => records.reduce((sum, { writes }) => sum + writes.length, 0));
+  expect(copied.length).toBeGreaterThan(0);
+  // The new record, and one or two old ones.
+  expect(Math.max(...copied)).toBeLessThan(2.5 * limits.record_writes);
 });

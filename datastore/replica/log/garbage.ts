@@ -21,6 +21,11 @@ import type { Segment, SegmentObserver, SegmentPrefix } from './segment.ts';
 const RANKS = 8;
 /** If fewer records than this would be left of a segment, the whole segment is rewritten. */
 const REST_MIN = 16;
+/**
+ * A rewrite ends when it has copied this many writes of transactions, which take far longer than their bytes
+ * suggest. If clients write faster, segments wait until they have more garbage, and so less to copy.
+ */
+const COPIED_WRITES_MAX = 512;
 
 /** Costs are in bytes; see `StoredRecord.cost`. */
 interface Costs {
@@ -94,15 +99,17 @@ export class Garbage implements SegmentObserver {
     const prefixes: SegmentPrefix[] = [];
     const taken = { cost: 0, liveCost: 0 };
     let left = writes;
+    let copiesLeft = COPIED_WRITES_MAX;
     for (let rank = RANKS; rank > 0; rank--) {
       for (const segment of this.#ranks[rank]!) {
-        if (taken.liveCost >= copyCost || left <= 0 || (rank < RANKS && !this.#isTooMuch(taken)))
-          return prefixes;
-        const prefix = choosePrefix(segment, copyCost - taken.liveCost, left);
+        if (taken.liveCost >= copyCost || left <= 0 || copiesLeft <= 0) return prefixes;
+        if (rank < RANKS && !this.#isTooMuch(taken)) return prefixes;
+        const prefix = choosePrefix(segment, copyCost - taken.liveCost, left, copiesLeft);
         prefixes.push({ segment, count: prefix.count });
         taken.cost += prefix.cost;
         taken.liveCost += prefix.liveCost;
         left -= prefix.writes;
+        copiesLeft -= prefix.copies;
       }
     }
     return prefixes;
@@ -128,13 +135,16 @@ function choosePrefix(
   segment: Segment,
   copyCost: number,
   writes: number,
-): { count: number; writes: number; cost: number; liveCost: number } {
-  const prefix = { count: 0, writes: 0, cost: 0, liveCost: 0 };
+  copies: number,
+): { count: number; writes: number; copies: number; cost: number; liveCost: number } {
+  const prefix = { count: 0, writes: 0, copies: 0, cost: 0, liveCost: 0 };
   let best = prefix;
   for (const record of segment.records) {
-    if (prefix.writes >= writes || prefix.liveCost >= copyCost) break;
+    if (prefix.writes >= writes || prefix.liveCost >= copyCost || prefix.copies >= copies) break;
     prefix.count++;
     prefix.writes += record.writes.length;
+    // The cost of a record includes the time for its first write.
+    prefix.copies += Math.max(0, record.currentWrites - 1);
     prefix.cost += record.cost;
     prefix.liveCost += record.liveCost;
     if (record.liveCost < record.cost && gainOf(prefix) >= gainOf(best)) best = { ...prefix };

@@ -57,10 +57,15 @@ export function reportCollected(
 /** A record is in another place of its log. @returns the writes that it has lost, which must be dropped */
 export function reportMove(sink: RecordSink, from: StoredRecord, to: StoredRecord): RecordWrite[] {
   sink.moved(from, to);
-  const isUnchanged =
-    to.writes.length === from.writes.length &&
-    to.writes.every(({ space, key }, i) => space === from.writes[i]!.space && key === from.writes[i]!.key);
-  if (isUnchanged) return [];
+  // An owner keeps the order of the writes.
+  let kept = 0;
+  const lost = from.writes.filter(({ space, key }) => {
+    const next = to.writes[kept];
+    if (next?.key !== key || next.space !== space) return true;
+    kept++;
+    return false;
+  });
+  if (kept === to.writes.length) return lost;
   // A faulty owner may have added writes. They have no effect, but they are stored, and will be dropped.
   const added = writesMissingIn(from, to.writes);
   if (added.length > 0) sink.copied(to, added);
