@@ -157,7 +157,7 @@ export class Replica {
     this.revisionAdvancer = revisionAdvancer;
     const advanceLamport = (lamport: number): void => revisionAdvancer.advanceLamport(lamport);
     const writing = { sink, layout, queue, groupCommit, change, advanceLamport, writesSuspended };
-    this.writer = new TransactionWriter({ ...parts, ...writing });
+    this.writer = new TransactionWriter({ ...parts, ...writing, reportsIgnored });
     const starting = { state, queue, collector, change, revisionAdvancer, submit, flushed };
     this.#logStarter = new LogStarter(starting);
     this.sync = new PeerSync({ ...parts, clock, reportsIgnored, submit, flushed, failed });

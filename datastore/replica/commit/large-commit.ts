@@ -64,6 +64,8 @@ export interface LargeCommitPorts {
    * @param transactionRevision that of the transaction which the record continues; 0 for the first record
    */
   stampAndApply(writes: readonly Write[], transactionRevision: number): AppliedRecord;
+  /** True while this replica must not collect garbage. */
+  reportsIgnored(): boolean;
   requestCommit(): void;
 }
 
@@ -72,7 +74,7 @@ export interface LargeCommitPorts {
  * @param local writes that are never sent to other replicas. They get the next revision.
  */
 export function* commitInSlices(
-  { state, durable, queue, partLimits, stampAndApply, requestCommit }: LargeCommitPorts,
+  { state, durable, queue, partLimits, stampAndApply, reportsIgnored, requestCommit }: LargeCommitPorts,
   writes: readonly Write[],
   local: readonly Write[],
 ): Generator<void, void> {
@@ -92,16 +94,15 @@ export function* commitInSlices(
     state.applyLocalWrites(localRevision, part);
     yield;
   }
-  // This replica's log may be written only if no earlier record waits in the queue. Otherwise the next group
-  // commit writes it, in one piece.
-  if (queue.records === 0) {
-    durable.batchStarted();
-    while (transaction.unwritten > 0) {
-      transaction.writeNext(state.ownLog);
-      yield;
-    }
-    durable.batchEnded();
+  queue.writeWaiting(state.ownLog);
+  durable.batchStarted();
+  while (transaction.unwritten > 0) {
+    transaction.writeNext(state.ownLog);
+    yield;
   }
+  const collection = queue.collectWith(transaction, state.ownLog);
+  while (!reportsIgnored() && collection.next().done !== true) yield;
+  durable.batchEnded();
   durable.releaseRevision();
   queue.addLargeTransaction(transaction);
   requestCommit();

@@ -3,6 +3,7 @@
  * this replica's log and to the journal.
  */
 import type { LogDoc } from '../log/log-doc.ts';
+import type { LogUpdate } from '../log/log-update.ts';
 import type { StoredRecord } from '../log/record.ts';
 import type { Write } from '../types.ts';
 import { encodeEntry } from './journal-entry.ts';
@@ -19,6 +20,7 @@ export class LargeTransaction {
   #written = 0;
   readonly #entries: Uint8Array[] = [];
   readonly #localEntries: Uint8Array[] = [];
+  readonly #rewriteEntries: Uint8Array[] = [];
   /** Size of the updates that the peers must fetch. */
   bytes = 0;
   /** Number of writes that are no deletions. */
@@ -33,8 +35,10 @@ export class LargeTransaction {
     this.#localEntries.push(encodeEntry({ kind: 'local', revision, writes }));
   }
 
-  get records(): number {
-    return this.#records.length;
+  /** Garbage that was collected after all writes. It becomes durable, and reaches the peers, with them. */
+  addRewrite(update: LogUpdate): void {
+    this.#rewriteEntries.push(encodeEntry({ kind: 'commit', updates: [update], revisions: [] }));
+    this.bytes += update.update.length;
   }
 
   /** Number of records that are not in this replica's log yet. */
@@ -52,6 +56,6 @@ export class LargeTransaction {
 
   /** The journal entries, once all records have been written. They must be appended together. */
   get entries(): readonly Uint8Array[] {
-    return [...this.#entries, ...this.#localEntries];
+    return [...this.#entries, ...this.#localEntries, ...this.#rewriteEntries];
   }
 }

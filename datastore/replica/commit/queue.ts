@@ -16,8 +16,6 @@ import type { RecordSink } from '../types.ts';
 
 /** A larger update is split, because an update must fit into a frame. */
 const UPDATE_BYTES = limits.frame_bytes / 4;
-/** The collector looks at four writes for each new one, and a request has at most about 8,000 puts. */
-const COLLECTED_FOR_PUTS = 2_048;
 
 /** The content of one group commit. */
 export interface PreparedEntries {
@@ -35,13 +33,38 @@ export interface PreparedEntries {
 
 const doNothing = (): void => {};
 
+/** The next group commit, as far as it is in this replica's log. */
+interface Group {
+  readonly entries: Uint8Array[];
+  readonly ownUpdates: OwnUpdates;
+  readonly large: LargeTransaction[];
+  /** The size of all its other transactions. */
+  readonly added: { writes: number; bytes: number };
+}
+
+const emptyGroup = (): Group => ({
+  entries: [],
+  ownUpdates: { updates: [], records: [], withheld: null },
+  large: [],
+  added: { writes: 0, bytes: 0 },
+});
+
+function addUpdate({ entries, ownUpdates }: Group, update: LogUpdate, run: readonly AppliedRecord[]): void {
+  ownUpdates.updates.push(update);
+  ownUpdates.records.push(run.length);
+  entries.push(encodeEntry({ kind: 'commit', updates: [update], revisions: run.map((w) => w.revision) }));
+}
+
 export class CommitQueue {
   readonly #sink: RecordSink;
   readonly #collector: Collector;
   readonly #adoption: LogAdoption;
   /** Records of this replica, and other journal entries in encoded form. */
-  #items: (AppliedRecord | LargeTransaction | Uint8Array)[] = [];
+  readonly #items: (AppliedRecord | LargeTransaction | Uint8Array)[] = [];
+  #group = emptyGroup();
   #records = 0;
+  /** What has been written since garbage could last be collected. */
+  #uncollected = { writes: 0, bytes: 0 };
 
   constructor(sink: RecordSink, collector: Collector, adoption: LogAdoption) {
     this.#sink = sink;
@@ -49,7 +72,7 @@ export class CommitQueue {
     this.#adoption = adoption;
   }
 
-  /** Number of records in the queue that are not in this replica's log yet. */
+  /** Number of records in the queue, without those of large transactions. */
   get records(): number {
     return this.#records;
   }
@@ -57,15 +80,43 @@ export class CommitQueue {
   addRecord(record: AppliedRecord): void {
     this.#items.push(record);
     this.#records++;
+    const { writes, bytes } = record.record;
+    this.#group.added.writes += writes.length;
+    this.#group.added.bytes += bytes.length;
+    this.#uncollected.writes += writes.length;
+    this.#uncollected.bytes += bytes.length;
   }
 
+  /** All its records must be in this replica's log. */
   addLargeTransaction(transaction: LargeTransaction): void {
     this.#items.push(transaction);
-    this.#records += transaction.unwritten;
   }
 
   addEntry(bytes: Uint8Array): void {
     this.#items.push(bytes);
+  }
+
+  /** Writes the records that wait to this replica's log, so that a large transaction can follow them. */
+  writeWaiting(own: LogDoc): void {
+    this.#writeRun(own, this.#writeUpToLastRun(own));
+  }
+
+  /**
+   * Collects garbage in steps, as a part of a large transaction whose records are all in the log. Group
+   * commits cannot keep up with such transactions: they collect nothing while the next one is partly applied.
+   */
+  *collectWith(transaction: LargeTransaction, own: LogDoc): Generator<void, void> {
+    const writes = this.#uncollected.writes + transaction.puts;
+    const bytes = this.#uncollected.bytes + transaction.bytes;
+    this.#uncollected = { writes: 0, bytes: 0 };
+    // Deletions do not add steps: the puts of their keys have done so, and other writes wait meanwhile.
+    const forBytes = Math.min(writes, bytes / limits.segment_bytes);
+    const steps = Math.ceil(Math.max(writes / limits.record_writes, forBytes));
+    for (let step = 0; step < steps; step++) {
+      const rewrite = this.#collector.nextRewrite(own, { writes: writes / steps, bytes: bytes / steps });
+      if (rewrite !== null) transaction.addRewrite(this.#writeToDoc(own, [], rewrite, []));
+      yield;
+    }
   }
 
   /**
@@ -76,42 +127,13 @@ export class CommitQueue {
    * @returns null if there is nothing to write
    */
   drain(own: LogDoc | null, collect = true): PreparedEntries | null {
-    const items = this.#items;
-    this.#items = [];
+    const run = this.#writeUpToLastRun(own);
+    const group = this.#group;
+    const { entries, ownUpdates, large, added } = group;
+    this.#group = emptyGroup();
     this.#records = 0;
-    const entries: Uint8Array[] = [];
-    const ownUpdates: OwnUpdates = { updates: [], records: [], withheld: null };
-    const large: LargeTransaction[] = [];
-    let run: AppliedRecord[] = [];
-    let runBytes = 0;
-    const addUpdate = (update: LogUpdate): void => {
-      ownUpdates.updates.push(update);
-      ownUpdates.records.push(run.length);
-      entries.push(encodeEntry({ kind: 'commit', updates: [update], revisions: run.map((w) => w.revision) }));
-      run = [];
-      runBytes = 0;
-    };
-    for (const item of items) {
-      if (item instanceof Uint8Array) {
-        if (run.length > 0) addUpdate(this.#writeToDoc(own!, run, null, []));
-        entries.push(item);
-        continue;
-      }
-      if (item instanceof LargeTransaction) {
-        if (run.length > 0) addUpdate(this.#writeToDoc(own!, run, null, []));
-        while (item.unwritten > 0) item.writeNext(own!);
-        entries.push(...item.entries);
-        if (item.records > 0) large.push(item);
-        continue;
-      }
-      run.push(item);
-      runBytes += item.record.bytes.length;
-      if (runBytes > UPDATE_BYTES) addUpdate(this.#writeToDoc(own!, run, null, []));
-    }
-    // Otherwise large transactions that follow each other without a pause would outrun the collection.
-    const writes = large.reduce((sum, { puts }) => sum + Math.min(puts, COLLECTED_FOR_PUTS), writesIn(run));
-    const bytes = large.reduce((sum, transaction) => sum + transaction.bytes, runBytes);
-    const rewrite = own === null || !collect ? null : this.#collector.nextRewrite(own, { writes, bytes });
+    if (collect) this.#uncollected = { writes: 0, bytes: 0 };
+    const rewrite = own === null || !collect ? null : this.#collector.nextRewrite(own, added);
     const adopted = own === null || !collect ? [] : this.#adoption.nextCopies(own);
     const hasMaintenance = rewrite !== null || adopted.length > 0;
     const prepared = hasMaintenance
@@ -120,8 +142,9 @@ export class CommitQueue {
           run.map((w) => w.record),
           run.at(-1)?.record.lamport ?? 0,
         );
-    if (prepared != null) addUpdate(prepared.update);
-    else if (run.length > 0 || hasMaintenance) addUpdate(this.#writeToDoc(own!, run, rewrite, adopted));
+    if (prepared != null) addUpdate(group, prepared.update, run);
+    else if (run.length > 0 || hasMaintenance)
+      addUpdate(group, this.#writeToDoc(own!, run, rewrite, adopted), run);
     if (entries.length === 0) return null;
     // Frames of the same group commit would not fit to what the peers hold.
     if (large.length > 0)
@@ -132,6 +155,33 @@ export class CommitQueue {
       collected: rewrite !== null,
       completeDoc: prepared?.applyToDoc ?? doNothing,
     };
+  }
+
+  /** Moves the items to the group. @returns the records at the end, which are not written yet */
+  #writeUpToLastRun(own: LogDoc | null): AppliedRecord[] {
+    const { entries, large } = this.#group;
+    const run: AppliedRecord[] = [];
+    let runBytes = 0;
+    for (const item of this.#items.splice(0)) {
+      const isRecord = !(item instanceof Uint8Array || item instanceof LargeTransaction);
+      if (isRecord) {
+        run.push(item);
+        runBytes += item.record.bytes.length;
+        if (runBytes <= UPDATE_BYTES) continue;
+      }
+      this.#writeRun(own!, run.splice(0));
+      runBytes = 0;
+      if (item instanceof Uint8Array) entries.push(item);
+      else if (item instanceof LargeTransaction) {
+        entries.push(...item.entries);
+        if (item.bytes > 0) large.push(item);
+      }
+    }
+    return run;
+  }
+
+  #writeRun(own: LogDoc, run: readonly AppliedRecord[]): void {
+    if (run.length > 0) addUpdate(this.#group, this.#writeToDoc(own, run, null, []), run);
   }
 
   /**
@@ -159,12 +209,6 @@ export class CommitQueue {
     reportRelocations(this.#sink, { copied, moved, removed });
     return update;
   }
-}
-
-function writesIn(records: readonly AppliedRecord[]): number {
-  let count = 0;
-  for (const { record } of records) count += record.writes.length;
-  return count;
 }
 
 /** @param clock the clock of this replica's log after the group commit */

@@ -40,6 +40,8 @@ export interface TransactionWriterParts {
   advanceLamport(lamport: number): void;
   /** True while this replica must not write to its log. */
   writesSuspended(): boolean;
+  /** True while this replica must not collect garbage. */
+  reportsIgnored(): boolean;
 }
 
 export class TransactionWriter {
@@ -60,6 +62,7 @@ export class TransactionWriter {
           this.#isAlone ? 0 : (parts.sink.mergeBytes?.(write, write.value?.length ?? -1) ?? 0),
       },
       stampAndApply: (writes, transactionRevision) => this.#stampAndApply(writes, transactionRevision),
+      reportsIgnored: parts.reportsIgnored,
       requestCommit: () => void parts.groupCommit.request(),
     };
   }

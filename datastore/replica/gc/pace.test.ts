@@ -3,6 +3,7 @@ import { expect, jest, test } from '@jest/globals';
 import { limits } from '../../base/limits.ts';
 import type { LogDoc } from '../log/log-doc.ts';
 import type { Write } from '../types.ts';
+import { commitTransaction } from '../../store/committer.ts';
 import { A, B, cluster } from '../../testing/small-cluster.ts';
 import type { SmallMember } from '../../testing/small-cluster.ts';
 import { twoStores } from '../../testing/two-stores.ts';
@@ -56,4 +57,45 @@ test('a transaction does not wait for the copying of thousands of writes', async
   expect(copied.length).toBeGreaterThan(0);
   // The new record, and one or two old ones.
   expect(Math.max(...copied)).toBeLessThan(2.5 * limits.record_writes);
+});
+
+/** Turns take time, so the next large transaction is partly applied whenever a group commit begins. */
+test.each([
+  ['', 0],
+  [', with small ones between them', 1],
+])('large transactions that follow each other at once do not let the log grow%s', async (_, small) => {
+  const { a, b, wait, pull, work } = await twoStores();
+  const { replica } = a;
+  const own = replica.logs.docs.get(replica.log)!;
+  Object.assign(work, { readingMs: limits.slice_ms, turnMs: 1 });
+  let mostBytes = 0;
+  await wait(
+    (async () => {
+      for (let i = 1; i <= 24; i++) {
+        if (small > 0) replica.commit(writesOf(small, `${i}`, Uint8Array.of(i)));
+        replica.commit(writesOf(limits.record_writes + 1, 'k', new Uint8Array(500).fill(i)));
+        await replica.change.pending;
+        mostBytes = Math.max(mostBytes, own.bytes);
+      }
+      await replica.flushed();
+    })(),
+  );
+  expect(mostBytes).toBeLessThan(4 * limits.segment_bytes);
+  Object.assign(work, { readingMs: 0, turnMs: 0 });
+  await pull(b, a);
+  expect([b.keyspace.get('k/0')!.value[0], b.replica.logs.docs.get(replica.log)!.digest]).toEqual([
+    24,
+    own.digest,
+  ]);
+});
+
+test('transactions that also write a local key do not let the log grow', async () => {
+  const { a, wait } = await twoStores(undefined, ['local/']);
+  const { replica } = a;
+  const writes = writesOf(100, 'k', new Uint8Array(500));
+  for (let group = 0; group < 10; group++) {
+    for (let i = 0; i < 20; i++) commitTransaction(replica, writes, writesOf(1, 'local', new Uint8Array(0)));
+    await wait(replica.flushed());
+  }
+  expect(replica.logs.docs.get(replica.log)!.bytes).toBeLessThan(3 * limits.segment_bytes);
 });
