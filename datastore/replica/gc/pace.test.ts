@@ -2,6 +2,7 @@
 import { expect, jest, test } from '@jest/globals';
 import { limits } from '../../base/limits.ts';
 import type { LogDoc } from '../log/log-doc.ts';
+import { slotOf } from '../types.ts';
 import type { Write } from '../types.ts';
 import { commitTransaction } from '../../store/committer.ts';
 import { A, B, cluster } from '../../testing/small-cluster.ts';
@@ -95,6 +96,23 @@ test('transactions that also write a local key do not let the log grow', async (
   const writes = writesOf(100, 'k', new Uint8Array(500));
   for (let group = 0; group < 10; group++) {
     for (let i = 0; i < 20; i++) commitTransaction(replica, writes, writesOf(1, 'local', new Uint8Array(0)));
+    await wait(replica.flushed());
+  }
+  expect(replica.logs.docs.get(replica.log)!.bytes).toBeLessThan(3 * limits.segment_bytes);
+});
+
+test('many clients that create and delete keys at the same time do not let the log grow', async () => {
+  const { a, wait } = await twoStores();
+  const { replica } = a;
+  replica.setMembers(
+    [{ slot: slotOf(replica.log), log: replica.log }],
+    replica.stability.configNumber + 1,
+    [],
+  );
+  for (let group = 0; group < 12; group++) {
+    for (let client = 0; client < 4; client++)
+      for (const value of [new Uint8Array(300), null])
+        replica.commit(writesOf(600, `${group}/${client}`, value));
     await wait(replica.flushed());
   }
   expect(replica.logs.docs.get(replica.log)!.bytes).toBeLessThan(3 * limits.segment_bytes);

@@ -15,6 +15,7 @@
  * all replicas for 30 ms at the same moment (docs/decisions/0012-segments-rewritten-in-pieces.md).
  */
 import { limits } from '../../base/limits.ts';
+import { tombstonesOf } from './segment.ts';
 import type { Segment, SegmentObserver, SegmentPrefix } from './segment.ts';
 
 /** Segments are ranked by their share of garbage, in eighths. Only pure garbage has the highest rank. */
@@ -22,7 +23,7 @@ const RANKS = 8;
 /** If fewer records than this would be left of a segment, the whole segment is rewritten. */
 const REST_MIN = 16;
 /**
- * A rewrite ends when it has copied this many writes of transactions, which take far longer than their bytes
+ * A rewrite ends when it has copied this many puts of transactions, which take far longer than their bytes
  * suggest. If clients write faster, segments wait until they have more garbage, and so less to copy.
  */
 const COPIED_WRITES_MAX = 512;
@@ -143,8 +144,8 @@ function choosePrefix(
     if (prefix.writes >= writes || prefix.liveCost >= copyCost || prefix.copies >= copies) break;
     prefix.count++;
     prefix.writes += record.writes.length;
-    // The cost of a record includes the time for its first write.
-    prefix.copies += Math.max(0, record.currentWrites - 1);
+    // The cost of a record includes the time for its first write. Deletions are mostly dropped, not copied.
+    prefix.copies += Math.max(0, record.currentWrites - tombstonesOf(record) - 1);
     prefix.cost += record.cost;
     prefix.liveCost += record.liveCost;
     if (record.liveCost < record.cost && gainOf(prefix) >= gainOf(best)) best = { ...prefix };

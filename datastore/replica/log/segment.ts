@@ -141,7 +141,7 @@ export class Segment implements RecordContainer {
   }
 }
 
-function tombstonesOf({ writes }: StoredRecord): number {
+export function tombstonesOf({ writes }: StoredRecord): number {
   let count = 0;
   for (const write of writes) if (write.valueLength < 0) count++;
   return count;
