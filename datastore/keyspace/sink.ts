@@ -8,6 +8,7 @@ import type { ChangeFeed } from './change-feed.ts';
 import { forgetCollectedDeletions } from './collected-deletions.ts';
 import type { Compactor } from './compactor.ts';
 import type { ConflictListener } from './conflict.ts';
+import { detachVersions } from './detached-versions.ts';
 import {
   addCopy,
   applyLastWriter,
@@ -327,6 +328,7 @@ export class KeyspaceSink implements RecordSink {
   }
 
   dropped(record: LogRecord, writes: readonly RecordWrite[]): void {
+    detachVersions(this.#state, record, writes);
     for (const write of writes) {
       if (write.space !== Space.client) {
         this.#system.dropWrite(record, write);

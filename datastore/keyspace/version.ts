@@ -100,8 +100,8 @@ export const computedRecord = (revision: number, write: Write): LogRecord =>
   new DetachedRecord(COMPUTED, NO_LOG, revision, write);
 
 /**
- * A record that is in no log: a local write, a computed version, or, loaded from a snapshot, a version whose
- * record had been dropped.
+ * A record that is in no log: a local write, a computed version, or a version whose record has been
+ * dropped.
  */
 export class DetachedRecord implements LogRecord {
   readonly lamport: number;

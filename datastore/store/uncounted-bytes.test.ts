@@ -1,5 +1,6 @@
 /** What a write keeps in memory counts toward the quota. */
 import { expect, test } from '@jest/globals';
+import { limits } from '../base/limits.ts';
 import { checkInvariants } from '../keyspace/invariants.ts';
 import { twoStores } from '../testing/two-stores.ts';
 
@@ -37,4 +38,30 @@ test('the value of a local key does not keep its request in memory', async () =>
   await wait(a.kv.put({ ...request, key: 'local/x', value }));
   const stored = a.keyspace.get('local/x')!.value;
   expect([value.equals(stored), stored.buffer.byteLength]).toEqual([true, value.length]);
+});
+
+test('the history of small keys does not keep a copy of their large transaction each', async () => {
+  const { a, b, wait, pull } = await twoStores();
+  const write = (key: string, value: Uint8Array | null) => ({ space: 0, key, value, lease: 0n }) as const;
+  const keys = ['a', 'b', 'c', 'd'];
+  const small = keys.map((key) => write(key, Buffer.from(key)));
+  const { revision, durable } = a.replica.commit([write('large', new Uint8Array(100_000)), ...small]);
+  await wait(durable);
+  // As that of leases, this garbage leaves no history.
+  const garbage = { ...write('garbage', new Uint8Array(limits.segment_bytes)), space: 1 } as const;
+  for (const key of keys) {
+    await pull(b, a);
+    for (let i = 0; i < 3; i++) await wait(a.replica.commit([write(key, Uint8Array.of(i))]).durable);
+    for (const value of [garbage.value, new Uint8Array(0)])
+      await wait(a.replica.commit([{ ...garbage, value }]).durable);
+  }
+  await pull(b, a);
+  expect(a.keyspace.get('large')!.record.writes).toHaveLength(1);
+  for (const { keyspace } of [a, b]) {
+    const oldest = keys.map((key) => keyspace.state.keys.get(key)!.older![0]!);
+    expect(oldest.map(({ value }) => Buffer.from(value).toString())).toEqual(keys);
+    expect(oldest.map(({ value }) => value.buffer.byteLength)).toEqual([1, 1, 1, 1]);
+    expect(oldest[0]!.record.originRevision).toBe(revision);
+    checkInvariants(keyspace);
+  }
 });
