@@ -10,13 +10,8 @@ import type { LogDoc } from '../log/log-doc.ts';
 import type { LogUpdate } from '../log/log-update.ts';
 import { Logs } from '../log/logs.ts';
 import type { LogChanges } from '../log/logs.ts';
-import {
-  hasCurrentDeletion,
-  isInSink,
-  reportCollected,
-  reportCopy,
-  reportRelocations,
-} from '../log/relocations.ts';
+import { hasCurrentDeletion } from '../log/record.ts';
+import { isInSink, reportCollected, reportCopy, reportRelocations } from '../log/relocations.ts';
 import { Revisions } from './revisions.ts';
 import type { LogLayout } from '../log/segment.ts';
 import { encodeSnapshot, SnapshotLoader } from './snapshot.ts';

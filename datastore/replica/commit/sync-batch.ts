@@ -20,15 +20,9 @@ import type { LogDoc } from '../log/log-doc.ts';
 import type { LogUpdate } from '../log/log-update.ts';
 import { cutDeletions } from '../log/log-walk.ts';
 import type { Logs, Move } from '../log/logs.ts';
+import { hasCurrentDeletion } from '../log/record.ts';
 import type { StoredRecord } from '../log/record.ts';
-import {
-  hasCurrentDeletion,
-  isInSink,
-  replaceCurrentCopy,
-  reportCollected,
-  reportCopy,
-  reportMove,
-} from '../log/relocations.ts';
+import { isInSink, replaceCurrentCopy, reportCollected, reportCopy, reportMove } from '../log/relocations.ts';
 import type { Retirement } from '../log/retirements.ts';
 import { StampOrder } from './stamp-order.ts';
 import { compareStamps } from '../types.ts';

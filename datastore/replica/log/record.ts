@@ -110,6 +110,10 @@ export class StoredRecord implements LogRecord {
   }
 }
 
+/** Whether the sink may have to forget a deletion in this record when the record leaves its place. */
+export const hasCurrentDeletion = (record: StoredRecord): boolean =>
+  record.currentWrites > 0 && record.writes.some(({ valueLength }) => valueLength < 0);
+
 /** The size of a write in its record, without flags and numbers. */
 export const writeBytes = (record: Pick<LogRecord, 'bytes'>, write: RecordWrite): number =>
   write.key.length + Math.max(0, write.valueLength) + (mergeMetadataOf(record, write)?.length ?? 0);

@@ -32,10 +32,6 @@ export function reportRelocations(
   }
 }
 
-/** Whether the sink may have to forget a deletion in this record when the record leaves its place. */
-export const hasCurrentDeletion = (record: StoredRecord): boolean =>
-  record.currentWrites > 0 && record.writes.some(({ valueLength }) => valueLength < 0);
-
 /**
  * Tells the sink in advance which deletions are about to be dropped.
  * @param leaving the records that have left their place, of those for which `hasCurrentDeletion` is true
