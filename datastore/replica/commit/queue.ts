@@ -109,7 +109,7 @@ export class CommitQueue {
     const writes = this.#uncollected.writes + transaction.puts;
     const bytes = this.#uncollected.bytes + transaction.bytes;
     this.#uncollected = { writes: 0, bytes: 0 };
-    // Deletions do not add steps: the puts of their keys have done so, and other writes wait meanwhile.
+    // Its deletions are not counted: the puts of their keys were, and other writes wait meanwhile.
     const forBytes = Math.min(writes, bytes / limits.segment_bytes);
     const steps = Math.ceil(Math.max(writes / limits.record_writes, forBytes));
     for (let step = 0; step < steps; step++) {
