@@ -1,5 +1,6 @@
 /** Requests that are large in one way or another: others must hardly notice them, and memory is bounded. */
 import { afterEach, expect, jest, test } from '@jest/globals';
+import { once } from 'node:events';
 import { ServerResponse } from 'node:http';
 import http from 'node:http';
 import net from 'node:net';
@@ -206,9 +207,11 @@ test('above the memory budget, only clients that hold much of it are refused lar
   const watch = greedy.makeBidiStreamRequest('/etcdserverpb.Watch/Watch', raw, raw).on('error', () => {});
   const request_union = { $case: 'create_request', value: { key: Buffer.alloc(100_000, 'k') } } as const;
   watch.write(Buffer.from(pb.WatchRequest.encode(pb.WatchRequest.fromPartial({ request_union })).finish()));
-  await until(() => h.server.memoryBytes > 100_000 && h.backend.streams.size === 1);
-  const socket = holdIncompleteRequests(4);
-  await until(() => h.server.memoryBytes > 350_000);
+  // The memory in use does not tell what has been handled: input that waits for its turn counts, too.
+  await once(watch, 'data');
+  const socket = await holdIncompleteRequests(4);
+  await allHandled(socket);
+  expect(h.server.memoryBytes).toBeGreaterThan(350_000);
   await expect(call(greedy, range, everything)).rejects.toMatchObject({
     code: Code.RESOURCE_EXHAUSTED,
     details: expect.stringContaining('memory for client requests'),
@@ -226,7 +229,7 @@ test('above the memory budget, only clients that hold much of it are refused lar
 
 test('a client that holds twice the memory budget with incomplete requests is disconnected', async () => {
   h = await Harness.start({ memoryBytes: 300_000 });
-  const socket = holdIncompleteRequests(20).resume();
+  const socket = await holdIncompleteRequests(20);
   await until(() => socket.destroyed);
   await until(() => h.server.memoryBytes === 0);
 });
@@ -265,7 +268,7 @@ test('pipelined watches end with their connection, even if a CONNECT request fol
 });
 
 /** Opens all streams first, then sends 64,000 bytes of a larger request on each. */
-function holdIncompleteRequests(count: number): net.Socket {
+async function holdIncompleteRequests(count: number): Promise<net.Socket> {
   const socket = connect();
   socket.write(Buffer.concat([preface, frameBytes(FrameType.SETTINGS, 0, 0, Buffer.alloc(0))]));
   const start = Buffer.alloc(16_000);
@@ -273,11 +276,22 @@ function holdIncompleteRequests(count: number): net.Socket {
   const streams = Array.from({ length: count }, (_, i) => 2 * i + 1);
   for (const stream of streams)
     socket.write(frameBytes(FrameType.HEADERS, Flag.END_HEADERS, stream, headers('/etcdserverpb.KV/Put')));
+  // With the data waiting behind them, the calls themselves could be refused.
+  await allHandled(socket);
   for (const stream of streams) {
     socket.write(frameBytes(FrameType.DATA, 0, stream, start));
     for (let i = 0; i < 3; i++) socket.write(frameBytes(FrameType.DATA, 0, stream, Buffer.alloc(16_000)));
   }
   return socket;
+}
+
+/** Waits for the answer to a PING, which the server sends after it has handled all earlier frames. */
+async function allHandled(socket: net.Socket): Promise<void> {
+  const payload = Buffer.from('handled?');
+  let received = Buffer.alloc(0);
+  socket.on('data', (chunk: Buffer) => (received = Buffer.concat([received, chunk])));
+  socket.write(frameBytes(FrameType.PING, 0, 0, payload));
+  await until(() => received.includes(payload));
 }
 
 test('half a header of HTTP/1.1 is not waited for without end', async () => {
