@@ -56,16 +56,14 @@ export class SystemSpace {
   }
 
   /** All keys that have a value, in no particular order. */
-  entries(): IterableIterator<[Key, Uint8Array]> {
-    return this.#entriesOf(this.heads.keys());
+  *entries(): IterableIterator<[Key, Uint8Array]> {
+    for (const key of this.heads.keys()) {
+      const value = this.get(key);
+      if (value !== null) yield [key, value];
+    }
   }
 
-  /** Like `entries`, but only those of users and roles. */
-  authEntries(): IterableIterator<[Key, Uint8Array]> {
-    return this.#entriesOf(this.#authKeys.keys());
-  }
-
-  /** Like `authEntries`, in steps. The result is the state at the first step, whatever changes later. */
+  /** The keys of users and roles, in steps. The result is their state at the first step. */
   *copyAuthEntries(): Generator<undefined, AuthCopy> {
     const copy: AuthCopy = new LargeMap();
     this.#copies.add(copy);
@@ -86,13 +84,6 @@ export class SystemSpace {
     if (copy.has(key)) return;
     const value = this.get(key);
     copy.set(key, value === null ? null : { value, stamp: this.heads.get(key)!.record! });
-  }
-
-  *#entriesOf(keys: Iterable<Key>): IterableIterator<[Key, Uint8Array]> {
-    for (const key of keys) {
-      const value = this.get(key);
-      if (value !== null) yield [key, value];
-    }
   }
 
   applyWrite(record: LogRecord, write: RecordWrite, revision: number): void {
