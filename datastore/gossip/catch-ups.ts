@@ -19,19 +19,19 @@ export class CatchUps {
     this.#liveness = liveness;
   }
 
-  /**
-   * How long this replica has been fetching what a peer had when their link came up; 0: it is not. The link
-   * may be gone for a moment, as when this replica begins a new log.
-   */
+  /** How long this replica has been fetching what a peer had when their link came up; 0: it is not. */
   ownMs(): number {
     // A replica with a full disk fetches nothing.
     if (!this.#replica.writable) return 0;
+    const now = this.#clock.monotonicMs();
     let longestMs = 0;
-    for (const { catchUpSinceMs, log, stats } of this.#peers.values()) {
+    for (const { catchUpSinceMs, link, linkEndedMs, log, stats } of this.#peers.values()) {
       if (catchUpSinceMs === null || log === null || stats.state !== 'ready') continue;
+      // The link may be gone for a moment, as when this replica begins a new log.
+      if (link === null && now - linkEndedMs >= limits.silence_ms) continue;
       const isAlive = this.#liveness.awayMs(slotOf(log)) < limits.silence_ms;
       if (isAlive && this.#replica.lacksReported(log, new Set()))
-        longestMs = Math.max(longestMs, this.#clock.monotonicMs() - catchUpSinceMs);
+        longestMs = Math.max(longestMs, now - catchUpSinceMs);
     }
     return longestMs;
   }

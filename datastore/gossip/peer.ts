@@ -53,6 +53,8 @@ export class Peer {
   logSinceMs = Infinity;
   /** When its latest link came up; monotonic. null once a response on that link has been applied. */
   catchUpSinceMs: number | null = null;
+  /** When its latest link ended; monotonic. */
+  linkEndedMs = -Infinity;
   /** Up to which clock the peer has acknowledged this replica's log. */
   ackedClock = 0;
   /**
@@ -140,6 +142,7 @@ export class Peer {
     if (wasLinked) {
       this.#release(this.link as ActiveLink);
       this.link = null;
+      this.linkEndedMs = this.#clock.monotonicMs();
       this.stats.connected = false;
       this.stats.bufferedBytes = 0;
       if (this.#clock.monotonicMs() - session.openedMs >= limits.link_steady_ms) this.#backoff.reset();

@@ -302,6 +302,22 @@ test('a lease does not wait for a catch-up whose peer has died', async () => {
   expect(cluster.store(1).leases.list()).toEqual([]);
 });
 
+test('a catch-up delays no lease once its link is gone for good, although the peer lives', async () => {
+  const cluster = await ScriptedCluster.start();
+  await fallBehind(cluster, 1, Infinity);
+  cluster.net.shape('r0', 'r2', { bytesPerMs: 1 });
+  const replication = () => cluster.node(2).process?.replication;
+  while (replication()?.peers()[0]?.connected !== true) await cluster.advance(1);
+  cluster.net.setMissing('r0', 'r2', true);
+  await cluster.advance(limits.silence_ms + 1_000);
+  // By way of r1, the reports of r0 arrive before its writes.
+  for (let i = 0; i < 30; i++) {
+    await put(cluster, 0, 'busy', new Uint8Array(1));
+    await cluster.advance(200);
+    expect(replication()!.gossip.catchUps.ownMs()).toBe(0);
+  }
+});
+
 test('a long catch-up delays no lease that is used here, and the others for a limited time', async () => {
   const cluster = await restartKeeper(60);
   cluster.net.shape('r0', 'r1', { bytesPerMs: 4 });
