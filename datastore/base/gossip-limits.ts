@@ -47,13 +47,14 @@ export const gossipLimits = {
   /** Interval of pings on a silent link, and the silence after which it is closed; */
   ping_ms: 3_000,
   silence_ms: 15_000,
-  /** … the same if there are more peers than this. */
+  /** … the interval if there are more peers than this. */
   ping_few_peers: 15,
   ping_many_ms: 15_000,
-  silence_many_ms: 50_000,
+  /** The silence that a link survives if there are that many peers, or if it is metered or slow. */
+  silence_long_ms: 50_000,
   /**
    * The round trip of a slow link. If one has taken this long within `slow_link_memory_ms`, the link gets
-   * `silence_many_ms`: TCP repeats a lost packet after more than a round trip, and doubles that each time.
+   * `silence_long_ms`: TCP repeats a lost packet after more than a round trip, and doubles that each time.
    */
   slow_link_ms: 1_000,
   slow_link_memory_ms: 30_000,

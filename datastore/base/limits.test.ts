@@ -28,7 +28,7 @@ const relations: readonly (readonly [boolean, string])[] = [
   [limits.record_bytes * 2 < limits.frame_bytes, 'a record must fit into a message'],
   [limits.push_batch_bytes < limits.frame_bytes, 'a batch of frames must fit into a message'],
   [
-    limits.ping_ms * 3 < limits.silence_ms && limits.ping_many_ms * 3 < limits.silence_many_ms,
+    limits.ping_ms * 3 < limits.silence_ms && limits.ping_many_ms * 3 < limits.silence_long_ms,
     'a peer counts as silent only after several missed pings',
   ],
   [

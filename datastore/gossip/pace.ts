@@ -31,7 +31,7 @@ export function pingTimes(peers: number, metered: boolean): PingTimes {
       pingMs: limits.ping_metered_ms,
       quietMs: limits.ping_metered_ms / 2,
       clockMs: limits.ping_clock_metered_ms,
-      silenceMs: limits.silence_many_ms,
+      silenceMs: limits.silence_long_ms,
     };
   if (peers > limits.ping_few_peers)
     return {
@@ -39,7 +39,7 @@ export function pingTimes(peers: number, metered: boolean): PingTimes {
       // With up to about 50 members, a pulse arrives on each link within this time, and saves the ping.
       quietMs: limits.ping_many_ms,
       clockMs: limits.ping_clock_many_ms,
-      silenceMs: limits.silence_many_ms,
+      silenceMs: limits.silence_long_ms,
     };
   return {
     pingMs: limits.ping_ms,

@@ -389,7 +389,7 @@ export class Session {
     const now = this.#clock.monotonicMs();
     if (now - this.#heardMs >= quietMs || now - this.#pings.sentMs >= clockMs) this.ping();
     this.#timer = afterAbout(this.#clock, pingMs, () => {
-      const limitMs = this.#link.isSlow === true ? limits.silence_many_ms : silenceMs;
+      const limitMs = this.#link.isSlow === true ? limits.silence_long_ms : silenceMs;
       if (this.#clock.monotonicMs() - this.heardMs > limitMs) return this.close(closeReasons.silent);
       this.#keepAlive();
     });

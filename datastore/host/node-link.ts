@@ -208,7 +208,7 @@ export class NodeLink implements Link {
     const { clock, pingMs, deadMs } = this.#keepalive;
     this.#timer = afterAbout(clock, pingMs, () => {
       const silentMs = clock.monotonicMs() - Math.max(this.#heardMs, this.partialMs);
-      if (silentMs >= (this.isSlow ? limits.silence_many_ms : deadMs)) {
+      if (silentMs >= (this.isSlow ? limits.silence_long_ms : deadMs)) {
         this.#finish(CLOSE_BROKEN, 'no sign of life from the peer');
         this.#socket.terminate();
         return;
