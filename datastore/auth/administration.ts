@@ -107,7 +107,7 @@ export class Administration {
   async changePassword(name: string, password: string, hash: string): Promise<void> {
     const { facts, accounts, passwords, log } = this.#parts;
     if (accounts.user(name) === undefined) throw errUserNotFound();
-    const newHash = password === '' ? hash : await passwords.hash(password);
+    const newHash = password === '' ? passwords.accept(hash) : await passwords.hash(password);
     await this.#change(true, () => {
       const user = accounts.user(name);
       if (user === undefined) throw errUserNotFound();

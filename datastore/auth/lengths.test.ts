@@ -78,3 +78,19 @@ test('permissions of a role that has lost to another of the same name take no ro
   await change.grantRole('alice', 'a');
   await change.grantPermission('a', read('x'));
 });
+
+test('a hash that would keep all other logins waiting is refused', async () => {
+  const { auth } = memoryAuth({ bcryptCost: 10 });
+  const set = ({ administration }: typeof auth, prefix: string) =>
+    administration.changePassword('alice', '', prefix.padEnd(60, 'a'));
+  await auth.administration.addUser('alice', 'old');
+  // bcryptjs also computes the last two.
+  for (const prefix of ['$2a$31$', '$2y$15$', '$2$31$', '$2b$31!'])
+    await expect(set(auth, prefix)).rejects.toThrow('bcrypt cost');
+  expect(auth.accounts.user('alice')!.hash).toBe('plain:old');
+  await set(auth, '$2a$14$');
+
+  const slow = memoryAuth({ bcryptCost: 16 }).auth;
+  await slow.administration.addUser('alice', 'old');
+  await set(slow, '$2a$16$');
+});

@@ -10,6 +10,15 @@ const PASSWORD_BYTES = 72;
 const errPasswordTooLong = (): EtcdError =>
   new EtcdError(Code.UNKNOWN, `bcrypt: password length exceeds ${PASSWORD_BYTES} bytes`);
 
+const errCostTooHigh = (limit: number): EtcdError =>
+  new EtcdError(
+    Code.INVALID_ARGUMENT,
+    `bcrypt cost of the hashed password is too high: at most ${limit} is allowed (see --bcrypt-cost)`,
+  );
+
+/** Two digits. bcryptjs does not insist on a `$` after them. */
+const costOf = (hash: string): string | undefined => /^\$2\w?\$(\d\d)/.exec(hash)?.[1];
+
 export const isTooLong = (password: string): boolean => Buffer.byteLength(password) > PASSWORD_BYTES;
 
 export class Passwords {
@@ -34,6 +43,16 @@ export class Passwords {
     if (isTooLong(password)) throw errPasswordTooLong();
     const hash = await this.#hasher.hash(password, this.#cost);
     this.#remember(hash, password);
+    return hash;
+  }
+
+  /**
+   * Returns a hash that a client has computed. All logins wait while one is checked: days with cost 31.
+   * @throws EtcdError if its cost is too high
+   */
+  accept(hash: string): string {
+    const limit = Math.max(this.#cost, limits.password_hash_cost);
+    if (Number(costOf(hash) ?? 0) > limit) throw errCostTooHigh(limit);
     return hash;
   }
 
@@ -66,7 +85,7 @@ export class Passwords {
 
   /** A valid hash of no known password. */
   #unknownHash(usual: string | null): string {
-    const cost = /^\$2\w?\$(\d\d)\$/.exec(usual ?? '')?.[1] ?? String(this.#cost).padStart(2, '0');
+    const cost = costOf(usual ?? '') ?? String(this.#cost).padStart(2, '0');
     return `$2b$${cost}$${'.'.repeat(53)}`;
   }
 }

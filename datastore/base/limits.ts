@@ -327,6 +327,8 @@ export const limits = {
   login_name_characters: 1_024,
   /** The thread that hashes passwords ends after this long without work. */
   password_idle_ms: 60_000,
+  /** The highest bcrypt cost of a hash that a client sends, unless --bcrypt-cost is higher. */
+  password_hash_cost: 14,
   /** Passwords that need not be hashed again. */
   verified_passwords: 1_000,
   /** Tokens in use. A simple token beyond that is not extended. */
