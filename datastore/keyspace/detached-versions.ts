@@ -23,22 +23,27 @@ export function detachVersions(
   if (writes.length === record.writes.length) return;
   const droppedBytes = writes.reduce((sum, write) => sum + writeBytes(record, write), 0);
   if (record.bytes.length <= KEPT_FACTOR * droppedBytes + KEPT_BYTES) return;
-  for (const { space, key, lease } of writes) {
+  for (const { space, key } of writes) {
     const entry = space === Space.client ? state.keys.get(key) : undefined;
     const version = entry && versionIn(record, entry);
-    if (version?.record !== record) continue;
-    const value = version.deleted ? null : new Uint8Array(version.value);
-    // The size depends on the merge metadata, which is not copied.
-    state.bytes -= version.bytes;
-    version.record = new DetachedRecord(record.lamport, record.log, record.originRevision, {
-      space,
-      key,
-      value,
-      lease,
-    });
-    version.write = version.record.writes[0]!;
-    state.bytes += version.bytes;
+    if (version?.record === record) detach(state, version);
   }
+}
+
+/** For a version that stays in memory after its key's entry has lost it: `detachVersions` cannot find it. */
+export function detachIfSmall(state: KeyspaceState, version: KeyVersion): void {
+  if (version.record.bytes.length > KEPT_FACTOR * version.bytes + KEPT_BYTES) detach(state, version);
+}
+
+function detach(state: KeyspaceState, version: KeyVersion): void {
+  const { lamport, log, originRevision } = version.record;
+  const { space, key, lease } = version.write;
+  const value = version.deleted ? null : new Uint8Array(version.value);
+  // The size depends on the merge metadata, which is not copied.
+  state.bytes -= version.bytes;
+  version.record = new DetachedRecord(lamport, log, originRevision, { space, key, value, lease });
+  version.write = version.record.writes[0]!;
+  state.bytes += version.bytes;
 }
 
 /**

@@ -1,5 +1,6 @@
 import { limits } from '../base/limits.ts';
 import type { Key } from '../replica/types.ts';
+import { detachIfSmall } from './detached-versions.ts';
 import type { KeyEntry } from './key-entry.ts';
 import { KeyIndex } from './key-index.ts';
 import type { Indexed } from './key-index.ts';
@@ -33,8 +34,9 @@ export class KeyspaceView {
   /** Called before the entry is compacted at `target`. */
   keepBeforeCompaction(entry: KeyEntry, target: number): void {
     const version = target > this.revision ? entry.at(this.revision) : null;
-    if (version !== null && entry.at(target) !== version)
-      this.#kept.add({ key: entry.key, counted: true, leaf: null, version });
+    if (version === null || entry.at(target) === version) return;
+    detachIfSmall(this.#state, version);
+    this.#kept.add({ key: entry.key, counted: true, leaf: null, version });
   }
 
   /** Visits the version of each key, ascending, in steps. */

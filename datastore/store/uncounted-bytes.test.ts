@@ -1,6 +1,7 @@
 /** What a write keeps in memory counts toward the quota. */
 import { expect, test } from '@jest/globals';
 import { limits } from '../base/limits.ts';
+import { runAtOnce } from '../host/time-slices.ts';
 import { checkInvariants } from '../keyspace/invariants.ts';
 import { twoStores } from '../testing/two-stores.ts';
 
@@ -64,4 +65,26 @@ test('the history of small keys does not keep a copy of their large transaction 
     expect(oldest[0]!.record.originRevision).toBe(revision);
     checkInvariants(keyspace);
   }
+});
+
+test('a backup does not keep a copy of a large transaction for each of its small keys', async () => {
+  const { a, wait } = await twoStores();
+  const write = (key: string, value: Uint8Array) => ({ space: 0, key, value, lease: 0n }) as const;
+  const keys = ['a', 'b', 'c', 'd'];
+  const small = keys.map((key) => write(key, Buffer.from(key)));
+  await wait(a.replica.commit([write('large', new Uint8Array(100_000)), ...small]).durable);
+  const view = a.keyspace.compactor.openView();
+  const garbage = { ...write('garbage', new Uint8Array(limits.segment_bytes)), space: 1 } as const;
+  for (const key of keys) {
+    await wait(a.replica.commit([write(key, Uint8Array.of(0))]).durable);
+    // The history loses the old version before the log drops it.
+    await wait(a.kv.compact(a.keyspace.visibleRevision, true));
+    for (const value of [garbage.value, new Uint8Array(0)])
+      await wait(a.replica.commit([{ ...garbage, value }]).durable);
+  }
+  const values: Uint8Array[] = [];
+  runAtOnce(view.scan(({ key, value }) => keys.includes(key) && values.push(value)));
+  expect(values.map((value) => Buffer.from(value).toString())).toEqual(keys);
+  expect(values.map(({ buffer }) => buffer.byteLength)).toEqual([1, 1, 1, 1]);
+  checkInvariants(a.keyspace);
 });
