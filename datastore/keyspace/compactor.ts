@@ -9,8 +9,10 @@ interface CompactionWaiter {
   readonly resolve: () => void;
 }
 
-/** Number of changes between two readings of the clock, unless a key is long. */
+/** Number of changes between two readings of the clock, unless one takes long. */
 const CHANGES_PER_STEP = 128;
+/** One visit of a key frees this many versions at most. It is visited once for each of its changes. */
+const VERSIONS_PER_STEP = 16_384;
 
 /**
  * Frees the versions that a compaction has made unreachable, in slices between other work. It walks the
@@ -121,8 +123,11 @@ export class Compactor {
         if (isLongKey(key)) stop = position + 1;
         const entry = state.keys.get(key);
         if (entry === undefined) continue;
-        if (this.#views.size > 0) for (const view of this.#views) view.keepBeforeCompaction(entry, target);
-        state.bytes -= entry.compact(target);
+        // A view may copy a value.
+        if (this.#views.size > 0 || (entry.older?.length ?? 0) > CHANGES_PER_STEP) stop = position + 1;
+        const upTo = Math.min(target, entry.older?.[VERSIONS_PER_STEP]?.modRevision ?? target);
+        if (this.#views.size > 0) for (const view of this.#views) view.keepBeforeCompaction(entry, upTo);
+        state.bytes -= entry.compact(upTo);
         if (entry.empty) state.removeEntry(entry);
       }
       if (untilMs !== Infinity && this.#clock.monotonicMs() >= untilMs) break;

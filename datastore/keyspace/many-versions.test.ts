@@ -1,0 +1,38 @@
+/** A key has one version for each write since the last compaction. */
+import { expect, jest, test } from '@jest/globals';
+import { runAtOnce } from '../host/time-slices.ts';
+import { logId } from '../replica/types.ts';
+import { Keyspace } from './keyspace.ts';
+import { put, TestClock, TestRecord } from './testing/records.ts';
+import { versionBytes } from './version.ts';
+
+const LOG = logId(1, 7);
+const VERSIONS = 40_000;
+
+test.each([1, 10])('a compaction frees the many versions of %i keys in steps', (count) => {
+  const clock = new TestClock();
+  const keyspace = new Keyspace({ clock });
+  const writes = Array.from({ length: count }, (_, i) => put(String(i), 'v'));
+  const last = VERSIONS / count + 1;
+  const apply = (from: number, to: number): void => {
+    for (let at = from; at <= to; at++)
+      keyspace.sink.applyRecord(new TestRecord(at, LOG, writes, new Map()), at);
+    keyspace.sink.durable(to);
+  };
+  apply(2, last - 10);
+  const view = keyspace.compactor.openView();
+  apply(last - 9, last);
+
+  let [before, most] = [keyspace.bytes, 0];
+  jest.spyOn(clock, 'monotonicMs').mockImplementation(() => {
+    [before, most] = [keyspace.bytes, Math.max(most, before - keyspace.bytes)];
+    return 0;
+  });
+  keyspace.sink.compacted(last);
+  clock.run();
+  expect(keyspace.bytes).toBe(count * versionBytes(1, 1));
+  expect(most / versionBytes(1, 1)).toBeLessThan(VERSIONS / 2);
+  const revisions: number[] = [];
+  runAtOnce(view.scan(({ modRevision }) => revisions.push(modRevision)));
+  expect(revisions).toEqual(Array(count).fill(last - 10));
+});
