@@ -93,6 +93,7 @@ export class ServerWatchStream implements WatchStream, HubStream {
       hadEvents: false,
     };
     this.watchers.set(id, watcher);
+    this.output.holdRange?.(rangeBytes(watcher), 1);
     if (check !== 'ok' || request.startRevision > this.#hub.visibleRevision) this.#unstarted.add(watcher);
     this.output.send({ type: 'created', watchId: id, revision: this.#hub.visibleRevision });
     if (request.progressNotify) this.#startProgressTimer();
@@ -186,6 +187,7 @@ export class ServerWatchStream implements WatchStream, HubStream {
 
   #end(watcher: Watcher, reason: string): void {
     this.watchers.delete(watcher.id);
+    this.output.holdRange?.(rangeBytes(watcher), -1);
     this.#unstarted.delete(watcher);
     this.output.send({
       type: 'canceled',
@@ -250,6 +252,8 @@ export class ServerWatchStream implements WatchStream, HubStream {
       this.output.send({ type: 'progress', watchId: id, revision });
   }
 }
+
+const rangeBytes = ({ start, end }: Watcher): number => start.length + (end?.length ?? 0);
 
 /**
  * An inactive watcher has not started: it may be waiting to be canceled because of its foreign start

@@ -48,6 +48,8 @@ export interface WatchOutput {
   onDrain(fn: () => void): void;
   /** How many changes are in memory for this stream alone, and have not been passed to `send` yet. */
   holdChanges?(count: number): void;
+  /** A watcher with a range of this size has been created (1) or removed (-1). */
+  holdRange?(bytes: number, by: 1 | -1): void;
   /**
    * Called last, when the replica drains or shuts down: the api closes the RPC with Unavailable, and the
    * client resumes at another replica.

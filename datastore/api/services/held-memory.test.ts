@@ -124,6 +124,23 @@ test('a large revision counts for a stream that reads it on its own', async () =
   expect(memory.bytes).toBe(idleBytes);
 });
 
+test('the keys of watchers count until they are canceled', async () => {
+  const { memory, open } = await start(0);
+  const call = open('Watch');
+  if (call.method.type !== 'bidi_stream') throw new Error('not a stream');
+  const receiver = call.method.handle(call);
+  const send = (request: Parameters<typeof pb.WatchRequest.fromPartial>[0]): void =>
+    receiver.message(Buffer.from(pb.WatchRequest.encode(pb.WatchRequest.fromPartial(request)).finish()));
+  const value = { key: Buffer.alloc(2_000, 'a'), range_end: Buffer.alloc(2_000, 'b') };
+  for (let i = 0; i < 2; i++) send({ request_union: { $case: 'create_request', value } });
+  const both = memory.bytes;
+  expect(both).toBeGreaterThan(2 * 4_000);
+  send({ request_union: { $case: 'cancel_request', value: { watch_id: 1n } } });
+  expect(memory.bytes).toBe(both / 2);
+  call.end();
+  expect(memory.bytes).toBe(0);
+});
+
 test('the keys of a response that waits to be encoded count', async () => {
   const { wait, memory, open, send } = await start(1_000);
   memory.add(BUDGET_BYTES + 1);

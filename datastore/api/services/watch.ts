@@ -75,9 +75,9 @@ const isLarge = (message: WatchMessage): boolean =>
   (message.changes.length > changesAtOnce || message.bytes > limits.watch_batch_bytes);
 const bytesOf = (message: WatchMessage): number => (message.type === 'events' ? message.bytes : 0);
 
-/** Ranges up to this size do not count, */
+/** Ranges up to this size count only until their watcher is removed. */
 const shortKeysBytes = 4_096;
-/** … but each watcher takes this much memory, while a request to create one may have 10 bytes. */
+/** Each watcher takes this much memory besides, while a request to create one may have 10 bytes. */
 const watcherBytes = 512;
 /** What a change takes that has been read from history, besides its key and values. */
 const changeBytes = 80;
@@ -92,7 +92,7 @@ class CallOutput implements WatchOutput {
   /** Of the message that is being encoded. */
   #sentBytes = 0;
   #onDrain: (() => void)[] = [];
-  #watchers = 0;
+  #watcherBytes = 0;
   #heldChanges = 0;
 
   constructor(context: ServiceContext, call: StreamCall) {
@@ -101,19 +101,23 @@ class CallOutput implements WatchOutput {
   }
 
   send(message: WatchMessage): void {
-    if (message.type === 'created') this.#countWatchers(1);
+    if (message.type === 'created') this.#countWatcher(watcherBytes);
     // A watcher that is canceled by a compaction keeps its id until the client cancels it, too.
-    else if (message.type === 'canceled' && message.compactRevision === 0) this.#countWatchers(-1);
+    else if (message.type === 'canceled' && message.compactRevision === 0) this.#countWatcher(-watcherBytes);
     if (this.#waiting.length === 0 && !isLarge(message)) return this.#encode(message);
     // It counts from now on, because many streams could each be filling a large frame.
     this.#call.memory.addUnread(bytesOf(message));
     if (this.#waiting.push(message) === 1) this.#context.slices.add(() => this.#step());
   }
 
-  #countWatchers(by: number): void {
+  holdRange(bytes: number, by: 1 | -1): void {
+    if (bytes <= shortKeysBytes) this.#countWatcher(by * bytes);
+  }
+
+  #countWatcher(bytes: number): void {
     if (this.#call.ended) return;
-    this.#watchers += by;
-    this.#call.memory.add(by * watcherBytes);
+    this.#watcherBytes += bytes;
+    this.#call.memory.add(bytes);
   }
 
   holdChanges(count: number): void {
@@ -124,8 +128,8 @@ class CallOutput implements WatchOutput {
 
   /** The call has ended. */
   releaseMemory(): void {
-    this.#call.memory.add(-this.#watchers * watcherBytes - this.#heldChanges * changeBytes);
-    this.#watchers = this.#heldChanges = 0;
+    this.#call.memory.add(-this.#watcherBytes - this.#heldChanges * changeBytes);
+    this.#watcherBytes = this.#heldChanges = 0;
   }
 
   get bufferedBytes(): number {
