@@ -4,7 +4,7 @@ import type { VisibleChanges } from '../keyspace/change-feed.ts';
 import type { KeyChange } from '../keyspace/types.ts';
 import { bytesOfAll, deliver, encodedBytes } from './delivery.ts';
 import type { Recipients } from './delivery.ts';
-import { WatcherIndex } from './watcher-index.ts';
+import { WatcherIndex, weightOf } from './watcher-index.ts';
 import { contains } from './watcher.ts';
 import type { HubStream, Watcher } from './watcher.ts';
 
@@ -41,6 +41,8 @@ export class Pass {
   #sending = 0;
   /** What is left to do in time slices; null: nothing. */
   #rest: Iterator<undefined, void> | null = null;
+  /** The compacted revision at the last read of history. */
+  #compactedAtRead = 0;
   /** Always the same function, so that it is scheduled once. */
   readonly #job = (): boolean => this.#step();
 
@@ -79,8 +81,8 @@ export class Pass {
    * @param isOver whether the time for this turn is over
    */
   follow(changes: VisibleChanges, revision: number, isOver: () => boolean): void {
-    // Otherwise it reads them from history.
-    if (this.#rest !== null) return;
+    // It will read them from history.
+    if (this.#rest !== null) return this.#dropCompacted();
     if (changes.length === 0 || this.index.size === 0) this.#position = revision + 1;
     else if (changes.length > limits.watch_batch_changes) this.#continue(this.toPresent());
     else if (this.owner !== null) {
@@ -95,6 +97,21 @@ export class Pass {
       while (steps.next().done !== true) if (isOver()) return this.#continue(steps);
     }
     this.#tellStreams();
+  }
+
+  /**
+   * A client that does not read stops its pass for any length of time, and the changes that were read keep
+   * their values in memory. Once those are compacted, the quota no longer counts them.
+   */
+  #dropCompacted(): void {
+    const compacted = this.#hub.compactedRevision;
+    if (this.owner?.blocked !== true || compacted < this.#position || compacted === this.#compactedAtRead)
+      return;
+    this.#rest?.return?.();
+    // Watchers that have received the changes skip them, by their `next`.
+    this.#rest = this.toPresent();
+    this.#sending = 0;
+    this.owner.output.holdChanges?.(0);
   }
 
   /** Continues to send, if something is left. */
@@ -162,6 +179,7 @@ export class Pass {
   *#read(): Generator<undefined, { changes: KeyChange[]; end: number } | null> {
     const hub = this.#hub;
     const end = hub.visibleRevision;
+    this.#compactedAtRead = hub.compactedRevision;
     const changes: KeyChange[] = [];
     let bytes = 0;
     let last = 0;
@@ -186,18 +204,27 @@ export class Pass {
     const bytes = limits.watch_message_bytes;
     const visited = { watchers: 0 };
     if (ranges !== null) {
-      for (const range of ranges) {
-        const own = range.changes!;
-        range.changes = null;
-        yield* deliver(range, own, revision, bytes, this.#hub, visited);
+      try {
+        for (const range of ranges) {
+          const own = range.changes!;
+          range.changes = null;
+          yield* deliver(range, own, revision, bytes, this.#hub, visited);
+        }
+      } finally {
+        // The steps may be dropped before their end.
+        for (const range of ranges) range.changes = null;
       }
     } else {
       // There are very many ranges, and memory for the changes of all of them could be without bound.
       for (const range of this.index.ranges) {
         const own: KeyChange[] = [];
-        for (let i = 0; i < changes.length; i++) {
-          if (contains(range, changes[i]!.kv.key)) own.push(changes[i]!);
-          if (i % CHANGES_COMPARED_PER_STEP === CHANGES_COMPARED_PER_STEP - 1) yield;
+        let compared = 0;
+        for (const change of changes) {
+          const { key } = change.kv;
+          if (contains(range, key)) own.push(change);
+          if ((compared += weightOf(key)) < CHANGES_COMPARED_PER_STEP) continue;
+          compared = 0;
+          yield;
         }
         if (own.length > 0) yield* deliver(range, own, revision, bytes, this.#hub, visited);
         yield;

@@ -7,7 +7,11 @@ import type { WatchedRange, Watcher } from './watcher.ts';
 
 /** `group` finds at most this many pairs of a change and a range: it takes a few milliseconds. */
 const PAIRS_MAX = 32_768;
-const CHANGES_PER_STEP = 1_024;
+/** The search for the ranges of a key costs as much as this many pairs. */
+const PAIRS_PER_SEARCH = 32;
+
+/** Comparing this key with a range may take as long as comparing so many short keys. */
+export const weightOf = (key: Key): number => 1 + (key.length >> 7);
 
 /**
  * Watchers by what they watch: single keys in a map, ranges in an interval tree, and watchers of the same
@@ -45,12 +49,13 @@ export class WatcherIndex {
     for (const range of this.ranges) yield* range.watchers;
   }
 
-  /** Whether any of the changes is in a watched range, or has a key that is too long to find out now. */
+  /** Whether any of the changes is in a watched range, or if it would take too long to find out now. */
   watchesAny(changes: Iterable<KeyChange>): boolean {
     let found = false;
     const stop = (): boolean => (found = true);
+    let work = 0;
     for (const { kv } of changes) {
-      if (isLongKey(kv.key)) return true;
+      if (isLongKey(kv.key) || (work += PAIRS_PER_SEARCH * weightOf(kv.key)) > PAIRS_MAX) return true;
       this.#intervals.visitContaining(kv.key, stop);
       if (found || this.#keys.get(kv.key) !== undefined) return true;
     }
@@ -66,26 +71,39 @@ export class WatcherIndex {
   *group(changes: Iterable<KeyChange>): Generator<undefined, WatchedRange[] | null> {
     const changed: WatchedRange[] = [];
     let pairs = 0;
-    let seen = 0;
+    let pairsMax = PAIRS_MAX;
+    let work = 0;
     let change: KeyChange;
+    let isComplete = false;
     const add = (range: WatchedRange): boolean => {
       if (range.changes === null) {
         range.changes = [change];
         changed.push(range);
       } else range.changes.push(change);
-      return ++pairs >= PAIRS_MAX;
+      return ++pairs >= pairsMax;
     };
-    for (change of changes) {
-      const key = change.kv.key;
-      const single = this.#keys.get(key);
-      if (single !== undefined) add(single);
-      if (this.#intervals.size > 0) this.#intervals.visitContaining(key, add);
-      if (++seen % CHANGES_PER_STEP === 0 || isLongKey(key)) yield;
-      if (pairs < PAIRS_MAX) continue;
-      for (const range of changed) range.changes = null;
-      return null;
+    try {
+      for (change of changes) {
+        const key = change.kv.key;
+        const weight = weightOf(key);
+        const before = pairs;
+        // The ranges of one key are found in one step.
+        pairsMax = Math.min(PAIRS_MAX, pairs + 1 + PAIRS_MAX / weight);
+        const single = this.#keys.get(key);
+        if (single !== undefined) add(single);
+        if (this.#intervals.size > 0) this.#intervals.visitContaining(key, add);
+        work += (PAIRS_PER_SEARCH + pairs - before) * weight;
+        if (work >= PAIRS_MAX || isLongKey(key)) {
+          work = 0;
+          yield;
+        }
+        if (pairs >= pairsMax) return null;
+      }
+      isComplete = true;
+      return changed;
+    } finally {
+      if (!isComplete) for (const range of changed) range.changes = null;
     }
-    return changed;
   }
 
   #ofKey(key: Key): WatchedRange {
