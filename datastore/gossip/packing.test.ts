@@ -1,13 +1,13 @@
-import { randomBytes } from 'node:crypto';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { deflateRawSync } from 'node:zlib';
 import { expect, test } from '@jest/globals';
 import { limits } from '../base/limits.ts';
+import { SimRandom } from '../testing/sim-random.ts';
 import { Packing } from './packing.ts';
 import { decodeMessage, encodeMessage } from './wire.ts';
 
-const context = randomBytes(400);
+const context = new SimRandom(1).bytes(400);
 const frames = (text: string): Uint8Array =>
   encodeMessage({ type: 'frames', ackWanted: false, frames: [Buffer.concat([context, Buffer.from(text)])] });
 
@@ -58,8 +58,10 @@ test('what a peer has packed wrongly is rejected', () => {
   const packed = new Packing().pack(frames('one'))!;
   expect(new Packing().unpack({ ...packed, of: 16 })).toBeNull();
   expect(new Packing().unpack({ ...packed, bytes: packed.bytes.subarray(9) })).toBeNull();
+  // Seeded, because about one in 100,000 random inputs is a valid message.
+  const random = new SimRandom(2);
   for (let n = 1; n < 500; n++)
-    expect(new Packing().unpack({ ...packed, bytes: randomBytes(n % 100) })).toBeNull();
+    expect(new Packing().unpack({ ...packed, bytes: random.bytes(n % 100) })).toBeNull();
   const bomb = deflateRawSync(Buffer.alloc(limits.packed_bytes * 1_000, packed.of));
   expect(new Packing().unpack({ ...packed, bytes: bomb })).toBeNull();
 });
