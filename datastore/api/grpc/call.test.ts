@@ -1,9 +1,12 @@
 import grpc from '@grpc/grpc-js';
 import { afterEach, expect, test } from '@jest/globals';
 import { Code } from '../../base/errors.ts';
+import { nodeClock } from '../../host/node-clock.ts';
+import { ManualClock } from '../../testing/manual-clock.ts';
 import * as pb from '../generated/etcdserverpb/rpc.ts';
 import { Harness, type ClientMethod, call, deserialize, serialize, until } from '../testing/harness.ts';
 import { getRequest, put, putRequest, range, txn } from '../testing/kv-client.ts';
+import { unobserved } from './types.ts';
 
 const raw: ClientMethod<Buffer, Buffer> = {
   path: put.path,
@@ -126,26 +129,24 @@ test('large requests and responses', async () => {
 });
 
 test('the client’s deadline', async () => {
-  h = await Harness.start();
-  let release = () => {};
-  h.backend.gate = () => new Promise((resolve) => (release = resolve));
+  const HOUR_MS = 3_600_000;
+  const clock = new ManualClock();
+  clock.soon = (fn) => nodeClock.soon(fn);
   const handled: [string, number][] = [];
-  await h.close();
   h = await Harness.start({
-    observer: {
-      started() {},
-      received() {},
-      sent() {},
-      handled: ({ name }, code) => handled.push([name, code]),
-    },
+    clock,
+    observer: { ...unobserved, handled: ({ name }, code) => handled.push([name, code]) },
   });
-  h.backend.gate = () => new Promise((resolve) => (release = resolve));
-  await expect(
-    call(h.client(), put, putRequest('a', 'b'), { deadline: new Date(Date.now() + 1_000) }),
-  ).rejects.toMatchObject({ code: Code.DEADLINE_EXCEEDED });
-  await until(() => handled.length === 1);
-  expect([[['Put', Code.DEADLINE_EXCEEDED]], [['Put', Code.CANCELLED]]]).toContainEqual(handled);
-  release();
+  const disk = Promise.withResolvers<void>();
+  h.backend.gate = () => disk.promise;
+  const pending = call(h.client(), put, putRequest('a', 'b'), { deadline: Date.now() + HOUR_MS });
+  await until(() => h.server.stats.calls === 1);
+  clock.advance(HOUR_MS / 2);
+  expect(handled).toEqual([]);
+  clock.advance(HOUR_MS);
+  await expect(pending).rejects.toMatchObject({ code: Code.DEADLINE_EXCEEDED });
+  expect(handled).toEqual([['Put', Code.DEADLINE_EXCEEDED]]);
+  disk.resolve();
   expect(h.server.stats.calls).toBe(0);
 });
 

@@ -45,6 +45,23 @@ describe('limitConnectionAge', () => {
   });
 });
 
+/** Starts a server on which a connection gets too old, and its grace period ends, when the test says so. */
+async function startAging() {
+  const [connectionAgeMs, connectionAgeGraceMs] = [123_456, 654_321];
+  const aging: (() => void)[] = [];
+  const graces: (() => void)[] = [];
+  const clock: Clock = {
+    ...nodeClock,
+    after(ms, run) {
+      if (ms !== connectionAgeMs && ms !== connectionAgeGraceMs) return nodeClock.after(ms, run);
+      (ms === connectionAgeMs ? aging : graces).push(run);
+      return { cancel() {} };
+    },
+  };
+  h = await Harness.start({ clock, connectionAgeMs, connectionAgeGraceMs, random: () => 0.5 });
+  return { harness: h, aging, graces };
+}
+
 test('open requests are answered before the connection is closed', async () => {
   h = await Harness.start({ connectionAgeMs: 30, connectionAgeGraceMs: 60_000 });
   const releases: (() => void)[] = [];
@@ -82,15 +99,8 @@ test('open requests are answered before the connection is closed', async () => {
 });
 
 test('clients do not notice that connections are closed', async () => {
-  const connectionAgeMs = 123_456;
-  const aging: (() => void)[] = [];
-  const clock: Clock = {
-    ...nodeClock,
-    after: (ms, run) =>
-      ms === connectionAgeMs ? (aging.push(run), { cancel() {} }) : nodeClock.after(ms, run),
-  };
-  h = await Harness.start({ clock, connectionAgeMs, connectionAgeGraceMs: 60_000, random: () => 0.5 });
-  const client = h.client();
+  const { harness, aging } = await startAging();
+  const client = harness.client();
   const calls = [0, 0, 0, 0];
   let closed = 0;
   // A client repeats a refused call only once, so each call may meet only one closing connection.
@@ -107,9 +117,9 @@ test('clients do not notice that connections are closed', async () => {
 });
 
 test('watches end at once, other calls after the grace period', async () => {
-  h = await Harness.start({ connectionAgeMs: 30, connectionAgeGraceMs: 30 });
-  h.backend.gate = () => new Promise(() => {});
-  const client = h.client();
+  const { harness, aging, graces } = await startAging();
+  harness.backend.gate = () => new Promise(() => {});
+  const client = harness.client();
   const pending = call(client, put, request);
   pending.catch(() => {});
   const { stream, create } = openWatch(client);
@@ -119,7 +129,11 @@ test('watches end at once, other calls after the grace period', async () => {
     code: Code.UNAVAILABLE,
     details: 'etcdserver: the connection is older than --max-connection-age',
   };
+  await until(() => harness.server.stats.calls === 2);
+  aging[0]!();
   expect(await ended).toMatchObject(error);
+  expect(harness.server.stats.calls).toBe(1);
+  graces[0]!();
   await expect(pending).rejects.toMatchObject(error);
   await until(() => h!.server.stats.connections === 0);
 });
