@@ -65,6 +65,15 @@ const closed = (link: Link): Promise<[number, string]> =>
   new Promise((resolve) => (link.onClose = (code, reason) => resolve([code, reason])));
 const text = (bytes: Uint8Array): string => Buffer.from(bytes).toString();
 
+/** The servers' ends of the connections that are accepted from now on. */
+function acceptedSockets(): Socket[] {
+  const sockets: Socket[] = [];
+  const add = (message: unknown): void => void sockets.push((message as { socket: Socket }).socket);
+  subscribe('net.server.socket', add);
+  stops.push(() => unsubscribe('net.server.socket', add));
+  return sockets;
+}
+
 describe('links', () => {
   test.each(['http', 'https'])('carry whole messages in both directions, in order (%s)', async (scheme) => {
     const tls = { ...member, ca: authority };
@@ -219,10 +228,12 @@ describe('a peer that has not proven anything', () => {
     const { clock, connect, accepted, url } = await strangers();
     const member = await plain().dial(url);
     accepted[0]!.allow(Infinity);
+    const sockets = acceptedSockets();
     const silent = await connect();
     const slow = await connect();
     slow.write('GET / HTTP/1.1\r\nHost: ');
-    await new Promise((resolve) => setTimeout(resolve, 20));
+    // A socket that is closed with unread input resets its connection.
+    while (sockets[1]?.bytesRead !== slow.bytesWritten) await sleep(1);
     const ends = Promise.all([once(silent, 'close'), once(slow, 'close')]);
     clock.advance(limits.handshake_ms);
     await ends;
@@ -375,9 +386,9 @@ describe('TLS', () => {
     clock.soon = (fn) => nodeClock.soon(fn);
     const server = nodeNetwork({ clock, tls: { ...trusted, requireClientCert: true } });
     const { dialled, accepted, url } = await pair(server, secure(trusted), 'https');
+    const sockets = acceptedSockets();
     const silent = createConnection(Number(new URL(url).port), '127.0.0.1').resume();
-    await once(silent, 'connect');
-    await new Promise((resolve) => setTimeout(resolve, 20));
+    while (sockets.length === 0) await sleep(1);
     const end = once(silent, 'close');
     clock.advance(limits.handshake_ms);
     await end;
