@@ -106,9 +106,9 @@ async function campaign(
 ): Promise<CampaignResponse> {
   const prefix = queuePrefix(name);
   const lease = await sessionLease(context, given);
-  const { key, created, revision, existing } = await enqueue(context, prefix, lease, value);
+  const { key, created, revision, hasOtherValue } = await enqueue(context, prefix, lease, value);
   const leader = { name, key: Buffer.from(key, 'latin1'), rev: BigInt(created), lease };
-  if (existing !== undefined && !value.equals(existing.value)) {
+  if (hasOtherValue) {
     try {
       await proclaim(context, leader, value);
     } catch (error) {
@@ -169,7 +169,11 @@ async function observe(context: ServiceContext, prefix: string, call: StreamCall
   };
   const isFull = (): boolean => call.bufferedBytes > limits.watch_buffer_bytes || call.memory.congested;
   const room = (): Promise<void> => new Promise((resolve) => onRoom(call, resolve));
-  while (!call.ended) {
+  /**
+   * In a function of its own, so that the leader's version is not kept in memory during later waits.
+   * @returns null if nothing was sent
+   */
+  const sendLeader = async (): Promise<{ key: string; seen: number } | null> => {
     const first = await readQueue(context, call, oldestRequest(prefix));
     let leader = first.kvs[0];
     let seen = first.revision;
@@ -180,12 +184,17 @@ async function observe(context: ServiceContext, prefix: string, call: StreamCall
         seen = change.revision;
         return true;
       });
-      if (leader === undefined) return;
     }
-    const { key } = leader;
-    if (isFull()) await room();
-    if (call.ended) return;
+    if (leader === undefined || call.ended || isFull()) return null;
     send(seen, leader);
+    return { key: leader.key, seen };
+  };
+  while (!call.ended) {
+    if (isFull()) await room();
+    const sent = call.ended ? null : await sendLeader();
+    if (sent === null) continue;
+    const { key } = sent;
+    let { seen } = sent;
     // A client that does not read gets the changes from history later, as a watcher does.
     for (let isLeader = true; isLeader && !call.ended;) {
       if (isFull()) await room();

@@ -1,5 +1,7 @@
 /** Many small requests must not hold memory in proportion to the store without being counted. */
 import { expect, jest, test } from '@jest/globals';
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
 import { memoryAuth } from '../../auth/testing/memory-auth.ts';
 import { limits } from '../../base/limits.ts';
 import { silent } from '../../host/log.ts';
@@ -178,3 +180,33 @@ test('Observe keeps nothing of earlier leaders', async () => {
   expect(call.frames).toBe(10);
   expect(onEnded.mock.calls.length).toBeLessThan(3);
 });
+
+test.each(['Lock', 'Campaign', 'Observe', 'Observe without room'])(
+  'a waiting %s does not keep a compacted version in memory',
+  async (name) => {
+    const { store, wait, simulated, open, send } = await start(0);
+    const call = open(name.split(' ')[0]!);
+    if (name.endsWith('without room')) {
+      call.stalled = true;
+      call.bufferedBytes = limits.watch_buffer_bytes + 1;
+    }
+    // All these requests have the name in the same field.
+    const request = Buffer.from(LeaderRequest.encode({ name: Buffer.from('large') }).finish());
+    if (call.method.type === 'server_stream') call.method.handle(request, call);
+    else void send(call, request);
+    await simulated.run(100);
+    expect(store.watch.stats.watchers).toBe(call.stalled ? 0 : 1);
+    const version = new WeakRef(store.keyspace.get('large/1')!);
+    const { revision } = await wait(store.kv.put(putRequest('large/1', Buffer.of(1), 0n)));
+    await wait(store.kv.compact(revision, true));
+    // What a WeakRef was made for is kept until the end of the turn.
+    await new Promise((resolve) => setImmediate(resolve));
+    setFlagsFromString('--expose-gc');
+    (runInNewContext('gc') as () => void)();
+    expect(version.deref() === undefined).toBe(true);
+    call.read();
+    await simulated.run(100);
+    expect(call.frames > 0).toBe(name.startsWith('Observe'));
+    call.end();
+  },
+);

@@ -22,17 +22,16 @@ import { putRequest, rangeRequest } from './internal-requests.ts';
 /** etcd: defaultSessionTTL. */
 const sessionTtl = 60;
 
-/** A client's place in a queue. */
+/** A client's place in a queue. It has no versions, because a call that waits would keep them in memory. */
 export interface QueueEntry {
   readonly key: string;
   /** Create revision of the key. The oldest entry has the lowest. */
   readonly created: number;
   /** Revision of the transaction that found or added the entry. */
   readonly revision: number;
-  /** The entry's key and value if it was in the queue before. */
-  readonly existing: KeyValue | undefined;
-  /** The oldest entry of the queue. */
-  readonly oldest: KeyValue | undefined;
+  /** The entry was in the queue before, with another value. */
+  readonly hasOtherValue: boolean;
+  readonly isOldest: boolean;
 }
 
 export const queuePrefix = (name: Buffer) => `${name.toString('latin1')}/`;
@@ -82,7 +81,9 @@ export async function enqueue(
   });
   const existing = succeeded ? undefined : firstOf(responses[0]);
   const created = existing?.createRevision ?? revision;
-  return { key, created, revision, existing, oldest: firstOf(responses[1]) };
+  const hasOtherValue = existing !== undefined && Buffer.compare(existing.value, value) !== 0;
+  const isOldest = (firstOf(responses[1])?.createRevision ?? created) === created;
+  return { key, created, revision, hasOtherValue, isOldest };
 }
 
 const firstOf = (result: TxnResult['responses'][number] | undefined): KeyValue | undefined =>
@@ -104,10 +105,15 @@ export async function waitForTurn(
     sortOrder: SortOrder.DESCEND,
     maxCreateRevision: created - 1,
   };
-  for (;;) {
+  // In a function of its own, so that the version is not kept in memory during the wait.
+  const readPrevious = async () => {
     const { kvs, revision } = await readQueue(backend, call, previous);
-    if (kvs[0] === undefined) return true;
-    const range = { start: kvs[0].key };
+    return { key: kvs[0]?.key, revision };
+  };
+  for (;;) {
+    const { key, revision } = await readPrevious();
+    if (key === undefined) return true;
+    const range = { start: key };
     if (!(await watchUntil(backend, call, range, revision, ({ type }) => type === 'delete'))) return false;
   }
 }

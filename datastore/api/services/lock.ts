@@ -33,10 +33,10 @@ async function acquire(
 ): Promise<LockResponse> {
   const prefix = queuePrefix(name);
   const entry = await enqueue(context, prefix, await sessionLease(context, lease), Buffer.alloc(0));
-  const { key, created, revision, oldest } = entry;
+  const { key, created, revision, isOldest } = entry;
   const response = (headerRevision: number) =>
     LockResponse.fromPartial({ header: headerOf(context, headerRevision), key: Buffer.from(key, 'latin1') });
-  if (oldest === undefined || oldest.createRevision === created) return response(revision);
+  if (isOldest) return response(revision);
   try {
     if (!(await waitForTurn(context, call, prefix, created))) {
       await release(context, key);
