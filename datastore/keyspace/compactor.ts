@@ -1,5 +1,7 @@
 import { limits } from '../base/limits.ts';
 import type { Clock } from '../host/host.ts';
+import { TimeSlices } from '../host/time-slices.ts';
+import { HeldResults } from './held-results.ts';
 import { isLongKey } from './key-map.ts';
 import type { KeyspaceState } from './state.ts';
 import { KeyspaceView } from './view.ts';
@@ -22,6 +24,8 @@ const VERSIONS_PER_STEP = 16_384;
  * etcd.
  */
 export class Compactor {
+  /** Results that may keep freed versions in memory. */
+  readonly results: HeldResults;
   readonly #clock: Pick<Clock, 'soon' | 'monotonicMs'>;
   readonly #state: KeyspaceState;
   /** The revision of the latest compaction. */
@@ -40,10 +44,12 @@ export class Compactor {
   constructor(clock: Pick<Clock, 'soon' | 'monotonicMs'>, state: KeyspaceState) {
     this.#clock = clock;
     this.#state = state;
+    this.results = new HeldResults(new TimeSlices(clock), state);
   }
 
   freeUpTo(revision: number): void {
     this.#target = revision;
+    this.results.compacted();
     if (!this.#running) this.#schedule();
   }
 

@@ -1,3 +1,5 @@
+import type { OnHeld } from '../keyspace/held-results.ts';
+import type { KeyValue } from '../keyspace/types.ts';
 import type {
   DeleteRangeRequest,
   DeleteRangeResult,
@@ -76,6 +78,10 @@ export class LinearizableKv implements Kv {
 
   compact(revision: number, physical: boolean): Promise<{ revision: number }> {
     return this.#kv.compact(revision, physical);
+  }
+
+  holdResult(kvs: readonly KeyValue[], onHeld: OnHeld): () => void {
+    return this.#kv.holdResult(kvs, onHeld);
   }
 
   /** The client may have got the lease from another replica just before. */

@@ -5,6 +5,7 @@
 import type { TimeSlices } from '../host/time-slices.ts';
 import type { RevisionKind } from '../replica/commit/revisions.ts';
 import type { Key, Write } from '../replica/types.ts';
+import type { OnHeld } from '../keyspace/held-results.ts';
 import type { KeyValue, KeyRange } from '../keyspace/types.ts';
 
 export const SortTarget = { KEY: 0, VERSION: 1, CREATE: 2, MOD: 3, VALUE: 4 } as const;
@@ -111,6 +112,11 @@ export interface Kv {
   txn(request: TxnRequest, recheck?: Recheck, collected?: OnCollected): Promise<TxnResult>;
   /** @param physical wait until memory has been freed */
   compact(revision: number, physical: boolean): Promise<{ revision: number }>;
+  /**
+   * For a result that waits for its client: reports the size of its versions that get compacted.
+   * @returns a function to call when the result is no longer needed
+   */
+  holdResult(kvs: readonly KeyValue[], onHeld: OnHeld): () => void;
 }
 
 /**

@@ -14,6 +14,11 @@ export interface LargeFrame {
   /** Memory that the response takes until it is sent, apart from the data of the store. */
   readonly heldBytes: number;
   /**
+   * Reports data of the store that is compacted before the response is sent; absent: it refers to none.
+   * @returns a function to call at the end
+   */
+  readonly holdData?: (onHeld: (bytes: number) => void) => () => void;
+  /**
    * The message without its prefix. Each item is one or more whole fields, which may be in several buffers.
    */
   fields(): Generator<readonly Buffer[]>;

@@ -90,7 +90,8 @@ export function* encodeLargeList<T>(
   if (length > messageBytesMax) throw errResponseTooLarge();
   return {
     length: framePrefixBytes + length,
-    heldBytes: itemOverheadBytes * items.length,
+    // The items may be deleted meanwhile. Then only this list keeps them in memory.
+    heldBytes: itemOverheadBytes * items.length + length,
     *fields() {
       yield [before.subarray(framePrefixBytes)];
       let from = 0;

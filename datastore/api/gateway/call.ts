@@ -93,6 +93,8 @@ export class GatewayCall implements StreamCall {
       this.#options.response.end(text);
     } else {
       this.memory.add(frame.heldBytes);
+      const releaseData = frame.holdData?.((bytes) => this.memory.add(bytes));
+      if (releaseData !== undefined) this.#options.response.once('close', releaseData);
       this.#respondInParts(frame);
     }
   }

@@ -23,6 +23,7 @@ export function sendLarge(
 ): void {
   const parts = partsOf(frame);
   memory.add(frame.heldBytes);
+  const releaseData = frame.holdData?.((bytes) => memory.add(bytes));
   const step = (): boolean => {
     let next: IteratorResult<Buffer, void> | null = null;
     try {
@@ -33,6 +34,7 @@ export function sendLarge(
     }
     if (next === null || next.done === true) {
       memory.add(-frame.heldBytes);
+      releaseData?.();
       stream.finish(trailers);
       return false;
     }

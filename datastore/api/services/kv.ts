@@ -10,6 +10,7 @@ import {
   errInvalidSortOption,
   errRequestTooLarge,
 } from '../../base/errors.ts';
+import type { KeyValue } from '../../keyspace/types.ts';
 import {
   type RangeRequest,
   type RangeResult,
@@ -57,7 +58,14 @@ export function kvService(context: ServiceContext): Method[] {
   const { kv, header, requestBytesMax, slices, memory } = context;
   const inSlices = (
     frame: LargeFrame | Generator<undefined, LargeFrame>,
-  ): LargeFrame | Promise<LargeFrame> => ('next' in frame ? slices.run(frame) : frame);
+    kvs: readonly KeyValue[],
+  ): LargeFrame | Promise<LargeFrame> => {
+    const holding = (measured: LargeFrame): LargeFrame => ({
+      ...measured,
+      holdData: (onHeld) => kv.holdResult(kvs, onHeld),
+    });
+    return 'next' in frame ? slices.run(frame).then(holding) : holding(frame);
+  };
   const encoder = new ResponseEncoder(slices);
   const encodeAtOnce = <R extends OpResult>(
     call: RpcCall,
@@ -75,7 +83,7 @@ export function kvService(context: ServiceContext): Method[] {
     if (!isLarge(result.kvs, result.keysOnly, memory.responseBytesAtOnce))
       return encodeAtOnce(call, result, encodeRange);
     if (call.memory.full) throw errClientMemory();
-    return inSlices(encodeLargeRange(header, result));
+    return inSlices(encodeLargeRange(header, result), result.kvs);
   };
   const respondToTxn = (request: TxnRequest, result: TxnResult, call: RpcCall) => {
     if (!isLargeTxn(result)) return encodeAtOnce(call, result, encodeTxn);
@@ -138,7 +146,7 @@ export function kvService(context: ServiceContext): Method[] {
           .deleteRange(request, recheck(call, bytes))
           .then((result) =>
             isLarge(result.prevKvs, false, memory.responseBytesAtOnce)
-              ? inSlices(encodeLargeDeleteRange(header, result))
+              ? inSlices(encodeLargeDeleteRange(header, result), result.prevKvs)
               : encodeDeleteRange(header, result),
           );
       },

@@ -50,6 +50,7 @@ export async function streamRange(
   const heldBytes = keyOverheadBytes * kvs.length;
   call.memory.add(heldBytes);
   call.onEnded(() => call.memory.add(-heldBytes));
+  call.onEnded(kv.holdResult(kvs, (bytes) => call.memory.add(bytes)));
   let sent = 0;
   let chunkKeys = firstChunkKeys;
   const later = (): false => {

@@ -96,6 +96,7 @@ export class FakeBackend implements Backend {
       this.compacted = revision;
       return { revision: this.revision };
     },
+    holdResult: () => () => {},
   };
 
   readonly leases: Leases = {

@@ -1,0 +1,46 @@
+import { expect, jest, test } from '@jest/globals';
+import { limits } from '../base/limits.ts';
+import { logId } from '../replica/types.ts';
+import { Keyspace } from './keyspace.ts';
+import { put, TestClock, TestRecord } from './testing/records.ts';
+import { versionBytes } from './version.ts';
+
+const LOG = logId(1, 7);
+const KEYS = Array.from({ length: 4 * limits.step_keys }, (_, i) => String(i).padStart(4, '0'));
+
+/** A result with small keys that are in one record with a large value. All are then overwritten. */
+function overwritten() {
+  const clock = new TestClock();
+  const keyspace = new Keyspace({ clock });
+  const writes = [...KEYS.map((key) => put(key, 'v')), put('large', 'v'.repeat(1_000_000))];
+  const record = new TestRecord(2, LOG, writes, new Map());
+  keyspace.sink.applyRecord(record, 2);
+  keyspace.sink.applyRecord(new TestRecord(3, LOG, writes, new Map()), 3);
+  keyspace.sink.durable(3);
+  const { kvs } = keyspace.range({ range: { start: '0', end: 'a' }, limit: 0, countOnly: false }, 2);
+  const onHeld = jest.fn<(bytes: number) => void>();
+  const release = keyspace.compactor.results.add(kvs, onHeld);
+  const held = () => onHeld.mock.calls.reduce((sum, [bytes]) => sum + bytes, 0);
+  return { clock, keyspace, record, onHeld, release, held };
+}
+
+test('a result counts the whole record of its compacted versions once, in steps', () => {
+  const { clock, keyspace, record, onHeld, release, held } = overwritten();
+  keyspace.sink.compacted(2);
+  clock.run();
+  expect(held()).toBe(0);
+  keyspace.sink.compacted(3);
+  clock.run();
+  expect(held()).toBe(record.bytes.length + KEYS.length * versionBytes(4, 0));
+  expect(onHeld).toHaveBeenCalledTimes(4);
+  release();
+  expect(held()).toBe(0);
+});
+
+test('a result that is released while it is measured counts nothing', () => {
+  const { clock, keyspace, onHeld, release, held } = overwritten();
+  onHeld.mockImplementationOnce(release);
+  keyspace.sink.compacted(3);
+  clock.run();
+  expect(held()).toBe(0);
+});
