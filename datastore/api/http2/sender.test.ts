@@ -24,3 +24,18 @@ test('many waiting messages are sent in order, without moving all the others for
   expect(Buffer.concat(sent).toString()).toBe(messages.join(''));
   expect(count).toBeLessThan(20);
 });
+
+test('a message counts in full until its last byte is sent', () => {
+  let unread = 0;
+  const writer = { full: false, frame: () => {} } as unknown as FrameWriter;
+  const sender = new Sender(writer, {} as Guard, { addUnread: (bytes) => (unread += bytes) });
+  const stream = new Http2Stream({} as StreamOwner, sender, 1);
+  stream.windowBytes = 999;
+  for (const bytes of [1_000, 500]) stream.data(Buffer.alloc(bytes));
+  expect([stream.bufferedBytes, unread]).toEqual([501, 1_500]);
+  stream.windowBytes = 2;
+  sender.sendQueued(stream);
+  expect([stream.bufferedBytes, unread]).toEqual([499, 500]);
+  stream.close();
+  expect(unread).toBe(0);
+});

@@ -7,6 +7,8 @@ import type { Guard } from './guard.ts';
 import type { Http2Stream, StreamSender } from './stream.ts';
 
 const empty = Buffer.alloc(0);
+/** A client may allow frames of 16 MiB, but the writer may copy each in one step. */
+const dataBytesMax = 65_536;
 
 export class Sender implements StreamSender, PeerSettings {
   readonly #writer: FrameWriter;
@@ -54,13 +56,14 @@ export class Sender implements StreamSender, PeerSettings {
         this.#blocked.add(stream);
         return;
       }
-      const count = Math.min(queue.nextBytes, this.#windowBytes, stream.windowBytes, this.frameBytes);
+      const { nextBytes } = queue;
+      const count = Math.min(nextBytes, this.#windowBytes, stream.windowBytes, this.frameBytes, dataBytesMax);
       if (count <= 0) return; // Until the client widens the stream's window.
       this.#guard.responded = true;
       this.#windowBytes -= count;
       stream.windowBytes -= count;
       this.#writer.frame(FrameType.DATA, 0, stream.id, queue.take(count));
-      stream.dequeued(count);
+      stream.dequeued(count, count === nextBytes);
     }
     if (stream.trailers === null || stream.localEnded) return;
     if (stream.trailers.length > 0) this.sendHeaders(stream, stream.trailers, true);

@@ -53,6 +53,8 @@ export class Http2Stream {
   closed = false;
   readonly queue = new ChunkQueue();
   #queuedBytes = 0;
+  /** What has been sent of the first chunk. It is in memory, and counts, until the rest is sent. */
+  #sentBytes = 0;
   /** Trailers to send after the queue, empty if there are none; null while the response goes on. */
   trailers: Buffer | null = null;
   #onDrain: (() => void)[] = [];
@@ -109,9 +111,12 @@ export class Http2Stream {
   }
 
   /** The sender took `bytes` from the queue. */
-  dequeued(bytes: number): void {
+  dequeued(bytes: number, endsChunk: boolean): void {
     this.#queuedBytes -= bytes;
-    this.#sender.queued(-bytes);
+    this.#sentBytes += bytes;
+    if (!endsChunk) return;
+    this.#sender.queued(-this.#sentBytes);
+    this.#sentBytes = 0;
     if (this.#queuedBytes === 0 && this.#onDrain.length > 0) process.nextTick(callDrained, this);
   }
 
@@ -134,8 +139,8 @@ export class Http2Stream {
   close(): void {
     this.closed = true;
     this.queue.clear();
-    this.#sender.queued(-this.#queuedBytes);
-    this.#queuedBytes = 0;
+    this.#sender.queued(-this.#queuedBytes - this.#sentBytes);
+    this.#queuedBytes = this.#sentBytes = 0;
     this.handler?.closed();
     this.drained();
   }
