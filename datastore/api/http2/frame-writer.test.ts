@@ -1,4 +1,4 @@
-import { afterEach, beforeEach, expect, test } from '@jest/globals';
+import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
 import { PassThrough } from 'node:stream';
 import { Flag, FrameType } from './constants.ts';
 import { FrameReader } from './frame-reader.ts';
@@ -70,4 +70,22 @@ test('a lazy frame after another one needs no timer', async () => {
   flushScheduled();
   await settle();
   expect(writes).toEqual([[FrameType.DATA, FrameType.PING]]);
+});
+
+test.each([
+  { messages: 1, bytes: 1_000_000, kept: 1 },
+  { messages: 1, bytes: 3_000_000, kept: 0 },
+  { messages: 10, bytes: 1_000_000, kept: 2 },
+])('a socket does not keep large messages in memory for small parts: %j', ({ messages, bytes, kept }) => {
+  const write = jest.spyOn(socket, 'write').mockReturnValue(false);
+  for (let i = 0; i < messages; i++)
+    output.frame(FrameType.DATA, 0, 1, Buffer.alloc(bytes, i).subarray(0, 16_384));
+  flushScheduled();
+  const chunks = write.mock.calls.map(([chunk]) => chunk as Buffer);
+  expect(chunks.filter(({ buffer }) => buffer.byteLength === bytes).length).toBe(kept);
+  const payloads: number[] = [];
+  new FrameReader((_type, _flags, _id, payload) => void payloads.push(payload.at(-1)!)).push(
+    Buffer.concat(chunks),
+  );
+  expect(payloads).toEqual(Array.from({ length: messages }, (_, i) => i));
 });

@@ -1,6 +1,6 @@
 /**
  * Writes frames to the socket. Small frames are copied into one buffer and written together, once in each
- * turn of the event loop; large payloads are not copied.
+ * turn of the event loop; large payloads are usually not copied.
  */
 import type { Duplex } from 'node:stream';
 import type { Timer } from '../../host/host.ts';
@@ -8,8 +8,13 @@ import { frameHeaderBytes } from './constants.ts';
 import { excessError } from './errors.ts';
 
 const slabBytes = 65_536;
-/** Payloads of this size and above are not copied. */
+/** Payloads of this size and above are not copied, */
 const referenceBytes = 16_384;
+/**
+ * … unless the buffers that they are parts of exceed this in one write. A socket that is not read keeps these
+ * in memory, even after their streams have been reset and no longer count them.
+ */
+const keptBytesMax = 2 * 1_048_576;
 /** Above this, frames are written without waiting for the end of the turn. */
 const flushBytes = 262_144;
 /** How long a lazy frame waits for another frame: about as long as a write to the disk takes. */
@@ -40,6 +45,9 @@ export class FrameWriter {
   #end = 0;
   #chunks: Buffer[] = [];
   #bytes = 0;
+  /** The buffer of the last payload that was not copied, and the size of all such buffers. */
+  #kept: ArrayBufferLike | null = null;
+  #keptBytes = 0;
   #scheduled = false;
   /** Flushes lazy frames if no other frame does. */
   #lingering: Timer | null = null;
@@ -86,8 +94,9 @@ export class FrameWriter {
 
   frame(type: number, flags: number, stream: number, payload: Buffer): void {
     const { length } = payload;
-    this.#header(length, type, flags, stream, length < referenceBytes ? length : 0);
-    if (length >= referenceBytes) {
+    const isReferenced = length >= referenceBytes && this.#keep(payload.buffer);
+    this.#header(length, type, flags, stream, isReferenced ? 0 : length);
+    if (isReferenced) {
       this.#seal();
       this.#chunks.push(payload);
     } else {
@@ -96,6 +105,15 @@ export class FrameWriter {
     }
     this.#bytes += length;
     if (this.#bytes >= flushBytes) this.flush();
+  }
+
+  /** @returns whether the next write may refer to this buffer */
+  #keep(buffer: ArrayBufferLike): boolean {
+    if (buffer === this.#kept) return true;
+    if (this.#keptBytes + buffer.byteLength > keptBytesMax) return false;
+    this.#kept = buffer;
+    this.#keptBytes += buffer.byteLength;
+    return true;
   }
 
   /** Writes a frame's header and reserves room for `more` bytes of payload after it. */
@@ -127,7 +145,8 @@ export class FrameWriter {
     const chunks = this.#chunks;
     if (chunks.length === 0 || this.#socket.destroyed) return;
     this.#chunks = [];
-    this.#bytes = 0;
+    this.#bytes = this.#keptBytes = 0;
+    this.#kept = null;
     if (chunks.length === 1) {
       this.full = !this.#socket.write(chunks[0]);
       return;
