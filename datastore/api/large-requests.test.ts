@@ -84,6 +84,28 @@ test('a large JSON response is written in small parts', async () => {
   }
 });
 
+test('the part of a large JSON response that waits for its client counts', async () => {
+  h = await Harness.start();
+  for (const key of ['k1', 'k2']) await h.backend.kv.put(putRequest(key, Buffer.alloc(1_000_000), 0n));
+  // The socket takes nothing after the header of the response.
+  const write = jest
+    .spyOn(ServerResponse.prototype, 'write')
+    .mockImplementation((text) => (text as string).length < 1_000_000);
+  try {
+    const body = JSON.stringify({ key: 'aw==', range_end: 'bA==' });
+    const socket = connect();
+    socket.write(
+      `POST /v3/kv/range HTTP/1.1\r\nhost: localhost\r\ncontent-length: ${body.length}\r\n\r\n${body}`,
+    );
+    await until(() => write.mock.results.some(({ value }) => value === false));
+    expect(h.server.memoryBytes).toBeGreaterThan(2_000_000);
+    socket.resetAndDestroy();
+    await until(() => h.server.memoryBytes === 0);
+  } finally {
+    write.mockRestore();
+  }
+});
+
 const headers = (path: string, more: readonly [string, string][] = []): Buffer =>
   encodeHeaders([
     [':method', 'POST'],

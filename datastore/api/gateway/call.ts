@@ -31,6 +31,9 @@ const httpStatus: Readonly<Record<Code, number>> = {
   [Code.UNAUTHENTICATED]: 401,
 };
 
+/** A part that waits for the client is in memory as protobuf, in base64, as JSON, and for the socket. */
+const PART_COPIES = 4;
+
 export interface GatewayCallOptions extends JsonLinesOptions {
   readonly method: Method;
   readonly metadata: Headers;
@@ -111,7 +114,12 @@ export class GatewayCall implements StreamCall {
         return false;
       }
       if (response.write(next.value)) return true;
-      response.once('drain', () => slices.add(step));
+      const bytes = PART_COPIES * next.value.length;
+      this.memory.addUnread(bytes);
+      response.once('drain', () => {
+        this.memory.addUnread(-bytes);
+        slices.add(step);
+      });
       return false;
     };
     slices.add(step);
