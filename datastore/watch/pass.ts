@@ -189,8 +189,8 @@ export class Pass {
       last = change.revision;
       changes.push(change);
       bytes += encodedBytes(change, true);
+      this.owner?.output.holdChanges?.(changes.length, bytes);
       if (changes.length % CHANGES_PER_STEP !== 0) continue;
-      this.owner?.output.holdChanges?.(changes.length);
       yield;
       if (hub.compactedRevision > this.#position) return null;
     }

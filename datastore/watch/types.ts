@@ -46,8 +46,11 @@ export interface WatchOutput {
   readonly bufferedBytes: number;
   /** Calls `fn` once when the output has drained, in a later turn of the event loop. */
   onDrain(fn: () => void): void;
-  /** How many changes are in memory for this stream alone, and have not been passed to `send` yet. */
-  holdChanges?(count: number): void;
+  /**
+   * How many changes are in memory for this stream alone, and have not been passed to `send` yet.
+   * @param bytes the size of their events
+   */
+  holdChanges?(count: number, bytes?: number): void;
   /** A watcher with a range of this size has been created (1) or removed (-1). */
   holdRange?(bytes: number, by: 1 | -1): void;
   /**

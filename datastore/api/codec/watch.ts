@@ -1,6 +1,6 @@
 /**
  * Decodes WatchRequest and encodes WatchResponse. A change is encoded at most once with and once without
- * prev_kv. The bytes are stored with the change and shared by all watchers.
+ * prev_kv. The bytes are stored with the change and shared by all watchers, unless `keep` is false.
  */
 import { varuintLength } from '../../base/bytes.ts';
 import { ProtobufWriter } from '../../base/protobuf-writer.ts';
@@ -96,9 +96,10 @@ interface EncodedChange extends KeyChange {
 }
 
 /** The change as `repeated Event events = 11` of a WatchResponse. Encoded at the first call. */
-export function encodedEvent(change: KeyChange, prevKv: boolean): Buffer {
+export function encodedEvent(change: KeyChange, prevKv: boolean, keep = true): Buffer {
   const cache = change as EncodedChange;
   const slot = prevKv && change.prev !== null ? withPrev : withoutPrev;
+  if (!keep) return encodeEvent(change, slot === withPrev);
   return (cache[slot] ??= encodeEvent(change, slot === withPrev));
 }
 
@@ -125,10 +126,12 @@ export function encodeWatchMessage(
   message: WatchMessage,
   fragmentBytes: number,
   send: (frame: GrpcFrame) => void,
+  keep = true,
 ): void {
   if (message.type === 'events') {
     const events = new Array<Buffer>(message.changes.length);
-    for (let i = 0; i < events.length; i++) events[i] = encodedEvent(message.changes[i]!, message.prevKv);
+    for (let i = 0; i < events.length; i++)
+      events[i] = encodedEvent(message.changes[i]!, message.prevKv, keep);
     if (message.fragment) for (const frame of fragments(header, message, events, fragmentBytes)) send(frame);
     else send(encodeEvents(header, message, events, 0, events.length, false));
     return;
@@ -164,12 +167,13 @@ export function* encodeEventsInSteps(
   header: HeaderWriter,
   message: Events,
   fragmentBytes: number,
+  keep = true,
 ): Generator<GrpcFrame | undefined, void> {
   const { changes, prevKv } = message;
   const events: Buffer[] = [];
   let length = 0;
   for (const change of changes) {
-    const event = encodedEvent(change, prevKv);
+    const event = encodedEvent(change, prevKv, keep);
     events.push(event);
     length += event.length;
     if (events.length % changesPerStep === 0 || endsStep(length, event)) yield;

@@ -126,6 +126,31 @@ test('a large revision counts for a stream that reads it on its own', async () =
   expect(memory.bytes).toBe(idleBytes);
 });
 
+test('a stalled stream does not keep the events that it has sent', async () => {
+  const { store, wait, simulated, open } = await start(0);
+  const keys = ['large/1', 'large/2', 'large/3'];
+  for (const key of keys) await wait(store.kv.put(putRequest(key, Buffer.alloc(600_000), 0n)));
+  const call = open('Watch');
+  if (call.method.type !== 'bidi_stream') throw new Error('not a stream');
+  const receiver = call.method.handle(call);
+  for (const key of [...Array<string>(limits.watch_crowd).fill('other'), ...keys]) {
+    const value = { key: Buffer.from(key), prev_kv: true };
+    const create = pb.WatchRequest.fromPartial({ request_union: { $case: 'create_request', value } });
+    receiver.message(Buffer.from(pb.WatchRequest.encode(create).finish()));
+  }
+  const read: object[] = [];
+  const changes = store.keyspace.changes.bind(store.keyspace);
+  jest.spyOn(store.keyspace, 'changes').mockImplementation(function* (from, to) {
+    for (const change of changes(from, to)) yield (read.push(change), change);
+  });
+  call.stalled = true;
+  await wait(store.kv.deleteRange({ range: { start: 'large/', end: 'large0' }, prevKv: false }));
+  await simulated.run(100);
+  expect([read.length, Math.round(call.bufferedBytes / 600_000)]).toEqual([3, 2]);
+  // The codec keeps events under symbols.
+  expect(read.flatMap((change) => Object.getOwnPropertySymbols(change))).toEqual([]);
+});
+
 test('the keys of watchers count until they are canceled', async () => {
   const { memory, open } = await start(0);
   const call = open('Watch');

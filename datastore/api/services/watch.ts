@@ -81,6 +81,8 @@ const shortKeysBytes = 4_096;
 const watcherBytes = 512;
 /** What a change takes that has been read from history, besides its key and values. */
 const changeBytes = 80;
+/** Changes keep their encoded events for further watchers. A stalled stream may keep this much of them. */
+const keptEventsBytes = 262_144;
 
 /** Encodes the messages of a watch stream, in order. */
 class CallOutput implements WatchOutput {
@@ -94,6 +96,7 @@ class CallOutput implements WatchOutput {
   #onDrain: (() => void)[] = [];
   #watcherBytes = 0;
   #heldChanges = 0;
+  #keepsEvents = true;
 
   constructor(context: ServiceContext, call: StreamCall) {
     this.#context = context;
@@ -120,7 +123,8 @@ class CallOutput implements WatchOutput {
     this.#call.memory.add(bytes);
   }
 
-  holdChanges(count: number): void {
+  holdChanges(count: number, bytes = 0): void {
+    this.#keepsEvents = bytes <= keptEventsBytes;
     if (this.#call.ended || count === this.#heldChanges) return;
     this.#call.memory.add((count - this.#heldChanges) * changeBytes);
     this.#heldChanges = count;
@@ -151,7 +155,7 @@ class CallOutput implements WatchOutput {
     const message = this.#waiting[0]!;
     if (message.type === 'events' && !this.#call.ended) {
       const { header, messageBytesMax } = this.#context;
-      this.#frames ??= encodeEventsInSteps(header, message, messageBytesMax);
+      this.#frames ??= encodeEventsInSteps(header, message, messageBytesMax, this.#keepsEvents);
       const next = this.#frames.next();
       if (next.done !== true) {
         if (next.value !== undefined) this.#sendFrame(next.value);
@@ -177,6 +181,12 @@ class CallOutput implements WatchOutput {
   #encode(message: WatchMessage): void {
     const { header, messageBytesMax } = this.#context;
     if (!this.#call.ended)
-      encodeWatchMessage(header, message, messageBytesMax, (frame) => this.#call.send(frame));
+      encodeWatchMessage(
+        header,
+        message,
+        messageBytesMax,
+        (frame) => this.#call.send(frame),
+        this.#keepsEvents,
+      );
   }
 }
