@@ -7,16 +7,18 @@ import { cachedDataVersionTag } from 'node:v8';
 import vm from 'node:vm';
 
 /**
- * The keys have the whole source, because V8 would accept the cached code of any source of that length. They
- * have the version tag, because V8 rejects older code once a test has set one of its flags.
+ * The entries have the whole source, because V8 would accept the cached code of any source of that length.
+ * They have the version tag, because V8 rejects older code once a test has set one of its flags.
  */
 const moduleCode = new Map();
 
 vm.SourceTextModule = class extends vm.SourceTextModule {
   constructor(source, options) {
-    const key = `${cachedDataVersionTag()} ${options.identifier}\n${source}`;
-    super(source, { ...options, cachedData: moduleCode.get(key) });
-    if (!moduleCode.has(key)) moduleCode.set(key, this.createCachedData());
+    const [tag, known] = [cachedDataVersionTag(), moduleCode.get(options.identifier)];
+    const cachedData = known?.tag === tag && known.source === source ? known.code : undefined;
+    super(source, { ...options, cachedData });
+    if (cachedData === undefined)
+      moduleCode.set(options.identifier, { tag, source, code: this.createCachedData() });
   }
 };
 
@@ -29,8 +31,10 @@ vm.compileFunction = (source, parameters, options) => {
   // A dynamic import is bound to one sandbox, and `#!` is valid only at the start of a script.
   if (parsingContext === undefined || source.includes('import(') || source.startsWith('#!'))
     return compileFunction(source, parameters, options);
-  const code = `(function (${parameters.join()}) {\n${source}\n})`;
-  if (scripts.get(filename)?.code !== code)
-    scripts.set(filename, { code, script: new vm.Script(code, { filename, lineOffset: -1 }) });
+  const [head, known] = [`(function (${parameters.join()}) {`, scripts.get(filename)];
+  if (known?.head !== head || known.source !== source) {
+    const script = new vm.Script(`${head}\n${source}\n})`, { filename, lineOffset: -1 });
+    scripts.set(filename, { head, source, script });
+  }
   return scripts.get(filename).script.runInContext(parsingContext);
 };
