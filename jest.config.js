@@ -1,6 +1,7 @@
 /**
  * Jest runs the sources as they are: ES modules, types stripped by Node itself. The V8 flags of `npm test`
- * save processor time: fewer garbage collections, and no cache of code that is never used again.
+ * save processor time: fewer garbage collections, no cache of code that is never used again, and no hidden
+ * classes that keep the sandbox of a finished test file alive.
  */
 import { availableParallelism } from 'node:os';
 
@@ -13,6 +14,7 @@ export default {
   testMatch: process.env.TEST_CLUSTERS === '1' ? [CLUSTERS] : [ALL, `!${CLUSTERS}`],
   extensionsToTreatAsEsm: ['.ts'],
   transform: { '\\.ts$': '<rootDir>/hack/jest-strip-types.js' },
+  setupFilesAfterEnv: ['<rootDir>/hack/jest-equal-bytes.js'],
   globalSetup: '<rootDir>/hack/jest-run-directory.js',
   testSequencer: '<rootDir>/hack/jest-order.js',
   testTimeout: 60_000,
