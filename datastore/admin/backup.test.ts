@@ -6,6 +6,9 @@ import { createServer } from 'node:net';
 import type { AddressInfo, Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { compiledProgram } from '../testing/compiled-program.ts';
+
+const program = compiledProgram();
 
 test('an import that is killed again and again leaves only one temporary copy', async () => {
   const dir = mkdtempSync(join(tmpdir(), 'edgestore-killed-'));
@@ -13,7 +16,7 @@ test('an import that is killed again and again leaves only one temporary copy', 
   try {
     await once(silent.listen(0, '127.0.0.1'), 'listening');
     const url = `http://127.0.0.1:${(silent.address() as AddressInfo).port}`;
-    const args = ['datastore/main.ts', 'backup', 'import', `--endpoints=${url}`, `--data-dir=${dir}/data`];
+    const args = [program, 'backup', 'import', `--endpoints=${url}`, `--data-dir=${dir}/data`];
     for (let i = 0; i < 2; i++) {
       const child = spawn(process.execPath, [...args, '--id=a'], { env: { TMPDIR: dir } });
       const [socket] = (await once(silent, 'connection')) as [Socket];
