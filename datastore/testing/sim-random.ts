@@ -35,7 +35,9 @@ export class SimRandom implements Random {
   }
 
   bytes(length: number): Uint8Array {
-    return Uint8Array.from({ length }, () => this.uint32() & 0xff);
+    const bytes = new Uint8Array(length);
+    for (let i = 0; i < length; i++) bytes[i] = this.uint32() & 0xff;
+    return bytes;
   }
 
   /** An integer in [0, below). */

@@ -8,6 +8,8 @@ import { callsIn, logCalls, logMessages } from './log-messages.ts';
 import { stale } from './main.ts';
 import { protobuf } from './protobuf.ts';
 
+const calls = logCalls();
+
 test('the generated protobuf code is up to date (npm run generate)', () => {
   expect(stale(protobuf())).toEqual([]);
 });
@@ -17,11 +19,10 @@ test('the generated documents are up to date (npm run generate)', () => {
 });
 
 test('the list of log messages is up to date (npm run generate)', () => {
-  expect(stale(logMessages())).toEqual([]);
+  expect(stale(logMessages(calls))).toEqual([]);
 });
 
 test('every log message is a constant string', () => {
-  const calls = logCalls();
   expect(calls.length).toBeGreaterThan(50);
   expect(calls.filter(({ message }) => message === null).map(({ place }) => place)).toEqual([]);
 });

@@ -117,8 +117,7 @@ function table(calls: readonly LogCall[]): string {
 }
 
 /** Returns the contents by path. */
-export function logMessages(): Map<string, string> {
-  const calls = logCalls();
+export function logMessages(calls = logCalls()): Map<string, string> {
   const tableOf = (program: string): string =>
     '| level | message | fields | component |\n|---|---|---|---|\n' +
     table(calls.filter(({ component }) => component.split('/')[0] === program));

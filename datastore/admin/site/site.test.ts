@@ -47,11 +47,10 @@ class TestMachine extends SiteInstallation {
     return machine;
   }
 
-  /** The first site of a cluster. Without flags it is a copy, because certificates take time. */
+  /** The first site of a cluster. It is a copy, because certificates take time. */
   static async first(...flags: string[]): Promise<TestMachine> {
-    if (flags.length > 0) return TestMachine.initialized(...flags);
     const machine = new TestMachine();
-    cpSync((await unchangedMachine()).root, machine.root, { recursive: true });
+    cpSync((await unchangedMachine(...flags)).root, machine.root, { recursive: true });
     return machine;
   }
 
@@ -90,9 +89,13 @@ class TestMachine extends SiteInstallation {
   }
 }
 
-let shared: Promise<TestMachine> | undefined;
-/** One for all tests that change nothing. */
-const unchangedMachine = (): Promise<TestMachine> => (shared ??= TestMachine.initialized());
+const shared = new Map<string, Promise<TestMachine>>();
+/** One for all tests that have the same flags and change nothing. */
+function unchangedMachine(...flags: string[]): Promise<TestMachine> {
+  const key = JSON.stringify(flags);
+  if (!shared.has(key)) shared.set(key, TestMachine.initialized(...flags));
+  return shared.get(key)!;
+}
 
 describe('files', () => {
   test.each(LAYOUTS)('%s: keys are private, and a second run changes nothing', async (layout) => {

@@ -27,6 +27,9 @@ afterEach(async () => {
   for (const close of closers.splice(0).reverse()) await close();
 });
 
+const contextOf = (cert: string) => tls.createSecureContext({ ...member, cert, ca: authority });
+const memberContext = contextOf(member.cert);
+
 /** A listener that echoes what its clients send. Its timers fire only when the test advances the clock. */
 async function listen({
   clientCertAuth = false,
@@ -67,8 +70,8 @@ async function listen({
     warnings,
     target,
     keep,
-    connect: (cert = member.cert) =>
-      keep(tls.connect({ ...target, ...member, cert, ca: authority, ALPNProtocols: ['h2'] })),
+    connect: (secureContext = memberContext) =>
+      keep(tls.connect({ ...target, secureContext, ALPNProtocols: ['h2'] })),
     greet: async (from: string) => keep(await sendClientHello(target.port, from)),
     /** Sends the first bytes of a handshake, and no more. */
     async stall(): Promise<net.Socket> {
@@ -114,7 +117,7 @@ test.each([false, true])(
   async (alsoPlaintext) => {
     const { connect, warnings } = await listen({ clientCertAuth: true, alsoPlaintext });
     await served(connect());
-    const refused = [1, 2].map(() => connect(member.cert + explicitCurvePem).end('ping'));
+    const refused = [1, 2].map(() => connect(contextOf(member.cert + explicitCurvePem)).end('ping'));
     await until(() => refused.every(({ destroyed }) => destroyed));
     expect(warnings).toEqual([{ remote: '127.0.0.1', error: expect.stringContaining('name the curve') }]);
     await served(connect());
