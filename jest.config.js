@@ -1,7 +1,7 @@
 /**
  * Jest runs the sources as they are: ES modules, types stripped by Node itself. The V8 flags of `npm test`
- * save processor time: fewer garbage collections, no cache of code that is never used again, and no hidden
- * classes that keep the sandbox of a finished test file alive.
+ * save processor time: fewer garbage collections (each worker takes up to 1 GB), and no cache of code that
+ * is never used again.
  */
 import { availableParallelism } from 'node:os';
 
