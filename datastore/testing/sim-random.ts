@@ -36,7 +36,7 @@ export class SimRandom implements Random {
 
   bytes(length: number): Uint8Array {
     const bytes = new Uint8Array(length);
-    for (let i = 0; i < length; i++) bytes[i] = this.uint32() & 0xff;
+    for (let i = 0; i < bytes.length; i++) bytes[i] = this.uint32() & 0xff;
     return bytes;
   }
 
