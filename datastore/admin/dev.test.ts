@@ -5,9 +5,6 @@ import type { ChildProcess } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { compiledProgram } from '../testing/compiled-program.ts';
-
-const program = compiledProgram();
 
 let folder: string;
 let dev: ChildProcess | undefined;
@@ -40,7 +37,7 @@ async function start(): Promise<{
   output: () => string;
   ended: Promise<number | null>;
 }> {
-  const child = spawn(process.execPath, [program, 'dev', '--data-dir', folder], {
+  const child = spawn(process.execPath, ['datastore/main.ts', 'dev', '--data-dir', folder], {
     stdio: ['ignore', 'pipe', 'pipe'],
   });
   dev = child;
