@@ -18,8 +18,8 @@ export default {
   globalSetup: '<rootDir>/hack/jest-run-directory.js',
   testSequencer: '<rootDir>/hack/jest-order.js',
   testTimeout: 60_000,
-  // Some tests mostly wait for processes, and would leave a processor idle.
-  maxWorkers: availableParallelism() + 1,
+  // Some tests mostly wait for processes, and would leave a processor idle. The upper limit is for memory.
+  maxWorkers: Math.min(availableParallelism() + 1, 6),
   // A worker with no open handle still needs about the default of 500 ms to free its heap.
   workerGracefulExitTimeout: 5_000,
   // Cases that start processes and then mostly wait (test.concurrent).
