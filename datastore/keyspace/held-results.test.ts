@@ -44,3 +44,24 @@ test('a result that is released while it is measured counts nothing', () => {
   clock.run();
   expect(held()).toBe(0);
 });
+
+test('a result counts only its compacted values of a record that the store still uses', () => {
+  const clock = new TestClock();
+  const keyspace = new Keyspace({ clock });
+  const record = new TestRecord(2, LOG, [put('a', 'old'), put('large', 'v'.repeat(1_000_000))], new Map());
+  keyspace.sink.applyRecord(record, 2);
+  keyspace.sink.durable(2);
+  const { kvs } = keyspace.range({ range: { start: 'a' }, limit: 0, countOnly: false }, 2);
+  let held = 0;
+  keyspace.compactor.results.add(kvs, (bytes) => (held += bytes));
+  const overwrite = (key: string, revision: number): void => {
+    keyspace.sink.applyRecord(new TestRecord(revision, LOG, [put(key, 'new')], new Map()), revision);
+    keyspace.sink.durable(revision);
+    keyspace.sink.compacted(revision);
+    clock.run();
+  };
+  overwrite('a', 3);
+  expect(held).toBe(versionBytes(1, 3));
+  overwrite('large', 4);
+  expect(held).toBe(record.bytes.length + versionBytes(1, 0));
+});

@@ -77,6 +77,11 @@ export class HeldResults {
         if (!this.#isCompacted(kv)) continue;
         bytes += versionBytes(kv.key.length, 0);
         if (!(kv instanceof KeyVersion) || records.has(kv.record)) continue;
+        // The store keeps this record for other keys. Once it no longer does, the next compaction counts it.
+        if (kv.record.currentWrites > 0) {
+          bytes += kv.valueLength;
+          continue;
+        }
         if (records.size === RECORDS_MAX) records.clear();
         records.add(kv.record);
         bytes += kv.record.bytes.length;
