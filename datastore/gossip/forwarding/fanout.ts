@@ -3,7 +3,9 @@
  * multiplies the traffic of a steady writer by the number of members, so it sends a batch to one peer only,
  * which forwards it to the others (forwarder.ts). The peers take turns.
  *
- * Forwarding only saves traffic. What it loses is sent directly after all, or fetched by anti-entropy.
+ * Forwarding only saves traffic. If a peer does not forward a batch, a second one is asked, because sending
+ * it directly costs as much as dozens of forwarded batches. What is still missing then is sent directly after
+ * all, or fetched by anti-entropy.
  */
 import { limits } from '../../base/limits.ts';
 import type { Clock, Random, Timer } from '../../host/host.ts';
@@ -17,6 +19,8 @@ interface ForwardedBatch {
   readonly batch: PushBatch;
   /** The links on which it has not been sent directly. */
   readonly targets: Map<ActiveLink, Peer>;
+  /** Whether another peer was asked to forward it before. */
+  readonly isRetry: boolean;
 }
 
 const slotOf = ({ session }: ActiveLink): number => session.hello!.slot;
@@ -69,6 +73,8 @@ export class Fanout {
   receiveConfirmation(from: ActiveLink, request: number, missed: readonly number[]): void {
     const [first] = this.#unconfirmed;
     if (from !== this.#forwarder?.link || request !== first?.request) return;
+    const isRefused = [...first.targets.keys()].every((link) => missed.includes(slotOf(link)));
+    if (isRefused && this.#retry()) return;
     this.#unconfirmed.shift();
     // If the last batch is lost after all, no later one shows the gap.
     if (this.#unconfirmed.length === 0) this.#setTimer(limits.forward_repeat_ms, () => this.#repeatForAll());
@@ -112,12 +118,16 @@ export class Fanout {
     const last = this.#forwarder;
     if (last !== null && (this.#unconfirmed.length > 0 || this.#burst.batches > 1))
       return targets.has(last.link);
+    return this.#chooseNextForwarder([...targets.values()]);
+  }
+
+  /** @returns whether there is one */
+  #chooseNextForwarder(peers: readonly Peer[]): boolean {
+    const last = this.#forwarder;
     const sinceMs = this.#clock.monotonicMs() - limits.forwarder_rest_ms;
-    const able = this.#nearby([...targets.values()]).filter(
-      (peer) => (this.#failedMs.get(peer) ?? -Infinity) < sinceMs,
-    );
+    const able = this.#nearby(peers).filter((peer) => (this.#failedMs.get(peer) ?? -Infinity) < sinceMs);
     // Otherwise a few peers would send what this replica saves.
-    if (2 * able.length < targets.size) return false;
+    if (able.length === 0 || 2 * able.length < peers.length) return false;
     able.sort((a, b) => slotOf(a.link!) - slotOf(b.link!));
     const peer =
       last === null
@@ -139,7 +149,6 @@ export class Fanout {
   }
 
   #forward(batch: PushBatch, targets: Map<ActiveLink, Peer>): void {
-    const forwarder = this.#forwarder!;
     for (const link of this.#peers.links) {
       if (targets.has(link)) {
         link.donor.announce(batch);
@@ -148,19 +157,37 @@ export class Fanout {
       this.repeatFor(link);
       link.donor.push(batch);
     }
+    this.#request({ ...batch, made: null }, targets, false);
+  }
+
+  #request(batch: PushBatch, targets: Map<ActiveLink, Peer>, isRetry: boolean): void {
+    const forwarder = this.#forwarder!;
     targets.delete(forwarder.link);
     const request = ++this.#requests;
     // Later batches do not extend the time: a slow forwarder would keep its turn for ever.
     if (this.#unconfirmed.length === 0)
       this.#setTimer(limits.forward_wait_ms, () => this.#fail(forwarder.peer));
-    this.#unconfirmed.push({ request, batch: { ...batch, made: null }, targets });
+    this.#unconfirmed.push({ request, batch, targets, isRetry });
     forwarder.peer.stats.framesSent += batch.frames.length;
     const slots = [...targets.keys()].map(slotOf);
     forwarder.link.session.send({ type: 'forward', request, slots, frames: batch.frames });
   }
 
+  /** Gives all unconfirmed batches to the next peer, so that they keep their order. @returns whether it has */
+  #retry(): boolean {
+    const batches = this.#unconfirmed;
+    const first = batches[0]!;
+    if (first.isRetry) return false;
+    const lacking = [...(this.#targets() ?? [])].filter(([link]) => first.targets.has(link));
+    if (!this.#chooseNextForwarder(lacking.map(([, peer]) => peer))) return false;
+    this.#unconfirmed = [];
+    for (const { batch, targets } of batches) this.#request(batch, targets, true);
+    return true;
+  }
+
   #fail(forwarder: Peer): void {
     this.#failedMs.set(forwarder, this.#clock.monotonicMs());
+    if (this.#retry()) return;
     this.#forwarder = null;
     this.pause();
   }

@@ -213,17 +213,62 @@ test('only the forwarder can confirm a batch', async () => {
     return { request: 0, slots: [] };
   });
   await write(WRITE_MS);
-  expect(await cluster.converge()).toBeLessThanOrEqual(LAG_MS + limits.forward_wait_ms);
+  expect(await cluster.converge()).toBeLessThanOrEqual(LAG_MS + 2 * limits.forward_wait_ms);
 });
 
-test('a batch that is not confirmed is sent directly, and its forwarder is not asked again', async () => {
+test('a batch that is not confirmed goes to the next peer, and the first is not asked again', async () => {
   await start();
   let requests = 0;
   mute((name) => name === 'm4' && ++requests > 0);
-  expect(await write(10_000)).toBeLessThanOrEqual(LAG_MS + limits.forward_wait_ms);
+  const lagMs = LAG_MS + limits.forward_wait_ms;
+  const copies = await copiesWhile(async () => expect(await write(10_000)).toBeLessThanOrEqual(lagMs));
+  expect(copies).toBeLessThan(1.4);
   const requestsBefore = requests;
   expect(await copiesWhile(() => write(10_000))).toBeLessThan(1.1);
   expect(requests).toBe(requestsBefore);
+});
+
+test('a batch that two peers have not confirmed is sent directly', async () => {
+  await start();
+  mute(() => true);
+  expect(await write(15_000)).toBeLessThanOrEqual(LAG_MS + 2 * limits.forward_wait_ms);
+});
+
+test('a forwarder that stalls for a second does not make the writer send to all', async () => {
+  await start();
+  const { port } = node('m4').replica;
+  const flushed = port.flushed.bind(port);
+  let stall: Promise<void> | null = null;
+  jest.spyOn(port, 'flushed').mockImplementation(() => stall?.then(flushed) ?? flushed());
+  intercept((name) => {
+    if (name === 'm4') stall ??= new Promise((resolve) => cluster.clock.after(1_200, resolve));
+    return {};
+  });
+  expect(await copiesWhile(() => write(10_000))).toBeLessThan(1.1);
+  expect(stall).not.toBeNull();
+});
+
+/** From now on, these peers refuse to forward, as when the batch before has not reached them yet. */
+function refuse(names: readonly string[]): void {
+  for (const name of names) jest.spyOn(node(name).replica.port, 'framesToForward').mockReturnValue(null);
+}
+
+test('a batch that one peer refuses goes to the next one', async () => {
+  await start();
+  refuse(['m2', 'm6']);
+  const lagMs = LAG_MS + 2 * DELAY_MS + FLUSH_MS;
+  const copies = await copiesWhile(async () => expect(await write(10_000)).toBeLessThanOrEqual(lagMs));
+  expect(copies).toBeLessThan(1.4);
+  expect(totalOfAll('framesGap')).toBe(0);
+});
+
+test('a batch that two peers refuse is sent directly', async () => {
+  await start();
+  refuse(cluster.names);
+  const lagMs = LAG_MS + 2 * (2 * DELAY_MS + FLUSH_MS);
+  const copies = await copiesWhile(async () => expect(await write(5_000)).toBeLessThanOrEqual(lagMs));
+  expect(copies).toBeLessThanOrEqual(PEERS + 1);
+  expect(totalOfAll('framesGap')).toBe(0);
 });
 
 test('frames that are lost after their confirmation are fetched when the next ones arrive', async () => {
