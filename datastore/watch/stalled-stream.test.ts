@@ -3,6 +3,7 @@ import { expect, test } from '@jest/globals';
 import { limits } from '../base/limits.ts';
 import { SimRandom } from '../testing/sim-random.ts';
 import { createWatchHub } from './hub.ts';
+import type { ServerWatchStream } from './stream.ts';
 import { FakeHistory, FakeOutput, StepClock, watchOf } from './testing.ts';
 
 const WATCHERS = 5;
@@ -61,4 +62,15 @@ test('a stalled stream keeps its changes if earlier ones are compacted', () => {
   const { held, received } = stalledAndCompacted(1);
   expect(held).toBeGreaterThan(0);
   expect(received).toEqual(Array(WATCHERS).fill(everything));
+});
+
+test('a canceled watcher and its range keep no keys, because what waits may still refer to them', () => {
+  const host = { clock: new StepClock(), random: new SimRandom(1) };
+  const hub = createWatchHub(host, new FakeHistory(), () => 'ok');
+  const stream = hub.open(new FakeOutput()) as ServerWatchStream;
+  stream.create(watchOf('a', { end: 'b' }));
+  const watcher = stream.watchers.get(0n)!;
+  const range = watcher.watchedRange!;
+  stream.cancel(0n);
+  expect([watcher.start, watcher.end, range.start, range.end]).toEqual(['', '', '', '']);
 });

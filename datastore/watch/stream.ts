@@ -6,6 +6,7 @@ import type { TimeSlices } from '../host/time-slices.ts';
 import type { KeyRange } from '../keyspace/types.ts';
 import type { CheckRevision } from './source.ts';
 import type { WatchCreate, WatchOutput, WatchStream } from './types.ts';
+import { rangeBytes, releaseKeys } from './watcher.ts';
 import type { EventBatch, HubStream, Watcher } from './watcher.ts';
 
 /** After this many watch IDs that are in use, the search for a free one continues somewhere else. */
@@ -93,7 +94,7 @@ export class ServerWatchStream implements WatchStream, HubStream {
       hadEvents: false,
     };
     this.watchers.set(id, watcher);
-    this.output.holdRange?.(rangeBytes(watcher), 1);
+    this.output.holdRange?.(rangeBytes(watcher));
     if (check !== 'ok' || request.startRevision > this.#hub.visibleRevision) this.#unstarted.add(watcher);
     this.output.send({ type: 'created', watchId: id, revision: this.#hub.visibleRevision });
     if (request.progressNotify) this.#startProgressTimer();
@@ -187,7 +188,7 @@ export class ServerWatchStream implements WatchStream, HubStream {
 
   #end(watcher: Watcher, reason: string): void {
     this.watchers.delete(watcher.id);
-    this.output.holdRange?.(rangeBytes(watcher), -1);
+    this.output.holdRange?.(-rangeBytes(watcher));
     this.#unstarted.delete(watcher);
     this.output.send({
       type: 'canceled',
@@ -197,6 +198,7 @@ export class ServerWatchStream implements WatchStream, HubStream {
       revision: this.#hub.visibleRevision,
     });
     this.#hub.drop(watcher);
+    releaseKeys(watcher);
   }
 
   /** Continues with a watcher that has not started, unless it is canceled in the meantime. */
@@ -252,8 +254,6 @@ export class ServerWatchStream implements WatchStream, HubStream {
       this.output.send({ type: 'progress', watchId: id, revision });
   }
 }
-
-const rangeBytes = ({ start, end }: Watcher): number => start.length + (end?.length ?? 0);
 
 /**
  * An inactive watcher has not started: it may be waiting to be canceled because of its foreign start

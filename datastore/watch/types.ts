@@ -51,8 +51,8 @@ export interface WatchOutput {
    * @param bytes the size of their events
    */
   holdChanges?(count: number, bytes?: number): void;
-  /** A watcher with a range of this size has been created (1) or removed (-1). */
-  holdRange?(bytes: number, by: 1 | -1): void;
+  /** A watcher with a range of this size has been created; negative: removed. */
+  holdRange?(bytes: number): void;
   /**
    * Called last, when the replica drains or shuts down: the api closes the RPC with Unavailable, and the
    * client resumes at another replica.

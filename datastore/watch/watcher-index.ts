@@ -3,6 +3,7 @@ import { isLongKey, KeyMap } from '../keyspace/key-map.ts';
 import type { KeyChange } from '../keyspace/types.ts';
 import type { Key } from '../replica/types.ts';
 import { IntervalTree } from './interval-tree.ts';
+import { releaseKeys } from './watcher.ts';
 import type { WatchedRange, Watcher } from './watcher.ts';
 
 /** `group` finds at most this many pairs of a change and a range: it takes a few milliseconds. */
@@ -42,6 +43,7 @@ export class WatcherIndex {
     this.ranges.delete(range);
     if (range.singleKey) this.#keys.delete(range.start);
     else this.#intervals.delete(range);
+    releaseKeys(range);
   }
 
   /** All watchers. They may come and go meanwhile. */

@@ -1,13 +1,13 @@
 import type { IdMap } from '../base/id-map.ts';
 import type { LargeSet } from '../base/large-set.ts';
-import type { KeyChange } from '../keyspace/types.ts';
+import type { KeyChange, KeyRange } from '../keyspace/types.ts';
 import type { Key } from '../replica/types.ts';
 import type { WatchOutput } from './types.ts';
 
 /** All watchers of the same range. The changes of a batch are grouped once for all of them. */
 export interface WatchedRange {
-  readonly start: Key;
-  readonly end: Key | null;
+  start: Key;
+  end: Key | null;
   /** The range is the single key `start`. */
   readonly singleKey: boolean;
   readonly watchers: LargeSet<Watcher>;
@@ -63,9 +63,9 @@ export type WatcherState = 'synced' | 'waiting' | 'catching' | 'blocked' | 'comp
 export interface Watcher {
   readonly id: bigint;
   readonly stream: HubStream;
-  readonly start: Key;
+  start: Key;
   /** null: all keys from `start` on. undefined: the single key `start`. */
-  readonly end: Key | null | undefined;
+  end: Key | null | undefined;
   readonly noPut: boolean;
   readonly noDelete: boolean;
   readonly prevKv: boolean;
@@ -83,6 +83,16 @@ export interface Watcher {
   watchedRange: WatchedRange | null;
   /** It has received events since the last periodic progress message. */
   hadEvents: boolean;
+}
+
+export const rangeBytes = ({ start, end }: KeyRange | Watcher): number => start.length + (end?.length ?? 0);
+
+/**
+ * The keys of a removed watcher no longer count for its client. They must be freed even if a stalled pass
+ * still refers to the range, or a wait for the disk to the watcher.
+ */
+export function releaseKeys(removed: Watcher | WatchedRange): void {
+  removed.start = removed.end = '';
 }
 
 /** Whether a key is in the watcher's range. */

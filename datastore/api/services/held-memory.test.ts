@@ -151,21 +151,36 @@ test('a stalled stream does not keep the events that it has sent', async () => {
   expect(read.flatMap((change) => Object.getOwnPropertySymbols(change))).toEqual([]);
 });
 
-test('the keys of watchers count until they are canceled', async () => {
+test.each([2_000, 20_000])('the keys of watchers count until they are canceled: %i bytes', async (bytes) => {
   const { memory, open } = await start(0);
   const call = open('Watch');
   if (call.method.type !== 'bidi_stream') throw new Error('not a stream');
   const receiver = call.method.handle(call);
   const send = (request: Parameters<typeof pb.WatchRequest.fromPartial>[0]): void =>
     receiver.message(Buffer.from(pb.WatchRequest.encode(pb.WatchRequest.fromPartial(request)).finish()));
-  const value = { key: Buffer.alloc(2_000, 'a'), range_end: Buffer.alloc(2_000, 'b') };
+  const value = { key: Buffer.alloc(bytes, 'a'), range_end: Buffer.alloc(bytes, 'b') };
   for (let i = 0; i < 2; i++) send({ request_union: { $case: 'create_request', value } });
   const both = memory.bytes;
-  expect(both).toBeGreaterThan(2 * 4_000);
+  expect(both).toBeGreaterThan(4 * bytes);
   send({ request_union: { $case: 'cancel_request', value: { watch_id: 1n } } });
   expect(memory.bytes).toBe(both / 2);
   call.end();
   expect(memory.bytes).toBe(0);
+});
+
+test('a client without memory may create watchers with short keys only', async () => {
+  const { memory, open } = await start(0);
+  const call = open('Watch');
+  if (call.method.type !== 'bidi_stream') throw new Error('not a stream');
+  const receiver = call.method.handle(call);
+  const create = (bytes: number) => (): void => {
+    const value = { key: Buffer.alloc(bytes, 'a') };
+    const request = pb.WatchRequest.fromPartial({ request_union: { $case: 'create_request', value } });
+    receiver.message(Buffer.from(pb.WatchRequest.encode(request).finish()));
+  };
+  memory.add(BUDGET_BYTES + 1);
+  expect(create(4_096)).not.toThrow();
+  expect(create(4_097)).toThrow('memory');
 });
 
 test('the keys of a response that waits to be encoded count', async () => {

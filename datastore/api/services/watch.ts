@@ -1,7 +1,8 @@
 /** The Watch service. */
 import { errClientMemory, errCompacted, errStopped } from '../../base/errors.ts';
 import { limits } from '../../base/limits.ts';
-import type { WatchCreate, WatchMessage, WatchOutput } from '../../watch/types.ts';
+import type { WatchMessage, WatchOutput } from '../../watch/types.ts';
+import { rangeBytes } from '../../watch/watcher.ts';
 import { WatchAccess } from '../authorization/watch-access.ts';
 import { onRoom } from './backpressure.ts';
 import type { ServiceContext } from '../context.ts';
@@ -27,20 +28,10 @@ function open(context: ServiceContext, call: StreamCall): Receiver {
   const stream = watch.open(output);
   const access = new WatchAccess(context, call);
   access.follow(stream);
-  let keyBytes = 0;
   call.onEnded(() => {
-    memory.add(-keyBytes);
     output.releaseMemory();
     stream.close();
   });
-  /** A watcher keeps its range. Long keys count until the stream ends. */
-  const countKeys = ({ range: { start, end = '' } }: WatchCreate) => {
-    const bytes = start.length + end.length;
-    if (bytes <= shortKeysBytes) return;
-    if (memory.full) throw errClientMemory();
-    memory.add(bytes);
-    keyBytes += bytes;
-  };
   return {
     message(bytes) {
       const command = decodeWatchRequest(bytes);
@@ -52,7 +43,7 @@ function open(context: ServiceContext, call: StreamCall): Receiver {
         // As in etcd, both are refused before the watch exists (v3rpc/watch.go).
         const reason = request.startRevision < 0 ? errCompacted().message : access.refusal(request.range);
         if (reason === null) {
-          countKeys(request);
+          if (memory.full && rangeBytes(request.range) > shortKeysBytes) throw errClientMemory();
           stream.create(request);
         } else
           output.send({
@@ -75,9 +66,9 @@ const isLarge = (message: WatchMessage): boolean =>
   (message.changes.length > changesAtOnce || message.bytes > limits.watch_batch_bytes);
 const bytesOf = (message: WatchMessage): number => (message.type === 'events' ? message.bytes : 0);
 
-/** Ranges up to this size count only until their watcher is removed. */
+/** A client whose large requests are refused may still create watchers whose keys have up to this size. */
 const shortKeysBytes = 4_096;
-/** Each watcher takes this much memory besides, while a request to create one may have 10 bytes. */
+/** The memory of a watcher without its keys. A request to create one may have only 10 bytes. */
 const watcherBytes = 512;
 /** What a change takes that has been read from history, besides its key and values. */
 const changeBytes = 80;
@@ -113,8 +104,8 @@ class CallOutput implements WatchOutput {
     if (this.#waiting.push(message) === 1) this.#context.slices.add(() => this.#step());
   }
 
-  holdRange(bytes: number, by: 1 | -1): void {
-    if (bytes <= shortKeysBytes) this.#countWatcher(by * bytes);
+  holdRange(bytes: number): void {
+    this.#countWatcher(bytes);
   }
 
   #countWatcher(bytes: number): void {

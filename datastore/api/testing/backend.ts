@@ -25,6 +25,7 @@ import type {
 } from '../../txn/types.ts';
 import { encodedBytes } from '../../watch/delivery.ts';
 import type { WatchCreate, WatchHub, WatchOutput } from '../../watch/types.ts';
+import { rangeBytes } from '../../watch/watcher.ts';
 import type { Alarm } from '../../store/alarms.ts';
 import type { ListedMember } from '../../store/members.ts';
 import type { Backend, ClusterOperations, MaintenanceOperations, Serving } from '../backend.ts';
@@ -318,29 +319,28 @@ export class FakeWatchStream {
       return;
     }
     this.watchers.set(watchId, request);
+    this.output.holdRange?.(rangeBytes(request.range));
     this.output.send({ type: 'created', watchId, revision });
   }
 
   cancel(watchId: bigint): void {
-    if (this.watchers.delete(watchId))
-      this.output.send({
-        type: 'canceled',
-        watchId,
-        reason: '',
-        compactRevision: 0,
-        revision: this.#backend.revision,
-      });
+    if (this.watchers.has(watchId)) this.#end(watchId, '');
   }
 
   *cancelWhere(reasonFor: (range: KeyRange) => string | null): Generator<undefined, void> {
-    const { revision } = this.#backend;
     for (const [watchId, { range }] of this.watchers) {
       const reason = reasonFor(range);
       if (reason === null) continue;
-      this.watchers.delete(watchId);
-      this.output.send({ type: 'canceled', watchId, reason, compactRevision: 0, revision });
+      this.#end(watchId, reason);
       yield;
     }
+  }
+
+  #end(watchId: bigint, reason: string): void {
+    const { revision } = this.#backend;
+    this.output.holdRange?.(-rangeBytes(this.watchers.get(watchId)!.range));
+    this.watchers.delete(watchId);
+    this.output.send({ type: 'canceled', watchId, reason, compactRevision: 0, revision });
   }
 
   requestProgress(): void {
