@@ -1,6 +1,6 @@
 import { limits } from '../base/limits.ts';
 import type { Clock } from '../host/host.ts';
-import { TimeSlices } from '../host/time-slices.ts';
+import type { TimeSlices } from '../host/time-slices.ts';
 import { HeldResults } from './held-results.ts';
 import { isLongKey } from './key-map.ts';
 import type { KeyspaceState } from './state.ts';
@@ -13,6 +13,8 @@ interface CompactionWaiter {
 
 /** Number of changes between two readings of the clock, unless one takes long. */
 const CHANGES_PER_STEP = 128;
+/** A visit of a key with more versions than this takes long, and ends the step. */
+const MANY_VERSIONS = 128;
 /** One visit of a key frees this many versions at most. It is visited once for each of its changes. */
 const VERSIONS_PER_STEP = 16_384;
 
@@ -41,10 +43,10 @@ export class Compactor {
   readonly #held = new Set<{ readonly revision: number }>();
   readonly #views = new Set<KeyspaceView>();
 
-  constructor(clock: Pick<Clock, 'soon' | 'monotonicMs'>, state: KeyspaceState) {
+  constructor(clock: Pick<Clock, 'soon' | 'monotonicMs'>, slices: TimeSlices, state: KeyspaceState) {
     this.#clock = clock;
     this.#state = state;
-    this.results = new HeldResults(new TimeSlices(clock), state);
+    this.results = new HeldResults(slices, state);
   }
 
   freeUpTo(revision: number): void {
@@ -130,7 +132,7 @@ export class Compactor {
         const entry = state.keys.get(key);
         if (entry === undefined) continue;
         // A view may copy a value.
-        if (this.#views.size > 0 || (entry.older?.length ?? 0) > CHANGES_PER_STEP) stop = position + 1;
+        if (this.#views.size > 0 || (entry.older?.length ?? 0) > MANY_VERSIONS) stop = position + 1;
         const upTo = Math.min(target, entry.older?.[VERSIONS_PER_STEP]?.modRevision ?? target);
         if (this.#views.size > 0) for (const view of this.#views) view.keepBeforeCompaction(entry, upTo);
         state.bytes -= entry.compact(upTo);

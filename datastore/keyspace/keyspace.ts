@@ -1,6 +1,7 @@
 import { limits } from '../base/limits.ts';
 import { errCompacted, errFutureRev } from '../base/errors.ts';
 import type { Clock } from '../host/host.ts';
+import { TimeSlices } from '../host/time-slices.ts';
 import type { Merger } from '../merge/merger.ts';
 import type { Key } from '../replica/types.ts';
 import { ChangeFeed } from './change-feed.ts';
@@ -50,6 +51,8 @@ export class Keyspace {
   /** The keys attached to each lease in the applied state. */
   readonly leases: LeaseIndex;
   readonly compactor: Compactor;
+  /** For long jobs on these keys, including those of the store, so that they share one slice of a turn. */
+  readonly slices: TimeSlices;
   /** For snapshots and for tests that check invariants. */
   readonly state: KeyspaceState;
   readonly #feed: ChangeFeed;
@@ -61,7 +64,8 @@ export class Keyspace {
     this.leases = state.leases;
     this.siblings = merger === undefined ? null : new SiblingIndex(merger, onConflict);
     this.system = new SystemSpace(onConflict);
-    this.compactor = new Compactor(clock, state);
+    this.slices = new TimeSlices(clock);
+    this.compactor = new Compactor(clock, this.slices, state);
     this.#feed = new ChangeFeed(state);
     this.sink = new KeyspaceSink({
       state,

@@ -1,7 +1,6 @@
 /** The whole state of one replica, with the services that work on it. */
 import type { Service } from '../base/service.ts';
 import { whenComplete } from '../base/when-complete.ts';
-import { TimeSlices } from '../host/time-slices.ts';
 import type { Host } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
 import type { DiskShortage, Journal } from '../journal/types.ts';
@@ -134,7 +133,7 @@ export class Store implements Service {
     const isLocal = localKeys(options.localKeys, () => !this.sequentialRevisions);
     const ports = leasePorts({ replica, keyspace, notes, quota, isLocal }, options);
     this.leases = new Lessor(host, ports, log);
-    const slices = new TimeSlices(host.clock);
+    const { slices } = keyspace;
     this.written = new WrittenBytes(slices, options.mergePrefix);
     const commits = committer(replica, options.acknowledged, this.written);
     this.kv = new Engine(keyspace, commits, revisionPolicy(replica), {
