@@ -10,6 +10,8 @@ import type { HubStream, Watcher } from './watcher.ts';
 
 const CHANGES_PER_STEP = 64;
 const CHANGES_COMPARED_PER_STEP = 4_096;
+/** Changes keep their encoded events for further watchers. A stalled stream may keep this much of them. */
+const KEPT_EVENTS_BYTES = 262_144;
 
 /** What a pass needs from the hub. */
 export interface PassHub extends Recipients {
@@ -111,7 +113,13 @@ export class Pass {
     // Watchers that have received the changes skip them, by their `next`.
     this.#rest = this.toPresent();
     this.#sending = 0;
-    this.owner.output.holdChanges?.(0);
+    this.#reportHeld(0, 0);
+  }
+
+  /** Tells the owner of the changes that have been read for it, and whose events have this size. */
+  #reportHeld(count: number, bytes: number): void {
+    this.owner?.output.holdChanges?.(count);
+    this.owner?.output.keepEvents?.(bytes <= KEPT_EVENTS_BYTES);
   }
 
   /** Continues to send, if something is left. */
@@ -155,7 +163,7 @@ export class Pass {
       else {
         const read = yield* this.#read();
         if (read !== null) yield* this.#send(read.changes, read.end);
-        this.owner?.output.holdChanges?.(0);
+        this.#reportHeld(0, 0);
       }
     }
   }
@@ -178,22 +186,26 @@ export class Pass {
    */
   *#read(): Generator<undefined, { changes: KeyChange[]; end: number } | null> {
     const hub = this.#hub;
-    const end = hub.visibleRevision;
+    let end = hub.visibleRevision;
     this.#compactedAtRead = hub.compactedRevision;
     const changes: KeyChange[] = [];
     let bytes = 0;
     let last = 0;
     for (const change of hub.readHistory(this.#position, end)) {
       const isFull = changes.length >= limits.watch_slice_changes || bytes >= limits.watch_buffer_bytes;
-      if (isFull && change.revision !== last) return { changes, end: last };
+      if (isFull && change.revision !== last) {
+        end = last;
+        break;
+      }
       last = change.revision;
       changes.push(change);
       bytes += encodedBytes(change, true);
-      this.owner?.output.holdChanges?.(changes.length, bytes);
       if (changes.length % CHANGES_PER_STEP !== 0) continue;
+      this.#reportHeld(changes.length, bytes);
       yield;
       if (hub.compactedRevision > this.#position) return null;
     }
+    this.#reportHeld(changes.length, bytes);
     return { changes, end };
   }
 

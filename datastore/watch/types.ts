@@ -46,11 +46,10 @@ export interface WatchOutput {
   readonly bufferedBytes: number;
   /** Calls `fn` once when the output has drained, in a later turn of the event loop. */
   onDrain(fn: () => void): void;
-  /**
-   * How many changes are in memory for this stream alone, and have not been passed to `send` yet.
-   * @param bytes the size of their events
-   */
-  holdChanges?(count: number, bytes?: number): void;
+  /** How many changes are in memory for this stream alone, and have not been passed to `send` yet. */
+  holdChanges?(count: number): void;
+  /** Whether changes keep their encoded events for further watchers from now on. At first they do. */
+  keepEvents?(keep: boolean): void;
   /** A watcher with a range of this size has been created; negative: removed. */
   holdRange?(bytes: number): void;
   /**

@@ -72,8 +72,6 @@ const shortKeysBytes = 4_096;
 const watcherBytes = 512;
 /** What a change takes that has been read from history, besides its key and values. */
 const changeBytes = 80;
-/** Changes keep their encoded events for further watchers. A stalled stream may keep this much of them. */
-const keptEventsBytes = 262_144;
 
 /** Encodes the messages of a watch stream, in order. */
 class CallOutput implements WatchOutput {
@@ -114,8 +112,11 @@ class CallOutput implements WatchOutput {
     this.#call.memory.add(bytes);
   }
 
-  holdChanges(count: number, bytes = 0): void {
-    this.#keepsEvents = bytes <= keptEventsBytes;
+  keepEvents(keep: boolean): void {
+    this.#keepsEvents = keep;
+  }
+
+  holdChanges(count: number): void {
     if (this.#call.ended || count === this.#heldChanges) return;
     this.#call.memory.add((count - this.#heldChanges) * changeBytes);
     this.#heldChanges = count;
