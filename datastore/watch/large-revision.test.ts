@@ -98,5 +98,5 @@ test('each long key is looked up among the watchers in a step of its own', () =>
 
 test('many changes that nobody watches are looked up in steps', () => {
   const changes = Array.from({ length: 10_000 }, (_, i) => ({ kv: { key: `k${i}` } }) as KeyChange);
-  expect([...new WatcherIndex().group(changes)].length).toBeGreaterThan(8);
+  expect([...new WatcherIndex().group(changes, [])].length).toBeGreaterThan(8);
 });

@@ -72,7 +72,7 @@ test('a revision with many changes in many ranges takes no memory for all their 
   put(keys);
   clock.settle();
   const index = group.mock.contexts.at(-1) as WatcherIndex;
-  expect(runAtOnce(index.group(...group.mock.lastCall!))).toBeNull();
+  expect(runAtOnce(index.group(group.mock.lastCall![0], []))).toBe(false);
   const sizes = output.messages.map((message) => (message.type === 'events' ? message.changes.length : 0));
   expect(sizes).toEqual(Array(COUNT).fill(keys.length));
 });

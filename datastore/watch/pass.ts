@@ -6,7 +6,7 @@ import { bytesOfAll, deliver, encodedBytes } from './delivery.ts';
 import type { Recipients } from './delivery.ts';
 import { WatcherIndex, weightOf } from './watcher-index.ts';
 import { contains } from './watcher.ts';
-import type { HubStream, Watcher } from './watcher.ts';
+import type { HubStream, WatchedRange, Watcher } from './watcher.ts';
 
 const CHANGES_PER_STEP = 64;
 const CHANGES_COMPARED_PER_STEP = 4_096;
@@ -212,21 +212,19 @@ export class Pass {
   /** @param revision the last that the changes cover */
   *#send(changes: readonly KeyChange[], revision: number): Generator<undefined, void> {
     this.#sending = revision;
-    const ranges = yield* this.index.group(changes);
-    const bytes = limits.watch_message_bytes;
     const visited = { watchers: 0 };
-    if (ranges !== null) {
-      try {
-        for (const range of ranges) {
-          const own = range.changes!;
-          range.changes = null;
-          yield* deliver(range, own, revision, bytes, this.#hub, visited);
-        }
-      } finally {
-        // The steps may be dropped before their end.
-        for (const range of ranges) range.changes = null;
-      }
-    } else {
+    const send = (range: WatchedRange, own: readonly KeyChange[]) =>
+      deliver(range, own, revision, limits.watch_message_bytes, this.#hub, visited);
+    const changed: WatchedRange[] = [];
+    let isGrouped: boolean;
+    try {
+      isGrouped = yield* this.index.group(changes, changed);
+      if (isGrouped) for (const range of changed) yield* send(range, range.changes!);
+    } finally {
+      // The steps may be dropped before their end.
+      for (const range of changed) range.changes = null;
+    }
+    if (!isGrouped) {
       // There are very many ranges, and memory for the changes of all of them could be without bound.
       for (const range of this.index.ranges) {
         const own: KeyChange[] = [];
@@ -238,7 +236,7 @@ export class Pass {
           compared = 0;
           yield;
         }
-        if (own.length > 0) yield* deliver(range, own, revision, bytes, this.#hub, visited);
+        if (own.length > 0) yield* send(range, own);
         yield;
       }
     }

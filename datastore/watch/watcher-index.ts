@@ -67,45 +67,43 @@ export class WatcherIndex {
   /**
    * Groups changes by watched range, in order and in steps. A range that is added meanwhile may miss
    * changes, but its watchers start after them.
-   * @returns the ranges that have any. The caller must set their `changes` back to null. Null if there are
-   *   too many pairs of a change and a range
+   * @param changed receives the ranges that have any. The caller must set their `changes` back to null
+   * @returns false if it gave up, because there are too many pairs of a change and a range
    */
-  *group(changes: Iterable<KeyChange>): Generator<undefined, WatchedRange[] | null> {
-    const changed: WatchedRange[] = [];
-    let pairs = 0;
-    let pairsMax = PAIRS_MAX;
+  *group(changes: Iterable<KeyChange>, changed: WatchedRange[]): Generator<undefined, boolean> {
+    let pairsLeft = PAIRS_MAX;
     let work = 0;
-    let change: KeyChange;
-    let isComplete = false;
+    for (const change of changes) {
+      const { key } = change.kv;
+      const weight = weightOf(key);
+      // The ranges of one key are found in one step.
+      const tooMany = Math.min(pairsLeft, 1 + PAIRS_MAX / weight);
+      const pairs = this.#addToRanges(change, changed, tooMany);
+      pairsLeft -= pairs;
+      work += (PAIRS_PER_SEARCH + pairs) * weight;
+      if (work >= PAIRS_MAX || isLongKey(key)) {
+        work = 0;
+        yield;
+      }
+      if (pairs >= tooMany) return false;
+    }
+    return true;
+  }
+
+  /** Adds a change to the ranges that contain its key, and stops at `max`. @returns their number */
+  #addToRanges(change: KeyChange, changed: WatchedRange[], max: number): number {
+    let count = 0;
     const add = (range: WatchedRange): boolean => {
       if (range.changes === null) {
         range.changes = [change];
         changed.push(range);
       } else range.changes.push(change);
-      return ++pairs >= pairsMax;
+      return ++count >= max;
     };
-    try {
-      for (change of changes) {
-        const key = change.kv.key;
-        const weight = weightOf(key);
-        const before = pairs;
-        // The ranges of one key are found in one step.
-        pairsMax = Math.min(PAIRS_MAX, pairs + 1 + PAIRS_MAX / weight);
-        const single = this.#keys.get(key);
-        if (single !== undefined) add(single);
-        if (this.#intervals.size > 0) this.#intervals.visitContaining(key, add);
-        work += (PAIRS_PER_SEARCH + pairs - before) * weight;
-        if (work >= PAIRS_MAX || isLongKey(key)) {
-          work = 0;
-          yield;
-        }
-        if (pairs >= pairsMax) return null;
-      }
-      isComplete = true;
-      return changed;
-    } finally {
-      if (!isComplete) for (const range of changed) range.changes = null;
-    }
+    const single = this.#keys.get(change.kv.key);
+    if (single !== undefined) add(single);
+    this.#intervals.visitContaining(change.kv.key, add);
+    return count;
   }
 
   #ofKey(key: Key): WatchedRange {
