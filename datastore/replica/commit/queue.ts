@@ -63,7 +63,10 @@ export class CommitQueue {
   readonly #items: (AppliedRecord | LargeTransaction | Uint8Array)[] = [];
   #group = emptyGroup();
   #records = 0;
-  /** What has been written since garbage could last be collected. */
+  /**
+   * What has been written since garbage could last be collected. Unlike `Group.added` it can span any number
+   * of group commits, so only `collectWith`, which works in steps, may collect in proportion to it.
+   */
   #uncollected = { writes: 0, bytes: 0 };
 
   constructor(sink: RecordSink, collector: Collector, adoption: LogAdoption) {
