@@ -5,6 +5,8 @@ import type { ChildProcess } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { freePort } from '../testing/replica-urls.ts';
+import { planReplicas } from './dev.ts';
 
 let folder: string;
 let dev: ChildProcess | undefined;
@@ -73,8 +75,12 @@ async function arrives(url: string | undefined, key: string, value: string): Pro
 }
 
 test('the cluster survives the loss of a replica, and a restart has all data', async () => {
+  // The command keeps the ports of an existing plan. Its default ports could collide with another test run.
+  const ports: [number, number][] = [];
+  while (ports.length < 3) ports.push([await freePort(), await freePort()]);
+  await planReplicas(folder, ports);
   const first = await start();
-  expect(first.urls).toHaveLength(3);
+  expect(first.urls).toEqual(ports.map(([client]) => `http://127.0.0.1:${client}`));
   await put(first.urls[0], 'hello', 'world');
   await arrives(first.urls[1], 'hello', 'world');
   await arrives(first.urls[2], 'hello', 'world');

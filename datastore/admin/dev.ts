@@ -14,6 +14,15 @@ import { ConfigError } from '../config/errors.ts';
 import { helpFlag, usage } from './flags.ts';
 
 const LOOPBACK = '127.0.0.1';
+/** The client port and the peer port of each replica. */
+type Ports = readonly (readonly [client: number, peer: number])[];
+const DEFAULT_PORTS: Ports = [
+  [2379, 2380],
+  [22379, 22380],
+  [32379, 32380],
+  [42379, 42380],
+  [52379, 52380],
+];
 /** A replica logs this line when it serves clients. */
 const READY_LINE = 'ready to serve client requests';
 const START_TIMEOUT_MS = 30_000;
@@ -70,9 +79,9 @@ async function choosePort(preferred: number, taken: ReadonlySet<number>): Promis
 
 /**
  * The replicas of the last start, whose peer addresses are part of the cluster's configuration, or new ones
- * on the default ports.
+ * on the preferred ports.
  */
-async function planReplicas(directory: string, count: number): Promise<DevReplica[]> {
+export async function planReplicas(directory: string, preferred: Ports): Promise<DevReplica[]> {
   const file = join(directory, 'cluster.json');
   let known: DevReplica[] = [];
   try {
@@ -80,7 +89,7 @@ async function planReplicas(directory: string, count: number): Promise<DevReplic
   } catch {
     // The first start.
   }
-  if (known.length > 0 && known.length !== count) {
+  if (known.length > 0 && known.length !== preferred.length) {
     throw new ConfigError(
       `
         ${directory} has the data of ${known.length} replicas: use --replicas ${known.length}, choose another
@@ -89,12 +98,11 @@ async function planReplicas(directory: string, count: number): Promise<DevReplic
   }
   const taken = new Set<number>();
   const replicas: DevReplica[] = [];
-  for (let i = 0; i < count; i++) {
-    const defaultPort = (port: number): number => (i === 0 ? port : Number(`${i + 1}${port}`));
-    const clientPort = await choosePort(known[i]?.clientPort ?? defaultPort(2379), taken);
+  for (const [i, [client, peer]] of preferred.entries()) {
+    const clientPort = await choosePort(known[i]?.clientPort ?? client, taken);
     taken.add(clientPort);
     const knownPeerPort = known[i]?.peerPort;
-    const peerPort = await choosePort(knownPeerPort ?? defaultPort(2380), taken);
+    const peerPort = await choosePort(knownPeerPort ?? peer, taken);
     if (knownPeerPort !== undefined && knownPeerPort !== peerPort)
       throw new ConfigError(
         `
@@ -247,7 +255,7 @@ export async function dev(
   if (!Number.isInteger(count) || count < 1 || count > 5)
     throw new ConfigError(`--replicas must be 1 to 5, not ${values.replicas}`);
   const directory = resolve(values['data-dir']);
-  const replicas = await planReplicas(directory, count);
+  const replicas = await planReplicas(directory, DEFAULT_PORTS.slice(0, count));
   const processes = replicas.map((replica) => startProcess(program, replica, replicas, directory));
   const children = processes.map(({ child }) => child);
   process.on('exit', () => children.forEach((child) => child.kill('SIGKILL')));
