@@ -109,15 +109,16 @@ export const gossipLimits = {
   forward_bytes: 32_768,
   /** A forwarder refuses more than that from one writer within this time. */
   forward_window_ms: 1_000,
-  /** A writer is steady while its batches are at most this many of their usual intervals apart. */
-  forward_gap_intervals: 4,
   /**
    * The time that a peer has to forward: enough for a slow flush or a garbage collection on a busy machine.
    * If it fails, it is not asked again for `forwarder_rest_ms`.
    */
   forward_wait_ms: 2_000,
   forwarder_rest_ms: 600_000,
-  /** If no batch follows, the peers that have not reported the last one by then get it directly. */
+  /**
+   * If no batch follows, the peers that have not reported the last one by then get it directly. A writer is
+   * steady while its batches are at most this far apart.
+   */
   forward_repeat_ms: 3_000,
   /** Batches are sent directly this long after two failures, a gap, heavy load, or a wait for all peers. */
   forward_pause_ms: 10_000,

@@ -90,13 +90,14 @@ export class Fanout {
   #isSteady({ message, ackWanted }: PushBatch): boolean {
     if (ackWanted || this.#peers.size < limits.forward_peers) return false;
     const now = this.#clock.monotonicMs();
-    const intervals = (now - this.#lastMs) / this.#intervalMs;
+    const gapMs = now - this.#lastMs;
     this.#lastMs = now;
-    if (intervals >= 0.5) this.#burst = { batches: 0, bytes: 0 };
+    if (gapMs >= this.#intervalMs / 2) this.#burst = { batches: 0, bytes: 0 };
     this.#burst.batches++;
     this.#burst.bytes += message.length;
     const isHeavy = this.#burst.batches > limits.forward_batches || this.#burst.bytes > limits.forward_bytes;
-    if (isHeavy || intervals > limits.forward_gap_intervals) this.pause();
+    // After such a gap the last batch has been sent to all peers, so forwarding it has saved nothing.
+    if (isHeavy || gapMs > limits.forward_repeat_ms) this.pause();
     return now >= this.#directUntilMs;
   }
 

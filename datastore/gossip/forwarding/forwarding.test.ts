@@ -248,6 +248,13 @@ test('a forwarder that stalls for a second does not make the writer send to all'
   expect(stall).not.toBeNull();
 });
 
+test('a writer that stalls for two seconds goes on forwarding', async () => {
+  await start();
+  await write(3 * WRITE_MS);
+  cluster.clock.spend(2_000);
+  expect(await copiesWhile(() => write(5_000))).toBeLessThan(1.1);
+});
+
 /** From now on, these peers refuse to forward, as when the batch before has not reached them yet. */
 function refuse(names: readonly string[]): void {
   for (const name of names) jest.spyOn(node(name).replica.port, 'framesToForward').mockReturnValue(null);

@@ -31,7 +31,6 @@ const FORWARDING: LimitValues = {
   small_cluster_members: 1,
   forward_peers: 2,
   forward_pause_ms: 20,
-  forward_gap_intervals: 1_000,
   forwarder_rest_ms: 3_000,
 };
 
