@@ -43,7 +43,7 @@ export class Fanout {
   /** Runs while a batch is unconfirmed, and after the last one. */
   #timer: Timer | null = null;
   /** When each peer last took too long to forward; monotonic. */
-  readonly #failedMs = new WeakMap<Peer, number>();
+  #failedMs = new WeakMap<Peer, number>();
 
   constructor(clock: Clock, random: Random, peers: Peers) {
     this.#clock = clock;
@@ -119,7 +119,10 @@ export class Fanout {
     const last = this.#forwarder;
     if (last !== null && (this.#unconfirmed.length > 0 || this.#burst.batches > 1))
       return targets.has(last.link);
-    return this.#chooseNextForwarder([...targets.values()]);
+    if (this.#chooseNextForwarder([...targets.values()])) return true;
+    // If so many peers have failed, they have a common cause, such as busy disks. It may have ended already.
+    this.#failedMs = new WeakMap();
+    return false;
   }
 
   /** @returns whether there is one */

@@ -255,6 +255,20 @@ test('a writer that stalls for two seconds goes on forwarding', async () => {
   expect(await copiesWhile(() => write(5_000))).toBeLessThan(1.1);
 });
 
+test('a writer goes on forwarding after all peers have flushed slowly for a while', async () => {
+  await start();
+  const slowFlushes = cluster.names.slice(1).map((name) => {
+    const { port } = node(name).replica;
+    const flushed = port.flushed.bind(port);
+    const delay = () => new Promise<void>((resolve) => cluster.clock.after(600, resolve));
+    return jest.spyOn(port, 'flushed').mockImplementation(() => delay().then(flushed));
+  });
+  await write(14_000);
+  for (const spy of slowFlushes) spy.mockRestore();
+  await write(2_000);
+  expect(await copiesWhile(() => write(3_000))).toBeLessThan(1.2);
+});
+
 /** From now on, these peers refuse to forward, as when the batch before has not reached them yet. */
 function refuse(names: readonly string[]): void {
   for (const name of names) jest.spyOn(node(name).replica.port, 'framesToForward').mockReturnValue(null);
