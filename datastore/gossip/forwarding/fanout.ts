@@ -25,6 +25,10 @@ interface ForwardedBatch {
 
 const slotOf = ({ session }: ActiveLink): number => session.hello!.slot;
 
+/** Whether that is more than one peer forwards at a time. */
+const isHeavy = ({ batches, bytes }: { batches: number; bytes: number }): boolean =>
+  batches > limits.forward_batches || bytes > limits.forward_bytes;
+
 export class Fanout {
   readonly #clock: Clock;
   readonly #random: Random;
@@ -95,9 +99,8 @@ export class Fanout {
     if (gapMs >= this.#intervalMs / 2) this.#burst = { batches: 0, bytes: 0 };
     this.#burst.batches++;
     this.#burst.bytes += message.length;
-    const isHeavy = this.#burst.batches > limits.forward_batches || this.#burst.bytes > limits.forward_bytes;
     // After such a gap the last batch has been sent to all peers, so forwarding it has saved nothing.
-    if (isHeavy || gapMs > limits.forward_repeat_ms) this.pause();
+    if (isHeavy(this.#burst) || gapMs > limits.forward_repeat_ms) this.pause();
     return now >= this.#directUntilMs;
   }
 
@@ -181,7 +184,8 @@ export class Fanout {
   #retry(): boolean {
     const batches = this.#unconfirmed;
     const first = batches[0]!;
-    if (first.isRetry) return false;
+    const bytes = batches.reduce((sum, { batch }) => sum + batch.message.length, 0);
+    if (first.isRetry || isHeavy({ batches: batches.length, bytes })) return false;
     const lacking = [...(this.#targets() ?? [])].filter(([link]) => first.targets.has(link));
     if (!this.#chooseNextForwarder(lacking.map(([, peer]) => peer))) return false;
     this.#unconfirmed = [];

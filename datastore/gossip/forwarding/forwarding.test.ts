@@ -269,6 +269,23 @@ test('a writer goes on forwarding after all peers have flushed slowly for a whil
   expect(await copiesWhile(() => write(3_000))).toBeLessThan(1.2);
 });
 
+test.each([
+  ['bytes', 1, limits.forward_bytes / 5],
+  ['batches', 2, limits.packed_bytes / 2],
+])('the next peer is not asked for more %s than it may forward', async (_, burst, bytes) => {
+  await start();
+  let silent: string | undefined;
+  mute((name) => name === (silent ??= name));
+  for (let ms = 0; ms < limits.forward_wait_ms; ms += 300) {
+    for (let n = 0; n < burst; n++) {
+      node('m0').replica.put('y', 'y'.repeat(bytes));
+      await cluster.clock.run(10);
+    }
+    await cluster.clock.run(300 - 10 * burst);
+  }
+  expect(await cluster.converge()).toBeLessThanOrEqual(LAG_MS);
+});
+
 /** From now on, these peers refuse to forward, as when the batch before has not reached them yet. */
 function refuse(names: readonly string[]): void {
   for (const name of names) jest.spyOn(node(name).replica.port, 'framesToForward').mockReturnValue(null);
