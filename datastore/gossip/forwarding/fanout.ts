@@ -180,7 +180,7 @@ export class Fanout {
     forwarder.link.session.send({ type: 'forward', request, slots, frames: batch.frames });
   }
 
-  /** Gives all unconfirmed batches to the next peer, so that they keep their order. @returns whether it has */
+  /** Gives all unconfirmed batches to the next peer, which keeps their order. @returns whether it has */
   #retry(): boolean {
     const batches = this.#unconfirmed;
     const first = batches[0]!;
