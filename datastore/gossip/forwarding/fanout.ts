@@ -9,6 +9,7 @@
  */
 import { limits } from '../../base/limits.ts';
 import type { Clock, Random, Timer } from '../../host/host.ts';
+import { writesIn } from '../frame-writes.ts';
 import { pushDelayMs } from '../pace.ts';
 import type { ActiveLink, Peer } from '../peer.ts';
 import type { Peers } from '../peers.ts';
@@ -28,6 +29,10 @@ const slotOf = ({ session }: ActiveLink): number => session.hello!.slot;
 /** Whether that is more than one peer forwards at a time. */
 const isHeavy = ({ batches, bytes }: { batches: number; bytes: number }): boolean =>
   batches > limits.forward_batches || bytes > limits.forward_bytes;
+
+/** If a failed forwarder delayed such a batch, the former keeper could end a lease that is being renewed. */
+const changesKeeper = ({ frames }: PushBatch): boolean =>
+  [...writesIn(frames)].some(({ lease }) => lease === 'newKeeper');
 
 export class Fanout {
   readonly #clock: Clock;
@@ -56,7 +61,7 @@ export class Fanout {
   }
 
   send(batch: PushBatch): void {
-    const targets = this.#isSteady(batch) ? this.#targets() : null;
+    const targets = this.#isSteady(batch) && !changesKeeper(batch) ? this.#targets() : null;
     if (targets !== null && this.#chooseForwarder(targets)) return this.#forward(batch, targets);
     this.#repeatForAll();
     for (const peer of this.#peers.values()) peer.link?.donor.push(batch);

@@ -1,6 +1,7 @@
 /** Protocol rule 27, in a cluster whose limits make ten members count as many. */
 import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
 import { limits } from '../../base/limits.ts';
+import { putRecord } from '../../lease/record.ts';
 import { decodeFrame, encodeFrame, FrameKind } from '../../replica/log/frame.ts';
 import type { Frame } from '../../replica/log/frame.ts';
 import { logId } from '../../replica/types.ts';
@@ -371,6 +372,18 @@ test.each([
   await write(6 * WRITE_MS);
   act();
   expect(await cluster.converge()).toBeLessThanOrEqual(DELAY_MS + FLUSH_MS);
+});
+
+test('the new keeper of a lease does not depend on a forwarder, but a grant is forwarded', async () => {
+  await start();
+  const keep = (epoch: number): void =>
+    void node('m0').replica.replica.commit([putRecord(1n, { keeper: 0, epoch, ttl: 2 })]);
+  keep(1);
+  expect(await copiesWhile(() => write(3_000))).toBeLessThan(1.2);
+  mute(() => true);
+  await write(6 * WRITE_MS);
+  keep(2);
+  expect(await cluster.converge()).toBeLessThanOrEqual(LAG_MS);
 });
 
 test('heavy load is sent directly, so that no peer has to carry it for the writer', async () => {
