@@ -231,7 +231,10 @@ export const limits = {
   agreement_spread_ms: 30,
   /** A ballot's round is at most this much above the last one. */
   ballot_step: 1_000,
-  /** The highest round in 1970. It grows by `ballot_step` in each millisecond, until the year 2255. */
+  /**
+   * The highest round in 1970, and the highest number of a configuration. It grows by `ballot_step` in each
+   * millisecond, until the year 2255.
+   */
   ballot_rounds: 2 ** 40,
   /** The peer URLs that a client gives a member. The configuration is sent before a link is accepted. */
   peer_urls_bytes: 2_048,

@@ -189,9 +189,14 @@ export class Membership {
   /** Adopts a member's configuration if it is newer. @returns whether it was. @throws MalformedError */
   receiveConfiguration(bytes: Uint8Array): boolean {
     const theirs = decodeConfiguration(bytes);
-    if (theirs.number <= this.number) return false;
+    if (theirs.number <= this.number || theirs.number > this.#numberMax) return false;
     void this.#adopt(theirs, 'received').catch(() => {});
     return true;
+  }
+
+  /** Grows with time, like the limit for ballots, so that a faulty member cannot use up the numbers. */
+  get #numberMax(): number {
+    return limits.ballot_rounds + Math.floor(this.#ports.clock.wallMs()) * limits.ballot_step;
   }
 
   /** Takes a member's message about the next configuration. @throws MalformedError */
@@ -260,7 +265,7 @@ export class Membership {
       throw errUnavailable('a replica cannot remove itself by force');
     // Only a decision between the parts of a split cluster goes this far above both.
     const step = above > 0 ? limits.forced_decision_numbers : limits.forced_numbers;
-    const number = Math.max(this.#configuration.number, above) + step;
+    const number = Math.max(this.#configuration.number, Math.min(above, this.#numberMax)) + step;
     forced = {
       ...forced,
       number,
