@@ -14,12 +14,12 @@ interface Prepared {
 export class PreparedMetadata {
   readonly #prepared = new WeakMap<Write, Prepared>();
 
-  /** No record may be applied between the first step and the write. */
+  /** No record may be applied between the first step and the write. @returns the size of the metadata */
   *prepare(
     write: Write,
     isKnownToAll: IsKnownToAll,
     compute: (isKnownToAll: IsKnownToAll) => Steps<Uint8Array | null>,
-  ): Steps<void> {
+  ): Steps<number> {
     // Reports of peers arrive between the steps, but a comparison needs one answer for each stamp.
     const answers = new Map<string, boolean>();
     const knownToAll: Stamp[] = [];
@@ -32,6 +32,7 @@ export class PreparedMetadata {
       return answer;
     });
     this.#prepared.set(write, { metadata, knownToAll });
+    return metadata?.length ?? 0;
   }
 
   /**

@@ -28,7 +28,7 @@ import type { SiblingIndex } from './sibling-index.ts';
 import type { Siblings } from './siblings.ts';
 import type { KeyspaceState } from './state.ts';
 import type { SystemSpace } from './system.ts';
-import { localRecord } from './version.ts';
+import { excessBytes, localRecord } from './version.ts';
 import { differs, sharesBytes, showsLocalWrite } from './visible-value.ts';
 import { mergeBytesOf, metadataInSteps, metadataOfWrite, weightOf } from './write-metadata.ts';
 
@@ -220,7 +220,7 @@ export class KeyspaceSink implements RecordSink {
   prepareMergeMetadata(
     writes: readonly Write[],
     isKnownToAll: (stamp: Stamp) => boolean,
-  ): Steps<void> | null {
+  ): Steps<number> | null {
     const siblings = this.#siblings;
     if (siblings === null) return null;
     let bytes = 0;
@@ -236,15 +236,18 @@ export class KeyspaceSink implements RecordSink {
     writes: readonly Write[],
     siblings: SiblingIndex,
     isKnownToAll: (stamp: Stamp) => boolean,
-  ): Steps<void> {
+  ): Steps<number> {
+    let bytes = 0;
     for (const write of writes) {
       const { key, value } = write;
       if (value === null || !siblings.merger.appliesTo(key)) continue;
-      yield* this.#prepared.prepare(write, isKnownToAll, (isKnown) =>
+      const metadataBytes = yield* this.#prepared.prepare(write, isKnownToAll, (isKnown) =>
         metadataInSteps(key, value, this.#state.keys.get(key), siblings, isKnown),
       );
+      bytes += excessBytes(metadataBytes, value.length);
       yield;
     }
+    return bytes;
   }
 
   mergeBytes({ space, key }: Pick<Write, 'space' | 'key'>, valueLength: number): number {

@@ -62,9 +62,13 @@ export class KeyVersion implements KeyValue {
   /** What the version adds to the size of the store. */
   get bytes(): number {
     const metadataBytes = mergeMetadataOf(this.record, this.write)?.length ?? 0;
-    return versionBytes(this.key.length, Math.max(this.valueLength, metadataBytes - FREE_METADATA_BYTES));
+    return versionBytes(this.key.length, this.valueLength) + excessBytes(metadataBytes, this.valueLength);
   }
 }
+
+/** What merge metadata adds to the size of a version. */
+export const excessBytes = (metadataBytes: number, valueLength: number): number =>
+  Math.max(0, metadataBytes - FREE_METADATA_BYTES - valueLength);
 
 /** The size of a version: key, value and a constant overhead. */
 export const versionBytes = (keyLength: number, valueLength: number): number =>

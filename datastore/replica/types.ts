@@ -86,13 +86,14 @@ export interface RecordSink {
    */
   addMergeMetadata?(writes: readonly Write[], isKnownToAll: (stamp: Stamp) => boolean): readonly Write[];
   /**
-   * Computes the merge metadata of large objects in steps, so that `addMergeMetadata` need not.
+   * Computes the merge metadata of large objects in steps, so that `addMergeMetadata` need not. The steps
+   * return what the metadata adds to the size of the store.
    * @returns null if the writes are small
    */
   prepareMergeMetadata?(
     writes: readonly Write[],
     isKnownToAll: (stamp: Stamp) => boolean,
-  ): Iterator<undefined, void> | null;
+  ): Iterator<undefined, number> | null;
   /**
    * How many bytes are compared if a write is diffed or merged; 0 if that takes hardly any time.
    * @param valueLength -1 for a deletion

@@ -4,6 +4,7 @@ import { limits } from '../base/limits.ts';
 import { runAtOnce } from '../host/time-slices.ts';
 import { checkInvariants } from '../keyspace/invariants.ts';
 import { twoStores } from '../testing/two-stores.ts';
+import { op, txnRequest } from '../txn/testing/requests.ts';
 
 const request = { lease: 0n, prevKv: false, ignoreValue: false, ignoreLease: false };
 
@@ -31,6 +32,17 @@ test('merge metadata that is much larger than its object counts toward the quota
   await wait(replica.commit([merged]).durable);
   expect(keyspace.bytes).toBeLessThan(10_000);
   checkInvariants(keyspace);
+});
+
+test('a request is refused if its merge metadata does not fit into the quota', async () => {
+  const { a, wait } = await twoStores(undefined, [], { quotaBytes: 1_000_000 });
+  const puts = (value: number) =>
+    Array.from({ length: 30 }, (_, i) => op.put(`/registry/foos/${i}`, withLongPaths(value).toString()));
+  await wait(a.kv.txn(txnRequest([], puts(1))));
+  const before = a.keyspace.usedBytes;
+  const outcome = await wait(a.kv.txn(txnRequest([], puts(2)))).catch(String);
+  expect(a.keyspace.usedBytes).toBeLessThan(before + 10_000);
+  expect(outcome).toContain('database space exceeded');
 });
 
 test('the value of a local key does not keep its request in memory', async () => {

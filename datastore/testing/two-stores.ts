@@ -5,6 +5,7 @@ import { defaultMergerOptions } from '../merge/merger.ts';
 import { decodeFrame } from '../replica/log/frame.ts';
 import { openStore } from '../store/open-store.ts';
 import type { Store } from '../store/store.ts';
+import type { StoreOptions } from '../store/types.ts';
 import { MemoryDisk } from './memory-disk.ts';
 import { MemoryNames } from './memory-names.ts';
 import { MemoryNet } from './memory-net.ts';
@@ -14,7 +15,11 @@ import { plainMembers, plainStoreOptions } from './store-options.ts';
 
 const members = plainMembers(2);
 
-export async function twoStores(onConflict: ConflictListener = () => {}, localKeys: readonly string[] = []) {
+export async function twoStores(
+  onConflict: ConflictListener = () => {},
+  localKeys: readonly string[] = [],
+  more: Partial<StoreOptions> = {},
+) {
   const simulated = new SimClock();
   const random = new SimRandom(1);
   /** Time that tests add to the simulated clock, to make work slow. */
@@ -37,7 +42,12 @@ export async function twoStores(onConflict: ConflictListener = () => {}, localKe
     const options = { dataDir: 'data', clusterId: 1n, self, members, sequentialRevisions: false };
     const merging = defaultMergerOptions;
     const store = await simulated.wait(
-      openStore(host, { ...options, ...plainStoreOptions, merging, onConflict, localKeys }, silent, null),
+      openStore(
+        host,
+        { ...options, ...plainStoreOptions, merging, onConflict, localKeys, ...more },
+        silent,
+        null,
+      ),
       10_000,
     );
     await simulated.wait(store.becomeReady(false), 10_000);

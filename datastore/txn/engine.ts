@@ -35,6 +35,7 @@ import {
   validatePut,
   validateRange,
   validateTxn,
+  writtenBytes,
 } from './validate.ts';
 import type { RequestLimits } from './validate.ts';
 
@@ -263,7 +264,10 @@ export class Engine implements Kv {
     const steps = this.#committer.prepare?.(writes) ?? null;
     if (steps === null) return this.#committer.write(writes, local);
     // Async, so that an error goes to the client, and does not count as a change that has failed halfway.
-    return this.#runExclusively(steps, async () => await this.#committer.write(writes, local));
+    return this.#runExclusively(steps, async (metadataBytes) => {
+      if (metadataBytes > 0) this.#checkWritable(metadataBytes + writtenBytes(writes) + writtenBytes(local));
+      await this.#committer.write(writes, local);
+    });
   }
 
   /** Commits the collected writes. Without any, waits until everything that was read is durable. */

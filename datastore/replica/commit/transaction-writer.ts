@@ -77,7 +77,7 @@ export class TransactionWriter {
   }
 
   /** Steps that compare large objects ahead of `commit`; null if the writes are small. */
-  prepare(writes: readonly Write[]): Iterator<undefined, void> | null {
+  prepare(writes: readonly Write[]): Iterator<undefined, number> | null {
     if (this.#isAlone) return null;
     return this.#parts.sink.prepareMergeMetadata?.(writes, (stamp) => this.isKnownToAll(stamp)) ?? null;
   }
