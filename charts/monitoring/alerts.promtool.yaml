@@ -270,6 +270,25 @@ tests:
                 old. Memory and disk usage grow with each deletion until this member returns or is evicted.'
               runbook_url: https://edgestore.dev/docs/runbooks/GCStalled.md
 
+  - name: GCStalled, critical when deleted keys fill the memory
+    interval: 1m
+    input_series:
+      - {
+          series: 'edgestore_alarm{namespace="ns", job="j", instance="a-0", type="keptDeletions"}',
+          values: '1x10',
+        }
+    alert_rule_test:
+      - alertname: GCStalled
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: { severity: critical, namespace: ns, job: j, instance: a-0, type: keptDeletions }
+            exp_annotations:
+              summary: Deleted keys are filling the memory.
+              description:
+                'ns/a-0 keeps deleted keys for a missing member, and they have reached half of their limit. At
+                the limit, it refuses new keys. "edgestore status" names the member.'
+              runbook_url: https://edgestore.dev/docs/runbooks/GCStalled.md
+
   - name: DiskFull
     interval: 1m
     input_series:

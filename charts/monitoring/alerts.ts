@@ -113,6 +113,18 @@ export const alerts: readonly Alert[] = [
       'member returns or is evicted.',
   },
   {
+    name: 'GCStalled',
+    severity: 'critical',
+    source: 'replicas',
+    for: '1m',
+    value: 'edgestore_alarm{type="keptDeletions"}',
+    condition: '== 1',
+    summary: 'Deleted keys are filling the memory.',
+    description:
+      `${REPLICA} keeps deleted keys for a missing member, and they have reached half of their limit. At ` +
+      'the limit, it refuses new keys. "edgestore status" names the member.',
+  },
+  {
     name: 'OnlyOneCopy',
     severity: 'critical',
     source: 'replicas',

@@ -1,5 +1,6 @@
 import { assert } from '../replica/assert.ts';
 import type { Keyspace } from './keyspace.ts';
+import { deletedKeyBytes } from './state.ts';
 import { systemKeyBytes } from './system.ts';
 import type { KeyVersion } from './version.ts';
 
@@ -33,6 +34,11 @@ export function checkInvariants(keyspace: Keyspace): void {
     'the index counts the existing keys',
   );
   assert(keyspace.bytes === recountBytes(keyspace), 'the size of the keyspace is that of its versions');
+  assert(
+    keyspace.state.deletedBytes ===
+      ordered.reduce((sum, { key, live }) => sum + (live === null ? deletedKeyBytes(key) : 0), 0),
+    'the size of the deleted keys is that of their entries',
+  );
   let systemBytes = 0;
   for (const [key, { write }] of keyspace.system.heads)
     systemBytes += systemKeyBytes(key.length, write?.valueLength ?? 0);

@@ -173,7 +173,7 @@ export class KeyspaceLoader {
     const base = this.#version(input, key);
     entry.push(base);
     state.bytes += base.bytes;
-    state.leases.move(entry, null, base.lease);
+    state.changed(entry, null);
   }
 
   #change(input: decoding.Decoder): void {
@@ -191,7 +191,7 @@ export class KeyspaceLoader {
     entry.push(version);
     state.bytes += version.bytes;
     state.history.append(version);
-    state.leases.move(entry, before, version.lease);
+    state.changed(entry, before);
   }
 
   #system(input: decoding.Decoder): void {

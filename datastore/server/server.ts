@@ -8,6 +8,7 @@ import type { Logger } from '../host/log.ts';
 import { BcryptThread } from '../host/bcrypt.ts';
 import { IdleMemory } from '../host/idle-memory.ts';
 import { createHost } from '../host/node-host.ts';
+import { deletionBytes } from '../host/memory.ts';
 import { NodeWorkers } from '../host/workers.ts';
 import type { DiscoveryService } from '../lifecycle/discovery-service.ts';
 import { DrainController } from '../lifecycle/drain.ts';
@@ -123,6 +124,7 @@ async function start(
       sequentialRevisions: settings.sequentialRevisions,
       localKeys: settings.localKeys,
       quotaBytes: settings.quotaBytes,
+      deletionBytes: deletionBytes(),
       txnOps: settings.maxTxnOps,
       keyBytes: settings.maxKeyBytes,
       watch: {

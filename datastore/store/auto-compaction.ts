@@ -21,6 +21,20 @@ export interface Compactable {
   compactTo(revision: number): Promise<void>;
 }
 
+export const compactable = (
+  keyspace: Omit<Compactable, 'compactTo'>,
+  compactTo: Compactable['compactTo'],
+): Compactable => ({
+  get visibleRevision() {
+    return keyspace.visibleRevision;
+  },
+  get compactedRevision() {
+    return keyspace.compactedRevision;
+  },
+  revisionBefore: (count) => keyspace.revisionBefore(count),
+  compactTo,
+});
+
 /** Keeps the samples over restarts. Otherwise a replica that restarts often would never compact. */
 export interface SampleStorage {
   load(): Uint8Array | undefined;

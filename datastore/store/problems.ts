@@ -4,6 +4,8 @@ import type { Membership } from '../membership/membership.ts';
 import { ALL_MEMBERS } from './alarms.ts';
 import { COUNTER_LOW } from './counter-guard.ts';
 import type { CounterGuard } from './counter-guard.ts';
+import { KEPT_DELETIONS } from './kept-deletions.ts';
+import type { KeptDeletions } from './kept-deletions.ts';
 import { LOCAL_KEYS } from './local-keys.ts';
 import type { LocalKeysSetting } from './local-keys.ts';
 import type { Maintenance } from './maintenance.ts';
@@ -23,6 +25,7 @@ export interface ProblemSources {
   readonly forcedRemovals: ForcedRemovals;
   readonly counter: CounterGuard;
   readonly membership: Membership;
+  readonly deletions: KeptDeletions;
 }
 
 /** Names of the alarms that this replica has raised. `maintenance` has etcd's alarms of all replicas. */
@@ -37,13 +40,22 @@ export function raisedAlarms(sources: ProblemSources): string[] {
   if (forcedRemovals.problem !== null) own.push('SPLIT-CLUSTER');
   if (counter.problem !== null) own.push(COUNTER_LOW);
   if (membership.problem !== null) own.push(NO_MAJORITY);
+  if (sources.deletions.problem !== null) own.push(KEPT_DELETIONS);
   return own;
+}
+
+function quotaProblem(sources: ProblemSources): string | null {
+  if (!raisedAlarms(sources).includes('NOSPACE')) return null;
+  const { advice } = sources.deletions;
+  // No compaction frees these.
+  return advice === null ? QUOTA_PROBLEM : `${QUOTA_PROBLEM}. Ended leases count, too. They are ${advice}`;
 }
 
 /** Sentences about conditions that an administrator must mend. */
 export function problemsOf(sources: ProblemSources): string[] {
   return [
-    sources.maintenance.diskProblem() ?? (raisedAlarms(sources).includes('NOSPACE') ? QUOTA_PROBLEM : null),
+    sources.maintenance.diskProblem() ?? quotaProblem(sources),
+    sources.deletions.problem,
     sources.membership.problem,
     sources.forcedRemovals.problem,
     sources.localKeys.problem,

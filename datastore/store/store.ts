@@ -16,11 +16,12 @@ import { Engine } from '../txn/engine.ts';
 import { createWatchHub } from '../watch/hub.ts';
 import type { WatchHub } from '../watch/types.ts';
 import { Alarms } from './alarms.ts';
-import { AutoCompaction } from './auto-compaction.ts';
+import { AutoCompaction, compactable } from './auto-compaction.ts';
 import { committer, systemCommitter } from './committer.ts';
 import { compactKeyWrite, hasOwnCompactKey, localKeys } from './compact-key.ts';
 import type { Conflicts } from './conflicts.ts';
 import { CounterGuard } from './counter-guard.ts';
+import { KeptDeletions } from './kept-deletions.ts';
 import { leasePorts } from './lease-ports.ts';
 import { LocalKeysSetting, notePrefixes } from './local-keys.ts';
 import { Maintenance } from './maintenance.ts';
@@ -64,6 +65,7 @@ export class Store implements Service {
   readonly self: MemberInfo;
   readonly alarms: Alarms;
   readonly quota: Quota;
+  readonly deletions: KeptDeletions;
   readonly maintenance: Maintenance;
   readonly conflicts: Conflicts;
   readonly mergeTables: MergeTables;
@@ -130,6 +132,7 @@ export class Store implements Service {
       diskBlocked: () => replica.blocked,
       onError: (error) => log.error('cannot raise the NOSPACE alarm', { error }),
     }));
+    this.deletions = new KeptDeletions(this, host.clock, log, options.deletionBytes);
     const isLocal = localKeys(options.localKeys, () => !this.sequentialRevisions);
     const ports = leasePorts({ replica, keyspace, notes, quota, isLocal }, options);
     this.leases = new Lessor(host, ports, log);
@@ -140,6 +143,7 @@ export class Store implements Service {
       leaseExists: (id) => this.leases.exists(id),
       isLocal,
       checkWritable: (bytes) => quota.check(bytes),
+      refusesKey: (key) => this.deletions.refuses(key),
       txnOps: options.txnOps,
       keyBytes: options.keyBytes,
       slices,
@@ -365,19 +369,9 @@ export class Store implements Service {
   }
 
   #createCompaction(): AutoCompaction {
-    const { keyspace } = this;
     return new AutoCompaction(
       this.#host.clock,
-      {
-        get visibleRevision() {
-          return keyspace.visibleRevision;
-        },
-        get compactedRevision() {
-          return keyspace.compactedRevision;
-        },
-        revisionBefore: (count) => keyspace.revisionBefore(count),
-        compactTo: (revision) => this.#compactTo(revision),
-      },
+      compactable(this.keyspace, (revision) => this.#compactTo(revision)),
       this.#options.autoCompaction,
       { load: () => this.notes.get('compaction'), save: (body) => this.notes.put('compaction', body) },
       (error) => this.#log.warn('compaction failed', { error }),

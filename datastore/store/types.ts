@@ -31,6 +31,8 @@ export interface StoreOptions {
   readonly localKeys: readonly string[];
   /** Negative: no quota. */
   readonly quotaBytes: number;
+  /** Memory for deletions that are kept for a missing member. Absent: no limit. */
+  readonly deletionBytes?: number | undefined;
   readonly txnOps: number;
   /** The longest key that a client may put. Absent: the default of --max-key-bytes. */
   readonly keyBytes?: number;

@@ -1,4 +1,11 @@
-import { EtcdError, errCompacted, errFutureRev, errKeyNotFound, errLeaseNotFound } from '../base/errors.ts';
+import {
+  EtcdError,
+  errCompacted,
+  errFutureRev,
+  errKeyNotFound,
+  errLeaseNotFound,
+  errNoSpace,
+} from '../base/errors.ts';
 import { attemptSteps, runAtOnce } from '../host/time-slices.ts';
 import type { TimeSlices } from '../host/time-slices.ts';
 import type { OnHeld } from '../keyspace/held-results.ts';
@@ -73,6 +80,7 @@ export class Engine implements Kv {
   readonly #leaseExists: (id: bigint) => boolean;
   readonly #isLocal: (key: Key) => boolean;
   readonly #checkWritable: (bytes: number) => void;
+  readonly #refusesKey: (key: Key) => boolean;
   readonly #requestLimits: RequestLimits;
   readonly #slices: TimeSlices | undefined;
   readonly #evaluationPorts: EvaluationPorts;
@@ -84,6 +92,7 @@ export class Engine implements Kv {
     this.#leaseExists = options.leaseExists;
     this.#isLocal = options.isLocal ?? (() => false);
     this.#checkWritable = options.checkWritable ?? (() => {});
+    this.#refusesKey = options.refusesKey ?? (() => false);
     this.#requestLimits = {
       ops: options.txnOps ?? limits.txn_ops,
       keyBytes: options.keyBytes ?? limits.key_bytes,
@@ -302,7 +311,7 @@ export class Engine implements Kv {
     ) {
       return errKeyNotFound();
     }
-    return null;
+    return this.#refusesKey(request.key) && !this.#isLocal(request.key) ? errNoSpace() : null;
   }
 
   #checkRevision(revision: number, current: number): void {

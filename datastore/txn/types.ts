@@ -178,6 +178,8 @@ export interface KvOptions {
    *   still served when space is short
    */
   readonly checkWritable?: (bytes: number) => void;
+  /** Whether there is no space for this key, although there may be for others. */
+  readonly refusesKey?: (key: Key) => boolean;
   /** Runs reads of many keys; absent: everything is read at once. */
   readonly slices?: TimeSlices;
   /** --max-txn-ops. */

@@ -56,6 +56,15 @@ groups:
           summary: Deleted keys cannot be discarded.
           description: '{{ if $labels.namespace }}{{ $labels.namespace }}/{{ end }}{{ $labels.instance }} cannot discard deleted keys: a member has not confirmed writes that are {{ $value | humanizeDuration }} old. Memory and disk usage grow with each deletion until this member returns or is evicted.'
           runbook_url: https://edgestore.dev/docs/runbooks/GCStalled.md
+      - alert: GCStalled
+        expr: edgestore_alarm{type="keptDeletions"} == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: Deleted keys are filling the memory.
+          description: '{{ if $labels.namespace }}{{ $labels.namespace }}/{{ end }}{{ $labels.instance }} keeps deleted keys for a missing member, and they have reached half of their limit. At the limit, it refuses new keys. "edgestore status" names the member.'
+          runbook_url: https://edgestore.dev/docs/runbooks/GCStalled.md
       - alert: OnlyOneCopy
         expr: edgestore_single_copy_seconds > 300
         for: 1m

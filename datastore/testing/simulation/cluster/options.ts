@@ -7,7 +7,7 @@ export interface SimOptions {
   readonly writeAcks: number;
   /** --local-keys */
   readonly localKeys: readonly string[];
-  /** --quota-backend-bytes; negative for no quota */
+  /** --quota-backend-bytes, and the memory for kept deletions; negative for no limits */
   readonly quotaBytes: number;
   /** --evict-after in milliseconds; 0 for never */
   readonly evictAfterMs: number;

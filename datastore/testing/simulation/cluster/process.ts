@@ -84,6 +84,7 @@ export class SimProcess {
         sequentialRevisions: false,
         localKeys: settings.localKeys,
         quotaBytes: settings.quotaBytes,
+        deletionBytes: settings.quotaBytes < 0 ? undefined : settings.quotaBytes,
         txnOps: 128,
         watch: { progressIntervalMs: 5_000 },
         autoCompaction: { mode: 'periodic', retention: 30_000 },
