@@ -151,7 +151,7 @@ export class Auth {
       const hash = this.accounts.user(user)?.hash ?? null;
       const isRight = await this.#passwords.verify(password, hash, this.accounts.user(ROOT)?.hash ?? null);
       if (!isRight) {
-        this.#logFailure(user);
+        this.#logFailure(user, hash);
         throw errAuthFailed();
       }
       // The password may have changed meanwhile.
@@ -211,10 +211,17 @@ export class Auth {
     return simple;
   }
 
-  #logFailure(user: string): void {
+  #logFailure(user: string, hash: string | null = null): void {
     const nowMs = this.#options.clock.monotonicMs();
     if (nowMs - this.#failureLoggedMs < limits.auth_failure_log_ms) return;
     this.#failureLoggedMs = nowMs;
-    this.#options.log.warn('authentication failed', { user: user.slice(0, LOGGED_CHARACTERS) });
+    const { log } = this.#options;
+    const fields = { user: user.slice(0, LOGGED_CHARACTERS) };
+    if (this.#passwords.isTooCostly(hash))
+      log.warn(
+        'the password hash of a user is too costly; change the password or raise --bcrypt-cost',
+        fields,
+      );
+    else log.warn('authentication failed', fields);
   }
 }

@@ -1,7 +1,9 @@
 import { expect, jest, test } from '@jest/globals';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { limits } from '../base/limits.ts';
+import { silent } from '../host/log.ts';
 import { enableAuth, memoryAuth, plainHasher } from './testing/memory-auth.ts';
+import { MemorySpace } from './testing/memory-space.ts';
 
 /** A store whose hasher works as the real one does: one password after another. */
 async function store() {
@@ -65,4 +67,21 @@ test('logins with huge names or passwords do not wait, so they cannot fill the m
   await auth.administration.addUser(huge, 'theirs');
   raised.restore();
   await auth.authenticate(huge, 'theirs');
+});
+
+test.each(['alice', 'root'])('a stored hash of cost 31 of %s is never computed', async (name) => {
+  const space = new MemorySpace();
+  const earlier = memoryAuth({ bcryptCost: 31 }, space).auth;
+  await enableAuth(earlier);
+  for (const user of ['alice', 'bob']) await earlier.administration.addUser(user, 'right');
+  await earlier.administration.changePassword(name, '', '$2a$31$'.padEnd(60, 'a'));
+  const verify = jest.fn((password: string, hash: string) => plainHasher.verify(password, hash));
+  const warn = jest.fn();
+  const { auth } = memoryAuth({ hasher: { ...plainHasher, verify }, log: { ...silent, warn } }, space);
+  // The time for an unknown user follows the hash of root.
+  for (const user of [name, 'unknown'])
+    await expect(auth.authenticate(user, 'guess')).rejects.toThrow('authentication failed');
+  await auth.authenticate('bob', 'right');
+  expect(verify.mock.calls.map(([, hash]) => hash.slice(0, 7))).toEqual(['$2b$04$', '$2b$04$', 'plain:r']);
+  expect(warn.mock.calls).toEqual([[expect.stringContaining('--bcrypt-cost'), { user: name }]]);
 });

@@ -24,6 +24,7 @@ export const isTooLong = (password: string): boolean => Buffer.byteLength(passwo
 export class Passwords {
   readonly #hasher: PasswordHasher;
   readonly #cost: number;
+  readonly #costMax: number;
   readonly #key: Uint8Array;
   /**
    * Digests of correct passwords, by hash. Clients authenticate again and again with the same password, and
@@ -35,6 +36,7 @@ export class Passwords {
   constructor(hasher: PasswordHasher, cost: number, random: Random) {
     this.#hasher = hasher;
     this.#cost = cost;
+    this.#costMax = Math.max(cost, limits.password_hash_cost);
     this.#key = random.bytes(32);
   }
 
@@ -46,13 +48,14 @@ export class Passwords {
     return hash;
   }
 
-  /**
-   * Returns a hash that a client has computed. All logins wait while one is checked: days with cost 31.
-   * @throws EtcdError if its cost is too high
-   */
+  /** Such a hash is never checked, because all logins would wait for it: days with cost 31. */
+  isTooCostly(hash: string | null): boolean {
+    return Number(costOf(hash ?? '') ?? 0) > this.#costMax;
+  }
+
+  /** Returns a hash that a client has computed. @throws EtcdError if its cost is too high */
   accept(hash: string): string {
-    const limit = Math.max(this.#cost, limits.password_hash_cost);
-    if (Number(costOf(hash) ?? 0) > limit) throw errCostTooHigh(limit);
+    if (this.isTooCostly(hash)) throw errCostTooHigh(this.#costMax);
     return hash;
   }
 
@@ -63,8 +66,8 @@ export class Passwords {
    */
   async verify(password: string, hash: string | null, usual: string | null): Promise<boolean> {
     if (isTooLong(password)) return false;
-    if (hash === null) {
-      await this.#hasher.verify(password, this.#unknownHash(usual));
+    if (hash === null || this.isTooCostly(hash)) {
+      await this.#hasher.verify(password, this.#unknownHash(this.isTooCostly(usual) ? null : usual));
       return false;
     }
     const known = this.#verified.get(hash);
