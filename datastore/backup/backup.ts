@@ -23,11 +23,19 @@ export interface Backup {
   release(): void;
 }
 
+/** One of the few backups that may run at the same time. */
+interface Place {
+  readonly host: string;
+  /** From then on it counts as slow. Each chunk postpones that. */
+  slowFromMs: number;
+  readonly end: () => void;
+}
+
 export class Backups {
   readonly #clock: Clock;
   readonly #slices: TimeSlices;
   readonly #keyspace: Keyspace;
-  #active = 0;
+  readonly #places = new Set<Place>();
 
   constructor(clock: Clock, keyspace: Keyspace) {
     this.#clock = clock;
@@ -36,36 +44,72 @@ export class Backups {
   }
 
   /**
-   * @param onStalled called if the next chunk is not asked for in time: the backup must then be released
+   * @param onEnded called if the next chunk is not asked for in time, or another backup takes the place: the
+   *   backup must then be released
+   * @param host from which the client connects
    * @throws errTooManyRequests: a backup keeps deleted values in memory until it has been sent
    */
-  async begin(onStalled: () => void = () => {}): Promise<Backup> {
-    if (this.#active >= limits.backups) throw errTooManyRequests();
-    this.#active++;
+  async begin(onEnded: () => void = () => {}, host = ''): Promise<Backup> {
+    if (this.#places.size >= limits.backups) this.#makeRoom(host);
     const { compactor } = this.#keyspace;
     const view = compactor.openView();
     const { revision } = view;
-    let released = false;
     const release = (): void => {
-      if (!released) this.#active--;
-      released = true;
+      this.#places.delete(place);
       compactor.closeView(view);
     };
+    const end = (): void => {
+      release();
+      onEnded();
+    };
+    const place = { host, slowFromMs: this.#clock.monotonicMs() + limits.backup_grace_ms, end };
+    this.#places.add(place);
     try {
-      const buckets = await this.#slices.begin(collectContents(this.#keyspace, view));
-      const plan = await this.#slices.run(planDatabase(withEmptyBuckets(buckets)));
-      return { revision, sizeBytes: plan.sizeBytes, chunks: this.#chunksOf(plan, onStalled), release };
+      const buckets = await this.#slices.begin(this.#whileIn(place, collectContents(this.#keyspace, view)));
+      const plan = await this.#slices.run(this.#whileIn(place, planDatabase(withEmptyBuckets(buckets))));
+      return { revision, sizeBytes: plan.sizeBytes, chunks: this.#chunksOf(plan, place, onEnded), release };
     } catch (error) {
       release();
       throw error;
     }
   }
 
-  async *#chunksOf(plan: PlannedDatabase, onStalled: () => void): AsyncGenerator<Uint8Array, void> {
+  /**
+   * Ends the slowest backup among those of hosts that have at least two more than this one, and the slow ones
+   * of hosts that have at least as many. So a host cannot get more than its share by asking again and again.
+   * @throws errTooManyRequests if there is none
+   */
+  #makeRoom(host: string): void {
+    const places = [...this.#places].sort((a, b) => a.slowFromMs - b.slowFromMs);
+    const countOf = (name: string): number => places.filter((place) => place.host === name).length;
+    const nowMs = this.#clock.monotonicMs();
+    const slowest = places.find(
+      (place) => countOf(place.host) >= countOf(host) + (place.slowFromMs < nowMs ? 0 : 2),
+    );
+    if (slowest === undefined) throw errTooManyRequests();
+    slowest.end();
+  }
+
+  /** Without its place a backup has no view, so its steps would find wrong data. */
+  #whileIn<T>(place: Place, steps: Iterator<undefined, T>): Iterator<undefined, T> {
+    return {
+      next: () => {
+        if (!this.#places.has(place)) throw errTooManyRequests();
+        return steps.next();
+      },
+    };
+  }
+
+  async *#chunksOf(
+    plan: PlannedDatabase,
+    place: Place,
+    onStalled: () => void,
+  ): AsyncGenerator<Uint8Array, void> {
     const chunks = plan.chunks();
     for (;;) {
-      const chunk = await this.#slices.run(nextChunk(chunks));
+      const chunk = await this.#slices.run(this.#whileIn(place, nextChunk(chunks)));
       if (chunk === null) return;
+      place.slowFromMs += (1_000 * chunk.length) / limits.backup_slow_bytes_per_second;
       const stalled = this.#clock.after(limits.backup_stall_ms, onStalled);
       try {
         yield chunk;

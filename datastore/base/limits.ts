@@ -55,6 +55,9 @@ export const limits = {
   backup_batch_keys: 524_288,
   /** A backup keeps deleted values in memory, so it ends if the client reads nothing for this long. */
   backup_stall_ms: 600_000,
+  /** A backup that is this far behind that speed ends when its place is needed. */
+  backup_grace_ms: 30_000,
+  backup_slow_bytes_per_second: 131_072,
 
   // ---- TLS handshakes
 
@@ -330,7 +333,7 @@ export const limits = {
   login_name_characters: 1_024,
   /** The thread that hashes passwords ends after this long without work. */
   password_idle_ms: 60_000,
-  /** The highest bcrypt cost of a hash that a client sends, unless --bcrypt-cost is higher. */
+  /** The highest bcrypt cost of a hash that is accepted or checked, unless --bcrypt-cost is higher. */
   password_hash_cost: 14,
   /** Passwords that need not be hashed again. */
   verified_passwords: 1_000,

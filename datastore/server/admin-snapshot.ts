@@ -9,6 +9,8 @@ import { EtcdError } from '../base/errors.ts';
 import type { ReplicaParts } from './replica-parts.ts';
 
 const HASH_BYTES = 32;
+/** The holders of the token have their own share of the backups, even at the address of other clients. */
+const ADMIN_HOST = 'admin token';
 
 export const snapshotHandler =
   (parts: ReplicaParts): HttpHandler =>
@@ -20,9 +22,12 @@ export const snapshotHandler =
     if (reason !== null) return sendJson(response, 409, { error: `the replica does not serve: ${reason}` });
     const abort = (): void => void request.socket.destroy();
     send(parts, response, abort).catch((error: unknown) => {
-      if (error instanceof EtcdError) return sendJson(response, 409, { error: error.message });
-      parts.log.error('admin request failed', { error });
-      abort();
+      if (!(error instanceof EtcdError)) {
+        parts.log.error('admin request failed', { error });
+        abort();
+      }
+      // A backup that has lost its place is aborted, perhaps after its headers.
+      else if (!request.socket.destroyed) sendJson(response, 409, { error: error.message });
     });
   };
 
@@ -37,7 +42,7 @@ async function send({ store }: ReplicaParts, response: HttpResponse, abort: () =
   const { sizeBytes, chunks, release } = await store.maintenance.snapshot(() => {
     abort();
     close();
-  });
+  }, ADMIN_HOST);
   try {
     response.setHeader('content-type', 'application/octet-stream');
     response.setHeader('content-length', String(sizeBytes + HASH_BYTES));

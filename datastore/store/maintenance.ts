@@ -80,10 +80,10 @@ export class Maintenance {
     await this.#parts.journal.snapshot();
   }
 
-  /** Begins a backup of the visible state. @param onStalled see `Backups.begin` */
-  snapshot(onStalled?: () => void): Promise<Backup> {
+  /** Begins a backup of the visible state. See `Backups.begin`. */
+  snapshot(onEnded?: () => void, host?: string): Promise<Backup> {
     // Users and roles have no history, and a part of a batch may even disable authentication.
-    return whenComplete(this.#parts.partlyApplied, () => this.#backups.begin(onStalled));
+    return whenComplete(this.#parts.partlyApplied, () => this.#backups.begin(onEnded, host));
   }
 
   async hash(): Promise<{ hash: number; revision: number }> {

@@ -136,7 +136,10 @@ function downgrade({ action, version }: DowngradeRequest): DowngradeResponse {
 
 /** Sends the chunks of a snapshot, then their SHA-256, as etcd does. */
 async function snapshot({ maintenance, versions }: ServiceContext, call: StreamCall): Promise<void> {
-  const { sizeBytes, chunks, release } = await maintenance.snapshot(() => call.end(errTimeout()));
+  const { sizeBytes, chunks, release } = await maintenance.snapshot(
+    () => call.end(errTimeout()),
+    call.memory.host.name,
+  );
   let wake = (): void => {};
   call.onEnded(() => wake());
   const digest = createHash('sha256');
