@@ -19,7 +19,7 @@ function overwritten() {
   keyspace.sink.durable(3);
   const { kvs } = keyspace.range({ range: { start: '0', end: 'a' }, limit: 0, countOnly: false }, 2);
   const onHeld = jest.fn<(bytes: number) => void>();
-  const release = keyspace.compactor.results.add(kvs, onHeld);
+  const release = keyspace.compactor.results.add(kvs, onHeld, 2);
   const held = () => onHeld.mock.calls.reduce((sum, [bytes]) => sum + bytes, 0);
   return { clock, keyspace, record, onHeld, release, held };
 }
@@ -53,7 +53,7 @@ test('a result counts only its compacted values of a record that the store still
   keyspace.sink.durable(2);
   const { kvs } = keyspace.range({ range: { start: 'a' }, limit: 0, countOnly: false }, 2);
   let held = 0;
-  keyspace.compactor.results.add(kvs, (bytes) => (held += bytes));
+  keyspace.compactor.results.add(kvs, (bytes) => (held += bytes), 2);
   const overwrite = (key: string, revision: number): void => {
     keyspace.sink.applyRecord(new TestRecord(revision, LOG, [put(key, 'new')], new Map()), revision);
     keyspace.sink.durable(revision);
@@ -64,4 +64,37 @@ test('a result counts only its compacted values of a record that the store still
   expect(held).toBe(versionBytes(1, 3));
   overwrite('large', 4);
   expect(held).toBe(record.bytes.length + versionBytes(1, 0));
+});
+
+test('a result counts a record once the log has dropped it, without another compaction', () => {
+  const clock = new TestClock();
+  const keyspace = new Keyspace({ clock });
+  const [a, stays] = [put('a', 'old'), put('stays', 'v')];
+  const record = new TestRecord(2, LOG, [a, put('large', 'v'.repeat(1_000_000)), stays], new Map());
+  keyspace.sink.applyRecord(record, 2);
+  keyspace.sink.durable(2);
+  const { kvs } = keyspace.range({ range: { start: 'a' }, limit: 0, countOnly: false }, 2);
+  let held = 0;
+  keyspace.compactor.results.add(kvs, (bytes) => (held += bytes), 2);
+  keyspace.sink.applyRecord(new TestRecord(3, LOG, [put('a', 'new'), put('large', 'new')], new Map()), 3);
+  keyspace.sink.durable(3);
+  keyspace.sink.compacted(3);
+  clock.run();
+  expect(held).toBe(versionBytes(1, 3));
+  // The garbage collection copies the write that remains.
+  keyspace.sink.moved(record, new TestRecord(2, LOG, [stays], new Map()));
+  keyspace.sink.dropped(record, record.writes.slice(0, 2));
+  clock.run();
+  expect(held).toBe(record.bytes.length + versionBytes(1, 0));
+});
+
+test('a result counts what was compacted between its reading and its registration', () => {
+  const { clock, keyspace, record } = overwritten();
+  const { kvs } = keyspace.range({ range: { start: '0000' }, limit: 0, countOnly: false }, 2);
+  keyspace.sink.compacted(3);
+  clock.run();
+  let held = 0;
+  keyspace.compactor.results.add(kvs, (bytes) => (held += bytes), 2);
+  clock.run();
+  expect(held).toBe(record.bytes.length + versionBytes(4, 0));
 });

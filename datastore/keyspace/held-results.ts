@@ -15,7 +15,7 @@ import { KeyVersion, versionBytes } from './version.ts';
 export type OnHeld = (bytes: number) => void;
 
 interface HeldResult {
-  readonly kvs: readonly KeyValue[];
+  kvs: Iterable<KeyValue>;
   readonly onHeld: OnHeld;
   /** What `onHeld` has been told. */
   bytes: number;
@@ -28,6 +28,12 @@ export class HeldResults {
   readonly #slices: TimeSlices;
   readonly #state: KeyspaceState;
   readonly #results = new Set<HeldResult>();
+  /** Records that a result keeps, but does not count as a whole, because the store used them, too. */
+  readonly #shared = new WeakSet<LogRecord>();
+  /** Results that must be measured, in this order; */
+  readonly #due = new Set<HeldResult>();
+  /** … and whether all must be measured after them. */
+  #areAllDue = false;
   #isMeasuring = false;
 
   constructor(slices: TimeSlices, state: KeyspaceState) {
@@ -35,30 +41,53 @@ export class HeldResults {
     this.#state = state;
   }
 
-  /** @returns a function to call when the result is no longer needed */
-  add(kvs: readonly KeyValue[], onHeld: OnHeld): () => void {
-    const result = { kvs, onHeld, bytes: 0 };
+  /**
+   * @param revision compactions below it have not freed any of the versions
+   * @returns a function to call when the result is no longer needed
+   */
+  add(kvs: Iterable<KeyValue>, onHeld: OnHeld, revision: number): () => void {
+    const result: HeldResult = { kvs, onHeld, bytes: 0 };
     this.#results.add(result);
+    if (this.#state.compactedRevision >= revision) {
+      this.#due.add(result);
+      this.#start();
+    }
     return () => {
+      // The caller may keep this function for longer.
+      result.kvs = [];
+      this.#due.delete(result);
       if (this.#results.delete(result) && result.bytes > 0) onHeld(-result.bytes);
     };
   }
 
   /** The compacted revision has advanced. */
   compacted(): void {
-    if (this.#isMeasuring || this.#results.size === 0) return;
+    if (this.#results.size === 0) return;
+    this.#areAllDue = true;
+    this.#start();
+  }
+
+  /** The log has dropped the record, or has replaced it with a copy of some of its writes. */
+  dropped(record: LogRecord): void {
+    if (this.#shared.delete(record)) this.compacted();
+  }
+
+  #start(): void {
+    if (this.#isMeasuring) return;
     this.#isMeasuring = true;
-    const steps = this.#measureAll();
+    const steps = this.#measureDue();
     this.#slices.add(() => steps.next().done !== true);
   }
 
-  *#measureAll(): Generator<undefined, void> {
-    for (let measured = -1; measured < this.#state.compactedRevision;) {
-      measured = this.#state.compactedRevision;
-      // Otherwise a steady flow of new results would delay the next round for ever.
-      let left = this.#results.size;
-      for (const result of this.#results) {
+  *#measureDue(): Generator<undefined, void> {
+    while (this.#areAllDue || this.#due.size > 0) {
+      // In rounds, or a steady flow of new results would delay the others for ever.
+      const round = this.#areAllDue ? this.#results : this.#due;
+      this.#areAllDue = false;
+      let left = round.size;
+      for (const result of round) {
         if (left-- === 0) break;
+        this.#due.delete(result);
         yield* this.#measure(result);
       }
     }
@@ -66,33 +95,36 @@ export class HeldResults {
   }
 
   *#measure(result: HeldResult): Generator<undefined, void> {
-    const { kvs } = result;
     // A version keeps its whole record, which it may share with others.
     const records = new Set<LogRecord>();
     let bytes = 0;
-    for (let at = 0; at < kvs.length && this.#results.has(result);) {
-      for (let stop = Math.min(kvs.length, at + limits.step_keys); at < stop; at++) {
-        const kv = kvs[at]!;
-        if (isLongKey(kv.key)) stop = at + 1;
-        if (!this.#isCompacted(kv)) continue;
-        bytes += versionBytes(kv.key.length, 0);
-        if (!(kv instanceof KeyVersion) || records.has(kv.record)) continue;
-        // The store keeps this record for other keys. Once it no longer does, the next compaction counts it.
-        if (kv.record.currentWrites > 0) {
-          bytes += kv.valueLength;
-          continue;
-        }
-        if (records.size === RECORDS_MAX) records.clear();
-        records.add(kv.record);
-        bytes += kv.record.bytes.length;
-      }
-      if (bytes > result.bytes) {
-        const more = bytes - result.bytes;
-        result.bytes = bytes;
-        result.onHeld(more);
-      }
+    const report = (): void => {
+      const more = bytes - result.bytes;
+      if (more <= 0) return;
+      result.bytes = bytes;
+      result.onHeld(more);
+    };
+    let keys = 0;
+    for (const kv of result.kvs) {
+      if (this.#isCompacted(kv)) bytes += versionBytes(kv.key.length, 0) + this.#recordBytes(kv, records);
+      if (++keys % limits.step_keys !== 0 && !isLongKey(kv.key)) continue;
+      report();
       yield;
+      if (!this.#results.has(result)) return;
     }
+    report();
+    yield;
+  }
+
+  #recordBytes(kv: KeyValue, counted: Set<LogRecord>): number {
+    if (!(kv instanceof KeyVersion) || counted.has(kv.record)) return 0;
+    if (kv.record.currentWrites > 0) {
+      this.#shared.add(kv.record);
+      return kv.valueLength;
+    }
+    if (counted.size === RECORDS_MAX) counted.clear();
+    counted.add(kv.record);
+    return kv.record.bytes.length;
   }
 
   #isCompacted({ key, modRevision }: KeyValue): boolean {

@@ -213,8 +213,8 @@ export class Engine implements Kv {
     return { revision: keyspace.visibleRevision };
   }
 
-  holdResult(kvs: readonly KeyValue[], onHeld: OnHeld): () => void {
-    return this.#keyspace.compactor.results.add(kvs, onHeld);
+  holdResult(kvs: Iterable<KeyValue>, onHeld: OnHeld, revision: number): () => void {
+    return this.#keyspace.compactor.results.add(kvs, onHeld, revision);
   }
 
   /**

@@ -80,8 +80,8 @@ export class LinearizableKv implements Kv {
     return this.#kv.compact(revision, physical);
   }
 
-  holdResult(kvs: readonly KeyValue[], onHeld: OnHeld): () => void {
-    return this.#kv.holdResult(kvs, onHeld);
+  holdResult(kvs: Iterable<KeyValue>, onHeld: OnHeld, revision: number): () => void {
+    return this.#kv.holdResult(kvs, onHeld, revision);
   }
 
   /** The client may have got the lease from another replica just before. */

@@ -114,9 +114,10 @@ export interface Kv {
   compact(revision: number, physical: boolean): Promise<{ revision: number }>;
   /**
    * For a result that waits for its client: reports the size of its versions that get compacted.
+   * @param revision compactions below it have not freed any of the versions
    * @returns a function to call when the result is no longer needed
    */
-  holdResult(kvs: readonly KeyValue[], onHeld: OnHeld): () => void;
+  holdResult(kvs: Iterable<KeyValue>, onHeld: OnHeld, revision: number): () => void;
 }
 
 /**

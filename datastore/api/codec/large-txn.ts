@@ -54,6 +54,12 @@ function keysOf(result: Exclude<OpResult, TxnResult>): { tag: number; kvs: reado
   return { tag: 0x12, kvs: result.prevKv === null ? [] : [result.prevKv] };
 }
 
+/** All keys in a result, those of nested transactions included. */
+export function* keyValuesOf(result: OpResult): Generator<KeyValue, void> {
+  if (result.type !== 'txn') yield* keysOf(result).kvs;
+  else for (const response of result.responses) yield* keyValuesOf(response);
+}
+
 /** What has been written, from the end to the front as by `ProtobufWriter`, but in several buffers. */
 class Parts {
   #buffers: Buffer[] = [];

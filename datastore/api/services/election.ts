@@ -40,7 +40,7 @@ import { decodeRequest, encodeFrame, serverStream, toSafeInteger, unary } from '
 const service = 'v3electionpb.Election';
 
 export function electionService(context: ServiceContext): Method[] {
-  const encoder = new ResponseEncoder(context.slices);
+  const encoder = new ResponseEncoder(context.kv, context.slices);
   return [
     unary(
       service,
@@ -67,15 +67,13 @@ export function electionService(context: ServiceContext): Method[] {
       type: 'unary',
       handle: async (bytes, call) => {
         const { name } = decodeRequest(LeaderRequest, 'Leader request', bytes);
-        const { revision, kvs } = await readQueue(context, call, oldestRequest(queuePrefix(name)), () =>
+        const result = await readQueue(context, call, oldestRequest(queuePrefix(name)), () =>
           checkRequest(context, call, bytes),
         );
-        const [leader] = kvs;
+        const [leader] = result.kvs;
         if (leader === undefined) throw errElectionNoLeader();
-        return encoder.encode(
-          call,
-          (most) => leader.key.length + leader.value.length > most,
-          () => encodeFrame(LeaderResponse, leaderResponse(context, revision, leader)),
+        return encoder.encode(call, result, () =>
+          encodeFrame(LeaderResponse, leaderResponse(context, result.revision, leader)),
         );
       },
     },

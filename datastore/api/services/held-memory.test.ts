@@ -28,6 +28,13 @@ const txn = (request: Parameters<typeof pb.TxnRequest.fromPartial>[0]) =>
 const range = (request: Partial<pb.RangeRequest>) =>
   pb.RangeRequest.encode(pb.RangeRequest.fromPartial(request)).finish();
 
+async function collectGarbage(): Promise<void> {
+  // What a WeakRef was made for is kept until the end of the turn.
+  await new Promise((resolve) => setImmediate(resolve));
+  setFlagsFromString('--expose-gc');
+  (runInNewContext('gc') as () => void)();
+}
+
 /** A store, and one client whose calls all wait for the same read barrier. */
 async function start(keys: number) {
   const { a, wait, simulated } = await twoStores();
@@ -57,7 +64,7 @@ async function start(keys: number) {
       return (error as Error).message;
     }
   }
-  return { store: a, wait, simulated, memory, open, send };
+  return { store: a, wait, simulated, memory, slices, open, send };
 }
 
 test.each([
@@ -239,10 +246,7 @@ test.each(['Lock', 'Campaign', 'Observe', 'Observe without room'])(
     const version = new WeakRef(store.keyspace.get('large/1')!);
     const { revision } = await wait(store.kv.put(putRequest('large/1', Buffer.of(1), 0n)));
     await wait(store.kv.compact(revision, true));
-    // What a WeakRef was made for is kept until the end of the turn.
-    await new Promise((resolve) => setImmediate(resolve));
-    setFlagsFromString('--expose-gc');
-    (runInNewContext('gc') as () => void)();
+    await collectGarbage();
     expect(version.deref() === undefined).toBe(true);
     call.read();
     await simulated.run(100);
@@ -250,3 +254,48 @@ test.each(['Lock', 'Campaign', 'Observe', 'Observe without room'])(
     call.end();
   },
 );
+
+test.each([
+  ['Txn', txn({ success: Array.from({ length: 8 }, () => get(ONE)) })],
+  ['Range', range(ONE)],
+  ['Put', pb.PutRequest.encode(pb.PutRequest.fromPartial({ ...ONE, prev_kv: true })).finish()],
+])(
+  'a result of %s that waits to be encoded counts compacted values until its call ends',
+  async (name, request) => {
+    const { store, wait, simulated, memory, slices, open, send } = await start(0);
+    const version = new WeakRef(store.keyspace.get('large/1')!);
+    // Other responses of this host are encoded first, and take long.
+    const stalled = jest.spyOn(slices, 'add').mockImplementation(() => {});
+    if (name !== 'Txn') memory.add(BUDGET_BYTES + 1);
+    const [first, call] = [open(name), open(name)];
+    await wait(store.kv.put(putRequest('large/2', Buffer.alloc(200_000), 0n)));
+    void send(first, Buffer.from(Buffer.from(request).toString('latin1').replaceAll('/1', '/2'), 'latin1'));
+    void send(call, request);
+    await simulated.run(100);
+    const { revision } = await wait(store.kv.put(putRequest('large/1', Buffer.of(1), 0n)));
+    await wait(store.kv.compact(revision, true));
+    await simulated.run(100);
+    const counted = memory.bytes;
+    call.end();
+    expect(Math.round((counted - memory.bytes) / 200_000)).toBe(1);
+    await collectGarbage();
+    expect(version.deref() === undefined).toBe(true);
+    expect(stalled).toHaveBeenCalledTimes(1);
+  },
+);
+
+test('a large result counts compacted values while its size is found, which ends with its call', async () => {
+  const { store, wait, simulated, memory, slices, open, send } = await start(KEYS);
+  const add = jest.spyOn(slices, 'add').mockImplementation(() => {});
+  const call = open('Range');
+  const outcome = send(call, range({ ...ALL, range_end: Buffer.from('m') }));
+  await simulated.run(100);
+  const before = memory.bytes;
+  const { revision } = await wait(store.kv.put(putRequest('large/1', Buffer.of(1), 0n)));
+  await wait(store.kv.compact(revision, true));
+  await simulated.run(100);
+  expect(memory.bytes - before).toBeGreaterThan(200_000);
+  call.end();
+  expect(add.mock.calls[0]![0]()).toBe(false);
+  expect([await outcome, memory.bytes]).toEqual([expect.stringContaining('timed out'), 0]);
+});

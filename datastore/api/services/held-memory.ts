@@ -1,6 +1,8 @@
 /** Counts what a call holds before its response is sent as memory of its client. */
 import { errClientMemory, errTimeout } from '../../base/errors.ts';
-import type { OnCollected } from '../../txn/types.ts';
+import type { Kv, OnCollected, RangeRequest } from '../../txn/types.ts';
+import type { OpResult } from '../codec/kv-responses.ts';
+import { keyValuesOf } from '../codec/large-txn.ts';
 import type { RpcCall } from '../grpc/types.ts';
 import { SMALL_BYTES } from '../open-calls.ts';
 
@@ -43,4 +45,26 @@ export function holdUntilEnd(call: RpcCall, bytes: number): void {
   if (bytes <= SMALL_BYTES) return;
   call.memory.add(bytes);
   call.onEnded(() => call.memory.add(-bytes));
+}
+
+/** @param current the revision in the header of the response */
+export const readRevision = ({ revision }: RangeRequest, current: number): number =>
+  revision > 0 ? revision : current;
+
+/**
+ * For a job that encodes a result, and may wait for long behind others. The versions of the result count once
+ * they are compacted. When the call ends they no longer can, so the job is forgotten.
+ * @returns the job to queue
+ */
+export function holdingResult<T>(
+  kv: Kv,
+  call: RpcCall,
+  result: OpResult,
+  job: () => Promise<T>,
+): () => Promise<T> {
+  const kvs = { [Symbol.iterator]: keyValuesOf.bind(null, result) };
+  call.onEnded(kv.holdResult(kvs, (bytes) => call.memory.add(bytes), 0));
+  // No closure here may refer to the result in another way.
+  call.onEnded(() => (job = () => Promise.reject(errTimeout())));
+  return () => job();
 }

@@ -9,6 +9,7 @@ import {
   errEmptyKey,
   errInvalidSortOption,
   errRequestTooLarge,
+  errTimeout,
 } from '../../base/errors.ts';
 import type { KeyValue } from '../../keyspace/types.ts';
 import {
@@ -39,11 +40,11 @@ import {
   isLarge,
   keyOverheadBytes,
 } from '../codec/large-responses.ts';
-import { encodeLargeTxn, exceedsBytes, isLargeTxn } from '../codec/large-txn.ts';
+import { encodeLargeTxn, isLargeTxn } from '../codec/large-txn.ts';
 import { decodeDeleteRange, decodePut, decodeRange, decodeTxn } from '../codec/kv-requests.ts';
 import type { HeaderWriter } from '../codec/response-header.ts';
 import type { Method, RpcCall, StreamCall } from '../grpc/types.ts';
-import { countingKeys, holdUntilEnd } from './held-memory.ts';
+import { countingKeys, holdingResult, holdUntilEnd, readRevision } from './held-memory.ts';
 import { streamRange } from './range-stream.ts';
 import { ResponseEncoder } from './response-encoder.ts';
 import { decodeRequest, toSafeInteger } from './rpc.ts';
@@ -56,42 +57,57 @@ const service = 'etcdserverpb.KV';
 
 export function kvService(context: ServiceContext): Method[] {
   const { kv, header, requestBytesMax, slices, memory } = context;
+  /** @param revision see `Kv.holdResult` */
   const inSlices = (
+    call: RpcCall,
     frame: LargeFrame | Generator<undefined, LargeFrame>,
     kvs: readonly KeyValue[],
+    revision: number,
   ): LargeFrame | Promise<LargeFrame> => {
     const holding = (measured: LargeFrame): LargeFrame => ({
       ...measured,
-      holdData: (onHeld) => kv.holdResult(kvs, onHeld),
+      holdData: (onHeld) => kv.holdResult(kvs, onHeld, revision),
     });
-    return 'next' in frame ? slices.run(frame).then(holding) : holding(frame);
+    if (!('next' in frame)) return holding(frame);
+    // With thousands of other responses, finding the size takes long, too.
+    call.onEnded(kv.holdResult(kvs, (bytes) => call.memory.add(bytes), revision));
+    const next = () => {
+      if (call.ended) throw errTimeout();
+      return frame.next();
+    };
+    return slices.run({ next }).then(holding);
   };
-  const encoder = new ResponseEncoder(slices);
+  const encoder = new ResponseEncoder(kv, slices);
   const encodeAtOnce = <R extends OpResult>(
     call: RpcCall,
     result: R,
     encode: (header: HeaderWriter, result: R) => GrpcFrame,
-  ) =>
-    encoder.encode(
-      call,
-      (bytes) => exceedsBytes(result, bytes),
-      () => encode(header, result),
-    );
+  ) => encoder.encode(call, result, () => encode(header, result));
   const largeTxns = new SerialJobs();
-  const respond = (result: RangeResult, call: RpcCall): GrpcResponse | Promise<GrpcResponse> => {
+  const respond = (
+    request: RangeRequest,
+    result: RangeResult,
+    call: RpcCall,
+  ): GrpcResponse | Promise<GrpcResponse> => {
     holdUntilEnd(call, keyOverheadBytes * result.kvs.length);
     if (!isLarge(result.kvs, result.keysOnly, memory.responseBytesAtOnce))
       return encodeAtOnce(call, result, encodeRange);
     if (call.memory.full) throw errClientMemory();
-    return inSlices(encodeLargeRange(header, result), result.kvs);
+    return inSlices(
+      call,
+      encodeLargeRange(header, result),
+      result.kvs,
+      readRevision(request, result.revision),
+    );
   };
   const respondToTxn = (request: TxnRequest, result: TxnResult, call: RpcCall) => {
     if (!isLargeTxn(result)) return encodeAtOnce(call, result, encodeTxn);
-    return largeTxns.run<GrpcResponse>(call, () => {
+    const encode = () => {
       // A transaction that has written must get its response.
       if (call.memory.full && !writes(request)) throw errClientMemory();
       return slices.run(encodeLargeTxn(header, result));
-    });
+    };
+    return largeTxns.run<GrpcResponse>(call, holdingResult(kv, call, result, encode));
   };
   const recheck =
     (call: RpcCall, bytes: Buffer): Recheck =>
@@ -113,7 +129,9 @@ export function kvService(context: ServiceContext): Method[] {
       handle: (bytes, call) => {
         const request = decodeRange(bytes);
         const result = countingKeys(call, (collected) => kv.read(request, recheck(call, bytes), collected));
-        return result instanceof Promise ? result.then((read) => respond(read, call)) : respond(result, call);
+        return result instanceof Promise
+          ? result.then((read) => respond(request, read, call))
+          : respond(request, result, call);
       },
     },
     {
@@ -146,7 +164,7 @@ export function kvService(context: ServiceContext): Method[] {
           .deleteRange(request, recheck(call, bytes))
           .then((result) =>
             isLarge(result.prevKvs, false, memory.responseBytesAtOnce)
-              ? inSlices(encodeLargeDeleteRange(header, result), result.prevKvs)
+              ? inSlices(call, encodeLargeDeleteRange(header, result), result.prevKvs, result.revision)
               : encodeDeleteRange(header, result),
           );
       },

@@ -16,7 +16,7 @@ import { encodeRangeChunk } from '../codec/kv-responses.ts';
 import { keyOverheadBytes } from '../codec/large-responses.ts';
 import type { StreamCall } from '../grpc/types.ts';
 import { onRoom } from './backpressure.ts';
-import { countingKeys } from './held-memory.ts';
+import { countingKeys, readRevision } from './held-memory.ts';
 
 /** etcd: initialStreamChunkLimit. */
 const firstChunkKeys = 10;
@@ -50,7 +50,7 @@ export async function streamRange(
   const heldBytes = keyOverheadBytes * kvs.length;
   call.memory.add(heldBytes);
   call.onEnded(() => call.memory.add(-heldBytes));
-  call.onEnded(kv.holdResult(kvs, (bytes) => call.memory.add(bytes)));
+  call.onEnded(kv.holdResult(kvs, (bytes) => call.memory.add(bytes), readRevision(request, revision)));
   let sent = 0;
   let chunkKeys = firstChunkKeys;
   const later = (): false => {

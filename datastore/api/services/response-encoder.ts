@@ -1,9 +1,12 @@
 import { errTimeout } from '../../base/errors.ts';
 import type { TimeSlices } from '../../host/time-slices.ts';
+import type { Kv } from '../../txn/types.ts';
 import type { GrpcFrame } from '../codec/grpc-frame.ts';
+import type { OpResult } from '../codec/kv-responses.ts';
+import { exceedsBytes } from '../codec/large-txn.ts';
 import type { RpcCall } from '../grpc/types.ts';
 import { SMALL_BYTES } from '../open-calls.ts';
-import { holdUntilEnd } from './held-memory.ts';
+import { holdingResult, holdUntilEnd } from './held-memory.ts';
 import { SerialJobs } from '../serial-jobs.ts';
 
 /**
@@ -12,22 +15,22 @@ import { SerialJobs } from '../serial-jobs.ts';
  * those of a host that holds too much are encoded in later turns.
  */
 export class ResponseEncoder {
+  readonly #kv: Kv;
   readonly #slices: TimeSlices;
   readonly #deferred = new SerialJobs();
 
-  constructor(slices: TimeSlices) {
+  constructor(kv: Kv, slices: TimeSlices) {
+    this.#kv = kv;
     this.#slices = slices;
   }
 
-  /** @param exceeds whether the response has more bytes than that */
-  encode(
-    call: RpcCall,
-    exceeds: (bytes: number) => boolean,
-    encode: () => GrpcFrame,
-  ): GrpcFrame | Promise<GrpcFrame> {
+  encode(call: RpcCall, result: OpResult, encode: () => GrpcFrame): GrpcFrame | Promise<GrpcFrame> {
     if (call.ended) throw errTimeout();
-    if (call.memory.hostFull && exceeds(SMALL_BYTES))
-      return this.#deferred.run(call, () => this.#slices.later(encode));
+    if (call.memory.hostFull && exceedsBytes(result, SMALL_BYTES))
+      return this.#deferred.run(
+        call,
+        holdingResult(this.#kv, call, result, () => this.#slices.later(encode)),
+      );
     const frame = encode();
     holdUntilEnd(call, frame.length);
     return frame;
