@@ -12,7 +12,7 @@ export const OPEN_CALL_BYTES = 2_048;
 /** So many streams of a connection do not count, which keeps the usual case fast. */
 const FREE_STREAMS = 32;
 /** What a header field takes besides its name and value (RFC 7541, 4.1). */
-const FIELD_BYTES = 32;
+export const FIELD_BYTES = 32;
 /** A waiting lock or election has its request, and its name in a prefix, a key and the end of a range. */
 const REQUEST_COPIES = 4;
 

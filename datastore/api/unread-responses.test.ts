@@ -5,9 +5,12 @@ import { limits } from '../base/limits.ts';
 import { frameOf } from './codec/grpc-frame.ts';
 import * as pb from './generated/etcdserverpb/rpc.ts';
 import { LeaderRequest } from './generated/v3electionpb/v3election.ts';
+import { PacedSocket } from './http/paced-socket.ts';
+import { type HttpHandler, sendText } from './http/types.ts';
 import { FrameType, preface } from './http2/constants.ts';
 import { uint32 } from './http2/frame-payloads.ts';
 import { MemoryBudget } from './memory-budget.ts';
+import { OPEN_CALL_BYTES } from './open-calls.ts';
 import { putRequest } from './services/internal-requests.ts';
 import { callBytes, frameBytes, setting } from './testing/frames.ts';
 import { Harness, until } from './testing/harness.ts';
@@ -120,4 +123,47 @@ test('a call that is canceled while it waits for memory is not kept', async () =
   socket.write(frameBytes(FrameType.RST_STREAM, 0, 1, uint32(8)));
   await until(() => released.mock.calls.length > 0);
   expect(server.memoryBytes).toBeGreaterThan(300_000);
+});
+
+const httpGet = (path: string): string => `GET ${path} HTTP/1.1\r\nHost: localhost\r\n\r\n`;
+
+test('an unread HTTP/1.1 response counts until it is sent', async () => {
+  // More than the operating system takes.
+  const text = 'x'.repeat(32 * 1_048_576);
+  const metrics = jest.fn<HttpHandler>((_request, response) => sendText(response, 200, 'text/plain', text));
+  const { port, server } = (h = await Harness.start({ metrics }));
+  socket = net.connect(port, '127.0.0.1').on('error', () => {});
+  socket.write(httpGet('/metrics'));
+  await until(() => metrics.mock.calls.length === 1);
+  expect(server.memoryBytes).toBeGreaterThanOrEqual(text.length);
+  socket.resume();
+  await until(() => server.memoryBytes === 0);
+});
+
+test('HTTP/1.1 requests that wait behind another count until their connection is closed', async () => {
+  const metrics = jest.fn<HttpHandler>();
+  const { port, server } = (h = await Harness.start({ metrics }));
+  socket = net.connect(port, '127.0.0.1').on('error', () => {});
+  socket.write(httpGet('/metrics').repeat(101));
+  await until(() => metrics.mock.calls.length === 101);
+  expect(server.memoryBytes).toBeGreaterThan(100 * OPEN_CALL_BYTES);
+  socket.resetAndDestroy();
+  await until(() => server.memoryBytes === 0);
+  // A response that is ready too late counts for nobody.
+  for (const [, response] of metrics.mock.calls) sendText(response, 200, 'text/plain', 'late');
+  expect(server.memoryBytes).toBe(0);
+});
+
+test('the body of a waiting HTTP/1.1 request is not kept if nothing reads it, and its trailers count', async () => {
+  const { port, server } = (h = await Harness.start({ metrics: () => {} }));
+  const opened = jest.spyOn(PacedSocket.prototype, 'closeWithConnection');
+  socket = net.connect(port, '127.0.0.1').on('error', () => {});
+  const chunked =
+    'OPTIONS / HTTP/1.1\r\nHost: localhost\r\nTransfer-Encoding: chunked\r\n\r\n4\r\nbody\r\n0\r\n';
+  socket.write(`${httpGet('/metrics')}${chunked}a: ${'x'.repeat(15_000)}\r\n\r\n${httpGet('/metrics')}`);
+  await until(() => opened.mock.calls.length === 3);
+  const { req: request } = opened.mock.calls[1]![0];
+  opened.mockRestore();
+  await until(() => request.readableEnded);
+  expect(server.memoryBytes).toBeGreaterThan(15_000);
 });

@@ -18,6 +18,7 @@ import { PacedEnds } from '../../host/paced-ends.ts';
 import { UnprovenSockets } from '../../host/unproven-sockets.ts';
 import { PacedSocket } from '../http/paced-socket.ts';
 import type { ClientMemory, MemoryBudget } from '../memory-budget.ts';
+import { FIELD_BYTES, OPEN_CALL_BYTES } from '../open-calls.ts';
 import type { TurnBudget } from '../turn-budget.ts';
 import { unreadBytesOf } from '../waiting-input.ts';
 import type { CertificateReloader } from './certificate-reloader.ts';
@@ -58,6 +59,15 @@ const tlsHandshake = 0x16;
 const firstBytesMs = 300_000;
 const headersMs = 300_000;
 
+const fieldBytes = (fields: readonly string[]): number =>
+  fields.reduce((sum, text) => sum + FIELD_BYTES + text.length, 0);
+
+/** Counts an HTTP/1.1 request that waits behind another response. There may be any number of them. */
+function holdWaiting(paced: PacedSocket, request: http.IncomingMessage, response: http.ServerResponse): void {
+  paced.hold(response, 2 * OPEN_CALL_BYTES + request.url!.length + fieldBytes(request.rawHeaders));
+  request.once('end', () => paced.hold(response, fieldBytes(request.rawTrailers)));
+}
+
 /** An unfinished handshake holds memory in OpenSSL, which the budget of the clients does not see. */
 function limitHandshakes(server: tls.Server, { clock, address }: ListenerOptions): void {
   const isSocketFile = address.scheme === 'unixs';
@@ -89,8 +99,12 @@ export class ApiListener {
         connectionsCheckingInterval: Math.min(30_000, options.headersMs ?? headersMs),
       },
       (request, response) => {
-        (request.socket as unknown as PacedSocket).closeWithConnection(response);
+        const paced = request.socket as unknown as PacedSocket;
+        paced.closeWithConnection(response);
+        if (response.socket === null) holdWaiting(paced, request, response);
         options.onRequest(request, response);
+        // Node would keep a body that nothing reads until the response is sent.
+        if (request.listenerCount('data') === 0) request.resume();
       },
     );
     // Sockets come from `#server`. Only a server that listens checks its timeouts.

@@ -40,12 +40,13 @@ export class PacedSocket extends Duplex {
   readonly #queue: ConnectionQueue;
   readonly #budget: MemoryBudget;
   readonly #input: WaitingInput;
-  readonly #responses = new Set<ServerResponse>();
+  /** Those that are not sent yet, and the bytes that count for each. */
+  readonly #responses = new Map<ServerResponse, number>();
   /** What node:http has not been given yet of the present chunk. */
   #rest: Buffer | undefined;
   /** The client has closed its side, and node:http does not know yet. */
   #endWaits = false;
-  /** Only while input waits: an idle connection must not reduce the shares of its host's other clients. */
+  /** Only while something counts: an idle connection must not reduce the shares of its host's other clients. */
   #memory: ClientMemory | null = null;
   #queued = false;
   #writing = false;
@@ -76,8 +77,22 @@ export class PacedSocket extends Duplex {
 
   /** After a CONNECT request, node:http closes the connection, but not the responses that wait on it. */
   closeWithConnection(response: ServerResponse): void {
-    this.#responses.add(response);
-    response.once('close', () => this.#responses.delete(response));
+    this.#responses.set(response, 0);
+    response.once('close', () => this.#forget(response));
+  }
+
+  /** Counts memory of the client until the response is sent. */
+  hold(response: ServerResponse, bytes: number): void {
+    const heldBytes = this.#responses.get(response);
+    if (heldBytes === undefined) return;
+    this.#responses.set(response, heldBytes + bytes);
+    this.#countMemory(bytes);
+  }
+
+  #forget(response: ServerResponse): void {
+    const heldBytes = this.#responses.get(response) ?? 0;
+    this.#responses.delete(response);
+    if (heldBytes > 0) this.#countMemory(-heldBytes);
   }
 
   /** A request that will be refused must not be completed and take effect in the meantime. */
@@ -189,7 +204,10 @@ export class PacedSocket extends Duplex {
   override _destroy(error: Error | null, done: Done): void {
     this.#input.clear();
     if (!this.#closesAfterWrite) this.socket.destroy();
-    for (const response of this.#responses) response.destroy();
+    for (const response of this.#responses.keys()) {
+      this.#forget(response);
+      response.destroy();
+    }
     done(error);
   }
 

@@ -1,5 +1,5 @@
 /** Requests and responses of HTTP handlers, the same for HTTP/1.1 and HTTP/2. */
-import type { IncomingMessage, ServerResponse } from 'node:http';
+import { type IncomingMessage, ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { PacedSocket } from './paced-socket.ts';
 
@@ -41,6 +41,9 @@ export const asRequest = (request: IncomingMessage): HttpRequest => ({
 });
 export const asResponse = (response: ServerResponse): HttpResponse => response as unknown as HttpResponse;
 
+/** A text that waits for its client is in memory as a string, and as bytes for the socket. */
+const TEXT_COPIES = 2;
+
 export function sendText(
   response: HttpResponse,
   statusCode: number,
@@ -50,6 +53,9 @@ export function sendText(
   response.statusCode = statusCode;
   response.setHeader('content-type', contentType);
   response.setHeader('x-content-type-options', 'nosniff');
+  // HTTP/2 counts all that waits for its client by itself.
+  if (response instanceof ServerResponse && response.req.socket instanceof PacedSocket)
+    response.req.socket.hold(response, TEXT_COPIES * text.length);
   response.end(text);
 }
 
