@@ -154,7 +154,7 @@ test('HTTP/1.1 requests that wait behind another count until their connection is
   expect(server.memoryBytes).toBe(0);
 });
 
-test('the body of a waiting HTTP/1.1 request is not kept if nothing reads it, and its trailers count', async () => {
+test('an HTTP/1.1 body is not kept if nothing reads it, and trailers count', async () => {
   const { port, server } = (h = await Harness.start({ metrics: () => {} }));
   const opened = jest.spyOn(PacedSocket.prototype, 'closeWithConnection');
   socket = net.connect(port, '127.0.0.1').on('error', () => {});

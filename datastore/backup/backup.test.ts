@@ -141,7 +141,7 @@ async function allPlacesTaken(hosts: readonly string[]) {
   return { clock, keyspace, backups, ended, read };
 }
 
-test('a host that has all places for backups gives one to another host, and cannot take it back', async () => {
+test('a host with all backup places gives one to another host, and cannot take it back', async () => {
   const { clock, backups, ended } = await allPlacesTaken(['a', 'a', 'a', 'a']);
   await backups.begin(() => ended.push(-1), 'b');
   expect(ended).toEqual([0]);

@@ -46,7 +46,7 @@ export class PacedSocket extends Duplex {
   #rest: Buffer | undefined;
   /** The client has closed its side, and node:http does not know yet. */
   #endWaits = false;
-  /** Only while something counts: an idle connection must not reduce the shares of its host's other clients. */
+  /** Only while bytes count: an idle connection must not reduce the shares of its host's other clients. */
   #memory: ClientMemory | null = null;
   #queued = false;
   #writing = false;
