@@ -1,7 +1,15 @@
 /** The work of a change must not grow with the number of users and roles that it does not concern. */
 import { afterEach, expect, jest, test } from '@jest/globals';
+import { detachedFacts } from '../backup/users.ts';
 import { limits } from '../base/limits.ts';
+import { nodeRandom } from '../host/node-random.ts';
+import { KeyspaceSink } from '../keyspace/sink.ts';
+import { Space } from '../replica/types.ts';
+import { StateMachine } from '../store/state-machine.ts';
+import { ManualClock } from '../testing/manual-clock.ts';
+import { MemoryJournal } from '../testing/memory-journal.ts';
 import { Facts, isFactKey } from './facts.ts';
+import { restoreAccounts } from './saved-accounts.ts';
 import { memoryAuth } from './testing/memory-auth.ts';
 
 afterEach(() => void jest.restoreAllMocks());
@@ -38,4 +46,20 @@ test('each change looks at a few removals, and those that must stay do not hold 
   await change.addRole('b');
   await change.addRole('c');
   expect(removals()).toEqual(staying);
+});
+
+test('a record has few writes of users and roles, because it is applied in one step', () => {
+  const { replica } = new StateMachine({ clock: new ManualClock() });
+  replica.start(new MemoryJournal());
+  void replica.initialise({ slot: 1, incarnation: 7, striding: false });
+  const users = Array.from({ length: 300 }, (_, i) => ({ name: `u${i}`, hash: null, roles: ['all'] }));
+  const saved = { enabled: false, users, roles: [{ name: 'all', permissions: [] }] };
+  const writes = restoreAccounts(detachedFacts(nodeRandom), nodeRandom, saved);
+  const apply = jest.spyOn(KeyspaceSink.prototype, 'applyRecord');
+  replica.commit(writes);
+  replica.change.finishNow();
+  expect(apply.mock.calls.map(([record]) => record.writes.length)).toEqual([256, 256, writes.length - 512]);
+  // An ordinary change, with the garbage that it deletes, stays one record and is pushed to the peers.
+  expect(replica.isLarge(writes.slice(0, limits.auth_collected_facts + 10))).toBe(false);
+  expect(replica.isLarge(writes.map((write) => ({ ...write, space: Space.client })))).toBe(false);
 });

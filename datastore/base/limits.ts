@@ -138,6 +138,8 @@ export const limits = {
   /** A transaction with more writes or bytes is divided among several records (large-transaction.ts). */
   record_writes: 1_024,
   record_bytes: 4 * 1_048_576,
+  /** A write of users and roles counts as this many, because it also updates their indexes. */
+  auth_write_weight: 4,
   /** The same if the objects that it updates have more bytes, before and after, since their merges add up. */
   record_merge_bytes: 32_768,
   /** Versions with more bytes are merged in steps in records of peers, and compared in steps in requests. */

@@ -27,6 +27,7 @@ import { encodedHead } from './siblings.ts';
 import type { SiblingIndex } from './sibling-index.ts';
 import type { Siblings } from './siblings.ts';
 import type { KeyspaceState } from './state.ts';
+import { AUTH_PREFIX } from './system.ts';
 import type { SystemSpace } from './system.ts';
 import { excessBytes, localRecord } from './version.ts';
 import { differs, sharesBytes, showsLocalWrite } from './visible-value.ts';
@@ -253,6 +254,10 @@ export class KeyspaceSink implements RecordSink {
   mergeBytes({ space, key }: Pick<Write, 'space' | 'key'>, valueLength: number): number {
     if (space !== Space.client || valueLength < 0 || this.#siblings?.merger.appliesTo(key) !== true) return 0;
     return mergeBytesOf(valueLength, this.#state.keys.get(key), this.#siblings.get(key));
+  }
+
+  countsAs({ space, key }: Write): number {
+    return space === Space.system && key.startsWith(AUTH_PREFIX) ? limits.auth_write_weight : 1;
   }
 
   conflictBytes(record: LogRecord): number {

@@ -99,6 +99,8 @@ export interface RecordSink {
    * @param valueLength -1 for a deletion
    */
   mergeBytes?(write: Pick<Write, 'space' | 'key'>, valueLength: number): number;
+  /** As how many writes this one counts towards the limit of a record, which is applied in one step. */
+  countsAs?(write: Write): number;
   /** The work of merging, in bytes, if a record of a peer is applied now; 0 without a conflict. */
   conflictBytes?(record: LogRecord): number;
   /** Computes these merges in steps, so that `applyRecord` need not. It changes nothing else. */

@@ -24,6 +24,7 @@ import type { ReplicaState } from './replica-state.ts';
 export interface PartLimits extends Pick<LogLayout, 'recordWrites' | 'recordBytes'> {
   /** See `RecordSink`. A peer merges the objects of a record in one turn, too. */
   readonly mergeBytes: (write: Write) => number;
+  readonly countsAs: (write: Write) => number;
 }
 
 const sizeOf = ({ key, value }: Write): number => key.length + (value?.length ?? 0);
@@ -32,7 +33,8 @@ const sizeOf = ({ key, value }: Write): number => key.length + (value?.length ??
 function endOfPart(writes: readonly Write[], from: number, partLimits: PartLimits): number {
   const { recordWrites = limits.record_writes, recordBytes = limits.record_bytes, mergeBytes } = partLimits;
   let to = from;
-  for (let bytes = 0, merged = 0; to < writes.length && to - from < recordWrites; to++) {
+  for (let count = 0, bytes = 0, merged = 0; to < writes.length && count < recordWrites; to++) {
+    count += partLimits.countsAs(writes[to]!);
     bytes += sizeOf(writes[to]!);
     if (bytes > recordBytes && to > from) break;
     const more = mergeBytes(writes[to]!);

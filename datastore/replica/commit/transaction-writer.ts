@@ -60,6 +60,7 @@ export class TransactionWriter {
         ...parts.layout,
         mergeBytes: (write) =>
           this.#isAlone ? 0 : (parts.sink.mergeBytes?.(write, write.value?.length ?? -1) ?? 0),
+        countsAs: (write) => parts.sink.countsAs?.(write) ?? 1,
       },
       stampAndApply: (writes, transactionRevision) => this.#stampAndApply(writes, transactionRevision),
       reportsIgnored: parts.reportsIgnored,
