@@ -15,6 +15,7 @@
  * The result depends only on the keys, so it is the same at all replicas, in whatever order changes arrive.
  */
 import { LargeMap } from '../base/large-map.ts';
+import { LargeSet } from '../base/large-set.ts';
 import { limits } from '../base/limits.ts';
 import { compareStamps } from '../base/stamp.ts';
 import type { Stamp } from '../base/stamp.ts';
@@ -67,12 +68,13 @@ export class Facts implements Freezable {
   readonly #port: FactsPort;
   /** By `<kind>/<owner>`, then by name. */
   readonly #groups = new LargeMap<LargeMap<Fact>>();
-  /** The names of the facts that exist, by `<kind>/<owner>`. V8 copies a plain Set fast. */
-  readonly #names = new LargeMap<Set<string>>();
+  /** The names of the facts that exist, by `<kind>/<owner>`. */
+  readonly #names = new LargeMap<LargeSet<string>>();
   /** The users that have a grant, by its role. */
-  readonly #grantees = new LargeMap<Set<string>>();
-  /** The facts that have removals, in the order in which `collect` looks at them. */
-  readonly #removed = new Set<Fact>();
+  readonly #grantees = new LargeMap<LargeSet<string>>();
+  /** The facts that have removals: those that `collect` looks at in its present round, and the others. */
+  #removedNow = new LargeSet<Fact>();
+  #removedLater = new LargeSet<Fact>();
   readonly #listeners: (() => void)[] = [];
   /** While frozen: what the facts were that have changed since, like `#groups`. null: one did not exist. */
   #before: LargeMap<LargeMap<StoredFact | null>> | null = null;
@@ -133,7 +135,7 @@ export class Facts implements Freezable {
   /** The names in `list`, in no particular order. */
   names(kind: FactKind, owner: string): string[] {
     if (this.#before?.has(`${kind}/${owner}`) === true) return this.list(kind, owner).map(([name]) => name);
-    return [...(this.#names.get(`${kind}/${owner}`) ?? [])];
+    return this.#names.get(`${kind}/${owner}`)?.toArray() ?? [];
   }
 
   /** The owners of the existing grants with the name of a role. */
@@ -196,16 +198,22 @@ export class Facts implements Freezable {
       return stamp !== null && space.isKnownToAll(stamp);
     };
     const writes: Write[] = [];
-    let left = Math.min(this.#removed.size, limits.auth_collected_facts);
-    for (const fact of this.#removed) {
-      if (left-- === 0) break;
-      this.#removed.delete(fact);
-      this.#removed.add(fact);
-      const { versions, removals } = fact;
+    const count = Math.min(this.#removedNow.size + this.#removedLater.size, limits.auth_collected_facts);
+    for (let i = 0; i < count; i++) {
+      const { versions, removals } = this.#nextRemoved();
       if (versions.size > 0) for (const key of versions.keys()) writes.push(write(key, null));
       else if ([...removals].every(isStable)) for (const key of removals) writes.push(write(key, null));
     }
     return writes;
+  }
+
+  #nextRemoved(): Fact {
+    if (this.#removedNow.size === 0)
+      [this.#removedNow, this.#removedLater] = [this.#removedLater, this.#removedNow];
+    const [fact] = this.#removedNow;
+    this.#removedNow.delete(fact!);
+    this.#removedLater.add(fact!);
+    return fact!;
   }
 
   #current({ versions, removals }: Fact): StoredFact | undefined {
@@ -234,11 +242,13 @@ export class Facts implements Freezable {
     let fact = group.get(name);
     if (fact === undefined) group.set(name, (fact = { versions: new Map(), removals: new Set() }));
     this.#keepIfFrozen(groupKey, name, fact);
+    const wasRemoved = fact.removals.size > 0;
     const isValid = this.#update(fact, kind, key, value, isNews);
     setMember(this.#names, groupKey, name, exists(fact));
     if (kind === 'grant') setMember(this.#grantees, name, owner, exists(fact));
-    if (fact.removals.size > 0) this.#removed.add(fact);
-    else this.#removed.delete(fact);
+    const isRemoved = fact.removals.size > 0;
+    if (isRemoved && !wasRemoved) this.#removedLater.add(fact);
+    if (wasRemoved && !isRemoved && !this.#removedNow.delete(fact)) this.#removedLater.delete(fact);
     if (fact.versions.size === 0 && fact.removals.size === 0) group.delete(name);
     if (group.size === 0) this.#groups.delete(groupKey);
     return isValid;
@@ -298,10 +308,12 @@ export class Facts implements Freezable {
 }
 
 /** Adds to one of several sets, or removes from it. No set stays empty. */
-function setMember(sets: LargeMap<Set<string>>, key: string, member: string, isMember: boolean): void {
-  const set = sets.get(key);
-  if (isMember) sets.set(key, (set ?? new Set<string>()).add(member));
-  else if (set?.delete(member) === true && set.size === 0) sets.delete(key);
+function setMember(sets: LargeMap<LargeSet<string>>, key: string, member: string, isMember: boolean): void {
+  let set = sets.get(key);
+  if (isMember) {
+    if (set === undefined) sets.set(key, (set = new LargeSet()));
+    set.add(member);
+  } else if (set?.delete(member) === true && set.size === 0) sets.delete(key);
 }
 
 const path = (...parts: readonly [kind: FactKind, owner: string, name: string]): string =>

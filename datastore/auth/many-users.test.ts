@@ -6,11 +6,13 @@ import { nodeRandom } from '../host/node-random.ts';
 import { KeyspaceSink } from '../keyspace/sink.ts';
 import { Space } from '../replica/types.ts';
 import { StateMachine } from '../store/state-machine.ts';
+import { largestTableDuring } from '../testing/largest-table.ts';
 import { ManualClock } from '../testing/manual-clock.ts';
 import { MemoryJournal } from '../testing/memory-journal.ts';
 import { Facts, isFactKey } from './facts.ts';
 import { restoreAccounts } from './saved-accounts.ts';
 import { memoryAuth } from './testing/memory-auth.ts';
+import type { FactSpace } from './types.ts';
 
 afterEach(() => void jest.restoreAllMocks());
 
@@ -62,4 +64,19 @@ test('a record has few writes of users and roles, because it is applied in one s
   // An ordinary change, with the garbage that it deletes, stays one record and is pushed to the peers.
   expect(replica.isLarge(writes.slice(0, limits.auth_collected_facts + 10))).toBe(false);
   expect(replica.isLarge(writes.map((write) => ({ ...write, space: Space.client })))).toBe(false);
+});
+
+test('no single table has all roles, all users who have one, or all removals', async () => {
+  const count = 17_000;
+  let learn: Parameters<FactSpace['onChange']>[0] = () => {};
+  const facts = detachedFacts(nodeRandom, { onChange: (fn) => void (learn = fn), stampOf: () => null });
+  const [grant] = facts.set('grant', 'NAME', 'all', { userId: 'u', roleId: 'r' });
+  const [role] = facts.set('role', '', 'NAME', { id: 'r' });
+  const [removal] = facts.remove('user', '', 'NAME');
+  const largest = await largestTableDuring(async () => {
+    for (let i = 0; i < count; i++)
+      for (const { key, value } of [grant!, role!, removal!]) learn(key.replace('NAME', `n${i}`), value);
+  });
+  expect(largest).toBeLessThanOrEqual(16_384);
+  expect([new Set(facts.names('role', '')).size, [...facts.grantees('all')].length]).toEqual([count, count]);
 });

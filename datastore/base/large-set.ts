@@ -37,6 +37,11 @@ export class LargeSet<T> {
     return existed;
   }
 
+  /** Faster than an iteration, because V8 copies a plain Set at once. */
+  toArray(): T[] {
+    return [...this.#first].concat(...(this.#further ?? []).map((part) => [...part]));
+  }
+
   [Symbol.iterator](): Iterator<T> {
     return this.#further === null ? this.#first.values() : itemsOf([this.#first, ...this.#further]);
   }
