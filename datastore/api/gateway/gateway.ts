@@ -7,7 +7,7 @@ import type { Logger } from '../../host/log.ts';
 import type { TimeSlices } from '../../host/time-slices.ts';
 import { descriptors } from '../descriptors.ts';
 import type { ClientMemory, MemoryBudget } from '../memory-budget.ts';
-import { clientInfoOf, hostOfClient } from '../grpc/client-info.ts';
+import { hostOfClient, unnamedClientOf } from '../grpc/client-info.ts';
 import { errMessageTooLarge } from '../grpc/deframer.ts';
 import { cancelledStatus, logUnexpected } from '../grpc/status.ts';
 import type { CallObserver, Method, Receiver } from '../grpc/types.ts';
@@ -60,7 +60,7 @@ function serveCall(
   const startMs = clock.monotonicMs();
   observer.started(method);
   // As in etcd, a certificate does not authenticate here: browsers add it to the requests of any page.
-  const client = { ...clientInfoOf(request.socket), commonName: null };
+  const client = unnamedClientOf(request.socket);
   const memory = budget.open(hostOfClient(client), () => request.socket.destroy());
   const call = new GatewayCall({
     method,

@@ -8,12 +8,18 @@ import type { ClientInfo } from './types.ts';
 /** The same for all connections from one host. */
 export const hostOfClient = ({ address }: ClientInfo): string => hostOf(address.replace(/:\d+$/, ''));
 
-/** Address and certificate name of the client on a socket. Called once for each connection. */
-export function clientInfoOf(socket: Duplex): ClientInfo {
-  const address =
+/** The address of the client on a socket, without the name in its certificate. */
+export const unnamedClientOf = (socket: Duplex): ClientInfo => ({
+  address:
     socket instanceof Socket && socket.remoteAddress !== undefined
       ? `${socket.remoteAddress}:${socket.remotePort}`
-      : '@';
-  if (!(socket instanceof TLSSocket) || !socket.authorized) return { address, commonName: null };
-  return { address, commonName: commonNameOf(socket.getPeerCertificate()) };
+      : '@',
+  commonName: null,
+});
+
+/** Address and certificate name of the client on a socket. Parsing the certificate is slow. */
+export function clientInfoOf(socket: Duplex): ClientInfo {
+  const client = unnamedClientOf(socket);
+  if (!(socket instanceof TLSSocket) || !socket.authorized) return client;
+  return { ...client, commonName: commonNameOf(socket.getPeerCertificate()) };
 }

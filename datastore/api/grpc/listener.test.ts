@@ -1,5 +1,5 @@
 import grpc from '@grpc/grpc-js';
-import { afterEach, describe, expect, test } from '@jest/globals';
+import { afterEach, describe, expect, jest, test } from '@jest/globals';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
 import http from 'node:http';
@@ -183,6 +183,24 @@ describe('TLS', () => {
     let text = '';
     for await (const chunk of socket) text += String(chunk);
     expect(text).toContain('200 OK');
+  });
+
+  test('the certificate of a client is not parsed again for each HTTP/1.1 request', async () => {
+    const h = await start(
+      {},
+      { client: parseAddresses('https://127.0.0.1:0'), certificates: await certificates(true) },
+    );
+    const { certPem: cert, keyPem: key } = certificate('client', ca);
+    const agent = new https.Agent({ keepAlive: true, ca: roots, cert, key });
+    closers.push(() => agent.destroy());
+    const send = (method: string, path: string) =>
+      fetchText(`https://127.0.0.1:${h.port}${path}`, { agent, method });
+    await send('GET', '/health');
+    const parsed = jest.spyOn(tls.TLSSocket.prototype, 'getPeerCertificate');
+    closers.push(() => parsed.mockRestore());
+    expect((await send('GET', '/health')).status).toBe(200);
+    expect((await send('POST', '/v3/maintenance/status')).status).toBe(200);
+    expect(parsed).not.toHaveBeenCalled();
   });
 
   test('client certificates are required and verified', async () => {

@@ -22,7 +22,7 @@ import { FIELD_BYTES, OPEN_CALL_BYTES } from '../open-calls.ts';
 import type { TurnBudget } from '../turn-budget.ts';
 import { unreadBytesOf } from '../waiting-input.ts';
 import type { CertificateReloader } from './certificate-reloader.ts';
-import { clientInfoOf, hostOfClient } from './client-info.ts';
+import { hostOfClient, unnamedClientOf } from './client-info.ts';
 import { handshakeFailureLogger } from './handshake-failures.ts';
 
 /**
@@ -224,7 +224,7 @@ export class ApiListener {
     const timer = clock.after(firstBytesMs, () => socket.destroy());
     // Now, because the address takes a system call, and only one connection is accepted in a turn.
     const queue = turns.queueOf(socket);
-    const host = hostOfClient(clientInfoOf(socket));
+    const host = hostOfClient(unnamedClientOf(socket));
     let seen: Buffer = Buffer.alloc(0);
     let isQueued = false;
     let waiting: ClientMemory | undefined;

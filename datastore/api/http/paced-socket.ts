@@ -7,7 +7,7 @@ import type { Socket } from 'node:net';
 import { Duplex } from 'node:stream';
 import { limits } from '../../base/limits.ts';
 import type { Clock } from '../../host/host.ts';
-import { clientInfoOf, hostOfClient } from '../grpc/client-info.ts';
+import { hostOfClient, unnamedClientOf } from '../grpc/client-info.ts';
 import type { ClientMemory, MemoryBudget } from '../memory-budget.ts';
 import type { ConnectionQueue } from '../turn-budget.ts';
 import { WaitingInput } from '../waiting-input.ts';
@@ -128,7 +128,7 @@ export class PacedSocket extends Duplex {
   }
 
   #countMemory(addedBytes: number): void {
-    this.#memory ??= this.#budget.open(hostOfClient(clientInfoOf(this.socket)), () => this.destroy());
+    this.#memory ??= this.#budget.open(hostOfClient(unnamedClientOf(this.socket)), () => this.destroy());
     this.#memory.add(addedBytes);
     if (this.#memory.bytes > 0) return;
     this.#memory.end();
