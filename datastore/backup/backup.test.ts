@@ -175,3 +175,16 @@ test('a backup that loses its place while it begins does no more work', async ()
   const outcomes = await Promise.allSettled([...'aaaab'].map((host) => backups.begin(undefined, host)));
   expect(outcomes.map(({ status }) => status === 'fulfilled')).toEqual([false, true, true, true, true]);
 });
+
+test('a backup does not count as slow for the time in which the replica prepares it', async () => {
+  const clock = new StillClock();
+  let nowMs = 0;
+  clock.monotonicMs = () => nowMs;
+  const backups = new Backups(clock, new Keyspace({ clock }));
+  const ended = jest.fn();
+  const beginning = [...'aaaa'].map((host) => backups.begin(ended, host));
+  nowMs += 2 * limits.backup_grace_ms;
+  await Promise.all(beginning);
+  await expect(backups.begin(undefined, 'a')).rejects.toThrow(errTooManyRequests().message);
+  expect(ended).not.toHaveBeenCalled();
+});

@@ -26,7 +26,7 @@ export interface Backup {
 /** One of the few backups that may run at the same time. */
 interface Place {
   readonly host: string;
-  /** From then on it counts as slow. Each chunk postpones that. */
+  /** When the backup begins to count as slow. Each chunk and the replica's own work postpone that. */
   slowFromMs: number;
   readonly end: () => void;
 }
@@ -65,8 +65,8 @@ export class Backups {
     const place = { host, slowFromMs: this.#clock.monotonicMs() + limits.backup_grace_ms, end };
     this.#places.add(place);
     try {
-      const buckets = await this.#slices.begin(this.#whileIn(place, collectContents(this.#keyspace, view)));
-      const plan = await this.#slices.run(this.#whileIn(place, planDatabase(withEmptyBuckets(buckets))));
+      const buckets = await this.#slices.begin(this.#workFor(place, collectContents(this.#keyspace, view)));
+      const plan = await this.#slices.run(this.#workFor(place, planDatabase(withEmptyBuckets(buckets))));
       return { revision, sizeBytes: plan.sizeBytes, chunks: this.#chunksOf(plan, place, onEnded), release };
     } catch (error) {
       release();
@@ -75,9 +75,10 @@ export class Backups {
   }
 
   /**
-   * Ends the slowest backup among those of hosts that have at least two more than this one, and the slow ones
-   * of hosts that have at least as many. So a host cannot get more than its share by asking again and again.
-   * @throws errTooManyRequests if there is none
+   * Ends one backup to free a place for `host`. A backup may be ended if its host has at least two more
+   * places than `host`, or if it is slow and its host has at least as many. The slowest of these is
+   * chosen. So a host cannot get more than its share by asking again and again.
+   * @throws errTooManyRequests if no backup may be ended
    */
   #makeRoom(host: string): void {
     const places = [...this.#places].sort((a, b) => a.slowFromMs - b.slowFromMs);
@@ -90,11 +91,16 @@ export class Backups {
     slowest.end();
   }
 
-  /** Without its place a backup has no view, so its steps would find wrong data. */
-  #whileIn<T>(place: Place, steps: Iterator<undefined, T>): Iterator<undefined, T> {
+  /** Wraps the replica's own work for a backup. The time that it takes does not count against the client. */
+  #workFor<T>(place: Place, steps: Iterator<undefined, T>): Iterator<undefined, T> {
+    let lastMs = this.#clock.monotonicMs();
     return {
       next: () => {
+        // Without its place a backup has no view, so its steps would find wrong data.
         if (!this.#places.has(place)) throw errTooManyRequests();
+        const nowMs = this.#clock.monotonicMs();
+        place.slowFromMs += nowMs - lastMs;
+        lastMs = nowMs;
         return steps.next();
       },
     };
@@ -107,7 +113,7 @@ export class Backups {
   ): AsyncGenerator<Uint8Array, void> {
     const chunks = plan.chunks();
     for (;;) {
-      const chunk = await this.#slices.run(this.#whileIn(place, nextChunk(chunks)));
+      const chunk = await this.#slices.run(this.#workFor(place, nextChunk(chunks)));
       if (chunk === null) return;
       place.slowFromMs += (1_000 * chunk.length) / limits.backup_slow_bytes_per_second;
       const stalled = this.#clock.after(limits.backup_stall_ms, onStalled);
