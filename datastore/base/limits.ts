@@ -55,9 +55,10 @@ export const limits = {
   backup_batch_keys: 524_288,
   /** A backup keeps deleted values in memory, so it ends if the client reads nothing for this long. */
   backup_stall_ms: 600_000,
-  /** A backup that is this far behind that speed ends when its place is needed. */
-  backup_grace_ms: 30_000,
+  /** A backup may be ended to make room for another if its client reads more slowly than this, */
   backup_slow_bytes_per_second: 131_072,
+  /** … and has fallen behind by this much. */
+  backup_grace_ms: 30_000,
 
   // ---- TLS handshakes
 

@@ -28,7 +28,7 @@ export class HeldResults {
   readonly #slices: TimeSlices;
   readonly #state: KeyspaceState;
   readonly #results = new Set<HeldResult>();
-  /** Records that a result keeps, but does not count as a whole, because the store used them, too. */
+  /** Records that were not counted in full because the store still used them. They count once dropped. */
   readonly #shared = new WeakSet<LogRecord>();
   /** Results that must be measured, in this order; */
   readonly #due = new Set<HeldResult>();
@@ -42,7 +42,7 @@ export class HeldResults {
   }
 
   /**
-   * @param revision compactions below it have not freed any of the versions
+   * @param revision at which the result was read. If compaction has reached it, the result is measured now
    * @returns a function to call when the result is no longer needed
    */
   add(kvs: Iterable<KeyValue>, onHeld: OnHeld, revision: number): () => void {
@@ -116,6 +116,7 @@ export class HeldResults {
     yield;
   }
 
+  /** What a compacted version keeps in memory: its value if the store still uses the record, else all. */
   #recordBytes(kv: KeyValue, counted: Set<LogRecord>): number {
     if (!(kv instanceof KeyVersion) || counted.has(kv.record)) return 0;
     if (kv.record.currentWrites > 0) {

@@ -25,9 +25,10 @@ export const snapshotHandler =
       if (!(error instanceof EtcdError)) {
         parts.log.error('admin request failed', { error });
         abort();
+        return;
       }
-      // A backup that has lost its place is aborted, perhaps after its headers.
-      else if (!request.socket.destroyed) sendJson(response, 409, { error: error.message });
+      // If another backup has replaced this one, the connection is closed, and headers may have been sent.
+      if (!request.socket.destroyed) sendJson(response, 409, { error: error.message });
     });
   };
 

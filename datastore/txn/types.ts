@@ -114,7 +114,7 @@ export interface Kv {
   compact(revision: number, physical: boolean): Promise<{ revision: number }>;
   /**
    * For a result that waits for its client: reports the size of its versions that get compacted.
-   * @param revision compactions below it have not freed any of the versions
+   * @param revision at which the result was read. If compaction has reached it, the result is measured now
    * @returns a function to call when the result is no longer needed
    */
   holdResult(kvs: Iterable<KeyValue>, onHeld: OnHeld, revision: number): () => void;

@@ -116,7 +116,7 @@ export class Pass {
     this.#reportHeld(0, 0);
   }
 
-  /** Tells the owner of the changes that have been read for it, and whose events have this size. */
+  /** Tells the owner how many changes have been read for it. @param bytes the size of their events */
   #reportHeld(count: number, bytes: number): void {
     this.owner?.output.holdChanges?.(count);
     this.owner?.output.keepEvents?.(bytes <= KEPT_EVENTS_BYTES);

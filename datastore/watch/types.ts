@@ -50,7 +50,7 @@ export interface WatchOutput {
   holdChanges?(count: number): void;
   /** Whether changes keep their encoded events for further watchers from now on. At first they do. */
   keepEvents?(keep: boolean): void;
-  /** A watcher with a range of this size has been created; negative: removed. */
+  /** Counts the keys of a new watcher. `bytes` is negative when the watcher is removed. */
   holdRange?(bytes: number): void;
   /**
    * Called last, when the replica drains or shuts down: the api closes the RPC with Unavailable, and the

@@ -88,8 +88,8 @@ export interface Watcher {
 export const rangeBytes = ({ start, end }: KeyRange | Watcher): number => start.length + (end?.length ?? 0);
 
 /**
- * The keys of a removed watcher no longer count for its client. They must be freed even if a stalled pass
- * still refers to the range, or a wait for the disk to the watcher.
+ * Frees the keys of a removed watcher or range, because they no longer count for the client. The object
+ * itself may stay in memory: a stalled pass may refer to the range, and a pending start to the watcher.
  */
 export function releaseKeys(removed: Watcher | WatchedRange): void {
   removed.start = removed.end = '';

@@ -40,7 +40,7 @@ export class PacedSocket extends Duplex {
   readonly #queue: ConnectionQueue;
   readonly #budget: MemoryBudget;
   readonly #input: WaitingInput;
-  /** Those that are not sent yet, and the bytes that count for each. */
+  /** The responses that are not sent yet, and the bytes that count for each. */
   readonly #responses = new Map<ServerResponse, number>();
   /** What node:http has not been given yet of the present chunk. */
   #rest: Buffer | undefined;

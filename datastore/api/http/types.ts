@@ -9,6 +9,7 @@ export interface HttpRequest {
   readonly url?: string | undefined;
   readonly headers: Readonly<Record<string, string | string[] | undefined>>;
   readonly socket: Duplex;
+  /** A handler that needs the body must listen before it returns. Otherwise the body is discarded. */
   on(event: 'data', fn: (chunk: Buffer) => void): unknown;
   on(event: 'end', fn: () => void): unknown;
   on(event: 'error', fn: (error: Error) => void): unknown;

@@ -47,13 +47,14 @@ export function holdUntilEnd(call: RpcCall, bytes: number): void {
   call.onEnded(() => call.memory.add(-bytes));
 }
 
-/** @param current the revision in the header of the response */
+/** The revision at which a range was read. @param current the revision in the header of the response */
 export const readRevision = ({ revision }: RangeRequest, current: number): number =>
   revision > 0 ? revision : current;
 
 /**
- * For a job that encodes a result, and may wait for long behind others. The versions of the result count once
- * they are compacted. When the call ends they no longer can, so the job is forgotten.
+ * Wraps a job that encodes a result and may wait for long behind others. While it waits, compacted values of
+ * the result count for the client. Nothing counts after the call has ended, so the wrapper then drops the job
+ * and with it the result.
  * @returns the job to queue
  */
 export function holdingResult<T>(
@@ -63,8 +64,9 @@ export function holdingResult<T>(
   job: () => Promise<T>,
 ): () => Promise<T> {
   const kvs = { [Symbol.iterator]: keyValuesOf.bind(null, result) };
+  // Revision 0: a transaction may have read at any revision, so some values may be compacted already.
   call.onEnded(kv.holdResult(kvs, (bytes) => call.memory.add(bytes), 0));
-  // No closure here may refer to the result in another way.
+  // A closure in this function that used `result` or `kvs` would keep them in memory nevertheless.
   call.onEnded(() => (job = () => Promise.reject(errTimeout())));
   return () => job();
 }

@@ -69,7 +69,7 @@ export function kvService(context: ServiceContext): Method[] {
       holdData: (onHeld) => kv.holdResult(kvs, onHeld, revision),
     });
     if (!('next' in frame)) return holding(frame);
-    // With thousands of other responses, finding the size takes long, too.
+    // The size of the response is computed in slices, which takes long if thousands of others share them.
     call.onEnded(kv.holdResult(kvs, (bytes) => call.memory.add(bytes), revision));
     const next = () => {
       if (call.ended) throw errTimeout();
