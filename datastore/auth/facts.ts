@@ -199,20 +199,21 @@ export class Facts implements Freezable {
     };
     const writes: Write[] = [];
     const count = Math.min(this.#removedNow.size + this.#removedLater.size, limits.auth_collected_facts);
-    for (let i = 0; i < count; i++) {
-      const { versions, removals } = this.#nextRemoved();
+    // All are taken before any is put back, so that the next round cannot bring one of them again.
+    for (const fact of Array.from({ length: count }, () => this.#takeRemoved())) {
+      this.#removedLater.add(fact);
+      const { versions, removals } = fact;
       if (versions.size > 0) for (const key of versions.keys()) writes.push(write(key, null));
       else if ([...removals].every(isStable)) for (const key of removals) writes.push(write(key, null));
     }
     return writes;
   }
 
-  #nextRemoved(): Fact {
+  #takeRemoved(): Fact {
     if (this.#removedNow.size === 0)
       [this.#removedNow, this.#removedLater] = [this.#removedLater, this.#removedNow];
     const [fact] = this.#removedNow;
     this.#removedNow.delete(fact!);
-    this.#removedLater.add(fact!);
     return fact!;
   }
 

@@ -80,3 +80,22 @@ test('no single table has all roles, all users who have one, or all removals', a
   expect(largest).toBeLessThanOrEqual(16_384);
   expect([new Set(facts.names('role', '')).size, [...facts.grantees('all')].length]).toEqual([count, count]);
 });
+
+test('one change collects no removal twice, because a record must not write a key twice', () => {
+  let learn: Parameters<FactSpace['onChange']>[0] = () => {};
+  const facts = detachedFacts(nodeRandom, {
+    onChange: (fn) => void (learn = fn),
+    stampOf: () => ({ log: 1, lamport: 1 }),
+    isKnownToAll: () => true,
+  });
+  const { key, value } = facts.remove('user', '', 'NAME')[0]!;
+  const keys = Array.from({ length: 17_000 }, (_, i) => key.replace('NAME', `n${i}`));
+  const firstRound = limits.auth_collected_facts + 1;
+  for (const removal of keys.slice(0, firstRound)) learn(removal, value);
+  facts.collect();
+  for (const removal of keys.slice(firstRound)) learn(removal, value);
+  // A peer collects all but the last one of the present round, and the last one of the next.
+  const left = [keys[firstRound - 1], keys.at(-1)];
+  for (const removal of keys) if (!left.includes(removal)) learn(removal, null);
+  expect(facts.collect().map((write) => write.key)).toEqual(left);
+});
