@@ -1,7 +1,6 @@
 import { assert } from '../replica/assert.ts';
 import type { Keyspace } from './keyspace.ts';
-import { deletedKeyBytes } from './state.ts';
-import { systemKeyBytes } from './system.ts';
+import { headBytes } from './system.ts';
 import type { KeyVersion } from './version.ts';
 
 /** What `Keyspace.bytes` must be: the size of all versions, counted anew. */
@@ -34,14 +33,8 @@ export function checkInvariants(keyspace: Keyspace): void {
     'the index counts the existing keys',
   );
   assert(keyspace.bytes === recountBytes(keyspace), 'the size of the keyspace is that of its versions');
-  assert(
-    keyspace.state.deletedBytes ===
-      ordered.reduce((sum, { key, live }) => sum + (live === null ? deletedKeyBytes(key) : 0), 0),
-    'the size of the deleted keys is that of their entries',
-  );
   let systemBytes = 0;
-  for (const [key, { write }] of keyspace.system.heads)
-    systemBytes += systemKeyBytes(key.length, write?.valueLength ?? 0);
+  for (const [key, head] of keyspace.system.heads) systemBytes += headBytes(key, head);
   assert(keyspace.system.bytes === systemBytes, 'the size of the system space is that of its keys');
   const inHistory = new Set<KeyVersion>();
   let last = 0;

@@ -173,7 +173,7 @@ export class KeyspaceLoader {
     const base = this.#version(input, key);
     entry.push(base);
     state.bytes += base.bytes;
-    state.changed(entry, null);
+    state.leases.move(entry, null, base.lease);
   }
 
   #change(input: decoding.Decoder): void {
@@ -191,7 +191,7 @@ export class KeyspaceLoader {
     entry.push(version);
     state.bytes += version.bytes;
     state.history.append(version);
-    state.changed(entry, before);
+    state.leases.move(entry, before, version.lease);
   }
 
   #system(input: decoding.Decoder): void {

@@ -8,9 +8,6 @@ import { LeaseIndex } from './lease-index.ts';
 import { computedRecord } from './version.ts';
 import type { KeyVersion } from './version.ts';
 
-/** About the memory of a deletion with a record of its own. Its key is in the record, and is a string. */
-export const deletedKeyBytes = (key: Key): number => 1_536 + 2 * key.length;
-
 /**
  * The data of a keyspace, shared by the classes of this folder. A version belongs to its key's entry, to the
  * history, and to the index of its lease; the methods below keep the three consistent.
@@ -31,8 +28,6 @@ export class KeyspaceState {
   earlierCompactedRevision: number;
   /** Size of all versions that are not compacted, as `KeyVersion.bytes` counts them. */
   bytes = 0;
-  /** `deletedKeyBytes` of all entries whose key does not exist. */
-  deletedBytes = 0;
   /** Under these prefixes, records do not replace local writes. Must be the same at every replay. */
   localPrefixes: readonly string[] = [];
 
@@ -48,7 +43,6 @@ export class KeyspaceState {
       entry = new KeyEntry(key);
       this.keys.set(key, entry);
       this.index.add(entry);
-      this.deletedBytes += deletedKeyBytes(key);
     }
     return entry;
   }
@@ -61,15 +55,6 @@ export class KeyspaceState {
   removeEntry(entry: KeyEntry): void {
     this.keys.delete(entry.key);
     this.index.delete(entry);
-    this.deletedBytes -= deletedKeyBytes(entry.key);
-  }
-
-  /** Must be called when an entry has got another latest version. @param before its live one until then */
-  changed(entry: KeyEntry, before: KeyVersion | null): void {
-    const { key, live } = entry;
-    if ((before === null) !== (live === null))
-      this.deletedBytes += live === null ? deletedKeyBytes(key) : -deletedKeyBytes(key);
-    this.leases.move(entry, before, live?.lease ?? 0n);
   }
 
   /**
@@ -89,7 +74,7 @@ export class KeyspaceState {
     if (version === null) return false;
     this.bytes += version.bytes;
     this.history.append(version);
-    this.changed(entry, before);
+    this.leases.move(entry, before, write.lease);
     return true;
   }
 
@@ -112,7 +97,7 @@ export class KeyspaceState {
     const version = entry.replaceLatest(record, write);
     this.bytes += (version?.bytes ?? 0) - latest.bytes;
     this.history.replaceLast(latest, version);
-    this.changed(entry, latest.deleted ? null : latest);
+    this.leases.move(entry, latest, entry.live?.lease ?? 0n);
   }
 
   /** For the loader of snapshots: everything in a snapshot was durable. */

@@ -21,6 +21,15 @@ const OVERHEAD_BYTES = 1_024;
 export const systemKeyBytes = (keyLength: number, valueLength: number): number =>
   keyLength + Math.max(0, valueLength) + OVERHEAD_BYTES;
 
+/**
+ * What a system key counts towards the quota. An ended lease counts nothing: a site that is cut off could not
+ * free it. The limit for kept deletions applies instead, which does not stop changes of users and roles.
+ */
+export function headBytes(key: Key, { write }: KeyHead): number {
+  const valueLength = write?.valueLength ?? -1;
+  return valueLength >= 0 || key.startsWith(AUTH_PREFIX) ? systemKeyBytes(key.length, valueLength) : 0;
+}
+
 /** null: the key had no value. */
 export type AuthCopy = LargeMap<{ readonly value: Uint8Array; readonly stamp: Stamp } | null>;
 
@@ -30,7 +39,7 @@ export type AuthCopy = LargeMap<{ readonly value: Uint8Array; readonly stamp: St
  */
 export class SystemSpace {
   readonly heads = new LargeMap<KeyHead>();
-  /** Size of all system keys, deleted ones included until they are collected. */
+  /** The sum of `headBytes`. */
   bytes = 0;
   /** The keys of `heads` that hold users and roles. There may be a million others, those of leases. */
   readonly #authKeys = new LargeMap<true>();
@@ -89,9 +98,9 @@ export class SystemSpace {
   applyWrite(record: LogRecord, write: RecordWrite, revision: number): void {
     this.#beforeChange(write.key);
     const head = this.#head(write.key);
-    const before = valueLength(head);
+    const before = headBytes(write.key, head);
     if (!applyLastWriter(head, record, write, this.#onConflict)) return;
-    this.bytes += valueLength(head) - before;
+    this.bytes += headBytes(write.key, head) - before;
     this.announce(write.key, revision);
   }
 
@@ -99,7 +108,7 @@ export class SystemSpace {
   restore(key: Key, head: KeyHead): void {
     this.heads.set(key, head);
     if (key.startsWith(AUTH_PREFIX)) this.#authKeys.set(key, true);
-    this.bytes += systemKeyBytes(key.length, valueLength(head));
+    this.bytes += headBytes(key, head);
   }
 
   /** Tells the listeners the current value of a key. */
@@ -125,7 +134,7 @@ export class SystemSpace {
     if (head.record !== null || head.storedWrites > 0) return;
     this.heads.delete(write.key);
     this.#authKeys.delete(write.key);
-    this.bytes -= systemKeyBytes(write.key.length, 0);
+    this.bytes -= headBytes(write.key, head);
   }
 
   #head(key: Key): KeyHead {
@@ -134,5 +143,3 @@ export class SystemSpace {
     return head;
   }
 }
-
-const valueLength = ({ write }: KeyHead): number => Math.max(0, write?.valueLength ?? 0);

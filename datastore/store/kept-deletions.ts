@@ -1,40 +1,50 @@
 /**
  * Limits the memory for deletions that are kept until all members have them (protocol rule 9). Above the
- * limit, new keys are refused. Everything else continues, because it cannot add to the number of keys that
- * are ever deleted. See docs/decisions/0059-kept-deletions.md.
+ * limit, new keys and leases are refused. Everything else continues, because it cannot add to the number of
+ * keys that are ever deleted. See docs/decisions/0059-kept-deletions.md.
  */
+import { errNoSpace } from '../base/errors.ts';
+import type { EtcdError } from '../base/errors.ts';
 import { limits } from '../base/limits.ts';
 import type { Clock } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
-import type { Keyspace } from '../keyspace/keyspace.ts';
+import { voters } from '../membership/configuration.ts';
 import type { ConfiguredMember } from '../membership/configuration.ts';
 import type { Membership } from '../membership/membership.ts';
+import type { Vector } from '../replica/log/vector.ts';
 import type { Replica } from '../replica/replica.ts';
-import type { Key, Stamp } from '../replica/types.ts';
 
 export const KEPT_DELETIONS = 'keptDeletions';
 /** The alarm is raised at this share of the limit. */
 const ALARM_SHARE = 0.5;
-/** The reports of the members are not compared for each put. */
-const LOOK_MS = 1_000;
+/** A measurement visits all segments and all reports, so it is used for this long. */
+const MEASUREMENT_MS = 250;
 
 export interface KeptDeletionsParts {
   readonly replica: Replica;
-  readonly keyspace: Keyspace;
   readonly membership: Membership;
 }
 
+interface Measurement {
+  /** Monotonic. */
+  readonly atMs: number;
+  readonly missing: readonly ConfiguredMember[];
+  /** 0 if no member is missing: what the collection leaves then must not stop writes for good. */
+  readonly bytes: number;
+}
+
 const mebibytes = (bytes: number): string => `${Math.ceil(bytes / 1_048_576)} MiB`;
+const lamportOf = (vector: Vector | undefined, { log }: ConfiguredMember): number =>
+  log === null ? 0 : (vector?.get(log)?.lamport ?? 0);
 
 export class KeptDeletions {
   readonly #parts: KeptDeletionsParts;
   readonly #clock: Clock;
   readonly #log: Logger;
   readonly #limitBytes: number;
-  /** A write of this replica that some member may not have yet, and since when; monotonic. */
-  #awaited: (Stamp & { readonly sinceMs: number }) | null = null;
-  #missing: readonly ConfiguredMember[] = [];
-  #lookedMs = -Infinity;
+  /** Writes that some member may not have yet, and since when this replica has them; monotonic. */
+  #awaited = { vector: new Map() as Vector, sinceMs: 0 };
+  #last: Measurement = { atMs: -Infinity, missing: [], bytes: 0 };
   #hasLogged = false;
 
   constructor(parts: KeptDeletionsParts, clock: Clock, log: Logger, limitBytes = Infinity) {
@@ -44,70 +54,70 @@ export class KeptDeletions {
     this.#limitBytes = limitBytes;
   }
 
-  /** Whether a put of this key is refused. A deleted key that is still kept may be created again. */
-  refuses(key: Key): boolean {
-    const { deletedBytes, keys } = this.#parts.keyspace.state;
-    // With all members present, collection keeps up. What it leaves then must not stop writes for good.
-    if (this.#missingMembers().length === 0) this.#hasLogged = false;
-    else if (deletedBytes >= this.#limitBytes && keys.get(key) === undefined) {
-      if (!this.#hasLogged)
-        this.#log.error('refusing new keys: too many deletions are kept', { problem: this.problem });
-      return (this.#hasLogged = true);
-    }
-    return false;
+  /** The error for a request that adds a key or a lease; null: there is room. */
+  refusal(): EtcdError | null {
+    const isFull = this.#measure().bytes >= this.#limitBytes;
+    if (isFull && !this.#hasLogged)
+      this.#log.error('refusing new keys: too many deletions are kept', { problem: this.problem });
+    this.#hasLogged = isFull;
+    return isFull ? errNoSpace() : null;
   }
 
   /** What has happened, and how to mend it; null: the limit is far, or no member is missing. */
   get problem(): string | null {
-    const { deletedBytes } = this.#parts.keyspace.state;
-    const advice = this.advice;
-    if (advice === null || deletedBytes < this.#limitBytes * ALARM_SHARE) return null;
+    const { bytes, missing } = this.#measure();
+    if (bytes < this.#limitBytes * ALARM_SHARE) return null;
     const effect =
-      deletedBytes < this.#limitBytes
-        ? `new keys will be refused at ${mebibytes(this.#limitBytes)}`
-        : 'new keys are refused';
-    return `deleted keys take about ${mebibytes(deletedBytes)} of memory, and ${effect}. They are ${advice}`;
+      bytes < this.#limitBytes ? `will be refused at ${mebibytes(this.#limitBytes)}` : 'are refused';
+    const names = missing.map(({ id, name }) => name || id.toString(16)).join(', ');
+    return (
+      `deleted keys and ended leases take about ${mebibytes(bytes)} of memory, and new keys and leases ` +
+      `${effect}. They are kept for ${names}: ${this.#advice(missing)}`
+    );
   }
 
-  /** For whom deletions are kept, and what ends that; null: no member is missing. */
-  get advice(): string | null {
-    const missing = this.#missingMembers();
-    if (missing.length === 0) return null;
-    const names = missing.map(({ id, name }) => name || id.toString(16)).join(', ');
+  #advice(missing: readonly ConfiguredMember[]): string {
     const ids = missing.map(({ id }) => id.toString(16));
-    const voting = this.#parts.membership.configuration.members.filter((m) => m.standing === 'voting');
-    const kept = `kept until the latest writes have reached ${names}: restore the connection`;
-    if (voting.filter((member) => !missing.includes(member)).length * 2 <= voting.length)
+    const all = voters(this.#parts.membership.configuration);
+    const mend = 'check that each is running, connected and has disk space';
+    if (all.filter((voter) => !missing.some(({ id }) => id === voter.id)).length * 2 <= all.length)
       return (
-        `${kept}. No majority is left for an eviction. Only if the missing members are lost for good, run ` +
-        `"edgestore member force-remove ${ids.join(' ')}"`
+        `${mend}, or give this replica more memory. No majority is left for an eviction. Only if the ` +
+        `missing members are lost for good, run "edgestore member force-remove ${ids.join(' ')}"`
       );
     const commands = missing.map(
       ({ standing }, i) => `"edgestore member ${standing === 'added' ? 'remove' : 'evict'} ${ids[i]}"`,
     );
-    return `${kept}, or run ${commands.join(' and ')}`;
+    return `${mend}, or run ${commands.join(' and ')}`;
+  }
+
+  #measure(): Measurement {
+    const atMs = this.#clock.monotonicMs();
+    if (atMs - this.#last.atMs < MEASUREMENT_MS) return this.#last;
+    const missing = this.#findMissing(atMs);
+    let bytes = 0;
+    if (missing.length > 0)
+      for (const { segments } of this.#parts.replica.logs.docs.values())
+        for (const { tombstoneBytes } of segments.values()) bytes += tombstoneBytes;
+    return (this.#last = { atMs, missing, bytes });
   }
 
   /** Goes by reports, not by links: a connected member with a full disk takes no writes either. */
-  #missingMembers(): readonly ConfiguredMember[] {
-    const nowMs = this.#clock.monotonicMs();
-    if (nowMs - this.#lookedMs < LOOK_MS) return this.#missing;
-    this.#lookedMs = nowMs;
+  #findMissing(nowMs: number): readonly ConfiguredMember[] {
     const { replica, membership } = this.#parts;
-    const others = membership.configuration.members.filter(
-      ({ id, standing }) => id !== membership.self && standing !== 'evicted',
-    );
+    const members = membership.configuration.members.filter(({ standing }) => standing !== 'evicted');
+    const others = members.filter(({ id }) => id !== membership.self);
     const heldBy = ({ log }: ConfiguredMember) =>
       log === null ? undefined : replica.stability.reportOf(log)?.held;
-    const lacking = ({ log, lamport }: Stamp) =>
-      others.filter((member) => (heldBy(member)?.get(log)?.lamport ?? 0) < lamport);
-    const { log } = replica;
-    if (this.#awaited?.log !== log || lacking(this.#awaited).length === 0)
-      this.#awaited = { log, lamport: replica.durable.vector.get(log)?.lamport ?? 0, sinceMs: nowMs };
+    const { vector, sinceMs } = this.#awaited;
+    const behind = others.filter((member) => {
+      const held = heldBy(member);
+      return members.some((writer) => lamportOf(held, writer) < lamportOf(vector, writer));
+    });
+    if (behind.length === 0) this.#awaited = { vector: new Map(replica.durable.vector), sinceMs: nowMs };
+    // Reports about the writes of third members take longer in a large cluster.
+    const isLate = nowMs - sinceMs >= limits.silence_ms + members.length * limits.background_report_member_ms;
     // A member that has not reported since the start is missing at once, so that restarts gain nothing.
-    return (this.#missing =
-      nowMs - this.#awaited.sinceMs >= limits.silence_ms
-        ? lacking(this.#awaited)
-        : others.filter((member) => heldBy(member) === undefined));
+    return others.filter((member) => heldBy(member) === undefined || (isLate && behind.includes(member)));
   }
 }

@@ -4,6 +4,7 @@ import type { LeasePorts } from '../lease/ports.ts';
 import type { Replica } from '../replica/replica.ts';
 import type { Key } from '../replica/types.ts';
 import { commitTransaction, errUnverifiedDisk } from './committer.ts';
+import type { KeptDeletions } from './kept-deletions.ts';
 import type { Notes } from './notes.ts';
 import type { Quota } from './quota.ts';
 import type { StoreOptions } from './types.ts';
@@ -13,13 +14,14 @@ export interface LeaseNeighbours {
   readonly keyspace: Keyspace;
   readonly notes: Notes;
   readonly quota: Quota;
+  readonly deletions: KeptDeletions;
   /** Whether a key is never sent to other replicas. */
   readonly isLocal: (key: Key) => boolean;
 }
 
 /** By default, all other members count as lost. */
 export function leasePorts(
-  { replica, keyspace, notes, quota, isLocal }: LeaseNeighbours,
+  { replica, keyspace, notes, quota, deletions, isLocal }: LeaseNeighbours,
   { awayMs = () => Infinity, catchUpMs = () => 0 }: Pick<StoreOptions, 'awayMs' | 'catchUpMs'> = {},
 ): LeasePorts {
   return {
@@ -31,7 +33,11 @@ export function leasePorts(
     isLocal,
     changeInProgress: () => replica.sync.pendingBatch(),
     runExclusively: (steps, completed) => replica.change.prepare(steps, completed),
-    checkQuota: (bytes) => quota.check(bytes),
+    checkQuota(bytes) {
+      quota.check(bytes);
+      const refusal = deletions.refusal();
+      if (refusal !== null) throw refusal;
+    },
     saveCheckpoint: (body) => notes.put('lease', body),
     keysOfLease: (id) => keyspace.leases.keysOf(id),
     leasesWithKeys: () => keyspace.leases.leases(),

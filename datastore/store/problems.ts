@@ -44,17 +44,10 @@ export function raisedAlarms(sources: ProblemSources): string[] {
   return own;
 }
 
-function quotaProblem(sources: ProblemSources): string | null {
-  if (!raisedAlarms(sources).includes('NOSPACE')) return null;
-  const { advice } = sources.deletions;
-  // No compaction frees these.
-  return advice === null ? QUOTA_PROBLEM : `${QUOTA_PROBLEM}. Ended leases count, too. They are ${advice}`;
-}
-
 /** Sentences about conditions that an administrator must mend. */
 export function problemsOf(sources: ProblemSources): string[] {
   return [
-    sources.maintenance.diskProblem() ?? quotaProblem(sources),
+    sources.maintenance.diskProblem() ?? (raisedAlarms(sources).includes('NOSPACE') ? QUOTA_PROBLEM : null),
     sources.deletions.problem,
     sources.membership.problem,
     sources.forcedRemovals.problem,

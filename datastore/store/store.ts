@@ -132,9 +132,9 @@ export class Store implements Service {
       diskBlocked: () => replica.blocked,
       onError: (error) => log.error('cannot raise the NOSPACE alarm', { error }),
     }));
-    this.deletions = new KeptDeletions(this, host.clock, log, options.deletionBytes);
+    const deletions = (this.deletions = new KeptDeletions(this, host.clock, log, options.deletionBytes));
     const isLocal = localKeys(options.localKeys, () => !this.sequentialRevisions);
-    const ports = leasePorts({ replica, keyspace, notes, quota, isLocal }, options);
+    const ports = leasePorts({ replica, keyspace, notes, quota, deletions, isLocal }, options);
     this.leases = new Lessor(host, ports, log);
     const { slices } = keyspace;
     this.written = new WrittenBytes(slices, options.mergePrefix);
@@ -143,7 +143,7 @@ export class Store implements Service {
       leaseExists: (id) => this.leases.exists(id),
       isLocal,
       checkWritable: (bytes) => quota.check(bytes),
-      refusesKey: (key) => this.deletions.refuses(key),
+      refusalOfNewKey: () => deletions.refusal(),
       txnOps: options.txnOps,
       keyBytes: options.keyBytes,
       slices,

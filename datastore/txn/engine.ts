@@ -1,11 +1,4 @@
-import {
-  EtcdError,
-  errCompacted,
-  errFutureRev,
-  errKeyNotFound,
-  errLeaseNotFound,
-  errNoSpace,
-} from '../base/errors.ts';
+import { EtcdError, errCompacted, errFutureRev, errKeyNotFound, errLeaseNotFound } from '../base/errors.ts';
 import { attemptSteps, runAtOnce } from '../host/time-slices.ts';
 import type { TimeSlices } from '../host/time-slices.ts';
 import type { OnHeld } from '../keyspace/held-results.ts';
@@ -80,7 +73,7 @@ export class Engine implements Kv {
   readonly #leaseExists: (id: bigint) => boolean;
   readonly #isLocal: (key: Key) => boolean;
   readonly #checkWritable: (bytes: number) => void;
-  readonly #refusesKey: (key: Key) => boolean;
+  readonly #refusalOfNewKey: () => EtcdError | null;
   readonly #requestLimits: RequestLimits;
   readonly #slices: TimeSlices | undefined;
   readonly #evaluationPorts: EvaluationPorts;
@@ -92,7 +85,7 @@ export class Engine implements Kv {
     this.#leaseExists = options.leaseExists;
     this.#isLocal = options.isLocal ?? (() => false);
     this.#checkWritable = options.checkWritable ?? (() => {});
-    this.#refusesKey = options.refusesKey ?? (() => false);
+    this.#refusalOfNewKey = options.refusalOfNewKey ?? (() => null);
     this.#requestLimits = {
       ops: options.txnOps ?? limits.txn_ops,
       keyBytes: options.keyBytes ?? limits.key_bytes,
@@ -311,7 +304,9 @@ export class Engine implements Kv {
     ) {
       return errKeyNotFound();
     }
-    return this.#refusesKey(request.key) && !this.#isLocal(request.key) ? errNoSpace() : null;
+    // A deleted key that is still kept is not new: deleting it again replaces its deletion.
+    const isNew = this.#keyspace.state.keys.get(request.key) === undefined && !this.#isLocal(request.key);
+    return isNew ? this.#refusalOfNewKey() : null;
   }
 
   #checkRevision(revision: number, current: number): void {

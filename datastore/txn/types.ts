@@ -2,6 +2,7 @@
  * Requests and responses of the KV service, independent of protobuf: keys as `Key`, revisions as numbers, ids
  * as bigint.
  */
+import type { EtcdError } from '../base/errors.ts';
 import type { TimeSlices } from '../host/time-slices.ts';
 import type { RevisionKind } from '../replica/commit/revisions.ts';
 import type { Key, Write } from '../replica/types.ts';
@@ -179,8 +180,8 @@ export interface KvOptions {
    *   still served when space is short
    */
   readonly checkWritable?: (bytes: number) => void;
-  /** Whether there is no space for this key, although there may be for others. */
-  readonly refusesKey?: (key: Key) => boolean;
+  /** The error if there is no space for another replicated key, although there may be for updates. */
+  readonly refusalOfNewKey?: () => EtcdError | null;
   /** Runs reads of many keys; absent: everything is read at once. */
   readonly slices?: TimeSlices;
   /** --max-txn-ops. */

@@ -3,6 +3,7 @@ import type * as Y from 'yjs';
 import { limits } from '../../base/limits.ts';
 import { assert } from '../assert.ts';
 import type { RecordContainer, StoredRecord } from './record.ts';
+import { Space } from '../types.ts';
 import type { LogId } from '../types.ts';
 
 /** How the owner of a log divides it. Other replicas accept any layout. */
@@ -59,6 +60,8 @@ export class Segment implements RecordContainer {
   bytes = 0;
   /** Number of deletions among the writes. */
   tombstones = 0;
+  /** About the memory that they take. */
+  tombstoneBytes = 0;
   /** Maintained by `Garbage`; -1 until the segment is sealed. */
   rank = -1;
   readonly #observer: SegmentObserver;
@@ -105,7 +108,7 @@ export class Segment implements RecordContainer {
     this.bytes += record.bytes.length;
     this.cost += record.cost;
     this.liveCost += record.liveCost;
-    this.tombstones += tombstonesOf(record);
+    this.#countTombstones(record, 1);
     record.container = this;
   }
 
@@ -113,7 +116,7 @@ export class Segment implements RecordContainer {
   retain(stays: (record: StoredRecord) => boolean): StoredRecord[] {
     assert(!this.sealed, 'an owner removes records only from the beginning of a segment');
     const all = this.records.splice(0);
-    this.cost = this.liveCost = this.bytes = this.tombstones = 0;
+    this.cost = this.liveCost = this.bytes = this.tombstones = this.tombstoneBytes = 0;
     for (const record of all) if (stays(record)) this.add(record);
     return all.filter((record) => !stays(record));
   }
@@ -127,7 +130,7 @@ export class Segment implements RecordContainer {
       cost += record.cost;
       liveCost += record.liveCost;
       this.bytes -= record.bytes.length;
-      this.tombstones -= tombstonesOf(record);
+      this.#countTombstones(record, -1);
     }
     this.cost -= cost;
     this.liveCost -= liveCost;
@@ -138,6 +141,15 @@ export class Segment implements RecordContainer {
   liveCostChanged(difference: number): void {
     this.liveCost += difference;
     if (this.rank >= 0) this.#observer.liveCostChanged(this, difference);
+  }
+
+  #countTombstones({ writes }: StoredRecord, change: 1 | -1): void {
+    for (const { space, key, valueLength } of writes) {
+      if (valueLength >= 0) continue;
+      this.tombstones += change;
+      // The key is in the record, and is a string. The two system keys of an expiry share one record.
+      this.tombstoneBytes += change * ((space === Space.client ? 1_536 : 768) + 2 * key.length);
+    }
   }
 }
 
