@@ -121,6 +121,12 @@ export const suites: readonly Suite[] = [
     4,
   ),
   suite(
+    'robustness/kept-deletions',
+    'A replica with a small heap keeps deletions up to its limit, and survives the return of the member',
+    ['e2e/robustness/kept-deletions/main.ts'],
+    6,
+  ),
+  suite(
     'robustness/srv',
     'Replicas that find each other with DNS SRV records',
     ['e2e/robustness/srv/main.ts'],

@@ -8,8 +8,9 @@ export function memoryBytes(): number {
 }
 
 /**
- * The memory that deleted keys may take. A snapshot needs as much again, and the last third is for all else.
- * On a large machine, V8 ends the process earlier, at the limit of its heap.
+ * The memory that kept deletions may take: a third of the heap. When the member returns, they may be copied
+ * once, and the last third is for all else. Half of the memory is left for buffers, such as those of
+ * snapshots.
  */
 export const deletionBytes = (): number =>
-  Math.min(memoryBytes(), 2 * getHeapStatistics().heap_size_limit) / 3;
+  Math.min(memoryBytes() / 2, getHeapStatistics().heap_size_limit) / 3;

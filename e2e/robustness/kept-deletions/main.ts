@@ -1,0 +1,99 @@
+/**
+ * A replica keeps deletions for an absent member until it refuses new keys. Its heap must still have room for
+ * the worst that can follow: after a restart it writes to a new log, and when the member returns, it copies
+ * all deletions from the old one.
+ *
+ *   node e2e/robustness/kept-deletions/main.ts
+ */
+import assert from 'node:assert/strict';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { writeResults } from '../../results.ts';
+import { edgestoreLauncher } from '../../support/edgestore.ts';
+import { Cluster } from '../../support/member.ts';
+import type { EtcdLike } from '../../support/member.ts';
+import { TempDir } from '../../support/temp.ts';
+import { Rpc } from '../shared/rpc.ts';
+
+const HEAP_MIB = 128;
+const KEY_BYTES = 16_000;
+/** Their strings alone would fill the heap. */
+const KEYS_MAX = (HEAP_MIB * 1_048_576) / KEY_BYTES;
+const COMPACT_EVERY = 100;
+const WAIT_MS = 120_000;
+
+async function eventually(what: string, isTrue: () => Promise<boolean>): Promise<void> {
+  const deadline = Date.now() + WAIT_MS;
+  while (!(await isTrue())) {
+    assert(Date.now() < deadline, `timed out: ${what}`);
+    await sleep(200);
+  }
+}
+
+/** @returns false if the put is refused for lack of space */
+const tryPut = (rpc: Rpc, key: string): Promise<boolean> =>
+  rpc.put(key, 'v').then(
+    () => true,
+    (error: unknown) => {
+      if (String(error).includes('database space exceeded')) return false;
+      throw error;
+    },
+  );
+
+/** @returns the number of deletions */
+async function deleteUntilRefused(rpc: Rpc): Promise<number> {
+  for (let n = 0; n < KEYS_MAX; n++) {
+    const key = `gone/${n}/`.padEnd(KEY_BYTES, 'k');
+    if (!(await tryPut(rpc, key))) return n;
+    const { header } = await rpc.delete(key);
+    if (n % COMPACT_EVERY === 0) await rpc.compact(Number(header!.revision));
+  }
+  assert.fail('new keys were never refused');
+}
+
+async function keptAt({ endpoint }: EtcdLike): Promise<number> {
+  const metrics = await (await fetch(`${endpoint}/metrics`)).text();
+  return Number(/^edgestore_tombstones (.*)$/m.exec(metrics)![1]);
+}
+
+async function run(cluster: Cluster): Promise<void> {
+  const [present, absent] = cluster.members as [EtcdLike, EtcdLike];
+  const [rpc, absentRpc] = [new Rpc(present.endpoint), new Rpc(absent.endpoint)];
+  try {
+    await cluster.start();
+    await rpc.put('heartbeat', 'before');
+    await absent.kill();
+    // After a restart, the member counts as missing at once.
+    await present.restart();
+    const deleted = await deleteUntilRefused(rpc);
+    await present.restart();
+    await rpc.connected(WAIT_MS);
+    await rpc.put('heartbeat', 'at the limit');
+    await absent.start();
+    await eventually('new keys are accepted again', () => tryPut(rpc, 'new'));
+    // The newest segment of a log is not collected.
+    for (const member of cluster.members)
+      await eventually(`${member.name} discards deletions`, async () => (await keptAt(member)) < deleted / 4);
+    await eventually('the member has caught up', async () => (await absentRpc.range('new', '')).count > 0);
+    assert.equal((await absentRpc.range('gone/', 'gone0')).count, 0n);
+  } finally {
+    rpc.close();
+    absentRpc.close();
+  }
+}
+
+const startMs = Date.now();
+await using dir = TempDir.create('kept-deletions');
+const launcher = { ...edgestoreLauncher(), env: { NODE_OPTIONS: `--max-old-space-size=${HEAP_MIB}` } };
+await using cluster = await Cluster.create(launcher, { dir, members: 2 });
+const problem = await run(cluster).then(() => '', String);
+if (problem !== '') console.log(`PROBLEM: ${problem}`);
+writeResults([
+  {
+    suite: 'robustness/kept-deletions',
+    name: 'a replica at the limit for kept deletions survives a restart and the return of the member',
+    status: problem === '' ? 'passed' : 'failed',
+    reason: problem,
+    seconds: (Date.now() - startMs) / 1_000,
+  },
+]);
+process.exitCode = problem === '' ? 0 : 1;
