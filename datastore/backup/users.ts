@@ -39,7 +39,7 @@ export function* accountsOf(system: SystemSpace): Steps<SavedAccounts> {
 }
 
 /** Facts that are empty at first, and belong to no replica. */
-export function detachedFacts(random?: Random, space?: Pick<FactSpace, 'onChange' | 'stampOf'>): Facts {
+export function detachedFacts(random?: Random, space?: Partial<FactSpace>): Facts {
   return new Facts({
     space: {
       entries: () => [],
