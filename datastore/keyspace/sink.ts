@@ -6,6 +6,7 @@ import type { LogRecord, RecordSink, RecordWrite, Stamp, Write } from '../replic
 import { Space } from '../replica/types.ts';
 import type { ChangeFeed } from './change-feed.ts';
 import { forgetCollectedDeletions } from './collected-deletions.ts';
+import { CommitMetadata } from './commit-metadata.ts';
 import type { Compactor } from './compactor.ts';
 import type { ConflictListener } from './conflict.ts';
 import { detachVersions } from './detached-versions.ts';
@@ -22,16 +23,14 @@ import type { KeyHead } from './head.ts';
 import type { KeyEntry } from './key-entry.ts';
 import { PeerMerges } from './peer-merges.ts';
 import { hasPrefix } from './prefixes.ts';
-import { PreparedMetadata } from './prepared-metadata.ts';
 import { encodedHead } from './siblings.ts';
 import type { SiblingIndex } from './sibling-index.ts';
 import type { Siblings } from './siblings.ts';
 import type { KeyspaceState } from './state.ts';
 import { AUTH_PREFIX } from './system.ts';
 import type { SystemSpace } from './system.ts';
-import { excessBytes, localRecord } from './version.ts';
+import { localRecord } from './version.ts';
 import { differs, sharesBytes, showsLocalWrite } from './visible-value.ts';
-import { mergeBytesOf, metadataInSteps, metadataOfWrite, weightOf } from './write-metadata.ts';
 
 export interface KeyspaceSinkParts {
   readonly state: KeyspaceState;
@@ -57,7 +56,7 @@ export class KeyspaceSink implements RecordSink {
   readonly #localVersionBase: () => number;
   /** Objects that replace a deleted one: they are added at the second revision of the record at hand. */
   readonly #replacements: ((revision: number) => void)[] = [];
-  readonly #prepared = new PreparedMetadata();
+  readonly #metadata: CommitMetadata;
   readonly #peerMerges: PeerMerges;
   readonly #recordListeners: ((record: LogRecord) => void)[] = [];
 
@@ -65,6 +64,7 @@ export class KeyspaceSink implements RecordSink {
     this.#state = parts.state;
     this.#system = parts.system;
     this.#siblings = parts.siblings;
+    this.#metadata = new CommitMetadata(this.#state, this.#siblings);
     this.#feed = parts.feed;
     this.#compactor = parts.compactor;
     this.#onConflict = parts.onConflict;
@@ -205,55 +205,18 @@ export class KeyspaceSink implements RecordSink {
   }
 
   addMergeMetadata(writes: readonly Write[], isKnownToAll: (stamp: Stamp) => boolean): readonly Write[] {
-    let extended: Write[] | null = null;
-    for (let i = 0; i < writes.length; i++) {
-      const write = writes[i]!;
-      if (write.space !== Space.client || write.merged === true) continue;
-      const entry = this.#state.keys.get(write.key);
-      let mergeMetadata = this.#prepared.take(write, isKnownToAll);
-      if (mergeMetadata === undefined)
-        mergeMetadata = metadataOfWrite(write, entry, this.#siblings, isKnownToAll);
-      if (mergeMetadata !== null) (extended ??= [...writes])[i] = { ...write, mergeMetadata };
-    }
-    return extended ?? writes;
+    return this.#metadata.add(writes, isKnownToAll);
   }
 
   prepareMergeMetadata(
     writes: readonly Write[],
     isKnownToAll: (stamp: Stamp) => boolean,
   ): Steps<number> | null {
-    const siblings = this.#siblings;
-    if (siblings === null) return null;
-    let bytes = 0;
-    for (const write of writes) {
-      if (write.value === null || !siblings.merger.appliesTo(write.key)) continue;
-      // A new object is not compared with anything, but it may have to be decoded.
-      bytes += weightOf(write.value) * (this.mergeBytes(write, write.value.length) || write.value.length);
-    }
-    return bytes > limits.merge_at_once_bytes ? this.#prepareMetadata(writes, siblings, isKnownToAll) : null;
+    return this.#metadata.prepare(writes, isKnownToAll);
   }
 
-  *#prepareMetadata(
-    writes: readonly Write[],
-    siblings: SiblingIndex,
-    isKnownToAll: (stamp: Stamp) => boolean,
-  ): Steps<number> {
-    let bytes = 0;
-    for (const write of writes) {
-      const { key, value } = write;
-      if (value === null || !siblings.merger.appliesTo(key)) continue;
-      const metadataBytes = yield* this.#prepared.prepare(write, isKnownToAll, (isKnown) =>
-        metadataInSteps(key, value, this.#state.keys.get(key), siblings, isKnown),
-      );
-      bytes += excessBytes(metadataBytes, value.length);
-      yield;
-    }
-    return bytes;
-  }
-
-  mergeBytes({ space, key }: Pick<Write, 'space' | 'key'>, valueLength: number): number {
-    if (space !== Space.client || valueLength < 0 || this.#siblings?.merger.appliesTo(key) !== true) return 0;
-    return mergeBytesOf(valueLength, this.#state.keys.get(key), this.#siblings.get(key));
+  mergeBytes(write: Pick<Write, 'space' | 'key'>, valueLength: number): number {
+    return this.#metadata.mergeBytes(write, valueLength);
   }
 
   countsAs({ space, key }: Write): number {
