@@ -274,14 +274,18 @@ tests:
     interval: 1m
     input_series:
       - {
-          series: 'edgestore_alarm{namespace="ns", job="j", instance="a-0", type="keptDeletions"}',
-          values: '1x10',
+          series: 'edgestore_kept_deletions_ratio{namespace="ns", job="j", instance="a-0"}',
+          values: '0.5x10',
+        }
+      - {
+          series: 'edgestore_kept_deletions_ratio{namespace="ns", job="j", instance="b-0"}',
+          values: '0.4x10',
         }
     alert_rule_test:
       - alertname: GCStalled
         eval_time: 2m
         exp_alerts:
-          - exp_labels: { severity: critical, namespace: ns, job: j, instance: a-0, type: keptDeletions }
+          - exp_labels: { severity: critical, namespace: ns, job: j, instance: a-0 }
             exp_annotations:
               summary: Deleted keys are filling the memory.
               description:

@@ -117,8 +117,8 @@ export const alerts: readonly Alert[] = [
     severity: 'critical',
     source: 'replicas',
     for: '1m',
-    value: 'edgestore_alarm{type="keptDeletions"}',
-    condition: '== 1',
+    value: 'edgestore_kept_deletions_ratio',
+    condition: '>= 0.5',
     summary: 'Deleted keys are filling the memory.',
     description:
       `${REPLICA} keeps deleted keys for a missing member, and they have reached half of their limit. At ` +

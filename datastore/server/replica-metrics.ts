@@ -60,6 +60,7 @@ export function storeFigures(parts: ReplicaParts, api: ApiServer): StoreFigures 
     alarms: alarmsOf(parts),
     serving: serving.reason === null,
     drainState: drain.stateCode,
+    keptDeletionsRatio: store.deletions.ratio,
     mergePending: store.keyspace.siblings?.size ?? 0,
   };
 }

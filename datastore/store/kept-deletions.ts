@@ -63,6 +63,11 @@ export class KeptDeletions {
     return isFull ? errNoSpace() : null;
   }
 
+  /** The share of the limit that is used; 0 if no member is missing. */
+  get ratio(): number {
+    return this.#measure().bytes / this.#limitBytes;
+  }
+
   /** What has happened, and how to mend it; null: the limit is far, or no member is missing. */
   get problem(): string | null {
     const { bytes, missing } = this.#measure();

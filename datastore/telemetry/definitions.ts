@@ -248,6 +248,12 @@ export const metricDefinitions = {
     edgestore_antientropy_runs_total: ['counter', 'Completed anti-entropy requests to the peer.', PEER],
     edgestore_full_syncs_total: ['counter', 'Transfers of the complete state to the peer.', PEER],
     edgestore_tombstones: ['gauge', 'Deletions that are kept until every replica has them.'],
+    edgestore_kept_deletions_ratio: [
+      'gauge',
+      `
+      Memory of the deletions that are kept for a missing member, as a share of its limit. At 1, new keys and
+      leases are refused. 0 if no member is missing.`,
+    ],
     edgestore_gc_frontier_age_seconds: [
       'gauge',
       `

@@ -33,6 +33,7 @@ export interface StoreFigures {
   readonly drainState: number;
   /** Keys with siblings. */
   readonly mergePending: number;
+  readonly keptDeletionsRatio: number;
 }
 
 const storeMetricValues: Partial<Record<MetricName, (figures: StoreFigures) => number>> = {
@@ -56,6 +57,7 @@ const storeMetricValues: Partial<Record<MetricName, (figures: StoreFigures) => n
   edgestore_client_memory_bytes: ({ clientMemoryBytes }) => clientMemoryBytes,
   edgestore_drain_state: ({ drainState }) => drainState,
   edgestore_merge_pending_keys: ({ mergePending }) => mergePending,
+  edgestore_kept_deletions_ratio: ({ keptDeletionsRatio }) => keptDeletionsRatio,
   etcd_server_has_leader: ({ serving }) => (serving ? 1 : 0),
 };
 

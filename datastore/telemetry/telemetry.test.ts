@@ -42,6 +42,7 @@ const figures = {
   serving: true,
   drainState: 0,
   mergePending: 0,
+  keptDeletionsRatio: 0.25,
 };
 const peer = {
   ...emptyStats('b'),
@@ -141,6 +142,7 @@ describe('a scrape', () => {
       edgestore_gc_frontier_age_seconds: 4,
       edgestore_behind_seconds: 7,
       edgestore_tombstones: 6,
+      edgestore_kept_deletions_ratio: 0.25,
       'edgestore_convergence_seconds_bucket{le="0.032"}': 1,
       'edgestore_convergence_seconds_bucket{le="0.016"}': 0,
       'edgestore_peer_connected{peer="b"}': 1,

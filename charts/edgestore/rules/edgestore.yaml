@@ -57,7 +57,7 @@ groups:
           description: '{{ if $labels.namespace }}{{ $labels.namespace }}/{{ end }}{{ $labels.instance }} cannot discard deleted keys: a member has not confirmed writes that are {{ $value | humanizeDuration }} old. Memory and disk usage grow with each deletion until this member returns or is evicted.'
           runbook_url: https://edgestore.dev/docs/runbooks/GCStalled.md
       - alert: GCStalled
-        expr: edgestore_alarm{type="keptDeletions"} == 1
+        expr: edgestore_kept_deletions_ratio >= 0.5
         for: 1m
         labels:
           severity: critical
