@@ -1,6 +1,8 @@
 import { expect, test } from '@jest/globals';
 import { load } from 'js-yaml';
 import { configure } from '../config/config.ts';
+import { ignoredOptions, unsupportedOptions } from '../config/compatibility.ts';
+import { options } from '../config/options.ts';
 import { manifest } from './manifest.ts';
 
 interface PodManifest {
@@ -105,8 +107,13 @@ test.each([
       '--advertise-client-urls',
       'https://10.0.0.1:1',
     ],
-    'the path of a certificate must be an absolute path',
+    '--cert-file must be an absolute path on the node, not c',
   ],
+  [
+    ['--image', 'i', '--', '--data-dir=/d', '--merge-policy=/p.yaml'],
+    '--merge-policy: the pod cannot mount /;',
+  ],
+  [['--image', 'i', '--', '--data-dir=/d', '--log-outputs=e.log'], '--log-outputs must be an absolute path'],
   [
     ['--image', 'i', '--', '--config-file', '/etc/x'],
     '--config-file /etc/x cannot be read: the file is on the node',
@@ -133,4 +140,36 @@ test('the certificates for the discovery service are mounted', () => {
     ...service.map((flag) => `--discovery-${flag}`),
   );
   expect(spec.volumes).toMatchObject(['/d', '/a', '/b', '/c'].map((path) => ({ hostPath: { path } })));
+});
+
+test.each([
+  ['--merge-policy=/own/policy.yaml', { mountPath: '/own', readOnly: true }],
+  ['--client-crl-file=/own/crl.pem', { mountPath: '/own', readOnly: true }],
+  [
+    '--auth-token=jwt,pub-key=/own/pub,priv-key=/own/key,sign-method=RS256',
+    { mountPath: '/own', readOnly: true },
+  ],
+  ['--log-outputs=stderr,/own/replica.log', { mountPath: '/own' }],
+  ['--listen-admin-urls=unix:///own/admin.sock', { mountPath: '/own' }],
+])('the pod mounts the directory of %s', (flag, mount) => {
+  const { spec } = pod('--image', 'i', '--', ...FLAGS, flag);
+  expect(spec.containers[0]?.volumeMounts).toContainEqual({ name: expect.any(String), ...mount });
+  expect(spec.volumes).toHaveLength(4);
+});
+
+test('a directory is mounted once, and writable if any flag needs that', () => {
+  const flags = ['--data-dir=/d/', '--merge-policy=/d/p', '--admin-token-file=/e/t', '--log-outputs=/e/log'];
+  expect(pod('--image', 'i', '--', ...flags).spec.containers[0]?.volumeMounts).toEqual([
+    { name: 'data', mountPath: '/d' },
+    { name: 'written-0', mountPath: '/e' },
+  ]);
+});
+
+test('each option that takes a path has a type that says so, or the pod would not mount it', () => {
+  const unused = [...ignoredOptions, ...unsupportedOptions].map(({ name }) => name);
+  const forgotten = options
+    .filter(({ name, help }) => /-(file|dir|path)$/.test(name) || /\bpaths? (to|of)\b/i.test(help))
+    .filter(({ name, type }) => type.paths === undefined && !unused.includes(name));
+  // `manifest` refuses it.
+  expect(forgotten.map(({ name }) => name)).toEqual(['config-file']);
 });

@@ -2,12 +2,12 @@
  * `edgestore manifest`: a static pod that runs a replica. The kubelet starts it without an apiserver, so the
  * apiserver itself can use the replica as its datastore.
  */
-import { dirname, isAbsolute } from 'node:path';
+import { dirname, isAbsolute, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { dump } from 'js-yaml';
 import { configure } from '../config/config.ts';
 import { ConfigError } from '../config/errors.ts';
-import type { Settings } from '../config/settings.ts';
+import { namedPaths } from '../config/options.ts';
 import { helpFlag, usage } from './flags.ts';
 
 /** Added if there is no metrics URL: a kubelet has no client certificate for the client URLs. */
@@ -37,8 +37,8 @@ export const manifestUsage = usage(
       Prints the manifest of a static pod that runs a replica. Write it to a file in the kubelet's
       staticPodPath (with kubeadm: /etc/kubernetes/manifests).`,
     `
-      The pod uses the network of the node. --data-dir and the paths of certificates must be absolute paths
-      on the node; the pod mounts these directories.`,
+      The pod uses the network of the node. All paths in flags must be absolute paths on the node; the pod
+      mounts their directories.`,
     `The kubelet probes the first of --listen-metrics-urls. If there is none, ${METRICS_URL} is added.`,
   ],
   flags,
@@ -53,27 +53,42 @@ interface StaticPodOptions {
   readonly memory: string;
 }
 
-function absolute(path: string, subject: string): string {
-  if (isAbsolute(path)) return path;
-  const given = path === '' ? '' : `, not ${path}`;
-  throw new ConfigError(`${subject} must be an absolute path on the node${given}`);
+interface Mount {
+  readonly name: string;
+  readonly path: string;
+  readonly readOnly: boolean;
 }
 
-/** The directories of all files with certificates and secrets. */
-function certificateDirectories(settings: Settings): string[] {
-  const { clientTls, peerTls, adminTokenFile, peerSecretFile } = settings;
-  const certificates = [clientTls, peerTls].flatMap((tls) =>
-    tls === undefined ? [] : [tls.certFile, tls.keyFile, tls.trustedCaFile],
-  );
-  certificates.push(settings.discoveryCaFile, settings.discoveryCertFile, settings.discoveryKeyFile);
-  const directories = (files: readonly string[], subject: string): string[] =>
-    files.filter((path) => path !== '').map((path) => dirname(absolute(path, subject)));
+/** Mounted over, they would hide the programs of the image, or the container would not start. */
+const IMAGE_DIRECTORIES = /^\/((usr(\/local)?\/)?(bin|lib|lib64)|usr(\/local)?|app|proc|sys|dev)?$/;
+
+/**
+ * The directories of all paths that options name. A mount of a single file would keep the old content when
+ * the file is replaced, as at the renewal of a certificate.
+ */
+function mountsOf(given: ReadonlyMap<string, string>): Mount[] {
+  if (!given.get('data-dir')) throw new ConfigError('--data-dir must be an absolute path on the node');
+  const named = namedPaths(given).map(({ option, path, use }) => {
+    if (!isAbsolute(path))
+      throw new ConfigError(`--${option} must be an absolute path on the node, not ${path}`);
+    const directory = resolve(use === 'written directory' ? path : dirname(path));
+    if (IMAGE_DIRECTORIES.test(directory))
+      throw new ConfigError(`--${option}: the pod cannot mount ${directory}; use a directory of its own`);
+    return { option, directory, written: use !== 'read file' };
+  });
+  const data = named.find(({ option }) => option === 'data-dir')!.directory;
+  const directories = (written: boolean, except: readonly string[]): string[] =>
+    [...new Set(named.filter((one) => one.written === written).map(({ directory }) => directory))]
+      .filter((directory) => !except.includes(directory))
+      .sort();
+  const written = directories(true, [data]);
+  const read = directories(false, [data, ...written]);
+  // The names are part of the uid of a site's pod: if they change, the kubelet replaces it.
   return [
-    ...new Set([
-      ...directories(certificates, 'the path of a certificate'),
-      ...directories([adminTokenFile, peerSecretFile], 'the path of a secret'),
-    ]),
-  ].sort();
+    { name: 'data', path: data, readOnly: false },
+    ...read.map((path, i) => ({ name: `certificates-${i}`, path, readOnly: true })),
+    ...written.map((path, i) => ({ name: `written-${i}`, path, readOnly: false })),
+  ];
 }
 
 function configureServe(flags: readonly string[]): Extract<ReturnType<typeof configure>, { type: 'serve' }> {
@@ -91,7 +106,7 @@ export function staticPod(serveFlags: readonly string[], options: StaticPodOptio
   const hasMetricsUrl = configureServe(serveFlags).settings.listenMetricsUrls.length > 0;
   const args = hasMetricsUrl ? [...serveFlags] : [...serveFlags, `--listen-metrics-urls=${METRICS_URL}`];
   const { settings, given } = configureServe(args);
-  const dataDir = absolute(given.get('data-dir') ?? '', '--data-dir');
+  const directories = mountsOf(given);
   const probed = settings.listenMetricsUrls[0];
   if (probed === undefined || probed.path !== '')
     throw new ConfigError(
@@ -104,14 +119,6 @@ export function staticPod(serveFlags: readonly string[], options: StaticPodOptio
     timeoutSeconds: 15,
     ...more,
   });
-  const directories = [
-    { name: 'data', path: dataDir, readOnly: false },
-    ...certificateDirectories(settings).map((path, i) => ({
-      name: `certificates-${i}`,
-      path,
-      readOnly: true,
-    })),
-  ];
   return {
     apiVersion: 'v1',
     kind: 'Pod',

@@ -47,4 +47,8 @@ export const authToken: ValueType<AuthTokenSetting> = {
       ttlMs,
     };
   },
+  paths: (token) =>
+    token.type === 'jwt'
+      ? [token.publicKeyFile, token.privateKeyFile].map((path) => ({ path, use: 'read file' }))
+      : [],
 };

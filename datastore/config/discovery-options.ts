@@ -1,7 +1,7 @@
 /** The options of etcd's discovery service (version 3), and the settings that follow from them. */
 import { ConfigError } from './errors.ts';
 import { grouped } from './option.ts';
-import { boolean, duration, list, text } from './value-types.ts';
+import { boolean, duration, file, list, text } from './value-types.ts';
 
 /** Keys of etcd's config file. */
 export const discoveryClient = (key: string, part = '') => ({
@@ -56,21 +56,21 @@ export const discoveryOptions = grouped('Discovery service', {
   },
   discoveryCertFile: {
     name: 'discovery-cert',
-    type: text,
+    type: file,
     default: '',
     help: 'Path to the client certificate (PEM) for the discovery service.',
     file: discoveryClient('cert', '.secure'),
   },
   discoveryKeyFile: {
     name: 'discovery-key',
-    type: text,
+    type: file,
     default: '',
     help: 'Path to the key (PEM) of --discovery-cert.',
     file: discoveryClient('key', '.secure'),
   },
   discoveryCaFile: {
     name: 'discovery-cacert',
-    type: text,
+    type: file,
     default: '',
     help: 'Path to the CA certificate (PEM) that verifies the discovery service.',
     file: discoveryClient('cacert', '.secure'),

@@ -9,6 +9,7 @@ import {
   boolean,
   dnsServers,
   duration,
+  file,
   integer,
   keyPrefix,
   keyPrefixes,
@@ -24,7 +25,7 @@ export const edgestoreOptions = {
   ...grouped('Peer security', {
     peerSecretFile: {
       name: 'peer-secret-file',
-      type: text,
+      type: file,
       default: '',
       help: `
         Path to a file with a secret that all replicas share, at least 32 characters. Replicas prove to each
@@ -53,7 +54,7 @@ export const edgestoreOptions = {
     },
     adminTokenFile: {
       name: 'admin-token-file',
-      type: text,
+      type: file,
       default: '',
       help: `
         Path to a file with a token that permits the use of the admin API. Without it, a client needs a
@@ -163,7 +164,7 @@ export const edgestoreOptions = {
     /** Empty: the built-in policy. */
     mergePolicyFile: {
       name: 'merge-policy',
-      type: text,
+      type: file,
       default: '',
       help: `
         Path to a merge policy (JSON or YAML), which says how each field of each kind is merged. Default: the

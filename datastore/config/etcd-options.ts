@@ -11,12 +11,13 @@ import { userOptions } from './user-options.ts';
 import {
   advertisedUrls,
   boolean,
+  directory,
   dnsName,
   duration,
   integer,
-  list,
   listenUrls,
   logLevel,
+  logOutputs,
   nonEmptyListenUrls,
   nonEmptyText,
   oneOf,
@@ -39,7 +40,7 @@ export const etcdOptions = {
     },
     dataDir: {
       name: 'data-dir',
-      type: text,
+      type: directory,
       default: '',
       help: 'Path to the data directory. Default: NAME.edgestore in the working directory.',
     },
@@ -239,7 +240,7 @@ export const etcdOptions = {
     },
     logOutputs: {
       name: 'log-outputs',
-      type: list,
+      type: logOutputs,
       default: 'default',
       help: "List of log outputs: 'stderr' (the default), 'stdout' or paths to files.",
     },

@@ -6,6 +6,7 @@ import { etcdOptions } from './etcd-options.ts';
 import { grouped } from './option.ts';
 import type { Option } from './option.ts';
 import { boolean, text } from './value-types.ts';
+import type { NamedPath } from './value-types.ts';
 
 /** Options whose value is a field of `Settings`. */
 const settingsOptions = { ...etcdOptions, ...edgestoreOptions };
@@ -36,6 +37,15 @@ const byName: ReadonlyMap<string, Option> = new Map(options.map((option) => [opt
 /** The option of that name. As in etcd, `experimental-X` is an older name of X. */
 export function findOption(name: string): Option | undefined {
   return byName.get(name) ?? byName.get(name.replace(/^experimental-/, ''));
+}
+
+/** The paths that the given options name, by option. Options without effect name none. @throws ConfigError */
+export function namedPaths(given: ReadonlyMap<string, string>): (NamedPath & { readonly option: string })[] {
+  return Object.values<Option>(settingsOptions).flatMap(({ name, type, default: value }) =>
+    (type.paths?.(type.parse(given.get(name) ?? value, name)) ?? [])
+      .filter(({ path }) => path !== '')
+      .map((named) => ({ ...named, option: name })),
+  );
 }
 
 type Table = typeof settingsOptions;

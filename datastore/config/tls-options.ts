@@ -1,27 +1,27 @@
 /** The options of etcd that secure the connections of clients and peers. */
 import { cipherSuites } from './cipher-suites.ts';
 import { clientSecurity, grouped, peerSecurity } from './option.ts';
-import { boolean, integer, list, oneOf, origins, text } from './value-types.ts';
+import { boolean, file, integer, list, oneOf, origins } from './value-types.ts';
 
 export const tlsOptions = {
   ...grouped('Client security', {
     certFile: {
       name: 'cert-file',
-      type: text,
+      type: file,
       default: '',
       help: 'Path to the TLS certificate (PEM) for client connections.',
       file: clientSecurity('cert-file'),
     },
     keyFile: {
       name: 'key-file',
-      type: text,
+      type: file,
       default: '',
       help: 'Path to the TLS key (PEM) for client connections.',
       file: clientSecurity('key-file'),
     },
     trustedCaFile: {
       name: 'trusted-ca-file',
-      type: text,
+      type: file,
       default: '',
       help: 'Path to the CA certificate (PEM) that client certificates are verified against.',
       file: clientSecurity('trusted-ca-file'),
@@ -37,7 +37,7 @@ export const tlsOptions = {
     },
     clientCrlFile: {
       name: 'client-crl-file',
-      type: text,
+      type: file,
       default: '',
       help: 'Path to a certificate revocation list (PEM or DER): reject clients whose certificate is on it.',
       file: clientSecurity('client-crl-file'),
@@ -107,35 +107,35 @@ export const tlsOptions = {
   ...grouped('Peer security', {
     peerCertFile: {
       name: 'peer-cert-file',
-      type: text,
+      type: file,
       default: '',
       help: 'Path to the TLS certificate (PEM) for peer connections, incoming and outgoing.',
       file: peerSecurity('cert-file'),
     },
     peerKeyFile: {
       name: 'peer-key-file',
-      type: text,
+      type: file,
       default: '',
       help: 'Path to the TLS key (PEM) for peer connections.',
       file: peerSecurity('key-file'),
     },
     peerClientCertFile: {
       name: 'peer-client-cert-file',
-      type: text,
+      type: file,
       default: '',
       help: 'Path to the TLS certificate (PEM) for outgoing peer connections, if not --peer-cert-file.',
       file: peerSecurity('client-cert-file'),
     },
     peerClientKeyFile: {
       name: 'peer-client-key-file',
-      type: text,
+      type: file,
       default: '',
       help: 'Path to the TLS key (PEM) of --peer-client-cert-file.',
       file: peerSecurity('client-key-file'),
     },
     peerTrustedCaFile: {
       name: 'peer-trusted-ca-file',
-      type: text,
+      type: file,
       default: '',
       help: 'Path to the CA certificate (PEM) that peer certificates are verified against.',
       file: peerSecurity('trusted-ca-file'),
@@ -151,7 +151,7 @@ export const tlsOptions = {
     },
     peerCrlFile: {
       name: 'peer-crl-file',
-      type: text,
+      type: file,
       default: '',
       help: 'Path to a certificate revocation list (PEM or DER): reject peers whose certificate is on it.',
       file: peerSecurity('crl-file'),

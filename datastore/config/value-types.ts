@@ -8,11 +8,19 @@ import { parseBool, parseDuration, parseInteger, parseList } from './go-syntax.t
 import { checkBind, checkHosts, isIpAddress, parseAddresses } from './urls.ts';
 import type { Address } from './urls.ts';
 
+/** A path that the value of an option names. A socket is written, too. */
+export interface NamedPath {
+  readonly path: string;
+  readonly use: 'read file' | 'written file' | 'written directory';
+}
+
 export interface ValueType<T> {
   /** Flags of type `boolean` need no value. Config files have other ways to write a duration or a list. */
   readonly syntax: 'text' | 'boolean' | 'integer' | 'duration' | 'list';
   /** @param option its name, for the error. @throws ConfigError */
   parse(text: string, option: string): T;
+  /** The paths in a value, which a container must mount. */
+  paths?(value: T): readonly NamedPath[];
 }
 
 export function invalid(text: string, option: string, reason: string): ConfigError {
@@ -31,6 +39,15 @@ export function refined<A, B>(
 }
 
 export const text: ValueType<string> = { syntax: 'text', parse: (value) => value };
+
+/** A file that the replica reads; may be empty. */
+export const file: ValueType<string> = { ...text, paths: (path) => [{ path, use: 'read file' }] };
+
+/** A directory in which the replica writes; may be empty. */
+export const directory: ValueType<string> = {
+  ...text,
+  paths: (path) => [{ path, use: 'written directory' }],
+};
 
 export const nonEmptyText = refined(text, (value, option) => {
   if (value === '') throw new ConfigError(`--${option} must not be empty`);
@@ -75,6 +92,14 @@ export const list: ValueType<readonly string[]> = {
   parse: (value) => parseList(value).filter((part) => part !== ''),
 };
 
+export const logOutputs: ValueType<readonly string[]> = {
+  ...list,
+  paths: (outputs) =>
+    outputs
+      .filter((output) => !/^(default|(\/dev\/)?std(out|err)|\/dev\/null)$/.test(output))
+      .map((path) => ({ path, use: 'written file' })),
+};
+
 /** Origins of web pages, and `*` for all. */
 export const origins = refined(list, (given, option): readonly string[] =>
   given.map((text) => {
@@ -109,20 +134,29 @@ const urls: ValueType<readonly Address[]> = {
   },
 };
 
-/** URLs to listen on. */
-export const listenUrls = refined(urls, (addresses, option) => {
-  try {
-    checkBind(addresses);
-  } catch (error) {
-    throw new ConfigError(`--${option}: ${(error as Error).message}`);
-  }
-  return addresses;
-});
+const sockets = (addresses: readonly Address[]): NamedPath[] =>
+  addresses.map(({ path }) => ({ path, use: 'written file' }));
 
-export const nonEmptyListenUrls = refined(listenUrls, (addresses, option) => {
-  if (addresses.length === 0) throw new ConfigError(`--${option} must not be empty`);
-  return addresses;
-});
+/** URLs to listen on. */
+export const listenUrls: ValueType<readonly Address[]> = {
+  ...refined(urls, (addresses, option) => {
+    try {
+      checkBind(addresses);
+    } catch (error) {
+      throw new ConfigError(`--${option}: ${(error as Error).message}`);
+    }
+    return addresses;
+  }),
+  paths: sockets,
+};
+
+export const nonEmptyListenUrls: ValueType<readonly Address[]> = {
+  ...refined(listenUrls, (addresses, option) => {
+    if (addresses.length === 0) throw new ConfigError(`--${option} must not be empty`);
+    return addresses;
+  }),
+  paths: sockets,
+};
 
 /** URLs that this replica tells others of. @param form what the error says that they must be */
 export const advertisedUrls = (form: string): ValueType<readonly string[]> =>
