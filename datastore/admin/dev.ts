@@ -137,9 +137,8 @@ function startProcess(
   const child = spawn(
     process.execPath,
     [
-      // The size of the young generation matters for performance (hack/README.md), so the replicas get it,
-      // too.
-      ...process.execArgv.filter((arg) => arg.startsWith('--max-semi-space-size')),
+      // The replicas need the flags of bin/edgestore, too, but not others such as --inspect.
+      ...process.execArgv.filter((arg) => /^--(max-semi-space-size|require)=/.test(arg)),
       program,
       'serve',
       `--name=${replica.name}`,

@@ -1,4 +1,4 @@
-/** Writes the programs as plain JavaScript: `npm run build -- [--out DIRECTORY]`. */
+/** Writes the programs as plain JavaScript: `npm run compile -- [--out DIRECTORY]`. */
 import { rmSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
