@@ -108,10 +108,6 @@ export const errMemberNotEnoughStarted = error(
   Code.FAILED_PRECONDITION,
   're-configuration failed due to not enough started members',
 );
-export const errNoLearners = error(
-  Code.FAILED_PRECONDITION,
-  'learners are not supported: add a normal member, which serves clients once it has caught up',
-);
 export const errMemberNotLearner = error(Code.FAILED_PRECONDITION, 'can only promote a learner member');
 export const errNotLeader = error(Code.FAILED_PRECONDITION, 'not leader');
 export const errBadLeaderTransferee = error(Code.FAILED_PRECONDITION, 'bad leader transferee');

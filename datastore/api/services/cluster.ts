@@ -1,5 +1,5 @@
 /** The Cluster service. As in etcd, its response headers have no revision. */
-import { errMemberBadURLs, errNoLearners, errTooLong } from '../../base/errors.ts';
+import { errMemberBadURLs, errTooLong } from '../../base/errors.ts';
 import { limits } from '../../base/limits.ts';
 import { type ServiceContext, headerOf } from '../context.ts';
 import {
@@ -24,9 +24,9 @@ export function clusterService(context: ServiceContext): Method[] {
   const { cluster } = context;
   const header = () => headerOf(context, 0);
   return [
-    unary(service, 'MemberAdd', MemberAddRequest, MemberAddResponse, async ({ peerURLs, isLearner }) => {
+    // kubeadm asks for a learner. Every new member is like one that promotes itself when it has caught up.
+    unary(service, 'MemberAdd', MemberAddRequest, MemberAddResponse, async ({ peerURLs }) => {
       checkUrls(peerURLs);
-      if (isLearner) throw errNoLearners();
       const { member, members } = await cluster.add(peerURLs);
       return MemberAddResponse.fromPartial({
         header: header(),

@@ -236,7 +236,8 @@ describe('Cluster, Maintenance and Auth', () => {
         .member,
     ).toMatchObject({ ID: 8n });
     const learner = pb.MemberAddRequest.fromPartial({ peerURLs: ['http://10.0.0.2:2380'], isLearner: true });
-    await expect(call(client, add, learner)).rejects.toMatchObject({ code: Code.FAILED_PRECONDITION });
+    // kubeadm joins with this request, and takes a member that is no learner as promoted.
+    expect((await call(client, add, learner)).member).toMatchObject({ ID: 8n, isLearner: false });
     for (const peerURLs of [[], ['10.0.0.1:2380'], ['http://10.0.0.1:2380/path']]) {
       await expect(call(client, add, pb.MemberAddRequest.fromPartial({ peerURLs }))).rejects.toMatchObject({
         code: Code.INVALID_ARGUMENT,

@@ -21,7 +21,7 @@ export const packages: readonly TestPackage[] = [
       [/DefragOffline|BootstrapDefrag/, 'offline defragmentation: there is no bbolt file'],
       [
         /Learner|MemberPromote|ConsistentMemberList|ForceNewCluster|Reproduce20340/,
-        'consensus: it adds a learner of Raft, which is refused',
+        'consensus: it adds a learner of Raft, which becomes a normal member',
       ],
       [
         /MixVersions|ReleaseUpgrade|ClusterUpgrade/,
