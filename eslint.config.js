@@ -71,7 +71,8 @@ const doors = {
   'datastore/api': networkModules,
   // reads certificates and policies, and removes a socket file that a dead process left
   'datastore/server': ['fs', 'fs/promises', 'tls'],
-  'operator/runtime': ['fs', 'http', 'https'], // the connection to the apiserver
+  // the connection to the apiserver, through proxies and credential plugins
+  'operator/runtime': ['child_process', 'fs', 'http', 'https', 'net'],
   'operator/replica': ['http', 'https'], // the connection to replicas
   'operator/certificates': ['crypto'], // makes keys
 };

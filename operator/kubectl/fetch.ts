@@ -11,7 +11,7 @@ import { selectorText } from '../desired/names.ts';
 import type { EdgeStore } from '../resource/edgestore.ts';
 import type { BackupOverview, Condition, EdgeStoreReplicaStatus, LagBucket } from '../resource/status.ts';
 import { createClient } from '../runtime/client.ts';
-import type { ApiserverConnection } from '../runtime/connection.ts';
+import type { ApiserverConnection } from '../runtime/apiserver-connection.ts';
 import { pathOf } from '../runtime/objects.ts';
 import type { KubeObject } from '../runtime/objects.ts';
 

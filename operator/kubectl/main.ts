@@ -5,7 +5,7 @@ import { parseArgs } from 'node:util';
 import { nodeClock } from '../../datastore/host/node-clock.ts';
 import { CONTAINER } from '../desired/names.ts';
 import { createClient } from '../runtime/client.ts';
-import { connect } from '../runtime/connection.ts';
+import { connectLikeKubectl } from '../runtime/connection.ts';
 import { requestBackup, requestRestore } from './backup.ts';
 import type { PluginContext } from './backup.ts';
 import { isHealthy, storesText } from './render.ts';
@@ -13,7 +13,6 @@ import { fetchStores } from './fetch.ts';
 import { repairReplica } from './repair.ts';
 
 const usage = `kubectl edgestore status [NAME] [-n NAMESPACE | -A] [-o table|json]
-                         [--kubeconfig FILE] [--context NAME]
 
 Shows the status of EdgeStores: conditions and replicas as the operator reports them, and
 the revision, size, version and replication lag that each replica reports itself.
@@ -35,17 +34,20 @@ if NAME or its volumes exist. Under a new name, the fields backup, federation an
 out. --dry-run only prints the manifest. Requires permission to get edgestorebackups, to create and
 get edgestores, and to list persistentvolumeclaims.
 
-kubectl edgestore repair POD [--force] [-n NAMESPACE] [--kubeconfig FILE] [--context NAME]
+kubectl edgestore repair POD [--force] [-n NAMESPACE]
 
 Replaces the volume of a replica with an empty one, after its disk or node has been lost for good.
 The replica gets its data from the others. Fails if no other replica is ready. With --force, also
 replaces a replica that is ready, and does not wait for an unreachable node. Requires permission
 to get edgestores, and to list and delete pods and persistentvolumeclaims.
 
-kubectl edgestore exec POD [-n NAMESPACE] [--kubeconfig FILE] [--context NAME] -- COMMAND...
+kubectl edgestore exec POD [-n NAMESPACE] -- COMMAND...
 
 Runs a command of edgestore in the pod of a replica, for example "member list", "conflicts" or
-"drain --state". Requires permission to create pods/exec.`;
+"drain --state". Requires permission to create pods/exec.
+
+All commands use the cluster, user and namespace that kubectl would use, and take its flags
+--kubeconfig, --context, --cluster and --user.`;
 
 class UsageError extends Error {}
 
@@ -71,6 +73,8 @@ async function main(args: readonly string[]): Promise<number> {
       output: { type: 'string', short: 'o', default: 'table' },
       kubeconfig: { type: 'string', default: '' },
       context: { type: 'string', default: '' },
+      cluster: { type: 'string', default: '' },
+      user: { type: 'string', default: '' },
       force: { type: 'boolean', default: false },
       name: { type: 'string' },
       from: { type: 'string' },
@@ -88,10 +92,10 @@ async function main(args: readonly string[]): Promise<number> {
     const { from } = values;
     if (name === undefined || more.length > 0 || (command === 'restore') !== (from !== undefined))
       throw new UsageError('usage: kubectl edgestore backup NAME, or restore NAME --from BACKUP');
-    const connection = await connect(values.kubeconfig, nodeClock, values.context);
+    const connection = await connectLikeKubectl(values, nodeClock);
     const context: PluginContext = {
       client: createClient(connection, 'kubectl-edgestore'),
-      namespace: values.namespace ?? connection.namespace ?? 'default',
+      namespace: values.namespace || connection.namespace || 'default',
       print: (text) => void process.stdout.write(`${text}\n`),
       mode: values['dry-run'] ? 'print' : values['no-wait'] ? 'create' : 'wait',
     };
@@ -103,14 +107,14 @@ async function main(args: readonly string[]): Promise<number> {
   if (command === 'exec') {
     if (name === undefined || more.length > 0 || end < 0 || end === args.length - 1)
       throw new UsageError('usage: kubectl edgestore exec POD [-n NAMESPACE] -- COMMAND...');
-    const { namespace = '', kubeconfig, context } = values;
-    return execute(name, args.slice(end + 1), { namespace, kubeconfig, context });
+    const { namespace = '', kubeconfig, context, cluster, user } = values;
+    return execute(name, args.slice(end + 1), { namespace, kubeconfig, context, cluster, user });
   }
   if (command === 'repair') {
     if (name === undefined || more.length > 0)
       throw new UsageError('usage: kubectl edgestore repair POD [--force] [-n NAMESPACE]');
-    const connection = await connect(values.kubeconfig, nodeClock, values.context);
-    const namespace = values.namespace ?? connection.namespace ?? 'default';
+    const connection = await connectLikeKubectl(values, nodeClock);
+    const namespace = values.namespace || connection.namespace || 'default';
     const client = createClient(connection, 'kubectl-edgestore');
     process.stdout.write(`${await repairReplica(client, namespace, name, values.force)}\n`);
     return 0;
@@ -124,8 +128,8 @@ async function main(args: readonly string[]): Promise<number> {
     throw new UsageError(`invalid output format "${values.output}": must be table or json`);
   if (values['all-namespaces'] && (name !== undefined || values.namespace !== undefined))
     throw new UsageError('-A cannot be combined with a name or a namespace');
-  const connection = await connect(values.kubeconfig, nodeClock, values.context);
-  const namespace = values['all-namespaces'] ? null : (values.namespace ?? connection.namespace ?? 'default');
+  const connection = await connectLikeKubectl(values, nodeClock);
+  const namespace = values['all-namespaces'] ? null : values.namespace || connection.namespace || 'default';
   const stores = await fetchStores(connection, namespace, name);
   if (values.output === 'json') process.stdout.write(`${JSON.stringify(stores, null, 2)}\n`);
   else if (stores.length === 0)

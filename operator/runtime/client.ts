@@ -2,7 +2,9 @@
 import { request as httpRequest } from 'node:http';
 import type { IncomingMessage } from 'node:http';
 import { request as httpsRequest } from 'node:https';
-import type { ApiserverConnection } from './connection.ts';
+import type { Timer } from '../../datastore/host/host.ts';
+import { nodeClock } from '../../datastore/host/node-clock.ts';
+import type { ApiserverConnection } from './apiserver-connection.ts';
 import type { KubeObject } from './objects.ts';
 
 /** A response of the apiserver with a status code other than 2xx. */
@@ -114,8 +116,10 @@ export function createClient(
     headers: Record<string, string>,
     body: string | undefined,
     signal: AbortSignal,
+    headersWithinMs = REQUEST_TIMEOUT_MS,
   ): Promise<IncomingMessage> => {
     const credentials = await connection.headers();
+    let timer: Timer | undefined;
     const options = {
       method,
       agent: connection.agent as never,
@@ -131,12 +135,20 @@ export function createClient(
         );
         request.on('error', reject);
         request.end(body);
+        timer = nodeClock.after(headersWithinMs, () => {
+          const error = new Error(`no response from the apiserver for ${headersWithinMs / 1_000} s`);
+          // A request that still waits for its connection emits no error when it is destroyed.
+          reject(error);
+          request.destroy(error);
+        });
       });
       onResponse(method, String(response.statusCode));
       return response;
     } catch (error) {
       onResponse(method, '<error>');
       throw error;
+    } finally {
+      timer?.cancel();
     }
   };
   return {
@@ -163,12 +175,13 @@ export function createClient(
       return JSON.parse(responseText) as KubeObject;
     },
     async *stream(path, query, silenceMs, signal) {
-      const response = await send('GET', withQuery(path, query), {}, undefined, signal);
-      const code = response.statusCode ?? 0;
-      if (code !== 200) throw errorFrom(code, await readAll(response), response.headers['retry-after']);
+      const headersWithinMs = Math.min(silenceMs, REQUEST_TIMEOUT_MS);
+      const response = await send('GET', withQuery(path, query), {}, undefined, signal, headersWithinMs);
       response.setTimeout(silenceMs, () =>
         response.destroy(new Error(`no data on the watch for ${silenceMs / 1_000} s`)),
       );
+      const code = response.statusCode ?? 0;
+      if (code !== 200) throw errorFrom(code, await readAll(response), response.headers['retry-after']);
       response.setEncoding('utf8');
       let rest = '';
       for await (const chunk of response as AsyncIterable<string>) {

@@ -91,9 +91,31 @@ test('one of two leads; the other takes over only after the lease has expired', 
   const lost = clock.monotonicMs() - from;
   expect(b.log).toEqual([]);
   await clock.until(() => b.log.includes('gained'), 30_000);
-  expect(lost).toBeLessThanOrEqual(15_000);
+  expect(lost).toBeLessThanOrEqual(10_000);
   expect(clock.monotonicMs() - from).toBeGreaterThan(lost);
   await b.election.stop();
+});
+
+test('a leader whose requests hang stops 10 s after it began its last renewal', async () => {
+  const clock = new SimClock();
+  const api = leases().api();
+  const call = api.call.bind(api);
+  const a = operator('a', api, clock);
+  // The first renewal begins at 2 s, and is answered at 6 s. No other is answered.
+  await clock.run(1_000);
+  let renewals = 0;
+  api.call = async (request) => {
+    const response = await call(request);
+    if (request.method !== 'PUT') return response;
+    return new Promise((resolve, reject) => {
+      if (renewals++ === 0) clock.machine().after(4_000, () => resolve(response));
+      request.signal?.addEventListener('abort', () => reject(new Error('aborted')));
+    });
+  };
+  await clock.run(10_900);
+  expect(a.log).toEqual(['gained']);
+  await clock.run(200);
+  expect([a.log, a.election.leading]).toEqual([['gained', 'lost'], false]);
 });
 
 test('a leader that stops releases the lease, and its successor takes over at once', async () => {

@@ -7,11 +7,11 @@
  * can take over. A leader that shuts down releases the lease, so that its successor need not wait for it to
  * expire.
  */
-import type { Clock, Random } from '../../datastore/host/host.ts';
+import type { Clock, Random, Timer } from '../../datastore/host/host.ts';
 import type { Logger } from '../../datastore/host/log.ts';
 import { isConflict, isNotFound } from './client.ts';
 import type { KubeClient } from './client.ts';
-import type { ServiceAccount } from './connection.ts';
+import type { ServiceAccount } from './apiserver-connection.ts';
 import { formatMicroTime } from './timestamps.ts';
 import type { KubeObject, Resource } from './objects.ts';
 import { pathOf } from './objects.ts';
@@ -61,7 +61,9 @@ export class Election {
   /** The lease as last observed, and when this process first observed it in that state. */
   #seen: { readonly spec: string; readonly atMs: number } | null = null;
   #leading = false;
-  #renewedAtMs = 0;
+  #lost = false;
+  /** Ends the leadership at the renew deadline, even while a request is running. */
+  #deadline: Timer | undefined;
   #running: Promise<void> = Promise.resolve();
 
   constructor(options: ElectionOptions) {
@@ -87,6 +89,7 @@ export class Election {
   async stop(): Promise<void> {
     this.#stop.abort();
     await this.#running;
+    this.#deadline?.cancel();
     if (!this.#leading) return;
     this.#leading = false;
     await this.#release().catch((error: unknown) =>
@@ -97,8 +100,10 @@ export class Election {
   }
 
   async #loop(): Promise<void> {
-    const { clock, random, log, onGained, onLost } = this.#options;
+    const { clock, random, log, onGained } = this.#options;
     while (!this.#stop.signal.aborted) {
+      // The others may see a renewal, and count from it, long before its response arrives here.
+      const startedAtMs = clock.monotonicMs();
       let held = false;
       try {
         held = await this.#withDeadline((signal) => this.#tryHold(signal));
@@ -106,24 +111,28 @@ export class Election {
         if (!this.#stop.signal.aborted && !isConflict(error))
           log.warn('failed to acquire or renew the lease', { error });
       }
-      const now = clock.monotonicMs();
-      if (held) {
-        this.#renewedAtMs = now;
+      if (held && !this.#lost) {
+        this.#deadline?.cancel();
+        const leftMs = startedAtMs + this.#renewDeadlineMs - clock.monotonicMs();
+        this.#deadline = clock.after(Math.max(0, leftMs), () => this.#lose());
         if (!this.#leading) {
           this.#leading = true;
           log.info('acquired the lease', { identity: this.#options.identity });
           onGained();
         }
-      } else if (this.#leading && now - this.#renewedAtMs >= this.#renewDeadlineMs) {
-        this.#leading = false;
-        log.error('lost the lease');
-        onLost();
-        return;
       }
       await this.#pause(
         this.#leading ? this.#retryPeriodMs : this.#retryPeriodMs * (1 + (JITTER - 1) * random.float()),
       );
     }
+  }
+
+  #lose(): void {
+    this.#leading = false;
+    this.#lost = true;
+    this.#stop.abort();
+    this.#options.log.error('lost the lease');
+    this.#options.onLost();
   }
 
   /** Not `AbortSignal.any`: Node 24 never frees its result if that is passed to `AbortSignal.any` again. */

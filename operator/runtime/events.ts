@@ -29,7 +29,17 @@ export interface EventRecorder {
 /** A repeated Event within this time increases the count of the first one, as in client-go. */
 const SERIES_MS = 6 * 60_000;
 const RECENT_EVENTS_MAX = 1_024;
-const NOTE_LENGTH_MAX = 1_024;
+/** The apiserver's limits. It counts bytes. */
+const NOTE_BYTES_MAX = 1_024;
+const INSTANCE_BYTES_MAX = 128;
+const NAME_LENGTH_MAX = 253;
+
+function shortened(text: string, bytesMax: number): string {
+  if (Buffer.byteLength(text) <= bytesMax) return text;
+  // encodeInto stops before a character that does not fit.
+  const { read } = new TextEncoder().encodeInto(text, new Uint8Array(bytesMax - Buffer.byteLength('…')));
+  return `${text.slice(0, read)}…`;
+}
 
 interface SentEvent {
   readonly name: string;
@@ -49,7 +59,7 @@ export function eventRecorder(
 
   const send = async (about: KubeObject, { type, reason, action, note }: EventNote): Promise<void> => {
     const namespace = about.metadata.namespace ?? 'default';
-    const text = note.length > NOTE_LENGTH_MAX ? `${note.slice(0, NOTE_LENGTH_MAX - 1)}…` : note;
+    const text = shortened(note, NOTE_BYTES_MAX);
     const key = JSON.stringify([about.metadata.uid, type, reason, action, text]);
     const nowMs = clock.wallMs();
     const before = sent.get(key);
@@ -70,7 +80,8 @@ export function eventRecorder(
       }
     }
     const hash = createHash('sha256').update(key).update(String(nowMs)).digest('hex');
-    const name = `${about.metadata.name}.${hash.slice(0, 16)}`;
+    const suffix = `.${hash.slice(0, 16)}`;
+    const name = about.metadata.name.slice(0, NAME_LENGTH_MAX - suffix.length).replace(/[-.]+$/, '') + suffix;
     if (sent.size >= RECENT_EVENTS_MAX) sent.delete(sent.keys().next().value as string);
     sent.set(key, { name, atMs: nowMs, count: 1 });
     await client.call({
@@ -82,7 +93,7 @@ export function eventRecorder(
         metadata: { name, namespace },
         eventTime: formatMicroTime(nowMs),
         reportingController: controller,
-        reportingInstance: instance,
+        reportingInstance: shortened(instance, INSTANCE_BYTES_MAX),
         type,
         reason,
         action,

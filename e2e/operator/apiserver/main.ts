@@ -20,6 +20,7 @@ import { isWrite, requestsOf, writePolicy } from './audit.ts';
 import { backupSteps, installBackupCrd } from './backup-steps.ts';
 import { crdSteps } from './crd-steps.ts';
 import { EdgeStores } from './edge-stores.ts';
+import { kubeconfigSteps } from './kubeconfig-steps.ts';
 import { lifecycleSteps, manyStores } from './lifecycle-steps.ts';
 import { ACCOUNT, OperatorProcess, createAccount } from './operator-process.ts';
 import { SimulatedReplicas } from './replicas.ts';
@@ -38,6 +39,7 @@ const replicasEach = Number(values.replicas);
 const POLL_SECONDS = 5;
 
 await using dir = TempDir.create('operator');
+await kubeconfigSteps(dir, steps);
 await using backend = await edgestoreCluster({ dir });
 await backend.start();
 writePolicy(dir.join('audit-policy.json'));
