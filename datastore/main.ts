@@ -1,10 +1,12 @@
 #!/usr/bin/env node
-/** The entry point: runs a command. Without a command it is `serve`, so that EdgeStore starts like etcd. */
-import { ConfigError } from './config/errors.ts';
+/** The entry point: runs a command. */
+import { errorText } from './admin/error-text.ts';
+import { parseCommandLine } from './admin/command-line.ts';
+import type { CommandLine } from './admin/command-line.ts';
+import { printable, printableLines } from './base/printable.ts';
 import { startProblem } from './server/start-problem.ts';
 import { configure } from './config/config.ts';
 import { commands, helpText } from './config/help.ts';
-import { nearest } from './config/suggest.ts';
 import { versionText } from './config/version.ts';
 import { collectRarely } from './host/heap.ts';
 import { readFileSync } from 'node:fs';
@@ -12,14 +14,11 @@ import { enableCompileCache, flushCompileCache } from 'node:module';
 import { fileURLToPath } from 'node:url';
 
 const print = (text: string): void => {
-  process.stdout.write(`${text}\n`);
+  process.stdout.write(`${printableLines(text)}\n`);
 };
 
 /** Runs a command. Returns the exit code. */
-async function run(args: readonly string[]): Promise<number> {
-  const [first = 'serve'] = args;
-  const command = first.startsWith('-') ? 'serve' : first;
-  const rest = first.startsWith('-') || args.length === 0 ? args : args.slice(1);
+async function run({ command, args: rest }: CommandLine): Promise<number> {
   switch (command) {
     case 'serve':
       return serve(rest);
@@ -46,23 +45,19 @@ async function run(args: readonly string[]): Promise<number> {
     case 'site':
       return (await import('./admin/site.ts')).site(rest, print);
     case 'version':
-      print(versionText(process.version, `${process.platform}/${process.arch}`));
+      if (rest.includes('--help') || rest.includes('-h'))
+        print(`Usage: edgestore version\n\n${commands.version}`);
+      else print(versionText(process.version, `${process.platform}/${process.arch}`));
       return 0;
     case 'help':
       print(helpText());
       return 0;
-    default: {
-      const names = Object.keys(commands);
-      const suggestion = nearest(command, names);
-      const hint = suggestion === undefined ? '' : ` (did you mean "${suggestion}"?)`;
-      throw new ConfigError(`unknown command "${command}"${hint}. Commands: ${names.join(', ')}`);
-    }
   }
 }
 
 async function serve(args: readonly string[]): Promise<number> {
   const command = configure(args, process.env, (path) => readFileSync(path, 'utf8'));
-  if (command.type !== 'serve') return run([command.type]);
+  if (command.type !== 'serve') return run({ command: command.type, args: [] });
   // Loaded late: `version` and `help` need none of it.
   const { serveReplica } = await import('./server/serve.ts');
   const { settings } = command;
@@ -82,7 +77,7 @@ process.on('warning', (warning) => {
   // DEP0123: a library has set an IP address as TLS server name. That is harmless.
   if (warning.name !== 'ExperimentalWarning' && (warning as { code?: string }).code !== 'DEP0123')
     process.stderr.write(
-      `${JSON.stringify({ level: 'warn', msg: 'Node.js warning', warning: warning.message })}\n`,
+      `${printable(JSON.stringify({ level: 'warn', msg: 'Node.js warning', warning: warning.message }))}\n`,
     );
 });
 collectRarely();
@@ -96,14 +91,14 @@ process.stdout.on('error', () => process.exit(0));
 // The host's timers do not keep the process alive, but it must live while it only waits to join a cluster.
 setInterval(() => {}, 2 ** 30);
 
+let line: CommandLine | undefined;
 try {
-  process.exit(await run(process.argv.slice(2)));
+  line = parseCommandLine(process.argv.slice(2));
+  process.exit(await run(line));
 } catch (error) {
-  const known =
-    error instanceof ConfigError || (error as { code?: string }).code?.startsWith('ERR_PARSE_ARGS') === true;
-  const line = known ? (error as Error).message : startProblem(error);
-  process.stderr.write(
-    `edgestore: ${line ?? (error instanceof Error ? (error.stack ?? error.message) : String(error))}\n`,
-  );
+  const problem = startProblem(error);
+  const text =
+    problem === undefined ? errorText(error, `edgestore help ${line?.command}`) : printable(problem);
+  process.stderr.write(`edgestore: ${text}\n`);
   process.exit(1);
 }

@@ -1,5 +1,7 @@
 #!/usr/bin/env node
 /** `edgestore-operator`: reconciles EdgeStore resources. The only place that ends the process. */
+import { printable } from '../datastore/base/printable.ts';
+import { oneLine } from '../datastore/base/text.ts';
 import { collectOften } from '../datastore/host/heap.ts';
 import { OptionError, operatorHelp, parseOptions } from './options.ts';
 
@@ -13,7 +15,7 @@ async function main(): Promise<number> {
       process.stdout.write(`${operatorHelp()}\n`);
       return 0;
     }
-    process.stderr.write(`edgestore-operator: ${error.message}\n`);
+    process.stderr.write(`edgestore-operator: ${printable(oneLine(error.message))}\n`);
     return 1;
   }
   collectOften();

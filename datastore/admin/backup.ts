@@ -9,6 +9,7 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import type { BackupResult } from '../base/backup-result.ts';
 import { limits } from '../base/limits.ts';
+import { printable } from '../base/printable.ts';
 import { timeInName } from '../base/text.ts';
 import { ConfigError } from '../config/errors.ts';
 import { directoryFolder } from './backup/directory.ts';
@@ -166,11 +167,11 @@ export async function backup(
     environment['AWS_REGION'] ?? 'us-east-1',
   );
   if (command === 'list') {
-    for (const each of await listBackups(folder)) print(folder.locate(each));
+    for (const each of await listBackups(folder)) print(printable(folder.locate(each)));
     return 0;
   }
   const credentials = credentialsFrom(values, environment);
-  const endpoints = endpointsFrom(values.endpoints, environment, credentials);
+  const endpoints = endpointsFrom(values, environment, credentials);
   const source = { endpoints, credentials, tokenFile: values['admin-token-file'] };
   const task = values.id === '' ? null : `${values.id} ${values['data-dir']}`;
   const result = await perform(values['progress-port'], task, (work) => {
@@ -187,7 +188,9 @@ export async function backup(
   });
   if (values['result-file'] !== undefined) await writeFile(values['result-file'], JSON.stringify(result));
   const what = `${result.keys} keys of revision ${result.revision} (${bytesText(result.sizeBytes)})`;
-  print(`${command === 'create' ? `Saved ${what} at` : `Restored ${what} from`} ${result.location}`);
-  if (result.warning !== undefined) print(`Warning: ${result.warning}`);
+  print(
+    `${command === 'create' ? `Saved ${what} at` : `Restored ${what} from`} ${printable(result.location)}`,
+  );
+  if (result.warning !== undefined) print(`Warning: ${printable(result.warning)}`);
   return 0;
 }

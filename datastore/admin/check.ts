@@ -152,7 +152,7 @@ export async function check(
   }
   const deadline = Date.now() + parseSeconds('wait', values.wait);
   const credentials = credentialsFrom(values, environment);
-  const endpoints = endpointsFrom(values.endpoints, environment, credentials);
+  const endpoints = endpointsFrom(values, environment, credentials);
   const rows: string[][] = [];
   for (const writer of endpoints) {
     const name = `${process.pid}-${Date.now()}-${Math.random().toString(36).slice(2)}`;

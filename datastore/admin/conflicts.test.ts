@@ -42,6 +42,21 @@ test('edgestore conflicts sends the admin token', async () => {
   }
 });
 
+test('edgestore conflicts shows each key in one line, also one that is not text', async () => {
+  const entries = [listed('a\nb\x1b[2J', { path: 'c\rd' }), listed('\ufffd', { keyBase64: '/w==' })];
+  const server = createServer((_request, response) =>
+    response.end(JSON.stringify({ dropped: 0, conflicts: entries })),
+  ).listen(0, '127.0.0.1');
+  await new Promise((resolve) => server.once('listening', resolve));
+  const { port } = server.address() as AddressInfo;
+  let text = '';
+  await conflicts(['--endpoint', `127.0.0.1:${port}`], {}, (printed) => (text = printed)).finally(() =>
+    server.close(),
+  );
+  expect(text.split('\n').map((line) => line.split(/ +/)[2])).toEqual(['KEY', 'a\\nb\\u001b[2J', '\\xff']);
+  expect(text).toContain(' c\\rd ');
+});
+
 test('edgestore conflicts lists the conflicts of each replica', async () => {
   const server = createServer((request, response) => {
     response.end(

@@ -1,5 +1,6 @@
 /** `edgestore conflicts`: the conflict logs of replicas. */
 import { parseArgs } from 'node:util';
+import { printable, printableKey } from '../base/printable.ts';
 import { ConfigError } from '../config/errors.ts';
 import { helpFlag, outputFlag, usage } from './flags.ts';
 import { textTable } from './table.ts';
@@ -16,7 +17,6 @@ import {
 const flags = {
   ...adminEndpointsFlags,
   ...adminTokenFlag,
-  endpoint: { type: 'string', value: 'HOST:PORT', help: 'Another name for --endpoints.' },
   prefix: { type: 'string', value: 'PREFIX', default: '', help: 'Only show keys with this prefix.' },
   ...outputFlag,
   timeout: { type: 'string', value: 'SECONDS', default: '5', help: 'Time that each replica has to respond.' },
@@ -30,6 +30,7 @@ export const conflictsUsage = usage(
       Lists writes that lost to a concurrent write, in whole or in part, the oldest first. Each replica
       detects conflicts for itself and keeps the latest ones in memory.`,
     `  TIME           when the replica detected the conflict; unknown for conflicts before its last restart
+  KEY            with escapes such as \\n and \\xff; -o json has the exact bytes as keyBase64
   RULE           why the write lost; docs/merging.md explains the rules
   FIELD          field of the Kubernetes object; empty for the whole value
   WINNER, LOSER  the two writes, as COUNTER@SLOT.INCARNATION of the replica that wrote them
@@ -48,6 +49,8 @@ interface WriteStamp {
 interface ConflictEntry {
   readonly time: string | null;
   readonly key: string;
+  /** Missing from older replicas. */
+  readonly keyBase64?: string;
   readonly space: string;
   readonly kind: string;
   readonly rule: string;
@@ -73,12 +76,15 @@ interface EndpointConflicts extends Partial<ConflictPage> {
 const stampText = (stamp: WriteStamp | null): string =>
   stamp === null ? '-' : `${stamp.lamport}@${stamp.log}`;
 
+const keyText = ({ key, keyBase64 }: ConflictEntry): string =>
+  printableKey(keyBase64 === undefined ? Buffer.from(key) : Buffer.from(keyBase64, 'base64'));
+
 function conflictsText(replicas: readonly EndpointConflicts[]): string {
   const rows = replicas.flatMap(({ endpoint, conflicts: entries = [] }) =>
     entries.map((entry) => [
       endpoint,
       entry.time ?? 'before the restart',
-      entry.space === 'system' ? `(system) ${entry.key}` : entry.key,
+      entry.space === 'system' ? `(system) ${keyText(entry)}` : keyText(entry),
       entry.kind,
       entry.rule,
       entry.path ?? '',
@@ -88,7 +94,7 @@ function conflictsText(replicas: readonly EndpointConflicts[]): string {
     ]),
   );
   const notes = replicas.flatMap(({ endpoint, error, dropped = 0 }) => [
-    ...(error === undefined ? [] : [`${endpoint}: unreachable: ${error}`]),
+    ...(error === undefined ? [] : [`${endpoint}: unreachable: ${printable(error)}`]),
     ...(dropped > 0 ? [`${endpoint}: ${dropped} older conflicts have been discarded`] : []),
   ]);
   return [
@@ -114,24 +120,22 @@ export async function conflicts(
   const credentials = credentialsFrom(values, environment);
   const tokenFile = tokenFileFrom(values, environment);
   const replicas = await Promise.all(
-    endpointsFrom(values.endpoints ?? values.endpoint, environment, credentials).map(
-      async (endpoint): Promise<EndpointConflicts> => {
-        try {
-          const target = { endpoint, credentials, tokenFile, timeoutMs };
-          const page = await requestAdmin<ConflictPage>(target, 'GET', '/admin/conflicts');
-          return {
-            endpoint: endpoint.address,
-            dropped: page.dropped,
-            conflicts: page.conflicts.filter(({ key }) => key.startsWith(values.prefix)),
-          };
-        } catch (error) {
-          return {
-            endpoint: endpoint.address,
-            error: error instanceof Error ? error.message : String(error),
-          };
-        }
-      },
-    ),
+    endpointsFrom(values, environment, credentials).map(async (endpoint): Promise<EndpointConflicts> => {
+      try {
+        const target = { endpoint, credentials, tokenFile, timeoutMs };
+        const page = await requestAdmin<ConflictPage>(target, 'GET', '/admin/conflicts');
+        return {
+          endpoint: endpoint.address,
+          dropped: page.dropped,
+          conflicts: page.conflicts.filter(({ key }) => key.startsWith(values.prefix)),
+        };
+      } catch (error) {
+        return {
+          endpoint: endpoint.address,
+          error: error instanceof Error ? error.message : String(error),
+        };
+      }
+    }),
   );
   print(values.output === 'json' ? JSON.stringify(replicas, null, 2) : conflictsText(replicas));
   return replicas.every(({ error }) => error === undefined) ? 0 : 1;

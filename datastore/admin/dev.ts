@@ -10,6 +10,7 @@ import type { AddressInfo } from 'node:net';
 import { join, relative, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
+import { printable } from '../base/printable.ts';
 import { ConfigError } from '../config/errors.ts';
 import { helpFlag, usage } from './flags.ts';
 
@@ -91,9 +92,8 @@ export async function planReplicas(directory: string, preferred: Ports): Promise
   }
   if (known.length > 0 && known.length !== preferred.length) {
     throw new ConfigError(
-      `
-        ${directory} has the data of ${known.length} replicas: use --replicas ${known.length}, choose another
-        --data-dir, or delete the directory`,
+      `${directory} has the data of ${known.length} replicas: use --replicas ${known.length}, choose ` +
+        'another --data-dir, or delete the directory',
     );
   }
   const taken = new Set<number>();
@@ -105,9 +105,8 @@ export async function planReplicas(directory: string, preferred: Ports): Promise
     const peerPort = await choosePort(knownPeerPort ?? peer, taken);
     if (knownPeerPort !== undefined && knownPeerPort !== peerPort)
       throw new ConfigError(
-        `
-          port ${knownPeerPort} is in use by another program; the cluster in ${directory} needs it as a peer
-          port`,
+        `port ${knownPeerPort} is in use, and the cluster in ${directory} needs it as a peer port. Is that ` +
+          'cluster running already? For a second one, choose another --data-dir',
       );
     taken.add(peerPort);
     replicas.push({ name: `n${i + 1}`, clientPort, peerPort });
@@ -161,13 +160,12 @@ function startProcess(
 const hasExited = ({ exitCode, signalCode }: ChildProcess): boolean =>
   exitCode !== null || signalCode !== null;
 
-const lastLines = (log: string): string =>
-  readFileSync(log, 'utf8').trimEnd().split('\n').slice(-5).join('\n');
+const lastLine = (log: string): string => readFileSync(log, 'utf8').trimEnd().split('\n').at(-1) ?? '';
 
 async function waitUntilReady({ name }: DevReplica, { child, log }: RunningProcess): Promise<void> {
   const deadline = Date.now() + START_TIMEOUT_MS;
   while (!readFileSync(log, 'utf8').includes(READY_LINE)) {
-    if (hasExited(child)) throw new ConfigError(`${name} did not start:\n${lastLines(log)}`);
+    if (hasExited(child)) throw new ConfigError(`${name} did not start; ${log} ends with: ${lastLine(log)}`);
     if (Date.now() > deadline)
       throw new ConfigError(`${name} is not ready after ${START_TIMEOUT_MS / 1000} s; see ${log}`);
     await sleep(50);
@@ -204,7 +202,9 @@ function welcome(
   directory: string,
 ): string {
   const endpoints = replicas.map(({ clientPort }) => `${LOOPBACK}:${clientPort}`);
-  const shown = relative('', directory).startsWith('..') ? directory : relative('', directory);
+  const shown = printable(relative('', directory).startsWith('..') ? directory : relative('', directory));
+  const isInstalled = process.execArgv.some((arg) => arg.startsWith('--require='));
+  const command = isInstalled ? 'edgestore' : 'npm run --silent edgestore --';
   const rows = replicas.map(
     ({ name }, i) =>
       `  ${name}  http://${endpoints[i]}  pid ${processes[i]?.child.pid}  ${join(shown, `${name}.log`)}`,
@@ -229,7 +229,7 @@ The same without etcdctl, through the JSON gateway (keys and values are in base6
 
 Show the state of the replicas:
 
-  npm run --silent edgestore -- status --endpoints ${endpoints.join(',')}
+  ${command} status --endpoints ${endpoints.join(',')}
 
 To see a failure, kill a replica by its pid: the others keep working. Ctrl-C stops all replicas.
 The data stays in ${shown}, and the next start continues with it.

@@ -1,5 +1,6 @@
 /** `edgestore drain`: takes a replica out of service without losing data. */
 import { parseArgs } from 'node:util';
+import { printable } from '../base/printable.ts';
 import { helpFlag, usage } from './flags.ts';
 import { adminEndpointFlags, adminTokenFlag, requestAdmin, targetFrom } from './target.ts';
 
@@ -68,6 +69,6 @@ export async function drain(
     : values.state
       ? await requestAdmin<DrainProgress>(target, 'GET', '/admin/drain')
       : await requestAdmin<DrainProgress>(waiting, 'POST', `/admin/drain${wait}`);
-  print(progressText(progress));
+  print(printable(progressText(progress)));
   return values.cancel || values.state || progress.state === 'drained' ? 0 : 1;
 }

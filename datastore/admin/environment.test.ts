@@ -37,14 +37,14 @@ describe('flags take precedence over the environment', () => {
   });
 
   test('endpoints without a scheme use TLS if there are certificates', () => {
-    expect(endpointsFrom(undefined, {}, none)).toEqual([{ address: '127.0.0.1:2379', tls: false }]);
-    expect(endpointsFrom(undefined, environment, credentialsFrom({}, environment))).toEqual([
+    expect(endpointsFrom({}, {}, none)).toEqual([{ address: '127.0.0.1:2379', tls: false }]);
+    expect(endpointsFrom({}, environment, credentialsFrom({}, environment))).toEqual([
       { address: 'a:1', tls: true },
       { address: 'b:2', tls: false },
     ]);
-    expect(endpointsFrom('c:3', environment, { ...none, certFile: '/e/cert', keyFile: '/e/key' })).toEqual([
-      { address: 'c:3', tls: true },
-    ]);
+    expect(
+      endpointsFrom({ endpoints: 'c:3' }, environment, { ...none, certFile: '/e/cert', keyFile: '/e/key' }),
+    ).toEqual([{ address: 'c:3', tls: true }]);
     expect(targetFrom({ timeout: '5' }, environment)).toEqual({
       endpoint: { address: 'a:1', tls: true },
       credentials: credentialsFrom({}, environment),

@@ -8,6 +8,10 @@ test('a series with labels', () => {
   ]);
 });
 
+test('a label has the value that it had before it was escaped', () => {
+  expect(parseExposition('up{a="q\\"\\\\n\\n\r"} 1')[0]?.labels).toEqual({ a: 'q"\\n\n\r' });
+});
+
 test('the time to skip a malformed label does not grow with the square of its length', () => {
   expect(growth((size) => parseExposition(`up{${'a'.repeat(size)}} 1`), 1_000)).toBeLessThan(64);
 });

@@ -9,12 +9,12 @@ export interface ScrapedSeries {
 /** The series of a scrape. Malformed lines are skipped. */
 export function parseExposition(text: string): ScrapedSeries[] {
   return text.split('\n').flatMap((line): ScrapedSeries[] => {
-    const match = /^([a-zA-Z_:][\w:]*)(?:\{(.*)\})? (\S+)$/.exec(line);
+    const match = /^([a-zA-Z_:][\w:]*)(?:\{(.*)\})? (\S+)$/s.exec(line);
     if (match === null) return [];
     const labels = Object.fromEntries(
       [...(match[2] ?? '').matchAll(/\b(\w+)="((?:[^"\\]|\\.)*)"/g)].map(([, key, value]) => [
         key ?? '',
-        value ?? '',
+        (value ?? '').replace(/\\(.)/g, (_, character: string) => (character === 'n' ? '\n' : character)),
       ]),
     );
     return [{ name: match[1] ?? '', labels, value: Number(match[3]) }];

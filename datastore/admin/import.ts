@@ -2,6 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { errCompacted } from '../base/errors.ts';
+import { printable, printableKey } from '../base/printable.ts';
 import { ConfigError } from '../config/errors.ts';
 import { parseEndpoint } from './client.ts';
 import { helpFlag, usage } from './flags.ts';
@@ -168,7 +169,7 @@ async function copy(mirror: Mirror, stop: AbortSignal | null, print: Print): Pro
       mirror.applied = null;
     } catch (error) {
       if (stop === null || stop.aborted || !(error instanceof ConfigError)) throw error;
-      print(`${error.message}; trying again`);
+      print(`${printable(error.message)}; trying again`);
       await sleep(RETRY_MS);
     }
   }
@@ -185,7 +186,7 @@ async function checkEmpty(target: StoreClient, bounds: KeyBounds): Promise<void>
   const found = (await keysOf(target, bounds, 0n).next()).value ?? null;
   if (found === null) return;
   throw new ConfigError(
-    `${target.endpoint.address} has keys already, such as ${JSON.stringify(found.key.toString())}. Use ` +
+    `${target.endpoint.address} has keys already, such as "${printableKey(found.key)}". Use ` +
       '--resume to continue an import: it deletes keys that the source does not have',
   );
 }

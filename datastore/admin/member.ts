@@ -8,11 +8,12 @@ import {
   MemberUpdateRequest,
   MemberUpdateResponse,
 } from '../api/generated/etcdserverpb/rpc.ts';
+import { printable, shellAssignment } from '../base/printable.ts';
 import { ConfigError } from '../config/errors.ts';
 import { callMethod } from './client.ts';
 import { helpFlag, usage } from './flags.ts';
 import { textTable } from './table.ts';
-import { adminTokenFlag, endpointFlags, requestAdmin, targetFrom } from './target.ts';
+import { adminTokenFlag, endpointsFlags, requestAdmin, respondingTarget } from './target.ts';
 import type { AdminTarget } from './target.ts';
 
 const flags = {
@@ -22,7 +23,7 @@ const flags = {
     default: '',
     help: 'Peer URLs of the member, for add and update.',
   },
-  ...endpointFlags,
+  ...endpointsFlags,
   ...adminTokenFlag,
   timeout: { type: 'string', value: 'SECONDS', default: '15', help: 'Time that the replica has to respond.' },
   ...helpFlag,
@@ -31,7 +32,7 @@ const flags = {
 export const memberUsage = usage(
   'edgestore member COMMAND [flags]',
   [
-    'Lists and changes the members of the cluster.',
+    'Lists and changes the members of the cluster, at the first of the endpoints that responds.',
     `  list                        list the members
   add NAME --peer-urls URL    add a member, and print the settings with which to start its replica
   update ID --peer-urls URL   change the peer URLs of a member
@@ -103,6 +104,10 @@ async function callCluster<Request, Response>(
 }
 
 async function addMember(target: AdminTarget, name: string, peerURLs: readonly string[]): Promise<string> {
+  if (name === '' || /[,=]/.test(name) || printable(name) !== name)
+    throw new ConfigError(
+      `"${name}" cannot be a name in --initial-cluster: it is empty, or has ",", "=" or a control character`,
+    );
   const request = MemberAddRequest.fromPartial({ peerURLs: [...peerURLs] });
   const { member: added, members } = await callCluster(
     target,
@@ -114,12 +119,13 @@ async function addMember(target: AdminTarget, name: string, peerURLs: readonly s
   const cluster = members
     .flatMap((m) => m.peerURLs.map((url) => `${m.ID === added?.ID ? name : m.name}=${url}`))
     .join(',');
-  return `Member ${(added?.ID ?? 0n).toString(16)} added
-
-ETCD_NAME="${name}"
-ETCD_INITIAL_CLUSTER="${cluster}"
-ETCD_INITIAL_ADVERTISE_PEER_URLS="${peerURLs.join(',')}"
-ETCD_INITIAL_CLUSTER_STATE="existing"`;
+  const settings = Object.entries({
+    ETCD_NAME: name,
+    ETCD_INITIAL_CLUSTER: cluster,
+    ETCD_INITIAL_ADVERTISE_PEER_URLS: peerURLs.join(','),
+    ETCD_INITIAL_CLUSTER_STATE: 'existing',
+  }).map(([variable, value]) => shellAssignment(variable, printable(value)));
+  return `Member ${(added?.ID ?? 0n).toString(16)} added\n\n${settings.join('\n')}`;
 }
 
 /** @returns the exit code @throws ConfigError */
@@ -134,7 +140,7 @@ export async function member(
     print(memberUsage);
     return values.help ? 0 : 1;
   }
-  const target = targetFrom(values, environment);
+  const target = await respondingTarget(values, environment);
   const peerURLs = values['peer-urls']
     .split(',')
     .map((url) => url.trim())

@@ -5,6 +5,7 @@ import { SnapshotRequest, SnapshotResponse } from '../api/generated/etcdserverpb
 import { BackupReader } from '../backup/read.ts';
 import type { Progress } from '../backup/read.ts';
 import { limits } from '../base/limits.ts';
+import { printable } from '../base/printable.ts';
 import { ConfigError } from '../config/errors.ts';
 import { keyPrefixes } from '../config/value-types.ts';
 import { nodeClock } from '../host/node-clock.ts';
@@ -95,14 +96,14 @@ export async function snapshot(
     throw new ConfigError(`usage: edgestore snapshot ${command} FILE [flags]`);
   if (command === 'save') {
     const credentials = credentialsFrom(values, environment);
-    const [endpoint, ...others] = endpointsFrom(values.endpoints, environment, credentials);
+    const [endpoint, ...others] = endpointsFrom(values, environment, credentials);
     if (others.length > 0)
       throw new ConfigError('snapshot save needs a single endpoint: a backup is made by one replica');
     const progress = new ProgressLine();
     const bytes = await saveSnapshot(endpoint, credentials, file, (done, all) =>
       progress.show(() => `saving: ${percent(done, all)} of ${bytesText(all)}`),
     ).finally(() => progress.clear());
-    print(`Snapshot saved at ${file} (${bytesText(bytes)})`);
+    print(`Snapshot saved at ${printable(file)} (${bytesText(bytes)})`);
     return 0;
   }
   if (command === 'status') {
@@ -207,7 +208,7 @@ async function restore(options: Omit<RestoreOptions, 'progress'>, print: Print):
   const { keys, leases, revision, newRevision, keysWithoutLease, users, roles } = restored;
   print(
     `Restored ${keys} keys, ${leases} leases, ${users} users and ${roles} roles of revision ${revision} ` +
-      `into ${dataDir}. ` +
+      `into ${printable(dataDir)}. ` +
       `The new store begins at revision ${newRevision}.`,
   );
   if (keysWithoutLease > 0)

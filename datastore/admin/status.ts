@@ -1,6 +1,7 @@
 /** `edgestore status`: the state of replicas, side by side. Each replica reports only about itself. */
 import { parseArgs } from 'node:util';
 import type { StatusResponse } from '../api/generated/etcdserverpb/rpc.ts';
+import { printable } from '../base/printable.ts';
 import { ConfigError } from '../config/errors.ts';
 import { fetchPage, fetchStatus } from './client.ts';
 import type { ClientCredentials, Endpoint } from './client.ts';
@@ -153,7 +154,7 @@ function statusText(replicas: readonly EndpointStatus[]): string {
   const problems = replicas.flatMap(({ name, endpoint, problems: own = [] }) =>
     own.map((problem) => `${name ?? endpoint}: ${problem}`),
   );
-  if (problems.length > 0) parts.push(problems.join('\n'));
+  if (problems.length > 0) parts.push(problems.map(printable).join('\n'));
   const rows = replicas.flatMap(({ name, endpoint, quarantined = [] }) =>
     quarantined.map(({ path, bytes, since, salvaged }) => [
       name ?? endpoint,
@@ -187,7 +188,7 @@ export async function status(
   const timeoutMs = parseSeconds('timeout', values.timeout);
   const credentials = credentialsFrom(values, environment);
   const replicas = await Promise.all(
-    endpointsFrom(values.endpoints, environment, credentials).map((endpoint) =>
+    endpointsFrom(values, environment, credentials).map((endpoint) =>
       fetchEndpointStatus(endpoint, credentials, timeoutMs),
     ),
   );

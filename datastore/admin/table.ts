@@ -1,8 +1,12 @@
 /** Tables of text for the terminal. */
+import { printable } from '../base/printable.ts';
 
-/** Columns are as wide as their widest cell. Numbers, but not IP addresses, are aligned to the right. */
+/**
+ * Columns are as wide as their widest cell. Numbers, but not IP addresses, are aligned to the right. Control
+ * characters in cells are escaped.
+ */
 export function textTable(header: readonly string[], rows: readonly (readonly string[])[]): string {
-  const all = [header, ...rows];
+  const all = [header, ...rows].map((row) => row.map(printable));
   const widths = header.map((_, column) => Math.max(...all.map((row) => (row[column] ?? '').length)));
   const numeric = header.map(
     (_, column) =>

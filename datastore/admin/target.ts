@@ -47,6 +47,7 @@ export const adminEndpointsFlags = {
     value: 'HOST:PORT,...',
     help: `Client addresses of the replicas. Default: $ETCDCTL_ENDPOINTS, or ${DEFAULT_ENDPOINT}.`,
   },
+  endpoint: { type: 'string', value: 'HOST:PORT', help: 'Another name for --endpoints.' },
   ...tlsFlags,
 } as const satisfies Record<string, CommandFlag>;
 
@@ -57,6 +58,7 @@ export const adminEndpointFlags = {
     value: 'HOST:PORT',
     help: `Client address of the replica. Default: the first of $ETCDCTL_ENDPOINTS, or ${DEFAULT_ENDPOINT}.`,
   },
+  endpoints: { type: 'string', value: 'HOST:PORT', help: 'Another name for --endpoint.' },
   ...tlsFlags,
 } as const satisfies Record<string, CommandFlag>;
 
@@ -96,15 +98,23 @@ export function credentialsFrom(values: CredentialValues, environment: Environme
   };
 }
 
+interface EndpointValues {
+  readonly endpoint?: string | undefined;
+  readonly endpoints?: string | undefined;
+}
+
 /**
  * The endpoints that a flag lists, else those of ETCDCTL_ENDPOINTS, else the default one. As with etcdctl, an
  * endpoint without a scheme uses TLS if there are certificates. @throws ConfigError
  */
 export function endpointsFrom(
-  flag: string | undefined,
+  { endpoint: singular, endpoints: plural }: EndpointValues,
   environment: Environment,
   { caFile, certFile }: ClientCredentials,
 ): readonly [Endpoint, ...Endpoint[]] {
+  const flag = plural ?? singular;
+  if (singular !== undefined && singular !== flag)
+    throw new ConfigError('--endpoint and --endpoints are the same flag: give only one');
   const tlsByDefault = caFile !== '' || certFile !== '';
   const [first = '', ...others] = (flag ?? environment['ETCDCTL_ENDPOINTS'] ?? DEFAULT_ENDPOINT).split(',');
   return [
@@ -135,20 +145,36 @@ interface TokenValues {
 export const tokenFileFrom = (values: TokenValues, environment: Environment): string =>
   values['admin-token-file'] ?? environment['EDGESTORE_ADMIN_TOKEN_FILE'] ?? '';
 
-interface TargetValues extends CredentialValues, TokenValues {
-  readonly endpoint?: string | undefined;
+interface TargetValues extends CredentialValues, TokenValues, EndpointValues {
   readonly timeout: string;
 }
 
 /** @throws ConfigError */
-export function targetFrom(values: TargetValues, environment: Environment): AdminTarget {
+function targetsFrom(values: TargetValues, environment: Environment): AdminTarget[] {
   const credentials = credentialsFrom(values, environment);
-  return {
-    endpoint: endpointsFrom(values.endpoint, environment, credentials)[0],
+  return endpointsFrom(values, environment, credentials).map((endpoint) => ({
+    endpoint,
     credentials,
     tokenFile: tokenFileFrom(values, environment),
     timeoutMs: parseSeconds('timeout', values.timeout),
-  };
+  }));
+}
+
+/** For commands that act on one replica. @throws ConfigError */
+export function targetFrom(values: TargetValues, environment: Environment): AdminTarget {
+  if (values.endpoints?.includes(',') === true)
+    throw new ConfigError('this command acts on one replica, but --endpoints lists several');
+  return targetsFrom(values, environment)[0]!;
+}
+
+/** For commands that any replica can perform: the first that responds, or else the last. @throws ConfigError */
+export async function respondingTarget(values: TargetValues, environment: Environment): Promise<AdminTarget> {
+  const targets = targetsFrom(values, environment);
+  for (const target of targets.slice(0, -1)) {
+    const members = await requestAdmin(target, 'GET', '/admin/members').catch(() => null);
+    if (members !== null) return target;
+  }
+  return targets.at(-1)!;
 }
 
 /** @throws ConfigError if the file cannot be read */
@@ -172,7 +198,12 @@ const unreachable =
 /** Sends a request to an /admin/ path of a replica. @throws ConfigError with the replica's error message */
 export async function requestAdmin<T>(target: AdminTarget, method: 'GET' | 'POST', path: string): Promise<T> {
   const response = await openAdmin(target, method, path);
-  return JSON.parse(await readText(response).catch(unreachable(target.endpoint))) as T;
+  const body = await readText(response).catch(unreachable(target.endpoint));
+  try {
+    return JSON.parse(body) as T;
+  } catch {
+    throw new ConfigError(`${target.endpoint.address} does not answer as a replica of EdgeStore does`);
+  }
 }
 
 /** The same for a response that is read as a stream. */

@@ -20,7 +20,7 @@ export const commands = {
   site: 'Set up a replica and a Kubernetes control plane on this machine, and check them.',
   manifest: 'Print the manifest of a static pod that runs a replica.',
   version: 'Print the versions.',
-  help: 'Print this help.',
+  help: 'Print this help, or that of a command.',
 };
 
 /** Options of etcd that do nothing here: the help lists only their names, flags.md also the reasons. */
@@ -50,7 +50,7 @@ ${Object.entries(commands)
   .map(([name, help]) => `  ${name.padEnd(10)} ${help}`)
   .join('\n')}
 
-"edgestore COMMAND --help" describes a command. The flags of "edgestore serve" follow. Each can also be
+"edgestore help COMMAND" describes a command. The flags of "edgestore serve" follow. Each can also be
 set by an environment variable: ETCD_SOME_FLAG or EDGESTORE_SOME_FLAG for --some-flag.
 
 ${sections.join('\n\n')}

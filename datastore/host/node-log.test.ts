@@ -67,3 +67,11 @@ test('fields of every type are readable, and neither name clashes nor cycles los
   });
   expect(lines[1]).toMatchObject({ msg: 'round', unloggable: expect.stringContaining('circular') });
 });
+
+test('a field cannot act on a terminal, and keeps its value', () => {
+  const lines: string[] = [];
+  const name = 'a\u009b2J\u202e\u2028\x7f';
+  jsonLog({ clock: new ManualClock(), write: (line) => lines.push(line) }).info('joined', { name });
+  expect(lines[0]).toMatch(/^[ -~]+\n$/);
+  expect(JSON.parse(lines[0]!)).toMatchObject({ name });
+});

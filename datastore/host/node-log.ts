@@ -1,4 +1,5 @@
 import { getCallSites } from 'node:util';
+import { printable } from '../base/printable.ts';
 import type { Clock } from './host.ts';
 import type { LogFields, Level, Logger } from './log.ts';
 
@@ -59,10 +60,11 @@ function formatLine(head: LogFields, fields: LogFields): string {
   const line: Record<string, unknown> = { ...head };
   for (const [name, value] of Object.entries(fields)) line[name in line ? `${name}_` : name] = plain(value);
   try {
-    return `${JSON.stringify(line, (_, value: unknown) => plain(value))}\n`;
+    // JSON leaves some characters as they are that terminals act on.
+    return `${printable(JSON.stringify(line, (_, value: unknown) => plain(value)))}\n`;
   } catch (error) {
     // A field with a cycle must not end the process.
-    return `${JSON.stringify({ ...head, unloggable: String(error) })}\n`;
+    return `${printable(JSON.stringify({ ...head, unloggable: String(error) }))}\n`;
   }
 }
 

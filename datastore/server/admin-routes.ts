@@ -245,8 +245,9 @@ const conflictsBody = ({ store }: ReplicaParts): object => ({
   dropped: store.conflicts.dropped,
   conflicts: store.conflicts.entries.map(({ timeMs, key, value, ...rest }) => ({
     time: timeMs === null ? null : new Date(timeMs).toISOString(),
-    // Keys are bytes, but nearly all of them are text.
+    // Nearly all keys are text. The others are exact only in keyBase64.
     key: Buffer.from(key, 'latin1').toString('utf8'),
+    keyBase64: Buffer.from(key, 'latin1').toString('base64'),
     ...rest,
     value: value === null ? null : Buffer.from(value).toString('base64'),
   })),

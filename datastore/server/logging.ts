@@ -1,5 +1,6 @@
 /** Opens the outputs of the log: `--log-outputs` and `--log-format`. */
 import { appendFileSync, closeSync, openSync } from 'node:fs';
+import { printable } from '../base/printable.ts';
 
 export interface LogSink {
   write(line: string): void;
@@ -10,8 +11,8 @@ export interface LogSink {
 export function consoleLine(json: string): string {
   try {
     const { level, ts, caller, msg, ...fields } = JSON.parse(json) as Record<string, unknown>;
-    const rest = Object.keys(fields).length === 0 ? '' : `\t${JSON.stringify(fields)}`;
-    return `${String(ts)}\t${String(level)}\t${String(caller)}\t${String(msg)}${rest}\n`;
+    const rest = Object.keys(fields).length === 0 ? '' : `\t${printable(JSON.stringify(fields))}`;
+    return `${String(ts)}\t${String(level)}\t${String(caller)}\t${printable(String(msg))}${rest}\n`;
   } catch {
     return json;
   }

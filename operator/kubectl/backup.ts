@@ -1,5 +1,6 @@
 /** `kubectl edgestore backup` and `restore`. They create a resource, and follow its status. */
 import { setTimeout as sleep } from 'node:timers/promises';
+import { printable, shellWord } from '../../datastore/base/printable.ts';
 import type { Print } from '../../datastore/admin/progress.ts';
 import { bytesText } from '../../datastore/admin/table.ts';
 import { kinds } from '../desired/kinds.ts';
@@ -43,7 +44,7 @@ async function createAndFollow<T>(
   while (mode === 'wait') {
     await sleep(POLL_MS);
     const { text, done } = describe(await get<T>(context, resource, name));
-    if (text !== printed) print((printed = text));
+    if (text !== printed) print(printable((printed = text)));
     if (done) return;
   }
 }
@@ -115,9 +116,11 @@ async function checkUnused(context: PluginContext, name: string): Promise<void> 
   if (store === undefined && (items as KubeObject[]).length === 0) return;
   throw new Error(
     `${store === undefined ? `volumes of ${name} exist` : `${name} exists`}, and a restore never ` +
-      'overwrites data. Choose another name, or delete the present data for good:\n' +
-      (store === undefined ? '' : `  kubectl delete edgestore -n ${namespace} ${name}\n`) +
-      `  kubectl delete pvc -n ${namespace} -l ${labelSelector}`,
+      'overwrites data. Choose another name, or delete the present data for good: ' +
+      (store === undefined
+        ? ''
+        : `kubectl delete edgestore -n ${shellWord(namespace)} ${shellWord(name)} && `) +
+      `kubectl delete pvc -n ${shellWord(namespace)} -l ${shellWord(labelSelector)}`,
   );
 }
 

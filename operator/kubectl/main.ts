@@ -2,6 +2,8 @@
 /** `kubectl edgestore`: a kubectl plugin. kubectl finds it in $PATH as `kubectl-edgestore`. */
 import { spawnSync } from 'node:child_process';
 import { parseArgs } from 'node:util';
+import { errorText } from '../../datastore/admin/error-text.ts';
+import { printable, printableLines } from '../../datastore/base/printable.ts';
 import { nodeClock } from '../../datastore/host/node-clock.ts';
 import { CONTAINER } from '../desired/names.ts';
 import { createClient } from '../runtime/client.ts';
@@ -12,7 +14,8 @@ import { isHealthy, storesText } from './render.ts';
 import { fetchStores } from './fetch.ts';
 import { repairReplica } from './repair.ts';
 
-const usage = `kubectl edgestore status [NAME] [-n NAMESPACE | -A] [-o table|json]
+const usages: Readonly<Record<string, string>> = {
+  status: `kubectl edgestore status [NAME] [-n NAMESPACE | -A] [-o table|json]
 
 Shows the status of EdgeStores: conditions and replicas as the operator reports them, and
 the revision, size, version and replication lag that each replica reports itself.
@@ -20,36 +23,43 @@ the revision, size, version and replication lag that each replica reports itself
 Requires permission to get and list edgestores, to list pods, and to get pods/proxy, as in
 the roles edit and admin. With the role view, only the report of the operator is shown.
 
-Exits with 1 if an EdgeStore is not available or a replica could not be read.
+Exits with 1 if an EdgeStore is not available or a replica could not be read.`,
 
-kubectl edgestore backup NAME [--name BACKUP] [--no-wait | --dry-run] [-n NAMESPACE]
+  backup: `kubectl edgestore backup NAME [--name BACKUP] [--no-wait | --dry-run] [-n NAMESPACE]
 
 Backs up an EdgeStore to its spec.backup.target, and waits for the result. "kubectl get estb" lists
-the backups. Requires permission to get edgestores, and to create and get edgestorebackups.
+the backups. Requires permission to get edgestores, and to create and get edgestorebackups.`,
 
-kubectl edgestore restore NAME --from BACKUP [--no-wait | --dry-run] [-n NAMESPACE]
+  restore: `kubectl edgestore restore NAME --from BACKUP [--no-wait | --dry-run] [-n NAMESPACE]
 
 Creates the EdgeStore NAME with the data and the spec of a backup, and waits until it is ready. Fails
 if NAME or its volumes exist. Under a new name, the fields backup, federation and service are left
 out. --dry-run only prints the manifest. Requires permission to get edgestorebackups, to create and
-get edgestores, and to list persistentvolumeclaims.
+get edgestores, and to list persistentvolumeclaims.`,
 
-kubectl edgestore repair POD [--force] [-n NAMESPACE]
+  repair: `kubectl edgestore repair POD [--force] [-n NAMESPACE]
 
 Replaces the volume of a replica with an empty one, after its disk or node has been lost for good.
 The replica gets its data from the others. Fails if no other replica is ready. With --force, also
 replaces a replica that is ready, and does not wait for an unreachable node. Requires permission
-to get edgestores, and to list and delete pods and persistentvolumeclaims.
+to get edgestores, and to list and delete pods and persistentvolumeclaims.`,
 
-kubectl edgestore exec POD [-n NAMESPACE] -- COMMAND...
+  exec: `kubectl edgestore exec POD [-n NAMESPACE] -- COMMAND...
 
 Runs a command of edgestore in the pod of a replica, for example "member list", "conflicts" or
-"drain --state". Requires permission to create pods/exec.
+"drain --state". Requires permission to create pods/exec.`,
+};
 
-All commands use the cluster, user and namespace that kubectl would use, and take its flags
+const commonUsage = `All commands use the cluster, user and namespace that kubectl would use, and take its flags
 --kubeconfig, --context, --cluster and --user.`;
 
 class UsageError extends Error {}
+
+const print = (text: string): void => void process.stdout.write(`${printableLines(text)}\n`);
+const complain = (line: string): void => void process.stderr.write(`${line}\n`);
+
+const unknownCommand = (command: string): UsageError =>
+  new UsageError(`unknown command "${command}"; the commands are status, backup, restore, repair and exec`);
 
 /** Runs `edgestore COMMAND...` with `kubectl exec`. Returns its exit code. */
 function execute(pod: string, command: readonly string[], flags: Readonly<Record<string, string>>): number {
@@ -84,9 +94,11 @@ async function main(args: readonly string[]): Promise<number> {
     },
   });
   const [command, name, ...more] = positionals;
-  if (values.help || command === undefined) {
-    process.stdout.write(`${usage}\n`);
-    return values.help ? 0 : 1;
+  if (values.help || command === undefined || command === 'help') {
+    const topic = command === 'help' ? name : command;
+    if (topic !== undefined && !Object.hasOwn(usages, topic)) throw unknownCommand(topic);
+    print([...(topic === undefined ? Object.values(usages) : [usages[topic]]), commonUsage].join('\n\n'));
+    return values.help || command === 'help' ? 0 : 1;
   }
   if (command === 'backup' || command === 'restore') {
     const { from } = values;
@@ -96,7 +108,7 @@ async function main(args: readonly string[]): Promise<number> {
     const context: PluginContext = {
       client: createClient(connection, 'kubectl-edgestore'),
       namespace: values.namespace || connection.namespace || 'default',
-      print: (text) => void process.stdout.write(`${text}\n`),
+      print,
       mode: values['dry-run'] ? 'print' : values['no-wait'] ? 'create' : 'wait',
     };
     if (from === undefined) await requestBackup(context, name, values.name);
@@ -116,13 +128,10 @@ async function main(args: readonly string[]): Promise<number> {
     const connection = await connectLikeKubectl(values, nodeClock);
     const namespace = values.namespace || connection.namespace || 'default';
     const client = createClient(connection, 'kubectl-edgestore');
-    process.stdout.write(`${await repairReplica(client, namespace, name, values.force)}\n`);
+    print(printable(await repairReplica(client, namespace, name, values.force)));
     return 0;
   }
-  if (command !== 'status')
-    throw new UsageError(
-      `unknown command "${command}"; the commands are status, backup, restore, repair and exec`,
-    );
+  if (command !== 'status') throw unknownCommand(command);
   if (more.length > 0) throw new UsageError('specify at most one name');
   if (values.output !== 'table' && values.output !== 'json')
     throw new UsageError(`invalid output format "${values.output}": must be table or json`);
@@ -131,10 +140,10 @@ async function main(args: readonly string[]): Promise<number> {
   const connection = await connectLikeKubectl(values, nodeClock);
   const namespace = values['all-namespaces'] ? null : values.namespace || connection.namespace || 'default';
   const stores = await fetchStores(connection, namespace, name);
-  if (values.output === 'json') process.stdout.write(`${JSON.stringify(stores, null, 2)}\n`);
+  if (values.output === 'json') print(JSON.stringify(stores, null, 2));
   else if (stores.length === 0)
-    process.stderr.write(`no EdgeStores found${namespace === null ? '' : ` in namespace ${namespace}`}\n`);
-  else process.stdout.write(`${storesText(stores)}\n`);
+    complain(`no EdgeStores found${namespace === null ? '' : ` in namespace ${printable(namespace)}`}`);
+  else print(storesText(stores));
   return stores.every(isHealthy) ? 0 : 1;
 }
 
@@ -142,6 +151,6 @@ process.stdout.on('error', () => process.exit(0));
 try {
   process.exit(await main(process.argv.slice(2)));
 } catch (error) {
-  process.stderr.write(`kubectl edgestore: ${error instanceof Error ? error.message : String(error)}\n`);
+  complain(`kubectl edgestore: ${errorText(error, 'kubectl edgestore help')}`);
   process.exit(1);
 }

@@ -5,6 +5,7 @@ import type { KeyValue } from '../../api/generated/mvccpb/kv.ts';
 import { WatchRequest } from '../../api/generated/etcdserverpb/rpc.ts';
 import type { WatchResponse } from '../../api/generated/etcdserverpb/rpc.ts';
 import { errCompacted, errLeaseNotFound } from '../../base/errors.ts';
+import { printableKey } from '../../base/printable.ts';
 import { ConfigError } from '../../config/errors.ts';
 import { checkBounds, isLocalKey, keysOf, pairs } from './keys.ts';
 import type { KeyBounds } from './keys.ts';
@@ -141,7 +142,7 @@ export class Mirror {
       const { key, value } = (ours ?? theirs)!;
       if (ours === null || !(await this.#isCopied(ours, theirs))) {
         differing++;
-        first ||= JSON.stringify(key.toString());
+        first ||= `"${printableKey(key)}"`;
       }
       length.writeUInt32LE(key.length, 0);
       length.writeUInt32LE(value.length, 4);
