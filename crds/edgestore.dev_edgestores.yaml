@@ -215,31 +215,9 @@ spec:
                 resources:
                   type: object
                   description: >-
-                    Resource requests and limits of each replica's container, as in Kubernetes: requests and limits, each with quantities of cpu, memory,
-                    ephemeral-storage, hugepages-SIZE or an extended resource. Defaults to requests of 100m CPU and 256Mi memory, without limits.
-                  additionalProperties:
-                    type: object
-                    description: Quantities by name of the resource.
-                    additionalProperties:
-                      description: A quantity, for example 500m or 1Gi.
-                      x-kubernetes-int-or-string: true
-                      anyOf:
-                        - type: integer
-                        - type: string
-                      pattern: ^[0-9]+(\.[0-9]*)?([numkMGTPE]|[KMGTPE]i|[eE][-+]?[0-9]+)?$
-                      maxLength: 32
-                    maxProperties: 16
-                    x-kubernetes-validations:
-                      - rule: self.all(name, name in ['cpu', 'memory', 'ephemeral-storage'] || name.startsWith('hugepages-') || name.contains('/'))
-                        message: 'unknown resource: must be cpu, memory, ephemeral-storage, hugepages-SIZE or an extended resource such as example.com/device'
-                  maxProperties: 2
-                  x-kubernetes-validations:
-                    - rule: self.all(name, name in ['requests', 'limits'])
-                      message: 'unknown field: resources has only requests and limits'
-                    - rule: >-
-                        !('requests' in self) || !('limits' in self) || self['requests'].all(name, !(name in self['limits']) ||
-                        quantity(string(self['requests'][name])).compareTo(quantity(string(self['limits'][name]))) <= 0)
-                      message: a request must not exceed the limit of the same resource
+                    Resource requests and limits of each replica's container, as in a Pod. If Kubernetes refuses them, the status says why, and running replicas
+                    stay as they are. Defaults to requests of 100m CPU and 256Mi memory, without limits.
+                  x-kubernetes-preserve-unknown-fields: true
                 storage:
                   type: object
                   description: The persistent volume of each replica.
@@ -743,8 +721,9 @@ spec:
                           fieldPath: .source
                 quota:
                   description: >-
-                    Maximum size of the store. At this size, a replica raises the alarm NOSPACE and rejects writes of its clients. At most half of storage.size,
-                    because the files need up to three times the size of the store, and at least twice. Defaults to a third of storage.size, but at most 2Gi.
+                    Maximum size of the store. At this size, a replica raises the alarm NOSPACE and rejects writes of its clients. Keep it below half of
+                    storage.size, or the volume fills first: the files need two to three times the size of the store. Defaults to a third of storage.size, but
+                    at most 2Gi.
                   x-kubernetes-int-or-string: true
                   anyOf:
                     - type: integer
@@ -1240,13 +1219,6 @@ spec:
                     federation requires certificates that the other clusters trust: set tls.peer.source to Secret or CertManager, or to None on an isolated
                     network
                   fieldPath: .tls
-                - rule: >-
-                    !has(self.quota) || quantity(string(self.quota)).add(quantity(string(self.quota))).compareTo(quantity(string(self.storage.size))) <= 0 ||
-                    (oldSelf.hasValue() && has(oldSelf.value().quota) && oldSelf.value().quota == self.quota && oldSelf.value().storage.size ==
-                    self.storage.size)
-                  optionalOldSelf: true
-                  message: 'quota must not exceed half of storage.size: the files of a replica need twice its size'
-                  fieldPath: .quota
                 - rule: '!has(self.autoscaling) || self.writeAcks <= self.autoscaling.minReplicas || has(self.federation)'
                   message: 'writeAcks must not exceed autoscaling.minReplicas: with fewer replicas, no write is acknowledged'
                   fieldPath: .writeAcks

@@ -1,5 +1,6 @@
 /**
  * The values of the chart. values.yaml, values.schema.json and the chart's README are generated from them.
+ * After `helm upgrade --reuse-values`, a new value is missing: its template must repeat the default.
  */
 import { RUNBOOKS } from '../monitoring/alerts.ts';
 import { choice, count, flag, group, kubernetes, list, text, texts } from './value.ts';
@@ -128,7 +129,7 @@ export const values = group('', {
       'URL of the runbooks, for the annotation `runbook_url` of the alerts: URL/ALERT.md. Change it if you ' +
         'publish docs/runbooks yourself, for example for clusters without access to the internet.',
       RUNBOOKS,
-      { pattern: '^https?://.+$' },
+      { pattern: '^(https?://.*)?$' },
     ),
     disabled: list('Names of alerts to omit.', { type: 'string' }),
   }),

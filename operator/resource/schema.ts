@@ -119,15 +119,6 @@ export const quantity = (
     options,
   );
 
-/** Any quantity that Kubernetes accepts. */
-export const resourceQuantity = (description: string): ResourceField<string | number> =>
-  field(undefined, description, {
-    'x-kubernetes-int-or-string': true,
-    anyOf: [{ type: 'integer' }, { type: 'string' }],
-    pattern: '^[0-9]+(\\.[0-9]*)?([numkMGTPE]|[KMGTPE]i|[eE][-+]?[0-9]+)?$',
-    maxLength: 32,
-  });
-
 export const intOrPercent = (description: string): ResourceField<string | number> =>
   field(undefined, description, {
     'x-kubernetes-int-or-string': true,
@@ -192,19 +183,6 @@ export const stringMap = (description: string): ResourceField<Readonly<Record<st
     additionalProperties: { type: 'string', maxLength: 65_536 },
     maxProperties: 128,
   });
-
-/** A map from strings to values of one type. Unlike those of an object, unknown keys are not removed. */
-export const mapOf = <T>(
-  description: string,
-  value: ResourceField<T>,
-  { maxProperties, rules }: { readonly maxProperties: number; readonly rules?: readonly ValidationRule[] },
-): ResourceField<Readonly<Record<string, T>>> =>
-  field(
-    'object',
-    description,
-    { additionalProperties: value.json, maxProperties },
-    rules === undefined ? {} : { rules },
-  );
 
 /**
  * An object that Kubernetes defines. It is passed on unchanged, so mistakes in it are reported only when the

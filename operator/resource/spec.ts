@@ -109,8 +109,8 @@ export const specSchema = object(
     quota: optional(
       quantity(
         `Maximum size of the store. At this size, a replica raises the alarm NOSPACE and rejects writes of
-         its clients. At most half of storage.size, because the files need up to three times the size of the
-         store, and at least twice. Defaults to a third of storage.size, but at most 2Gi.`,
+         its clients. Keep it below half of storage.size, or the volume fills first: the files need two to
+         three times the size of the store. Defaults to a third of storage.size, but at most 2Gi.`,
       ),
     ),
     compaction,
@@ -243,17 +243,6 @@ export const specSchema = object(
       },
       {
         rule:
-          '!has(self.quota) || quantity(string(self.quota)).add(quantity(string(self.quota)))' +
-          '.compareTo(quantity(string(self.storage.size))) <= 0 || ' +
-          // EdgeStores that are older than this rule may break it. Their other fields can still be changed.
-          '(oldSelf.hasValue() && has(oldSelf.value().quota) && oldSelf.value().quota == self.quota && ' +
-          'oldSelf.value().storage.size == self.storage.size)',
-        optionalOldSelf: true,
-        message: 'quota must not exceed half of storage.size: the files of a replica need twice its size',
-        fieldPath: '.quota',
-      },
-      {
-        rule:
           '!has(self.autoscaling) || self.writeAcks <= self.autoscaling.minReplicas || ' +
           'has(self.federation)',
         message:
@@ -261,7 +250,7 @@ export const specSchema = object(
         fieldPath: '.writeAcks',
       },
       {
-        // Other EdgeStores of a federation hold writes, too. The last line is for older EdgeStores, as above.
+        // Other EdgeStores of a federation hold writes, too. The last line lets older ones be changed.
         rule:
           'has(self.autoscaling) || has(self.federation) || self.writeAcks <= self.replicas || ' +
           '(oldSelf.hasValue() && oldSelf.value().writeAcks == self.writeAcks && ' +

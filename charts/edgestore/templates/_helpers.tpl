@@ -68,7 +68,8 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
 
 {{- /* Not empty if the platform chooses the user IDs of the pods. */ -}}
 {{- define "edgestore.arbitraryUserIds" -}}
-{{- if or (eq .Values.userIds "arbitrary") (and (eq .Values.userIds "auto") (.Capabilities.APIVersions.Has "security.openshift.io/v1")) -}}
+{{- $userIds := default "auto" .Values.userIds -}}
+{{- if or (eq $userIds "arbitrary") (and (eq $userIds "auto") (.Capabilities.APIVersions.Has "security.openshift.io/v1")) -}}
 true
 {{- end -}}
 {{- end }}

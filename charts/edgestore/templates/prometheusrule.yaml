@@ -1,7 +1,8 @@
 {{- with .Values.prometheusRule }}
 {{- if .enabled }}
 {{- $rule := . }}
-{{- $file := $.Files.Get "rules/edgestore.yaml" | replace "runbook_url: https://edgestore.dev/docs/runbooks/" (printf "runbook_url: %s/" (trimSuffix "/" .runbookUrl)) | fromYaml }}
+{{- $published := "https://edgestore.dev/docs/runbooks" }}
+{{- $file := $.Files.Get "rules/edgestore.yaml" | replace (printf "runbook_url: %s" $published) (printf "runbook_url: %s" (default $published .runbookUrl | trimSuffix "/")) | fromYaml }}
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
 metadata:

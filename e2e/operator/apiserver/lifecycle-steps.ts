@@ -111,6 +111,23 @@ export async function lifecycleSteps(
     await stores.degraded('minimal', 'cannot expand data-minimal-0 from 1Gi to 2Gi');
   });
 
+  await steps.run('resources are those of a Pod, and the status names a mistake in them', async () => {
+    await stores.create('sized', { replicas: 1, resources: { requests: { cpu: 0.5, memory: '.25Gi' } } });
+    await stores.ready('sized', 1);
+    for (const [resources, error] of [
+      [{ request: { cpu: '1' } }, 'resources.request'],
+      [{ request: null, limits: { ram: '1Gi' } }, 'ram'],
+      [{ limits: { ram: null, memory: '1 GB' } }, 'quantities must match'],
+      [{ limits: { memory: '1Mi' } }, 'less than or equal to memory limit'],
+    ] as const) {
+      await stores.patch('sized', { spec: { resources } });
+      await stores.degraded('sized', error);
+    }
+    await stores.patch('sized', { spec: { resources: { limits: null } } });
+    await stores.ready('sized', 1);
+    await stores.remove('sized');
+  });
+
   await steps.run(
     'an EdgeStore that is created again on its volumes is refused, then adopted with the same cluster ID',
     async () => {

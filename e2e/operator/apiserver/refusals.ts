@@ -136,27 +136,6 @@ export const refusals: readonly Refusal[] = [
     error: 'writeAcks must not exceed replicas',
   },
   {
-    name: 'a misspelled field of resources',
-    before: {},
-    spec: { resources: { request: { cpu: '1' } } },
-    error: 'resources has only requests and limits',
-  },
-  {
-    name: 'an unknown resource',
-    spec: { resources: { requests: { ram: '1Gi' } } },
-    error: 'unknown resource: must be cpu, memory',
-  },
-  {
-    name: 'an invalid quantity of a resource',
-    spec: { resources: { limits: { memory: '1 GB' } } },
-    error: 'spec.resources.limits.memory',
-  },
-  {
-    name: 'a request above its limit',
-    spec: { resources: { requests: { memory: '2Gi' }, limits: { memory: '1Gi' } } },
-    error: 'a request must not exceed the limit',
-  },
-  {
     name: 'an invalid additional name of a certificate',
     spec: { tls: { client: { extraNames: ['https://a.example'] } } },
     error: 'extraNames',
@@ -242,6 +221,8 @@ export const accepted: readonly { readonly name: string; readonly before?: objec
         },
       },
     },
+    { name: 'claims', spec: { resources: { claims: [{ name: 'device' }] } } },
+    { name: 'a quota above the size of the volume', spec: { quota: '2Gi' } },
     {
       name: 'writeAcks that only a federation can reach',
       spec: { writeAcks: 5, tls: secretTls, federation },

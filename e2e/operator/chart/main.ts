@@ -10,6 +10,7 @@ import type { Result } from '../../results.ts';
 import { TempDir } from '../../support/temp.ts';
 import { cases } from './cases.ts';
 import type { ChartCase } from './cases.ts';
+import { releaseCases } from './releases.ts';
 import { ChartServer } from './server.ts';
 
 const { values } = parseArgs({ options: { only: { type: 'string', default: '' } } });
@@ -36,7 +37,7 @@ async function runAll(all: readonly ChartCase[]): Promise<void> {
   }
 }
 
-await runAll(cases);
+await runAll([...cases, ...releaseCases]);
 await using dir = TempDir.create('chart');
 await using server = await ChartServer.start(dir);
 await runAll(server.cases);
