@@ -1,4 +1,3 @@
-import type grpc from '@grpc/grpc-js';
 import { afterEach, describe, expect, test } from '@jest/globals';
 import http2 from 'node:http2';
 import { Code } from '../../base/errors.ts';
@@ -25,7 +24,7 @@ describe('limitConnectionAge', () => {
     limitConnectionAge(
       { clock, connectionAgeGraceMs: 1, ...options, random: () => options.random },
       {} as Http2Connection,
-      { onRetired() {}, onGraceOver() {} },
+      { hasWatch: () => false, onRetired() {}, onGraceOver() {} },
     );
 
   test.each([
@@ -116,24 +115,32 @@ test('clients do not notice that connections are closed', async () => {
   await Promise.all([...calls.keys()].map(worker));
 });
 
-test('watches end at once, other calls after the grace period', async () => {
+test('calls end after the grace period', async () => {
   const { harness, aging, graces } = await startAging();
   harness.backend.gate = () => new Promise(() => {});
-  const client = harness.client();
-  const pending = call(client, put, request);
+  const pending = call(harness.client(), put, request);
   pending.catch(() => {});
-  const { stream, create } = openWatch(client);
-  const ended = new Promise<grpc.ServiceError>((resolve) => stream.once('error', resolve));
-  create({ key: Buffer.from('a') });
-  const error = {
-    code: Code.UNAVAILABLE,
-    details: 'etcdserver: the connection is older than --max-connection-age',
-  };
-  await until(() => harness.server.stats.calls === 2);
+  await until(() => harness.server.stats.calls === 1);
   aging[0]!();
-  expect(await ended).toMatchObject(error);
   expect(harness.server.stats.calls).toBe(1);
   graces[0]!();
-  await expect(pending).rejects.toMatchObject(error);
+  await expect(pending).rejects.toMatchObject({
+    code: Code.UNAVAILABLE,
+    details: 'etcdserver: the connection is older than --max-connection-age',
+  });
   await until(() => h!.server.stats.connections === 0);
+});
+
+test('an old connection stays as long as it has a watch', async () => {
+  const { harness, aging, graces } = await startAging();
+  const { stream, create } = openWatch(harness.client());
+  stream.on('error', () => {});
+  create({ key: Buffer.from('a') });
+  await until(() => harness.server.stats.calls === 1);
+  aging[0]!();
+  expect([harness.server.stats.calls, graces.length]).toEqual([1, 0]);
+  stream.cancel();
+  await until(() => harness.server.stats.calls === 0);
+  aging[1]!();
+  await until(() => harness.server.stats.connections === 0);
 });

@@ -1,6 +1,4 @@
-import type grpc from '@grpc/grpc-js';
 import { afterEach, expect, test } from '@jest/globals';
-import { Code } from '../../base/errors.ts';
 import { nodeClock } from '../../host/node-clock.ts';
 import { SimClock } from '../../testing/sim-clock.ts';
 import { SimRandom } from '../../testing/sim-random.ts';
@@ -27,7 +25,12 @@ test('a limited number of connections is closed, at different moments', async ()
   const [clock, random] = [new SimClock(), new SimRandom(1)];
   const shedder = new ConnectionShedder(clock, () => random.float());
   const retired = new Set<number>();
-  for (let i = 0; i < 1_000; i++) shedder.add('Shop-Client:2379', () => retired.add(i));
+  for (let i = 0; i < 1_000; i++)
+    shedder.add(
+      'Shop-Client:2379',
+      () => retired.add(i),
+      () => false,
+    );
   expect(shedder.shed([SERVICE], 900)).toBe(SHED_CONNECTIONS_MAX);
   expect(shedder.count([SERVICE])).toBe(1_000 - SHED_CONNECTIONS_MAX);
   await clock.run(SHED_SPREAD_MS / 2);
@@ -36,21 +39,33 @@ test('a limited number of connections is closed, at different moments', async ()
   expect(retired.size).toBe(SHED_CONNECTIONS_MAX);
 });
 
-test('a client of the Service must watch again, a client of this replica is left alone', async () => {
+test('only clients of the Service that have no watch are moved', async () => {
   const { shedder, harness, dial } = await serve();
-  const errors: [string, number][] = [];
-  const [pinned] = ['shop-0:2379', SERVICE].map((address) => {
-    const client = dial(address);
-    const { stream, create } = openWatch(client);
-    stream.on('error', ({ code }: grpc.ServiceError) => errors.push([address, code]));
-    create({ key: Buffer.from('a') });
-    return client;
-  });
-  await until(() => harness.server.stats.calls === 2);
+  const { stream, create } = openWatch(dial(SERVICE));
+  stream.on('error', () => {});
+  create({ key: Buffer.from('a') });
+  await until(() => harness.server.stats.calls === 1);
+  await call(dial('shop-0:2379'), put, request);
+  expect([shedder.count([SERVICE]), shedder.shed([SERVICE], 2)]).toEqual([1, 0]);
+  stream.cancel();
+  await until(() => harness.server.stats.calls === 0);
   expect(shedder.shed([SERVICE], 2)).toBe(1);
-  await until(() => errors.length > 0);
-  await call(pinned!, put, request);
-  expect(errors).toEqual([[SERVICE, Code.UNAVAILABLE]]);
+  await until(() => harness.server.stats.connections === 1);
+});
+
+test('a connection stays if it gets a watch after it was chosen', async () => {
+  const clock = new SimClock();
+  const shedder = new ConnectionShedder(clock, () => 0.5);
+  let [hasWatch, isRetired] = [false, false];
+  shedder.add(
+    SERVICE,
+    () => (isRetired = true),
+    () => hasWatch,
+  );
+  expect(shedder.shed([SERVICE], 1)).toBe(1);
+  hasWatch = true;
+  await clock.run(SHED_SPREAD_MS);
+  expect([isRetired, shedder.count([SERVICE])]).toEqual([false, 1]);
 });
 
 test('no request fails while connections are shed, and closed ones are forgotten', async () => {

@@ -1,6 +1,7 @@
 /**
  * Asks some clients of a load balancer to reconnect, so that they reach other replicas
- * (docs/decisions/0047-balancing-connections.md).
+ * (docs/decisions/0047-balancing-connections.md). A connection with an open watch stays: another replica
+ * would refuse the revision at which the watch continues.
  */
 import type { Clock, Timer } from '../../host/host.ts';
 
@@ -13,6 +14,7 @@ interface SheddableConnection {
   /** HOST:PORT that the client has dialed, in lower case. */
   readonly address: string;
   readonly retire: () => void;
+  readonly hasWatch: () => boolean;
   timer?: Timer;
 }
 
@@ -32,8 +34,8 @@ export class ConnectionShedder {
    * @param authority the header `:authority` of its first call
    * @param retire asks the client to reconnect
    */
-  add(authority: string, retire: () => void): { cancel(): void } {
-    const connection: SheddableConnection = { address: authority.toLowerCase(), retire };
+  add(authority: string, retire: () => void, hasWatch: () => boolean): { cancel(): void } {
+    const connection: SheddableConnection = { address: authority.toLowerCase(), retire, hasWatch };
     this.#connections.add(connection);
     return {
       cancel: () => {
@@ -48,15 +50,18 @@ export class ConnectionShedder {
     return this.#dialed(addresses).length;
   }
 
-  /** Closes up to `count` of the connections to `addresses`, and returns how many. */
+  /** Closes up to `count` of the connections to `addresses` that have no watch, and returns how many. */
   shed(addresses: readonly string[], count: number): number {
-    const candidates = this.#dialed(addresses);
+    const candidates = this.#dialed(addresses).filter(({ hasWatch }) => !hasWatch());
     const total = Math.min(count, candidates.length, SHED_CONNECTIONS_MAX);
     for (let i = 0; i < total; i++) {
       // At random, so that busy and idle clients move in the same proportion.
       const chosen = candidates.splice(Math.floor(this.#random() * candidates.length), 1)[0]!;
       this.#connections.delete(chosen);
-      chosen.timer = this.#clock.after(this.#random() * SHED_SPREAD_MS, chosen.retire);
+      chosen.timer = this.#clock.after(this.#random() * SHED_SPREAD_MS, () => {
+        if (chosen.hasWatch()) this.#connections.add(chosen);
+        else chosen.retire();
+      });
     }
     return total;
   }

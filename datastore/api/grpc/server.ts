@@ -51,8 +51,12 @@ const errConnectionTooOld = () => errUnavailable('the connection is older than -
 const errConnectionShed = () =>
   errUnavailable('the connection is closed to spread clients over the replicas');
 
-/** Watches and lease keepalives. Clients resume them on another connection at once. */
-const isEndless = ({ method }: GrpcCall): boolean => method.type === 'bidi_stream';
+/** Streams of changes, which a client cannot continue at another replica. */
+const isWatch = ({ method }: GrpcCall): boolean => method.name === 'Watch' || method.name === 'Observe';
+/** Such as lease keepalives. They never end by themselves, and clients resume them on another connection. */
+const isResumable = (call: GrpcCall): boolean => call.method.type === 'bidi_stream' && !isWatch(call);
+/** These calls wait for other clients, possibly for ever. */
+export const waitsForTurn = ({ name }: Method): boolean => name === 'Lock' || name === 'Campaign';
 
 /** How long the last frames of a connection may take before its socket is destroyed. */
 const flushMs = 1_000;
@@ -103,6 +107,8 @@ export class GrpcServer {
   attach(socket: Duplex): void {
     const { clock, log, concurrentStreamsMax, keepaliveMinMs } = this.#options;
     const client = clientInfoOf(socket);
+    let watches = 0;
+    const hasWatch = (): boolean => watches > 0;
     let sheddable: { cancel(): void } | undefined;
     const memory = this.#options.memory.open(hostOfClient(client), () => connection.destroy());
     const connection: Http2Connection = new Http2Connection(socket, {
@@ -113,8 +119,12 @@ export class GrpcServer {
       after: (delayMs, fn) => clock.after(delayMs, fn),
       queue: this.#options.turns.queueOf(socket),
       onRequest: (stream, headers) => {
-        sheddable ??= this.#options.shedder?.add(headers[':authority'] ?? '', shed);
+        sheddable ??= this.#options.shedder?.add(headers[':authority'] ?? '', shed, hasWatch);
         const handler = this.#open(stream, headers, client, memory, socket);
+        if (handler instanceof GrpcCall && isWatch(handler)) {
+          watches++;
+          handler.onEnded(() => watches--);
+        }
         return holdStream(headers, connection.streams, handler, memory);
       },
       onClose: (error) => {
@@ -143,10 +153,11 @@ export class GrpcServer {
     // Other calls, such as the download of a snapshot, take as long as they need.
     const shed = (): void => {
       connection.retire('rebalance');
-      endCalls(isEndless, errConnectionShed);
+      endCalls(isResumable, errConnectionShed);
     };
     const age = limitConnectionAge(this.#options, connection, {
-      onRetired: () => endCalls(isEndless, errConnectionTooOld),
+      hasWatch,
+      onRetired: () => endCalls(isResumable, errConnectionTooOld),
       onGraceOver: () => {
         endCalls(() => true, errConnectionTooOld);
         void this.#atMost(flushMs, this.#drainConnections([connection])).then(() => connection.destroy());
@@ -164,10 +175,11 @@ export class GrpcServer {
 
   /**
    * Accepts no new calls (GOAWAY) and waits up to `graceMs` for the open ones, then ends the rest with
-   * `error`. Streams, which may never end by themselves, are ended at once.
+   * `error`. Streams and waits for locks, which may never end by themselves, are ended at once.
    */
   async drain(graceMs: number, error: EtcdError): Promise<void> {
-    for (const call of [...this.#pending]) if (call.method.type !== 'unary') call.end(error);
+    for (const call of [...this.#pending])
+      if (call.method.type !== 'unary' || waitsForTurn(call.method)) call.end(error);
     await this.#atMost(graceMs, this.#drainConnections([...this.#connections]));
     await this.closeAll(error);
   }
