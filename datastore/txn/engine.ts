@@ -9,7 +9,7 @@ import type { Key, Write } from '../replica/types.ts';
 import { Space } from '../replica/types.ts';
 import { Evaluation } from './evaluation.ts';
 import type { EvaluationPorts } from './evaluation.ts';
-import { assembleInSteps, assembleRange, cancellable, readLimit } from './range.ts';
+import { asksForPredecessor, assembleInSteps, assembleRange, cancellable, readLimit } from './range.ts';
 import type {
   Committer,
   DeleteRangeRequest,
@@ -141,6 +141,7 @@ export class Engine implements Kv {
     const { range, revision, countOnly } = request;
     // etcd treats a negative revision as the current one, but only outside transactions.
     if (revision > 0) this.#checkRevision(revision, current);
+    if (asksForPredecessor(request)) this.#checkPlaceInQueue(request.maxCreateRevision + 1);
     return this.#keyspace.rangeWithin(
       { range, limit: readLimit(request), countOnly },
       revision > 0 ? revision : current,
@@ -312,6 +313,15 @@ export class Engine implements Kv {
   #checkRevision(revision: number, current: number): void {
     if (revision > 0) this.#checkIssuer(revision, current);
     this.#keyspace.checkReadable(revision, current);
+  }
+
+  /**
+   * Keys have other create revisions here than at the replica where the client has joined the queue. It might
+   * find nobody before it, and take a lock that another client holds.
+   */
+  #checkPlaceInQueue(createRevision: number): void {
+    const kind = this.#policy.classify(createRevision);
+    if (kind === 'foreign' || kind === 'compacted') throw errCompacted();
   }
 
   #checkIssuer(revision: number, current: number): void {

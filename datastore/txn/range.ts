@@ -151,3 +151,15 @@ export function* cancellable<T>(
     collected?.(0);
   }
 }
+
+/**
+ * Whether this is how a client that waits for a lock or an election asks who is before it: for the last key
+ * that was created before its own (etcd: waitDeletes in client/v3/concurrency).
+ */
+export const asksForPredecessor = ({
+  maxCreateRevision,
+  sortTarget,
+  sortOrder,
+  limit,
+}: RangeRequest): boolean =>
+  maxCreateRevision > 0 && sortTarget === SortTarget.CREATE && sortOrder === SortOrder.DESCEND && limit === 1;
