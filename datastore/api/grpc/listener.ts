@@ -86,6 +86,8 @@ export class ApiListener {
   readonly #server: net.Server;
   readonly #http: http.Server;
   readonly #sockets = new Set<net.Socket>();
+  /** The connections with HTTP/1.1, except those whose last request was for the admin API. */
+  readonly #http1Clients = new Set<net.Socket>();
   readonly #unwatch: () => void;
 
   constructor(options: ListenerOptions) {
@@ -101,6 +103,9 @@ export class ApiListener {
       (request, response) => {
         const paced = request.socket as unknown as PacedSocket;
         paced.closeWithConnection(response);
+        const socket = paced.socket as net.Socket;
+        if (request.url?.startsWith('/admin/') === true) this.#http1Clients.delete(socket);
+        else if (!socket.destroyed) this.#http1Clients.add(socket);
         if (response.socket === null) holdWaiting(paced, request, response);
         options.onRequest(request, response);
         // Node would keep a body that nothing reads until the response is sent.
@@ -181,6 +186,15 @@ export class ApiListener {
   stopAccepting(): void {
     this.#unwatch();
     if (this.#server.listening) this.#server.close();
+  }
+
+  /** Closes the HTTP/1.1 connections of clients. The admin request that asks for it keeps its own. */
+  async closeHttp1Clients(): Promise<void> {
+    await Promise.all(
+      [...this.#http1Clients].map(
+        (socket) => new Promise((resolve) => socket.destroy().once('close', resolve)),
+      ),
+    );
   }
 
   /** Closes the listener and all its connections at once. */
@@ -279,7 +293,9 @@ export class ApiListener {
 
   #http1(socket: net.Socket): void {
     const { protocols, turns, memory } = this.#options;
-    if (protocols === 'grpc') socket.destroy();
-    else this.#http.emit('connection', new PacedSocket(socket, turns.queueOf(socket), memory));
+    if (protocols === 'grpc' || socket.destroyed) return void socket.destroy();
+    this.#http1Clients.add(socket);
+    socket.once('close', () => this.#http1Clients.delete(socket));
+    this.#http.emit('connection', new PacedSocket(socket, turns.queueOf(socket), memory));
   }
 }
