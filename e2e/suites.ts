@@ -121,6 +121,13 @@ export const suites: readonly Suite[] = [
     4,
   ),
   suite(
+    'install/npm',
+    'The npm package, packed and from a git URL: all commands run, and a kube-apiserver on its store',
+    ['e2e/install/main.ts'],
+    10,
+    { tools: ['k8s', 's3'] },
+  ),
+  suite(
     'robustness/kept-deletions',
     'A replica with a small heap keeps deletions up to its limit, and survives the return of the member',
     ['e2e/robustness/kept-deletions/main.ts'],
