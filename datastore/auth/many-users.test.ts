@@ -62,8 +62,8 @@ test('a record has few writes of users and roles, because it is applied in one s
   replica.change.finishNow();
   expect(apply.mock.calls.map(([record]) => record.writes.length)).toEqual([256, 256, writes.length - 512]);
   // An ordinary change, with the garbage that it deletes, stays one record and is pushed to the peers.
-  expect(replica.isLarge(writes.slice(0, limits.auth_collected_facts + 10))).toBe(false);
-  expect(replica.isLarge(writes.map((write) => ({ ...write, space: Space.client })))).toBe(false);
+  expect(replica.writer.isLarge(writes.slice(0, limits.auth_collected_facts + 10))).toBe(false);
+  expect(replica.writer.isLarge(writes.map((write) => ({ ...write, space: Space.client })))).toBe(false);
 });
 
 test('no single table has all roles, all users who have one, or all removals', async () => {

@@ -7,7 +7,6 @@ import type { Network } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
 import { limits } from '../base/limits.ts';
 import { bandwidthOf } from '../config/peer-bandwidth.ts';
-import type { OutboxFrame, WithheldWrites } from '../replica/commit/outbox.ts';
 import type { LogId } from '../replica/types.ts';
 import { Acknowledgements } from './acknowledgements.ts';
 import { AntiEntropy } from './anti-entropy.ts';
@@ -30,6 +29,7 @@ import type { MemberState } from './member-state.ts';
 import { answerJoin, receiveConfiguration } from './membership-messages.ts';
 import type { GossipOptions } from './options.ts';
 import { OwnHello } from './own-hello.ts';
+import { sendOwnWrites } from './own-writes.ts';
 import { Peer } from './peer.ts';
 import { Peers } from './peers.ts';
 import { Pulses } from './pulses.ts';
@@ -59,8 +59,6 @@ export class Gossip {
   readonly #pulses: Pulses;
   readonly #inbox: Inbox;
   readonly #readBarrier: ReadBarrier;
-  /** The log of this replica whose frames are pushed. */
-  #pushedLog: LogId;
   readonly #listeners: Awaited<ReturnType<Network['listen']>>[] = [];
   #unsubscribe: (() => void) | null = null;
   #state: 'made' | 'running' | 'stopped' = 'made';
@@ -69,7 +67,6 @@ export class Gossip {
     const { clock, random, log, replica, membership } = options;
     this.#options = options;
     this.#log = log;
-    this.#pushedLog = replica.log;
     const ownHello = new OwnHello(options);
     this.#acks = new Acknowledgements(clock, replica, this.#peers, (peer, upTo) =>
       options.onAck?.(peer, upTo),
@@ -147,14 +144,21 @@ export class Gossip {
     this.#state = 'running';
     this.#acks.start();
     const { replica, net, listen } = this.#options;
-    const frames = replica.onFrame((frame) => this.#push(frame));
-    const withheld = replica.onWithheld((writes) => this.#withhold(writes));
+    const writes = sendOwnWrites({
+      replica,
+      peers: this.#peers,
+      acks: this.#acks,
+      batcher: this.#batcher,
+      fanout: this.#fanout,
+      reporter: this.#reporter,
+      reconnect: () => this.reconnect(),
+    });
     const reports = replica.onReportChange(() => this.#reporter.changedForAll());
     this.#unsubscribe = () => {
-      frames();
-      withheld();
+      writes();
       reports();
     };
+    this.#options.onCutOff?.(true);
     this.#handshakes.run();
     for (const url of listen)
       this.#listeners.push(await net.listen(url, (link) => this.#handshakes.accept(link)));
@@ -321,36 +325,10 @@ export class Gossip {
     for (const peer of this.#peers.linked) peer.link!.session.close(closeReasons.duplicateLink);
   }
 
-  /**
-   * A link carries only frames of the log named in its hello. After starting a new log, this replica must
-   * therefore replace its links.
-   */
-  #followLog(): void {
-    if (this.#pushedLog === this.#options.replica.log) return;
-    this.#pushedLog = this.#options.replica.log;
-    this.reconnect();
-  }
-
-  /** For writes that are not pushed: the peers are asked to fetch them. */
-  #withhold(writes: WithheldWrites): void {
-    this.#followLog();
-    this.#acks.add(writes);
-    this.#fanout.pause();
-    this.#batcher.flush();
-    for (const { link } of this.#peers.linked) link!.donor.withhold();
-    this.#reporter.changed(false);
-  }
-
-  #push(frame: OutboxFrame): void {
-    this.#followLog();
-    this.#acks.add({ clock: frame.clock, records: frame.records, bytes: frame.bytes.length });
-    this.#batcher.add(frame.bytes, frame.clock);
-    this.#reporter.changed(false);
-  }
-
   #admitted(session: Session, peer: Peer): void {
     const { log, replica, onMemberLog, peerBandwidths } = this.#options;
     const hello = session.hello as Hello;
+    this.#options.onCutOff?.(false);
     const link = this.#links.create(session, peer, () => this.#peers.links.length === this.#peers.size);
     this.#acks.linked(peer, session);
     peer.stats.state = hello.state;
@@ -383,10 +361,12 @@ export class Gossip {
     const admitted = session.stats !== null;
     const rejected = !admitted && reason !== null && reason !== closeReasons.duplicateLink;
     logClosedLink(this.#log, { session, peer, reason, here, rejected });
-    if (peer === null) return;
-    if (rejected) peer.stats.refusals++;
-    if (!here && isNotListed(reason)) this.#options.membership?.onRejected(reason!, peer.name);
-    if (this.#state === 'running') peer.ended(session, reason);
+    if (peer !== null) {
+      if (rejected) peer.stats.refusals++;
+      if (!here && isNotListed(reason)) this.#options.membership?.onRejected(reason!, peer.name);
+      if (this.#state === 'running') peer.ended(session, reason);
+    }
+    if (!this.#peers.hasLink) this.#options.onCutOff?.(true);
   }
 
   #receive(session: Session, message: Message): void {

@@ -51,6 +51,8 @@ export interface GossipOptions {
   /** Whether to request no data for now: a response could fill a line that other handshakes need. */
   readonly holdsPulls?: () => boolean;
   readonly alarm?: (alarm: GossipAlarm) => void;
+  /** With true when there is no link; with false before a link sends anything of this replica. */
+  readonly onCutOff?: (isCutOff: boolean) => void;
   /** A peer has acknowledged this replica's log up to `clock`. */
   readonly onAck?: (peer: string, clock: number) => void;
   /** A sample of how many seconds a peer's write took to become durable here: see `replication-delay.ts`. */

@@ -9,6 +9,11 @@ export class Peers extends Map<string, Peer> {
     return [...this.values()].filter((peer) => peer.link !== null);
   }
 
+  get hasLink(): boolean {
+    for (const { link } of this.values()) if (link !== null) return true;
+    return false;
+  }
+
   get links(): ActiveLink[] {
     return this.linked.map((peer) => peer.link!);
   }

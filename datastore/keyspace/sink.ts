@@ -325,6 +325,14 @@ export class KeyspaceSink implements RecordSink {
     }
   }
 
+  isStored(write: Pick<Write, 'space' | 'key'>): boolean {
+    return (this.#headOf(write)?.storedWrites ?? 0) > 0;
+  }
+
+  #headOf({ space, key }: Pick<Write, 'space' | 'key'>): KeyHead | undefined {
+    return space === Space.client ? this.#state.keys.get(key) : this.#system.heads.get(key);
+  }
+
   isCurrent(record: LogRecord, write: RecordWrite): boolean {
     if (write.space !== Space.client) return isHead(this.#system.heads.get(write.key), record);
     return isHead(this.#state.keys.get(write.key), record) || this.#siblings?.has(write.key, record) === true;
@@ -340,8 +348,7 @@ export class KeyspaceSink implements RecordSink {
   /** Protocol rule 8, except for stability, which the replica checks. */
   isTombstoneRemovable(record: LogRecord, write: RecordWrite): boolean {
     if (write.valueLength >= 0) return false;
-    const head =
-      write.space === Space.client ? this.#state.keys.get(write.key) : this.#system.heads.get(write.key);
+    const head = this.#headOf(write);
     return head !== undefined && head.storedWrites === 1 && isHead(head, record);
   }
 

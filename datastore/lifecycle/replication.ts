@@ -322,6 +322,7 @@ export class Replication implements Service {
       responseBytesMax: memoryBytes() / 2,
       alarm: (alarm) => this.#onAlarm(alarm),
       onMemberLog: (slot, log) => this.#controller.learnMemberLog(slot, log),
+      onCutOff: (isCutOff) => replica.unsent.setCutOff(isCutOff),
       holdsPulls: () => this.#verification.isSlow,
       onPeerReport: (hello) => this.#verification.confirm(hello),
       membership: this.#controller,

@@ -23,8 +23,6 @@ import { DamagedError } from '../journal/errors.ts';
 import { replay } from '../journal/replay.ts';
 import { decodeSaved } from '../membership/saved-membership.ts';
 import { FrameKind } from '../replica/log/frame.ts';
-import type { LogDoc } from '../replica/log/log-doc.ts';
-import type { LogUpdate } from '../replica/log/log-update.ts';
 import { logName, Space } from '../replica/types.ts';
 import type { Key, Write } from '../replica/types.ts';
 import { StateMachine } from '../store/state-machine.ts';
@@ -38,8 +36,10 @@ import {
   isDirectoryOf,
   localValues,
 } from './salvage-local-keys.ts';
+import { findWithdrawnPuts, replacementOf } from './salvage-unsent.ts';
 import { OldKeys, replicatedValue } from './salvaged-keys.ts';
 import type { OldWrite, UnseenWrite } from './salvaged-keys.ts';
+import { missingUpdates, retiredTooEarly, retiresLiveLogs } from './salvaged-logs.ts';
 import { holdsSecondStore } from './second-store.ts';
 import { listWrites } from './write-list.ts';
 import type { ListedWrite } from './write-list.ts';
@@ -177,8 +177,8 @@ export class Salvage {
     const { replica } = store;
     await replica.flushed();
     const keys = new OldKeys(old, store);
-    const retired = [...old.replica.logs.docs.values()].filter((doc) => this.#isRetiredBelow(doc));
-    if (retired.length > 0 || this.#retiresLiveLogs(old)) {
+    const retired = retiredTooEarly(old.replica, replica);
+    if (retired.length > 0 || retiresLiveLogs(old.replica, replica)) {
       log.error('some logs of a quarantined data directory have been retired; its writes cannot be merged', {
         dir,
         logs: retired.map((doc) => logName(doc.log)),
@@ -199,7 +199,9 @@ export class Salvage {
     await this.#deleteAgain(Space.client, deleted, (key) => this.#exists(key));
     await this.#deleteAgain(Space.system, deletedSystem, (key) => store.keyspace.system.get(key) !== null);
     for (const key of replaced) await this.#writeAgain(key);
-    const updates = await this.#missingUpdates(old);
+    for (const put of await findWithdrawnPuts(old, store, () => this.#pause()))
+      await this.#commit(() => [replacementOf(put, old, store)]);
+    const updates = await missingUpdates(old.replica, replica, () => this.#pause());
     if (updates.length > 0) {
       const result = await replica.sync.applyResponse([
         {
@@ -218,7 +220,7 @@ export class Salvage {
       await replica.flushed();
     }
     // Updates of a log that has been retired in the meantime are skipped. The next attempt deals with that.
-    if ([...old.replica.logs.docs.values()].some((doc) => this.#isRetiredBelow(doc)))
+    if (retiredTooEarly(old.replica, replica).length > 0)
       throw new Error(`a log of ${dir} was retired during the salvage`);
     log.warn('salvaged the writes of a quarantined data directory', {
       dir,
@@ -265,27 +267,6 @@ export class Salvage {
     });
   }
 
-  /** Whether the cluster has retired a log at a lower clock than the directory holds. */
-  #isRetiredBelow({ log, clock }: LogDoc): boolean {
-    const { docs, retired } = this.#options.store.replica.logs;
-    if (docs.has(log)) return false;
-    const retirement = retired.get(log);
-    // Of very old retirements nothing is known any more.
-    return retirement === undefined ? retired.size >= limits.retired_logs : retirement.clock < clock;
-  }
-
-  /**
-   * Whether the directory says that a log is retired which is still in use. This happens if the cluster had
-   * split, and the directory belongs to the other part.
-   */
-  #retiresLiveLogs(old: StateMachine): boolean {
-    const { logs, stability } = this.#options.store.replica;
-    return [...old.replica.logs.retired].some(
-      ([log, { clock }]) =>
-        !logs.retired.has(log) && (stability.isMember(log) || (logs.docs.get(log)?.clock ?? 0) > clock),
-    );
-  }
-
   #exists(key: string): boolean {
     return replicatedValue(this.#options.store, key).value !== null;
   }
@@ -311,26 +292,6 @@ export class Salvage {
       },
     );
     this.#checkRunning();
-  }
-
-  /** Everything that the directory holds and this replica does not, of all logs. */
-  async #missingUpdates(old: StateMachine): Promise<LogUpdate[]> {
-    const { docs, retired } = this.#options.store.replica.logs;
-    const updates: LogUpdate[] = [];
-    for (const doc of old.replica.logs.docs.values()) {
-      const { log, clock, lamport } = doc;
-      const held = docs.get(log)?.clock ?? 0;
-      if (held >= clock || retired.has(log)) continue;
-      const walk = doc.walk(held);
-      while (!walk.atEnd) {
-        const { fromClock, toClock, update } = walk.next(limits.answer_chunk_bytes);
-        if (update !== null) updates.push({ log, fromClock, toClock, lamport, update });
-        await this.#pause();
-      }
-      updates.push({ log, fromClock: clock, toClock: clock, lamport, update: walk.deletions() });
-      walk.close();
-    }
-    return updates;
   }
 
   async #repeatCreations(writes: readonly UnseenWrite[]): Promise<void> {

@@ -363,7 +363,10 @@ export function replicatedValue(store: Pick<StateMachine, 'keyspace'>, key: Key)
 }
 
 /** The heads of a key; none if it is written locally only, or its deletion has been collected. */
-function headsOf({ keyspace }: Pick<StateMachine, 'keyspace'>, entry: KeyEntry | undefined): readonly Head[] {
+export function headsOf(
+  { keyspace }: Pick<StateMachine, 'keyspace'>,
+  entry: KeyEntry | undefined,
+): readonly Head[] {
   if (entry === undefined) return [];
   const { key, record, write } = entry;
   return keyspace.siblings?.get(key)?.heads ?? (record === null || write === null ? [] : [{ record, write }]);

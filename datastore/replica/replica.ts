@@ -33,6 +33,7 @@ import { LogAdoption } from './gc/log-adoption.ts';
 import { RemovedLogs } from './gc/removed-logs.ts';
 import { Stability } from './gc/stability.ts';
 import type { MemberLog } from './gc/stability.ts';
+import { UnsentKeys } from './gc/unsent-keys.ts';
 import type { ReadonlyLogs } from './log/logs.ts';
 import { defaultLayout } from './log/segment.ts';
 import type { LogLayout } from './log/segment.ts';
@@ -61,6 +62,7 @@ const TICK_MS = 1_000;
 export class Replica {
   readonly durable: DurableState;
   readonly stability: Stability;
+  readonly unsent: UnsentKeys;
   readonly sync: PeerSync;
   readonly outbox = new Outbox();
   readonly counterLimit: CounterLimit;
@@ -84,7 +86,8 @@ export class Replica {
   constructor({ clock, sink, onFatal, layout = defaultLayout }: ReplicaOptions) {
     const submit = (entry: JournalEntry | Uint8Array): Promise<void> => this.#submit(entry);
     const flushed = (): Promise<void> => this.flushed();
-    const state = new ReplicaState(sink, layout);
+    this.unsent = new UnsentKeys(sink, () => this.stability.members.length > 1 && !this.#incomplete);
+    const state = new ReplicaState(sink, layout, this.unsent);
     const { logs } = state;
     this.counterLimit = new CounterLimit(clock);
     logs.acceptsLamport = (lamport) => this.counterLimit.accepts(lamport);
@@ -108,6 +111,7 @@ export class Replica {
     const collector = new Collector({
       sink,
       isStable: (stamp) => stability.isStable(stamp),
+      unsent: this.unsent,
       isMember: (log) => stability.isMember(log),
       retired: logs.retired,
       layout,
@@ -334,15 +338,10 @@ export class Replica {
 
   /**
    * Stamps and applies a transaction. When this returns, the writes have been applied to the sink, unless
-   * `isLarge`: then only the first have been, and other writes should wait for `sync.pendingBatch`.
+   * `writer.isLarge`: then only the first have been, and other writes should wait for `sync.pendingBatch`.
    */
   commit(writes: readonly Write[]): Commit {
     return this.writer.commit(writes);
-  }
-
-  /** Whether a transaction is so large that it is applied in time slices. */
-  isLarge(writes: readonly Write[]): boolean {
-    return this.writer.isLarge(writes);
   }
 
   /** Like `commit`, for a large transaction. `local`: writes that are never sent to other replicas. */

@@ -141,6 +141,8 @@ export interface RecordSink {
    */
   dropped(record: LogRecord, writes: readonly RecordWrite[]): void;
 
+  /** True if some log here holds a write of the key. */
+  isStored(write: Pick<Write, 'space' | 'key'>): boolean;
   /** True if this write is the current one of its key; tombstones count. Such writes must be kept. */
   isCurrent(record: LogRecord, write: RecordWrite): boolean;
   /**

@@ -24,7 +24,8 @@ export function commitTransaction(
   local: readonly Write[],
 ): Commit {
   if (local.length === 0) return replica.commit(writes);
-  if (replica.isLarge(writes) || replica.isLarge(local)) return replica.commitLarge(writes, local);
+  if (replica.writer.isLarge(writes) || replica.writer.isLarge(local))
+    return replica.commitLarge(writes, local);
   if (writes.length > 0) replica.commit(writes).durable.catch(() => {});
   return replica.commitLocal(local);
 }

@@ -108,7 +108,7 @@ test.each([
     );
     const frames: Frame[] = [];
     a.replica.outbox.onFrame(({ bytes }) => frames.push(decodeFrame(bytes)));
-    expect(a.replica.isLarge(writes)).toBe(false);
+    expect(a.replica.writer.isLarge(writes)).toBe(false);
     await wait(a.replica.commit(writes).durable);
     slowDown(b, 'decodeInSteps');
     slowDown(b, 'resolveInSteps');
@@ -150,9 +150,9 @@ test('an update of a large object from a retired log is not taken for a conflict
 test('new objects, values that do not merge, and a single large object stay in one record', async () => {
   const { a, wait } = await slowStores();
   const [objects, others] = [updates('/registry/foos/', 4, { text }), updates('/other/', 4, { text })];
-  expect(a.replica.isLarge(objects)).toBe(false);
+  expect(a.replica.writer.isLarge(objects)).toBe(false);
   await wait(a.replica.commit([...objects, ...others]).durable);
-  expect(a.replica.isLarge([others[0]!, objects[0]!, ...others.slice(1)])).toBe(false);
+  expect(a.replica.writer.isLarge([others[0]!, objects[0]!, ...others.slice(1)])).toBe(false);
 });
 
 const put = (spec: object) => {

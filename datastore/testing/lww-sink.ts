@@ -94,6 +94,10 @@ export class LwwSink implements RecordSink {
     }
   }
 
+  isStored(write: RecordWrite): boolean {
+    return (this.#physical.get(this.#name(write)) ?? 0) > 0;
+  }
+
   isCurrent(record: LogRecord, write: RecordWrite): boolean {
     return this.#current.get(this.#name(write))?.record === record;
   }

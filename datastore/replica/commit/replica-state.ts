@@ -5,6 +5,7 @@
  */
 import { limits } from '../../base/limits.ts';
 import { assert } from '../assert.ts';
+import type { UnsentKeys } from '../gc/unsent-keys.ts';
 import { decodeEntry } from './journal-entry.ts';
 import type { LogDoc } from '../log/log-doc.ts';
 import type { LogUpdate } from '../log/log-update.ts';
@@ -44,6 +45,7 @@ export interface Recovery {
 export class ReplicaState implements Recovery {
   readonly logs: Logs;
   readonly #sink: RecordSink;
+  readonly #unsent: UnsentKeys;
   readonly #noteHandlers = new Map<string, (body: Uint8Array) => void>();
   /** Parts of a sync batch whose end has not been replayed yet. */
   #batchParts: LogUpdate[] = [];
@@ -51,9 +53,10 @@ export class ReplicaState implements Recovery {
   #revisions: Revisions | null = null;
   #recovered = false;
 
-  constructor(sink: RecordSink, layout: LogLayout) {
+  constructor(sink: RecordSink, layout: LogLayout, unsent: UnsentKeys) {
     this.logs = new Logs(layout);
     this.#sink = sink;
+    this.#unsent = unsent;
   }
 
   /** True once the journal has been replayed. */
@@ -131,6 +134,7 @@ export class ReplicaState implements Recovery {
    * @returns the (last) revision that it got, 0 if it needed none
    */
   assignRevision(record: LogRecord, recorded?: number, own = false): number {
+    this.#unsent.beforeRecord(record, own);
     if (!own) {
       // A faulty peer may pass on a record with a stamp that its log has not reached. That stamp must not be
       // used here, and it still looks new when it arrives again.

@@ -83,6 +83,7 @@ export class TransactionWriter {
     return this.#parts.sink.prepareMergeMetadata?.(writes, (stamp) => this.isKnownToAll(stamp)) ?? null;
   }
 
+  /** Whether a transaction is so large that it is applied in time slices. */
   isLarge(writes: readonly Write[]): boolean {
     return isLarge(writes, this.#largeCommitPorts.partLimits);
   }

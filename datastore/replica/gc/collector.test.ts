@@ -6,6 +6,7 @@ import { defaultLayout } from '../log/segment.ts';
 import { logId } from '../types.ts';
 import type { RecordSink, RecordWrite } from '../types.ts';
 import { Collector } from './collector.ts';
+import { UnsentKeys } from './unsent-keys.ts';
 
 test('the search for removable deletions pauses within a segment that has very many', () => {
   const write = { valueLength: -1 } as RecordWrite;
@@ -21,6 +22,7 @@ test('the search for removable deletions pauses within a segment that has very m
   const collector = new Collector({
     sink,
     isStable: () => true,
+    unsent: new UnsentKeys(sink, () => true),
     isMember: () => true,
     retired: new Retirements(),
     layout: defaultLayout,

@@ -7,8 +7,9 @@
  *
  * - A superseded write is dropped at once.
  * - A copy of another log's record is dropped if the log of a lower member has the record, too.
- * - A deletion is dropped if it is stable, its key's only head, and no other write of the key is in any log
- *   here. No event announces that this has become true, so segments with deletions are searched in turn.
+ * - A deletion is dropped if it is stable or its key has never been sent, it is its key's only head, and no
+ *   other write of the key is in any log here. No event announces that this has become true, so segments with
+ *   deletions are searched in turn.
  */
 import type { LogDoc } from '../log/log-doc.ts';
 import { costOfSubset, decodeRecord, encodeSubset, writeBytes } from '../log/record.ts';
@@ -16,6 +17,7 @@ import type { StoredRecord } from '../log/record.ts';
 import type { LogLayout, Segment, SegmentPrefix } from '../log/segment.ts';
 import type { Retirements } from '../log/retirements.ts';
 import type { LogId, RecordSink, RecordWrite, Stamp } from '../types.ts';
+import type { UnsentKeys } from './unsent-keys.ts';
 
 export interface RewrittenRecord {
   readonly from: StoredRecord;
@@ -50,6 +52,7 @@ type KeyspaceView = Pick<RecordSink, 'isCurrent' | 'isTombstoneRemovable' | 'cur
 export interface CollectorPorts {
   readonly sink: KeyspaceView;
   readonly isStable: (stamp: Stamp) => boolean;
+  readonly unsent: UnsentKeys;
   /** True if a current member writes the log. */
   readonly isMember: (log: LogId) => boolean;
   readonly retired: Retirements;
@@ -180,9 +183,10 @@ export class Collector {
   }
 
   mustKeep(record: StoredRecord, write: RecordWrite): boolean {
-    const { sink, isStable } = this.#ports;
+    const { sink, isStable, unsent } = this.#ports;
     if (!sink.isCurrent(record, write) && !this.#becomesCurrentCopy(record, write)) return false;
-    return write.valueLength >= 0 || !isStable(record) || !sink.isTombstoneRemovable(record, write);
+    if (write.valueLength >= 0) return true;
+    return !(isStable(record) || unsent.has(record, write)) || !sink.isTombstoneRemovable(record, write);
   }
 
   /**
@@ -209,7 +213,12 @@ export class Collector {
 
   /** What must be kept of a record, as a new record to append. */
   rewrite(from: StoredRecord): RewrittenRecord {
-    const kept = from.writes.filter((write) => this.mustKeep(from, write));
+    const { sink, unsent } = this.#ports;
+    const kept: RecordWrite[] = [];
+    for (const write of from.writes) {
+      if (this.mustKeep(from, write)) kept.push(write);
+      else if (write.valueLength < 0 && sink.isCurrent(from, write)) unsent.forget(write);
+    }
     return { from, to: kept.length === 0 ? null : this.#withWrites(from, kept) };
   }
 

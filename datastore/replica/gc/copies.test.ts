@@ -1,5 +1,6 @@
 import { expect, test } from '@jest/globals';
 import { Collector } from './collector.ts';
+import { UnsentKeys } from './unsent-keys.ts';
 import { reportRelocations } from '../log/relocations.ts';
 import type { StoredRecord } from '../log/record.ts';
 import { Retirements } from '../log/retirements.ts';
@@ -46,6 +47,7 @@ test('the copy in the log of the lowest current member is kept', () => {
     const collector = new Collector({
       sink,
       isStable: () => false,
+      unsent: new UnsentKeys(sink, () => true),
       isMember: (log) => members.includes(slotOf(log)),
       retired: new Retirements(),
       layout: defaultLayout,

@@ -139,7 +139,7 @@ describe('a large log whose records are superseded in no particular order', () =
     );
     doc.write(deletions, [], lamport);
     for (const record of deletions.slice(0, SEGMENT / 4)) record.countCurrent(record.writes[0]!, 1);
-    const ports = { sink: { isCurrent: () => true }, isStable: () => false };
+    const ports = { sink: { isCurrent: () => true }, isStable: () => false, unsent: { has: () => false } };
     const collector = new Collector(ports as unknown as CollectorPorts);
     collector.findRemovableTombstones(doc, doc.segments.size);
     expect([doc.garbage.isShrinking, doc.garbage.due, collector.hasWork(doc)]).toEqual([true, false, true]);

@@ -1,7 +1,8 @@
 /**
  * A replica keeps deletions for an absent member until it refuses new keys. Its heap must still have room for
  * the worst that can follow: after a restart it writes to a new log, and when the member returns, it copies
- * all deletions from the old one.
+ * all deletions from the old one. A third member stays connected, because deletions of keys that were never
+ * sent are not kept.
  *
  *   node e2e/robustness/kept-deletions/main.ts
  */
@@ -56,7 +57,7 @@ async function keptAt({ endpoint }: EtcdLike): Promise<number> {
 }
 
 async function run(cluster: Cluster): Promise<void> {
-  const [present, absent] = cluster.members as [EtcdLike, EtcdLike];
+  const [present, absent] = cluster.members as [EtcdLike, EtcdLike, EtcdLike];
   const [rpc, absentRpc] = [new Rpc(present.endpoint), new Rpc(absent.endpoint)];
   try {
     await cluster.start();
@@ -84,7 +85,7 @@ async function run(cluster: Cluster): Promise<void> {
 const startMs = Date.now();
 await using dir = TempDir.create('kept-deletions');
 const launcher = { ...edgestoreLauncher(), env: { NODE_OPTIONS: `--max-old-space-size=${HEAP_MIB}` } };
-await using cluster = await Cluster.create(launcher, { dir, members: 2 });
+await using cluster = await Cluster.create(launcher, { dir, members: 3 });
 const problem = await run(cluster).then(() => '', String);
 if (problem !== '') console.log(`PROBLEM: ${problem}`);
 writeResults([

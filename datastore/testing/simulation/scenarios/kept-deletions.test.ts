@@ -54,16 +54,17 @@ test('new keys are refused before the deletions for an absent member use up the 
 });
 
 test('a restart does not lift the limit for deletions, but the return of the member does', async () => {
-  const cluster = await withoutLastMember(2);
+  const cluster = await withoutLastMember(3);
   await expect(putAndDelete(cluster, 0, 50)).rejects.toThrow(NO_SPACE);
   await cluster.answer(cluster.store(0).maintenance.defragment());
+  cluster.node(1).kill('process');
   cluster.node(0).kill('process');
   cluster.node(0).start();
   await cluster.everywhere('', () => true, [cluster.node(0)]);
   checkInvariants(cluster.store(0).keyspace);
   await expect(cluster.write(0, 'new', '')).rejects.toThrow(NO_SPACE);
-  expect(cluster.store(0).problems.join()).toMatch(/No majority .* force-remove 101"/);
-  cluster.node(1).start();
+  expect(cluster.store(0).problems.join()).toMatch(/No majority .* force-remove 101 102"/);
+  for (const index of [1, 2]) cluster.node(index).start();
   await cluster.advance(20_000);
   await cluster.synchronize();
   cluster.expectEverywhere('event 0', null);
@@ -102,14 +103,14 @@ test('a replica without clients raises the alarm, too', async () => {
 });
 
 test('deleted local keys do not count', async () => {
-  const cluster = await withoutLastMember(2, ['event']);
+  const cluster = await withoutLastMember(3, ['event']);
   await putAndDelete(cluster, 0, 50);
   expect(cluster.store(0).raisedAlarms).toEqual([]);
   await cluster.write(0, 'new', '');
 });
 
 test('a refused transaction has no effect, also if the new key is in a nested one', async () => {
-  const cluster = await withoutLastMember(2);
+  const cluster = await withoutLastMember(3);
   await expect(putAndDelete(cluster, 0, 50)).rejects.toThrow(NO_SPACE);
   const { kv, keyspace } = cluster.store(0);
   const revision = keyspace.appliedRevision;
@@ -121,7 +122,7 @@ test('a refused transaction has no effect, also if the new key is in a nested on
 });
 
 test('leases that end while a member is away do not stop updates, and need no "alarm disarm"', async () => {
-  const cluster = await withoutLastMember(2);
+  const cluster = await withoutLastMember(3);
   const store = cluster.store(0);
   const grantAndExpire = async () => {
     for (let i = 0; i < 100; i++) {
@@ -133,7 +134,7 @@ test('leases that end while a member is away do not stop updates, and need no "a
   await cluster.write(0, 'heartbeat', 'update');
   expect(store.raisedAlarms).toEqual(['keptDeletions']);
   checkInvariants(store.keyspace);
-  cluster.node(1).start();
+  cluster.node(2).start();
   await cluster.advance(20_000);
   await cluster.answer(store.leases.grant(0n, 1));
 });

@@ -1,0 +1,74 @@
+/**
+ * The keys of which no write has ever left this replica (protocol rule 8). Their deletions need not be
+ * stable: dropping the put and the deletion equals never having written them. So a site that is cut off keeps
+ * nothing of the pods, events and leases that come and go.
+ *
+ * This is known only in memory. A replica that restarts without its peers writes to a new log (rule 13) and
+ * cannot drop the puts in the old one, so it could not use the knowledge. And a disk that is restored or
+ * copied cannot carry a claim that has become false.
+ */
+import { Space } from '../types.ts';
+import type { Key, LogRecord, RecordSink, RecordWrite, Write } from '../types.ts';
+
+type SinkView = Pick<RecordSink, 'isStored' | 'isTombstoneRemovable'>;
+type KeyInSpace = Pick<Write, 'space' | 'key'>;
+
+const nameOf = ({ space, key }: KeyInSpace): Key => `${space}${key}`;
+
+export class UnsentKeys {
+  readonly #sink: SinkView;
+  readonly #isAwaited: () => boolean;
+  #isCutOff = false;
+  /** Keys that were put here without a link, when no log held a write of them. */
+  readonly #created = new Set<Key>();
+  /** The same for system keys that were only deleted. These mark a record, such as the expiry of a lease. */
+  readonly #markers = new Set<Key>();
+
+  /** @param isAwaited whether deletions wait for other members; if not, nothing needs to be remembered */
+  constructor(sink: SinkView, isAwaited: () => boolean) {
+    this.#sink = sink;
+    this.#isAwaited = isAwaited;
+  }
+
+  /** Call it with false before a link sends anything, and with true when the last link has ended. */
+  setCutOff(isCutOff: boolean): void {
+    this.#isCutOff = isCutOff;
+    if (isCutOff) return;
+    this.#created.clear();
+    this.#markers.clear();
+  }
+
+  /** Call it before a new record is applied to the sink. @param own it is being written here */
+  beforeRecord({ writes }: LogRecord, own: boolean): void {
+    if (!this.#isCutOff) return;
+    // What has come over a link may still be applied after the link has ended.
+    if (!own) return writes.forEach((write) => this.forget(write));
+    if (!this.#isAwaited()) return;
+    for (const write of writes) {
+      if (this.#sink.isStored(write)) continue;
+      if (write.valueLength >= 0) this.#created.add(nameOf(write));
+      else if (write.space === Space.system) this.#markers.add(nameOf(write));
+    }
+  }
+
+  /** Whether no other replica needs this deletion, which is in `record`. */
+  has(record: LogRecord, write: RecordWrite): boolean {
+    if (!this.#isCutOff) return false;
+    if (this.#created.has(nameOf(write))) return true;
+    // A marker goes with the deletion that it marks. If others know the lease, they need it for a rescue.
+    const [first, marked] = record.writes;
+    return (
+      write === first &&
+      marked?.space === Space.system &&
+      this.#markers.has(nameOf(write)) &&
+      this.#created.has(nameOf(marked)) &&
+      this.#sink.isTombstoneRemovable(record, marked)
+    );
+  }
+
+  forget(write: KeyInSpace): void {
+    if (!this.#isCutOff) return;
+    this.#created.delete(nameOf(write));
+    this.#markers.delete(nameOf(write));
+  }
+}
