@@ -59,7 +59,7 @@ function checkSalvaged(
           inContext(other.context, record) &&
           ((held.get(other.log) ?? 0) >= other.lamport || salvaged.has(other, name)),
       );
-  for (const { name } of record.writes) {
+  for (const { name } of record.writes.filter((write) => !registry.withdrawals.has(write))) {
     // Only the last write of a key is salvaged. It can be one that was never reported as durable.
     const replaced = later.some(
       (other) =>

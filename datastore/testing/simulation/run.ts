@@ -17,6 +17,7 @@ import {
   removeMembersThatNeverStarted,
   updateInitialClusters,
 } from './faults/administrator.ts';
+import { runLoneSite } from './faults/lone-site.ts';
 import { Nemesis } from './faults/nemesis.ts';
 import { SimRandom } from '../sim-random.ts';
 import {
@@ -33,6 +34,8 @@ export interface RunOptions {
   readonly bug?: PlantedBug;
   /** An earlier release from which the cluster is upgraded, one replica after the other. */
   readonly earlier?: Program | null;
+  /** In what share of the seeds one replica after the other loses all links (faults/lone-site.ts). */
+  readonly loneSiteShare?: number;
   /** Takes every line of the trace. */
   readonly print?: (line: string) => void;
   /** Where the operations, faults and checks of the run are counted. */
@@ -59,7 +62,7 @@ const SWEEP_MS = 18_000;
 
 export async function runSeed(
   seed: number,
-  { bug = noBug, earlier = null, print, counters = new Counters() }: RunOptions = {},
+  { bug = noBug, earlier = null, loneSiteShare = 0.1, print, counters = new Counters() }: RunOptions = {},
 ): Promise<RunResult> {
   const draw = (seed * 2_654_435_761) >>> 0;
   const replicas = [3, 3, 3, 3, 4, 4, 5, 5, 6, 7][draw % 10]!;
@@ -71,7 +74,7 @@ export async function runSeed(
     ? shrinkLimits(cluster.random.fork('limits'), earlier === null)
     : null;
   try {
-    await run(cluster);
+    await run(cluster, loneSiteShare);
   } catch (error) {
     cluster.failure ??= error;
   }
@@ -101,7 +104,7 @@ function drawDistanceMs(seed: number): number {
   return random.chance(0.1) ? 50 + random.float() * 350 : 0;
 }
 
-async function run(cluster: SimCluster): Promise<void> {
+async function run(cluster: SimCluster, loneSiteShare: number): Promise<void> {
   const random = cluster.random.fork('run');
   const nemesis = new Nemesis(cluster);
   for (const node of cluster.nodes) cluster.clock.after(random.float() * 400, () => node.start());
@@ -117,6 +120,7 @@ async function run(cluster: SimCluster): Promise<void> {
       () => 'not all replicas of the new cluster serve clients',
     );
   nemesis.run();
+  if (cluster.random.fork('lone site').chance(loneSiteShare)) cluster.background(() => runLoneSite(cluster));
   if (cluster.random.fork('upgrade').chance(0.5))
     cluster.background(() => upgradeAll(cluster, cluster.busyMs / 8));
   for (let passed = 0; passed < cluster.busyMs; passed += 1_000) {

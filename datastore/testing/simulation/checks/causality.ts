@@ -68,6 +68,7 @@ export class CausalityCheck {
     if (pending.length === 0) return;
     this.#pending = [];
     for (const { record, cause, write } of pending) {
+      if (registry.withdrawals.has(write)) continue;
       const head = heads.get(write.name);
       if (head !== undefined && compareStamps(head, cause) >= 0) continue;
       // The deletion had been forgotten when a replica returned with an older write.

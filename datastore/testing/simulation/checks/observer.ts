@@ -78,6 +78,8 @@ export class Observer {
   readonly #store: Store;
   /** The current write of each key, deletions included. */
   readonly #heads = new Map<KeyName, Stamp>();
+  /** The first write of each key that this process has written while the key had no head. */
+  readonly #created = new Map<KeyName, Stamp>();
   readonly #live = new Set<KeyName>();
   readonly #causality: CausalityCheck;
   /** The conflicts that the keyspace has reported for the record that is being applied. */
@@ -132,6 +134,11 @@ export class Observer {
       if (record !== null)
         this.#heads.set(`${Space.system}${key}`, { lamport: record.lamport, log: record.log });
     }
+    const { registry } = this.#options;
+    for (const stamp of this.#heads.values()) {
+      const known = registry.find(stamp);
+      if (known !== undefined) registry.withdrawals.loaded(known);
+    }
   }
 
   /** Wraps the calls between replica and keyspace. */
@@ -157,7 +164,7 @@ export class Observer {
     const dropped = sink.dropped.bind(sink);
     sink.dropped = (record, writes) => {
       dropped(record, writes);
-      this.#dropped(writes);
+      this.#dropped(record, writes);
     };
     const durable = sink.durable.bind(sink);
     sink.durable = (revision) => {
@@ -231,6 +238,7 @@ export class Observer {
     const known = this.#options.registry.add(record);
     if (known.writes.some(({ merged }) => merged))
       known.memberLogs = this.#store.membership.configuration.members.map(({ log }) => log);
+    for (const { name } of known.writes) if (!this.#heads.has(name)) this.#created.set(name, known);
     this.#lastOwn = known;
     this.#options.onCommit(known);
     return known;
@@ -248,6 +256,7 @@ export class Observer {
       known.durable,
       () => `${name} received ${stampName(record)} before it was durable at its author's replica`,
     );
+    registry.withdrawals.received(known);
     return known;
   }
 
@@ -313,15 +322,24 @@ export class Observer {
     this.expected.set(revision, { records: [], own: true, bytes: null, changes });
   }
 
-  #dropped(writes: readonly RecordWrite[]): void {
-    const { keyspace } = this.#store;
+  #dropped(record: LogRecord, writes: readonly RecordWrite[]): void {
+    const { keyspace, replica } = this.#store;
+    const { registry, counters } = this.#options;
     for (const write of writes) {
       const head =
         write.space === Space.client
           ? keyspace.state.keys.get(write.key)
           : keyspace.system.heads.get(write.key);
-      if ((head?.record ?? null) === null) this.#heads.delete(nameOf(write));
-      this.#options.counters.add('event dropped write');
+      counters.add('event dropped write');
+      if ((head?.record ?? null) !== null) continue;
+      const name = nameOf(write);
+      const created = this.#created.get(name);
+      this.#heads.delete(name);
+      this.#created.delete(name);
+      if (created?.log !== record.log || record.log !== replica.log || replica.stability.isStable(record))
+        continue;
+      registry.withdrawals.add(registry.keys.get(name)!, created);
+      counters.add('event unsent deletion dropped');
     }
   }
 

@@ -8,6 +8,7 @@ import { mergeMetadataOf } from '../../../replica/log/record.ts';
 import { compareStamps, inContext, logName, slotOf, Space } from '../../../replica/types.ts';
 import type { Context, LogId, LogRecord, Stamp } from '../../../replica/types.ts';
 import { check } from './violation.ts';
+import { Withdrawals } from './withdrawals.ts';
 
 /** The space and the key as one string. */
 export type KeyName = string;
@@ -59,6 +60,7 @@ export const stampName = (stamp: Stamp): string => `${logName(stamp.log)}@${stam
 export class Registry {
   readonly logs = new Map<LogId, KnownRecord[]>();
   readonly keys = new Map<KeyName, KnownVersion[]>();
+  readonly withdrawals = new Withdrawals();
   records = 0;
   /** Slots of the replicas that were evicted, or have quarantined their data directory. */
   readonly awaySlots = new Set<number>();
@@ -202,8 +204,12 @@ export class Registry {
    * What a key may show although the write with the highest stamp is a deletion: a write of a replica that
    * was away, which the deletion did not know, if the deletion had been forgotten when that replica returned.
    */
-  survivor(name: KeyName, held: ReadonlyMap<LogId, number>, deletion: KnownRecord): KnownVersion | null {
-    const candidates = (this.keys.get(name) ?? []).filter(
+  survivor(
+    versions: readonly KnownVersion[],
+    held: ReadonlyMap<LogId, number>,
+    deletion: KnownRecord,
+  ): KnownVersion | null {
+    const candidates = versions.filter(
       ({ record }) =>
         this.awaySlots.has(slotOf(record.log)) &&
         (held.get(record.log) ?? 0) >= record.lamport &&
@@ -216,9 +222,9 @@ export class Registry {
   }
 
   /** The version with the highest stamp among the records up to these Lamport counters. */
-  winner(name: KeyName, held: ReadonlyMap<LogId, number>): KnownVersion | null {
+  winner(versions: readonly KnownVersion[], held: ReadonlyMap<LogId, number>): KnownVersion | null {
     let best: KnownVersion | null = null;
-    for (const version of this.keys.get(name) ?? []) {
+    for (const version of versions) {
       if ((held.get(version.record.log) ?? 0) < version.record.lamport) continue;
       if (best === null || compareStamps(version.record, best.record) > 0) best = version;
     }

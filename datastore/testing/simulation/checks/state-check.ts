@@ -1,13 +1,14 @@
 /** Checks that a replica shows exactly what follows from the records that it holds. */
 import { recountBytes } from '../../../keyspace/invariants.ts';
 import { logName, Space } from '../../../replica/types.ts';
+import type { LogId } from '../../../replica/types.ts';
 import { COMPACT_KEY } from '../../../store/compact-key.ts';
 import type { Store } from '../../../store/store.ts';
 import type { Counters } from '../counters.ts';
 import { textOf } from './history.ts';
 import { expectedObject, isObject, survivingObject } from './object-model.ts';
 import { stampName } from './registry.ts';
-import type { Registry } from './registry.ts';
+import type { KeyName, KnownVersion, KnownWrite, Registry } from './registry.ts';
 import { check } from './violation.ts';
 
 export interface StateCheckOptions {
@@ -21,6 +22,31 @@ export interface StateCheckOptions {
    * Whether all replicas have the same merge rules. If not, the model does not know what objects merge to.
    */
   readonly mergesAlike: boolean;
+}
+
+interface Outcome {
+  readonly expected: Pick<KnownWrite, 'value' | 'lease'> | undefined;
+  /** null for an object. */
+  readonly winner: KnownVersion | null;
+}
+
+/** @param exists whether the replica shows the key */
+function expectedOf(
+  key: KeyName,
+  versions: readonly KnownVersion[],
+  held: ReadonlyMap<LogId, number>,
+  exists: boolean,
+  { registry, counters }: StateCheckOptions,
+): Outcome {
+  let object = isObject(key) ? expectedObject(versions, held) : null;
+  if (object !== null && object.heads > 1) counters.add('check merged object');
+  if (object?.value === null && exists) object = survivingObject(versions, held, registry.awaySlots);
+  const winner = object === null ? registry.winner(versions, held) : null;
+  const survivor =
+    exists && winner !== null && winner.write.value === null
+      ? registry.survivor(versions, held, winner.record)
+      : null;
+  return { expected: object ?? (survivor ?? winner)?.write, winner };
 }
 
 /** Does nothing while the replica is committing or applying records. */
@@ -46,19 +72,15 @@ export function checkState({ replica, keyspace }: Store, options: StateCheckOpti
     const inClientSpace = key.startsWith(`${Space.client}`);
     const version = inClientSpace ? keyspace.get(clientKey, keyspace.appliedRevision) : null;
     const actual = inClientSpace ? (version?.value ?? null) : keyspace.system.get(clientKey);
-    let object = isObject(key) ? expectedObject(versions, held) : null;
-    if (object !== null && object.heads > 1) counters.add('check merged object');
-    if (object?.value === null && actual !== null)
-      object = survivingObject(versions, held, registry.awaySlots);
-    const winner = object === null ? registry.winner(key, held) : null;
-    const survivor =
-      actual !== null && winner !== null && winner.write.value === null
-        ? registry.survivor(key, held, winner.record)
-        : null;
-    const expected = object ?? (survivor ?? winner)?.write;
+    const outcomes = registry.withdrawals
+      .outcomes(versions)
+      .map((counted) => expectedOf(key, counted, held, actual !== null, options));
+    const isShown = ({ expected }: Outcome): boolean =>
+      actual === null ? (expected?.value ?? null) === null : expected?.value?.equals(actual) === true;
+    const { expected, winner } = outcomes.find(isShown) ?? outcomes[0]!;
     const value = expected?.value ?? null;
     check(
-      actual === null ? value === null : value !== null && value.equals(actual),
+      outcomes.some(isShown),
       () =>
         `${name} shows ${clientKey} = ${textOf(actual)}; expected from its records: ${textOf(value)}` +
         (winner === null ? '' : `, written by ${stampName(winner.record)}`),

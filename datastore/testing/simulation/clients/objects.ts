@@ -14,6 +14,8 @@ export interface MergedKey {
   readonly update: Update;
   /** Whether clients attach it to leases, as kube-apiserver does with Events. */
   readonly expires?: boolean;
+  /** The share of writes that delete it, if it exists. */
+  readonly deleteShare?: number;
 }
 
 /** A value for each way of merging. */

@@ -26,13 +26,13 @@ export async function put(client: ClientSession, to: RequestTarget): Promise<voi
 export async function putObject(
   client: ClientSession,
   to: RequestTarget,
-  { key, update, expires = false }: MergedKey = client.random.pick(MERGED_KEYS),
+  { key, update, expires = false, deleteShare = 0.15 }: MergedKey = client.random.pick(MERGED_KEYS),
 ): Promise<void> {
   const { store, node } = to;
   const { random } = client;
   const [current] = store.kv.range(rangeRequest({ start: key })).kvs;
   const value =
-    current !== undefined && random.chance(0.15)
+    current !== undefined && random.chance(deleteShare)
       ? null
       : update(random, current?.value ?? null, () => client.uniqueText());
   const lease = expires && value !== null ? client.randomLease() : 0n;
