@@ -23,6 +23,13 @@ export const longSuites: readonly Suite[] = [
     { tools: ['etcd', 'k8s', 'kubelet', 'cluster', 'helm'], debian: ['containers'], root: true, long: true },
   ),
   suite(
+    'operator/primary',
+    'The Service of the primary when the operator restarts during a move, and when the primary hangs',
+    ['e2e/operator/minimal/main.ts', '--name', 'e2e-pri', '--failures', '--only', 'helm install|TLS|primary'],
+    12,
+    { tools: ['etcd', 'k8s', 'kubelet', 'cluster', 'helm'], debian: ['containers'], root: true, long: true },
+  ),
+  suite(
     'operator/image',
     'hack/image/Dockerfile, built without Docker: the image is complete and works',
     ['e2e/operator/image/main.ts'],

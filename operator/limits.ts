@@ -33,6 +33,14 @@ export const PROBE_CONFIRM_MS = 2_000;
 export const PROBE_RETRY_MS = 15_000;
 /** How long spec.replicas may differ from the number of the autoscaler before the operator corrects it. */
 export const REPLICAS_MISMATCH_MS = 1_000;
+/** How long the primary may be not ready before another replica takes its place. */
+export const PRIMARY_PATIENCE_MS = 15_000;
+/** How long the nodes take to learn of a changed Service. kube-proxy applies changes once a second. */
+export const SERVICE_SETTLE_MS = 2_000;
+/** How long a handover of the primary may take, apart from the termination of its pod. */
+export const HANDOVER_MS = 10_000;
+/** How long one request waits for the successor to get the writes of a replica. */
+export const FLUSH_WAIT_S = 2;
 /** Client connections are balanced if each replica is within this fraction of the mean. */
 export const BALANCE_TOLERANCE = 0.2;
 /** The largest share of its connections that a replica closes in one round. */

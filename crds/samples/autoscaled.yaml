@@ -10,8 +10,8 @@ spec:
     minReplicas: 2
     maxReplicas: 5
     targetCPUUtilizationPercentage: 60
-  # The operator moves clients of the Service autoscaled-client to new replicas. A kube-apiserver must always
-  # use the same replica instead, through its Service (autoscaled-0 or autoscaled-1).
+  # Compare-and-swap, locks and kube-apiservers need the Service autoscaled-primary. Readers use
+  # autoscaled-client, and the operator moves those without an open watch to new replicas.
   service:
     sessionAffinity: None
   resources:

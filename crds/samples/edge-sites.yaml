@@ -1,5 +1,6 @@
 # One replica at each of four sites, which are zones of the cluster. A kube-apiserver uses the replica at its
-# site, through the Service edge-sites-N, or edge-sites-client, which prefers the same zone.
+# site, through the Service edge-sites-N. Locks across sites need edge-sites-primary. Readers can use
+# edge-sites-client, which prefers the same zone.
 apiVersion: edgestore.dev/v1alpha1
 kind: EdgeStore
 metadata:

@@ -20,11 +20,13 @@ export interface StoreObject extends KubeObject {
     readonly phase?: string;
     readonly clusterId?: string;
     readonly image?: string;
+    readonly primary?: string;
     readonly drain?: { readonly ordinal: number; readonly pod: string; readonly phase: string };
     readonly conditions?: readonly Condition[];
     readonly replicaStatus?: readonly {
       readonly name: string;
       readonly slot: number;
+      readonly memberId?: string;
       readonly incarnation?: string;
       readonly ready: boolean;
       readonly lag: string;

@@ -265,3 +265,17 @@ test('a Job has the common labels, and the account and DNS policy of the replica
     { metadata: { labels: { team: 'a' } }, spec: { template: { spec } } },
   ]);
 });
+
+test('a backup to a claim that does not exist says so at once', async () => {
+  const { request, settle, backups, clock, addPod } = setUp(edgestore({}, ready));
+  request('a');
+  await settle();
+  const message = 'persistentvolumeclaim "backups" not found';
+  const lastTransitionTime = formatTime(clock.wallMs());
+  const conditions = [
+    { type: 'PodScheduled', status: 'False', reason: 'Unschedulable', message, lastTransitionTime },
+  ];
+  await addPod(backupJobName('a'), 1, { phase: 'Pending', conditions });
+  await settle();
+  expect(backups()).toEqual([`Running: the pod a-backup-1 cannot start: ${message}`]);
+});

@@ -20,7 +20,7 @@ import type { KubeClient } from '../runtime/client.ts';
 import type { EventRecorder } from '../runtime/events.ts';
 import { apiVersionOf, pathOf } from '../runtime/objects.ts';
 import type { KubeObject, Resource } from '../runtime/objects.ts';
-import { lastError, podProblem } from '../status/pod.ts';
+import { lastError, podProblem, whyUnschedulable } from '../status/pod.ts';
 import type { CachedPod } from '../status/pod.ts';
 
 export interface BackupPorts {
@@ -144,6 +144,9 @@ const knownProgress = new WeakMap<KubeObject, { readonly atMs: number; readonly 
 
 async function progress({ clock, progressOf }: BackupPorts, pod: KubeObject): Promise<string> {
   const { podIP, phase } = (pod as CachedPod).status;
+  const obstacle = whyUnschedulable(pod);
+  if (obstacle !== null)
+    return `the pod ${pod.metadata.name} cannot start: ${obstacle}`.slice(0, MESSAGE_MAX);
   if (podIP === undefined || phase !== 'Running') return `starting the pod ${pod.metadata.name}`;
   const known = knownProgress.get(pod);
   if (known !== undefined && clock.monotonicMs() - known.atMs < WORKER_PROGRESS_MS) return known.text;

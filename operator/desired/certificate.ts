@@ -2,7 +2,13 @@
 import type { EdgeStore } from '../resource/edgestore.ts';
 import { kinds, owned } from './kinds.ts';
 import type { DesiredObject } from './kinds.ts';
-import { certificateName, clientServiceName, headlessName, isIpAddress } from './names.ts';
+import {
+  certificateName,
+  clientServiceName,
+  headlessName,
+  isIpAddress,
+  primaryServiceName,
+} from './names.ts';
 import type { TlsPort } from './names.ts';
 
 /**
@@ -28,8 +34,8 @@ export function hostNames(store: EdgeStore, port: TlsPort, clusterDomain: string
     'localhost',
     ...each(headlessName(name)),
     ...each(headlessName(name)).map((host) => `*.${host}`),
-    ...(port === 'client' ? each(clientServiceName(name)) : []),
-    ...perReplica.flatMap((host) => [`${host}.${namespace}.svc`, `${host}.${namespace}`, host]),
+    ...(port === 'client' ? [primaryServiceName(name), clientServiceName(name)].flatMap(each) : []),
+    ...perReplica.flatMap(each),
     ...(federation === undefined
       ? []
       : [new URL(federation.advertisePeerURL.replace('{pod}', 'pod')).hostname.replace(/^pod(?=\.)/, '*')]),

@@ -286,7 +286,12 @@ describe('other objects', () => {
     );
     expect(hostNames(edgestore(), 'peer', 'cluster.local')).not.toContain('shop-client');
     expect(hostNames(edgestore(), 'client', 'cluster.local')).toEqual(
-      expect.arrayContaining(['shop-client.edge.svc', 'shop-2.edge.svc', 'localhost']),
+      expect.arrayContaining([
+        'localhost',
+        ...['shop-primary', 'shop-client', 'shop-2'].flatMap((name) =>
+          ['', '.edge', '.edge.svc', '.edge.svc.cluster.local'].map((suffix) => name + suffix),
+        ),
+      ]),
     );
     expect(certManagerCertificate(edgestore(), 'peer', 'cluster.local')).toBeNull();
   });

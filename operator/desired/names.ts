@@ -23,9 +23,12 @@ export const MANAGED_BY = 'edgestore-operator';
 /** Selects all objects that the operator has created. */
 export const MANAGED_SELECTOR = `app.kubernetes.io/managed-by=${MANAGED_BY}`;
 export const INSTANCE_LABEL = 'app.kubernetes.io/instance';
+/** Kubernetes sets it on the pods of a StatefulSet. */
+export const POD_NAME_LABEL = 'statefulset.kubernetes.io/pod-name';
 
 export const headlessName = (name: string): string => `${name}-headless`;
 export const clientServiceName = (name: string): string => `${name}-client`;
+export const primaryServiceName = (name: string): string => `${name}-primary`;
 export const podName = (name: string, ordinal: number): string => `${name}-${ordinal}`;
 export const claimName = (name: string, ordinal: number): string => `${VOLUME}-${podName(name, ordinal)}`;
 export const peersConfigMapName = (name: string): string => `${name}-peers`;
@@ -39,6 +42,8 @@ export const tlsSecretName = (name: string, port: TlsPort): string => `${name}-$
  */
 export const certificateName = (name: string, port: TlsPort): string => `${name}-${port}-cert`;
 export const caSecretName = (name: string, port: TlsPort): string => `${name}-${port}-ca`;
+/** The ConfigMap with the CA certificate of the client port, and no key. */
+export const caBundleName = (name: string): string => `${name}-ca-bundle`;
 /** The copy of the clients' CA, which outlives an EdgeStore with backups. */
 export const retainedCaSecretName = (name: string): string => `${name}-retained-ca`;
 

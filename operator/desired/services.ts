@@ -6,13 +6,14 @@ import {
   CLIENT_PORT,
   METRICS_PORT,
   PEER_PORT,
+  POD_NAME_LABEL,
   clientServiceName,
   headlessName,
   podName,
   selectorLabels,
 } from './names.ts';
 
-const port = (name: string, number: number): object => ({
+export const servicePort = (name: string, number: number): object => ({
   name,
   port: number,
   targetPort: name,
@@ -31,13 +32,17 @@ export function headlessService(store: EdgeStore): DesiredObject {
       selector: selectorLabels(name),
       // A replica is not ready while it joins, but the others must be able to reach it.
       publishNotReadyAddresses: true,
-      ports: [port('client', CLIENT_PORT), port('peer', PEER_PORT), port('metrics', METRICS_PORT)],
+      ports: [
+        servicePort('client', CLIENT_PORT),
+        servicePort('peer', PEER_PORT),
+        servicePort('metrics', METRICS_PORT),
+      ],
     },
   });
 }
 
 /** Fields of a Service for clients that depend on the platform. */
-function platformFields(
+export function platformFields(
   { ipFamilies, ipFamilyPolicy, loadBalancerClass, loadBalancerSourceRanges }: EdgeStore['spec']['service'],
   type: string,
 ): object {
@@ -65,7 +70,7 @@ export function clientService(store: EdgeStore): DesiredObject {
         sessionAffinity,
         ...platformFields(store.spec.service, type),
         ...(trafficDistribution === undefined ? {} : { trafficDistribution }),
-        ports: [port('client', CLIENT_PORT)],
+        ports: [servicePort('client', CLIENT_PORT)],
       },
     },
     annotations === undefined ? {} : { annotations },
@@ -84,11 +89,14 @@ export function replicaService(store: EdgeStore, ordinal: number): DesiredObject
     {
       spec: {
         type,
-        selector: { ...selectorLabels(name), 'statefulset.kubernetes.io/pod-name': pod },
+        selector: { ...selectorLabels(name), [POD_NAME_LABEL]: pod },
         ...platformFields(store.spec.service, type),
         // Replicas of other clusters connect while this one is still joining.
         ...(perReplicaPeerPort ? { publishNotReadyAddresses: true } : {}),
-        ports: [port('client', CLIENT_PORT), ...(perReplicaPeerPort ? [port('peer', PEER_PORT)] : [])],
+        ports: [
+          servicePort('client', CLIENT_PORT),
+          ...(perReplicaPeerPort ? [servicePort('peer', PEER_PORT)] : []),
+        ],
       },
     },
     {

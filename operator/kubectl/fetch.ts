@@ -34,6 +34,10 @@ export interface StoreSummary {
   readonly desired: number;
   readonly ready: number;
   readonly phase?: string;
+  /** Set if the status, with its phase and conditions, does not match the spec or the pods. */
+  readonly outdated?: true;
+  /** The pod behind the Service NAME-primary. */
+  readonly primary?: string;
   readonly clusterId?: string;
   /** The pod that is being removed. */
   readonly draining?: string;
@@ -104,13 +108,16 @@ interface Pod extends KubeObject {
   };
 }
 
+const isReady = ({ metadata, status }: Pod): boolean =>
+  metadata.deletionTimestamp === undefined &&
+  status?.conditions?.some((condition) => condition.type === 'Ready' && condition.status === 'True') === true;
+
 async function summarizeReplica(
   connection: ApiserverConnection,
   pod: Pod,
   reported: EdgeStoreReplicaStatus | undefined,
 ): Promise<ReplicaSummary> {
-  const ready =
-    pod.status?.conditions?.some(({ type, status }) => type === 'Ready' && status === 'True') ?? false;
+  const ready = isReady(pod);
   const port = pod.spec?.containers
     ?.flatMap(({ ports }) => ports ?? [])
     .find(({ name }) => name === 'metrics')?.containerPort;
@@ -158,11 +165,17 @@ export async function fetchStores(
       const pods = (await get(pathOf(kinds.pod, metadata.namespace), selectorText(metadata.name)))[
         'items'
       ] as Pod[];
+      const ready = pods.filter(isReady).length;
+      const isOutdated =
+        status?.phase !== undefined &&
+        ((status.observedGeneration ?? 0) < (metadata.generation ?? 0) || status.readyReplicas !== ready);
       return {
         namespace: metadata.namespace,
         name: metadata.name,
-        desired: status?.desiredReplicas ?? spec.replicas,
-        ready: status?.readyReplicas ?? 0,
+        desired: (isOutdated ? undefined : status?.desiredReplicas) ?? spec.replicas,
+        ready,
+        ...(isOutdated ? { outdated: true } : {}),
+        ...(status?.primary === undefined ? {} : { primary: status.primary }),
         ...(status?.phase === undefined ? {} : { phase: status.phase }),
         ...(status?.clusterId === undefined ? {} : { clusterId: status.clusterId }),
         ...(status?.drain === undefined ? {} : { draining: status.drain.pod }),

@@ -106,3 +106,11 @@ test('an EdgeStore without status, a replica without metrics, and one that drain
   expect(storesText([broken])).toContain('draining, alarm NOSPACE');
   expect(isHealthy(broken)).toBe(false);
 });
+
+test('a status that the operator has not kept up to date is not shown as Ready', () => {
+  const outdated: StoreSummary = { ...store, ready: 0, replicas: [], outdated: true };
+  expect(storesText([outdated])).toMatch(
+    /^edge\/shop: the status is outdated \(is the operator running\?\), 0 of 2/,
+  );
+  expect(isHealthy(outdated)).toBe(false);
+});

@@ -5,7 +5,8 @@ import { bytesText, textTable } from '../../datastore/admin/table.ts';
 import type { ReplicaSummary, StoreSummary } from './fetch.ts';
 
 /** Whether the EdgeStore is available and all replicas could be read. */
-export const isHealthy = ({ conditions, replicas }: StoreSummary): boolean =>
+export const isHealthy = ({ conditions, replicas, ready }: StoreSummary): boolean =>
+  ready > 0 &&
   conditions.some(({ type, status }) => type === 'Available' && status === 'True') &&
   replicas.every(({ error }) => error === undefined);
 
@@ -39,9 +40,12 @@ function replicaRow(store: StoreSummary, replica: ReplicaSummary): string[] {
 function storeText(store: StoreSummary): string {
   const { namespace, name, phase, ready, desired, clusterId, conditions, replicas } = store;
   const summary = [
-    phase ?? 'no status yet (is the operator running?)',
+    store.outdated === true
+      ? 'the status is outdated (is the operator running?)'
+      : (phase ?? 'no status yet (is the operator running?)'),
     `${ready} of ${desired} replicas ready`,
     ...(clusterId === undefined ? [] : [`cluster ${clusterId}`]),
+    ...(store.primary === undefined ? [] : [`primary ${store.primary}`]),
     ...(store.backup === undefined ? [] : [`last backup: ${store.backup.lastSuccessTime ?? 'none'}`]),
   ];
   const parts = [`${namespace}/${name}: ${summary.join(', ')}`];

@@ -19,21 +19,30 @@ import type { Problem } from '../scale/plan.ts';
 const RECHECK_MS = 60_000;
 const KEYS = ['tls.crt', 'tls.key', 'ca.crt'] as const;
 
+interface CompleteSecret {
+  readonly atMs: number;
+  readonly expiryMs: number | null;
+  readonly ca: string;
+}
+
 export interface CertificateSecretChecker {
   /** Returns a problem for each missing or incomplete Secret. @throws ApiError */
   check(store: EdgeStore): Promise<Problem[]>;
   /** When the certificate of a port expires, if `check` has read it; otherwise null. */
   expiryMs(store: EdgeStore, port: TlsPort): number | null;
+  /** `ca.crt` of a port, if `check` has read it; otherwise ''. */
+  caOf(store: EdgeStore, port: TlsPort): string;
   /** To be called with the key of a deleted EdgeStore. */
   forget(key: string): void;
 }
 
 export function certificateSecretChecker(client: KubeClient, clock: Clock): CertificateSecretChecker {
   /** When each Secret was last complete: by key of the EdgeStore and name of the Secret. */
-  const completeAt = new Map<
-    string,
-    Map<string, { readonly atMs: number; readonly expiryMs: number | null }>
-  >();
+  const completeAt = new Map<string, Map<string, CompleteSecret>>();
+  const known = (store: EdgeStore, port: TlsPort): CompleteSecret | undefined =>
+    completeAt
+      .get(`${store.metadata.namespace}/${store.metadata.name}`)
+      ?.get(mountedSecretName(store, port) ?? '');
   const get = async (resource: Resource, namespace: string, name: string): Promise<KubeObject | null> => {
     try {
       return await client.call({ method: 'GET', path: pathOf(resource, namespace, name) });
@@ -75,6 +84,7 @@ export function certificateSecretChecker(client: KubeClient, clock: Clock): Cert
           complete.set(secretName, {
             atMs: clock.monotonicMs(),
             expiryMs: expiryMs(secretText(secret ?? undefined, 'tls.crt')),
+            ca: secretText(secret ?? undefined, 'ca.crt'),
           });
           continue;
         }
@@ -91,11 +101,8 @@ export function certificateSecretChecker(client: KubeClient, clock: Clock): Cert
       }
       return problems;
     },
-    expiryMs(store, port) {
-      const { namespace, name } = store.metadata;
-      const secretName = mountedSecretName(store, port) ?? '';
-      return completeAt.get(`${namespace}/${name}`)?.get(secretName)?.expiryMs ?? null;
-    },
+    expiryMs: (store, port) => known(store, port)?.expiryMs ?? null,
+    caOf: (store, port) => known(store, port)?.ca ?? '',
     forget: (key) => void completeAt.delete(key),
   };
 }

@@ -14,7 +14,7 @@ const metadata = { name: 'shop-client', namespace: 'edge' };
 /** Replicas with `counts` connections, behind a Service that chooses one at random. */
 function setUp(counts: number[], seed = 1) {
   const [clock, random] = [new SimClock(), new SimRandom(seed)];
-  const state = { closed: 0, sticky: false, unreachable: false, events: [] as string[] };
+  const state = { closed: 0, sticky: false, watching: false, unreachable: false, events: [] as string[] };
   const status = { conditions: [{ type: 'Ready', status: 'True' }] };
   const balancer = new ConnectionBalancer({
     clock,
@@ -33,6 +33,7 @@ function setUp(counts: number[], seed = 1) {
         return counts[Number(host)]!;
       },
       async shed({ host }, _, count) {
+        if (state.watching) return 0;
         state.closed += count;
         for (let i = 0; i < count && !state.sticky; i++) {
           counts[Number(host)]!--;
@@ -92,6 +93,13 @@ test('clients that always return to their replica are left alone after three att
   await run(HOUR_MS);
   await run(HOUR_MS);
   expect(state).toMatchObject({ closed: 750, events: Array(3).fill('ConnectionsUnbalanced') });
+});
+
+test('clients with watches stay, which is no reason for a warning', async () => {
+  const { state, run } = setUp([100, 0]);
+  state.watching = true;
+  await run(HOUR_MS);
+  expect(state.events).toEqual([]);
 });
 
 test('a replica that does not answer delays the balancing', async () => {

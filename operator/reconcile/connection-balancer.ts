@@ -106,7 +106,13 @@ export class ConnectionBalancer {
       const shed = surplus.map(async (count, i) =>
         count === 0 ? 0 : replicas.shed(targets[i]!, addresses, count),
       );
-      closed += sumOf(await Promise.all(shed));
+      const closedNow = sumOf(await Promise.all(shed));
+      // The remaining surplus has open watches.
+      if (closedNow === 0) {
+        if (closed > 0) record('Normal', 'ConnectionsBalanced', `${note}; those with a watch stay`);
+        return;
+      }
+      closed += closedNow;
     }
   }
 

@@ -5,6 +5,7 @@ import { expiryMs } from '../certificates/issue.ts';
 import { retainCa } from '../certificates/retained-ca.ts';
 import { issueIfNeeded, secretText } from '../certificates/tls-secrets.ts';
 import { adminTokenSecret } from '../desired/admin-token.ts';
+import { caBundle } from '../desired/ca-bundle.ts';
 import { dependents, prerequisites } from '../desired/desired.ts';
 import { adminSecretName, mountedSecretName } from '../desired/names.ts';
 import type { OperatorPods } from '../desired/network-policy.ts';
@@ -113,6 +114,13 @@ export async function writePrerequisites(
     )),
     ...(await certificateSecrets.check(store)),
   );
+  const bundle = caBundle(
+    store,
+    store.spec.tls.client.source === 'SelfSigned'
+      ? secretText(informers.of('secret', key).get(mountedSecretName(store, 'client') ?? ''), 'ca.crt')
+      : certificateSecrets.caOf(store, 'client'),
+  );
+  if (bundle !== null) problems.push(...(await writer.writeAll(store, [bundle])));
   reportExpiry(ports, key, store);
 }
 

@@ -1,15 +1,30 @@
 /** The state of an EdgeStore's pods and claims, in the form that the plans need. */
 import type { AutoscalerStatus, EdgeStore } from '../resource/edgestore.ts';
+import { desiredReplicas } from '../resource/edgestore.ts';
 import { CONTAINER } from '../desired/names.ts';
+import { ACTIVE_REQUEUE_MS } from '../limits.ts';
 import { durationMs } from '../resource/duration.ts';
 import type { ReplicaReport } from '../replica/replica-api.ts';
 import type { KubeObject } from '../runtime/objects.ts';
-import type { ClaimState } from '../scale/plan.ts';
+import { deletedClaimsProblem } from '../scale/deleted-claims.ts';
+import type { ClaimState, Problem } from '../scale/plan.ts';
 import type { RepairPod } from '../scale/repair.ts';
-import { isReady, podProblem, saysRemoved, unschedulableSinceMs, waitsForVolume } from '../status/pod.ts';
+import type { PrimaryPod } from '../scale/primary.ts';
+import {
+  isReady,
+  isRunning,
+  podProblem,
+  saysRemoved,
+  unschedulableSinceMs,
+  waitsForVolume,
+} from '../status/pod.ts';
 import type { CachedPod } from '../status/pod.ts';
 import type { PodState } from '../status/input.ts';
+import type { ClusterIdentity } from './identity.ts';
+import type { Informers } from './informers.ts';
 import type { PodEvents } from './pod-events.ts';
+import type { ReplicaPoller } from './replica-poller.ts';
+import { liveStatefulSet } from './stateful-set.ts';
 import type { LiveStatefulSet } from './stateful-set.ts';
 
 /** What has been observed at the start of a run. */
@@ -19,8 +34,72 @@ export interface Observed {
   /** UIDs of the claims, read together with the pods: a later claim is not that of a pod seen as ready. */
   readonly volumes: ReadonlyMap<number, string>;
   readonly reports: ReadonlyMap<number, ReplicaReport>;
+  /** See scale/deleted-claims.ts. */
+  readonly deletedClaims: Problem | null;
   readonly desired: number;
   readonly autoscaler: AutoscalerStatus | undefined;
+}
+
+export interface ObservationPorts {
+  readonly informers: Informers;
+  readonly poller: ReplicaPoller;
+  readonly podEvents: PodEvents;
+  readonly pollIntervalMs: number;
+}
+
+/** @param problems receives what is wrong with the observed objects */
+export async function observe(
+  { informers, poller, podEvents, pollIntervalMs }: ObservationPorts,
+  key: string,
+  store: EdgeStore,
+  identity: ClusterIdentity,
+  problems: Problem[],
+): Promise<Observed> {
+  const { name } = store.metadata;
+  const statefulSet = informers.of('statefulSet', key).get(name);
+  const live = liveStatefulSet(statefulSet);
+  const autoscaler = informers.of('autoscaler', key).get(name)?.['status'] as AutoscalerStatus | undefined;
+  const pods = informers.byOrdinal('pod', key);
+  const volumes = new Map(
+    [...informers.byOrdinal('claim', key)].map(([ordinal, { metadata }]) => [ordinal, metadata.uid ?? '']),
+  );
+  const isResting =
+    identity.clusterId !== null && store.status?.phase === 'Ready' && store.status.primary !== undefined;
+  const { reports, problem } = await poller.poll(
+    store,
+    pods,
+    informers.of('secret', key),
+    isResting && store.status?.drain === undefined ? pollIntervalMs : ACTIVE_REQUEUE_MS / 2,
+  );
+  if (problem !== null) problems.push(problem);
+  if (statefulSet !== undefined) {
+    const message = await podEvents.rejectionOf(statefulSet, pods.size < (live?.replicas ?? 0));
+    if (message !== null) problems.push({ reason: 'FailedCreate', message });
+  }
+  const deletedClaims = deletedClaimsProblem(
+    name,
+    claimStates(informers.byOrdinal('claim', key)),
+    [...pods]
+      .filter(
+        ([ordinal, pod]) =>
+          (pod as CachedPod).status.phase === 'Running' &&
+          pod.metadata.deletionTimestamp === undefined &&
+          ordinal !== store.status?.drain?.ordinal,
+      )
+      .map(([ordinal]) => ordinal),
+  );
+  if (deletedClaims !== null) problems.push(deletedClaims);
+  // A hibernated EdgeStore has no replicas, but keeps its number.
+  const current = live === null || live.replicas === 0 ? null : live.replicas;
+  return {
+    live,
+    pods,
+    volumes,
+    reports,
+    deletedClaims,
+    autoscaler,
+    desired: desiredReplicas(store, autoscaler, current),
+  };
 }
 
 export const claimStates = (claims: ReadonlyMap<number, KubeObject>): Map<number, ClaimState> =>
@@ -54,6 +133,28 @@ export const repairPods = (
       },
     ]),
   );
+
+export const primaryPods = (store: EdgeStore, { pods, reports, live, desired }: Observed): PrimaryPod[] =>
+  [...pods]
+    .sort(([a], [b]) => a - b)
+    .map(([ordinal, pod]) => {
+      const { name, uid = '', deletionTimestamp, labels } = pod.metadata;
+      const found = reports.get(ordinal);
+      // A replica with the volume of another cluster must not become the primary.
+      const report = found?.clusterId === store.status?.clusterId ? found : undefined;
+      return {
+        name,
+        uid,
+        ready: isReady(pod),
+        deleting: deletionTimestamp !== undefined,
+        running: isRunning(pod),
+        draining:
+          store.status?.drain?.ordinal === ordinal || (report?.drain.state ?? 'serving') !== 'serving',
+        leavesSoon:
+          ordinal >= desired || labels?.['controller-revision-hash'] !== live?.rollout.updateRevision,
+        report,
+      };
+    });
 
 export const replaceAfterMs = ({ spec: { storage } }: EdgeStore): number | null =>
   storage.replaceAfter === undefined ? null : durationMs(storage.replaceAfter);

@@ -3,6 +3,7 @@ import { silent } from '../../datastore/host/log.ts';
 import { SimClock } from '../../datastore/testing/sim-clock.ts';
 import { SimRandom } from '../../datastore/testing/sim-random.ts';
 import { ObjectWriter } from '../apply/object-writer.ts';
+import { secretText } from '../certificates/tls-secrets.ts';
 import { kinds } from '../desired/kinds.ts';
 import { createMetrics } from '../metrics.ts';
 import type { ReplicaReport } from '../replica/replica-api.ts';
@@ -81,6 +82,8 @@ function setUp(store: EdgeStore) {
     undrain: request('undrain'),
     leave: request('leave'),
     forceRemove: request('forceRemove'),
+    disconnectClients: request('disconnectClients'),
+    flush: () => request('flush')().then(() => true),
     connections: () => Promise.resolve(0),
     shed: () => Promise.resolve(0),
     put: (_: unknown, key: string, value: string): Promise<void> =>
@@ -141,6 +144,7 @@ function setUp(store: EdgeStore) {
     failures,
     foreignEvents,
     informers,
+    replicaReports,
     statefulSetSize: () =>
       (informers.of('statefulSet', KEY).get('shop')?.['spec'] as { replicas?: number } | undefined)?.replicas,
     condition: (type: string) =>
@@ -394,4 +398,118 @@ test.each([
   start(0);
   await reconcile();
   expect(condition('Degraded')?.status).toBe('False');
+});
+
+type Fixture = ReturnType<typeof setUp>;
+
+/** The pod that the Service of the primary selects. */
+const selected = ({ informers }: Fixture): string | undefined =>
+  (informers.of('service', KEY).get('shop-primary')?.['spec'] as { selector: Record<string, string> })
+    .selector['statefulset.kubernetes.io/pod-name'];
+
+/** Changes an object in the cache, as a controller of Kubernetes would. */
+function update({ informers }: Fixture, kind: 'pod' | 'statefulSet', name: string, fields: object): void {
+  informers.cacheOf(kinds[kind])?.set({ ...informers.of(kind, KEY).get(name)!, ...fields });
+}
+
+const notReady = { status: { phase: 'Running', podIP: '10.0.0.1', conditions: [] } };
+
+/** Reconciles once a second. */
+async function reconcileFor({ reconcile, clock }: Fixture, seconds: number): Promise<void> {
+  for (let i = 0; i < seconds; i++) {
+    await clock.run(1_000);
+    await reconcile();
+  }
+}
+
+test('the primary loses its clients and sends its writes while the Service leads nowhere', async () => {
+  const store = await ready(edgestore());
+  expect([selected(store), store.status()?.primary]).toEqual(['shop-0', 'shop-0']);
+  update(store, 'pod', 'shop-0', notReady);
+  await reconcileFor(store, 15);
+  expect(selected(store)).toBe('shop-0');
+  await reconcileFor(store, 1);
+  expect([selected(store), store.status()?.primary]).toEqual(['none', undefined]);
+  await reconcileFor(store, 3);
+  expect(store.log.filter((entry) => entry !== 'status')).toEqual([
+    'Service shop-primary',
+    'disconnectClients',
+    'flush',
+    'flush',
+    'Service shop-primary',
+  ]);
+  expect([selected(store), store.status()?.primary]).toEqual(['shop-1', 'shop-1']);
+  expect(store.events).toContain('PrimaryMoved');
+  store.start(0, 1, 2);
+  await reconcileFor(store, 30);
+  expect(selected(store)).toBe('shop-1');
+});
+
+test('after a failover, the old primary loses its clients when it returns, once', async () => {
+  const store = await ready(edgestore());
+  update(store, 'pod', 'shop-0', notReady);
+  store.replicaReports.delete('shop-0');
+  await reconcileFor(store, 60);
+  expect([selected(store), store.log.includes('disconnectClients')]).toEqual(['shop-1', false]);
+  expect(store.events).toContain('PrimaryFailedOver');
+  store.start(0, 1, 2);
+  await reconcileFor(store, 5);
+  expect(store.log.filter((entry) => entry === 'disconnectClients')).toHaveLength(1);
+});
+
+test.each([{ logLevel: 'debug' }, { hibernated: true }, { replicas: 2 }] as const)(
+  'a claim that is being deleted is reported, and %j waits',
+  async (change) => {
+    const store = await ready(edgestore());
+    const labels = { 'app.kubernetes.io/instance': 'shop' };
+    store.informers.cacheOf(kinds.claim)?.set({
+      metadata: { name: 'data-shop-0', namespace: 'edge', labels, deletionTimestamp: '2026-01-01T00:00:00Z' },
+      spec: { resources: { requests: { storage: '1Gi' } } },
+    });
+    store.change(change);
+    await store.reconcile();
+    update(store, 'statefulSet', 'shop', { status: { currentRevision: '', updateRevision: 'new' } });
+    await reconcileFor(store, 3);
+    expect(store.condition('Degraded')).toMatchObject({ status: 'True', reason: 'VolumeDeleting' });
+    expect(store.condition('Degraded')?.message).toContain('data-shop-0');
+    expect(store.informers.of('statefulSet', KEY).get('shop')?.['spec']).toMatchObject({
+      replicas: 3,
+      updateStrategy: { rollingUpdate: { partition: 256 } },
+    });
+    expect(store.status()?.drain).toBeUndefined();
+  },
+);
+
+test('an update is not reported as finished before Kubernetes has seen the new template', async () => {
+  const store = await ready(edgestore());
+  store.change({ logLevel: 'debug' });
+  await store.reconcile();
+  const { metadata } = store.informers.of('statefulSet', KEY).get('shop')!;
+  update(store, 'statefulSet', 'shop', {
+    metadata: { ...metadata, generation: 2 },
+    status: { observedGeneration: 1 },
+  });
+  await store.reconcile();
+  expect([store.status()?.phase, store.events]).toEqual(['Updating', []]);
+});
+
+test.each([
+  ['LostCompareAndSwap', { alarms: ['lostCompareAndSwap'] }],
+  ['ForeignVolume', { clusterId: 'c2' }],
+  ['Healthy', { clusterId: 'c2', serving: false, configuration: { number: 0, members: [] } }],
+])('the reason is %s if a replica reports %j', async (reason, changes) => {
+  const store = await ready(edgestore());
+  store.replicaReports.set('shop-2', { ...store.replicaReports.get('shop-2')!, ...changes });
+  await reconcileFor(store, 20);
+  expect(store.condition('Degraded')?.reason).toBe(reason);
+  expect(store.events).toEqual(reason === 'Healthy' ? [] : [reason]);
+});
+
+test('clients get the CA from a ConfigMap, which has nothing else', async () => {
+  const { informers } = await ready(edgestore());
+  const ca = secretText(informers.of('secret', KEY).get('shop-client-tls'), 'ca.crt');
+  expect(ca).toContain('BEGIN CERTIFICATE');
+  expect(informers.of('configMap', KEY).get('shop-ca-bundle')?.['data']).toEqual({
+    'ca.crt': `${ca.trim()}\n`,
+  });
 });

@@ -9,7 +9,7 @@ import { ACTIVE_REQUEUE_MS, DEGRADED_REQUEUE_MS, FAILURE_REPORTED_MS } from '../
 import type { ReplicaApi } from '../replica/replica-api.ts';
 import { durationMs } from '../resource/duration.ts';
 import { awaitsBootstrap, desiredReplicas } from '../resource/edgestore.ts';
-import type { AutoscalerStatus, EdgeStore } from '../resource/edgestore.ts';
+import type { EdgeStore } from '../resource/edgestore.ts';
 import { isConflict } from '../runtime/client.ts';
 import type { ReconcileResult } from '../runtime/controller.ts';
 import type { EventRecorder } from '../runtime/events.ts';
@@ -18,6 +18,7 @@ import type { Problem, ScalePlan } from '../scale/plan.ts';
 import type { RepairPlan } from '../scale/repair.ts';
 import type { Rollout } from '../scale/rollout.ts';
 import { isReady } from '../status/pod.ts';
+import { reportedProblems } from '../status/problems.ts';
 import { computeStatus } from '../status/status.ts';
 import type { AutoscaledReplicas } from './autoscaled-replicas.ts';
 import type { ConnectionBalancer } from './connection-balancer.ts';
@@ -25,9 +26,10 @@ import { isProblem, resolveIdentity } from './identity.ts';
 import type { ClusterIdentity } from './identity.ts';
 import { recordCluster, writeDependents, writePrerequisites } from './object-steps.ts';
 import type { Findings, ObjectPorts } from './object-steps.ts';
-import { claimStates, podStates } from './observation.ts';
+import { claimStates, observe, podStates } from './observation.ts';
 import type { Observed } from './observation.ts';
 import type { PodEvents } from './pod-events.ts';
+import { PrimaryMover } from './primary-mover.ts';
 import { RepairPlanner, performRepair } from './repair-action.ts';
 import type { ReplicaPoller } from './replica-poller.ts';
 import type { ReplicationProbe } from './replication-probe.ts';
@@ -56,10 +58,12 @@ export class Reconciler {
   /** Since when the writes for an EdgeStore have failed, by its key. */
   readonly #failingSince = new Map<string, number>();
   readonly #repairs: RepairPlanner;
+  readonly #primary: PrimaryMover;
 
   constructor(options: ReconcilerOptions) {
     this.#options = options;
     this.#repairs = new RepairPlanner(options.informers, options.clock);
+    this.#primary = new PrimaryMover(options);
   }
 
   async reconcile(key: string): Promise<ReconcileResult> {
@@ -71,6 +75,7 @@ export class Reconciler {
       const { poller, certificateSecrets, metrics, probe, balancer, autoscaled } = this.#options;
       for (const part of [poller, certificateSecrets, metrics, probe, balancer, autoscaled]) part.forget(key);
       this.#repairs.forget(key);
+      this.#primary.forget(key);
       this.#failingSince.delete(key);
       return {};
     }
@@ -108,6 +113,7 @@ export class Reconciler {
       pods: await podStates(informers.byOrdinal('pod', key), podEvents, clock.wallMs()),
       volumes: new Map(),
       reports: new Map(),
+      primary: store.status?.primary,
       drain: store.status?.drain ?? null,
       scaleInBlocked: null,
       updating: false,
@@ -159,20 +165,19 @@ export class Reconciler {
         });
     }
 
-    const observed = await this.#observe(key, store, identity, findings);
+    const observed = await observe(this.#options, key, store, identity, problems);
     const { live, pods, reports, desired, autoscaler } = observed;
     const clusterId =
       identity.clusterId ??
       (await attempt(null, () => recordCluster(this.#options, store, identity, reports, findings)));
-    for (const report of reports.values()) {
-      if (clusterId !== null && report.clusterId !== clusterId)
-        problems.push({
-          reason: 'ForeignVolume',
-          message: `${report.name} belongs to cluster ${report.clusterId} instead of ${clusterId}`,
-        });
-    }
+    problems.push(...reportedProblems(store, clusterId, [...reports.values()]));
+    // Before the other writes, whose failure must not keep clients from a working replica.
+    const { primary, inProgress: isMoving } = await attempt(
+      { primary: store.status?.primary, inProgress: false },
+      () => this.#primary.step(key, store, observed, findings),
+    );
     const scale = this.#planScale(key, store, identity, clusterId, observed);
-    if (paused) this.#repairs.forget(key);
+    if (paused) for (const part of [this.#repairs, this.#primary]) part.forget(key);
     const repair = paused ? NO_REPAIR : this.#repairs.plan(key, store, clusterId !== null, observed, scale);
     if (scale.scaleOutBlocked !== null) problems.push(scale.scaleOutBlocked);
     if (repair.problem !== null) problems.push(repair.problem);
@@ -215,6 +220,7 @@ export class Reconciler {
       pods: await podStates(pods, this.#options.podEvents, clock.wallMs()),
       volumes: observed.volumes,
       reports,
+      primary,
       drain: scale.drain,
       scaleInBlocked: scale.scaleInBlocked,
       updating: rollout.updating,
@@ -232,7 +238,7 @@ export class Reconciler {
       failure,
       statusWriter,
       desired: store.spec.hibernated ? 0 : desired,
-      isActive: correction?.isDue === true || rollout.updating,
+      isActive: correction?.isDue === true || rollout.updating || isMoving,
     });
   }
 
@@ -268,44 +274,12 @@ export class Reconciler {
     return this.#requeue(isWorking || !isResting);
   }
 
-  async #observe(
-    key: string,
-    store: EdgeStore,
-    identity: ClusterIdentity,
-    { problems }: Findings,
-  ): Promise<Observed> {
-    const { informers, poller, podEvents, pollIntervalMs } = this.#options;
-    const { name } = store.metadata;
-    const statefulSet = informers.of('statefulSet', key).get(name);
-    const live = liveStatefulSet(statefulSet);
-    const autoscaler = informers.of('autoscaler', key).get(name)?.['status'] as AutoscalerStatus | undefined;
-    const pods = informers.byOrdinal('pod', key);
-    const volumes = new Map(
-      [...informers.byOrdinal('claim', key)].map(([ordinal, { metadata }]) => [ordinal, metadata.uid ?? '']),
-    );
-    const isResting = identity.clusterId !== null && store.status?.phase === 'Ready';
-    const { reports, problem } = await poller.poll(
-      store,
-      pods,
-      informers.of('secret', key),
-      isResting && store.status?.drain === undefined ? pollIntervalMs : ACTIVE_REQUEUE_MS / 2,
-    );
-    if (problem !== null) problems.push(problem);
-    if (statefulSet !== undefined) {
-      const message = await podEvents.rejectionOf(statefulSet, pods.size < (live?.replicas ?? 0));
-      if (message !== null) problems.push({ reason: 'FailedCreate', message });
-    }
-    // A hibernated EdgeStore has no replicas, but keeps its number.
-    const current = live === null || live.replicas === 0 ? null : live.replicas;
-    return { live, pods, volumes, reports, autoscaler, desired: desiredReplicas(store, autoscaler, current) };
-  }
-
   #planScale(
     key: string,
     store: EdgeStore,
     { adoptedReplicas }: ClusterIdentity,
     clusterId: string | null,
-    { live, pods, reports, desired }: Observed,
+    { live, pods, reports, desired, deletedClaims }: Observed,
   ): ScalePlan {
     const drain = store.status?.drain ?? null;
     if (store.spec.paused)
@@ -329,6 +303,7 @@ export class Reconciler {
       drain,
       pods: new Set(pods.keys()),
       claims: claimStates(this.#options.informers.byOrdinal('claim', key)),
+      hasDeletedClaim: deletedClaims !== null,
       reports,
       drainTimeoutMs: durationMs(store.spec.drainTimeout),
       nowMs: this.#options.clock.wallMs(),
@@ -341,7 +316,7 @@ export class Reconciler {
     store: EdgeStore,
     identity: ClusterIdentity,
     clusterExists: boolean,
-    { live, pods, reports }: Observed,
+    { live, pods, reports, deletedClaims }: Observed,
     scale: ScalePlan,
     findings: Findings,
   ): Promise<Rollout & { readonly isWritten: boolean }> {
@@ -357,6 +332,7 @@ export class Reconciler {
       reports,
       pods,
       draining: store.status?.drain !== undefined,
+      hasDeletedClaim: deletedClaims !== null,
     });
     if (problem !== null) findings.problems.push(problem);
     if (event !== null) findings.events.push(event);

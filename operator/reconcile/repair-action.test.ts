@@ -57,6 +57,7 @@ test('the operator itself measures the wait for a volume, whatever the scheduler
     reports: new Map([[0, report(0, [0, 1])]]),
     desired: 2,
     autoscaler: undefined,
+    deletedClaims: null,
   };
   const planner = new RepairPlanner(informers, clock);
   const action = () =>

@@ -127,6 +127,8 @@ export function createReplicaPoller(
       const now: CachedReport[] = [];
       await Promise.all(
         [...pods].map(async ([ordinal, pod]) => {
+          // It has stopped listening, and once its network is gone, a request would wait for its timeout.
+          if (pod.metadata.deletionTimestamp !== undefined) return;
           const podUid = pod.metadata.uid ?? '';
           const cached = before.get(ordinal);
           const known = cached?.podUid === podUid ? cached : undefined;

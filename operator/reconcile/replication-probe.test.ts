@@ -16,6 +16,8 @@ function setUp() {
   const replicas = {
     status: unused,
     connections: unused,
+    disconnectClients: unused,
+    flush: unused,
     shed: unused,
     drain: unused,
     undrain: unused,

@@ -70,6 +70,7 @@ export interface StatefulSetChange {
   readonly reports: ReadonlyMap<number, ReplicaReport>;
   readonly pods: ReadonlyMap<number, KubeObject>;
   readonly draining: boolean;
+  readonly hasDeletedClaim: boolean;
 }
 
 /** What all pods of an EdgeStore are made from. */
@@ -87,7 +88,7 @@ export const podSettings = (
 export async function writeStatefulSet(
   writer: ObjectWriter,
   defaults: StatefulSetDefaults,
-  { store, live, token, replicas, reports, pods, draining }: StatefulSetChange,
+  { store, live, token, replicas, reports, pods, draining, hasDeletedClaim }: StatefulSetChange,
 ): Promise<{ rollout: Rollout; problem: Problem | null; event: PendingEvent | null }> {
   const { spec } = store;
   const input = (partition: number): StatefulSetInput => ({
@@ -113,6 +114,8 @@ export async function writeStatefulSet(
         caughtUp: hasCaughtUp(pod.metadata.name, allReports),
       })),
     draining,
+    hasDeletedClaim,
+    wasUpdating: store.status?.phase === 'Updating',
   });
   const { partition } = rollout;
   // The resourceVersion makes the write fail if the StatefulSet has changed: an operator that has lost its

@@ -34,6 +34,9 @@ function forOlderCrd({
   };
 }
 
+const isUndeclared = (error: unknown): boolean =>
+  error instanceof ApiError && error.message.includes('not declared in schema');
+
 /** The EdgeStore as the subject of an Event. Objects from a list have no apiVersion and kind. */
 export const eventSubject = (store: EdgeStore): KubeObject => ({
   ...(store as unknown as KubeObject),
@@ -79,8 +82,12 @@ export const statusWriter = (applier: Applier, cache: Cache, recorder: EventReco
       const written = await apply(status)
         .catch((error: unknown) => {
           // The CRD is older than the operator, for example while Helm rolls back a release.
-          if (!(error instanceof ApiError) || !error.message.includes('not declared in schema')) throw error;
-          return apply(forOlderCrd(status));
+          if (!isUndeclared(error)) throw error;
+          const { primary: _, ...withoutPrimary } = status;
+          return apply(withoutPrimary).catch((again: unknown) => {
+            if (!isUndeclared(again)) throw again;
+            return apply(forOlderCrd(withoutPrimary));
+          });
         })
         .catch((error: unknown) => {
           record(events.filter(({ reason }) => UNREPEATED.has(reason)));

@@ -2,6 +2,7 @@
 import { request as httpRequest } from 'node:http';
 import { request as httpsRequest } from 'node:https';
 import { ADMIN_PORT, CLIENT_PORT } from '../desired/names.ts';
+import { FLUSH_WAIT_S } from '../limits.ts';
 
 export interface PeerReport {
   readonly name: string;
@@ -78,6 +79,10 @@ export interface ReplicaApi {
   connections(address: ReplicaAddress, dialed: readonly string[]): Promise<number>;
   /** Asks up to `count` of these clients to reconnect, and returns how many. */
   shed(address: ReplicaAddress, dialed: readonly string[], count: number): Promise<number>;
+  /** Ends all calls, and closes the connections of all clients. Older versions cannot. */
+  disconnectClients(address: ReplicaAddress): Promise<void>;
+  /** Whether the member `to` gets all data of the replica within seconds. Older versions wait for all. */
+  flush(address: ReplicaAddress, to: string): Promise<boolean>;
   /** Writes a key as a client does. @throws ReplicaRejection with the error of the replica */
   put(address: ReplicaAddress, key: string, value: string): Promise<void>;
   /** The keys that start with `prefix`, with their values, as this replica has them. */
@@ -186,6 +191,11 @@ export function httpReplicaApi(
     async shed(address, dialed, count) {
       const path = `/admin/connections/shed?count=${count}&${addressQuery(dialed)}`;
       return ((await request(address, 'POST', path)) as { closed: number }).closed;
+    },
+    disconnectClients: async (address) => void (await request(address, 'POST', '/admin/connections/close')),
+    async flush(address, to) {
+      const path = `/admin/flush?wait=${FLUSH_WAIT_S}&to=${encodeURIComponent(to)}`;
+      return ((await request(address, 'POST', path)) as { flushed: boolean }).flushed;
     },
     put: async (address, key, value) =>
       void (await gateway(address, '/v3/kv/put', { key: toBase64(key), value: toBase64(value) })),

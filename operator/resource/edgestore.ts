@@ -130,6 +130,7 @@ export function customResourceDefinition(): object {
             ),
             column('Status', 'string', '.status.phase', 'Summary of the conditions'),
             column('Age', 'date', '.metadata.creationTimestamp', 'Time since the EdgeStore was created'),
+            column('Primary', 'string', '.status.primary', 'The pod behind the Service NAME-primary', 1),
             column('Cluster', 'string', '.status.clusterId', 'Cluster ID', 1),
             column('Image', 'string', '.status.image', 'Container image of the replicas', 1),
             column('Last backup', 'date', '.status.backup.lastSuccessTime', 'Age of the last backup', 1),

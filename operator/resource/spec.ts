@@ -130,7 +130,7 @@ export const specSchema = object(
     maxConnectionAge: optional(
       duration(
         `Maximum age of a client connection, varied by up to 10 percent. The replica then asks the client to
-         reconnect. This affects all clients, also kube-apiservers. New replicas get their share of clients
+         reconnect. A connection with an open watch stays. New replicas get their share of clients
          without it (service.sessionAffinity). By default, connections do not expire.`,
       ),
     ),

@@ -188,6 +188,9 @@ export const statusSchema = object('Observed state of the EdgeStore. Written by 
     }),
   ),
   image: optional(text('Container image of the replicas, as soon as all run the same.', { maxLength: 512 })),
+  primary: optional(
+    text('The pod that the Service NAME-primary leads to. Absent while the Service moves to another one.'),
+  ),
   drain: optional(drain),
   bootstrap: optional(bootstrap),
   backup: optional(backup),

@@ -42,6 +42,8 @@ export interface ScaleInput {
   /** Ordinals of the existing pods. */
   readonly pods: ReadonlySet<number>;
   readonly claims: ReadonlyMap<number, ClaimState>;
+  /** Whether a replica loses its volume when its pod ends. Then no replica is stopped or removed. */
+  readonly hasDeletedClaim?: boolean;
   /** By ordinal; contains only replicas that responded. */
   readonly reports: ReadonlyMap<number, ReplicaReport>;
   readonly drainTimeoutMs: number;
@@ -114,6 +116,8 @@ export function planScale(input: ScaleInput): ScalePlan {
     return plan(Math.max(1, adoptedReplicas === 0 ? desired : adoptedReplicas), { inProgress: true });
   if (drain?.phase === 'Removed') return finishScaleIn(input, current, drain);
   if (drain !== null) return continueDrain(input, current, drain);
+  if (input.hasDeletedClaim === true && current > 0 && (hibernated || desired < current))
+    return plan(current);
   if (hibernated) return hibernate(input, current);
   if (current === 0) return wake(input);
   if (desired < current) return startDrain(input, current);
@@ -238,6 +242,7 @@ function continueDrain(input: ScaleInput, current: number, drain: DrainRecord): 
     case 'serving':
       return draining({ action: { type: 'drain', ordinal }, scaleInBlocked });
     case 'drained':
+      if (input.hasDeletedClaim === true) return draining({});
       return draining({ action: { type: 'leave', ordinal }, scaleInBlocked });
   }
 }

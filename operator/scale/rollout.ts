@@ -31,6 +31,10 @@ export interface RolloutInput {
   readonly pods: readonly RolloutPod[];
   /** Whether a replica is being drained: no second one should be unavailable at the same time. */
   readonly draining: boolean;
+  /** Whether a pod would lose its volume if it were replaced. */
+  readonly hasDeletedClaim?: boolean;
+  /** Whether the last run was updating. */
+  readonly wasUpdating?: boolean;
 }
 
 export interface Rollout {
@@ -40,11 +44,17 @@ export interface Rollout {
   readonly waitingFor: string | null;
 }
 
-export function planRollout({ templateChanges, live, replicas, pods, draining }: RolloutInput): Rollout {
+export function planRollout(input: RolloutInput): Rollout {
+  const { templateChanges, live, replicas, pods, draining, hasDeletedClaim, wasUpdating = false } = input;
   if (live === null || templateChanges)
     return { partition: PARTITION_CLOSED, updating: live !== null, waitingFor: null };
+  // A template that has just been written is not in the status of the StatefulSet yet.
   if (!live.observed)
-    return { partition: live.partition, updating: live.partition < PARTITION_CLOSED, waitingFor: null };
+    return {
+      partition: live.partition,
+      updating: wasUpdating || live.partition < PARTITION_CLOSED,
+      waitingFor: null,
+    };
   const outdated = pods.filter((pod) => pod.revision !== live.updateRevision);
   if (outdated.length === 0) {
     // Kubernetes creates pods below the partition from the *current* revision, which becomes the new one only
@@ -58,6 +68,7 @@ export function planRollout({ templateChanges, live, replicas, pods, draining }:
     updating: true,
     waitingFor,
   });
+  if (hasDeletedClaim === true) return wait('a claim is being deleted');
   for (let ordinal = next.ordinal + 1; ordinal < replicas; ordinal++) {
     if (!pods.some((pod) => pod.ordinal === ordinal)) return wait(`replica ${ordinal} is being replaced`);
   }

@@ -36,6 +36,8 @@ export interface StatusInput {
   /** UIDs of the claims, by ordinal. */
   readonly volumes: ReadonlyMap<number, string>;
   readonly reports: ReadonlyMap<number, ReplicaReport>;
+  /** The pod that the Service NAME-primary leads to; undefined: none. */
+  readonly primary?: string | undefined;
   readonly drain: DrainRecord | null;
   readonly scaleInBlocked: Problem | null;
   readonly updating: boolean;

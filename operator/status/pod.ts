@@ -56,6 +56,13 @@ const conditionOf = (pod: KubeObject, type: string): PodCondition | undefined =>
 export const isReady = (pod: KubeObject): boolean =>
   pod.metadata.deletionTimestamp === undefined && conditionOf(pod, 'Ready')?.status === 'True';
 
+/** Whether the replica's container runs. On an unreachable node, it seems to run for ever. */
+export const isRunning = (pod: KubeObject): boolean =>
+  (pod as CachedPod).status.containerStatuses?.some(
+    ({ name, state }) =>
+      name === CONTAINER && state?.waiting === undefined && state?.terminated === undefined,
+  ) === true;
+
 /** Reduces the status of a container, of which a crash looping pod has a new one every few seconds. */
 const slimContainer = ({
   name,
@@ -104,12 +111,13 @@ export function unschedulableSinceMs(pod: KubeObject): number | null {
   return Date.parse(condition.lastTransitionTime ?? pod.metadata.creationTimestamp ?? '') || 0;
 }
 
+/** Why no node can run the pod, in the words of the scheduler; null if one can. */
+export const whyUnschedulable = (pod: KubeObject): string | null =>
+  unschedulableSinceMs(pod) === null ? null : (conditionOf(pod, 'PodScheduled')?.message ?? '');
+
 /** Whether no node can run the pod because of its volume, which only other nodes can mount. */
 export const waitsForVolume = (pod: KubeObject): boolean =>
-  unschedulableSinceMs(pod) !== null &&
-  /volume node affinity conflict|PersistentVolume's node affinity/.test(
-    conditionOf(pod, 'PodScheduled')?.message ?? '',
-  );
+  /volume node affinity conflict|PersistentVolume's node affinity/.test(whyUnschedulable(pod) ?? '');
 
 /** Reasons of a container that waits for its turn. All others are problems. */
 const STARTING: ReadonlySet<string> = new Set(['', 'ContainerCreating', 'PodInitializing']);

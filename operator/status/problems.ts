@@ -1,10 +1,46 @@
 /** Everything that makes an EdgeStore Degraded. */
+import { primaryServiceName } from '../desired/names.ts';
+import type { ReplicaReport } from '../replica/replica-api.ts';
+import type { EdgeStore } from '../resource/edgestore.ts';
 import type { EdgeStoreReplicaStatus, ReplicaStateName } from '../resource/status.ts';
 import type { Problem } from '../scale/plan.ts';
 import type { StatusInput } from './input.ts';
 
 /** Alarms about a peer port without TLS, which `tls.peer.source: None` accepts. */
 const PEER_PORT_ALARMS: ReadonlySet<string> = new Set(['insecurePeerPort', 'unprovenPeer']);
+
+/** Problems in the reports of the replicas that get an Event of their own. */
+export function reportedProblems(
+  store: EdgeStore,
+  clusterId: string | null,
+  reports: readonly ReplicaReport[],
+): Problem[] {
+  // A replica with an empty volume has a provisional ID until it has joined.
+  const foreign = reports.filter(
+    (report) =>
+      clusterId !== null &&
+      report.clusterId !== clusterId &&
+      (report.serving || report.configuration.number > 0),
+  );
+  return [
+    ...foreign.map((report) => ({
+      reason: 'ForeignVolume',
+      message: `${report.name} has the data of cluster ${report.clusterId} instead of ${clusterId}`,
+    })),
+    // The text names no replica: each raises the alarm, and one Event is enough.
+    ...(reports.some(({ alarms }) => alarms.includes('lostCompareAndSwap'))
+      ? [
+          {
+            reason: 'LostCompareAndSwap',
+            message:
+              'conditional writes to the same version of a key have succeeded at two replicas, and ' +
+              'one is lost (`edgestore conflicts` lists it). Connect clients that use compare-and-swap, ' +
+              `locks or elections to the Service ${primaryServiceName(store.metadata.name)}`,
+          },
+        ]
+      : []),
+  ];
+}
 
 function podProblems({ pods, drain }: StatusInput): Problem[] {
   return pods.flatMap(({ name, ordinal, problem }) =>

@@ -235,6 +235,7 @@ export function computeStatus(input: StatusInput): EdgeStoreStatus {
     phase: phaseOf(input, all),
     ...(clusterId === null ? {} : { clusterId }),
     ...(image === undefined ? {} : { image }),
+    ...(input.primary === undefined ? {} : { primary: input.primary }),
     ...(drain === null ? {} : { drain }),
     ...(backup === undefined ? {} : { backup }),
     ...(bootstrap === undefined ? {} : { bootstrap }),

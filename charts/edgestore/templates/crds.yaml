@@ -53,6 +53,11 @@ spec:
           type: date
           jsonPath: .metadata.creationTimestamp
           description: Time since the EdgeStore was created
+        - name: Primary
+          type: string
+          jsonPath: .status.primary
+          description: The pod behind the Service NAME-primary
+          priority: 1
         - name: Cluster
           type: string
           jsonPath: .status.clusterId
@@ -777,8 +782,8 @@ spec:
                 maxConnectionAge:
                   type: string
                   description: >-
-                    Maximum age of a client connection, varied by up to 10 percent. The replica then asks the client to reconnect. This affects all clients,
-                    also kube-apiservers. New replicas get their share of clients without it (service.sessionAffinity). By default, connections do not expire.
+                    Maximum age of a client connection, varied by up to 10 percent. The replica then asks the client to reconnect. A connection with an open
+                    watch stays. New replicas get their share of clients without it (service.sessionAffinity). By default, connections do not expire.
                   pattern: ^([0-9]+(ms|s|m|h))+$
                   maxLength: 32
                 localKeys:
@@ -930,7 +935,9 @@ spec:
                   maxProperties: 128
                 service:
                   type: object
-                  description: 'The Services for clients: NAME-client for all replicas, and one for each replica.'
+                  description: >-
+                    The Services for clients. NAME-primary leads to one replica at a time, and fails over: use it for compare-and-swap, locks and elections.
+                    NAME-client leads to all replicas, for reads and watches that should scale. NAME-0, NAME-1 and so on lead to one replica each.
                   default:
                     type: ClusterIP
                     sessionAffinity: ClientIP
@@ -938,6 +945,20 @@ spec:
                     perReplicaType: ClusterIP
                     perReplicaPeerPort: false
                   properties:
+                    primaryType:
+                      type: string
+                      description: Type of the Service NAME-primary. Defaults to ClusterIP.
+                      enum:
+                        - ClusterIP
+                        - NodePort
+                        - LoadBalancer
+                    primaryAnnotations:
+                      type: object
+                      description: Annotations for the Service NAME-primary.
+                      additionalProperties:
+                        type: string
+                        maxLength: 65536
+                      maxProperties: 128
                     type:
                       type: string
                       description: Type of the Service NAME-client. Defaults to ClusterIP.
@@ -982,9 +1003,10 @@ spec:
                     sessionAffinity:
                       type: string
                       description: >-
-                        Session affinity of the Service NAME-client. ClientIP sends all connections of a client to the same replica, which a kube-apiserver
-                        needs: each replica counts its own revisions. With None, and without trafficDistribution, the operator moves clients of this Service to
-                        new replicas. Defaults to ClientIP.
+                        Session affinity of the Service NAME-client. ClientIP sends the connections of a client to the same replica for a while, but different
+                        clients to different replicas. That is not enough for a kube-apiserver, compare-and-swap or locks: they need NAME-primary or the Service
+                        of a replica. With None, and without trafficDistribution, the operator moves clients without an open watch to new replicas. Defaults to
+                        ClientIP.
                       default: ClientIP
                       enum:
                         - ClientIP
@@ -1301,6 +1323,10 @@ spec:
                   type: string
                   description: Container image of the replicas, as soon as all run the same.
                   maxLength: 512
+                primary:
+                  type: string
+                  description: The pod that the Service NAME-primary leads to. Absent while the Service moves to another one.
+                  maxLength: 253
                 drain:
                   type: object
                   description: The replica that is being removed. After a restart, the operator continues the drain from this record.

@@ -56,7 +56,7 @@ export async function lifecycleSteps(
       expect(claims === 'data-minimal-0,data-minimal-1', `remaining claims: ${claims}`);
       const services = await namesIn('services');
       expect(
-        services === 'minimal-0,minimal-1,minimal-client,minimal-headless',
+        services === 'minimal-0,minimal-1,minimal-client,minimal-headless,minimal-primary',
         `remaining Services: ${services}`,
       );
     },

@@ -95,6 +95,7 @@ export class SimulatedReplicas implements AsyncDisposable {
       cluster.left.add(pod);
       cluster.number++;
     }
+    if (request === 'POST /admin/flush') return { flushed: true };
     const members = [...cluster.members.values()];
     return {
       name: pod,

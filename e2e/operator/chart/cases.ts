@@ -354,7 +354,8 @@ export const cases: readonly ChartCase[] = [
       const selector = at(rendered.one('Deployment'), 'spec.selector.matchLabels') as Record<string, string>;
       assert.ok(Object.entries(selector).some(([key, value]) => labels[key] !== value));
       const [, , endpoints = ''] = at(rendered.one('Pod'), 'spec.containers.0.args') as string[];
-      assert.equal(endpoints.split(',').length, 3);
+      assert.match(endpoints, /^--endpoints=[^,]+-primary\./);
+      assert.equal(endpoints.split(',').length, 4);
       assert.equal(at(rendered.one('EdgeStore'), 'spec.storage.retention'), 'Delete');
       const secretOf = (of: RenderedChart): unknown => at(of.one('Pod'), 'spec.volumes.0.secret.secretName');
       assert.equal(secretOf(rendered), `${rendered.one('EdgeStore').metadata.name}-client-tls`);

@@ -1,8 +1,11 @@
 /**
  * First steps with EdgeStore on a real cluster: helm install, kubectl apply of the minimal sample, a
- * kube-apiserver that uses it, a backup and its restore, helm test, and scaling under load.
+ * kube-apiserver that uses it, a backup and its restore, helm test, scaling under load, and moves of the
+ * primary.
  *
- *   node e2e/operator/minimal/main.ts [--name e2e] [--keep] [--only REGEXP]
+ *   node e2e/operator/minimal/main.ts [--name e2e] [--keep] [--only REGEXP] [--failures]
+ *
+ * --failures adds the slow steps in which the operator or the primary fails.
  */
 import { parseArgs } from 'node:util';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -16,6 +19,7 @@ import { RealCluster, until } from '../real-cluster.ts';
 import { Steps, expect } from '../steps.ts';
 import { DeployedStore } from '../store.ts';
 import { Traffic } from '../traffic/traffic.ts';
+import { failover, interruptedMove, plannedMoves } from './primary.ts';
 import { checkPermissions } from './rights.ts';
 
 const { values } = parseArgs({
@@ -23,6 +27,7 @@ const { values } = parseArgs({
     name: { type: 'string', default: 'e2e-min' },
     keep: { type: 'boolean', default: false },
     only: { type: 'string' },
+    failures: { type: 'boolean', default: false },
   },
 });
 const steps = new Steps('operator/minimal', values.only);
@@ -73,6 +78,18 @@ await steps.run(
     );
     const drained = await inPod('drain', '--flush-only');
     expect(drained.includes('all other replicas hold all data'), drained);
+    const domain = `${namespace}.svc.cluster.local`;
+    const checked = await inPod(
+      'check',
+      `--endpoints=minimal-primary.${domain}:2379,minimal-1.${domain}:2379`,
+      '--wait=60',
+    );
+    expect(checked.includes('minimal-primary'), checked);
+    const ca = (object: string, template: string): Promise<string> =>
+      cluster.kubectl(['get', object, '-n', namespace, '-o', `go-template={{${template}}}`]);
+    const published = await ca('configmap/minimal-ca-bundle', 'index .data "ca.crt"');
+    const mounted = await ca('secret/minimal-client-tls', 'index .data "ca.crt" | base64decode');
+    expect(published.trim() === mounted.trim(), `the ConfigMap has another CA:\n${published}`);
     // The other steps connect to single replicas by address, without certificates.
     await store.patch({ tls: { client: { source: 'None' } } });
     await until('all replicas have been updated', 180, async () => {
@@ -186,6 +203,20 @@ await steps.run('the control plane continues with the restored objects, without 
   await rolledOut(plane.api, 'tenant', 'web', 22, 240);
 });
 await tenant?.stop();
+
+await steps.run(
+  'at the primary, a counter and locks stay exact during an upgrade, scaling and an eviction',
+  () => plannedMoves(store, cluster.loadImage('e2e-next').name, dir.join('held')),
+);
+
+if (values.failures) {
+  await steps.run('a restart of the operator does not break a move of the primary', () =>
+    interruptedMove(store),
+  );
+  await steps.run('a primary that hangs is replaced, and loses its clients when it returns', () =>
+    failover(store),
+  );
+}
 
 await steps.run('kubectl delete removes the pods, and by default keeps the volumes', async () => {
   await cluster.kubectl(['delete', 'edgestore', 'minimal', '-n', namespace, '--timeout=120s']);

@@ -4,8 +4,12 @@ import { boolean, choice, kubernetesList, list, object, optional, stringMap, tex
 const serviceTypes = ['ClusterIP', 'NodePort', 'LoadBalancer'] as const;
 
 export const service = object(
-  'The Services for clients: NAME-client for all replicas, and one for each replica.',
+  `The Services for clients. NAME-primary leads to one replica at a time, and fails over: use it for
+   compare-and-swap, locks and elections. NAME-client leads to all replicas, for reads and watches that should
+   scale. NAME-0, NAME-1 and so on lead to one replica each.`,
   {
+    primaryType: optional(choice('Type of the Service NAME-primary. Defaults to ClusterIP.', serviceTypes)),
+    primaryAnnotations: optional(stringMap('Annotations for the Service NAME-primary.')),
     type: choice('Type of the Service NAME-client. Defaults to ClusterIP.', serviceTypes, {
       default: 'ClusterIP',
     }),
@@ -36,10 +40,11 @@ export const service = object(
       ]),
     ),
     sessionAffinity: choice(
-      `Session affinity of the Service NAME-client. ClientIP sends all connections of a client to the same
-       replica, which a kube-apiserver needs: each replica counts its own revisions. With None, and without
-       trafficDistribution, the operator moves clients of this Service to new replicas. Defaults to
-       ClientIP.`,
+      `Session affinity of the Service NAME-client. ClientIP sends the connections of a client to the same
+       replica for a while, but different clients to different replicas. That is not enough for a
+       kube-apiserver, compare-and-swap or locks: they need NAME-primary or the Service of a replica. With
+       None, and without trafficDistribution, the operator moves clients without an open watch to new
+       replicas. Defaults to ClientIP.`,
       ['ClientIP', 'None'],
       { default: 'ClientIP' },
     ),

@@ -4,6 +4,7 @@
 {{- $secret := .Values.test.tlsSecretName }}
 {{- if not $endpoints }}
 {{- $secret = printf "%s-client-tls" $store }}
+{{- $endpoints = list (printf "%s-primary.%s.svc:2379" $store $namespace) }}
 {{- range until (int .Values.test.replicas) }}
 {{- $endpoints = append $endpoints (printf "%s-%d.%s-headless.%s.svc:2379" $store . $store $namespace) }}
 {{- end }}
