@@ -35,6 +35,10 @@ export class WaitingRequests {
     return this.#usedBytes;
   }
 
+  get isEmpty(): boolean {
+    return this.#usedBytes === 0 && this.#unmeasured === 0;
+  }
+
   /** @returns the method to use. Streams count their requests themselves (open-calls.ts) */
   limit(method: Method): Method {
     if (method.type !== 'unary') return method;

@@ -244,8 +244,13 @@ export class Replication implements Service {
   /**
    * Resolves with true once every other member durably holds all that this replica holds now, and with false
    * if that takes longer than `withinMs` or is cancelled.
+   * @param only the name of the one member to wait for
    */
-  async waitForReplication(withinMs: number, cancelled: () => boolean = () => false): Promise<boolean> {
+  async waitForReplication(
+    withinMs: number,
+    cancelled: () => boolean = () => false,
+    only?: string,
+  ): Promise<boolean> {
     const { clock } = this.#host;
     const { replica } = this.#store;
     const deadline = clock.monotonicMs() + withinMs;
@@ -258,7 +263,7 @@ export class Replication implements Service {
     const held = replica.durable.vector;
     if (this.#controller.laggingMembers(held).length > 0) this.gossip.requestReports();
     for (;;) {
-      const members = this.#controller.laggingMembers(held);
+      const members = this.#controller.laggingMembers(held).filter((name) => name === (only ?? name));
       if (members.length === 0) return true;
       if (clock.monotonicMs() >= deadline || cancelled()) {
         this.#log.warn('some members do not hold all data of this replica yet', { members });

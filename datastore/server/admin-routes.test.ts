@@ -12,7 +12,7 @@ function post(parts: ReplicaParts, path: string, query = ''): number {
   const access = new AdminAccess({ readToken: null, clock: nodeClock, log: silent });
   const response = { statusCode: 0, setHeader: () => undefined, end: () => undefined };
   const shedder = new ConnectionShedder(nodeClock, () => 0);
-  adminRoutes(parts, shedder, access, 'admin').get(`POST ${path}`)!(
+  adminRoutes(parts, { shedder, closeAll: () => Promise.resolve() }, access, 'admin').get(`POST ${path}`)!(
     {
       method: 'POST',
       headers: { 'content-type': 'application/json' },

@@ -8,7 +8,8 @@
  *   * GET  /admin/drain                  {state, leaving, lacking, obstacle}; lacking: members that lack data
  *     POST /admin/drain[?wait=SECONDS]   starts a drain; responds when it ends, at most after SECONDS
  *     POST /admin/undrain                cancels the drain and serves clients again
- *     POST /admin/flush[?wait=SECONDS]   {flushed}: whether every other member durably holds all data
+ *     POST /admin/flush[?wait=SECONDS][&to=NAME]   {flushed}: whether every other member, or this one,
+ *                                        durably holds all data
  *     POST /admin/leave                  removes this replica from the cluster for good; it must be drained
  *   * GET  /admin/status                 identity, revision, drain, members, peers and alarms
  *   * GET  /admin/members                {number, members, removed}: the membership configuration
@@ -19,13 +20,15 @@
  *     GET  /admin/snapshot               a backup, as a file; only with the admin token
  *     GET  /admin/connections?address=HOST:PORT[&address=…]   {connections} of clients that dialed these
  *     POST /admin/connections/shed?count=N&address=…          {closed}: asks N of these clients to reconnect
+ *     POST /admin/connections/close      ends all calls, and closes the connections of all clients
  */
 import type { ConnectionShedder } from '../api/grpc/connection-shedder.ts';
 import { sendJson } from '../api/http/types.ts';
 import type { HttpHandler, HttpResponse } from '../api/http/types.ts';
-import { EtcdError } from '../base/errors.ts';
+import { errUnavailable, EtcdError } from '../base/errors.ts';
 import { EDGESTORE_VERSION } from '../config/version.ts';
 import type { Clock } from '../host/host.ts';
+import { voters } from '../membership/configuration.ts';
 import { logName } from '../replica/types.ts';
 import type { AdminAccess, AdminListener } from './admin-access.ts';
 import { snapshotHandler } from './admin-snapshot.ts';
@@ -36,16 +39,22 @@ import type { ReplicaParts } from './replica-parts.ts';
 /** The longest wait that a request may ask for. */
 const WAIT_MAX_S = 3_600;
 
+export interface ClientConnections {
+  readonly shedder: ConnectionShedder;
+  /** Ends every call with `error`, and closes the connections of all clients. */
+  readonly closeAll: (error: EtcdError) => Promise<void>;
+}
+
 /** The handlers by method and path, for one kind of listener. */
 export function adminRoutes(
   parts: ReplicaParts,
-  shedder: ConnectionShedder,
+  connections: ClientConnections,
   access: AdminAccess,
   listener: AdminListener,
 ): Map<string, HttpHandler> {
   return new Map([
     ...[...openRoutes(parts)].map(([route, handler]) => [route, access.open(handler)] as const),
-    ...[...restrictedRoutes(parts), ...connectionRoutes(shedder)].map(
+    ...[...restrictedRoutes(parts), ...connectionRoutes(connections)].map(
       ([route, handler]) => [route, access.restricted(handler, listener)] as const,
     ),
     ...(listener === 'client-local'
@@ -108,11 +117,15 @@ function restrictedRoutes(parts: ReplicaParts): Map<string, HttpHandler> {
     ],
     [
       'POST /admin/flush',
-      (_request, response, url) =>
+      (_request, response, url) => {
+        const to = url.searchParams.get('to') ?? undefined;
+        if (to !== undefined && !voters(store.membership.configuration).some(({ name }) => name === to))
+          return sendJson(response, 400, { error: 'to must be the name of a voting member' });
         respond(
           response,
-          replication.waitForReplication(waitMs(url)).then((flushed) => ({ flushed })),
-        ),
+          replication.waitForReplication(waitMs(url), undefined, to).then((flushed) => ({ flushed })),
+        );
+      },
     ],
     [
       'POST /admin/raise-revision',
@@ -152,7 +165,7 @@ function restrictedRoutes(parts: ReplicaParts): Map<string, HttpHandler> {
   ]);
 }
 
-function connectionRoutes(shedder: ConnectionShedder): Map<string, HttpHandler> {
+function connectionRoutes({ shedder, closeAll }: ClientConnections): Map<string, HttpHandler> {
   const noAddress = { error: 'address must be the HOST:PORT that the clients have dialed' };
   return new Map<string, HttpHandler>([
     [
@@ -170,6 +183,13 @@ function connectionRoutes(shedder: ConnectionShedder): Map<string, HttpHandler> 
         if (!/^\d+$/.test(count)) return sendJson(response, 400, { error: 'count must be a whole number' });
         sendJson(response, 200, { closed: shedder.shed(searchParams.getAll('address'), Number(count)) });
       },
+    ],
+    [
+      'POST /admin/connections/close',
+      (_request, response) =>
+        void closeAll(errUnavailable('the connection is closed to move clients to another replica')).then(
+          () => sendJson(response, 200, {}),
+        ),
     ],
   ]);
 }

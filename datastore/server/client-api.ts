@@ -9,6 +9,7 @@ import type { Telemetry } from '../telemetry/telemetry.ts';
 import { LinearizableKv } from '../txn/linearizable-kv.ts';
 import { AdminAccess, readAdminToken } from './admin-access.ts';
 import { adminRoutes } from './admin-routes.ts';
+import type { ClientConnections } from './admin-routes.ts';
 import { metricsHandler } from './replica-metrics.ts';
 import type { ReplicaParts } from './replica-parts.ts';
 import { loggingSlowRequests } from './slow-requests.ts';
@@ -26,7 +27,8 @@ export function createClientApi(parts: ReplicaParts, telemetry: Telemetry): ApiS
   const hasAdminUrls = settings.listenAdminUrls.length > 0;
   const random = (): number => host.random.float();
   const shedder = new ConnectionShedder(host.clock, random);
-  return new ApiServer({
+  const connections: ClientConnections = { shedder, closeAll: (error) => api.closeAll(error) };
+  const api: ApiServer = new ApiServer({
     backend: backendOf(parts),
     clock: host.clock,
     log,
@@ -37,8 +39,8 @@ export function createClientApi(parts: ReplicaParts, telemetry: Telemetry): ApiS
     },
     observer: loggingSlowRequests(telemetry.calls, settings.slowRequestMs, host.clock, log),
     metrics: metricsHandler(telemetry, log),
-    clientAdmin: adminRoutes(parts, shedder, access, hasAdminUrls ? 'client-local' : 'client'),
-    admin: adminRoutes(parts, shedder, access, 'admin'),
+    clientAdmin: adminRoutes(parts, connections, access, hasAdminUrls ? 'client-local' : 'client'),
+    admin: adminRoutes(parts, connections, access, 'admin'),
     webAccess: { origins: settings.corsOrigins, hosts: settings.hostWhitelist },
     gateway: settings.gateway,
     requestBytesMax: settings.maxRequestBytes,
@@ -53,6 +55,7 @@ export function createClientApi(parts: ReplicaParts, telemetry: Telemetry): ApiS
     random,
     removeFile: removeSocket,
   });
+  return api;
 }
 
 export function backendOf(

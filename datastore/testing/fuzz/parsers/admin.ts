@@ -70,9 +70,15 @@ export const admin: Parser = {
       replication: { waitForReplication: obey },
     } as unknown as ReplicaParts;
     const access = new AdminAccess({ readToken: async () => TOKEN, clock: nodeClock, log });
-    const shedder = new ConnectionShedder(nodeClock, () => 0);
+    const connections = {
+      shedder: new ConnectionShedder(nodeClock, () => 0),
+      closeAll: () => Promise.resolve(),
+    };
     const routers = (['client', 'admin', 'client-local'] as const).map((listener) =>
-      router({ get: new Map(), admin: adminRoutes(parts, shedder, access, listener), gateway: null }, log),
+      router(
+        { get: new Map(), admin: adminRoutes(parts, connections, access, listener), gateway: null },
+        log,
+      ),
     );
     return {
       async feed(random) {
