@@ -60,7 +60,7 @@ export class SiteInstallation {
     ];
     if (taken.length > 0)
       throw new ConfigError(
-        `nothing was changed, because these belong to another installation:\n  ${taken.join('\n  ')}\n` +
+        `nothing was changed, because these belong to another installation: ${taken.join(', ')}. ` +
           'Move them away. To keep an existing cluster, see docs/guides/moving-from-etcd.md',
       );
     const programs = new Set(files.flatMap(({ text }) => text?.match(/(?<=^ExecStart=)\S+/m) ?? []));
@@ -115,7 +115,7 @@ export class SiteInstallation {
     if (this.dryRun) this.print('This was a dry run: nothing was changed.');
     if (conflicts.length > 0)
       throw new EditedFilesError(
-        `these files are out of date, but have been edited:\n  ${conflicts.join('\n  ')}\n` +
+        `these files are out of date, but have been edited: ${conflicts.join(', ')}. ` +
           'Move them away, run "edgestore site apply", and repeat your edits',
       );
   }

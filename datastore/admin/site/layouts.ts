@@ -135,13 +135,15 @@ const layouts: Record<SiteSettings['layout'], (site: SiteSettings) => SiteFile[]
   k3s: (site) => [
     replicaService(site),
     unit('k3s.service.d/edgestore.conf', { Unit: [`Wants=${REPLICA}`, `After=${REPLICA}`] }),
-    // Without a range of Service addresses: K3s requires the same one on all servers.
+    // Without a range of Service addresses: K3s derives the address of its DNS from it, for all servers.
     yaml('/etc/rancher/k3s/config.yaml.d/50-edgestore.yaml', {
       'datastore-endpoint': CLIENT_URL,
       'datastore-cafile': `${STORE_PKI}/ca.crt`,
       'datastore-certfile': `${STORE_PKI}/client.pem`,
       'datastore-keyfile': `${STORE_PKI}/client.pem`,
       'service-node-port-range': rangesOf(site).nodePorts,
+      // Its tunnels lead from an agent only to the server of its own site.
+      'egress-selector-mode': 'disabled',
       'tls-san+': [site.address],
       'kube-apiserver-arg+': TOLERATIONS,
     }),

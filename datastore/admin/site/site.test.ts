@@ -177,6 +177,13 @@ describe('files', () => {
     expect(a.files()[pod]).toContain('# mine');
   });
 
+  test('the apiserver of K3s connects to kubelets directly, so that it reaches those of other sites', async () => {
+    const files = (await unchangedMachine('--layout=k3s')).files();
+    expect(files['etc/rancher/k3s/config.yaml.d/50-edgestore.yaml']).toMatch(
+      /^egress-selector-mode: disabled$/m,
+    );
+  });
+
   test('the unit of the replica has a compile cache that it may write', async () => {
     const unit = (await unchangedMachine()).files()['etc/systemd/system/edgestore-replica.service'];
     expect(unit).toMatch(/^CacheDirectory=(\S+)$.*^Environment=NODE_COMPILE_CACHE=\/var\/cache\/\1$/ms);
@@ -474,8 +481,9 @@ describe('status', () => {
     pages: Record<string, { status: number; body?: string }>,
     fetchLocalReplica = async (): Promise<LocalReplica> => replica,
     statefulSets = true,
+    flags: string[] = [],
   ): Promise<string> {
-    const a = await unchangedMachine();
+    const a = await unchangedMachine(...flags);
     const all: typeof pages = { [CONTROLLER_AT.b]: { status: 503 }, ...pages };
     const lines: string[] = [];
     const code = await siteStatus(a.root, { ...a.settings(), statefulSets }, (text) => lines.push(text), {
@@ -514,6 +522,24 @@ describe('status', () => {
   test('fails if its own StatefulSet controller opens no port, even if another one answers', async () => {
     const pages = { [CONTROLLER_AT.a]: { status: 503 }, [CONTROLLER_AT.b]: { status: 200 } };
     expect(await statusAtA(pages)).toMatch(/is on this machine, but does not answer.*\nexit 1/);
+  });
+
+  test.each([
+    [['a'], /DNS runs only on the node a\. Run .* --replicas 2.*not safe.*exit 1/s],
+    [['a', 'a'], /DNS runs only on the node a/],
+    [['a', 'b'], /may die now.*exit 0/s],
+    [[], /may die now.*exit 0/s],
+  ])('with K3s and ready pods of its DNS on %j', async (nodes, expected) => {
+    const endpoints = [
+      ...nodes.map((nodeName) => ({ nodeName, conditions: { ready: true } })),
+      { nodeName: 'b', conditions: { ready: false } },
+    ];
+    const slices = { status: 200, body: JSON.stringify({ items: [{ endpoints }, { endpoints: null }] }) };
+    const path =
+      '/apis/discovery.k8s.io/v1/namespaces/kube-system/endpointslices' +
+      '?labelSelector=kubernetes.io/service-name=kube-dns';
+    const pages = { [`GET 127.0.0.1:6443${path}`]: slices, [`GET 192.0.2.2:6443${path}`]: slices };
+    expect(await statusAtA(pages, undefined, true, ['--layout=k3s'])).toMatch(expected);
   });
 
   test('says no if the other machines would be too few for --write-acks', async () => {

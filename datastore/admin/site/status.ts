@@ -1,5 +1,6 @@
 /** `edgestore site status`: whether the cluster would go on, with all data, if one machine died now. */
 import { join } from 'node:path';
+import { printable } from '../../base/printable.ts';
 import { fetchPage } from '../client.ts';
 import type { Page } from '../client.ts';
 import { textTable } from '../table.ts';
@@ -38,6 +39,10 @@ const TRIAL_EVENT = JSON.stringify({
   reason: 'TrialWrite',
   message: 'Written by "edgestore site status"',
 });
+
+const DNS_ENDPOINTS =
+  '/apis/discovery.k8s.io/v1/namespaces/kube-system/endpointslices' +
+  '?labelSelector=kubernetes.io/service-name=kube-dns';
 
 /** The part of GET /admin/status that is used here. */
 export interface LocalReplica {
@@ -79,6 +84,19 @@ interface ControlPlane {
   /** The programs that are not healthy or cannot be reached, and "writes" if the apiserver takes none. */
   readonly failing: readonly string[];
   readonly runsStatefulSets: boolean;
+  /** The nodes with a ready pod of K3s's DNS. */
+  readonly dnsNodes: readonly string[];
+}
+
+function readyNodes(slices: Page | null): string[] {
+  if (slices?.status !== 200) return [];
+  const { items } = JSON.parse(slices.body) as {
+    items: { endpoints: { nodeName?: string; conditions: { ready?: boolean } }[] | null }[];
+  };
+  const ready = items
+    .flatMap(({ endpoints }) => endpoints ?? [])
+    .filter(({ conditions }) => conditions.ready);
+  return [...new Set(ready.flatMap(({ nodeName }) => nodeName ?? []))];
 }
 
 async function probeControlPlane(
@@ -106,17 +124,18 @@ async function probeControlPlane(
   // K3s runs all of them in one process.
   const isHealthy = async (program: keyof typeof PORTS): Promise<boolean> =>
     layout === 'k3s' || (await request(program, '/healthz'))?.status === 200;
-  const [ready, written, controllers, scheduler, runsStatefulSets] = await Promise.all([
+  const [ready, written, controllers, scheduler, runsStatefulSets, dns] = await Promise.all([
     request('apiserver', '/readyz'),
     request('apiserver', EVENTS, TRIAL_EVENT),
     isHealthy('controllers'),
     isHealthy('scheduler'),
     isHealthy('statefulSets'),
+    layout === 'k3s' ? request('apiserver', DNS_ENDPOINTS) : null,
   ]);
   const apiserver = ready?.status === 200;
   const checks = { apiserver, controllers, scheduler, writes: !apiserver || written?.status === 201 };
   const failing = Object.entries(checks).flatMap(([name, passed]) => (passed ? [] : [name]));
-  return { failing, runsStatefulSets };
+  return { failing, runsStatefulSets, dnsNodes: readyNodes(dns) };
 }
 
 /**
@@ -173,6 +192,13 @@ async function survey(
   const alarm = /ALARM (\w+)/.exec(body)?.[1];
   if (alarm !== undefined && !replica.alarms.includes(alarm))
     problems.push(`Alarm at another machine: ${alarm}. "etcdctl alarm list" names the member.`);
+  // K3s starts one pod, which its toleration keeps on a dead machine for a day.
+  const dnsNodes = new Set(planes.flatMap(([, plane]) => plane.dnsNodes));
+  if (dnsNodes.size === 1 && connected.length > 1)
+    problems.push(
+      `DNS runs only on the node ${[...dnsNodes].join()}. Run "k3s kubectl scale deployment coredns ` +
+        `-n kube-system --replicas ${connected.length}".`,
+    );
   return { replica, planes: new Map(planes), problems };
 }
 
@@ -194,7 +220,7 @@ function printStatefulSets(
   const found =
     names.length === 0
       ? `No StatefulSet controller answers on port ${PORTS.statefulSets} of a connected machine`
-      : `The StatefulSet controller runs on ${names.join(' and ')}`;
+      : `The StatefulSet controller runs on ${printable(names.join(' and '))}`;
   print(
     names.length === 1
       ? `${found}. StatefulSets wait while that machine is down.`
@@ -224,7 +250,7 @@ export async function siteStatus(
       site.layout === 'static-pods'
         ? '/var/log/pods/kube-system_edgestore-*, and "journalctl -u kubelet"'
         : '"journalctl -u edgestore-replica"';
-    print(`\nThe replica of ${site.name} does not answer (${found.message}).`);
+    print(`\nThe replica of ${site.name} does not answer (${printable(found.message)}).`);
     print(`Look at ${log}.`);
     print('It may be starting, or waiting for the data of another site.');
     print('The other machines were not checked: run this command there.');
@@ -246,7 +272,7 @@ export async function siteStatus(
     ];
   });
   print(`\n${textTable(['NAME', 'ADDRESS', 'REPLICA', 'CONTROL PLANE', 'MAY DIE'], rows)}\n`);
-  for (const problem of problems) print(problem);
+  for (const problem of problems) print(printable(problem));
   const isSafe = members.length > 1 && reasons.every((reason) => reason === null) && problems.length === 0;
   print(isSafe ? 'Any one machine may die now.' : UNSAFE);
   if (isSafe)
