@@ -94,6 +94,13 @@ export const longSuites: readonly Suite[] = [
     },
   ),
   suite(
+    'docs/kubeadm',
+    'kubeadm with two kubelets: the move from etcd, join, failover, upgrade, reset, and the move back',
+    ['e2e/guides/main.ts', '--only', 'kubeadm'],
+    30,
+    { tools: ['etcd', 'k8s', 'kubelet', 'kubeadm'], debian: ['containers'], root: true, long: true },
+  ),
+  suite(
     'docs/site-pods',
     'The static pods of edgestore site with real kubelets: init, join, and an upgrade from the last release',
     ['e2e/guides/main.ts', '--only', 'site-pods'],

@@ -166,7 +166,7 @@ export const suites: readonly Suite[] = [
     ['e2e/guides/main.ts'],
     10,
     {
-      tools: ['etcd', 'k8s', 'kwok'],
+      tools: ['etcd', 'k8s', 'kubeadm', 'kwok'],
       debian: ['systemd'],
       root: true,
       lane: 'second',

@@ -22,7 +22,8 @@ export interface GuideOptions {
   readonly show: boolean;
 }
 
-const RUN_LIMIT_S = 180;
+/** `kubeadm upgrade` takes minutes. */
+const RUN_LIMIT_S = 420;
 /** The pause before a command is repeated. */
 const PAUSE_MS = 500;
 

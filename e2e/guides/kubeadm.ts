@@ -1,117 +1,150 @@
-/**
- * The control plane of a node as kubeadm creates it, but without a kubelet: `syncPods` runs the programs of
- * the static pods.
- */
-import { readFileSync } from 'node:fs';
+/** Runs the guides for clusters of kubeadm, with the real kubeadm. */
 import { join } from 'node:path';
+import { makeCgroups, removeCgroups } from '../../hack/cluster/cgroups.ts';
+import { until } from '../operator/real-cluster.ts';
 import { expect } from '../operator/steps.ts';
-import { ROOT } from '../support/edgestore.ts';
-import { blocksOf } from './blocks.ts';
-import type { Machine } from './machine.ts';
-import { podCommand } from './site.ts';
+import { TempDir } from '../support/temp.ts';
+import { runGuide } from './guide.ts';
+import { INIT_CONFIG, VIRTUAL_IP, kubeadmImages, prepareKubelet, prepareNodes } from './kubeadm-node.ts';
+import { Machine } from './machine.ts';
 
-const MANIFESTS = '/etc/kubernetes/manifests';
-/** The node's address in the guide to static pods, from which keys and manifest are taken. */
-const GUIDE_ADDRESS = '192.0.2.31';
 /** Kinds whose objects do not change by themselves. */
-const KINDS =
-  'configmaps,secrets,serviceaccounts,namespaces,clusterroles,clusterrolebindings,priorityclasses';
+const KINDS = 'secrets,serviceaccounts,namespaces,clusterroles,clusterrolebindings,priorityclasses';
+const LOGS = 'tail -n 8 /var/log/{kubelet,*.yaml}.log /var/log/pods/*/*/*.log 2>/dev/null | cut -c 1-400';
+const WITHIN_S = 240;
 
-const etcdManifest = (address: string): string => `apiVersion: v1
-kind: Pod
-metadata: { name: etcd, namespace: kube-system }
-spec:
-  containers:
-    - name: etcd
-      command:
-        - etcd
-        - --name=node-1
-        - --data-dir=/var/lib/etcd
-        - --listen-client-urls=https://127.0.0.1:2379,https://${address}:2379
-        - --advertise-client-urls=https://${address}:2379
-        - --listen-peer-urls=https://${address}:2380
-        - --initial-advertise-peer-urls=https://${address}:2380
-        - --initial-cluster=node-1=https://${address}:2380
-        - --listen-metrics-urls=http://127.0.0.1:2381
-        - --cert-file=/etc/kubernetes/pki/etcd/server.crt
-        - --key-file=/etc/kubernetes/pki/etcd/server.key
-        - --trusted-ca-file=/etc/kubernetes/pki/etcd/ca.crt
-        - --client-cert-auth=true
-        - --peer-cert-file=/etc/kubernetes/pki/etcd/peer.crt
-        - --peer-key-file=/etc/kubernetes/pki/etcd/peer.key
-        - --peer-trusted-ca-file=/etc/kubernetes/pki/etcd/ca.crt
-        - --peer-client-cert-auth=true
-`;
+type Nodes = Readonly<Record<'node-1' | 'node-2', Machine>>;
+type Actions = Record<string, (...words: string[]) => Promise<unknown>>;
 
-export class KubeadmNode {
-  readonly #machine: Machine;
-  /** The process of each static pod, by the name of its file. */
-  readonly #pods = new Map<string, string>();
-  #objects = '';
+const untilSucceeds = (machine: Machine, command: string): Promise<boolean> =>
+  until(`${machine.name}: ${command}`, WITHIN_S, async () => (await machine.mustRun(command), true));
 
-  constructor(machine: Machine) {
-    this.#machine = machine;
+async function mustRunLong(machine: Machine, command: string): Promise<void> {
+  const { code, text } = await machine.run(command, WITHIN_S);
+  expect(code === 0, `${machine.name}: ${command}\n${text}`);
+}
+
+async function onTwoNodes(work: (nodes: Nodes, folder: string) => Promise<number>): Promise<string> {
+  await using dir = TempDir.create('guide-kubeadm');
+  const nodes = {
+    'node-1': await Machine.create('node-1', dir.path),
+    'node-2': await Machine.create('node-2', dir.path),
+  };
+  try {
+    await prepareNodes(nodes['node-1'], nodes['node-2']);
+    return `${await work(nodes, dir.path)} blocks`;
+  } catch (error) {
+    for (const node of Object.values(nodes)) console.log(await node.mustRun(LOGS).catch(String));
+    throw error;
+  } finally {
+    for (const node of Object.values(nodes)) await node.stop();
   }
+}
 
-  /** Creates keys and manifests, starts etcd and the apiserver, and creates an object. */
-  async init(address: string): Promise<void> {
-    const machine = this.#machine;
-    const guide = blocksOf(readFileSync(join(ROOT, 'docs/guides/static-pods.md'), 'utf8'));
-    const keys = guide.find((block) => block.kind === 'run');
-    const apiserver = guide.find((block) => block.kind === 'file');
-    expect(keys !== undefined && apiserver !== undefined, 'the guide to static pods has no keys or manifest');
-    const withAddress = (text: string): string => text.replaceAll(GUIDE_ADDRESS, address);
-    await machine.mustRun(`ip addr add ${address}/32 dev lo`);
-    await machine.mustRun(withAddress(keys.text));
-    await machine.mustRun(
-      'cd /etc/kubernetes/pki/etcd; ' +
-        'for name in server peer; do cp node-1.crt $name.crt; cp node-1.key $name.key; done',
+/** Checks that objects keep their contents and their resourceVersion across a move. */
+function objectChecks(node: Machine): Actions {
+  const objects = (): Promise<string> =>
+    node.mustRun(`kubectl get ${KINDS} -A -o yaml --show-managed-fields`);
+  let before = '';
+  return {
+    remember: async () => (before = await objects()),
+    async unchanged() {
+      expect(before.length > 1_000, 'no objects were found');
+      expect(before === (await objects()), 'some objects have changed');
+    },
+  };
+}
+
+/** Runs a command that must renew the certificates of a node's replica, which must then present them. */
+function certificateChecks(nodes: Nodes): Actions {
+  const PORTS = { server: 2379, peer: 2380 };
+  const stored = (name: string): string =>
+    `openssl x509 -noout -serial -in /etc/kubernetes/pki/etcd/${name}.crt`;
+  const before = new Map<string, string>();
+  return {
+    async certificates(at) {
+      for (const name of Object.keys(PORTS))
+        before.set(`${at} ${name}`, await nodes[at as keyof Nodes].mustRun(stored(name)));
+    },
+    async renewed(at) {
+      const node = nodes[at as keyof Nodes];
+      for (const [name, port] of Object.entries(PORTS)) {
+        const old = before.get(`${at} ${name}`);
+        expect(old !== undefined && old !== (await node.mustRun(stored(name))), `${name}.crt is the old one`);
+        const presented = `openssl s_client -connect ${at}:${port} 2>/dev/null | openssl x509 -noout -serial`;
+        await untilSucceeds(node, `[ "$(${presented})" = "$(${stored(name)})" ]`);
+      }
+    },
+  };
+}
+
+/** The guide to moving from etcd. kubeadm writes the files of etcd and the apiserver, which run as processes. */
+export const runWithoutKubelet = (show: boolean): Promise<string> =>
+  onTwoNodes(async (nodes) => {
+    const node = nodes['node-1'];
+    for (const phase of ['certs all', 'kubeconfig all', 'etcd local', 'control-plane apiserver'])
+      await node.mustRun(`kubeadm init phase ${phase} --config ${INIT_CONFIG}`);
+    await node.mustRun(`'${process.execPath}' '${join(import.meta.dirname, 'run-static-pods.ts')}' &`);
+    await untilSucceeds(node, 'kubectl --kubeconfig /etc/kubernetes/super-admin.conf get --raw /readyz');
+    await node.mustRun(`kubeadm init phase upload-config all --config ${INIT_CONFIG}`);
+    const actions = { ...objectChecks(node), ...certificateChecks(nodes), kubelets: async () => {} };
+    return await runGuide({ name: 'moving-from-etcd', machines: nodes, actions, show });
+  });
+
+/** Does what keepalived does when node-1 fails, or is back. */
+async function moveAddress(from: Machine, to: Machine): Promise<void> {
+  await from.mustRun(`ip addr del ${VIRTUAL_IP}/24 dev eth0`);
+  await to.mustRun(`ip addr add ${VIRTUAL_IP}/24 dev eth0 && ip neigh flush all`);
+}
+
+/** Moves the store's address to the other replica. Both apiservers must then see each other's writes. */
+async function failOver(from: Machine, to: Machine): Promise<void> {
+  await moveAddress(from, to);
+  const kubectl = (node: Machine): string =>
+    `kubectl --server https://${node.name}:6443 --request-timeout 5s`;
+  for (const [writer, reader] of [
+    [from, to],
+    [to, from],
+  ] as const) {
+    const name = `${writer.name}-with-${to.name}`;
+    await untilSucceeds(
+      writer,
+      `${kubectl(writer)} create configmap ${name} || ${kubectl(writer)} get configmap ${name}`,
     );
-    await machine.write(`${MANIFESTS}/etcd.yaml`, etcdManifest(address));
-    await this.syncPods();
-    await machine.write(apiserver.path, withAddress(apiserver.text));
-    await this.syncPods();
-    await machine.mustRun(
-      'until kubectl get --raw /readyz >/dev/null 2>&1; do sleep 0.5; done; ' +
-        'kubectl create configmap before-the-move -n default',
-    );
-    await this.#rememberObjects();
+    await untilSucceeds(reader, `${kubectl(reader)} get configmap ${name}`);
   }
+}
 
-  /** Starts and stops programs as a kubelet does when the files of static pods have changed. */
-  async syncPods(): Promise<void> {
-    const machine = this.#machine;
-    const files = (await machine.mustRun(`ls ${MANIFESTS}`)).split('\n').filter((name) => name !== '');
-    for (const [file, pid] of this.#pods) {
-      if (files.includes(file)) continue;
-      if (file === 'kube-apiserver.yaml') await this.#rememberObjects();
-      await machine.mustRun(`kill ${pid}; while kill -0 ${pid} 2>/dev/null; do sleep 0.1; done`);
-      this.#pods.delete(file);
-    }
-    for (const file of files) {
-      if (this.#pods.has(file)) continue;
-      const words = await podCommand(machine, `${MANIFESTS}/${file}`);
-      const pid = await machine.mustRun(`${words} >/var/log/${file}.log 2>&1 & echo $!`);
-      this.#pods.set(file, pid.trim());
-    }
-  }
-
-  /**
-   * Checks that every object is as it was before the apiserver was last stopped, with its resourceVersion.
-   */
-  async expectUnchanged(): Promise<void> {
-    const before = this.#objects;
-    await this.#rememberObjects();
-    expect(before.length > 1_000, 'no objects were found');
-    expect(before === this.#objects, 'some objects have changed');
-  }
-
-  /** The last lines of each program's log. */
-  lastLogLines(): Promise<string> {
-    return this.#machine.mustRun(`tail -n 5 /var/log/*.yaml.log | cut -c 1-500`);
-  }
-
-  async #rememberObjects(): Promise<void> {
-    this.#objects = await this.#machine.mustRun(`kubectl get ${KINDS} -A -o yaml --show-managed-fields`);
+/** Both guides, on a cluster that `kubeadm init` has created with etcd. */
+export async function runWithKubelets(show: boolean): Promise<string> {
+  const images = kubeadmImages();
+  const cgroupOf = (name: string): string => `/edgestore-kubeadm-${process.pid}-${name}`;
+  try {
+    return await onTwoNodes(async (nodes, folder) => {
+      const { 'node-1': first, 'node-2': second } = nodes;
+      await Promise.all(
+        [first, second].map((node) => {
+          makeCgroups(cgroupOf(node.name));
+          return prepareKubelet(node, folder, cgroupOf(node.name), images);
+        }),
+      );
+      await mustRunLong(first, `kubeadm init --config ${INIT_CONFIG}`);
+      let count = 0;
+      const actions: Actions = {
+        ...objectChecks(first),
+        ...certificateChecks(nodes),
+        kubelets: async (name) => (count += await runGuide({ name, machines: nodes, actions, show })),
+        line: async () => second.mustRun(`JOIN='${(await first.mustRun('echo $JOIN')).trim()}'`),
+        failover: (from, to) => failOver(nodes[from as keyof Nodes], nodes[to as keyof Nodes]),
+        // kubeadm would otherwise run a Job before an upgrade, which needs a pod network.
+        cordon: () =>
+          first.mustRun(
+            'kubectl cordon -l kubernetes.io/os && kubectl wait node --all --for condition=Ready',
+          ),
+      };
+      return (await runGuide({ name: 'moving-from-etcd', machines: nodes, actions, show })) + count;
+    });
+  } finally {
+    for (const name of ['node-1', 'node-2']) await removeCgroups(cgroupOf(name));
   }
 }

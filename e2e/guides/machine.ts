@@ -23,6 +23,7 @@ const PROGRAMS = [
   'etcd',
   'etcdctl',
   'etcdutl',
+  'kubeadm',
   'kubectl',
   'kube-apiserver',
   'kube-controller-manager',

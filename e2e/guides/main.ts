@@ -12,7 +12,7 @@ import { Steps } from '../operator/steps.ts';
 import { cellNode, kwokCellConfig } from '../kubernetes/kwok.ts';
 import { TempDir } from '../support/temp.ts';
 import { runGuide } from './guide.ts';
-import { KubeadmNode } from './kubeadm.ts';
+import { runWithKubelets, runWithoutKubelet } from './kubeadm.ts';
 import { nodeImages, startNode } from './node.ts';
 import { Machine, connect } from './machine.ts';
 import { carryLine, podCommand, siteLogs, startSite } from './site.ts';
@@ -120,39 +120,15 @@ async function staticPods(): Promise<void> {
   });
 }
 
-/** A node as after `kubeadm init`. The test runs the programs of its static pods itself. */
-async function movingFromEtcd(): Promise<void> {
-  await steps.run('docs/guides/moving-from-etcd.md', async () => {
-    await using dir = TempDir.create('guide-moving');
-    const machine = await Machine.create('node-1', dir.path);
-    const node = new KubeadmNode(machine);
-    try {
-      const count = await runGuide({
-        name: 'moving-from-etcd',
-        show: values.show,
-        machines: { 'node-1': machine },
-        actions: {
-          kubeadm: (_name, address) => node.init(address ?? ''),
-          pods: () => node.syncPods(),
-          unchanged: () => node.expectUnchanged(),
-        },
-      }).catch(async (error: unknown) => {
-        console.log(await node.lastLogLines());
-        throw error;
-      });
-      return `${count} blocks`;
-    } finally {
-      await machine.stop();
-    }
-  });
-}
-
 const addresses = (...last: number[]): string[] => last.map((n) => `192.0.2.${n}`);
 
 if (wanted('federation'))
   await twoSites('federation', ['north', addresses(11, 12, 13)], ['south', addresses(21, 22, 23)]);
 if (wanted('cells')) await twoSites('cells', ['a', addresses(1)], ['b', addresses(2)]);
-if (wanted('moving-from-etcd')) await movingFromEtcd();
+if (wanted('moving-from-etcd'))
+  await steps.run('docs/guides/moving-from-etcd.md', () => runWithoutKubelet(values.show));
+if (chosen?.includes('kubeadm') === true)
+  await steps.run('docs/guides/kubeadm.md', () => runWithKubelets(values.show));
 if (chosen?.includes('static-pods') === true) await staticPods();
 if (chosen?.includes('site-pods') === true) await runSitePods(steps);
 if (chosen?.includes('two-machines') === true)

@@ -29,20 +29,11 @@ disabled_plugins = [
     snapshotter = "overlayfs"
 `;
 
-/** The configuration as kubeadm writes it, adapted to this machine. */
-const kubeletConfig = (cgroup: string): object => ({
+/** What a kubelet needs on this machine. */
+export const KUBELET_SETTINGS = {
   apiVersion: 'kubelet.config.k8s.io/v1beta1',
   kind: 'KubeletConfiguration',
-  staticPodPath: '/etc/kubernetes/manifests',
-  authentication: {
-    anonymous: { enabled: false },
-    webhook: { enabled: true },
-    x509: { clientCAFile: '/etc/kubernetes/pki/ca.crt' },
-  },
-  authorization: { mode: 'Webhook' },
-  containerRuntimeEndpoint: `unix://${SOCKET}`,
   cgroupDriver: 'cgroupfs',
-  cgroupRoot: cgroup,
   failCgroupV1: false,
   failSwapOn: false,
   evictionHard: {
@@ -57,6 +48,20 @@ const kubeletConfig = (cgroup: string): object => ({
   // The static pods of a control plane use the network of the host, so the guide needs no pod network.
   fileCheckFrequency: '2s',
   syncFrequency: '5s',
+};
+
+/** With the settings that kubeadm writes. */
+const kubeletConfig = (cgroup: string): object => ({
+  ...KUBELET_SETTINGS,
+  staticPodPath: '/etc/kubernetes/manifests',
+  authentication: {
+    anonymous: { enabled: false },
+    webhook: { enabled: true },
+    x509: { clientCAFile: '/etc/kubernetes/pki/ca.crt' },
+  },
+  authorization: { mode: 'Webhook' },
+  containerRuntimeEndpoint: `unix://${SOCKET}`,
+  cgroupRoot: cgroup,
 });
 
 /** An image with one program of Kubernetes in /usr/local/bin, as in its official image. */
@@ -73,20 +78,17 @@ export function kubernetesImage(program: string, name: string): Buffer {
 }
 
 /**
- * Starts containerd and imports the images. The kubelet starts when it has a kubeconfig, as under systemd.
+ * Starts containerd and imports the images.
  * @param folder must be on a file system that overlayfs supports
  */
-export async function startNode(
+export async function startContainerd(
   machine: Machine,
   folder: string,
-  cgroup: string,
-  address: string,
   images: readonly Buffer[],
 ): Promise<void> {
   const root = join(folder, `${machine.name}-containerd`);
   mkdirSync(root, { recursive: true });
   await machine.write('/etc/containerd.toml', containerdConfig(root));
-  await machine.write('/etc/kubelet.yaml', JSON.stringify(kubeletConfig(cgroup)));
   await machine.mustRun(
     'mkdir -p /etc/kubernetes/manifests /run/lock; ' +
       'containerd --config /etc/containerd.toml >/var/log/containerd.log 2>&1 &',
@@ -99,6 +101,18 @@ export async function startNode(
     writeFileSync(file, archive);
     await machine.mustRun(`ctr -n k8s.io image import '${file}'`);
   }
+}
+
+/** Starts containerd with the images. The kubelet starts when it has a kubeconfig, as under systemd. */
+export async function startNode(
+  machine: Machine,
+  folder: string,
+  cgroup: string,
+  address: string,
+  images: readonly Buffer[],
+): Promise<void> {
+  await startContainerd(machine, folder, images);
+  await machine.write('/etc/kubelet.yaml', JSON.stringify(kubeletConfig(cgroup)));
   await machine.mustRun(
     '(until [ -e /etc/kubernetes/kubelet.conf ]; do sleep 0.2; done; ' +
       `kubelet --config /etc/kubelet.yaml --kubeconfig /etc/kubernetes/kubelet.conf ` +

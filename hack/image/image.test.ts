@@ -4,6 +4,7 @@ import { mkdirSync, mkdtempSync, rmSync, symlinkSync, utimesSync, writeFileSync 
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import type { Program } from '../build/program.ts';
+import { forKubeadm } from './kubeadm.ts';
 import { buildImage } from './oci.ts';
 import type { ImageOptions } from './oci.ts';
 import { programTree } from './program.ts';
@@ -71,6 +72,13 @@ test('the layer of EdgeStore has the programs, and an executable for each', () =
   expect(Buffer.from(bin?.data ?? []).toString()).toBe(
     "#!/usr/local/bin/node --max-semi-space-size=8\nimport '/app/edgestore.js';\n",
   );
+});
+
+test('the image for kubeadm runs as root, and has the command etcd', () => {
+  checkout([0, 1], 1);
+  const { name, config, layers } = forKubeadm({ ...options('amd64'), config: { User: '1:1' } }, 'x/etcd:1');
+  expect([name, config['User'], layers.length]).toEqual(['x/etcd:1', '0:0', 2]);
+  expect(layers[1]?.entries.at(-1)).toMatchObject({ path: 'usr/local/bin/etcd', target: 'edgestore' });
 });
 
 test('an image for two architectures is one index, and they share the layer of EdgeStore', () => {

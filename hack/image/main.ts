@@ -1,7 +1,7 @@
 /**
  * Builds the container image for this machine's architecture, without Docker and without a base image.
  *
- *   npm run image -- [--name REGISTRY/REPOSITORY:TAG] [--out FILE]
+ *   npm run image -- [--kubeadm] [--name REGISTRY/REPOSITORY:TAG] [--out FILE]
  *
  * Writes an OCI archive and prints its digest. Node and the dependencies come from node_modules. The C and
  * C++ libraries that Node needs come from this machine, which must run Linux with glibc. `npm run release`
@@ -11,6 +11,7 @@ import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { buildProgram } from '../build/program.ts';
+import { forKubeadm, kubeadmName } from './kubeadm.ts';
 import { buildImage } from './oci.ts';
 import type { Image, ImageOptions } from './oci.ts';
 import { programTree } from './program.ts';
@@ -52,12 +53,13 @@ export const imageOptions = (
  * Builds the image of the checkout at `root` for the architecture of this machine. Throws if the npm package
  * of Node is not installed.
  */
-export function edgestoreImage(root: string, name: string, version: string): Image {
+export function edgestoreImage(root: string, name: string, version: string, kubeadm = false): Image {
   const node = join(root, `node_modules/node-linux-${process.arch}`);
   if (!existsSync(node)) throw new Error(`${node} does not exist. Run npm ci on Linux (x64 or arm64) first`);
   const program = programTree(root, buildProgram(root));
   const runtime = runtimeTree(node, machineLibraries(join(node, 'bin/node')));
-  return buildImage(imageOptions(name, version, architectureOf(node), runtime, program));
+  const options = imageOptions(name, version, architectureOf(node), runtime, program);
+  return buildImage(kubeadm ? forKubeadm(options, name) : options);
 }
 
 /** The name of the image in the chart. */
@@ -70,17 +72,19 @@ if (import.meta.main) {
   const version = versionOf(ROOT);
   const { values } = parseArgs({
     options: {
-      name: { type: 'string', default: defaultName(version) },
-      out: { type: 'string', default: 'dist/edgestore-image.tar' },
+      kubeadm: { type: 'boolean', default: false },
+      name: { type: 'string' },
+      out: { type: 'string' },
     },
   });
-  const image = edgestoreImage(ROOT, values.name, version);
-  const out = resolve(values.out);
+  const name = values.name ?? (values.kubeadm ? kubeadmName(version) : defaultName(version));
+  const image = edgestoreImage(ROOT, name, version, values.kubeadm);
+  const out = resolve(values.out ?? `dist/edgestore-${values.kubeadm ? 'kubeadm-' : ''}image.tar`);
   mkdirSync(dirname(out), { recursive: true });
   writeFileSync(out, image.archive);
   const mib = (bytes: number): string => `${(bytes / 2 ** 20).toFixed(1)} MiB`;
   console.log(
-    `${values.name}\n${image.digest}\n` +
+    `${name}\n${image.digest}\n` +
       `${out}: ${mib(image.archive.length)}, unpacked ${mib(image.unpackedBytes)}`,
   );
 }
