@@ -41,6 +41,8 @@ export interface ClusterOperations {
 export interface MaintenanceOperations {
   /** The visible revision, for the headers of responses that have none of their own. */
   revision(): number;
+  /** That of the leases and alarms. It is ahead of the visible one while writes wait for the disk. */
+  appliedRevision(): number;
   alarms(): readonly Alarm[];
   /** Why the disk takes no writes that add data; null if it does. */
   diskProblem(): string | null;

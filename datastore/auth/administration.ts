@@ -39,6 +39,9 @@ export interface AdministrationParts {
   readonly passwords: Passwords;
 }
 
+/** The revision of the keys at which a change took effect; null: there was nothing to change. */
+export type Effect = number | null;
+
 type Steps<T> = Generator<undefined, T>;
 /** Checks a change and returns its writes; in steps if it visits all users who have a role. */
 type Plan = () => Write[] | Steps<Write[]>;
@@ -50,15 +53,15 @@ export class Administration {
     this.#parts = parts;
   }
 
-  async enable(): Promise<void> {
+  async enable(): Promise<Effect> {
     const { facts, accounts, ports, log } = this.#parts;
-    if (accounts.enabled !== undefined) return;
+    if (accounts.enabled !== undefined) return null;
     const open = ports.membersWithoutAuth();
     if (open.length > 0)
       throw errUnavailable(
         `authentication cannot be enabled: the version of ${open.join(', ')} does not support it`,
       );
-    await this.#change(false, () => {
+    const effect = await this.#change(false, () => {
       if (accounts.enabled !== undefined) return [];
       const root = accounts.user(ROOT);
       if (root === undefined) throw errRootUserNotExist();
@@ -66,18 +69,20 @@ export class Administration {
       return facts.set('enabled', '', '', { secret: this.#newSecret(), root });
     });
     log.info('authentication enabled');
+    return effect;
   }
 
-  async disable(): Promise<void> {
+  async disable(): Promise<Effect> {
     const { facts, accounts, log } = this.#parts;
-    if (accounts.enabled === undefined) return;
+    if (accounts.enabled === undefined) return null;
     // Not `remove`: if authentication is enabled elsewhere at the same time, it stays enabled.
-    await this.#change(true, () => facts.clear('enabled', '', ''));
+    const effect = await this.#change(true, () => facts.clear('enabled', '', ''));
     log.warn('authentication disabled');
+    return effect;
   }
 
   /** @param password null: the user can only authenticate with a certificate */
-  async addUser(name: string, password: string | null): Promise<void> {
+  async addUser(name: string, password: string | null): Promise<Effect> {
     const { facts, accounts, passwords, log } = this.#parts;
     const check = (): void => {
       if (name === '') throw errUserEmpty();
@@ -86,29 +91,31 @@ export class Administration {
     checkNameLength('user', name);
     check();
     const hash = password === null ? null : await passwords.hash(password);
-    await this.#change(true, () => {
+    const effect = await this.#change(true, () => {
       check();
       return [...facts.clearAll('grant', name), ...facts.set('user', '', name, { id: this.#newId(), hash })];
     });
     log.info('user added', { user: name });
+    return effect;
   }
 
-  async deleteUser(name: string): Promise<void> {
+  async deleteUser(name: string): Promise<Effect> {
     const { facts, accounts, log } = this.#parts;
-    await this.#change(true, () => {
+    const effect = await this.#change(true, () => {
       if (name === ROOT && accounts.enabled !== undefined) throw errInvalidAuthMgmt();
       if (accounts.user(name) === undefined) throw errUserNotFound();
       return [...facts.clearAll('grant', name), ...facts.remove('user', '', name)];
     });
     log.info('user deleted', { user: name });
+    return effect;
   }
 
   /** @param hash of the password, with bcrypt, if the client sends that instead */
-  async changePassword(name: string, password: string, hash: string): Promise<void> {
+  async changePassword(name: string, password: string, hash: string): Promise<Effect> {
     const { facts, accounts, passwords, log } = this.#parts;
     if (accounts.user(name) === undefined) throw errUserNotFound();
     const newHash = password === '' ? passwords.accept(hash) : await passwords.hash(password);
-    await this.#change(true, () => {
+    const effect = await this.#change(true, () => {
       const user = accounts.user(name);
       if (user === undefined) throw errUserNotFound();
       // As in etcd, a user without a password stays without one.
@@ -123,11 +130,12 @@ export class Administration {
       ];
     });
     log.info('password changed', { user: name });
+    return effect;
   }
 
-  async grantRole(name: string, role: string): Promise<void> {
+  async grantRole(name: string, role: string): Promise<Effect> {
     const { facts, accounts, log } = this.#parts;
-    await this.#change(true, () => {
+    const effect = await this.#change(true, () => {
       const userId = accounts.user(name)?.id;
       const roleId = accounts.roleId(role);
       if (userId === undefined) throw errUserNotFound();
@@ -139,33 +147,36 @@ export class Administration {
       return facts.set('grant', name, role, { userId, roleId });
     });
     log.info('role granted', { user: name, role });
+    return effect;
   }
 
-  async revokeRole(name: string, role: string): Promise<void> {
+  async revokeRole(name: string, role: string): Promise<Effect> {
     const { facts, accounts, log } = this.#parts;
-    await this.#change(true, () => {
+    const effect = await this.#change(true, () => {
       if (name === ROOT && role === ROOT && accounts.enabled !== undefined) throw errInvalidAuthMgmt();
       if (accounts.user(name) === undefined) throw errUserNotFound();
       if (!accounts.rolesOf(name).includes(role)) throw errRoleNotGranted();
       return facts.remove('grant', name, role);
     });
     log.info('role revoked', { user: name, role });
+    return effect;
   }
 
-  async addRole(name: string): Promise<void> {
+  async addRole(name: string): Promise<Effect> {
     const { facts, accounts, log } = this.#parts;
     checkNameLength('role', name);
-    await this.#change(true, () => {
+    const effect = await this.#change(true, () => {
       if (name === '') throw errRoleEmpty();
       if (accounts.hasRole(name)) throw errRoleAlreadyExist();
       return [...facts.clearAll('permission', name), ...facts.set('role', '', name, { id: this.#newId() })];
     });
     log.info('role added', { role: name });
+    return effect;
   }
 
-  async deleteRole(name: string): Promise<void> {
+  async deleteRole(name: string): Promise<Effect> {
     const { facts, accounts, log } = this.#parts;
-    await this.#change(true, function* () {
+    const effect = await this.#change(true, function* () {
       if (name === ROOT && accounts.enabled !== undefined) throw errInvalidAuthMgmt();
       if (!accounts.hasRole(name)) throw errRoleNotFound();
       const writes: Write[] = [];
@@ -173,14 +184,15 @@ export class Administration {
       return writes.concat(facts.clearAll('permission', name), facts.remove('role', '', name));
     });
     log.info('role deleted', { role: name });
+    return effect;
   }
 
-  async grantPermission(role: string, { type, key, end }: Permission): Promise<void> {
+  async grantPermission(role: string, { type, key, end }: Permission): Promise<Effect> {
     const { facts, accounts, log } = this.#parts;
     if (key === '' || !(end === '' || end === '\0' || key < end)) throw errInvalidAuthMgmt();
     checkPermissionLength(key, end);
     const checkRoom = (): Steps<void> => this.#checkRoomFor(role, { type, key, end });
-    await this.#change(true, function* () {
+    const effect = await this.#change(true, function* () {
       const roleId = accounts.roleId(role);
       if (roleId === undefined || !accounts.hasRole(role)) throw errRoleNotFound();
       const name = permissionName({ key, end });
@@ -189,11 +201,12 @@ export class Administration {
       return facts.set('permission', role, name, { roleId, type, key, end });
     });
     log.info('permission granted', { role, type, key, end });
+    return effect;
   }
 
-  async revokePermission(role: string, key: Key, end: Key): Promise<void> {
+  async revokePermission(role: string, key: Key, end: Key): Promise<Effect> {
     const { facts, accounts, log } = this.#parts;
-    await this.#change(true, () => {
+    const effect = await this.#change(true, () => {
       if (!accounts.hasRole(role)) throw errRoleNotFound();
       const name = permissionName({ key, end });
       if (facts.get('permission', role, name)?.roleId !== accounts.roleId(role))
@@ -201,6 +214,7 @@ export class Administration {
       return facts.remove('permission', role, name);
     });
     log.info('permission revoked', { role, key, end });
+    return effect;
   }
 
   /** @throws EtcdError if the role, or a user who has it, cannot take another permission */
@@ -224,19 +238,25 @@ export class Administration {
    * Resolves when the change is durable here and at all connected members.
    * @param counts whether the change raises the auth revision. As in etcd, all do except enabling
    */
-  async #change(counts: boolean, plan: Plan): Promise<void> {
+  async #change(counts: boolean, plan: Plan): Promise<Effect> {
     const { ports } = this.#parts;
-    const { promise, resolve, reject } = Promise.withResolvers<void>();
+    const { promise, resolve, reject } = Promise.withResolvers<Effect>();
     let writes: readonly Write[] | undefined;
     const steps = attemptSteps(this.#writesOf(counts, plan), (planned) => (writes = planned), reject);
     // There is nothing to write if the request repeats one that has timed out.
-    const commit = async (): Promise<void> => (writes?.length ? ports.commit(writes) : undefined);
-    const committed = (): Promise<void> => {
+    const commit = async (): Promise<Effect> => {
+      if (!writes?.length) return null;
+      const revision = ports.appliedRevision();
+      await ports.commit(writes);
+      return revision;
+    };
+    const committed = (): Promise<Effect> => {
       ports.runExclusively(steps, () => resolve(commit()));
       return promise;
     };
-    await whenComplete(() => ports.changeInProgress(), committed);
+    const effect = await whenComplete(() => ports.changeInProgress(), committed);
     await ports.replicated();
+    return effect;
   }
 
   /** The planned writes, the new auth revision, and the deletion of some garbage. */

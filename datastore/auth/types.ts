@@ -62,6 +62,8 @@ export interface AuthPorts {
   readonly leases: LeaseKeys;
   /** @param bytes that a change adds @throws errNoSpace */
   checkQuota(bytes: number): void;
+  /** The revision of the keys, with the writes that are not durable yet. */
+  appliedRevision(): number;
   /** Resolves when the writes are durable. They take effect together, before any other write. */
   commit(writes: readonly Write[]): Promise<void>;
   /** While writes must wait, as for a sync batch: resolves at the end of that. */

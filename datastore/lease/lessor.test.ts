@@ -13,7 +13,7 @@ describe('like etcd', () => {
   test("grant chooses an id if none is given, raises a short TTL, and fails with etcd's errors", async () => {
     const { replica } = one();
     const { lessor } = replica;
-    expect(await lessor.grant(7n, 1)).toEqual({ id: 7n, ttl: 2 });
+    expect(await lessor.grant(7n, 1)).toMatchObject({ id: 7n, ttl: 2 });
     await expect(lessor.grant(7n, 10)).rejects.toThrow('etcdserver: lease already exists');
     await expect(lessor.grant(0n, 9_000_000_001)).rejects.toThrow('etcdserver: too large lease TTL');
     expect((await lessor.grant(8n, 9_000_000_000)).ttl).toBe(9_000_000_000);

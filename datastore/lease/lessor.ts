@@ -29,7 +29,7 @@ import { decodeRecord, deleteRecord, markExpired, parseKey, putRecord } from './
 import type { LeaseRecord } from './record.ts';
 import { Rescue } from './rescue.ts';
 import { LeaseTransaction } from './transaction.ts';
-import type { Leases } from './types.ts';
+import type { Granted, Leases } from './types.ts';
 
 const ITEMS_PER_STEP = 1_024;
 /** What a lease adds to the size of the store. */
@@ -184,11 +184,11 @@ export class Lessor implements Leases {
     };
   }
 
-  grant(id: bigint, ttl: number): Promise<{ id: bigint; ttl: number }> {
+  grant(id: bigint, ttl: number): Promise<Granted> {
     return this.#whenComplete(() => this.#grant(id, ttl));
   }
 
-  async #grant(id: bigint, ttl: number): Promise<{ id: bigint; ttl: number }> {
+  async #grant(id: bigint, ttl: number): Promise<Granted> {
     if (ttl > limits.lease_ttl_max_s) throw errLeaseTTLTooLarge();
     this.#ports.checkQuota(LEASE_BYTES);
     while (id === 0n) {
@@ -198,23 +198,23 @@ export class Lessor implements Leases {
     if (this.#leases.has(id)) throw errLeaseExist();
     const granted = Math.max(ttl, limits.lease_ttl_min_s);
     const record = putRecord(id, { keeper: this.#ports.slot(), epoch: 1, ttl: granted });
-    const { durable } = this.#ports.commit([record]);
+    const { durable, revision } = this.#ports.commit([record]);
     this.#counts.granted++;
     this.#renewedHere(id);
     // If the last checkpoint has an earlier lease with this id, the new lease would get its deadline after a
     // crash.
     await (this.#checkpoints.has(id) ? Promise.all([durable, this.#checkpoints.save()]) : durable);
-    return { id, ttl: granted };
+    return { id, ttl: granted, revision };
   }
 
-  revoke(id: bigint): Promise<void> {
+  revoke(id: bigint): Promise<number> {
     return this.#whenComplete(() => this.#revoke(id));
   }
 
-  #revoke(id: bigint): Promise<void> {
+  #revoke(id: bigint): Promise<number> {
     if (!this.#leases.has(id)) throw errLeaseNotFound();
     this.#rescue.cancel(id);
-    return new Promise<void>((resolve, reject) =>
+    return new Promise<number>((resolve, reject) =>
       withKeyDeletions(this.#ports, id, [deleteRecord(id)], (transaction) => {
         try {
           const durable = transaction.commit();

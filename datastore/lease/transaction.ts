@@ -27,10 +27,11 @@ export class LeaseTransaction {
   }
 
   /**
-   * Resolves when the writes are durable.
+   * Resolves to the revision of the writes when they are durable.
    * @throws EtcdError if the replica cannot write
    */
-  commit(): Promise<void> {
-    return this.#ports.commit(this.#replicated, this.#local).durable;
+  commit(): Promise<number> {
+    const { revision, durable } = this.#ports.commit(this.#replicated, this.#local);
+    return durable.then(() => revision);
   }
 }

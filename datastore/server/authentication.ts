@@ -74,6 +74,7 @@ function authPorts(store: Store, replication: Replication, acks: WriteAcks): Aut
       keysOf: (id) => keyspace.leases.keysOf(id),
     },
     checkQuota: (bytes) => quota.checkAuth(bytes),
+    appliedRevision: () => keyspace.appliedRevision,
     commit: (writes) => commitSystemNow(replica, writes),
     changeInProgress: () => replica.sync.pendingBatch(),
     runExclusively: (steps, completed) => replica.change.prepare(steps, completed),

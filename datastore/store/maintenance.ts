@@ -36,6 +36,10 @@ export class Maintenance {
     return this.#parts.keyspace.visibleRevision;
   }
 
+  appliedRevision(): number {
+    return this.#parts.keyspace.appliedRevision;
+  }
+
   /**
    * The alarms of all members, and NOSPACE of this one while its disk is full. The latter is not replicated:
    * it needs no space, ends by itself, and does not make the other replicas unhealthy.

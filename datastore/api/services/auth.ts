@@ -1,4 +1,5 @@
 /** The Auth service: users and roles. authorization/rules.ts says who may use it. */
+import type { Effect } from '../../auth/administration.ts';
 import { ROOT } from '../../auth/types.ts';
 import type { PermissionType } from '../../auth/types.ts';
 import {
@@ -32,7 +33,7 @@ const rootPermission = { type: 'READWRITE', key: '', end: '\0' } as const;
 export function authService(context: ServiceContext): Method[] {
   const { auth } = context;
   const { accounts, administration: change } = auth;
-  const header = () => headerOf(context, context.maintenance.revision());
+  const header = (effect: Effect = null) => headerOf(context, effect ?? context.maintenance.revision());
   const lists = new LongLists(context);
 
   /** Only the quota limits the number of names, so they are sorted and encoded in steps. */
@@ -55,12 +56,12 @@ export function authService(context: ServiceContext): Method[] {
 
   return [
     unary(service, 'AuthEnable', pb.AuthEnableRequest, pb.AuthEnableResponse, async () => {
-      await change.enable();
-      return pb.AuthEnableResponse.fromPartial({ header: header() });
+      const effect = await change.enable();
+      return pb.AuthEnableResponse.fromPartial({ header: header(effect) });
     }),
     unary(service, 'AuthDisable', pb.AuthDisableRequest, pb.AuthDisableResponse, async () => {
-      await change.disable();
-      return pb.AuthDisableResponse.fromPartial({ header: header() });
+      const effect = await change.disable();
+      return pb.AuthDisableResponse.fromPartial({ header: header(effect) });
     }),
     unary(service, 'AuthStatus', pb.AuthStatusRequest, pb.AuthStatusResponse, () =>
       pb.AuthStatusResponse.fromPartial({
@@ -80,8 +81,11 @@ export function authService(context: ServiceContext): Method[] {
       },
     ),
     unary(service, 'UserAdd', pb.AuthUserAddRequest, pb.AuthUserAddResponse, async (request) => {
-      await change.addUser(request.name, request.options?.no_password === true ? null : request.password);
-      return pb.AuthUserAddResponse.fromPartial({ header: header() });
+      const effect = await change.addUser(
+        request.name,
+        request.options?.no_password === true ? null : request.password,
+      );
+      return pb.AuthUserAddResponse.fromPartial({ header: header(effect) });
     }),
     unary(service, 'UserGet', pb.AuthUserGetRequest, pb.AuthUserGetResponse, ({ name }) => {
       if (accounts.user(name) === undefined) throw errUserNotFound();
@@ -89,8 +93,8 @@ export function authService(context: ServiceContext): Method[] {
     }),
     list('UserList', pb.AuthUserListRequest, pb.AuthUserListResponse, () => accounts.unsortedUsers()),
     unary(service, 'UserDelete', pb.AuthUserDeleteRequest, pb.AuthUserDeleteResponse, async ({ name }) => {
-      await change.deleteUser(name);
-      return pb.AuthUserDeleteResponse.fromPartial({ header: header() });
+      const effect = await change.deleteUser(name);
+      return pb.AuthUserDeleteResponse.fromPartial({ header: header(effect) });
     }),
     unary(
       service,
@@ -98,8 +102,12 @@ export function authService(context: ServiceContext): Method[] {
       pb.AuthUserChangePasswordRequest,
       pb.AuthUserChangePasswordResponse,
       async ({ name, password, hashedPassword }) => {
-        await change.changePassword(name, password, Buffer.from(hashedPassword, 'base64').toString());
-        return pb.AuthUserChangePasswordResponse.fromPartial({ header: header() });
+        const effect = await change.changePassword(
+          name,
+          password,
+          Buffer.from(hashedPassword, 'base64').toString(),
+        );
+        return pb.AuthUserChangePasswordResponse.fromPartial({ header: header(effect) });
       },
     ),
     unary(
@@ -108,8 +116,8 @@ export function authService(context: ServiceContext): Method[] {
       pb.AuthUserGrantRoleRequest,
       pb.AuthUserGrantRoleResponse,
       async ({ user, role }) => {
-        await change.grantRole(user, role);
-        return pb.AuthUserGrantRoleResponse.fromPartial({ header: header() });
+        const effect = await change.grantRole(user, role);
+        return pb.AuthUserGrantRoleResponse.fromPartial({ header: header(effect) });
       },
     ),
     unary(
@@ -118,13 +126,13 @@ export function authService(context: ServiceContext): Method[] {
       pb.AuthUserRevokeRoleRequest,
       pb.AuthUserRevokeRoleResponse,
       async ({ name, role }) => {
-        await change.revokeRole(name, role);
-        return pb.AuthUserRevokeRoleResponse.fromPartial({ header: header() });
+        const effect = await change.revokeRole(name, role);
+        return pb.AuthUserRevokeRoleResponse.fromPartial({ header: header(effect) });
       },
     ),
     unary(service, 'RoleAdd', pb.AuthRoleAddRequest, pb.AuthRoleAddResponse, async ({ name }) => {
-      await change.addRole(name);
-      return pb.AuthRoleAddResponse.fromPartial({ header: header() });
+      const effect = await change.addRole(name);
+      return pb.AuthRoleAddResponse.fromPartial({ header: header(effect) });
     }),
     unary(service, 'RoleGet', pb.AuthRoleGetRequest, pb.AuthRoleGetResponse, ({ role }) => {
       if (!accounts.hasRole(role)) throw errRoleNotFound();
@@ -140,8 +148,8 @@ export function authService(context: ServiceContext): Method[] {
     }),
     list('RoleList', pb.AuthRoleListRequest, pb.AuthRoleListResponse, () => accounts.unsortedRoles()),
     unary(service, 'RoleDelete', pb.AuthRoleDeleteRequest, pb.AuthRoleDeleteResponse, async ({ role }) => {
-      await change.deleteRole(role);
-      return pb.AuthRoleDeleteResponse.fromPartial({ header: header() });
+      const effect = await change.deleteRole(role);
+      return pb.AuthRoleDeleteResponse.fromPartial({ header: header(effect) });
     }),
     unary(
       service,
@@ -150,8 +158,8 @@ export function authService(context: ServiceContext): Method[] {
       pb.AuthRoleGrantPermissionResponse,
       async ({ name, perm }) => {
         if (perm === undefined) throw errPermissionNotGiven();
-        await change.grantPermission(name, permissionOf(perm));
-        return pb.AuthRoleGrantPermissionResponse.fromPartial({ header: header() });
+        const effect = await change.grantPermission(name, permissionOf(perm));
+        return pb.AuthRoleGrantPermissionResponse.fromPartial({ header: header(effect) });
       },
     ),
     unary(
@@ -160,8 +168,12 @@ export function authService(context: ServiceContext): Method[] {
       pb.AuthRoleRevokePermissionRequest,
       pb.AuthRoleRevokePermissionResponse,
       async ({ role, key, range_end }) => {
-        await change.revokePermission(role, key.toString('latin1'), range_end.toString('latin1'));
-        return pb.AuthRoleRevokePermissionResponse.fromPartial({ header: header() });
+        const effect = await change.revokePermission(
+          role,
+          key.toString('latin1'),
+          range_end.toString('latin1'),
+        );
+        return pb.AuthRoleRevokePermissionResponse.fromPartial({ header: header(effect) });
       },
     ),
   ];

@@ -61,6 +61,7 @@ test('long lists of leases and of their keys are collected one at a time', async
 test('the end of a lease is reported when it is durable', async () => {
   h = await Harness.start();
   h.backend.flush = async () => void h.backend.revision++;
+  h.backend.maintenance.appliedRevision = () => h.backend.revision + 1;
   const client = h.client();
   expect(await call(client, timeToLive, { ID: 1n, keys: false })).toMatchObject({
     TTL: -1n,

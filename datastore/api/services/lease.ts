@@ -17,50 +17,51 @@ import type { Method, RpcCall, StreamCall } from '../grpc/types.ts';
 import { encodeLargeList, keyItems, leaseItems } from '../codec/large-lists.ts';
 import { WaitingMessages } from '../memory-budget.ts';
 import { LongLists } from './long-lists.ts';
+import { readWithHeader } from './read-with-header.ts';
 import { bidiStream, decodeRequest, encodeFrame, toSafeInteger, unary } from './rpc.ts';
 
 const service = 'etcdserverpb.Lease';
 
 export function leaseService(context: ServiceContext): Method[] {
-  const { leases, maintenance, slices, readBarrier, readDurable } = context;
-  const header = () => headerOf(context, maintenance.revision());
+  const { leases, slices, readBarrier } = context;
   const lists = new LongLists(context);
 
   /** Checks the permissions again, and reads in the same moment unless the check takes several steps. */
-  function readPermitted<T>(call: RpcCall, bytes: Buffer, read: () => Promise<T>): Promise<T> {
-    return readDurable(() => checkRequest(context, call, bytes)?.then(read) ?? read());
-  }
+  const readPermitted = <T>(call: RpcCall, bytes: Buffer, read: () => Promise<T>) =>
+    readWithHeader(context, () => checkRequest(context, call, bytes)?.then(read) ?? read());
 
   async function timeToLive(call: RpcCall, bytes: Buffer, ID: bigint, withKeys: boolean) {
-    const { keys, ttl, grantedTTL } = await readPermitted(call, bytes, async () => {
-      const attached = withKeys ? await lists.collect(call, bytes, () => leases.keysInSteps(ID)) : [];
+    const attached = () => lists.collect(call, bytes, () => leases.keysInSteps(ID));
+    const { header, result } = await readPermitted(call, bytes, async () => {
+      if (!withKeys) return leases.timeToLive(ID, false);
+      const keys = await attached();
       // Read last: the lease may have been revoked meanwhile.
-      return { ...leases.timeToLive(ID, false), keys: attached };
+      return { ...leases.timeToLive(ID, false), keys };
     });
-    const response = { header: header(), ID, TTL: ttl, grantedTTL };
+    const { keys, ttl, grantedTTL } = result;
+    const response = { header, ID, TTL: ttl, grantedTTL };
     const frame = encodeFrame(LeaseTimeToLiveResponse, LeaseTimeToLiveResponse.fromPartial(response));
     return ttl < 0 || keys.length === 0 ? frame : slices.begin(encodeLargeList(frame, keys, keyItems));
   }
 
   async function allLeases(call: RpcCall, bytes: Buffer) {
-    const ids = await readPermitted(call, bytes, () =>
+    const { header, result: ids } = await readPermitted(call, bytes, () =>
       lists.collect(call, bytes, () => leases.listInSteps()),
     );
-    const response = LeaseLeasesResponse.fromPartial({ header: header() });
+    const response = LeaseLeasesResponse.fromPartial({ header });
     return slices.begin(encodeLargeList(encodeFrame(LeaseLeasesResponse, response), ids, leaseItems));
   }
 
   return [
     unary(service, 'LeaseGrant', LeaseGrantRequest, LeaseGrantResponse, async ({ ID, TTL }) => {
-      const { id, ttl } = await leases.grant(ID, toSafeInteger(TTL));
-      return LeaseGrantResponse.fromPartial({ header: header(), ID: id, TTL: ttl });
+      const { id, ttl, revision } = await leases.grant(ID, toSafeInteger(TTL));
+      return LeaseGrantResponse.fromPartial({ header: headerOf(context, revision), ID: id, TTL: ttl });
     }),
     unary(service, 'LeaseRevoke', LeaseRevokeRequest, LeaseRevokeResponse, async ({ ID }, call) => {
       // Keys that were attached at another replica just before are deleted, too.
       await readBarrier?.();
       await checkCaller(context, call, (caller) => caller.writesLease(ID));
-      await leases.revoke(ID);
-      return LeaseRevokeResponse.fromPartial({ header: header() });
+      return LeaseRevokeResponse.fromPartial({ header: headerOf(context, await leases.revoke(ID)) });
     }),
     bidiStream(service, 'LeaseKeepAlive', LeaseKeepAliveRequest, (call) => keepAlive(context, call)),
     {
@@ -104,8 +105,10 @@ function keepAlive(context: ServiceContext, call: StreamCall) {
         }
         // Read before the renewal: a lease revoked at revision 3 must not seem alive at 4 (etcd:
         // v3rpc/lease.go).
-        const header = headerOf(context, context.maintenance.revision());
+        let header = headerOf(context, context.maintenance.revision());
         const { ttl } = await context.leases.keepAlive(ID);
+        // … and must not seem gone at 2.
+        if (ttl === 0) ({ header } = await readWithHeader(context, () => {}));
         call.send(
           encodeFrame(LeaseKeepAliveResponse, LeaseKeepAliveResponse.fromPartial({ header, ID, TTL: ttl })),
         );

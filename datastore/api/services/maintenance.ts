@@ -31,6 +31,7 @@ import {
 } from '../generated/etcdserverpb/rpc.ts';
 import type { Method, StreamCall } from '../grpc/types.ts';
 import type { Alarm, AlarmType as AlarmName } from '../../store/alarms.ts';
+import { readWithHeader } from './read-with-header.ts';
 import { encodeFrame, serverStream, toSafeInteger, unary } from './rpc.ts';
 import { SerialJobs } from '../serial-jobs.ts';
 
@@ -38,15 +39,12 @@ const service = 'etcdserverpb.Maintenance';
 
 export function maintenanceService(context: ServiceContext): Method[] {
   const { maintenance, cluster } = context;
-  const header = () => headerOf(context, maintenance.revision());
   const hashing = new SerialJobs();
   return [
-    unary(service, 'Alarm', AlarmRequest, AlarmResponse, async (request) =>
-      AlarmResponse.fromPartial({
-        header: header(),
-        alarms: (await alarm(context, request)).map(alarmMessage),
-      }),
-    ),
+    unary(service, 'Alarm', AlarmRequest, AlarmResponse, async (request) => {
+      const { header, result } = await readWithHeader(context, () => alarm(context, request));
+      return AlarmResponse.fromPartial({ header, alarms: result.map(alarmMessage) });
+    }),
     unary(service, 'Status', StatusRequest, StatusResponse, () => status(context)),
     unary(service, 'Defragment', DefragmentRequest, DefragmentResponse, async () => {
       await maintenance.defragment();
@@ -61,7 +59,7 @@ export function maintenanceService(context: ServiceContext): Method[] {
         maintenance.hashKv(toSafeInteger(revision)),
       );
       return HashKVResponse.fromPartial({
-        header: header(),
+        header: headerOf(context, maintenance.revision()),
         hash,
         compact_revision: compactRevision,
         hash_revision: hashRevision,
@@ -93,10 +91,10 @@ function alarmMessage({ memberId, type }: Alarm) {
 
 /** As in etcd, type NONE selects all alarms when reading, and none when activating or deactivating. */
 async function alarm(context: ServiceContext, request: AlarmRequest): Promise<readonly Alarm[]> {
-  const { maintenance, readDurable } = context;
+  const { maintenance } = context;
   const type = alarmNames[request.alarm];
   if (request.action === AlarmRequest_AlarmAction.GET)
-    return readDurable(() => maintenance.alarms().filter((each) => type === undefined || each.type === type));
+    return maintenance.alarms().filter((each) => type === undefined || each.type === type);
   if (type === undefined) return [];
   const given: Alarm = { memberId: request.memberID, type };
   const changed =

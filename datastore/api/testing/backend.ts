@@ -104,7 +104,7 @@ export class FakeBackend implements Backend {
     grant: async (id, ttl) => {
       const given = id === 0n ? BigInt(this.leaseTable.size + 1_000) : id;
       this.leaseTable.set(given, { ttl, keys: new Set() });
-      return { id: given, ttl };
+      return { id: given, ttl, revision: this.revision };
     },
     revoke: async (id) => {
       const lease = this.leaseTable.get(id);
@@ -112,6 +112,7 @@ export class FakeBackend implements Backend {
       this.leaseTable.delete(id);
       this.revision++;
       for (const key of lease.keys) this.deleteRange({ start: key }, false);
+      return this.revision;
     },
     keepAlive: async (id) => ({ id, ttl: this.leaseTable.get(id)?.ttl ?? 0 }),
     timeToLive: (id, keys) => {
@@ -167,6 +168,7 @@ export class FakeBackend implements Backend {
 
   readonly maintenance: MaintenanceOperations = {
     revision: () => this.revision,
+    appliedRevision: () => this.revision,
     alarms: () => this.alarmList,
     diskProblem: () => null,
     activate: async (alarm) => {

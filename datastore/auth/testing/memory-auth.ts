@@ -38,6 +38,7 @@ export function memoryAuth(
       space,
       leases: { ids: () => [], keysOf: () => [] },
       checkQuota: () => {},
+      appliedRevision: () => 1,
       commit: async (writes) => space.commit(writes),
       changeInProgress: () => null,
       runExclusively: (steps, completed) => (runAtOnce(steps), completed()),

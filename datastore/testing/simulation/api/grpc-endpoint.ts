@@ -38,8 +38,11 @@ export function grpcEndpoint(connection: ClientConnection): ClientEndpoint {
       }),
     },
     leases: {
-      grant: (id, ttl) => grant({ ID: id, TTL: BigInt(ttl) }).then(leaseOf),
-      revoke: async (id) => void (await revoke({ ID: id })),
+      async grant(id, ttl) {
+        const response = await grant({ ID: id, TTL: BigInt(ttl) });
+        return { ...leaseOf(response), revision: messages.revisionOf(response) };
+      },
+      revoke: async (id) => messages.revisionOf(await revoke({ ID: id })),
       keepAlive: (id) => keepAlive({ ID: id }).then(leaseOf),
     },
     watch: (output) => openWatch(connection, output),

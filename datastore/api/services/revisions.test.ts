@@ -1,0 +1,60 @@
+/** Calls that become durable together with later writes still name their own revision. */
+import { expect, test } from '@jest/globals';
+import { memoryAuth } from '../../auth/testing/memory-auth.ts';
+import { silent } from '../../host/log.ts';
+import { putRequest } from '../../testing/simulation/clients/requests.ts';
+import { FakeCall } from '../../testing/turns/lab.ts';
+import { twoStores } from '../../testing/two-stores.ts';
+import { TimeSlices } from '../../host/time-slices.ts';
+import { ManualClock } from '../../testing/manual-clock.ts';
+import { framePrefixBytes } from '../codec/grpc-frame.ts';
+import { serviceContext } from '../context.ts';
+import * as pb from '../generated/etcdserverpb/rpc.ts';
+import { MemoryBudget } from '../memory-budget.ts';
+import { allMethods } from './all.ts';
+
+const requests = {
+  LeaseGrant: pb.LeaseGrantRequest.encode({ ID: 8n, TTL: 60n }),
+  LeaseRevoke: pb.LeaseRevokeRequest.encode({ ID: 7n }),
+  LeaseTimeToLive: pb.LeaseTimeToLiveRequest.encode({ ID: 7n, keys: true }),
+  LeaseLeases: pb.LeaseLeasesRequest.encode({}),
+  Alarm: pb.AlarmRequest.encode({ action: pb.AlarmRequest_AlarmAction.GET, memberID: 0n, alarm: 0 }),
+  RoleAdd: pb.AuthRoleAddRequest.encode({ name: 'reader' }),
+};
+
+test.each(Object.entries(requests))('%s between two puts of one group commit', async (name, request) => {
+  const { a, wait } = await twoStores();
+  const put = async (key: string, lease = 0n) =>
+    (await a.kv.put(putRequest(key, Buffer.of(1), lease))).revision;
+  const { auth } = memoryAuth({
+    ports: { appliedRevision: () => a.keyspace.appliedRevision, commit: () => a.replica.flushed() },
+  });
+  const clock = new ManualClock();
+  const context = serviceContext(
+    { ...a, auth, serving: { refusal: () => null, onChange: () => () => {} } },
+    { etcd: '3.7.3', cluster: '3.7.0', edgestore: '0.0.0' },
+    1_000,
+    new TimeSlices(clock),
+    new MemoryBudget(1_000_000, silent, clock),
+  );
+  const method = allMethods(context).find((each) => each.name === name)!;
+  if (method.type !== 'unary') throw new Error(`${name} is a stream`);
+  await wait(a.leases.grant(7n, 60));
+  await wait(put('attached', 7n));
+
+  // The disk works only during `wait`.
+  const settle = () => new Promise(setImmediate);
+  const first = put('first');
+  await settle();
+  const response = Promise.resolve(method.handle(Buffer.from(request.finish()), new FakeCall(method)));
+  await settle();
+  const deleted = a.keyspace.appliedRevision;
+  const [before, frame, after] = await wait(Promise.all([first, response, put('last')]));
+
+  const bytes = Buffer.isBuffer(frame)
+    ? frame.subarray(framePrefixBytes)
+    : Buffer.concat([...frame.fields()].flat());
+  const revision = Number(pb.LeaseRevokeResponse.decode(bytes).header!.revision);
+  expect(revision).toBe(name === 'LeaseRevoke' ? deleted : before);
+  expect(revision).toBeLessThan(after);
+});
