@@ -1,8 +1,6 @@
 /** Requests to a replica: gRPC calls, and HTTP pages of its client port. */
-import { readFileSync } from 'node:fs';
 import { request as httpRequest } from 'node:http';
 import type { IncomingMessage } from 'node:http';
-import { request as httpsRequest } from 'node:https';
 import { text as readText } from 'node:stream/consumers';
 import { Client, credentials, InterceptingCall, Metadata, status } from '@grpc/grpc-js';
 import type { ChannelCredentials, ClientOptions } from '@grpc/grpc-js';
@@ -15,14 +13,10 @@ import {
   StatusResponse,
 } from '../api/generated/etcdserverpb/rpc.ts';
 import type { MessageCodec } from '../api/services/rpc.ts';
+import { connectInspected } from '../host/inspection/inspected-tls.ts';
+import { GrpcCredentials, type TlsCredentials, tlsOptions } from './tls.ts';
 
-export interface ClientCredentials {
-  /** Paths to PEM files; empty: none. */
-  readonly caFile: string;
-  readonly certFile: string;
-  readonly keyFile: string;
-  /** The certificate of a gRPC server is not verified. */
-  readonly skipVerify?: boolean;
+export interface ClientCredentials extends TlsCredentials {
   /** Absent: the client has no user, or names it with its certificate. */
   readonly user?: { readonly name: string; readonly password: string };
 }
@@ -39,8 +33,6 @@ export function parseEndpoint(text: string, tlsByDefault: boolean): Endpoint {
   if (match === null) throw new ConfigError(`"${text}" is not an endpoint: use host:port or a URL`);
   return { address: match[2] ?? '', tls: match[1] === undefined ? tlsByDefault : match[1] === 'https' };
 }
-
-const read = (path: string): Buffer | undefined => (path === '' ? undefined : readFileSync(path));
 
 /** After this time a client asks for a new token, in case the old one is not valid any more. */
 const TOKEN_MS = 60_000;
@@ -107,12 +99,7 @@ export function openClient(
 
 function channelCredentials(endpoint: Endpoint, files: ClientCredentials): ChannelCredentials {
   if (!endpoint.tls) return credentials.createInsecure();
-  return credentials.createSsl(
-    read(files.caFile) ?? null,
-    read(files.keyFile) ?? null,
-    read(files.certFile) ?? null,
-    files.skipVerify === true ? { rejectUnauthorized: false } : {},
-  );
+  return new GrpcCredentials(tlsOptions(endpoint.address, files));
 }
 
 /** Maintenance.Status. Rejects with gRPC's error text. */
@@ -215,16 +202,12 @@ export function openPage(
   body?: string,
 ): Promise<IncomingMessage> {
   return new Promise((resolve, reject) => {
-    const options = {
-      method,
-      headers,
-      timeout: timeoutMs,
-      ca: read(files.caFile),
-      cert: read(files.certFile),
-      key: read(files.keyFile),
-    };
-    const url = `${endpoint.tls ? 'https' : 'http'}://${endpoint.address}${path}`;
-    const request = (endpoint.tls ? httpsRequest : httpRequest)(url, options, resolve);
+    const url = `http://${endpoint.address}${path}`;
+    const tls = endpoint.tls ? tlsOptions(endpoint.address, files) : null;
+    const port = Number(endpoint.address.split(':').at(-1));
+    const createConnection = () => connectInspected({ ...tls, port, timeout: timeoutMs });
+    const options = { method, headers, timeout: timeoutMs, ...(tls === null ? {} : { createConnection }) };
+    const request = httpRequest(url, options, resolve);
     request.on('timeout', () => request.destroy(new Error(`no response within ${timeoutMs} ms`)));
     request.on('error', reject);
     request.end(body);

@@ -110,6 +110,8 @@ export class ApiServer {
   readonly #metricsHttp: ReturnType<typeof router>;
   readonly #adminHttp: ReturnType<typeof router>;
   readonly #listeners: ApiListener[] = [];
+  /** null: clients can do without TLS. */
+  #neededCertificates: CertificateReloader | null = null;
 
   constructor(options: ApiOptions) {
     this.#options = options;
@@ -129,7 +131,7 @@ export class ApiServer {
     });
     const get = new Map<string, HttpHandler>([
       ['/health', healthHandler(context)],
-      ...probeHandlers(context),
+      ...probeHandlers(context, () => this.#tlsProblem()),
     ]);
     this.#adminHttp = router({ get: new Map(get), admin: options.admin ?? new Map(), gateway: null }, log);
     if (options.metrics !== undefined) get.set('/metrics', options.metrics);
@@ -179,6 +181,11 @@ export class ApiServer {
     });
   }
 
+  #tlsProblem(): string | null {
+    const problem = this.#neededCertificates?.problems().find(({ rejectsAll }) => rejectsAll);
+    return problem === undefined ? null : `${problem.file}: ${problem.reason}`;
+  }
+
   /** Open connections and calls. */
   get stats(): { connections: number; calls: number } {
     return this.#grpc.stats;
@@ -194,6 +201,7 @@ export class ApiServer {
    * fails, rejects and listens on none.
    */
   async open({ client, http, metrics, admin = [], certificates }: ListenAddresses): Promise<number[]> {
+    if (client.every(({ tls }) => tls)) this.#neededCertificates = certificates;
     const add = (
       address: Address,
       alsoPlaintext: boolean,

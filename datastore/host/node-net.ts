@@ -4,21 +4,28 @@ import { createServer as createTlsServer } from 'node:https';
 import type { Server as TlsServer } from 'node:https';
 import { connect, isIP, isIPv6 } from 'node:net';
 import type { AddressInfo, ListenOptions, LookupFunction, Socket } from 'node:net';
-import { checkServerIdentity, TLSSocket } from 'node:tls';
-import type { ConnectionOptions } from 'node:tls';
+import { TLSSocket } from 'node:tls';
 import { WebSocket, WebSocketServer } from 'ws';
 import type { ClientOptions } from 'ws';
 import { limits } from '../base/limits.ts';
 import { parsePeerUrl } from '../base/peer-url.ts';
-import { keepCertificateChains } from './certificate-chains.ts';
 import type { Clock, Link, Network, PeerCertificate, Resolver } from './host.ts';
-import { connectInspected, inspectClients, paceClients } from './inspection/inspected-tls.ts';
+import {
+  type InspectedOptions,
+  connectInspected,
+  inspectClients,
+  paceClients,
+} from './inspection/inspected-tls.ts';
 import { limitRekeying } from './inspection/rekeying.ts';
 import { NodeLink } from './node-link.ts';
 import { nodeResolver } from './node-resolver.ts';
 import { limitRequestHead } from './request-head.ts';
-import { secureOptions } from './secure-options.ts';
+import { keyOptions, secureOptions } from './secure-options.ts';
 import { removeSocket } from './socket-file.ts';
+import type { Certificate } from './trust/certificate.ts';
+import { holderOf } from './trust/holder.ts';
+import { namesHost } from './trust/names.ts';
+import { authoritiesOf, caOption } from './trust/pem.ts';
 import { UnprovenSockets } from './unproven-sockets.ts';
 
 /** The TLS settings of peer connections, for both roles. Certificates and keys are PEM texts. */
@@ -78,7 +85,6 @@ const BAD_CERTIFICATE = 495;
 const REJECTED = "remote error: tls: bad certificate: the peer does not accept this replica's certificate";
 /** Of that response: why the certificate could not be verified. */
 const REASON_HEADER = 'edgestore-certificate-error';
-const NO_CERTIFICATE = 'NO_CERTIFICATE';
 
 /**
  * Links over WebSockets, with TLS for https and unixs URLs. Messages are not compressed: permessage-deflate
@@ -86,6 +92,8 @@ const NO_CERTIFICATE = 'NO_CERTIFICATE';
  */
 export function nodeNetwork(options: NodeNetworkOptions): NodeNetwork {
   let tls = options.tls ?? {};
+  /** Of `tls`, from the first connection that needs them. */
+  let authorities: readonly Certificate[] | undefined;
   const secured = new Set<TlsServer>();
   const keepalive = {
     clock: options.clock,
@@ -182,8 +190,8 @@ export function nodeNetwork(options: NodeNetworkOptions): NodeNetwork {
       if (secure) {
         secured.add(server as TlsServer);
         if (tls.requireClientCert === true) {
-          inspectClients(server as TlsServer, options.clock, isAccepted);
-          keepCertificateChains(server as TlsServer);
+          const trusted = () => (authorities ??= authoritiesOf(tls.ca));
+          inspectClients(server as TlsServer, options.clock, trusted, isAccepted);
         } else paceClients(server as TlsServer, options.clock, (s) => proven.has(s));
         // Before Node's own listener closes the socket, which then has no address.
         server.prependListener('tlsClientError', (error: Error, socket: TLSSocket) =>
@@ -191,8 +199,8 @@ export function nodeNetwork(options: NodeNetworkOptions): NodeNetwork {
         );
         server.prependListener('secureConnection', (socket: TLSSocket) => {
           limitRekeying(socket, options.clock);
-          const error = tls.requireClientCert === true ? verificationErrorOf(socket) : null;
-          if (error !== null) {
+          if (tls.requireClientCert === true && !socket.authorized) {
+            const error = String(socket.authorizationError);
             errors.set(socket, error);
             tls.onFailure?.(new Error(error), socket);
           } else if (tls.accepts?.(socket) !== false) {
@@ -253,6 +261,7 @@ export function nodeNetwork(options: NodeNetworkOptions): NodeNetwork {
 
     reloadTls(next) {
       tls = next;
+      authorities = undefined;
       for (const server of secured) server.setSecureContext(serverMaterial(next));
     },
   };
@@ -281,23 +290,21 @@ function reaching(addresses: readonly string[]): {
 
 /** Options for a WebSocket that connect it to a port with TLS. Its `path` is that of the URL. */
 const throughTls = (host: string): ClientOptions => ({
-  createConnection: (({ path: _path, ...options }: ConnectionOptions) =>
-    connectInspected({ ...options, servername: isIP(host) === 0 ? host : '' })) as typeof connect,
+  createConnection: (({ path: _path, ...options }: InspectedOptions) =>
+    connectInspected({ ...options, host, servername: isIP(host) === 0 ? host : '' })) as typeof connect,
 });
 
 /** Options for a WebSocket that connect it to a socket file. */
 const throughFile = (path: string, secure: boolean): ClientOptions => ({
-  createConnection: ((options: ConnectionOptions) =>
+  createConnection: ((options: InspectedOptions) =>
     secure ? connectInspected({ ...options, path }) : connect({ path })) as typeof connect,
 });
 
 /** The other side's certificate, which has been verified; null unless both sides must have one. */
 function certificateOf(socket: Socket, { requireClientCert }: TlsMaterial): PeerCertificate | null {
   if (requireClientCert !== true || !(socket instanceof TLSSocket) || !socket.authorized) return null;
-  const certificate = socket.getPeerCertificate();
-  return {
-    names: (name) => certificate.subject?.CN === name || checkServerIdentity(name, certificate) === undefined,
-  };
+  const holder = holderOf(socket)!;
+  return { names: (name) => holder.commonName === name || namesHost(holder, name) };
 }
 
 /** The settings that both roles use. */
@@ -311,17 +318,12 @@ function material({
 
 const serverMaterial = (tls: TlsMaterial) => ({
   ...material(tls),
+  ...keyOptions(tls.ciphers),
+  ca: tls.ca === undefined ? [] : caOption(authoritiesOf(tls.ca)),
   requestCert: tls.requireClientCert ?? false,
   // Node would close the connection without a word. `listen` rejects it, and says why.
   rejectUnauthorized: false,
 });
-
-/** Why the certificate of a peer that has connected is not valid; null if it is. */
-function verificationErrorOf(socket: TLSSocket): string | null {
-  // Node calls a resumed TLS 1.3 session authorized even if it never had a certificate.
-  if (socket.getPeerCertificate()?.raw === undefined) return NO_CERTIFICATE;
-  return socket.authorized ? null : String(socket.authorizationError);
-}
 
 const rejectionOf = (error: string | string[] | undefined): string =>
   typeof error === 'string' && /^\w{1,64}$/.test(error)

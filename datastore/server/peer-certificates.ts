@@ -8,6 +8,7 @@ import type { TlsFiles } from '../config/tls.ts';
 import type { Clock } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
 import type { NodeNetwork, TlsMaterial } from '../host/node-net.ts';
+import { pemOf } from '../host/trust/pem.ts';
 
 /**
  * Uses the current certificates for new links in both directions; existing links are kept. If a changed file
@@ -20,22 +21,25 @@ export async function followPeerCertificates(
   log: Logger,
   read: ReadFile = (path) => readFile(path),
 ): Promise<Pick<CertificateReloader, 'reload' | 'stop'>> {
-  const certificates = await CertificateReloader.open(files, read, clock, log);
+  const open = (paths: TlsFiles, ...usages: ('client' | 'server')[]): Promise<CertificateReloader> =>
+    CertificateReloader.open(paths, read, clock, log, { usages, isForPeers: true });
+  const certificates = await (files.outgoing === undefined
+    ? open(files, 'server', 'client')
+    : open(files, 'server'));
   const outgoing =
     files.outgoing === undefined
       ? certificates
-      : await CertificateReloader.open({ ...files, ...files.outgoing }, read, clock, log).catch(
-          (error: unknown) => {
-            certificates.stop();
-            throw error;
-          },
-        );
+      : await open({ ...files, ...files.outgoing }, 'client').catch((error: unknown) => {
+          certificates.stop();
+          throw error;
+        });
   const onFailure = handshakeFailureLogger(clock, (level, remote, error) =>
     log[level]('rejected connection on peer endpoint', { remote, error }),
   );
   const use = (): void =>
     net.reloadTls({
       ...materialOf(certificates.options()),
+      ...(files.trustedCaFile === '' ? {} : { ca: pemOf(certificates.authorities()) }),
       outgoing: { cert: String(outgoing.options().cert), key: String(outgoing.options().key) },
       // Nobody has signed the certificates of the peers either.
       ...(files.selfSigned === undefined ? {} : { rejectUnauthorized: false }),
@@ -56,7 +60,6 @@ export async function followPeerCertificates(
 const materialOf = ({
   cert,
   key,
-  ca,
   requestCert,
   minVersion,
   maxVersion,
@@ -64,7 +67,6 @@ const materialOf = ({
 }: TlsOptions): TlsMaterial => ({
   cert: String(cert),
   key: String(key),
-  ...(ca === undefined ? {} : { ca: String(ca) }),
   requireClientCert: requestCert === true,
   ...(minVersion === undefined ? {} : { minVersion: minVersion as 'TLSv1.2' | 'TLSv1.3' }),
   ...(maxVersion === undefined ? {} : { maxVersion: maxVersion as 'TLSv1.2' | 'TLSv1.3' }),

@@ -21,6 +21,7 @@ const systemErrors: Readonly<Record<string, readonly [meaning: string, remedy: s
 /** Names of the errors whose messages already say what is wrong and what to do. */
 const selfExplanatory = new Set([
   'ConfigError',
+  'CertificateFileError',
   'LockedError',
   'DamagedError',
   'NewerVersionError',

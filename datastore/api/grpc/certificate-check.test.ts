@@ -1,7 +1,7 @@
 import { afterEach, expect, test } from '@jest/globals';
 import { X509Certificate } from 'node:crypto';
 import https from 'node:https';
-import type { PeerCertificate, TLSSocket } from 'node:tls';
+import type { PeerCertificate } from 'node:tls';
 import { X509CrlGenerator } from '@peculiar/x509';
 import type { TlsFiles } from '../../config/tls.ts';
 import { parseAddresses } from '../../config/urls.ts';
@@ -105,9 +105,7 @@ test('client certificates must be valid for an allowed host name', async () => {
   expect(await other.accepted(client)).toBe(false);
 });
 
-/** A connection whose client has a certificate with these fields. */
-const socketWith = (certificate: object): TLSSocket =>
-  ({ getPeerCertificate: () => certificate }) as unknown as TLSSocket;
+const holder = { commonName: 'example.com', names: { dns: [], ip: [], email: [], uri: [] }, serials: [] };
 
 test('serial numbers may be negative, as some CAs issue them', async () => {
   // Made by OpenSSL, with the serial numbers 80FF, -81, 7F and C1.
@@ -119,17 +117,15 @@ test('serial numbers may be negative, as some CAs issue them', async () => {
   ];
   const revoked = await revokedSerials(Buffer.from(list.join(''), 'base64'));
   expect([...revoked].sort()).toEqual([-0x81n, 0x7fn, 0x80ffn, 0xc1n].sort());
-  const [{ raw }, authorities] = [new X509Certificate(client.certPem), [new X509Certificate(ca.certPem)]];
-  const rejection = (serialNumber: string): string | null =>
-    rejectionOf(socketWith({ serialNumber, raw }), { commonNames: [], hostnames: [], revoked, authorities });
-  expect(rejection('-81')).toBe('certificate -81 is revoked');
-  expect(rejection('-82')).toBeNull();
+  const rejection = (serial: bigint): string | null =>
+    rejectionOf({ ...holder, serials: [serial] }, { commonNames: [], hostnames: [], revoked });
+  expect(rejection(-0x81n)).toBe('certificate -81 is revoked');
+  expect(rejection(-0x82n)).toBeNull();
 });
 
 test('of several common names the last one counts, as in Go, and it is no host name', () => {
   expect(commonNameOf({ subject: { CN: ['root', 'alice'] } } as unknown as PeerCertificate)).toBe('alice');
   expect(commonNameOf({ subject: { CN: '' } } as PeerCertificate)).toBeNull();
-  const socket = socketWith({ serialNumber: '1', subject: { CN: 'example.com' } });
-  const names = { commonNames: [], hostnames: ['example.com'], revoked: new Set<bigint>(), authorities: [] };
-  expect(rejectionOf(socket, names)).toContain('is not valid for an allowed host name');
+  const names = { commonNames: [], hostnames: ['example.com'], revoked: new Set<bigint>() };
+  expect(rejectionOf(holder, names)).toContain('is not valid for an allowed host name');
 });

@@ -1,18 +1,39 @@
 /**
  * Reads certificates from files, and reads them again when they change: cert-manager renews them in place.
  */
-import { X509Certificate, createPrivateKey } from 'node:crypto';
 import { type TLSSocket, type TlsOptions, createSecureContext } from 'node:tls';
 import type { TlsFiles } from '../../config/tls.ts';
 import type { Clock, Timer } from '../../host/host.ts';
 import type { Logger } from '../../host/log.ts';
-import { secureOptions } from '../../host/secure-options.ts';
+import { keyOptions, secureOptions } from '../../host/secure-options.ts';
+import type { Certificate } from '../../host/trust/certificate.ts';
+import { holderOf } from '../../host/trust/holder.ts';
+import {
+  CertificateFileError,
+  type PemFile,
+  authoritiesOf,
+  certificatesIn,
+  identityIn,
+  caOption,
+} from '../../host/trust/pem.ts';
 import { rejectionOf, revokedSerials } from './certificate-check.ts';
+import {
+  type CertificateProblem,
+  type CertificateUse,
+  type LoadedCertificates,
+  certificateProblems,
+} from './certificate-problems.ts';
 
 export type ReadFile = (path: string) => Promise<Buffer>;
 
 /** How often the files are checked for changes. */
 const pollMs = 10_000;
+
+const forClients: CertificateUse = { usages: ['server'], isForPeers: false };
+
+interface Loaded extends LoadedCertificates {
+  readonly options: TlsOptions;
+}
 
 export class CertificateReloader {
   readonly #paths: TlsFiles;
@@ -20,14 +41,18 @@ export class CertificateReloader {
   readonly #clock: Clock;
   readonly #log: Logger;
   readonly #listeners = new Set<() => void>();
-  #current: TlsOptions = {};
-  #authorities: readonly X509Certificate[] = [];
+  readonly #use: CertificateUse;
+  /** Both are set by `open`. */
+  #current!: Loaded;
+  #contents = '';
+  #loggedProblems = '[]';
   #revocationList: Buffer | null = null;
   #revoked: ReadonlySet<bigint> = new Set();
   #lastRejection = '';
   #timer: Timer | null = null;
 
-  private constructor(paths: TlsFiles, readFile: ReadFile, clock: Clock, log: Logger) {
+  private constructor(paths: TlsFiles, readFile: ReadFile, clock: Clock, log: Logger, use: CertificateUse) {
+    this.#use = use;
     this.#paths = paths;
     this.#readFile = readFile;
     this.#clock = clock;
@@ -40,26 +65,41 @@ export class CertificateReloader {
     readFile: ReadFile,
     clock: Clock,
     log: Logger,
+    use: CertificateUse = forClients,
   ): Promise<CertificateReloader> {
-    const certificates = new CertificateReloader(paths, readFile, clock, log);
+    const certificates = new CertificateReloader(paths, readFile, clock, log, use);
     await certificates.#loadRevocations();
-    certificates.#use(await certificates.#load());
+    await certificates.#load();
+    certificates.#logProblems();
     certificates.#poll();
     return certificates;
   }
 
+  /** A server that asks for certificates with them needs `inspectClients`. */
   options(): TlsOptions {
-    return this.#current;
+    return this.#current.options;
+  }
+
+  /** The CAs that are trusted. */
+  authorities(): readonly Certificate[] {
+    return this.#current.authorities ?? authoritiesOf(undefined);
+  }
+
+  /** What makes handshakes fail at the moment. */
+  problems(): CertificateProblem[] {
+    return certificateProblems(this.#current, this.#paths, this.#use, this.#clock.wallMs());
   }
 
   /** Whether the certificate of the other side is accepted. It has been verified already. */
   accepts(socket: TLSSocket): boolean {
     const { allowedCommonNames = [], allowedHostnames = [] } = this.#paths;
-    const reason = rejectionOf(socket, {
+    const holder = holderOf(socket);
+    // Only OpenSSL would have authorized such a connection.
+    if (holder === undefined) return !socket.authorized;
+    const reason = rejectionOf(holder, {
       commonNames: allowedCommonNames,
       hostnames: allowedHostnames,
       revoked: this.#revoked,
-      authorities: this.#authorities,
     });
     if (reason === null) return true;
     // The same client may try again and again.
@@ -79,16 +119,16 @@ export class CertificateReloader {
   async reload(): Promise<void> {
     try {
       await this.#loadRevocations();
-      const next = await this.#load();
-      if (same(next, this.#current)) return;
-      this.#use(next);
-      for (const fn of this.#listeners) fn();
-      this.#log.info('certificates reloaded');
+      if (await this.#load()) {
+        for (const fn of this.#listeners) fn();
+        this.#log.info('certificates reloaded');
+      }
     } catch (error) {
       this.#log.warn('certificates cannot be reloaded, keeping the old ones', {
         error: (error as Error).message,
       });
     }
+    this.#logProblems();
   }
 
   stop(): void {
@@ -97,36 +137,36 @@ export class CertificateReloader {
     this.#listeners.clear();
   }
 
-  /** @throws if the files cannot be used */
-  #use(next: TlsOptions): void {
-    checkFiles(next, this.#paths);
-    if (next.ca !== undefined)
-      this.#authorities = parseAuthorities(String(next.ca), this.#paths.trustedCaFile);
-    this.#current = next;
+  /** Each once: the files are checked again and again. */
+  #logProblems(): void {
+    const problems = this.problems();
+    if (JSON.stringify(problems) === this.#loggedProblems) return;
+    this.#loggedProblems = JSON.stringify(problems);
+    for (const { file, reason, rejectsAll } of problems)
+      this.#log[rejectsAll ? 'error' : 'warn']('a certificate makes TLS handshakes fail', { file, reason });
   }
 
-  async #load(): Promise<TlsOptions> {
-    const { certFile, keyFile, trustedCaFile, clientCertAuth, minVersion, maxVersion, cipherSuites } =
-      this.#paths;
-    const [cert, key, ca] = await Promise.all([
-      this.#readFile(certFile),
-      this.#readFile(keyFile),
-      trustedCaFile === '' ? undefined : this.#readFile(trustedCaFile),
-    ]);
-    // As etcd: a client certificate is required with --client-cert-auth, and whenever a CA is configured.
-    const verify = clientCertAuth || ca !== undefined;
-    const suites = cipherSuites.length === 0 ? {} : { ciphers: cipherSuites.join(':') };
-    return {
-      cert,
-      key,
-      minVersion,
-      maxVersion,
-      requestCert: verify,
-      rejectUnauthorized: verify,
-      secureOptions: secureOptions(verify),
-      ...suites,
-      ...(ca === undefined ? {} : { ca }),
+  /** Resolves to whether the files have changed. Rejects if they cannot be used. */
+  async #load(): Promise<boolean> {
+    const { certFile, keyFile, trustedCaFile } = this.#paths;
+    const read = async (path: string): Promise<PemFile> => {
+      const content = await this.#readFile(path).catch((error: NodeJS.ErrnoException) => {
+        // Node leaves it out if the path is a directory.
+        error.path ??= path;
+        throw error;
+      });
+      return { path, content: String(content) };
     };
+    const files = await Promise.all([
+      read(certFile),
+      read(keyFile),
+      trustedCaFile === '' ? null : read(trustedCaFile),
+    ]);
+    const contents = JSON.stringify(files);
+    if (contents === this.#contents) return false;
+    this.#current = parse(this.#paths, ...files);
+    this.#contents = contents;
+    return true;
   }
 
   async #loadRevocations(): Promise<void> {
@@ -135,7 +175,7 @@ export class CertificateReloader {
     const list = await this.#readFile(crlFile);
     if (this.#revocationList?.equals(list) === true) return;
     this.#revoked = await revokedSerials(list).catch((error: Error) => {
-      throw new Error(`${crlFile} is not a certificate revocation list: ${error.message}`);
+      throw new CertificateFileError(`${crlFile} is not a certificate revocation list: ${error.message}`);
     });
     this.#revocationList = list;
   }
@@ -149,27 +189,31 @@ export class CertificateReloader {
   }
 }
 
-/** @throws if the files cannot be used. Node accepts some with which every handshake would fail. */
-function checkFiles(options: TlsOptions, { certFile, keyFile }: TlsFiles): void {
-  createSecureContext(options);
-  // OpenSSL compares a key only with a certificate for the same kind of key.
-  if (!new X509Certificate(String(options.cert)).checkPrivateKey(createPrivateKey(options.key as Buffer)))
-    throw new Error(`${keyFile} is not the key of ${certFile}`);
-}
-
-/** Node silently stops at the first damaged certificate, and trusts the public CAs if the text is empty. */
-function parseAuthorities(text: string, path: string): X509Certificate[] {
-  const starts = [...text.matchAll(/^\uFEFF?-----BEGIN (?:TRUSTED |X509 )?CERTIFICATE-----/gm)];
-  if (starts.length === 0) throw new Error(`${path} contains no certificate in PEM format`);
-  return starts.map(({ index }, i) => {
-    try {
-      return new X509Certificate(text.slice(index, starts[i + 1]?.index));
-    } catch (cause) {
-      throw new Error(`certificate ${i + 1} in ${path} is damaged or incomplete`, { cause });
-    }
-  });
-}
-
-function same(a: TlsOptions, b: TlsOptions): boolean {
-  return (['cert', 'key', 'ca'] as const).every((name) => String(a[name]) === String(b[name]));
+/** @throws CertificateFileError */
+function parse(settings: TlsFiles, certFile: PemFile, keyFile: PemFile, caFile: PemFile | null): Loaded {
+  const { clientCertAuth, minVersion, maxVersion, cipherSuites } = settings;
+  const authorities = caFile === null ? null : certificatesIn(caFile);
+  const { chain, cert, key } = identityIn(certFile, keyFile, authorities ?? []);
+  // As etcd: a client certificate is required with --client-cert-auth, and whenever a CA is configured.
+  const verify = clientCertAuth || authorities !== null;
+  const options: TlsOptions = {
+    cert,
+    key,
+    minVersion,
+    maxVersion,
+    requestCert: verify,
+    rejectUnauthorized: verify,
+    secureOptions: secureOptions(verify),
+    ...keyOptions(cipherSuites.length === 0 ? undefined : cipherSuites.join(':')),
+    ca: authorities === null ? [] : caOption(authorities),
+  };
+  try {
+    createSecureContext(options);
+  } catch (cause) {
+    const { message } = cause as Error;
+    throw new CertificateFileError(
+      `TLS cannot be set up with ${certFile.path} and ${keyFile.path}: ${message}`,
+    );
+  }
+  return { chain, authorities, options };
 }

@@ -1,6 +1,7 @@
 import type { TLSSocket } from 'node:tls';
 import type { Clock } from '../../host/host.ts';
 import type { Level } from '../../host/log.ts';
+import { verificationErrorOf } from '../../host/trust/holder.ts';
 
 /** Anybody can cause a failure, so the others within this time are logged at the debug level. */
 const WARNING_INTERVAL_MS = 60_000;
@@ -12,9 +13,10 @@ export function handshakeFailureLogger(
 ): (error: NodeJS.ErrnoException, socket: TLSSocket) => void {
   let warnedMs = -Infinity;
   return (error, socket) => {
-    const code = error.code ?? error.message;
     // If Node cannot verify a certificate, it closes the socket, and reports that as a reset.
-    const reason = code === 'ECONNRESET' ? String(socket.authorizationError ?? code) : code;
+    const invalid = verificationErrorOf(socket);
+    const reason =
+      invalid === undefined ? (error.code ?? error.message) : `${invalid.code}: ${invalid.message}`;
     // Load balancers connect and hang up to check the port.
     const warns = reason !== 'ECONNRESET' && clock.monotonicMs() - warnedMs >= WARNING_INTERVAL_MS;
     if (warns) warnedMs = clock.monotonicMs();

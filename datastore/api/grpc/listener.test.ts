@@ -264,7 +264,9 @@ describe('TLS', () => {
     const stranger = certificate('stranger', certificate('other CA'));
     for (let i = 0; i < 3; i++) await expect(fetchAs(stranger)).rejects.toThrow();
     await fetchAs(certificate('known', ca));
-    expect(warnings).toEqual(['UNABLE_TO_VERIFY_LEAF_SIGNATURE']);
+    expect(warnings).toEqual([
+      'UNABLE_TO_VERIFY_LEAF_SIGNATURE: x509: certificate signed by unknown authority',
+    ]);
   });
 
   test('renewed certificates are used once key and certificate match', async () => {

@@ -7,7 +7,6 @@ import net from 'node:net';
 import tls from 'node:tls';
 import { limits } from '../../base/limits.ts';
 import type { Address } from '../../config/urls.ts';
-import { keepCertificateChains } from '../../host/certificate-chains.ts';
 import type { Clock } from '../../host/host.ts';
 import { inspectClients, paceClients } from '../../host/inspection/inspected-tls.ts';
 import { closeAfterLostWrite } from '../../host/inspection/lost-writes.ts';
@@ -126,11 +125,9 @@ export class ApiListener {
       const { tls: files } = options;
       if (files === null) throw new Error(`${options.address.url}: certificate and key are required`);
       const server = tls.createServer({ ...files.options(), ALPNProtocols: this.#alpnProtocols() });
-      const verifies = files.options().requestCert === true;
-      if (verifies) {
-        inspectClients(server, options.clock);
-        keepCertificateChains(server);
-      } else paceClients(server, options.clock);
+      if (files.options().requestCert === true)
+        inspectClients(server, options.clock, () => files.authorities());
+      else paceClients(server, options.clock);
       limitHandshakes(server, options);
       server.on('secureConnection', (socket) => this.#secured(socket));
       const logFailure = handshakeFailureLogger(options.clock, (level, remote, error) =>

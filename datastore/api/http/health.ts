@@ -15,6 +15,13 @@ function readCheck({ kv, serving }: Backend): HealthCheck {
   };
 }
 
+const failsWith =
+  (find: () => string | null): HealthCheck =>
+  () => {
+    const problem = find();
+    if (problem !== null) throw new Error(problem);
+  };
+
 export function healthHandler(backend: Backend): HttpHandler {
   const read = readCheck(backend);
   return (_request, response, url) => {
@@ -33,8 +40,11 @@ export function healthHandler(backend: Backend): HttpHandler {
   };
 }
 
-/** Handlers of `/livez`, `/readyz` and each of their checks, by path. */
-export function probeHandlers(backend: Backend): Map<string, HttpHandler> {
+/**
+ * Handlers of `/livez`, `/readyz` and each of their checks, by path.
+ * @param tlsProblem why no client can connect; null if they can
+ */
+export function probeHandlers(backend: Backend, tlsProblem: () => string | null): Map<string, HttpHandler> {
   const read = readCheck(backend);
   const noAlarm = (type: AlarmType) => () => {
     if (backend.maintenance.alarms().some((alarm) => alarm.type === type))
@@ -47,13 +57,8 @@ export function probeHandlers(backend: Backend): Map<string, HttpHandler> {
     ['serializable_read', read],
     ['linearizable_read', read],
     ['non_learner', () => {}],
-    [
-      'disk_space',
-      () => {
-        const problem = backend.maintenance.diskProblem();
-        if (problem !== null) throw new Error(problem);
-      },
-    ],
+    ['disk_space', failsWith(() => backend.maintenance.diskProblem())],
+    ['certificates', failsWith(tlsProblem)],
   ]);
   const handlers = new Map<string, HttpHandler>();
   for (const [path, checks] of [

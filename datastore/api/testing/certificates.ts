@@ -1,5 +1,5 @@
-/** Issues certificates for tests: X.509 in DER, signed with ECDSA P-256. */
-import { type KeyObject, createPublicKey, generateKeyPairSync, sign } from 'node:crypto';
+/** Issues certificates for tests: X.509 in DER. */
+import { type KeyObject, constants, createPublicKey, generateKeyPairSync, sign } from 'node:crypto';
 import type { TlsFiles } from '../../config/tls.ts';
 
 export interface IssuedCertificate {
@@ -21,7 +21,7 @@ export function der(tag: number, ...parts: readonly Uint8Array[]): Buffer {
   return Buffer.concat([Buffer.from([tag, ...length]), body]);
 }
 export const sequence = (...parts: Uint8Array[]) => der(0x30, ...parts);
-const oid = (...bytes: number[]) => der(0x06, Buffer.from(bytes));
+export const oid = (...bytes: number[]) => der(0x06, Buffer.from(bytes));
 export const bits = (bytes: Uint8Array) => der(0x03, Buffer.from([0]), bytes);
 const ecdsaWithSha256 = sequence(oid(0x2a, 0x86, 0x48, 0xce, 0x3d, 0x04, 0x03, 0x02));
 export const commonName = (name: string) =>
@@ -34,49 +34,92 @@ export const pem = (label: string, bytes: Buffer) =>
     .match(/.{1,64}/g)!
     .join('\n')}\n-----END ${label}-----\n`;
 
-const time = (text: string) => der(0x17, Buffer.from(text));
+export const time = (text: string) => der(0x17, Buffer.from(text));
 const [PAST, FUTURE] = [time('200101000000Z'), time('491231235959Z')];
 const serialNumber = (serial: number) => der(0x02, Buffer.from([1, serial >> 8, serial & 255]));
 
 let lastSerial = 0;
 
+export interface CertificateOptions {
+  readonly authority?: boolean;
+  readonly expired?: boolean;
+  /** Default: ECDSA P-256. */
+  readonly privateKey?: KeyObject;
+  /** In DER. They replace the basic constraints and the names. null: version 1. */
+  readonly extensions?: readonly Buffer[] | null;
+  readonly validFrom?: Buffer;
+  readonly serialNumber?: Buffer;
+  /** How the issuer signs. Default: with SHA-256. */
+  readonly signature?: 'sha1' | 'pss';
+}
+
+export const basicConstraints = (authority: boolean, pathLength?: number): Buffer =>
+  extension(
+    0x13,
+    true,
+    sequence(
+      ...(authority ? [der(0x01, Buffer.of(0xff))] : []),
+      ...(pathLength === undefined ? [] : [der(0x02, Buffer.of(pathLength))]),
+    ),
+  );
+
+/** localhost, 127.0.0.1 and ::1. */
+export const localNames = extension(
+  0x11,
+  false,
+  sequence(
+    der(0x82, Buffer.from('localhost')),
+    der(0x87, Buffer.from([127, 0, 0, 1])),
+    der(0x87, Buffer.concat([Buffer.alloc(15), Buffer.from([1])])),
+  ),
+);
+
+function algorithmOf(
+  { asymmetricKeyType: type }: KeyObject,
+  signature: CertificateOptions['signature'],
+): Buffer {
+  if (type === 'ed25519') return sequence(oid(0x2b, 0x65, 0x70));
+  if (type === 'ec')
+    return signature === 'sha1' ? sequence(oid(0x2a, 0x86, 0x48, 0xce, 0x3d, 4, 1)) : ecdsaWithSha256;
+  const pkcs1 = (last: number) => oid(0x2a, 0x86, 0x48, 0x86, 0xf7, 0x0d, 1, 1, last);
+  if (signature !== 'pss') return sequence(pkcs1(signature === 'sha1' ? 5 : 11), der(0x05));
+  const hash = sequence(oid(0x60, 0x86, 0x48, 1, 0x65, 3, 4, 2, 1), der(0x05));
+  const salt = der(0x02, Buffer.of(32));
+  return sequence(pkcs1(10), sequence(der(0xa0, hash), der(0xa1, sequence(pkcs1(8), hash)), der(0xa2, salt)));
+}
+
 /** @param issuer absent: a self-signed certificate that can issue others */
 export function certificate(
   name: string,
   issuer?: IssuedCertificate,
-  {
-    authority = issuer === undefined,
-    expired = false,
-    privateKey = generateKeyPairSync('ec', { namedCurve: 'P-256' }).privateKey,
-  } = {},
+  options: CertificateOptions = {},
 ): IssuedCertificate {
   const serial = ++lastSerial;
-  // localhost, 127.0.0.1 and ::1.
-  const names = sequence(
-    der(0x82, Buffer.from('localhost')),
-    der(0x87, Buffer.from([127, 0, 0, 1])),
-    der(0x87, Buffer.concat([Buffer.alloc(15), Buffer.from([1])])),
-  );
-  const extensions = sequence(
-    extension(0x13, true, sequence(...(authority ? [der(0x01, Buffer.from([0xff]))] : []))),
-    extension(0x11, false, names),
-  );
+  const {
+    authority = issuer === undefined,
+    privateKey = generateKeyPairSync('ec', { namedCurve: 'P-256' }).privateKey,
+    extensions = [basicConstraints(authority), localNames],
+  } = options;
+  const key = issuer?.key ?? privateKey;
+  const algorithm = algorithmOf(key, options.signature);
   const tbs = sequence(
-    der(0xa0, der(0x02, Buffer.from([2]))),
-    serialNumber(serial),
-    ecdsaWithSha256,
+    ...(extensions === null ? [] : [der(0xa0, der(0x02, Buffer.from([2])))]),
+    options.serialNumber ?? serialNumber(serial),
+    algorithm,
     commonName(issuer?.name ?? name),
-    sequence(PAST, expired ? PAST : FUTURE),
+    sequence(options.validFrom ?? PAST, options.expired === true ? PAST : FUTURE),
     commonName(name),
     createPublicKey(privateKey).export({ type: 'spki', format: 'der' }),
-    der(0xa3, extensions),
+    ...(extensions === null ? [] : [der(0xa3, sequence(...extensions))]),
   );
-  const signature = sign('sha256', tbs, issuer?.key ?? privateKey);
+  const hash = key.asymmetricKeyType === 'ed25519' ? null : options.signature === 'sha1' ? 'sha1' : 'sha256';
+  const padding =
+    options.signature === 'pss' ? { padding: constants.RSA_PKCS1_PSS_PADDING, saltLength: 32 } : {};
   return {
     name,
     serial,
     key: privateKey,
-    certPem: pem('CERTIFICATE', sequence(tbs, ecdsaWithSha256, bits(signature))),
+    certPem: pem('CERTIFICATE', sequence(tbs, algorithm, bits(sign(hash, tbs, { key, ...padding })))),
     keyPem: privateKey.export({ type: 'pkcs8', format: 'pem' }) as string,
   };
 }

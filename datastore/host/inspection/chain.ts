@@ -1,6 +1,7 @@
 /** Refuses chains of certificates that take OpenSSL long. It accepts the keys that Go, and so etcd, does. */
 import { limits } from '../../base/limits.ts';
-import { DerReader, type Element, Tag, malformed, tagged } from './der.ts';
+import { DerReader, type Element, Tag, field, itemsOf, oidOf, tagged } from '../trust/der.ts';
+import { CertificateError, malformed } from '../trust/errors.ts';
 import { refuse } from './refusal.ts';
 
 const RSA = '2a864886f70d010101';
@@ -17,17 +18,21 @@ const STANDARD_EXTENSIONS = '551d';
 const NAME_CONSTRAINTS = '551d1e';
 const CRL_DISTRIBUTION_POINTS = '551d1f';
 
-/** The tag of a constructed field that RFC 5280 writes as `[number]`. */
-const field = (number: number): number => 0xa0 + number;
-const itemsOf = (element: Element | undefined) => tagged(element, Tag.sequence).children;
-const oidOf = (element: Element | undefined) => tagged(element, Tag.oid).content.toString('hex');
-
 /** @throws HandshakeRefusal */
 export function inspectChain(certificates: readonly Buffer[]): void {
   if (certificates.length > limits.chain_certificates) {
     refuse(`the chain has more than ${limits.chain_certificates} certificates`);
   }
-  const reader = new DerReader();
+  try {
+    inspectCertificates(certificates);
+  } catch (error) {
+    if (error instanceof CertificateError) refuse(error.message);
+    throw error;
+  }
+}
+
+function inspectCertificates(certificates: readonly Buffer[]): void {
+  const reader = new DerReader(limits.chain_elements);
   let constraints = 0;
   for (const certificate of certificates) {
     const fields = itemsOf(itemsOf(reader.read(certificate))[0]);

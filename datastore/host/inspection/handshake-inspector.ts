@@ -44,6 +44,7 @@ export class HandshakeInspector {
   #bytes = 0;
   #alerted = false;
   #chainPassed = false;
+  #chain: readonly Buffer[] = [];
 
   /**
    * @param pass gives bytes to OpenSSL. If that yields a secret, it calls `decryptWith` at once.
@@ -58,6 +59,13 @@ export class HandshakeInspector {
   /** The chain has passed, and nothing is held back any more. */
   get done(): boolean {
     return this.#chainPassed && this.#isAccepted();
+  }
+
+  /** The certificates that have passed, which are then forgotten. Empty: none have. */
+  takeChain(): readonly Buffer[] {
+    const chain = this.#chain;
+    this.#chain = [];
+    return chain;
   }
 
   /** OpenSSL has chosen TLS 1.3, and expects the next record to be encrypted. @throws HandshakeRefusal */
@@ -113,7 +121,9 @@ export class HandshakeInspector {
       if (bytes.length < end) break;
       if (type === MessageType.clientHello && bytes.length > end) unexpected();
       if (isCertificate) {
-        inspectChain(certificatesOf(bytes.subarray(MESSAGE_HEADER_BYTES, end), this.#cipher !== null));
+        const chain = certificatesOf(bytes.subarray(MESSAGE_HEADER_BYTES, end), this.#cipher !== null);
+        inspectChain(chain);
+        this.#chain = chain;
         this.#chainPassed = true;
       }
       bytes = bytes.subarray(end);

@@ -20,6 +20,7 @@ import type { Link } from '../host.ts';
 import { nodeClock } from '../node-clock.ts';
 import { nodeNetwork } from '../node-net.ts';
 import { secureOptions } from '../secure-options.ts';
+import { authoritiesOf } from '../trust/pem.ts';
 import { HandshakeBudget } from './handshake-budget.ts';
 import { HandshakeInspector } from './handshake-inspector.ts';
 import { connectInspected, inspectClients } from './inspected-tls.ts';
@@ -34,7 +35,7 @@ afterEach(async () => {
 
 async function begin(options: TlsOptions = {}, clientOptions = {}) {
   const server = createServer({ ...valid, requestCert: true, ...options });
-  inspectClients(server, nodeClock);
+  inspectClients(server, nodeClock, () => authoritiesOf(authority));
   await once(server.listen(0, host), 'listening');
   const { port } = server.address() as AddressInfo;
   const client = connectInspected({ ...valid, host, port, ...clientOptions }).on('error', () => {});
@@ -158,7 +159,7 @@ test('a stranger at the peer port cannot send records without end after its hand
 test('a handshake that waits holds one read, and loses neither later bytes nor their end', async () => {
   const clock = new ManualClock();
   const server = createServer({ ...valid, requestCert: true });
-  inspectClients(server, clock);
+  inspectClients(server, clock, () => authoritiesOf(authority));
   await once(server.listen(0, host), 'listening');
   const sent = randomBytes(1_000_000);
   const client = connectTls({ ...valid, host, port: (server.address() as AddressInfo).port }).end(sent);

@@ -1,32 +1,48 @@
 /**
  * TLS in which the other side's certificates are inspected before OpenSSL parses them
- * (docs/decisions/0056-made-up-certificates.md). The inspection can only refuse; OpenSSL verifies.
+ * (docs/decisions/0056-made-up-certificates.md). Those that pass are verified by the rules of Go.
  * It needs `secureOptions`: neither a renegotiation nor a resumed session is inspected.
  */
 import type { Socket } from 'node:net';
-import { DEFAULT_CIPHERS, connect } from 'node:tls';
+import { connect } from 'node:tls';
 import type { ConnectionOptions, Server, TLSSocket } from 'node:tls';
 import type { Clock } from '../host.ts';
+import { keyOptions } from '../secure-options.ts';
+import type { Certificate } from '../trust/certificate.ts';
+import { type Expectation, verifyHolder } from '../trust/holder.ts';
+import { authoritiesOf } from '../trust/pem.ts';
 import { hostOf } from '../unproven-sockets.ts';
 import { HandshakeBudget, type Step } from './handshake-budget.ts';
 import { HandshakeInspector, type Sender } from './handshake-inspector.ts';
-import { divertReads, resumeReads, socketCreatedBy, stopReads } from './node-internals.ts';
+import {
+  divertReads,
+  replaceVerification,
+  resumeReads,
+  socketCreatedBy,
+  stopReads,
+} from './node-internals.ts';
 import { passRecords } from './paced-records.ts';
 import { HandshakeRefusal } from './refusal.ts';
 
 /**
  * Refusals are reported as `tlsClientError`.
  * @param server asks for certificates, and has no listener for `connection` yet but Node's own
+ * @param authorities those that are trusted at the moment
  * @param isAccepted must be true after `secureConnection`, or the connection stays limited like a handshake
  */
 export function inspectClients(
   server: Server,
   clock: Clock,
+  authorities: () => readonly Certificate[],
   isAccepted = (socket: TLSSocket) => socket.authorized,
 ): void {
   const budget = HandshakeBudget.of(clock);
   divertHandshakes(server, budget, (socket, host) => {
-    const inspect = inspection(socket, 'client', () => !socket.destroyed && isAccepted(socket));
+    const inspect = inspection(
+      socket,
+      { usage: 'client', authorities: authorities() },
+      () => !socket.destroyed && isAccepted(socket),
+    );
     return (bytes) => {
       const done = inspect(bytes);
       if (done) budget.prefer(host);
@@ -73,20 +89,38 @@ function divertHandshakes(
   });
 }
 
-/** Refusals are reported as `error`. */
-export function connectInspected(options: Omit<ConnectionOptions, 'socket' | 'session'>): TLSSocket {
-  // With DHE in TLS 1.2, the server chooses a prime of up to 10,000 bits. No replica offers it.
-  const socket = connect({ ...options, ciphers: options.ciphers ?? `${DEFAULT_CIPHERS}:!kDHE` });
+export interface InspectedOptions extends Omit<ConnectionOptions, 'session' | 'ca' | 'checkServerIdentity'> {
+  /** PEM. Absent: the authorities of the system. */
+  readonly ca?: string | undefined;
+}
+
+/**
+ * Refusals are reported as `error`.
+ * @param options `host` is what the certificate must name. A `socket` must be connected.
+ */
+export function connectInspected(options: InspectedOptions): TLSSocket {
+  const { ca, host = 'localhost', rejectUnauthorized } = options;
+  const authorities = ca === undefined && rejectUnauthorized === false ? [] : authoritiesOf(ca);
+  const socket = connect({
+    ...options,
+    ...keyOptions(options.ciphers),
+    // Neither is needed: see `inspection`.
+    ca: [],
+    checkServerIdentity: () => undefined,
+  });
   let secured = false;
   socket.once('secureConnect', () => (secured = true));
-  // Not earlier: the socket gets a new handle for each address that it tries.
-  return socket.prependOnceListener('connect', () => {
+  const begin = (): void => {
     // Outside of the budget, so that strangers cannot delay the links that a replica dials.
-    const inspect = inspection(socket, 'server', () => secured);
+    const inspect = inspection(socket, { usage: 'server', authorities, host }, () => secured);
     const restoreReads = divertReads(socket, (bytes) => {
       if (inspect(bytes)) restoreReads();
     });
-  });
+  };
+  // Not earlier: the socket gets a new handle for each address that it tries.
+  if (options.socket === undefined) socket.prependOnceListener('connect', begin);
+  else begin();
+  return socket;
 }
 
 /** Delays each call of `onBytes` until the budget has time for it. Nothing more is read meanwhile. */
@@ -117,9 +151,10 @@ function withinBudget(
 /** @returns a function that takes the other side's bytes, and says whether the inspection is over */
 function inspection(
   socket: TLSSocket,
-  sender: Sender,
+  expected: Expectation,
   isAccepted: () => boolean,
 ): (bytes: Buffer) => boolean {
+  const sender: Sender = expected.usage;
   const secrets: Buffer[] = [];
   const onKeylog = (line: Buffer): void => {
     const [label, , secret = ''] = line.toString('latin1').trimEnd().split(' ');
@@ -134,6 +169,7 @@ function inspection(
   };
   const inspector = new HandshakeInspector(sender, pass, isAccepted);
   socket.on('keylog', onKeylog);
+  replaceVerification(socket, () => verifyHolder(socket, inspector.takeChain(), expected));
   return (bytes) => {
     try {
       if (!socket.destroyed) inspector.receive(bytes);

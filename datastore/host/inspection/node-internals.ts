@@ -26,6 +26,7 @@ interface SocketInternals {
     onhandshakestart: () => void;
     /** Gets no bytes at the end of the input, or after an error. */
     onread: (bytes?: ArrayBuffer) => unknown;
+    verifyError: () => Error | null;
     receive(bytes: Buffer): void;
     readStart(): void;
     readStop(): void;
@@ -133,6 +134,21 @@ export function passToOpenSsl(socket: TLSSocket, bytes: Buffer): void {
  */
 export function onRenegotiation(socket: TLSSocket, listener: () => void): void {
   if (!socket.destroyed) internalsOf(socket)._handle.onhandshakestart = listener;
+}
+
+/**
+ * Has Node ask `verify` instead of OpenSSL whether the other side's chain is valid. `authorized` and
+ * `rejectUnauthorized` then work as usual. No option of Node changes the rules of OpenSSL.
+ */
+export function replaceVerification(socket: TLSSocket, verify: () => Error | null): void {
+  if (socket.destroyed) return;
+  const handle = internalsOf(socket)._handle;
+  handle.verifyError = () => {
+    const error = verify();
+    // Node asks again after a refused renegotiation.
+    handle.verifyError = () => error;
+    return error;
+  };
 }
 
 /** A server shows its TLS sockets in no event before they have read something. */

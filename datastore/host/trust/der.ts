@@ -1,6 +1,5 @@
 /** Reads strict DER. OpenSSL also reads BER, whose other spellings could hide something from the checks. */
-import { limits } from '../../base/limits.ts';
-import { refuse } from './refusal.ts';
+import { malformed } from './errors.ts';
 
 export interface Element {
   readonly tag: number;
@@ -8,19 +7,30 @@ export interface Element {
   readonly children: readonly Element[];
 }
 
-export const Tag = { integer: 2, bits: 3, octets: 4, oid: 6, sequence: 0x30, set: 0x31 } as const;
+export const Tag = { boolean: 1, integer: 2, bits: 3, octets: 4, oid: 6, sequence: 0x30, set: 0x31 } as const;
 const CONSTRUCTED = 0x20;
 const LONG_TAG = 0x1f;
 const DEPTH_MAX = 16;
 
-export const malformed = (): never => refuse('a certificate is malformed');
-
 export const tagged = (element: Element | undefined, tag: number): Element =>
   element?.tag === tag ? element : malformed();
 
-/** Reads the parts of one chain, and limits their elements together. */
+/** The tag of a constructed field that RFC 5280 writes as `[number]`. */
+export const field = (number: number): number => 0xa0 + number;
+export const itemsOf = (element: Element | undefined): readonly Element[] =>
+  tagged(element, Tag.sequence).children;
+/** In hexadecimal. */
+export const oidOf = (element: Element | undefined): string =>
+  tagged(element, Tag.oid).content.toString('hex');
+
+/** Reads the parts of one chain, and limits their elements together. Throws `CertificateError`. */
 export class DerReader {
+  readonly #countMax: number;
   #count = 0;
+
+  constructor(countMax = Infinity) {
+    this.#countMax = countMax;
+  }
 
   get count(): number {
     return this.#count;
@@ -35,7 +45,7 @@ export class DerReader {
     if (depth > DEPTH_MAX) malformed();
     const elements: Element[] = [];
     for (let at = 0; at < bytes.length;) {
-      if (++this.#count > limits.chain_elements) refuse('the certificates have too many names or fields');
+      if (++this.#count > this.#countMax) malformed('the certificates have too many names or fields');
       const tag = bytes[at]!;
       const [start, length] = lengthAt(bytes, at + 1);
       at = start + length;
