@@ -54,6 +54,7 @@ interface ConflictEntry {
   readonly space: string;
   readonly kind: string;
   readonly rule: string;
+  readonly compareAndSwap?: true;
   readonly path?: string;
   readonly winner: WriteStamp | null;
   readonly loser: WriteStamp;
@@ -86,7 +87,7 @@ function conflictsText(replicas: readonly EndpointConflicts[]): string {
       entry.time ?? 'before the restart',
       entry.space === 'system' ? `(system) ${keyText(entry)}` : keyText(entry),
       entry.kind,
-      entry.rule,
+      entry.compareAndSwap === true ? `${entry.rule} (compare-and-swap)` : entry.rule,
       entry.path ?? '',
       stampText(entry.winner),
       stampText(entry.loser),

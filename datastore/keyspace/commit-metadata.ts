@@ -3,6 +3,7 @@ import { limits } from '../base/limits.ts';
 import type { Steps } from '../merge/steps.ts';
 import { Space } from '../replica/types.ts';
 import type { Stamp, Write } from '../replica/types.ts';
+import { markConditional } from './conditional-writes.ts';
 import { PreparedMetadata } from './prepared-metadata.ts';
 import type { SiblingIndex } from './sibling-index.ts';
 import type { KeyspaceState } from './state.ts';
@@ -29,6 +30,9 @@ export class CommitMetadata {
       let mergeMetadata = this.#prepared.take(write, isKnownToAll);
       if (mergeMetadata === undefined)
         mergeMetadata = metadataOfWrite(write, entry, this.#siblings, isKnownToAll);
+      // Every write of kube-apiserver is conditional, and its objects are merged.
+      if (write.conditional === true && this.#siblings?.merger.appliesTo(write.key) !== true)
+        mergeMetadata = markConditional(mergeMetadata);
       if (mergeMetadata !== null) (extended ??= [...writes])[i] = { ...write, mergeMetadata };
     }
     return extended ?? writes;

@@ -1,6 +1,7 @@
 import type { DecisionRule } from '../merge/resolve/decision.ts';
 import type { Key, LogRecord, RecordWrite, Stamp } from '../replica/types.ts';
 import { Space } from '../replica/types.ts';
+import { isConditional } from './conditional-writes.ts';
 import { valueOf } from './version.ts';
 
 /** Of two concurrent writes to a key, one has lost, as a whole or in one field. */
@@ -22,6 +23,8 @@ export interface Conflict {
    * bytes: copy what you keep.
    */
   readonly value: Uint8Array | null;
+  /** Both writes were conditional, so two clients believe that they have won. */
+  readonly compareAndSwap?: true;
 }
 
 export type ConflictListener = (conflict: Conflict) => void;
@@ -29,7 +32,12 @@ export type ConflictListener = (conflict: Conflict) => void;
 const stampOf = ({ lamport, log }: Stamp): Stamp => ({ lamport, log });
 
 /** The conflict of two writes that do not merge: the higher stamp has won. */
-export function lastWriterConflict(winner: LogRecord, loser: LogRecord, lost: RecordWrite): Conflict {
+export function lastWriterConflict(
+  winner: LogRecord,
+  won: RecordWrite,
+  loser: LogRecord,
+  lost: RecordWrite,
+): Conflict {
   return {
     key: lost.key,
     space: lost.space,
@@ -39,5 +47,6 @@ export function lastWriterConflict(winner: LogRecord, loser: LogRecord, lost: Re
     winner: stampOf(winner),
     loser: stampOf(loser),
     value: lost.valueLength < 0 ? null : valueOf(loser, lost),
+    ...(isConditional(winner, won) && isConditional(loser, lost) ? { compareAndSwap: true } : {}),
   };
 }

@@ -40,7 +40,9 @@ export function applyLastWriter(
         : record.log !== old.log && !inContext(old.context(), record)
     ) {
       onConflict(
-        order > 0 ? lastWriterConflict(record, old, head.write!) : lastWriterConflict(old, record, write),
+        order > 0
+          ? lastWriterConflict(record, write, old, head.write!)
+          : lastWriterConflict(old, head.write!, record, write),
       );
     }
     if (order < 0) return false;

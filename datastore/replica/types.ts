@@ -24,6 +24,8 @@ export interface Write {
   readonly lease: bigint;
   /** What merging this write with concurrent ones requires; see merge/merge-metadata.ts. */
   readonly mergeMetadata?: Uint8Array;
+  /** True if its transaction has compared the key. */
+  readonly conditional?: boolean;
   /** True for a merge record (protocol rule 4), which does not change the value of its key. */
   readonly merged?: boolean;
 }

@@ -54,6 +54,7 @@ export function storeFigures(parts: ReplicaParts, api: ApiServer): StoreFigures 
     ...store.kv.stats,
     writtenBytes: store.written.byPrefix,
     conflicts: store.conflicts.counts,
+    lostSwaps: store.conflicts.lostSwaps,
     connections: api.stats.connections,
     calls: api.stats.calls,
     clientMemoryBytes: api.memoryBytes,

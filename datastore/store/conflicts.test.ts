@@ -17,6 +17,20 @@ const conflict = (key: string, value: Uint8Array | null): Conflict => ({
   value,
 });
 
+test('the alarm for a lost compare-and-swap ends after an hour, and a replay does not raise it', () => {
+  let nowMs = 1_000;
+  const log = new Conflicts({ wallMs: () => nowMs });
+  const lostSwap = { ...conflict('k', null), compareAndSwap: true as const };
+  log.add(lostSwap);
+  log.recovered();
+  expect([log.hasRecentLostSwap, log.lostSwaps]).toEqual([false, 0]);
+  log.add(lostSwap);
+  nowMs += 3_599_000;
+  expect([log.hasRecentLostSwap, log.lostSwaps]).toEqual([true, 1]);
+  nowMs += 1_000;
+  expect([log.hasRecentLostSwap, log.lostSwaps]).toEqual([false, 1]);
+});
+
 test('losing writes are counted and kept with a copy of their value', () => {
   const log = new Conflicts({ wallMs: () => 1_000 });
   const value = new Uint8Array([1, 2]);

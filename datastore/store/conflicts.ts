@@ -42,6 +42,8 @@ export interface LoggedConflict {
   readonly size: number | null;
   /** The lost value, or the field as text. Null if it is longer than `limits.conflict_value_bytes`. */
   readonly value: Uint8Array | null;
+  /** See `Conflict`. */
+  readonly compareAndSwap?: true;
 }
 
 export interface Count {
@@ -52,6 +54,7 @@ export interface Count {
 
 /** Memory of an entry besides key, path and value, about. */
 const OVERHEAD_BYTES = 256;
+const LOST_SWAP_ALARM_MS = 3_600_000;
 const written = ({ lamport, log }: Stamp): LoggedWrite => ({ lamport, log: logName(log) });
 
 export class Conflicts {
@@ -62,6 +65,8 @@ export class Conflicts {
   #bytes = 0;
   #dropped = 0;
   #recovering = true;
+  #lostSwaps = 0;
+  #lostSwapMs = -Infinity;
 
   constructor(clock: Pick<Clock, 'wallMs'>) {
     this.#clock = clock;
@@ -72,9 +77,13 @@ export class Conflicts {
     this.#recovering = false;
   }
 
-  add({ key, space, kind: given, rule, path, winner, loser, value }: Conflict): void {
+  add({ key, space, kind: given, rule, path, winner, loser, value, compareAndSwap }: Conflict): void {
     const kind = this.#knownKind(given);
     this.#count(kind, rule);
+    if (compareAndSwap === true && !this.#recovering) {
+      this.#lostSwaps++;
+      this.#lostSwapMs = this.#clock.wallMs();
+    }
     this.#keep({
       timeMs: this.#recovering ? null : this.#clock.wallMs(),
       key,
@@ -85,6 +94,7 @@ export class Conflicts {
       winner: written(winner),
       loser: written(loser),
       ...valueToKeep(value),
+      ...(compareAndSwap === true ? { compareAndSwap } : {}),
     });
   }
 
@@ -123,6 +133,16 @@ export class Conflicts {
   /** Since the process started, replay not included. */
   get counts(): Iterable<Count> {
     return this.#counts.values();
+  }
+
+  /** Conflicts of two conditional writes since the process started. */
+  get lostSwaps(): number {
+    return this.#lostSwaps;
+  }
+
+  /** Whether there was one within the last hour. Nothing is left to repair, so the alarm ends by itself. */
+  get hasRecentLostSwap(): boolean {
+    return Math.abs(this.#clock.wallMs() - this.#lostSwapMs) < LOST_SWAP_ALARM_MS;
   }
 
   /** The oldest first. */

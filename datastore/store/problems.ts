@@ -2,6 +2,7 @@
 import type { ForcedRemovals } from '../membership/forced-removals.ts';
 import type { Membership } from '../membership/membership.ts';
 import { ALL_MEMBERS } from './alarms.ts';
+import type { Conflicts } from './conflicts.ts';
 import { COUNTER_LOW } from './counter-guard.ts';
 import type { CounterGuard } from './counter-guard.ts';
 import { KEPT_DELETIONS } from './kept-deletions.ts';
@@ -17,6 +18,11 @@ import { QUOTA_PROBLEM } from './quota.ts';
 /** A replica cannot join because no majority of the members agrees. */
 const NO_MAJORITY = 'NO-MAJORITY';
 
+const LOST_SWAP = 'lostCompareAndSwap';
+const LOST_SWAP_PROBLEM =
+  'within the last hour, a compare-and-swap of one key succeeded at two replicas, and one write is lost. ' +
+  '"edgestore conflicts" lists the keys. Clients that compare and swap must all use the same replica';
+
 export interface ProblemSources {
   readonly self: MemberInfo;
   readonly maintenance: Maintenance;
@@ -26,6 +32,7 @@ export interface ProblemSources {
   readonly counter: CounterGuard;
   readonly membership: Membership;
   readonly deletions: KeptDeletions;
+  readonly conflicts: Conflicts;
 }
 
 /** Names of the alarms that this replica has raised. `maintenance` has etcd's alarms of all replicas. */
@@ -41,6 +48,7 @@ export function raisedAlarms(sources: ProblemSources): string[] {
   if (counter.problem !== null) own.push(COUNTER_LOW);
   if (membership.problem !== null) own.push(NO_MAJORITY);
   if (sources.deletions.problem !== null) own.push(KEPT_DELETIONS);
+  if (sources.conflicts.hasRecentLostSwap) own.push(LOST_SWAP);
   return own;
 }
 
@@ -53,5 +61,6 @@ export function problemsOf(sources: ProblemSources): string[] {
     sources.forcedRemovals.problem,
     sources.localKeys.problem,
     sources.counter.problem,
+    sources.conflicts.hasRecentLostSwap ? LOST_SWAP_PROBLEM : null,
   ].filter((text) => text !== null);
 }

@@ -23,6 +23,7 @@ export interface StoreFigures {
   readonly eventsSent: number;
   /** Writes that lost to a concurrent write. */
   readonly conflicts: Iterable<{ readonly kind: string; readonly rule: string; readonly count: number }>;
+  readonly lostSwaps: number;
   readonly connections: number;
   readonly calls: number;
   readonly clientMemoryBytes: number;
@@ -57,6 +58,7 @@ const storeMetricValues: Partial<Record<MetricName, (figures: StoreFigures) => n
   edgestore_client_memory_bytes: ({ clientMemoryBytes }) => clientMemoryBytes,
   edgestore_drain_state: ({ drainState }) => drainState,
   edgestore_merge_pending_keys: ({ mergePending }) => mergePending,
+  edgestore_lost_compare_and_swaps_total: ({ lostSwaps }) => lostSwaps,
   edgestore_kept_deletions_ratio: ({ keptDeletionsRatio }) => keptDeletionsRatio,
   etcd_server_has_leader: ({ serving }) => (serving ? 1 : 0),
 };

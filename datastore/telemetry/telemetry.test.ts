@@ -42,6 +42,7 @@ const figures = {
   serving: true,
   drainState: 0,
   mergePending: 0,
+  lostSwaps: 0,
   keptDeletionsRatio: 0.25,
 };
 const peer = {

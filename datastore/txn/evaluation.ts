@@ -29,6 +29,9 @@ import { SortTarget } from './types.ts';
 /** Values that are compared in one step. */
 const COMPARED_BYTES = 262_144;
 
+const covers = ({ start, end }: KeyRange, key: Key): boolean =>
+  end === undefined ? key === start : key >= start && (end === '\0' || key < end);
+
 export interface EvaluationPorts {
   readonly keyspace: Keyspace;
   /** Keys that are never replicated. */
@@ -63,6 +66,8 @@ export class Evaluation {
   deletedNothing = false;
   /** The keys written so far; null: deleted. */
   readonly #written = KeyMap.large<KeyValue | null>();
+  /** The keys on which the choice of a branch has depended. */
+  readonly #compared: KeyRange[] = [];
   /** Whether each transaction, the nested ones included, takes its success branch. */
   readonly #choices = new Map<TxnRequest, boolean>();
 
@@ -110,6 +115,7 @@ export class Evaluation {
     const { keyspace, striding } = this.#ports;
     let success = true;
     for (const compare of request.compare) {
+      this.#compared.push(compare.range);
       success =
         compare.range.end === undefined
           ? succeeds(compare, keyspace.get(compare.range.start, this.#base), striding)
@@ -260,7 +266,9 @@ export class Evaluation {
   #write(write: Write): void {
     // A record holds each key once, and a revision changes it once.
     if (this.#written.size > 0 && this.#written.get(write.key) !== undefined) throw errDuplicateKey();
-    this.#collect(write);
+    this.#collect(
+      this.#compared.some((range) => covers(range, write.key)) ? { ...write, conditional: true } : write,
+    );
   }
 
   #collect(write: Write): void {
