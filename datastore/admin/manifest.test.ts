@@ -1,5 +1,6 @@
 import { expect, test } from '@jest/globals';
 import { load } from 'js-yaml';
+import { printableLines } from '../base/printable.ts';
 import { configure } from '../config/config.ts';
 import { ignoredOptions, unsupportedOptions } from '../config/compatibility.ts';
 import { options } from '../config/options.ts';
@@ -23,7 +24,7 @@ interface PodManifest {
 function pod(...args: string[]): PodManifest {
   const printed: string[] = [];
   expect(manifest(args, (text) => printed.push(text))).toBe(0);
-  return load(printed.join('\n')) as PodManifest;
+  return load(printableLines(printed.join('\n'))) as PodManifest;
 }
 
 const FLAGS = [
@@ -172,4 +173,9 @@ test('each option that takes a path has a type that says so, or the pod would no
     .filter(({ name, type }) => type.paths === undefined && !unused.includes(name));
   // `manifest` refuses it.
   expect(forgotten.map(({ name }) => name)).toEqual(['config-file']);
+});
+
+test('arguments reach the replica unchanged, through the terminal and the kubelet', () => {
+  const { spec } = pod('--image', 'i', '--', '--data-dir=/d', '--name=a\u202eb', '--local-keys=/$(X)$$');
+  expect(spec.containers[0]?.args.slice(2, 4)).toEqual(['--name=a\u202eb', '--local-keys=/$$(X)$$$$']);
 });

@@ -5,6 +5,7 @@
 import { dirname, isAbsolute, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { dump } from 'js-yaml';
+import { printable } from '../base/printable.ts';
 import { configure } from '../config/config.ts';
 import { ConfigError } from '../config/errors.ts';
 import { namedPaths } from '../config/options.ts';
@@ -148,7 +149,8 @@ export function staticPod(serveFlags: readonly string[], options: StaticPodOptio
           image: options.image,
           imagePullPolicy: 'IfNotPresent',
           command: ['edgestore'],
-          args: ['serve', ...args],
+          // The kubelet expands $(NAME), and takes $$ for $.
+          args: ['serve', ...args.map((arg) => arg.replaceAll('$', () => '$$'))],
           resources: { requests: { cpu: options.cpu, memory: options.memory } },
           securityContext: {
             allowPrivilegeEscalation: false,
@@ -197,6 +199,8 @@ export function manifest(args: readonly string[], print: (text: string) => void)
     cpu: values.cpu,
     memory: values.memory,
   });
-  print(dump(pod, { lineWidth: -1, noRefs: true }).trimEnd());
+  // Invisible characters are printed as escapes, which YAML reads only in double quotes.
+  const forceQuotes = args.some((arg) => printable(arg) !== arg);
+  print(dump(pod, { lineWidth: -1, noRefs: true, forceQuotes, quoteStyle: 'double' }).trimEnd());
   return 0;
 }
