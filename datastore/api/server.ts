@@ -18,7 +18,7 @@ import { type HttpHandler, asRequest, asResponse, sendJson } from './http/types.
 import { allMethods, alwaysServed } from './services/all.ts';
 import { ApiListener, type ListenerProtocols } from './grpc/listener.ts';
 import type { ConnectionShedder } from './grpc/connection-shedder.ts';
-import { GrpcServer } from './grpc/server.ts';
+import { GrpcServer, waitsForTurn } from './grpc/server.ts';
 import type { CertificateReloader } from './grpc/certificate-reloader.ts';
 import { type CallObserver, type Method, unobserved } from './grpc/types.ts';
 import { TurnBudget } from './turn-budget.ts';
@@ -92,11 +92,9 @@ const differOnlyInTls = (a: Address, b: Address): boolean =>
   a.tls !== b.tls && a.port !== 0 && a.port === b.port && a.host === b.host && a.path === b.path;
 
 /**
- * These calls may wait for ever, so they have a budget of their own. In that of the other waiting requests
- * they could get all writes refused, even the Unlock that they wait for.
+ * Calls that wait for their turn have a budget of their own, this part of the other one. In that of the other
+ * waiting requests they could get all writes refused, even the Unlock that they wait for.
  */
-const waitsForTurn = ({ name }: Method): boolean => name === 'Lock' || name === 'Campaign';
-/** Its size, as a part of the other budget. */
 const LOCK_BUDGET = 0.25;
 
 export class ApiServer {
@@ -112,6 +110,8 @@ export class ApiServer {
   readonly #listeners: ApiListener[] = [];
   /** null: clients can do without TLS. */
   #neededCertificates: CertificateReloader | null = null;
+  /** Those that serve the gateway. */
+  readonly #clientListeners: ApiListener[] = [];
 
   constructor(options: ApiOptions) {
     this.#options = options;
@@ -224,6 +224,7 @@ export class ApiServer {
         onRequest: (request, response) => handler(asRequest(request), asResponse(response)),
       });
       this.#listeners.push(listener);
+      if (handler === this.#http) this.#clientListeners.push(listener);
       return listener.open();
     };
     try {
@@ -252,9 +253,9 @@ export class ApiServer {
     this.#grpc.attach(socket);
   }
 
-  /** Ends every call with `error` and closes all connections. New connections are still accepted. */
+  /** Ends every call with `error` and closes the connections of all clients. New ones are accepted. */
   async closeAll(error: EtcdError): Promise<void> {
-    await this.#grpc.closeAll(error);
+    await Promise.all([this.#grpc.closeAll(error), this.#closeHttp1Clients()]);
   }
 
   /**
@@ -263,13 +264,25 @@ export class ApiServer {
    */
   async drain(graceMs: number): Promise<void> {
     for (const listener of this.#listeners) listener.stopAccepting();
+    const { clock } = this.#options;
+    const endMs = clock.monotonicMs() + graceMs;
     await this.#grpc.drain(graceMs, errStopped());
+    // Calls of the gateway.
+    while (!this.#waiting.isEmpty && clock.monotonicMs() < endMs)
+      await new Promise<void>((resolve) => clock.after(limits.drain_look_ms, resolve));
+    await this.#closeHttp1Clients();
+  }
+
+  async #closeHttp1Clients(): Promise<void> {
+    await Promise.all(this.#clientListeners.map((listener) => listener.closeHttp1Clients()));
+    // A Lock call that has ended deletes its key. That must precede the flush that may follow.
+    await new Promise<void>((resolve) => this.#options.clock.soon(resolve));
   }
 
   /** Closes all listeners and connections at once. */
   async stop(): Promise<void> {
     this.#grpc.destroy();
     await Promise.all(this.#listeners.map((listener) => listener.close()));
-    this.#listeners.length = 0;
+    this.#listeners.length = this.#clientListeners.length = 0;
   }
 }
