@@ -25,7 +25,7 @@ const flags = {
   },
   ...endpointsFlags,
   ...adminTokenFlag,
-  timeout: { type: 'string', value: 'SECONDS', default: '15', help: 'Time that the replica has to respond.' },
+  timeout: { type: 'string', value: 'SECONDS', default: '90', help: 'Time that the replica has to respond.' },
   ...helpFlag,
 } as const;
 
@@ -36,7 +36,7 @@ export const memberUsage = usage(
     `  list                        list the members
   add NAME --peer-urls URL    add a member, and print the settings with which to start its replica
   update ID --peer-urls URL   change the peer URLs of a member
-  remove ID                   remove a member for good; drain its replica first (edgestore drain)
+  remove ID                   remove a member for good; if its replica runs, it is drained first
   evict ID                    remove a member that is away; its slot is kept, and it can join again
   force-remove ID...          remove members without the consent of a majority`,
     `

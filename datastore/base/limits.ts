@@ -246,6 +246,14 @@ export const limits = {
   peer_urls_bytes: 2_048,
   /** How long a membership change is attempted. */
   membership_change_ms: 5_000,
+  /** A member without a link that is silent for this long is removed without a drain. A few pulses. */
+  removal_silence_ms: 3_000,
+  /** How long a removal waits for the member's drain: rounds of anti-entropy, if there is no direct link. */
+  removal_drain_ms: 30_000,
+  /** How long it then waits until all connected members hold the data. */
+  removal_copies_ms: 500,
+  /** How long a member stays drained for a removal. Much longer than the drain and the vote together. */
+  removal_hold_ms: 60_000,
   /**
    * Interval at which a replica checks for pending proposals and for members that have been away too long.
    */

@@ -114,7 +114,8 @@ export class Acknowledgements {
   }
 
   /** Brings the figures of a peer that depend on the time up to date. */
-  updateStats({ stats, ackedClock, link, logSinceMs }: Peer): void {
+  updateStats({ stats, ackedClock, link, logSinceMs, draining }: Peer): void {
+    stats.draining = draining;
     const now = this.#clock.monotonicMs();
     const beyond = this.#unacked.beyond(ackedClock, now);
     // A new member lacks writes whose age is no longer known, because all others hold them.

@@ -204,6 +204,8 @@ export const emptyStats = (name: string) => ({
   name,
   connected: false,
   state: null as MemberState | null,
+  /** Whether the peer has said on its newest link that it is being drained. */
+  draining: false,
   /** How long nothing has been heard of the peer, directly or through others. */
   awayMs: 0,
   connects: 0,

@@ -9,6 +9,8 @@
  * to another replica as a whole; there they list again and resume their watches. Another replica becomes the
  * keeper of its leases. A restart cancels the drain. A drained replica is draining again when a member joins
  * or gets a new disk, which lacks the data.
+ *
+ * An administrator starts and cancels a drain. A removal (departure.ts) holds and releases one.
  */
 import { errUnavailable, EtcdError } from '../base/errors.ts';
 import type { Clock } from '../host/host.ts';
@@ -54,6 +56,10 @@ export class DrainController {
   #number = 0;
   #finished: Promise<void> = Promise.resolve();
   #leaving = false;
+  /** Whether an administrator has started the drain, so that it outlasts a removal that fails. */
+  #isOrdered = false;
+  #isHeld = false;
+  #isQuiet = false;
   #stopped = false;
   #obstacle: string | null = null;
   /** The logs of the members that the drain has waited for. */
@@ -73,6 +79,16 @@ export class DrainController {
     return this.#leaving;
   }
 
+  /** Whether a member is about to remove this replica. */
+  get isHeld(): boolean {
+    return this.#isHeld;
+  }
+
+  /** Whether no client gets an answer any more, and all that remains is to wait for other members. */
+  get isQuiet(): boolean {
+    return this.#isQuiet;
+  }
+
   /** The state as a number, for metrics. */
   get stateCode(): number {
     return stateCodes[this.#state];
@@ -90,6 +106,25 @@ export class DrainController {
 
   /** Starts a drain, or joins the one under way. Resolves when it has finished or was cancelled. */
   drain(): Promise<void> {
+    this.#isOrdered = true;
+    return this.#begin();
+  }
+
+  /** Drains for a removal. Until `release`, the drain cannot be cancelled. */
+  hold(): void {
+    if (this.#isHeld) return;
+    this.#isHeld = true;
+    this.#begin().catch((error: unknown) => this.#ports.log.error('drain failed', { error }));
+  }
+
+  /** The removal will not happen: serves again, unless an administrator has started a drain, too. */
+  release(): void {
+    if (!this.#isHeld) return;
+    this.#isHeld = false;
+    if (!this.#isOrdered && !this.#leaving) this.undrain();
+  }
+
+  #begin(): Promise<void> {
     if (this.#state !== 'serving') return this.#finished;
     this.#state = 'draining';
     this.#ports.announce(true);
@@ -116,12 +151,17 @@ export class DrainController {
 
   /**
    * Cancels the drain and serves clients again.
-   * @throws EtcdError once the replica has asked to leave
+   * @throws EtcdError while the replica is being removed, and once it has asked to leave
    */
   undrain(): void {
     if (this.#state === 'serving') return;
     if (this.#leaving)
       throw errUnavailable('the drain cannot be cancelled: the replica is already leaving the cluster');
+    if (this.#isHeld)
+      throw errUnavailable(
+        'the drain cannot be cancelled now: the replica is being removed. If that fails, it ends by itself',
+      );
+    this.#isOrdered = this.#isQuiet = false;
     this.#number++;
     this.#obstacle = null;
     this.#state = 'serving';
@@ -177,6 +217,7 @@ export class DrainController {
       if (obstacle !== null && obstacle !== this.#obstacle)
         log.warn('the drain cannot finish yet', { obstacle });
       this.#obstacle = obstacle;
+      this.#isQuiet = obstacle === null;
       if (obstacle !== null) {
         await new Promise<void>((resolve) => clock.after(RETRY_MS, resolve));
         continue;

@@ -18,6 +18,7 @@ import { identify, memberIdFor } from '../lifecycle/identity.ts';
 import { QuarantineKeeper } from '../lifecycle/quarantine-keeper.ts';
 import { recoverFromPeers, withoutRecovery } from '../lifecycle/recover-from-peers.ts';
 import type { BlockedPeers } from '../lifecycle/blocked-peers.ts';
+import { Removal } from '../lifecycle/removal.ts';
 import { Replication } from '../lifecycle/replication.ts';
 import { refuseUnfinishedRestore } from '../lifecycle/restore.ts';
 import { ServingState } from '../lifecycle/serving.ts';
@@ -225,6 +226,10 @@ async function start(
     },
     stop: () => api.stop(),
   });
+
+  await services.start(
+    new Removal({ store, replication, drain, clock: host.clock, random: host.random, log }),
+  );
 
   const ready = replication.ready.then((reason) => {
     caughtUp = true;

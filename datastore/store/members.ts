@@ -31,6 +31,16 @@ export interface ListedMember {
 interface Published {
   readonly name: string;
   readonly clientURLs: readonly string[];
+  /** Absent if the member runs a release that does not drain when it is about to be removed. */
+  readonly drainsOnRequest?: true;
+}
+
+/** How members are removed once this replica has links to them: lifecycle/removal.ts. */
+export interface SafeRemoval {
+  /** Drains the member if it runs, and removes it. @throws EtcdError */
+  remove(id: bigint): Promise<Configuration>;
+  /** Only drains it, for a removal by force. @throws EtcdError */
+  takeOverData(id: bigint): Promise<void>;
 }
 
 const PREFIX = 'member/';
@@ -42,6 +52,7 @@ export const isPublication = ({ space, key }: Pick<Write, 'space' | 'key'>): boo
 export class Members {
   readonly clusterId: bigint;
   readonly memberId: bigint;
+  safeRemoval: SafeRemoval | null = null;
   readonly #self: MemberInfo;
   readonly #membership: Membership;
   readonly #forced: ForcedRemovals;
@@ -87,7 +98,8 @@ export class Members {
 
   #publication(): Write & { readonly value: Buffer } {
     const { id, name, clientURLs } = this.#self;
-    const value = Buffer.from(JSON.stringify({ name, clientURLs } satisfies Published));
+    const published: Published = { name, clientURLs, drainsOnRequest: true };
+    const value = Buffer.from(JSON.stringify(published));
     return { space: Space.system, key: PREFIX + id.toString(16), value, lease: 0n };
   }
 
@@ -105,8 +117,21 @@ export class Members {
     return { member, members };
   }
 
-  /** Removes a member for good. To keep all of its data, drain it first. */
+  /** False if the member has published that it runs an earlier release. */
+  drainsOnRequest(id: bigint): boolean {
+    const published = this.#published(id);
+    return id === this.memberId || published === undefined || published.drainsOnRequest === true;
+  }
+
+  /** Removes a member for good. If it runs, it is drained first. */
   async remove(id: bigint): Promise<readonly ListedMember[]> {
+    return this.safeRemoval === null
+      ? this.removeUndrained(id)
+      : this.#list(await this.safeRemoval.remove(id));
+  }
+
+  /** Removes a member for good. Writes that only it holds are lost. */
+  async removeUndrained(id: bigint): Promise<readonly ListedMember[]> {
     return this.#list(await this.#membership.proposeAgainst(id, removing(id)));
   }
 

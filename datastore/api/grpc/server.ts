@@ -9,6 +9,7 @@ import { PacedEnds } from '../../host/paced-ends.ts';
 import type { TimeSlices } from '../../host/time-slices.ts';
 import { http2Request } from '../http/http2-request.ts';
 import type { HttpRequest, HttpResponse } from '../http/types.ts';
+import { outlastsDrain } from '../interruptible.ts';
 import { Http2Connection } from '../http2/connection.ts';
 import type { Headers } from '../http2/hpack.ts';
 import type { Http2Stream, StreamHandler } from '../http2/stream.ts';
@@ -72,6 +73,7 @@ export class GrpcServer {
   readonly #methods = new Map<string, Method>();
   readonly #services = new Set<string>();
   readonly #connections = new Set<Http2Connection>();
+  readonly #clients = new WeakMap<Http2Connection, ClientInfo>();
   readonly #pending = new Set<GrpcCall>();
   readonly #environment: CallEnvironment;
 
@@ -143,6 +145,7 @@ export class GrpcServer {
       },
     });
     this.#connections.add(connection);
+    this.#clients.set(connection, client);
     const start = clock.after(this.#options.connectionStartMs ?? connectionStartMs, () => {
       if (!connection.settled) this.#timedOut(connection);
     });
@@ -165,10 +168,16 @@ export class GrpcServer {
     });
   }
 
-  /** Ends every call with `error` and closes all connections, so that clients connect elsewhere. */
-  async closeAll(error: EtcdError): Promise<void> {
-    for (const call of [...this.#pending]) call.end(error);
-    const connections = [...this.#connections];
+  /**
+   * Ends every call with `error` and closes all connections, so that clients connect elsewhere.
+   * @param spares calls that go on. Their connections take no new calls, and close after the last one
+   */
+  async closeAll(error: EtcdError, spares = outlastsDrain): Promise<void> {
+    for (const call of [...this.#pending]) if (!spares(call.method)) call.end(error);
+    const waiting = new Set([...this.#pending].flatMap((call) => (spares(call.method) ? call.client : [])));
+    const isSpared = (connection: Http2Connection): boolean => waiting.has(this.#clients.get(connection)!);
+    void this.#drainConnections([...this.#connections].filter(isSpared));
+    const connections = [...this.#connections].filter((connection) => !isSpared(connection));
     await this.#atMost(flushMs, this.#drainConnections(connections));
     for (const connection of connections) connection.destroy();
   }
@@ -181,7 +190,7 @@ export class GrpcServer {
     for (const call of [...this.#pending])
       if (call.method.type !== 'unary' || waitsForTurn(call.method)) call.end(error);
     await this.#atMost(graceMs, this.#drainConnections([...this.#connections]));
-    await this.closeAll(error);
+    await this.closeAll(error, () => false);
   }
 
   /** Closes every connection at once. */

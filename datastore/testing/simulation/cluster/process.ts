@@ -7,6 +7,7 @@ import type { Settings } from '../../../config/settings.ts';
 import type { Host, Network } from '../../../host/host.ts';
 import type { Logger } from '../../../host/log.ts';
 import type { DrainController } from '../../../lifecycle/drain.ts';
+import { Removal } from '../../../lifecycle/removal.ts';
 import type { Replication } from '../../../lifecycle/replication.ts';
 import type { ServingState } from '../../../lifecycle/serving.ts';
 import type { WriteAcks } from '../../../lifecycle/write-acks.ts';
@@ -18,6 +19,7 @@ import { storeEndpoint } from '../api/endpoint.ts';
 import type { ClientEndpoint } from '../api/endpoint.ts';
 import { grpcEndpoint } from '../api/grpc-endpoint.ts';
 import type { Observer } from '../checks/observer.ts';
+import { present } from './program.ts';
 import type { Program } from './program.ts';
 
 export class SimProcess {
@@ -41,6 +43,7 @@ export class SimProcess {
   /** Whether it may serve as far as its disk and its cluster are concerned. */
   #ready = false;
   #acks: WriteAcks | null = null;
+  #removal: Removal | null = null;
   readonly program: Program;
 
   constructor(program: Program, clock: MachineClock, number: number) {
@@ -147,6 +150,11 @@ export class SimProcess {
     patch?.(replication);
     this.#acks!.holders = (clock) => replication.gossip.countHolders(clock);
     if (this.dead) return;
+    if (this.program === present) {
+      const { clock, random } = host;
+      this.#removal = new Removal({ store, replication, drain: this.drainController!, clock, random, log });
+      this.#removal.run();
+    }
     await replication.ready.catch((error: unknown) => {
       // When the process stops before it could serve, this is no error.
       if (!this.stopping) throw error;
@@ -158,6 +166,7 @@ export class SimProcess {
 
   /** Stops as on SIGTERM. */
   async stop(): Promise<void> {
+    this.#removal?.stop();
     this.state.stop();
     this.stopping = true;
     this.closeConnections();

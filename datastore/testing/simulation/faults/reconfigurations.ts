@@ -12,6 +12,7 @@ import type { SimCluster } from '../cluster/cluster.ts';
 import { memberId } from '../cluster/node-settings.ts';
 import type { SimNode } from '../cluster/node.ts';
 import type { SimProcess } from '../cluster/process.ts';
+import { removeMember, removeUnderWrites } from './removals.ts';
 
 const NODES_MAX = 8;
 const DRAIN_MS = 10_000;
@@ -53,11 +54,14 @@ export class Reconfigurations {
     this.#cluster.background(async () => {
       await this.#drain(node, process, this.#random.chance(0.5) ? DRAIN_MS : this.#random.float() * 1_000);
       await this.#cluster.sleep(this.#random.float() * 500);
-      if (!process.dead) process.drainController!.undrain();
+      await this.#undrain(process);
     });
   }
 
-  /** Removes a member for good, most of the time after a drain. Then no acknowledged write may be lost. */
+  /**
+   * Removes a member for good, after a drain or while its clients write. No acknowledged write may be lost,
+   * unless the member was out of reach.
+   */
   scaleIn(node: SimNode): void {
     const cluster = this.#cluster;
     const { process } = node;
@@ -66,14 +70,14 @@ export class Reconfigurations {
     cluster.removing = true;
     cluster.counters.add('fault scale in');
     cluster.background(async () => {
-      const drain = this.#random.chance(0.75);
-      if (!drain || (await this.#drain(node, process, DRAIN_MS))) {
-        const removed = await this.#request((store) => store.cluster.remove(memberId(node.slot)), node);
+      const drain = this.#random.chance(0.4);
+      if (!drain) await removeUnderWrites(cluster, node, this.#random);
+      else if (await this.#drain(node, process, DRAIN_MS)) {
+        const removed = await removeMember(cluster, node, this.#random);
         // A drain does not survive a restart.
-        const drained = drain && node.process === process && process.drainController!.state === 'drained';
-        if (removed) node.leave(drained);
+        if (removed) node.leave(node.process === process && process.drainController!.state === 'drained');
       }
-      if (!node.left && !process.dead) process.drainController!.undrain();
+      if (drain && !node.left) await this.#undrain(process);
       cluster.removing = false;
     });
   }
@@ -188,6 +192,12 @@ export class Reconfigurations {
       .flatMap((member) => member.peerURLs);
     const reason = 'it is an old copy, because a frame has more of its log';
     node.processFailed(process, new StaleDataError('data', reason, peerURLs));
+  }
+
+  /** Cancels a drain, as soon as no removal prevents that. */
+  async #undrain(process: SimProcess): Promise<void> {
+    while (!process.dead && process.drainController!.isHeld) await this.#cluster.sleep(200);
+    if (!process.dead) process.drainController!.undrain();
   }
 
   /**

@@ -60,7 +60,7 @@ test('force-remove does not split the others while the member prevents the vote'
   const cluster = await ScriptedCluster.start();
   await cluster.synchronize();
   const store = cluster.store(0);
-  store.cluster.remove = () => Promise.reject(new Error('timed out'));
+  store.cluster.removeUndrained = () => Promise.reject(new Error('timed out'));
   const removal = forceRemove(store, cluster.node(0).process!.replication!, [memberId(2)]);
   await expect(cluster.answer(removal)).rejects.toThrow('r2 is still running');
   expect(store.membership.number).toBe(1);

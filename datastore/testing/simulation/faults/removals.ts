@@ -1,0 +1,84 @@
+/** `member remove` in the random simulation, and the check that it loses no acknowledged write. */
+import { EtcdError } from '../../../base/errors.ts';
+import { limits } from '../../../base/limits.ts';
+import { logName } from '../../../replica/types.ts';
+import type { SimRandom } from '../../sim-random.ts';
+import { check } from '../checks/violation.ts';
+import type { SimCluster } from '../cluster/cluster.ts';
+import { memberId } from '../cluster/node-settings.ts';
+import type { SimNode } from '../cluster/node.ts';
+import type { SimProcess } from '../cluster/process.ts';
+import { present } from '../cluster/program.ts';
+
+const ATTEMPTS_MAX = 4;
+const LOOK_MS = 20;
+/** How long a removed replica goes on running, unless it ends by itself. */
+const AFTERMATH_MS = 2_000;
+
+/**
+ * Tells one member after the other to remove a member.
+ * @param watch called often with the process that has the command. Given it, that may be the member's own
+ * @returns whether a member has confirmed the removal
+ */
+export async function removeMember(
+  cluster: SimCluster,
+  node: SimNode,
+  random: SimRandom,
+  watch?: (asked: SimProcess) => void,
+): Promise<boolean> {
+  const id = memberId(node.slot);
+  for (let n = 0; n < ATTEMPTS_MAX && cluster.busy && !node.left; n++) {
+    const candidates = cluster.serving.filter((other) => other !== node || watch !== undefined);
+    if (candidates.length > 0) {
+      const asked = random.pick(candidates).process!;
+      const { cluster: members, membership } = asked.store!;
+      let outcome: 'removed' | 'failed' | undefined;
+      members.remove(id).then(
+        () => (outcome = 'removed'),
+        (error: unknown) => {
+          outcome = 'failed';
+          if (!(error instanceof EtcdError) && !asked.dead && !asked.stopping) cluster.fail(error);
+        },
+      );
+      while (outcome === undefined && !asked.dead) {
+        if (membership.configuration.members.some((member) => member.id === id)) watch?.(asked);
+        await cluster.sleep(LOOK_MS);
+      }
+      if (outcome === 'removed') return true;
+    }
+    await cluster.sleep(200 + random.float() * 600);
+  }
+  return false;
+}
+
+/**
+ * Removes a member that serves clients. If those who got the command heard from it all the time, the
+ * remaining members must hold every write that it has acknowledged, up to the end of its process.
+ */
+export async function removeUnderWrites(
+  cluster: SimCluster,
+  node: SimNode,
+  random: SimRandom,
+): Promise<void> {
+  const logs = new Set(node.disk.logs);
+  const records = () => [...logs].flatMap((log) => cluster.registry.logs.get(log) ?? []);
+  const excused = new Set(records().filter(({ mayBeLost }) => mayBeLost));
+  let wasInReach = true;
+  const watch = ({ program, replication, store }: SimProcess): void => {
+    for (const log of node.disk.logs) logs.add(log);
+    wasInReach &&= program === present && !node.outdated;
+    if (store!.self.slot === node.slot) return;
+    wasInReach &&= replication!.reachable(node.slot) && replication!.awayMs(node.slot) < limits.relay_ms;
+  };
+  if (!(await removeMember(cluster, node, random, watch))) return;
+  await cluster.sleep(AFTERMATH_MS);
+  node.leave();
+  if (!wasInReach) return;
+  for (const { log, lamport } of records().filter((record) => record.acknowledged && !excused.has(record)))
+    check(
+      cluster.nodes.some((other) => other.everHeld(log) >= lamport),
+      () =>
+        `${node.name} has acknowledged ${logName(log)} up to ${lamport}, and that was lost by its removal`,
+    );
+  cluster.counters.add('check removed under writes');
+}
