@@ -72,9 +72,20 @@ export function ordinalOf(name: string): number | null {
  * different -N that can be a slot, the ordinals are these numbers; otherwise they are the positions in the
  * sorted list.
  */
-export function ordinals(names: readonly string[]): Map<string, number> {
+export function ordinals(names: readonly string[], slotBase = 0): Map<string, number> {
   const sorted = names.toSorted();
   const numbers = sorted.map((name) => ordinalOf(name) ?? Number.NaN);
-  const usable = numbers.every((n) => n < limits.slots) && new Set(numbers).size === numbers.length;
+  const usable =
+    numbers.every((n) => slotBase + n < limits.slots) && new Set(numbers).size === numbers.length;
   return new Map(sorted.map((name, i) => [name, usable ? (numbers[i] ?? i) : i]));
 }
+
+/** --slot-base plus the number at the end of a name; null if there is none, or that is no slot. */
+export function slotByName(name: string, slotBase: number): number | null {
+  const ordinal = ordinalOf(name);
+  return ordinal !== null && slotBase + ordinal < limits.slots ? slotBase + ordinal : null;
+}
+
+/** Whether a name is numbered like a pod of a StatefulSet, and not after an address (ip-10-0-1-10). */
+export const isPodName = (name: string, slotBase: number): boolean =>
+  slotByName(name, slotBase) !== null && !/(^|\D)\d{1,3}(-\d{1,3}){3}$/.test(name);

@@ -3,7 +3,7 @@
  * checks that concern two or more options are here; those of etcd have etcd's error messages.
  */
 import { limits } from '../base/limits.ts';
-import { clusterId, ordinalOf, ordinals, parseInitialCluster } from './cluster.ts';
+import { clusterId, isPodName, ordinals, parseInitialCluster, slotByName } from './cluster.ts';
 import type { InitialMember } from './cluster.ts';
 import { usesDiscoveryService } from './discovery-options.ts';
 import { ConfigError } from './errors.ts';
@@ -43,7 +43,7 @@ interface DerivedSettings extends InitialClusterSettings {
   };
   /** The replica joins a cluster, and serves clients once it has caught up. */
   readonly joining: boolean;
-  /** The slot comes from --slot, --slot-base or the name, not from the position in a list. */
+  /** No other slot will do: it is --slot, or --slot-base plus the ordinal of a pod. */
   readonly slotGiven: boolean;
   /** Revisions count by one, as in etcd: there is one member, and no way for it to find others. */
   readonly sequentialRevisions: boolean;
@@ -97,14 +97,15 @@ export function settingsFrom(given: ReadonlyMap<string, string>): Settings {
     !values.stridedRevisions;
   const memory = memoryProfiles[values.memoryProfile];
   const bootstrap = services.length > 0 && !joining;
-  const numbered = ordinalOf(name) !== null;
-  // A restart does not discover the other names, so only a slot that does not depend on them counts as given.
-  const slotGiven =
-    requestedSlot !== null || (registers || bootstrap ? slotBase > 0 && numbered : slotBase > 0 || numbered);
+  const initial = initialCluster(members, { ...values, joining });
+  // A restart does not discover the other founders' names, on which the slot may depend.
+  const isKnownAtRestart = joining || !(registers || bootstrap);
+  const isPod = given.has('slot-base') && isKnownAtRestart && isPodName(name, slotBase);
+  const slotGiven = requestedSlot !== null || (isPod && initial.slot === slotByName(name, slotBase));
 
   return {
     ...values,
-    ...initialCluster(members, { ...values, joining }),
+    ...initial,
     initialClusterToken,
     dataDir,
     quotaBytes: values.quotaBytes || memory.quotaBytes,
@@ -169,15 +170,16 @@ function initialCluster(
     throw new ConfigError(`couldn't find local name "${name}" in the initial cluster configuration`);
   checkOwnUrls(own, advertisePeerUrls);
   const slots = new Map(
-    [...ordinals(members.map((member) => member.name))].map(([member, ordinal]) => [
-      member,
-      slotBase + ordinal,
-    ]),
+    [
+      ...ordinals(
+        members.map((member) => member.name),
+        slotBase,
+      ),
+    ].map(([member, ordinal]) => [member, slotBase + ordinal]),
   );
   // The other members may be at other sites, with slot bases of their own: only the replica's own name
-  // counts.
-  const ordinal = ordinalOf(name);
-  if (ordinal !== null && (joining || slotBase > 0)) slots.set(name, slotBase + ordinal);
+  // counts. Founders must all arrive at the same slots.
+  if (joining) slots.set(name, slotByName(name, slotBase) ?? slotBase);
   if (requestedSlot !== null) slots.set(name, requestedSlot);
   const slotOf = (member: string): number => slots.get(member) ?? 0;
   if (slotOf(name) >= limits.slots)

@@ -4,14 +4,14 @@
  * that admits the replica.
  */
 import { limits } from '../base/limits.ts';
-import { memberId, ordinalOf } from '../config/cluster.ts';
+import { memberId } from '../config/cluster.ts';
 import { ConfigError } from '../config/errors.ts';
 import { withInitialCluster } from '../config/settings.ts';
 import type { Settings } from '../config/settings.ts';
 import type { Discovery, SeedAddress } from '../discovery/discovery.ts';
 import type { Host } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
-import { bindLog, firstConfiguration } from '../membership/configuration.ts';
+import { bindLog, firstConfiguration, memberFor } from '../membership/configuration.ts';
 import { isUnfounded } from '../membership/saved-membership.ts';
 import type { SavedMembership } from '../membership/saved-membership.ts';
 import { incarnationOf, slotOf } from '../replica/types.ts';
@@ -47,7 +47,7 @@ export function identify(
       if (restored === null) checkSlot(settings, slotOf(recovered));
     }
     const incarnation = recovered === null ? host.random.uint32() : incarnationOf(recovered);
-    if (saved !== null) return fromDisk(settings, saved, recovered, incarnation);
+    if (saved !== null) return fromDisk(settings, log, saved, recovered, incarnation);
     const initial =
       restored === null || recovered === null
         ? initialMembership(settings)
@@ -86,6 +86,7 @@ function checkSlot({ slotGiven, slot }: Settings, recorded: number): void {
 
 function fromDisk(
   settings: Settings,
+  log: Logger,
   saved: SavedMembership,
   recovered: LogId | null,
   incarnation: number,
@@ -94,13 +95,29 @@ function fromDisk(
   const member = saved.configuration.members.find(
     ({ id, standing }) => id === saved.id && standing !== 'added',
   );
-  if (member !== undefined && member.name !== settings.name)
-    throw new ConfigError(
-      `the data directory belongs to ${member.name}, but this replica is configured as ` +
-        `${settings.name}. Correct --name, or use another --data-dir`,
-    );
+  if (member !== undefined && member.name !== settings.name) {
+    if (isOtherMember(settings, saved))
+      throw new ConfigError(
+        `the data directory belongs to ${member.name}, but this replica is configured as ` +
+          `${settings.name}. Correct --name, or use another --data-dir`,
+      );
+    log.warn('the member has been renamed; its peers keep using its first name', {
+      name: settings.name,
+      firstName: member.name,
+    });
+  }
   const slot = member?.slot ?? slotOf(recovered ?? 0);
   return { self: ownInfo(settings, saved, slot), membership: saved, incarnation };
+}
+
+/** Whether another name than the one on the disk means that the volume is in the wrong place. */
+function isOtherMember(
+  { name, advertisePeerUrls, slotGiven, requestedSlot }: Settings,
+  { id, configuration }: SavedMembership,
+): boolean {
+  const isPod = slotGiven && requestedSlot === null;
+  const meant = memberFor(configuration, { name, peerURLs: advertisePeerUrls });
+  return isPod || (meant !== undefined && meant.id !== id);
 }
 
 /** The disk is empty: a running cluster admits the replica, or a new cluster is bootstrapped. */
@@ -157,7 +174,8 @@ function ownInfo(
   const member = configuration.members.find((m) => m.id === id);
   return {
     id,
-    name: settings.name,
+    name: member?.name || settings.name,
+    ...(member?.name && member.name !== settings.name ? { newName: settings.name } : {}),
     slot,
     peerURLs: member?.peerURLs ?? settings.advertisePeerUrls,
     clientURLs: settings.advertiseClientUrls,
@@ -219,8 +237,7 @@ async function withDiscoveredCluster(
         // A replica that joins again after a quarantine must arrive at the slot of its first start.
         const text = members.map(({ name, url }) => `${name}=${url}`).join(',');
         const found = withInitialCluster({ ...settings, joining: false }, text);
-        const slotGiven = found.slotGiven || found.slot === ordinalOf(found.name);
-        return { ...found, joining: settings.joining, slotGiven };
+        return { ...found, joining: settings.joining };
       }
       reason =
         `the SRV records list ${members.map(({ url }) => url).join(', ')}, but not this replica ` +

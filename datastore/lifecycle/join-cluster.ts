@@ -8,6 +8,7 @@
  */
 import { join } from 'node:path';
 import { limits } from '../base/limits.ts';
+import { slotByName } from '../config/cluster.ts';
 import { ConfigError } from '../config/errors.ts';
 import type { Settings } from '../config/settings.ts';
 import type { SeedAddress } from '../discovery/discovery.ts';
@@ -17,6 +18,8 @@ import type { Host } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
 import { decodeJoinResponse, encodeJoinRequest } from '../membership/codec.ts';
 import type { JoinResponse } from '../membership/codec.ts';
+import { freeSlot, memberFor, sameUrls } from '../membership/configuration.ts';
+import type { Configuration, ConfiguredMember } from '../membership/configuration.ts';
 import { TOKEN_DIFFERS } from '../membership/join-requests.ts';
 import { incarnationOf, slotOf } from '../replica/types.ts';
 import type { Store } from '../store/store.ts';
@@ -71,6 +74,7 @@ export async function joinCluster(
   // Once a member has shown a decided configuration, this replica must not become a founder, even if the
   // answer never comes: together with other empty replicas it would found a second store.
   let isFounded = false;
+  let slot = firstSlot(settings);
   const onHello = ({ clusterId, configNumber }: Hello): void => {
     isFounded ||= configNumber > 0 && clusterId === settings.clusterId.toString(16);
   };
@@ -80,7 +84,7 @@ export async function joinCluster(
       clusterId: settings.joining ? '' : settings.clusterId.toString(16),
       id: settings.memberId,
       name: settings.name,
-      slot: settings.slotGiven ? settings.slot : null,
+      slot,
       incarnation,
       peerURLs: settings.advertisePeerUrls,
       earlier: [],
@@ -93,6 +97,13 @@ export async function joinCluster(
     const informed = answers.filter(({ reason }) => reason !== TOKEN_DIFFERS);
     const withResult = (result: JoinResponse['result']): JoinResponse | undefined =>
       (informed.length > 0 ? informed : answers).find((answer) => answer.result === result);
+    const possible = withResult('joined') === undefined ? possibleSlot(settings, slot, informed) : slot;
+    if (possible !== slot) {
+      slot = possible;
+      // Not at once: members whose configurations differ could send it back and forth.
+      await new Promise<void>((resolve) => host.clock.after(limits.join_retry_ms, resolve));
+      continue;
+    }
     const refused = withResult('refused');
     if (refused !== undefined) throw new ConfigError(`the cluster rejected this replica: ${refused.reason}`);
     const accepted = withResult('joined') ?? (isFounded ? undefined : withResult('bootstrap'));
@@ -112,6 +123,35 @@ export async function joinCluster(
     await new Promise<void>((resolve) => host.clock.after(limits.join_retry_ms, resolve));
   }
 }
+
+/** The slot to ask for at first; null: any. Unless the slot is given, the number in a name is only a wish. */
+function firstSlot({ slotGiven, slot, joining, name, slotBase }: Settings): number | null {
+  if (slotGiven) return slot;
+  if (!joining) return null;
+  return slot === slotByName(name, slotBase) ? slot : slotBase > 0 ? slotBase : null;
+}
+
+/** The slot to ask for next: that of this member, or a free one if another member has the one wished for. */
+function possibleSlot(
+  { slotGiven, name, advertisePeerUrls: peerURLs, slotBase }: Settings,
+  wished: number | null,
+  answers: readonly JoinResponse[],
+): number | null {
+  const [newest] = answers
+    .flatMap(({ configuration }) => configuration ?? [])
+    .sort((a, b) => b.number - a.number);
+  if (slotGiven || wished === null || newest === undefined) return wished;
+  const own = memberFor(newest, { name, peerURLs });
+  // With other URLs and another slot, it is a namesake at another site, and the cluster refuses this replica.
+  if (own !== undefined && own.name !== '') return sameUrls(own.peerURLs, peerURLs) ? own.slot : wished;
+  return newest.members.some((m) => m !== own && m.slot === wished)
+    ? slotAfter(newest, own, slotBase)
+    : wished;
+}
+
+/** `member add` has reserved a slot, but did not know the range of the member's site. */
+const slotAfter = (from: Configuration, added: ConfiguredMember | undefined, slotBase: number): number =>
+  added !== undefined && slotBase === 0 ? added.slot : freeSlot(from, slotBase);
 
 /** Asks a member to admit the log that this running replica writes now. */
 export function requestAdmission(

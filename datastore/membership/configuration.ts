@@ -223,13 +223,13 @@ export const isLeftBehind = (
   earlier.length > 0 &&
   (known === undefined || known.log === null || !earlier.includes(known.log));
 
-/** The listed member that a joiner is: by name, or, as in etcd, by URLs. */
+/** The listed member that a joiner is: by name, or, if it is new or has been renamed, by URLs as in etcd. */
 export const memberFor = (
   from: Configuration,
   joiner: Pick<Joiner, 'name' | 'peerURLs'>,
 ): ConfiguredMember | undefined =>
   from.members.find((m) => m.name === joiner.name) ??
-  from.members.find((m) => m.name === '' && sameUrls(m.peerURLs, joiner.peerURLs));
+  from.members.find((m) => m.peerURLs.length > 0 && sameUrls(m.peerURLs, joiner.peerURLs));
 
 /**
  * Admits a joiner: as a listed member, whose log it replaces, or as a new one.

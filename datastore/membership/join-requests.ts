@@ -42,7 +42,8 @@ export async function decideJoin(env: JoinEnvironment, request: JoinRequest): Pr
 }
 
 /** Says why no majority has agreed, and what to do. */
-function noMajority({ configuration, connectedLog, self }: JoinEnvironment, { name }: JoinRequest): string {
+function noMajority({ configuration, connectedLog, self }: JoinEnvironment, request: JoinRequest): string {
+  const name = memberFor(configuration, request)?.name || request.name;
   const absent = voters(configuration).filter(
     (member) => member.id !== self && member.name !== name && connectedLog(member.id) === null,
   );
@@ -113,8 +114,8 @@ async function decide(env: JoinEnvironment, request: JoinRequest): Promise<JoinR
       return respond(
         env,
         'retry',
-        `a replica named ${request.name} is running: ` +
-          'stop it first, or give this replica another name and slot',
+        `a replica named ${member.name || request.name} is running: ` +
+          'stop it first, or give this replica another name, peer URL and slot',
       );
   } else {
     const other = configuration.members.find((m) => m.slot === request.slot);

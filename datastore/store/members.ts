@@ -13,7 +13,10 @@ import type { CommitSystem, SystemSpacePort } from './system.ts';
 
 export interface MemberInfo {
   readonly id: bigint;
+  /** The name in the configuration, by which the peers know the member. */
   readonly name: string;
+  /** --name, if it has been changed since. Clients see this one. */
+  readonly newName?: string;
   readonly slot: number;
   readonly peerURLs: readonly string[];
   readonly clientURLs: readonly string[];
@@ -97,10 +100,13 @@ export class Members {
   }
 
   #publication(): Write & { readonly value: Buffer } {
-    const { id, name, clientURLs } = this.#self;
-    const published: Published = { name, clientURLs, drainsOnRequest: true };
-    const value = Buffer.from(JSON.stringify(published));
-    return { space: Space.system, key: PREFIX + id.toString(16), value, lease: 0n };
+    const value = Buffer.from(JSON.stringify(this.#ownAttributes));
+    return { space: Space.system, key: PREFIX + this.memberId.toString(16), value, lease: 0n };
+  }
+
+  get #ownAttributes(): Published {
+    const { name, newName = name, clientURLs } = this.#self;
+    return { name: newName, clientURLs, drainsOnRequest: true };
   }
 
   /** Adds a member before its replica starts. It is no learner: it becomes a voter once it has caught up. */
@@ -165,12 +171,12 @@ export class Members {
 
   #list(configuration: Configuration): ListedMember[] {
     return configuration.members
-      .map(({ id, name, peerURLs }) => {
-        const published = id === this.memberId ? this.#self : this.#published(id);
+      .map(({ id, peerURLs }) => {
+        const published = id === this.memberId ? this.#ownAttributes : this.#published(id);
         // As in etcd, a member has no name until it has published its attributes.
         return {
           id,
-          name: published === undefined ? '' : name,
+          name: published?.name ?? '',
           peerURLs,
           clientURLs: published?.clientURLs ?? [],
           isLearner: false,
@@ -190,7 +196,8 @@ function parsePublished(text: string): Published | undefined {
   try {
     const published = JSON.parse(text) as Published | null;
     const urls: unknown = published?.clientURLs;
-    return Array.isArray(urls) && urls.every((url) => typeof url === 'string') ? published! : undefined;
+    const isWellFormed = Array.isArray(urls) && [published!.name, ...urls].every((s) => typeof s === 'string');
+    return isWellFormed ? published! : undefined;
   } catch {
     return undefined;
   }
