@@ -85,7 +85,7 @@ export const edgestoreOptions = {
       default: '',
       help: `
         Slot of this replica, 0 to ${limits.slots - 1}. Default: --slot-base plus the number at the end of
-        its name or, if the names have none, its position among the sorted names of --initial-cluster.`,
+        its name or, if there is none or that slot is taken, a free one. A data directory keeps its slot.`,
     },
     discoveryPeers: {
       name: 'discovery-peers',
@@ -144,6 +144,15 @@ export const edgestoreOptions = {
       help: `
         Make writes wait like linearizable reads. Use this if a client writes the same keys through several
         replicas: otherwise, an earlier write through another replica may win.`,
+    },
+    clientDiscovery: {
+      name: 'client-discovery',
+      type: oneOf('self', 'all'),
+      default: 'self',
+      help: `
+        Which replicas the member list offers to clients that discover endpoints, such as Patroni. 'self':
+        only this one; the others are listed as learners, and in the JSON gateway without client URLs. 'all':
+        every member, as in etcd; then two clients can hold the same lock at different replicas.`,
     },
     writeAcks: {
       name: 'write-acks',

@@ -179,6 +179,7 @@ function ownInfo(
     slot,
     peerURLs: member?.peerURLs ?? settings.advertisePeerUrls,
     clientURLs: settings.advertiseClientUrls,
+    offersOthers: settings.clientDiscovery === 'all',
   };
 }
 

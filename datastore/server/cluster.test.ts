@@ -5,7 +5,16 @@ import type { ChildProcess } from 'node:child_process';
 import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { callMethod, parseEndpoint } from '../admin/client.ts';
 import { importKeys } from '../admin/import.ts';
+import {
+  MemberListRequest,
+  MemberListResponse,
+  MemberRemoveRequest,
+  MemberRemoveResponse,
+} from '../api/generated/etcdserverpb/rpc.ts';
+import type { Member } from '../api/generated/etcdserverpb/rpc.ts';
+import type { MessageCodec } from '../api/services/rpc.ts';
 import { silent } from '../host/log.ts';
 import { createHost } from '../host/node-host.ts';
 import { encodeConfiguration } from '../membership/codec.ts';
@@ -149,6 +158,18 @@ const get = async (at: ReplicaUrls, key: string): Promise<string | null> => {
   const { body } = await post(at, '/v3/kv/range', JSON.stringify({ key: btoa(key) }));
   return (body['kvs'] as { value: string }[] | undefined)?.map((kv) => atob(kv.value))[0] ?? null;
 };
+const callCluster = <Request, Response>(
+  at: ReplicaUrls,
+  method: string,
+  requestCodec: MessageCodec<Request>,
+  responseCodec: MessageCodec<Response>,
+  request: Request,
+): Promise<Response> => {
+  const endpoint = parseEndpoint(at.client, false);
+  const credentials = { caFile: '', certFile: '', keyFile: '' };
+  const path = `/etcdserverpb.Cluster/${method}`;
+  return callMethod(endpoint, credentials, path, requestCodec, responseCodec, request, 60_000);
+};
 interface Listed {
   readonly number: number;
   readonly members: readonly {
@@ -192,6 +213,58 @@ concurrently(
     expect(replicas[1]!.log()).toContain('has been removed from its cluster for good');
     expect(await get(a, 'last')).toBe('b');
     expect((await members(c)).members.map((m) => m.name)).toEqual(['n-0', 'n-2', 'n-3']);
+  },
+);
+
+concurrently(
+  'a replica that is told to remove itself answers, and no write that it has acknowledged is lost',
+  async ({ cluster, until }) => {
+    const { places, replicas } = await cluster(2);
+    const [a, b] = places as [ReplicaUrls, ReplicaUrls];
+    const acknowledged: string[] = [];
+    const writers = [0, 1, 2, 3].map(async (writer) => {
+      for (let n = 0; (await put(b, `k/${writer}/${n}`, 'v').catch(() => 0)) === 200; n++)
+        acknowledged.push(`k/${writer}/${n}`);
+    });
+    await until(() => acknowledged.length >= 20);
+    const ID = BigInt(`0x${(await members(a)).members.find(({ name }) => name === b.name)!.id}`);
+    const left = await callCluster(b, 'MemberRemove', MemberRemoveRequest, MemberRemoveResponse, { ID });
+    expect(left.members.map(({ name }) => name)).toEqual([a.name]);
+    await Promise.all(writers);
+    expect(await replicas[1]!.ended).toBe(1);
+    const range = { key: btoa('k/'), range_end: btoa('k0') };
+    const { body } = await post(a, '/v3/kv/range', JSON.stringify(range));
+    expect((body['kvs'] as { key: string }[]).map(({ key }) => atob(key))).toEqual(
+      expect.arrayContaining(acknowledged),
+    );
+  },
+);
+
+concurrently(
+  'the member list leads clients to other replicas only with --client-discovery=all',
+  async ({ ready, start, until }) => {
+    const places = await Promise.all(['a', 'b'].map(replicaUrls));
+    const [a, b] = places as [ReplicaUrls, ReplicaUrls];
+    await ready(start(a, places, 'new'), start(b, places, 'new', '--client-discovery=all'));
+    const list = async (at: ReplicaUrls): Promise<Member[]> =>
+      (await callCluster(at, 'MemberList', MemberListRequest, MemberListResponse, { linearizable: true }))
+        .members;
+    for (const at of places) await until(async () => (await list(at)).every(({ name }) => name !== ''));
+    const urls = (listed: readonly { readonly clientURLs?: string[] }[]): string[] =>
+      listed.flatMap(({ clientURLs = [] }) => clientURLs).sort();
+    const usedBy = async (at: ReplicaUrls) => ({
+      etcdctl: urls(await list(at)),
+      sync: urls((await list(at)).filter(({ isLearner }) => !isLearner)),
+      patroni: urls((await post(at, '/v3/cluster/member/list')).body['members'] as Member[]),
+    });
+    const all = [a.client, b.client].sort();
+    expect(await usedBy(a)).toEqual({ etcdctl: all, sync: [a.client], patroni: [a.client] });
+    expect(await usedBy(b)).toEqual({ etcdctl: all, sync: all, patroni: all });
+    // kubeadm promotes a member that is listed as a learner.
+    const { ID } = (await list(a)).find(({ isLearner }) => isLearner)!;
+    expect((await post(a, '/v3/cluster/member/promote', JSON.stringify({ ID: String(ID) }))).status).toBe(
+      200,
+    );
   },
 );
 

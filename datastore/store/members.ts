@@ -20,6 +20,8 @@ export interface MemberInfo {
   readonly slot: number;
   readonly peerURLs: readonly string[];
   readonly clientURLs: readonly string[];
+  /** --client-discovery=all: clients that discover endpoints may use the other members, too. */
+  readonly offersOthers?: boolean;
 }
 
 /** A member as clients see it. */
@@ -82,9 +84,16 @@ export class Members {
     this.#commit = commit;
   }
 
-  /** The members as this replica knows them, sorted by id as in etcd. */
+  /**
+   * The members as this replica knows them, sorted by id as in etcd. Each has a history of its own, so a
+   * client must not move to another one unawares. The others are therefore listed as learners, which Sync of
+   * etcd's client leaves out, while etcdctl still shows and reaches them.
+   */
   members(): readonly ListedMember[] {
-    return this.#list(this.#membership.configuration);
+    return this.#list(this.#membership.configuration).map((member) => ({
+      ...member,
+      isLearner: this.#self.offersOthers !== true && member.id !== this.memberId && member.name !== '',
+    }));
   }
 
   /** Publishes the name and client URLs of this replica, if they have changed. */
@@ -160,13 +169,12 @@ export class Members {
     return this.#list(await this.#membership.propose(updating(id, peerURLs)));
   }
 
-  /** Always rejects: there are no learners to promote. */
-  promote(id: bigint): Promise<never> {
-    return Promise.reject(
-      this.#membership.configuration.members.some((m) => m.id === id)
-        ? errMemberNotLearner()
-        : errMemberNotFound(),
-    );
+  /** Changes nothing. It succeeds for a member that is listed as a learner, because kubeadm waits for that. */
+  async promote(id: bigint): Promise<readonly ListedMember[]> {
+    const member = this.members().find((m) => m.id === id);
+    if (member === undefined) throw errMemberNotFound();
+    if (!member.isLearner) throw errMemberNotLearner();
+    return this.#list(this.#membership.configuration);
   }
 
   #list(configuration: Configuration): ListedMember[] {
@@ -196,7 +204,8 @@ function parsePublished(text: string): Published | undefined {
   try {
     const published = JSON.parse(text) as Published | null;
     const urls: unknown = published?.clientURLs;
-    const isWellFormed = Array.isArray(urls) && [published!.name, ...urls].every((s) => typeof s === 'string');
+    const isWellFormed =
+      Array.isArray(urls) && [published!.name, ...urls].every((s) => typeof s === 'string');
     return isWellFormed ? published! : undefined;
   } catch {
     return undefined;

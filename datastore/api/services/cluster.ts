@@ -14,7 +14,7 @@ import {
   MemberUpdateRequest,
   MemberUpdateResponse,
 } from '../generated/etcdserverpb/rpc.ts';
-import type { Method } from '../grpc/types.ts';
+import type { Method, RpcCall } from '../grpc/types.ts';
 import type { ListedMember } from '../../store/members.ts';
 import { unary } from './rpc.ts';
 
@@ -47,12 +47,13 @@ export function clusterService(context: ServiceContext): Method[] {
         members: (await cluster.update(ID, peerURLs)).map(memberMessage),
       });
     }),
-    unary(service, 'MemberList', MemberListRequest, MemberListResponse, async ({ linearizable }) =>
-      MemberListResponse.fromPartial({
+    unary(service, 'MemberList', MemberListRequest, MemberListResponse, async ({ linearizable }, call) => {
+      const members = await cluster.members(linearizable);
+      return MemberListResponse.fromPartial({
         header: header(),
-        members: (await cluster.members(linearizable)).map(memberMessage),
-      }),
-    ),
+        members: (isGrpc(call) ? members : members.map(forGateway)).map(memberMessage),
+      });
+    }),
     unary(service, 'MemberPromote', MemberPromoteRequest, MemberPromoteResponse, async ({ ID }) =>
       MemberPromoteResponse.fromPartial({
         header: header(),
@@ -61,6 +62,12 @@ export function clusterService(context: ServiceContext): Method[] {
     ),
   ];
 }
+
+const isGrpc = ({ metadata }: RpcCall): boolean => metadata['content-type'] !== undefined;
+
+/** Clients of the gateway, such as Patroni, use every client URL in the list, even that of a learner. */
+const forGateway = (member: ListedMember): ListedMember =>
+  member.isLearner ? { ...member, clientURLs: [], isLearner: false } : member;
 
 function memberMessage(member: ListedMember) {
   return {
