@@ -1,7 +1,7 @@
 /**
- * Lets Node run the TypeScript sources of an installed package, which it refuses below node_modules. Processes
- * and threads that the programs start inherit the flag that loads this file. Old versions of Node must get as
- * far as the message, so it is plain CommonJS.
+ * Lets Node run the TypeScript sources of an installed package, which it refuses below node_modules.
+ * Processes and threads that the programs start inherit the flag that loads this file. Old versions of Node
+ * must get as far as the message, so it is plain CommonJS.
  */
 const { readFileSync } = require('fs');
 const { registerHooks, stripTypeScriptTypes } = require('module');

@@ -167,7 +167,7 @@ export function targetFrom(values: TargetValues, environment: Environment): Admi
   return targetsFrom(values, environment)[0]!;
 }
 
-/** For commands that any replica can perform: the first that responds, or else the last. @throws ConfigError */
+/** For commands that any replica can perform: the first that responds, else the last. @throws ConfigError */
 export async function respondingTarget(values: TargetValues, environment: Environment): Promise<AdminTarget> {
   const targets = targetsFrom(values, environment);
   for (const target of targets.slice(0, -1)) {

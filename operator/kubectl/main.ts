@@ -50,8 +50,8 @@ Runs a command of edgestore in the pod of a replica, for example "member list", 
 "drain --state". Requires permission to create pods/exec.`,
 };
 
-const commonUsage = `All commands use the cluster, user and namespace that kubectl would use, and take its flags
---kubeconfig, --context, --cluster and --user.`;
+const commonUsage = `All commands use the cluster, user and namespace that kubectl would use, and take its
+flags --kubeconfig, --context, --cluster and --user.`;
 
 class UsageError extends Error {}
 
