@@ -1,9 +1,9 @@
 import { createServer } from 'node:http';
-import type { ClientRequest, IncomingMessage, Server, ServerResponse } from 'node:http';
+import type { ClientRequest, IncomingMessage, ServerResponse } from 'node:http';
 import { createServer as createTlsServer } from 'node:https';
 import type { Server as TlsServer } from 'node:https';
 import { connect, isIP, isIPv6 } from 'node:net';
-import type { AddressInfo, ListenOptions, LookupFunction, Socket } from 'node:net';
+import type { AddressInfo, LookupFunction, Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import { WebSocket, WebSocketServer } from 'ws';
 import type { ClientOptions } from 'ws';
@@ -17,6 +17,7 @@ import {
   paceClients,
 } from './inspection/inspected-tls.ts';
 import { limitRekeying } from './inspection/rekeying.ts';
+import { listen } from './listen.ts';
 import { NodeLink } from './node-link.ts';
 import { nodeResolver } from './node-resolver.ts';
 import { limitRequestHead } from './request-head.ts';
@@ -244,7 +245,7 @@ export function nodeNetwork(options: NodeNetworkOptions): NodeNetwork {
         });
       });
       if (socketPath !== null) await removeSocket(socketPath);
-      await listening(server, socketPath === null ? { port, host } : { path: socketPath });
+      await listen(server, socketPath === null ? { port, host } : { path: socketPath });
       return {
         url: socketPath === null ? withPort(url, (server.address() as AddressInfo).port) : url,
         async close() {
@@ -358,14 +359,4 @@ function withPort(url: string, port: number): string {
   const bound = new URL(url);
   bound.port = String(port);
   return bound.origin;
-}
-
-function listening(server: Server | TlsServer, address: ListenOptions): Promise<void> {
-  return new Promise((resolve, reject) => {
-    server.once('error', reject);
-    server.listen(address, () => {
-      server.off('error', reject);
-      resolve();
-    });
-  });
 }

@@ -12,6 +12,7 @@ import { inspectClients, paceClients } from '../../host/inspection/inspected-tls
 import { closeAfterLostWrite } from '../../host/inspection/lost-writes.ts';
 import { paceRecords } from '../../host/inspection/paced-records.ts';
 import { limitRekeying } from '../../host/inspection/rekeying.ts';
+import { listen } from '../../host/listen.ts';
 import type { Logger } from '../../host/log.ts';
 import { PacedEnds } from '../../host/paced-ends.ts';
 import { UnprovenSockets } from '../../host/unproven-sockets.ts';
@@ -162,16 +163,7 @@ export class ApiListener {
     } = this.#options;
     const unix = scheme === 'unix' || scheme === 'unixs';
     if (unix) await this.#options.removeFile(path);
-    await new Promise<void>((resolve, reject) => {
-      this.#server.once('error', reject);
-      this.#server.listen(
-        unix ? { path } : { port, backlog: 4_096, ...(host === '' ? {} : { host }) },
-        () => {
-          this.#server.off('error', reject);
-          resolve();
-        },
-      );
-    });
+    await listen(this.#server, unix ? { path } : { port, backlog: 4_096, ...(host === '' ? {} : { host }) });
     this.#server.on('error', (error) =>
       this.#options.log.error('listener failed', { url, error: error.message }),
     );
