@@ -4,6 +4,7 @@
  */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { readPackages } from '../build/packages.ts';
 import type { Program } from '../build/program.ts';
 import { flagsOf } from '../image/executables.ts';
 import { Tree } from '../image/tree.ts';
@@ -17,18 +18,24 @@ lib=\${self%/*}/../lib/edgestore
 exec ${['"$lib/node"', ...flagsOf(program), `"$lib/app/${program}.js"`].join(' ')} "$@"
 `;
 
-/** @param node the directory of the npm package that contains Node */
+/** `node` and `koffi` are the directories of npm packages with binaries for one architecture. */
 export function archiveTree(
   root: string,
   version: string,
   folder: string,
-  node: string,
+  { node, koffi }: { readonly node: string; readonly koffi: string },
   { files }: Program,
 ): Tree {
   const tree = new Tree();
   for (const program of ['edgestore', 'kubectl-edgestore'])
     tree.file(`${folder}/bin/${program}`, script(program), 0o755);
   tree.copy(`${folder}/lib/edgestore/node`, join(node, 'bin/node'));
+  const modules = `${folder}/lib/edgestore/node_modules`;
+  tree.copyDirectory(
+    `${modules}/${readPackages(koffi, ['.'])[0]!.name}`,
+    koffi,
+    (path) => !path.startsWith('musl'),
+  );
   for (const [name, content] of files) tree.file(`${folder}/lib/edgestore/app/${name}`, content);
   tree.file(
     `${folder}/lib/systemd/system/edgestore.service`,

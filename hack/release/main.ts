@@ -12,6 +12,7 @@ import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { gzipSync } from 'node:zlib';
 import { tool } from '../../e2e/tools/tools.ts';
+import { readPackages } from '../build/packages.ts';
 import { buildProgram } from '../build/program.ts';
 import { defaultName, imageOptions, versionOf } from '../image/main.ts';
 import { buildImage } from '../image/oci.ts';
@@ -23,7 +24,7 @@ import { Tree } from '../image/tree.ts';
 import { archiveTree } from './archive.ts';
 import { billOfMaterials, debianComponent, npmComponent, provenance } from './documents.ts';
 import type { BuildSource, Component } from './documents.ts';
-import { architectures, debianLibraries, nodePackage } from './runtime.ts';
+import { architectures, debianLibraries, koffiPackage, nodePackage } from './runtime.ts';
 
 const ROOT = join(import.meta.dirname, '../..');
 const NAMESPACE = 'edgestore';
@@ -89,12 +90,17 @@ try {
     const folder = join(temporary, arch);
     mkdirSync(folder);
     const node = nodePackage(ROOT, architecture, folder);
+    const koffi = koffiPackage(ROOT, architecture, folder);
+    components.push(...readPackages(koffi, ['.']).map(npmComponent));
     const libraries = debianLibraries(architecture, folder);
     components.push(...libraries.packages.map((one) => debianComponent(one, distribution(), arch)));
     images.push(imageOptions(name, version, arch, runtimeTree(node, libraries), programTree(ROOT, program)));
     console.log(`${arch}: compressing the archive`);
     const top = `edgestore-${version}-linux-${arch}`;
-    files.set(`${top}.tar.gz`, gzipSync(tar(archiveTree(ROOT, version, top, node, program).sorted())));
+    files.set(
+      `${top}.tar.gz`,
+      gzipSync(tar(archiveTree(ROOT, version, top, { node, koffi }, program).sorted())),
+    );
   }
   const [first, ...others] = images;
   if (first === undefined) throw new Error('specify at least one architecture');

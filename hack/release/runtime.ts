@@ -38,24 +38,32 @@ interface Lock {
 }
 
 /**
- * The directory of the npm package with Node. If npm has not installed it, because it is for another
- * architecture, it is downloaded to `folder`.
+ * The directory of an npm package. If npm has not installed it, because it is for another architecture, it is
+ * downloaded to `parent`.
  */
-export function nodePackage(root: string, { node }: Architecture, folder: string): string {
-  const name = `node-linux-${node}`;
+function npmPackage(root: string, name: string, parent: string): string {
   const installed = join(root, 'node_modules', name);
   if (existsSync(installed)) return installed;
   const lock = JSON.parse(readFileSync(join(root, 'package-lock.json'), 'utf8')) as Lock;
   const entry = lock.packages[`node_modules/${name}`];
   if (entry === undefined) throw new Error(`package-lock.json has no ${name}`);
+  const folder = join(parent, name);
+  mkdirSync(folder, { recursive: true });
   const file = output('npm', ['pack', '--silent', '--pack-destination', folder, `${name}@${entry.version}`]);
   const archive = join(folder, file.trim());
   const integrity = `sha512-${createHash('sha512').update(readFileSync(archive)).digest('base64')}`;
   if (integrity !== entry.integrity)
     throw new Error(`${name}: the integrity is ${integrity}, not ${entry.integrity} as in package-lock.json`);
-  output('tar', ['-xzf', archive, '-C', folder, 'package/bin/node', 'package/LICENSE']);
+  output('tar', ['-xzf', archive, '-C', folder]);
   return join(folder, 'package');
 }
+
+export const nodePackage = (root: string, { node }: Architecture, folder: string): string =>
+  npmPackage(root, `node-linux-${node}`, folder);
+
+/** The binary with which a replica notifies systemd. */
+export const koffiPackage = (root: string, { node }: Architecture, folder: string): string =>
+  npmPackage(root, `@koromix/koffi-linux-${node}`, folder);
 
 /** Downloads the libraries of Node to `folder`, without installing them. */
 export function debianLibraries({ name, triplet, loader }: Architecture, folder: string): Libraries {
