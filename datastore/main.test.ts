@@ -37,7 +37,7 @@ describe('a mistake gets a one-line error and exit code 1', () => {
   test.each([
     [['stats'], {}, 'unknown command "stats" (did you mean "status"?)'],
     [['--nmae=x'], {}, 'flag provided but not defined: --nmae (did you mean --name?)'],
-    [['serve', '--unsafe-no-fsync'], {}, '--unsafe-no-fsync is not supported'],
+    [['serve', '--force-new-cluster'], {}, '--force-new-cluster is not supported'],
     [['--name=x'], { ETCD_NAME: 'y' }, 'ETCD_NAME is shadowed by the flag --name'],
     [['--config-file', join(tempDir, 'none.yaml')], {}, 'cannot be read'],
     [['status', '--nonsense'], {}, 'nonsense'],
@@ -49,12 +49,14 @@ describe('a mistake gets a one-line error and exit code 1', () => {
     expect(stderr.trimEnd().split('\n')).toHaveLength(1);
   });
 
-  test('a misspelled key in the config file', () => {
+  test('a misspelled key in the config file may be the cause of an error', () => {
     const path = join(tempDir, 'c.yaml');
-    writeFileSync(path, 'nmae: x\n');
+    writeFileSync(path, 'discovery-token: t\ndiscovery-endpoint: a:1\n');
     expect(edgestore([], { ETCD_CONFIG_FILE: path })).toMatchObject({
       code: 1,
-      stderr: 'edgestore: config file: unknown key: nmae (did you mean name?)\n',
+      stderr: expect.stringMatching(
+        /must be set. Also: .* discovery-endpoint is ignored \(did you mean discovery-/,
+      ),
     });
   });
 });

@@ -8,8 +8,9 @@ import { startProblem } from './server/start-problem.ts';
 import { configure } from './config/config.ts';
 import { commands, helpText } from './config/help.ts';
 import { versionText } from './config/version.ts';
+import { defaultHost } from './host/default-host.ts';
 import { collectRarely } from './host/heap.ts';
-import { readFileSync } from 'node:fs';
+import { readTextFile } from './host/text-file.ts';
 import { enableCompileCache, flushCompileCache } from 'node:module';
 import { fileURLToPath } from 'node:url';
 
@@ -56,7 +57,7 @@ async function run({ command, args: rest }: CommandLine): Promise<number> {
 }
 
 async function serve(args: readonly string[]): Promise<number> {
-  const command = configure(args, process.env, (path) => readFileSync(path, 'utf8'));
+  const command = configure(args, process.env, readTextFile, defaultHost);
   if (command.type !== 'serve') return run({ command: command.type, args: [] });
   // Loaded late: `version` and `help` need none of it.
   const { serveReplica } = await import('./server/serve.ts');

@@ -1,6 +1,7 @@
 /** The value of --auth-token, as in etcd (server/auth/store.go, options.go). */
 import { ConfigError } from './errors.ts';
 import { parseDuration } from './go-syntax.ts';
+import { didYouMean } from './suggest.ts';
 import type { ValueType } from './value-types.ts';
 
 export type AuthTokenSetting =
@@ -21,22 +22,22 @@ const TTL_DEFAULT = '5m';
 
 export const authToken: ValueType<AuthTokenSetting> = {
   syntax: 'text',
-  parse(value, option) {
+  parse(value, option, warn = () => {}) {
     const [type, ...pairs] = value.split(',');
     const problem = (reason: string): ConfigError =>
       new ConfigError(`invalid value "${value}" for flag --${option}: ${reason}`);
-    if (type !== 'jwt') {
-      if (pairs.length > 0 || (type !== 'simple' && type !== ''))
-        throw problem('must be simple, jwt with its options, or empty');
-      return { type: type === '' ? 'none' : 'simple' };
-    }
+    if (type !== 'jwt' && type !== 'simple' && type !== '')
+      throw problem('must be simple, jwt with its options, or empty');
+    const known = type === 'jwt' ? JWT_OPTIONS : [];
     const given = new Map<string, string>();
     for (const pair of pairs) {
       const [name = '', ...rest] = pair.split('=');
-      if (!JWT_OPTIONS.includes(name) || rest.length !== 1 || given.has(name))
+      if (rest.length !== 1 || given.has(name))
         throw problem(`the options of jwt are ${JWT_OPTIONS.join(', ')}, each at most once, as NAME=VALUE`);
       given.set(name, rest[0]!);
+      if (!known.includes(name)) warn(`--${option}: the option ${name} is ignored${didYouMean(name, known)}`);
     }
+    if (type !== 'jwt') return { type: type === '' ? 'none' : 'simple' };
     const ttlMs = parseDuration(given.get('ttl') || TTL_DEFAULT);
     if (ttlMs === undefined) throw problem('ttl must be a duration, for example 5m');
     return {

@@ -4,10 +4,11 @@
  * are rejected.
  */
 import { discoveryClient } from './discovery-options.ts';
-import { ConfigError } from './errors.ts';
+import { duration } from './durations.ts';
 import { clientSecurity } from './option.ts';
 import type { Option } from './option.ts';
-import { boolean, duration, integer, oneOf, refined, text } from './value-types.ts';
+import type { GivenOptions } from './given.ts';
+import { boolean, goInteger, refined, text } from './value-types.ts';
 import type { ValueType } from './value-types.ts';
 
 /** The help says why the option has no effect, or what to use instead. */
@@ -28,26 +29,26 @@ const NO_RAFT = 'EdgeStore does not use Raft.';
 const NO_BBOLT = 'EdgeStore does not use bbolt.';
 const NO_TRACING = 'Tracing is not supported.';
 
-/** `not-yet` asks for a working v2 store. etcd refuses it since 3.6, and the error begins with its words. */
-const v2Stage = refined(text, (value, option) => {
-  if (value !== 'not-yet') return value;
-  throw new ConfigError(
-    `invalid value "${value}" for flag -${option}: invalid value "${value}". ` +
-      'There is no v2 store: remove the flag',
-  );
-});
+const NO_V2 = 'There is no v2 API: clients must use v3.';
+const NO_ROTATION = 'Rotate log files with a tool such as logrotate, with copytruncate.';
+
+const integer = goInteger({ min: -Number.MAX_SAFE_INTEGER });
+const socketOption = (key: string): Option['file'] => ({ section: 'socket-options', key });
+
+/** For options on whose effect somebody may rely. @param harmless the values that ask for nothing */
+const missed = (harmless: RegExp, help: string, syntax: 'text' | 'boolean' = 'text'): ValueType<string> =>
+  refined({ ...text, syntax }, (value, option, _, warn) => {
+    if (!harmless.test(value)) warn(`--${option}=${value} has no effect. ${help}`);
+    return value;
+  });
+const OFF = /^(0|f|false|n|no|off|)$/i;
 
 /** Accepted, and logged once at start. */
 export const ignoredOptions: readonly Option[] = [
-  ignored(
-    'snapshot-count',
-    integer(),
-    '10000',
-    'The size of the journal determines when a snapshot is made.',
-  ),
-  ignored('wal-dir', text, '', 'The journal is in --data-dir.'),
-  ignored('heartbeat-interval', integer(), '100', NO_RAFT),
-  ignored('election-timeout', integer(), '1000', NO_RAFT),
+  ignored('snapshot-count', integer, '10000', 'The size of the journal determines when a snapshot is made.'),
+  ignored('wal-dir', missed(/^$/, 'The journal is in --data-dir.'), '', 'The journal is in --data-dir.'),
+  ignored('heartbeat-interval', integer, '100', NO_RAFT),
+  ignored('election-timeout', integer, '1000', NO_RAFT),
   ignored('initial-election-tick-advance', boolean, 'true', NO_RAFT),
   ignored(
     'strict-reconfig-check',
@@ -56,33 +57,28 @@ export const ignoredOptions: readonly Option[] = [
     'Reads and writes do not need a quorum that could be lost.',
   ),
   ignored('pre-vote', boolean, 'true', NO_RAFT),
-  ignored('snapshot-catchup-entries', integer(), '5000', NO_RAFT),
-  ignored('max-snapshots', integer(), '5', 'One snapshot is kept.'),
-  ignored('max-wals', integer(), '5', 'Journal files are kept for as long as they are needed.'),
-  ignored('max-learners', integer(), '1', 'There are no learners: every replica reads and writes.'),
+  ignored('snapshot-catchup-entries', integer, '5000', NO_RAFT),
+  ignored('max-snapshots', integer, '5', 'One snapshot is kept.'),
+  ignored('max-wals', integer, '5', 'Journal files are kept for as long as they are needed.'),
+  ignored('max-learners', integer, '1', 'There are no learners: every replica reads and writes.'),
   ignored('raft-read-timeout', duration(), '5s', NO_RAFT),
   ignored('raft-write-timeout', duration(), '5s', NO_RAFT),
   ignored('memory-mlock', boolean, 'false', 'There are no memory-mapped files.'),
-  ignored('backend-bbolt-freelist-type', oneOf('map', 'array'), 'map', NO_BBOLT),
+  ignored('backend-bbolt-freelist-type', text, 'map', NO_BBOLT),
   ignored(
     'backend-batch-interval',
     duration(),
     '0s',
     `${NO_BBOLT} Every write is durable when it is acknowledged.`,
   ),
-  ignored('backend-batch-limit', integer(), '0', NO_BBOLT),
+  ignored('backend-batch-limit', integer, '0', NO_BBOLT),
   ignored(
     'bootstrap-defrag-threshold-megabytes',
-    integer(),
+    integer,
     '0',
     'After a start there is nothing to defragment.',
   ),
-  ignored(
-    'compaction-batch-limit',
-    integer(),
-    '1000',
-    'Compaction runs in slices of time, not of revisions.',
-  ),
+  ignored('compaction-batch-limit', integer, '1000', 'Compaction runs in slices of time, not of revisions.'),
   ignored('compaction-sleep-interval', duration(), '10ms', 'Compaction runs in slices of time.'),
   ignored('corrupt-check-time', duration(), '0s', 'Replicas compare digests of their data all the time.'),
   ignored(
@@ -93,20 +89,34 @@ export const ignoredOptions: readonly Option[] = [
   ),
   ignored('downgrade-check-time', duration(), '5s', 'There is no cluster version to downgrade.'),
   ignored('warning-apply-duration', duration(), '100ms', NO_RAFT),
-  ignored('socket-reuse-port', boolean, 'false', 'Ports are not shared between processes.'),
-  ignored('socket-reuse-address', boolean, 'false', 'Node always sets SO_REUSEADDR.'),
+  ignored(
+    'socket-reuse-port',
+    boolean,
+    'false',
+    'Ports are not shared between processes.',
+    socketOption('reuse-port'),
+  ),
+  ignored(
+    'socket-reuse-address',
+    boolean,
+    'false',
+    'Node always sets SO_REUSEADDR.',
+    socketOption('reuse-address'),
+  ),
   ignored('enable-pprof', boolean, 'false', 'EdgeStore runs on Node: use node --inspect or --cpu-prof.'),
   ignored('feature-gates', text, '', 'None of the feature gates of etcd exists here.'),
-  ignored('v2-deprecation', v2Stage, 'write-only', 'There is no v2 store.'),
+  ignored('v2-deprecation', missed(/^(?!not-yet$)/, NO_V2), 'write-only', NO_V2),
+  ignored('discovery-proxy', text, '', 'It belongs to version 2 of the discovery service.'),
+  ignored('unsafe-no-fsync', boolean, 'false', 'Every acknowledged write is on stable storage.'),
   ignored('logger', text, 'zap', 'There is only one logger.'),
-  ignored('enable-log-rotation', boolean, 'false', 'Rotate log files with a tool such as logrotate.'),
-  ignored('log-rotation-config-json', text, '', 'Rotate log files with a tool such as logrotate.'),
+  ignored('enable-log-rotation', missed(OFF, NO_ROTATION, 'boolean'), 'false', NO_ROTATION),
+  ignored('log-rotation-config-json', text, '', NO_ROTATION),
   ignored('discovery-fallback', text, 'exit', 'There is no proxy mode to fall back to.'),
   ignored('enable-distributed-tracing', boolean, 'false', NO_TRACING),
   ignored('distributed-tracing-address', text, 'localhost:4317', NO_TRACING),
   ignored('distributed-tracing-service-name', text, 'etcd', NO_TRACING),
   ignored('distributed-tracing-instance-id', text, '', NO_TRACING),
-  ignored('distributed-tracing-sampling-rate', integer(), '0', NO_TRACING),
+  ignored('distributed-tracing-sampling-rate', integer, '0', NO_TRACING),
   ignored(
     'client-cert-file',
     text,
@@ -144,20 +154,29 @@ export const deprecationNotices: ReadonlyMap<string, string> = new Map([
 
 /** The start fails if one of them is given, unless it has its default value. */
 export const unsupportedOptions: readonly Option[] = [
-  unsupported('unsafe-no-fsync', boolean, 'false', 'Every acknowledged write is on stable storage.'),
-  unsupported('force-new-cluster', boolean, 'false', 'Replicas keep serving when other members are lost.'),
-  ...['discovery', 'discovery-proxy'].map((name) =>
-    unsupported(
-      name,
-      text,
-      '',
-      'It belongs to version 2 of the discovery service. Use --discovery-endpoints.',
-    ),
+  unsupported(
+    'force-new-cluster',
+    boolean,
+    'false',
+    'Replicas keep serving when other members are lost. To drop those, use "edgestore member force-remove".',
+  ),
+  unsupported(
+    'discovery',
+    text,
+    '',
+    'It belongs to version 2 of the discovery service. Use --discovery-endpoints.',
+  ),
+  unsupported(
+    'discovery-server-name',
+    text,
+    '',
+    'The certificate of the discovery service must have the name that is in its endpoint.',
+    discoveryClient('server-name', '.secure'),
   ),
 ];
 
-/** Names from old scripts and config files that etcd itself ignores. */
-export const legacyNames: ReadonlySet<string> = new Set([
+/** Flags and keys that etcd ignores or has removed. They are accepted with any value. */
+const legacyNames: ReadonlySet<string> = new Set([
   'cluster-active-size',
   'cluster-remove-delay',
   'cluster-sync-interval',
@@ -173,12 +192,47 @@ export const legacyNames: ReadonlySet<string> = new Set([
   'vv',
   'test.coverprofile',
   'test.outputdir',
-  'proxy',
   'proxy-failure-wait',
   'proxy-refresh-interval',
   'proxy-dial-timeout',
   'proxy-write-timeout',
   'proxy-read-timeout',
+  'proxy',
   'enable-v2',
   'debug',
+  'log-output',
+  'log-package-levels',
+  'grpc-additional-server-options',
+  'experimental-compact-hash-check-enabled',
+  'experimental-enable-lease-checkpoint',
+  'experimental-enable-lease-checkpoint-persist',
+  'experimental-enable-v2v3',
+  'experimental-initial-corrupt-check',
+  'experimental-snapshot-catch-up-entries',
+  'experimental-stop-grpc-service-on-defrag',
+  'experimental-txn-mode-write-with-shared-buffer',
+  // etcd has one type for both sections, and does not use this one for clients.
+  'client-transport-security.skip-client-san-verification',
+  'discovery-config.client.max-request-bytes',
+  'discovery-config.client.max-recv-bytes',
+  'discovery-config.client.auth.token',
 ]);
+
+export const isLegacyName = (name: string): boolean => legacyNames.has(name);
+export const legacyFlags: readonly string[] = [...legacyNames].filter((name) => !name.includes('.'));
+
+/** Gives flags of etcd 3.4 and 3.5 the meaning that they had, or warns that they have none. */
+export function applyLegacyOptions({ values, ignored, warnings }: GivenOptions): void {
+  const isOn = (name: string): boolean => !OFF.test(ignored.get(name) ?? '');
+  if (isOn('enable-v2')) warnings.push(`--enable-v2 has no effect. ${NO_V2}`);
+  if (isOn('proxy')) warnings.push('--proxy has no effect. This process is a replica, and no proxy.');
+  if (isOn('debug')) {
+    values.set('log-level', 'debug');
+    ignored.delete('debug');
+  }
+  const output = ignored.get('log-output');
+  if (output !== undefined && !values.has('log-outputs')) {
+    values.set('log-outputs', output);
+    ignored.delete('log-output');
+  }
+}

@@ -1,11 +1,13 @@
 import { describe, expect, test } from '@jest/globals';
 import { readFileSync } from 'node:fs';
 import { getCiphers } from 'node:tls';
+import { limits } from '../base/limits.ts';
 import { configure } from './config.ts';
 import type { StartConfiguration } from './config.ts';
 import { flagsMarkdown, helpText } from './help.ts';
 import { optionGroups } from './option.ts';
 import { options } from './options.ts';
+import { checkOwnMember } from './own-member.ts';
 import { clusterId, memberId, ordinals } from './cluster.ts';
 import { parseDuration } from './go-syntax.ts';
 import { EDGESTORE_VERSION, versionText } from './version.ts';
@@ -265,38 +267,29 @@ describe('settings', () => {
       ['--initial-advertise-peer-urls=http://:1'],
       '--initial-advertise-peer-urls "http://:1" must be "host:port" (unexpected empty host (http://:1))',
     ],
-    [
-      ['--initial-cluster=a=http://a:1'],
-      'couldn\'t find local name "default" in the initial cluster configuration',
-    ],
-    [
-      ['--initial-cluster=default=http://a:1'],
-      '--initial-cluster has default=http://a:1 but missing from ' +
-        '--initial-advertise-peer-urls=http://localhost:2380',
-    ],
     [['--initial-cluster=default=http://localhost:2380,b=http://localhost:2380'], 'has duplicate url'],
     [['--initial-cluster=default'], '"default" is not NAME=URL'],
     [
       ['--initial-cluster-state=old'],
       'invalid value "old" for flag --initial-cluster-state: must be one of new, existing',
     ],
-    [['--max-txn-ops=many'], 'invalid value "many" for flag --max-txn-ops: must be an integer from 1'],
+    [['--max-txn-ops=many'], 'invalid value "many" for flag --max-txn-ops: must be an integer from 0'],
     [['--heartbeat-interval=100ms'], 'invalid value "100ms" for flag --heartbeat-interval'],
     [['--pre-vote=maybe'], 'invalid value "maybe" for flag --pre-vote: must be true or false'],
-    [['--watch-progress-notify-interval=10'], 'must be a duration like 10s'],
+    [['--watch-progress-notify-interval=10'], 'add a unit: 10s'],
     [
-      ['--auto-compaction-mode=revision', '--auto-compaction-retention=5m'],
-      'invalid value "5m" for flag --auto-compaction-retention in mode revision',
+      ['--auto-compaction-mode=revision', '--auto-compaction-retention=many'],
+      'invalid value "many" for flag --auto-compaction-retention in mode revision',
     ],
     [['--slot=256'], 'for flag --slot: must be an integer from 0 to 255'],
     [
       ['--slot-base=255', '--name=b', '--initial-cluster=a=http://a:1,b=http://localhost:2380'],
       'slot 256 (--slot-base plus the ordinal of b) is above 255',
     ],
-    [['--unsafe-no-fsync'], '--unsafe-no-fsync is not supported'],
+    [['--force-new-cluster'], '--force-new-cluster is not supported'],
     [['--discovery=http://example.com'], '--discovery is not supported'],
     [
-      ['--discovery-srv=example.com', '--initial-cluster=default=http://localhost:2380'],
+      ['--discovery-srv=example.com', '--initial-cluster=default=http://a:1'],
       'multiple discovery or bootstrap flags are set. Choose one of "initial-cluster", ' +
         '"discovery-endpoints" or "discovery-srv"',
     ],
@@ -311,8 +304,6 @@ describe('settings', () => {
       ['--discovery-token=t', '--discovery-endpoints=a:1', '--discovery-cert=c'],
       '--discovery-key must be set',
     ],
-    [['--v2-deprecation=not-yet'], 'There is no v2 store'],
-    [['--discovery-srv-name=a'], '--discovery-srv-name needs --discovery-srv'],
     [
       ['--discovery-srv=_peer._tcp.example.com', '--discovery-srv-name=a'],
       '--discovery-srv-name cannot be used when --discovery-srv names the records in full',
@@ -352,7 +343,68 @@ describe('settings', () => {
   });
 
   test('unsupported options are accepted with their default value', () =>
-    expect(settings('--unsafe-no-fsync=false', '--discovery=').name).toBe('default'));
+    expect(settings('--force-new-cluster=false', '--discovery=').name).toBe('default'));
+});
+
+describe('values that etcd starts with', () => {
+  test.each([
+    ['--auth-token-ttl=0', { authTokenTtlS: 300 }, null],
+    ['--bcrypt-cost=0', { bcryptCost: 10 }, 'using 10'],
+    ['--bcrypt-cost=40', { bcryptCost: 10 }, 'using 10'],
+    ['--self-signed-cert-validity=0', { selfSignedCertValidityYears: 1 }, null],
+    ['--self-signed-cert-validity=1000', { selfSignedCertValidityYears: 100 }, 'lowered from 1000 to 100'],
+    ['--v2-deprecation=not-yet', {}, 'no v2 API'],
+    ['--enable-v2', {}, 'no v2 API'],
+    ['--log-level=WARNING', { logLevel: 'warn' }, null],
+    ['--debug', { logLevel: 'debug' }, null],
+    ['--log-output=stdout', { logOutputs: ['stdout'] }, null],
+    ['--log-outputs=systemd/journal,file:///a', { logOutputs: ['stderr', '/a'] }, null],
+    ['--watch-progress-notify-interval=0', { watchProgressNotifyMs: 600_000 }, null],
+    ['--watch-progress-notify-interval=1ms', { watchProgressNotifyMs: 100 }, null],
+    ['--grpc-keepalive-timeout=0', { keepaliveTimeoutMs: 20_000 }, null],
+    ['--grpc-keepalive-interval=-1s', { keepaliveIntervalMs: 0 }, null],
+    ['--max-concurrent-streams=0', { maxConcurrentStreams: 2 ** 32 - 1 }, null],
+    ['--quota-backend-bytes=9223372036854775807', { quotaBytes: Number.MAX_SAFE_INTEGER }, null],
+    ['--max-request-bytes=1073741824', { maxRequestBytes: limits.request_bytes_max }, 'is lowered'],
+    ['--auth-token=jwt,tll=1m', { authToken: { ttlMs: 300_000 } }, 'did you mean ttl?'],
+    ['--experimental-max-txn-op=1', { maxTxnOps: 128 }, 'did you mean --max-txn-ops?'],
+  ])('%s', (flag, expected, warning) => {
+    const { settings, warnings } = serve([flag]);
+    expect(settings).toMatchObject(expected);
+    expect(warnings).toEqual(warning === null ? [] : [expect.stringContaining(warning)]);
+  });
+
+  test('a list of only broken cipher suites does not permit all others', () =>
+    expect(settings('--cipher-suites=TLS_RSA_WITH_RC4_128_SHA').cipherSuites).toEqual(
+      expect.arrayContaining(['TLS_AES_128_GCM_SHA256']),
+    ));
+
+  test('0.0.0.0 with the default advertised URL stands for the address of the machine', () => {
+    const file = 'listen-client-urls: http://0.0.0.0:7';
+    expect(
+      configure(
+        ['--config-file=f'],
+        {},
+        () => file,
+        () => '192.0.2.1',
+      ),
+    ).toMatchObject({
+      settings: { advertiseClientUrls: ['http://192.0.2.1:7'] },
+    });
+  });
+
+  test.each([
+    ['a=http://a:1', 'couldn\'t find local name "default" in the initial cluster configuration'],
+    ['default=http://a:2380', 'has default=http://a:2380 but missing from --initial-advertise-peer-urls='],
+    ['default=http://127.0.0.1:1', 'but missing from'],
+    ['default=http://127.0.0.1:2380', null],
+  ])('a first start with --initial-cluster=%s', async (cluster, message) => {
+    const given = settings(`--initial-cluster=${cluster}`, '--peer-insecure');
+    const addresses = (host: string) => Promise.resolve([host === 'localhost' ? '127.0.0.1' : '192.0.2.1']);
+    const checked = checkOwnMember(given.initialClusterMismatch, given.advertisePeerUrls, { addresses });
+    if (message === null) await expect(checked).resolves.toBeUndefined();
+    else await expect(checked).rejects.toThrow(message);
+  });
 });
 
 describe('sources of options', () => {
@@ -373,6 +425,7 @@ describe('sources of options', () => {
     expect(
       serve(['--config-file=f', '--name=flag'], { ETCD_DATA_DIR: '/env' }, 'name: file').settings,
     ).toMatchObject({ name: 'file', dataDir: 'file.edgestore' });
+    expect(serve([], { ETCD_CONFIG_FILE: '', ETCD_NAME: 'env' }).settings.name).toBe('env');
     expect(serve([], { ETCD_CONFIG_FILE: 'f' }, 'name: file').settings.name).toBe('file');
   });
 

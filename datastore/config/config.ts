@@ -1,11 +1,13 @@
 /** Loads the configuration of a process from its flags, the environment or a config file. */
-import { ignoredOptions } from './compatibility.ts';
+import { applyLegacyOptions, ignoredOptions } from './compatibility.ts';
+import { fromFile } from './config-file.ts';
 import { ConfigError } from './errors.ts';
+import type { GivenOptions } from './given.ts';
+import { parseBool } from './go-syntax.ts';
 import { environmentName } from './option.ts';
-import { fromEnvironment, fromFile, fromFlags } from './sources.ts';
-import type { GivenOptions } from './sources.ts';
+import { fromEnvironment, fromFlags } from './sources.ts';
 import { settingsFrom } from './settings.ts';
-import type { Settings } from './settings.ts';
+import type { Settings, SettingsContext } from './settings.ts';
 
 export interface StartConfiguration {
   readonly settings: Settings;
@@ -26,20 +28,24 @@ export type Command =
 
 /**
  * Interprets a command line. As in etcd, a config file replaces flags and environment altogether.
- * @param readText reads a text file @throws ConfigError
+ * @param readText reads a text file
+ * @param defaultHost see `SettingsContext`
+ * @throws ConfigError
  */
 export function configure(
   args: readonly string[],
   environment: Readonly<Record<string, string | undefined>>,
   readText: (path: string) => string,
+  defaultHost?: () => string | undefined,
 ): Command {
   const flags = fromFlags(args);
   if (flags.values.has('help')) return { type: 'help' };
-  if (flags.values.get('version') === 'true') return { type: 'version' };
+  if (parseBool(flags.values.get('version') ?? '') === true) return { type: 'version' };
   const configFile =
     flags.values.get('config-file') ||
     environment[environmentName('EDGESTORE', 'config-file')] ||
-    environment[environmentName('ETCD', 'config-file')];
+    environment[environmentName('ETCD', 'config-file')] ||
+    undefined;
 
   const given =
     configFile === undefined
@@ -47,16 +53,33 @@ export function configure(
       : fromFile(contents(configFile, readText));
   if (configFile === undefined) {
     for (const [name, value] of flags.values) given.values.set(name, value);
-    for (const name of flags.ignored) given.ignored.add(name);
+    for (const [name, value] of flags.ignored) given.ignored.set(name, value);
+    given.warnings.push(...flags.warnings);
+  } else {
+    const lost = [...flags.values.keys()].filter((name) => name !== 'config-file');
+    if (lost.length > 0)
+      given.warnings.push(`flags are ignored beside a config file, as in etcd: --${lost.join(', --')}`);
   }
+  applyLegacyOptions(given);
   return {
     type: 'serve',
-    settings: settingsFrom(given.values),
+    settings: checked(given, { fromFile: configFile !== undefined, defaultHost }),
     given: given.values,
     withoutEffect: withoutEffect(given),
     warnings: given.warnings,
     configFile,
   };
+}
+
+/** A mistyped key that was ignored may be the cause of an error, so the error repeats the suggestions. */
+function checked({ values, warnings }: GivenOptions, context: SettingsContext): Settings {
+  try {
+    return settingsFrom(values, { ...context, warn: (warning) => warnings.push(warning) });
+  } catch (error) {
+    const hints = warnings.filter((warning) => warning.includes('(did you mean '));
+    if (!(error instanceof ConfigError) || hints.length === 0) throw error;
+    throw new ConfigError(`${error.message}. Also: ${hints.join('; ')}`);
+  }
 }
 
 function withoutEffect({ values, ignored }: GivenOptions): StartConfiguration['withoutEffect'] {
@@ -65,7 +88,7 @@ function withoutEffect({ values, ignored }: GivenOptions): StartConfiguration['w
     const text = values.get(name);
     if (text !== undefined) options[name] = type.syntax === 'integer' ? Number(type.parse(text, name)) : text;
   }
-  for (const name of ignored) options[name] = null;
+  for (const name of ignored.keys()) options[name] = null;
   return options;
 }
 

@@ -1,7 +1,8 @@
 /** The options of etcd's discovery service (version 3), and the settings that follow from them. */
+import { duration } from './durations.ts';
 import { ConfigError } from './errors.ts';
 import { grouped } from './option.ts';
-import { boolean, duration, file, list, text } from './value-types.ts';
+import { boolean, file, list, text } from './value-types.ts';
 
 /** Keys of etcd's config file. */
 export const discoveryClient = (key: string, part = '') => ({
@@ -35,7 +36,7 @@ export const discoveryOptions = grouped('Discovery service', {
   },
   discoveryRequestMs: {
     name: 'discovery-request-timeout',
-    type: duration(),
+    type: duration(1),
     default: '5s',
     help: 'Time for a request to the discovery service. After it, the next endpoint is tried.',
     file: discoveryClient('request-timeout'),

@@ -3,12 +3,12 @@
  * add an option, add an entry; checks that concern two or more options are in settings.ts.
  */
 import { limits } from '../base/limits.ts';
+import { nonNegativeDuration } from './durations.ts';
 import { grouped } from './option.ts';
 import { peerBandwidths } from './peer-bandwidth.ts';
 import {
   boolean,
   dnsServers,
-  duration,
   file,
   integer,
   keyPrefix,
@@ -30,7 +30,7 @@ export const edgestoreOptions = {
       help: `
         Path to a file with a secret that all replicas share, at least 32 characters. Replicas prove to each
         other that they know it; it is never sent. Secrets in further lines are accepted, too, so that the
-        secret can be replaced. Not needed with mutual TLS.`,
+        secret can be replaced. Lines that begin with # are comments. Not needed with mutual TLS.`,
     },
     peerInsecure: {
       name: 'peer-insecure',
@@ -190,7 +190,7 @@ export const edgestoreOptions = {
     /** 0: never. */
     evictAfterMs: {
       name: 'evict-after',
-      type: duration(),
+      type: nonNegativeDuration(60_000),
       default: '168h',
       help: `
         Evict a replica that has been away for this long, so that the others can discard data that they keep
@@ -208,7 +208,7 @@ export const edgestoreOptions = {
     },
     quarantineRetentionMs: {
       name: 'quarantine-retention',
-      type: duration(),
+      type: nonNegativeDuration(60_000),
       default: '168h',
       help: `
         How long to keep data that the cluster no longer accepts, once all writes that only it held have been
@@ -216,7 +216,7 @@ export const edgestoreOptions = {
     },
     flushTimeoutMs: {
       name: 'flush-timeout',
-      type: duration(),
+      type: nonNegativeDuration(10),
       default: `${limits.flush_ms / 1_000}s`,
       help: `
         At shutdown, maximum time to wait until all connected replicas durably hold the writes of this one.`,
@@ -252,7 +252,7 @@ export const edgestoreOptions = {
     /** 0: no limit. */
     maxConnectionAgeMs: {
       name: 'max-connection-age',
-      type: duration(),
+      type: nonNegativeDuration(1_000),
       default: '0',
       help: `
         Age, give or take 10%, at which a client connection is closed gracefully (HTTP/2 GOAWAY), so that
@@ -261,7 +261,7 @@ export const edgestoreOptions = {
     },
     maxConnectionAgeGraceMs: {
       name: 'max-connection-age-grace',
-      type: duration(),
+      type: nonNegativeDuration(10),
       default: '30s',
       help: 'Time that other calls on such a connection have to complete.',
     },

@@ -5,28 +5,31 @@
 import { limits } from '../base/limits.ts';
 import { DEFAULT_CLUSTER_TOKEN } from './cluster.ts';
 import { discoveryOptions } from './discovery-options.ts';
+import { duration } from './durations.ts';
 import { grouped } from './option.ts';
 import { tlsOptions } from './tls-options.ts';
 import { userOptions } from './user-options.ts';
 import {
   advertisedUrls,
+  atMost,
   boolean,
   directory,
   dnsName,
-  duration,
-  integer,
+  etcdChoice,
+  goInteger,
   listenUrls,
   logLevel,
   logOutputs,
-  nonEmptyListenUrls,
   nonEmptyText,
-  oneOf,
   refined,
   text,
 } from './value-types.ts';
 
-const DEFAULT_CLIENT_URL = 'http://localhost:2379';
-const DEFAULT_PEER_URL = 'http://localhost:2380';
+export const DEFAULT_CLIENT_URL = 'http://localhost:2379';
+export const DEFAULT_PEER_URL = 'http://localhost:2380';
+const STREAMS_MAX = 4_294_967_295;
+const PROGRESS_MS = 600_000;
+const PROGRESS_MIN_MS = 100;
 
 export const etcdOptions = {
   ...grouped('Member', {
@@ -46,7 +49,7 @@ export const etcdOptions = {
     },
     listenClientUrls: {
       name: 'listen-client-urls',
-      type: nonEmptyListenUrls,
+      type: { ...listenUrls, emptyIsDefault: true as const },
       default: DEFAULT_CLIENT_URL,
       help: `
         List of URLs to listen on for client traffic: gRPC, and HTTP unless --listen-client-http-urls is
@@ -106,7 +109,7 @@ export const etcdOptions = {
     },
     initialClusterState: {
       name: 'initial-cluster-state',
-      type: oneOf('new', 'existing'),
+      type: etcdChoice('new', 'existing'),
       default: 'new',
       help: `
         'new' to bootstrap a cluster, 'existing' to join one. A replica that joins serves clients once it has
@@ -134,7 +137,7 @@ export const etcdOptions = {
   ...grouped('Compaction', {
     autoCompactionMode: {
       name: 'auto-compaction-mode',
-      type: oneOf('periodic', 'revision'),
+      type: etcdChoice('periodic', 'revision'),
       default: 'periodic',
       help: `
         What --auto-compaction-retention is: 'periodic' for a duration, 'revision' for a number of
@@ -158,7 +161,7 @@ export const etcdOptions = {
     /** Negative: no limit. 0: the default quota. */
     quotaBytes: {
       name: 'quota-backend-bytes',
-      type: integer({ min: -Number.MAX_SAFE_INTEGER }),
+      type: goInteger({ min: -Number.MAX_SAFE_INTEGER }),
       default: '0',
       help: `
         Size of the store, in bytes, above which writes are rejected and the alarm NOSPACE is raised. 0
@@ -166,29 +169,29 @@ export const etcdOptions = {
     },
     maxTxnOps: {
       name: 'max-txn-ops',
-      type: integer({ min: 1 }),
+      type: goInteger(),
       default: String(limits.txn_ops),
       help: 'Maximum number of operations permitted in a transaction.',
     },
     maxRequestBytes: {
       name: 'max-request-bytes',
-      type: integer({ min: 1, max: limits.request_bytes_max }),
+      type: atMost(goInteger(), limits.request_bytes_max),
       default: String(limits.request_bytes),
       help: `
-        Maximum client request size in bytes; at most ${limits.request_bytes_max}. Writing a value of more
-        than 4 MiB delays other requests by some milliseconds per MiB.`,
+        Maximum client request size in bytes. A limit above ${limits.request_bytes_max} is lowered to that.
+        Writing a value of more than 4 MiB delays other requests by some milliseconds per MiB.`,
     },
     maxConcurrentStreams: {
       name: 'max-concurrent-streams',
-      type: integer({ min: 1, max: 4_294_967_295 }),
-      default: '4294967295',
+      type: refined(goInteger({ max: STREAMS_MAX }), (streams) => streams || STREAMS_MAX),
+      default: String(STREAMS_MAX),
       help: 'Maximum concurrent streams that each client connection can have open.',
     },
     watchProgressNotifyMs: {
       name: 'watch-progress-notify-interval',
-      type: duration({ minMs: 100 }),
+      type: refined(duration(), (ms) => (ms === 0 ? PROGRESS_MS : Math.max(ms, PROGRESS_MIN_MS))),
       default: '10m',
-      help: 'Interval of periodic watch progress notifications, for watchers that request them.',
+      help: 'Interval of progress notifications, for watchers that request them; at least 100ms.',
     },
     keepaliveMinTimeMs: {
       name: 'grpc-keepalive-min-time',
@@ -200,13 +203,13 @@ export const etcdOptions = {
     },
     keepaliveIntervalMs: {
       name: 'grpc-keepalive-interval',
-      type: duration(),
+      type: duration(1),
       default: '2h',
       help: 'Interval of server-to-client pings that check whether a connection is alive. 0 disables them.',
     },
     keepaliveTimeoutMs: {
       name: 'grpc-keepalive-timeout',
-      type: duration(),
+      type: refined(duration(1), (ms) => ms || 20_000),
       default: '20s',
       help: 'Time that a client has to answer a ping before its connection is closed.',
     },
@@ -223,7 +226,11 @@ export const etcdOptions = {
     },
     extensiveMetrics: {
       name: 'metrics',
-      type: refined(oneOf('basic', 'extensive'), (level) => level === 'extensive'),
+      type: refined(text, (level, option, _, warn) => {
+        if (!['', 'basic', 'extensive'].includes(level))
+          warn(`--${option}=${level} is treated as basic, like every value other than extensive`);
+        return level === 'extensive';
+      }),
       default: 'basic',
       help: `
         Level of detail of the exported metrics: 'basic', or 'extensive' to include histograms of gRPC
@@ -246,7 +253,7 @@ export const etcdOptions = {
     },
     logFormat: {
       name: 'log-format',
-      type: oneOf('json', 'console'),
+      type: etcdChoice('json', 'console'),
       default: 'json',
       help: 'Log format: json or console.',
     },

@@ -20,7 +20,7 @@ const UNIT_MS: Readonly<Record<string, number>> = {
 
 /** Go's time.ParseDuration ("1h30m", "300ms", "0"), in milliseconds; undefined if malformed. */
 export function parseDuration(text: string): number | undefined {
-  if (text === '0') return 0;
+  if (/^[+-]?0$/.test(text)) return 0;
   const match = /^([+-]?)((?:(?:\d+(?:\.\d*)?|\.\d+)(?:ns|us|µs|μs|ms|s|m|h))+)$/.exec(text);
   if (match === null) return undefined;
   let totalMs = 0;
@@ -31,15 +31,16 @@ export function parseDuration(text: string): number | undefined {
 }
 
 /**
- * An integer as Go's flag package accepts it: decimal, 0x, 0o, 0b, underscores. Undefined if malformed or out
- * of range.
+ * An integer with Go's prefixes 0x, 0o and 0b, and underscores. Undefined if malformed or out of range. Go
+ * has 64 bits, and people write the largest number for "no limit": it is rounded down to 53.
  */
 export function parseInteger(text: string, min: number, max: number): number | undefined {
   if (!/^[+-]?(0[xX][0-9a-fA-F_]+|0[oO][0-7_]+|0[bB][01_]+|[0-9][0-9_]*)$/.test(text)) return undefined;
-  const negative = text.startsWith('-');
   const digits = Number(text.replace(/^[+-]/, '').replaceAll('_', ''));
-  const value = negative ? -digits : digits;
-  return Number.isSafeInteger(value) && value >= min && value <= max ? value : undefined;
+  if (!(digits <= 2 ** 64)) return undefined;
+  const size = Math.min(digits, Number.MAX_SAFE_INTEGER);
+  const value = text.startsWith('-') ? 0 - size : size;
+  return value >= min && value <= max ? value : undefined;
 }
 
 /** A comma-separated list, without the blanks around its parts. */

@@ -88,9 +88,7 @@ ${rows.join('\n')}
 - in a configuration file in etcd's format, named by \`--config-file\`. As in etcd, all flags and environment
   variables are then ignored.
 
-Durations are written as in Go: \`10s\`, \`1h30m\`; in a configuration file also as a number of nanoseconds.
-Unknown flags are errors, and so are flags of etcd for features that EdgeStore does not have. Flags of etcd
-that have no meaning without consensus are accepted, and logged once.
+Durations are written as in Go: \`10s\`, \`1h30m\`. [Starting like etcd](starting-like-etcd.md) lists what differs.
 
 ${tables.join('\n')}`;
 }

@@ -6,7 +6,7 @@ import { etcdOptions } from './etcd-options.ts';
 import { grouped } from './option.ts';
 import type { Option } from './option.ts';
 import { boolean, text } from './value-types.ts';
-import type { NamedPath } from './value-types.ts';
+import type { NamedPath, Warn } from './value-types.ts';
 
 /** Options whose value is a field of `Settings`. */
 const settingsOptions = { ...etcdOptions, ...edgestoreOptions };
@@ -54,14 +54,21 @@ export type OptionValues = {
   readonly [Field in keyof Table]: ReturnType<Table[Field]['type']['parse']>;
 };
 
+function valueOf(
+  { name, type, default: usual }: Option,
+  given: ReadonlyMap<string, string>,
+  warn?: Warn,
+): unknown {
+  const text = given.get(name) ?? usual;
+  return type.parse(text === '' && type.emptyIsDefault === true ? usual : text, name, warn);
+}
+
 /**
  * Parses the values that were given, by option name, and the defaults of the others. A malformed value is an
  * error even if the option has no effect, because it is a mistake in the script. @throws ConfigError
  */
-export function parseOptions(given: ReadonlyMap<string, string>): OptionValues {
-  const values = new Map(
-    options.map(({ name, type, default: value }) => [name, type.parse(given.get(name) ?? value, name)]),
-  );
+export function parseOptions(given: ReadonlyMap<string, string>, warn?: Warn): OptionValues {
+  const values = new Map(options.map((option) => [option.name, valueOf(option, given, warn)]));
   for (const { name, type, default: value, help } of unsupportedOptions) {
     const text = given.get(name) ?? value;
     const requested = type.syntax === 'boolean' ? values.get(name) : text !== '' && text !== value;

@@ -6,14 +6,20 @@ import { limits } from '../base/limits.ts';
 import { clusterId, isPodName, ordinals, parseInitialCluster, slotByName } from './cluster.ts';
 import type { InitialMember } from './cluster.ts';
 import { usesDiscoveryService } from './discovery-options.ts';
+import { durationHint } from './durations.ts';
 import { ConfigError } from './errors.ts';
+import { DEFAULT_CLIENT_URL, DEFAULT_PEER_URL } from './etcd-options.ts';
 import { parseDuration, parseInteger } from './go-syntax.ts';
 import { memoryProfiles } from './memory-profiles.ts';
 import { parseOptions } from './options.ts';
 import type { OptionValues } from './options.ts';
+import { mismatchOf, withOwnMember } from './own-member.ts';
+import type { InitialClusterMismatch } from './own-member.ts';
 import { tlsSettings } from './tls.ts';
 import type { TlsFiles } from './tls.ts';
 import { isLoopback, parseAddress } from './urls.ts';
+import type { Address } from './urls.ts';
+import type { Warn } from './value-types.ts';
 
 /** The members that bootstrap the cluster, and this replica's place among them. */
 interface InitialClusterSettings {
@@ -30,6 +36,8 @@ interface InitialClusterSettings {
 /** What follows from several options. */
 interface DerivedSettings extends InitialClusterSettings {
   readonly dataDir: string;
+  /** Stops a first start (own-member.ts). Null: --initial-cluster has this replica as it is configured. */
+  readonly initialClusterMismatch: InitialClusterMismatch | null;
   /** Never 0. Negative: no limit. */
   readonly quotaBytes: number;
   /** The budget for requests and responses in progress. */
@@ -61,14 +69,23 @@ interface DerivedSettings extends InitialClusterSettings {
 
 export type Settings = Omit<OptionValues, keyof DerivedSettings> & DerivedSettings;
 
+export interface SettingsContext {
+  /** A config file of etcd needs no advertise-client-urls. */
+  readonly fromFile?: boolean;
+  /** The address of this machine that is advertised for 0.0.0.0. Absent: the default URLs stay. */
+  readonly defaultHost?: (() => string | undefined) | undefined;
+  readonly warn?: Warn;
+}
+
 /** Checks the options that were given, by name, and derives the settings from them. @throws ConfigError */
-export function settingsFrom(given: ReadonlyMap<string, string>): Settings {
-  const values = parseOptions(given);
+export function settingsFrom(given: ReadonlyMap<string, string>, context: SettingsContext = {}): Settings {
+  const { fromFile = false, warn = () => {} } = context;
+  const values = withEtcdDefaults(parseOptions(given, warn), context);
   const { name, advertisePeerUrls, founder, requestedSlot, slotBase } = values;
-  if (given.has('listen-client-urls') && !given.has('advertise-client-urls'))
+  if (!fromFile && given.has('listen-client-urls') && !given.has('advertise-client-urls'))
     throw new ConfigError('--advertise-client-urls is required when --listen-client-urls is set explicitly');
 
-  const services = srvServices(values);
+  const services = srvServices(values, warn);
   const registers = usesDiscoveryService(values);
   if ([values.initialCluster !== '', registers, services.length > 0].filter(Boolean).length > 1)
     throw new ConfigError(
@@ -78,10 +95,11 @@ export function settingsFrom(given: ReadonlyMap<string, string>): Settings {
   const initialClusterToken = registers ? values.discoveryToken : values.initialClusterToken;
   const discoveryUrls = [...new Set([...values.discoveryPeers, ...values.federationPeers])];
   const joining = values.initialClusterState === 'existing' || (founder !== '' && founder !== name);
-  const members = parseInitialCluster(
+  const listed = parseInitialCluster(
     values.initialCluster || advertisePeerUrls.map((url) => `${name}=${url}`).join(','),
     initialClusterToken,
   );
+  const members = withOwnMember(listed, values, initialClusterToken);
   if (values.orderedWrites && values.linearizableReads === 'local')
     throw new ConfigError('--ordered-writes has no effect with --linearizable-reads=local');
   const dataDir = values.dataDir || `${name}.edgestore`;
@@ -106,18 +124,40 @@ export function settingsFrom(given: ReadonlyMap<string, string>): Settings {
   return {
     ...values,
     ...initial,
+    initialClusterMismatch: mismatchOf(listed, values),
     initialClusterToken,
     dataDir,
     quotaBytes: values.quotaBytes || memory.quotaBytes,
-    clientMemoryBytes: memory.clientMemoryBytes,
+    // An event of a watch holds two values, and the request that caused it may still count.
+    clientMemoryBytes: Math.max(memory.clientMemoryBytes, 4 * values.maxRequestBytes),
     discovery: { urls: discoveryUrls, services, bootstrap },
     joining,
     slotGiven,
     sequentialRevisions,
-    autoCompaction: autoCompaction(values, sequentialRevisions),
+    autoCompaction: autoCompaction(values, sequentialRevisions, warn),
     clientTls,
     peerTls,
     peersExposed: exposesPeers(peerUrls, peerTls, values),
+  };
+}
+
+/** etcd's UpdateDefaultClusterFromName: options that spell out a default follow the other options, too. */
+function withEtcdDefaults(values: OptionValues, { defaultHost }: SettingsContext): OptionValues {
+  const { name, advertiseClientUrls, advertisePeerUrls } = values;
+  const advertised = (urls: readonly string[], usual: string, [listened]: readonly Address[]) => {
+    const host = urls.join() === usual && listened?.host === '0.0.0.0' ? defaultHost?.() : undefined;
+    return host === undefined ? urls : [`${listened!.scheme}://${host}:${listened!.port}`];
+  };
+  const isDefault = values.initialCluster === `default=${DEFAULT_PEER_URL}`;
+  const discovers = values.discoverySrv !== '' || values.discoveryToken !== '';
+  const initialCluster = isDefault && (name !== 'default' || discovers) ? '' : values.initialCluster;
+  return {
+    ...values,
+    initialCluster,
+    advertiseClientUrls: advertised(advertiseClientUrls, DEFAULT_CLIENT_URL, values.listenClientUrls),
+    advertisePeerUrls: initialCluster.includes(DEFAULT_PEER_URL)
+      ? advertisePeerUrls
+      : advertised(advertisePeerUrls, DEFAULT_PEER_URL, values.listenPeerUrls),
   };
 }
 
@@ -152,6 +192,8 @@ export function exposesPeers(
  */
 export function withInitialCluster(settings: Settings, text: string): Settings {
   const members = parseInitialCluster(text, settings.initialClusterToken);
+  const mismatch = mismatchOf(members, settings);
+  if (mismatch !== null) throw new ConfigError(mismatch.message);
   return { ...settings, ...initialCluster(members, settings) };
 }
 
@@ -159,16 +201,12 @@ function initialCluster(
   members: readonly InitialMember[],
   {
     name,
-    advertisePeerUrls,
     requestedSlot,
     slotBase,
     joining,
-  }: Pick<Settings, 'name' | 'advertisePeerUrls' | 'requestedSlot' | 'slotBase' | 'joining'>,
+  }: Pick<Settings, 'name' | 'requestedSlot' | 'slotBase' | 'joining'>,
 ): InitialClusterSettings {
-  const own = members.find((member) => member.name === name);
-  if (own === undefined)
-    throw new ConfigError(`couldn't find local name "${name}" in the initial cluster configuration`);
-  checkOwnUrls(own, advertisePeerUrls);
+  const own = members.find((member) => member.name === name)!;
   const slots = new Map(
     [
       ...ordinals(
@@ -194,34 +232,16 @@ function initialCluster(
   };
 }
 
-/** etcd's advertiseMatchesCluster, without resolving names. @throws ConfigError */
-function checkOwnUrls({ name, peerUrls }: InitialMember, advertised: readonly string[]): void {
-  const named = (urls: readonly string[]): string => urls.map((url) => `${name}=${url}`).join(',');
-  const missing = peerUrls.filter((url) => !advertised.includes(url));
-  if (missing.length > 0)
-    throw new ConfigError(
-      `--initial-cluster has ${named(missing)} but missing from ` +
-        `--initial-advertise-peer-urls=${advertised.join(',')}`,
-    );
-  const extra = advertised.filter((url) => !peerUrls.includes(url));
-  if (extra.length > 0)
-    throw new ConfigError(
-      `--initial-advertise-peer-urls has ${extra.join(',')} but missing from ` +
-        `--initial-cluster=${named(peerUrls)}`,
-    );
-}
-
 /**
  * Names of the SRV records: formed as etcd forms them, or given in full, as for the port of a headless
  * Service (`_peer._tcp.NAME.NAMESPACE.svc.cluster.local`).
  */
-function srvServices({
-  discoverySrv: domain,
-  discoverySrvName: suffix,
-  peerCertFile,
-}: OptionValues): Settings['discovery']['services'] {
+function srvServices(
+  { discoverySrv: domain, discoverySrvName: suffix, peerCertFile }: OptionValues,
+  warn: Warn,
+): Settings['discovery']['services'] {
   if (domain === '') {
-    if (suffix !== '') throw new ConfigError('--discovery-srv-name needs --discovery-srv');
+    if (suffix !== '') warn('--discovery-srv-name has no effect without --discovery-srv');
     return [];
   }
   if (domain.startsWith('_')) {
@@ -241,14 +261,24 @@ function srvServices({
 function autoCompaction(
   { autoCompactionMode: mode, autoCompactionRetention }: OptionValues,
   sequentialRevisions: boolean,
+  warn: Warn,
 ): Settings['autoCompaction'] {
   const byDefault = sequentialRevisions ? '0' : mode === 'periodic' ? '10m' : '1000';
   const text = autoCompactionRetention || byDefault;
   const count = parseInteger(text, 0, Number.MAX_SAFE_INTEGER);
+  const durationMs = parseDuration(text);
+  if (count === undefined && durationMs === undefined)
+    throw new ConfigError(
+      `invalid value "${text}" for flag --auto-compaction-retention in mode ${mode}: ` +
+        (mode === 'revision' ? 'must be a number' : durationHint(text)),
+    );
+  if (mode === 'revision' && count === undefined)
+    warn(
+      `--auto-compaction-retention=${text} in mode revision keeps one revision for each nanosecond, as in ` +
+        'etcd, so history is hardly ever compacted. Use --auto-compaction-mode=periodic',
+    );
   // As in etcd, a periodic retention without a unit counts hours.
-  const retention =
-    mode === 'revision' ? count : count === undefined ? parseDuration(text) : count * 3_600_000;
-  if (retention === undefined || retention < 0)
-    throw new ConfigError(`invalid value "${text}" for flag --auto-compaction-retention in mode ${mode}`);
+  const periodMs = count === undefined ? durationMs! : count * 3_600_000;
+  const retention = Math.max(0, mode === 'periodic' ? periodMs : (count ?? Math.floor(periodMs * 1e6)));
   return retention === 0 ? { mode: 'off', retention: 0 } : { mode, retention };
 }

@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { fromEnvironment, fromFile, fromFlags } from './sources.ts';
+import { fromEnvironment, fromFlags } from './sources.ts';
 
 const flags = (...args: string[]) => Object.fromEntries(fromFlags(args).values);
 
@@ -45,7 +45,7 @@ describe('flags', () => {
       '--name',
       'a',
     ]);
-    expect([...ignored]).toEqual(['experimental-gone', 'experimental-other', 'max-retry-attempts']);
+    expect([...ignored.keys()]).toEqual(['experimental-gone', 'experimental-other', 'max-retry-attempts']);
     expect([...values]).toEqual([['name', 'a']]);
   });
 });
@@ -65,6 +65,17 @@ describe('environment', () => {
       none,
     );
     expect(Object.fromEntries(values)).toEqual({ name: 'b', 'listen-client-urls': 'http://127.0.0.1:1' });
+  });
+
+  test('the experimental names of etcd 3.5 count', () => {
+    const { values, warnings } = fromEnvironment(
+      {
+        ETCD_EXPERIMENTAL_WATCH_PROGRESS_NOTIFY_INTERVAL: '5s',
+        ETCD_EXPERIMENTAL_INITIAL_CORRUPT_CHECK: '1',
+      },
+      none,
+    );
+    expect([[...values], warnings]).toEqual([[['watch-progress-notify-interval', '5s']], []]);
   });
 
   test('an option given as a variable and as a flag is an error', () => {
@@ -87,70 +98,8 @@ describe('environment', () => {
       none,
     );
     expect(warnings).toEqual([
-      'unrecognized environment variable ETCD_NAMES',
+      'unrecognized environment variable ETCD_NAMES (did you mean ETCD_NAME?)',
       'unrecognized environment variable EDGESTORE_SLOT_BSAE (did you mean EDGESTORE_SLOT_BASE?)',
     ]);
   });
-});
-
-describe('config file', () => {
-  test("etcd's YAML, with its sections", () => {
-    const { values, ignored } = fromFile(`
-name: n1
-listen-client-urls: http://127.0.0.1:1,http://127.0.0.1:2
-quota-backend-bytes: 0
-watch-progress-notify-interval: 5000000000
-log-outputs: [stderr]
-discovery:
-proxy: 'off'
-client-transport-security:
-  cert-file: /c
-  client-cert-auth: true
-peer-transport-security:
-  key-file: /k
-`);
-    expect(Object.fromEntries(values)).toEqual({
-      name: 'n1',
-      'listen-client-urls': 'http://127.0.0.1:1,http://127.0.0.1:2',
-      'quota-backend-bytes': '0',
-      'watch-progress-notify-interval': '5000000000ns',
-      'log-outputs': 'stderr',
-      'cert-file': '/c',
-      'client-cert-auth': 'true',
-      'peer-key-file': '/k',
-    });
-    expect([...ignored]).toEqual(['proxy']);
-  });
-
-  test('sections in sections', () => {
-    const file =
-      'discovery-config: {token: t, client: {endpoints: [a, b], secure: {cacert: /ca}, auth: null}}';
-    expect(Object.fromEntries(fromFile(file).values)).toEqual({
-      'discovery-token': 't',
-      'discovery-endpoints': 'a,b',
-      'discovery-cacert': '/ca',
-    });
-    expect(() => fromFile('discovery-config: {client: {name: a}}')).toThrow('discovery-config.client.name');
-  });
-
-  test("a list may end at the indentation of its key, as in etcd's sample file", () => {
-    const text = 'cipher-suites: [\n  A,\n  B\n]\npeer-transport-security:\n  allowed-cn: [\n    c\n  ]\n';
-    expect([...fromFile(text).values.values()]).toEqual(['A,B', 'c']);
-  });
-
-  test('JSON', () =>
-    expect([...fromFile('{"name": "a", "strict-reconfig-check": false}').values]).toEqual([
-      ['name', 'a'],
-      ['strict-reconfig-check', 'false'],
-    ]));
-  test('an empty file', () => expect(fromFile('# nothing\n').values.size).toBe(0));
-
-  test.each([
-    ['nmae: a', 'config file: unknown key: nmae (did you mean name?)'],
-    ['client-transport-security: {cert: x}', 'config file: unknown key: client-transport-security.cert'],
-    ['name: {a: b}', 'config file: name has a value of the wrong type'],
-    ['pre-vote: perhaps', 'config file: pre-vote must be true or false'],
-    ['- a', 'config file: not a map of options'],
-    ['a: [', 'config file: '],
-  ])('%s is rejected', (text, message) => expect(() => fromFile(text)).toThrow(message));
 });

@@ -26,3 +26,9 @@ export function nearest(word: string, candidates: readonly string[]): string | u
   }
   return best;
 }
+
+/** The end of a message about an unknown name; empty if no candidate is close. */
+export function didYouMean(word: string, candidates: readonly string[], prefix = ''): string {
+  const suggestion = nearest(word, candidates);
+  return suggestion === undefined ? '' : ` (did you mean ${prefix}${suggestion}?)`;
+}

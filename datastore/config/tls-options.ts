@@ -1,7 +1,17 @@
 /** The options of etcd that secure the connections of clients and peers. */
 import { cipherSuites } from './cipher-suites.ts';
 import { clientSecurity, grouped, peerSecurity } from './option.ts';
-import { boolean, file, integer, list, oneOf, origins } from './value-types.ts';
+import {
+  atMost,
+  boolean,
+  etcdChoice,
+  file,
+  goInteger,
+  list,
+  oneOf,
+  origins,
+  refined,
+} from './value-types.ts';
 
 export const tlsOptions = {
   ...grouped('Client security', {
@@ -42,6 +52,15 @@ export const tlsOptions = {
       help: 'Path to a certificate revocation list (PEM or DER): reject clients whose certificate is on it.',
       file: clientSecurity('client-crl-file'),
     },
+    clientCertAllowedCommonNames: {
+      name: 'client-cert-allowed-cn',
+      type: list,
+      default: '',
+      help: `
+        List of allowed common names: reject client certificates with any other common name. etcd has this
+        option only in its config file.`,
+      file: clientSecurity('allowed-cn'),
+    },
     clientCertAllowedHostnames: {
       name: 'client-cert-allowed-hostname',
       type: list,
@@ -60,7 +79,7 @@ export const tlsOptions = {
     },
     selfSignedCertValidityYears: {
       name: 'self-signed-cert-validity',
-      type: integer({ min: 1, max: 100 }),
+      type: refined(atMost(goInteger(), 100), (years) => years || 1),
       default: '1',
       help: `
         Validity, in years, of the certificates of --auto-tls and --peer-auto-tls. The replica replaces an
@@ -68,7 +87,7 @@ export const tlsOptions = {
     },
     tlsMinVersion: {
       name: 'tls-min-version',
-      type: oneOf('TLS1.2', 'TLS1.3'),
+      type: etcdChoice('TLS1.2', 'TLS1.3'),
       default: 'TLS1.2',
       help: 'Minimum TLS version, for clients and peers: TLS1.2 or TLS1.3.',
     },

@@ -1,4 +1,5 @@
 /** The TLS settings of the client and peer URLs, which follow from several options each. */
+import { checkCipherSuites } from './cipher-suites.ts';
 import { ConfigError } from './errors.ts';
 import type { OptionValues } from './options.ts';
 import { isLoopback, parseAddress } from './urls.ts';
@@ -66,7 +67,7 @@ export function tlsSettings(
     ...values,
     prefix: '',
     crlFile: values.clientCrlFile,
-    allowedCommonNames: [],
+    allowedCommonNames: values.clientCertAllowedCommonNames,
     allowedHostnames: values.clientCertAllowedHostnames,
     urls: [...urlsOf(clientUrls), ...values.advertiseClientUrls],
   };
@@ -140,8 +141,9 @@ function tlsFiles(side: SideOptions, values: OptionValues, generatedDir: string)
   }
   if (allowedCommonNames.length > 0 && allowedHostnames.length > 0)
     throw new ConfigError(
-      `--${prefix}cert-allowed-cn and --${prefix}cert-allowed-hostname are mutually exclusive`,
+      `--${prefix || 'client-'}cert-allowed-cn and --${prefix || 'client-'}cert-allowed-hostname are mutually exclusive`,
     );
+  checkCipherSuites(cipherSuites);
   if (max !== '' && min > max)
     throw new ConfigError(`min version (${min}) is greater than max version (${max})`);
   if (min === 'TLS1.3' && cipherSuites.length > 0)

@@ -32,7 +32,8 @@ export interface Address {
 
 /** Parses a URL: a scheme and `host:port`, without a path. @throws ConfigError */
 export function parseAddress(text: string): Address {
-  const url = text.trim();
+  const url = text.trim().replace(/^https?:/i, (scheme) => scheme.toLowerCase());
+  if (url === '') throw new ConfigError('a URL is empty: remove the comma before or after it');
   const match = /^([a-zA-Z][a-zA-Z0-9+.-]*):(?:\/\/)?(.*)$/.exec(url);
   const scheme = match?.[1]?.toLowerCase();
   const rest = match?.[2] ?? '';

@@ -1,7 +1,11 @@
 /** Options of etcd for users and roles. */
 import { authToken } from './auth-token.ts';
 import { grouped } from './option.ts';
-import { integer } from './value-types.ts';
+import { atMost, goInteger, refined } from './value-types.ts';
+
+const TOKEN_TTL_S = 300;
+const YEAR_S = 31_536_000;
+const BCRYPT_COST = 10;
 
 export const userOptions = grouped('Users', {
   authToken: {
@@ -14,14 +18,18 @@ export const userOptions = grouped('Users', {
   },
   authTokenTtlS: {
     name: 'auth-token-ttl',
-    type: integer({ min: 1, max: 31_536_000 }),
-    default: '300',
+    type: refined(atMost(goInteger(), YEAR_S), (seconds) => seconds || TOKEN_TTL_S),
+    default: String(TOKEN_TTL_S),
     help: 'Time, in seconds, after which a simple token expires if it is not used.',
   },
   bcryptCost: {
     name: 'bcrypt-cost',
-    type: integer({ min: 4, max: 31 }),
-    default: '10',
+    type: refined(goInteger(), (cost, option, _, warn) => {
+      if (cost >= 4 && cost <= 31) return cost;
+      warn(`--${option}=${cost} is not from 4 to 31; using ${BCRYPT_COST}, as etcd does`);
+      return BCRYPT_COST;
+    }),
+    default: String(BCRYPT_COST),
     help: 'Cost of the bcrypt hashes of passwords. Each increment doubles the time that a hash takes.',
   },
 });

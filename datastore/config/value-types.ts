@@ -4,7 +4,7 @@
 import { limits } from '../base/limits.ts';
 import type { Level } from '../host/log.ts';
 import { ConfigError } from './errors.ts';
-import { parseBool, parseDuration, parseInteger, parseList } from './go-syntax.ts';
+import { parseBool, parseInteger, parseList } from './go-syntax.ts';
 import { checkBind, checkHosts, isIpAddress, parseAddresses } from './urls.ts';
 import type { Address } from './urls.ts';
 
@@ -14,11 +14,21 @@ export interface NamedPath {
   readonly use: 'read file' | 'written file' | 'written directory';
 }
 
+/** Takes a message about a value that is accepted, but not used as it is written. */
+export type Warn = (warning: string) => void;
+
 export interface ValueType<T> {
   /** Flags of type `boolean` need no value. Config files have other ways to write a duration or a list. */
   readonly syntax: 'text' | 'boolean' | 'integer' | 'duration' | 'list';
   /** @param option its name, for the error. @throws ConfigError */
-  parse(text: string, option: string): T;
+  parse(text: string, option: string, warn?: Warn): T;
+  /**
+   * Of a duration. A number in a config file counts nanoseconds, as in etcd. One that comes to less than this
+   * lacks its unit, and is refused.
+   */
+  readonly numberMinMs?: number;
+  /** An empty value stands for the default. */
+  readonly emptyIsDefault?: true;
   /** The paths in a value, which a container must mount. */
   paths?(value: T): readonly NamedPath[];
 }
@@ -30,11 +40,12 @@ export function invalid(text: string, option: string, reason: string): ConfigErr
 /** A type whose values are checked further, or converted. */
 export function refined<A, B>(
   type: ValueType<A>,
-  refine: (value: A, option: string, text: string) => B,
+  refine: (value: A, option: string, text: string, warn: Warn) => B,
 ): ValueType<B> {
   return {
-    syntax: type.syntax,
-    parse: (text, option) => refine(type.parse(text, option), option, text),
+    ...type,
+    paths: () => [],
+    parse: (text, option, warn = () => {}) => refine(type.parse(text, option, warn), option, text, warn),
   };
 }
 
@@ -72,31 +83,40 @@ export const integer = ({ min = 0, max = Number.MAX_SAFE_INTEGER } = {}): ValueT
   },
 });
 
-/** In milliseconds. */
-export const duration = ({ minMs = 0 } = {}): ValueType<number> => ({
-  syntax: 'duration',
-  parse(value, option) {
-    const parsed = parseDuration(value);
-    if (parsed === undefined || parsed < minMs)
-      throw invalid(
-        value,
-        option,
-        `must be a duration like 10s or 1h30m${minMs > 0 ? `, at least ${minMs}ms` : ''}`,
-      );
-    return parsed;
-  },
+/** An integer of etcd. Go's flags read digits after a zero as octal. */
+export const goInteger = (range: { min?: number; max?: number } = {}): ValueType<number> => ({
+  syntax: 'integer',
+  parse: (value, option) => integer(range).parse(value.replace(/^([+-]?)0(?=[0-7_]+$)/, '$10o'), option),
 });
+
+/** A limit that etcd takes at any size. A larger one is lowered, so that the command line still starts. */
+export const atMost = (type: ValueType<number>, max: number): ValueType<number> =>
+  refined(type, (value, option, _, warn) => {
+    if (value > max) warn(`--${option} is lowered from ${value} to ${max}, the most that EdgeStore supports`);
+    return Math.min(value, max);
+  });
 
 export const list: ValueType<readonly string[]> = {
   syntax: 'list',
   parse: (value) => parseList(value).filter((part) => part !== ''),
 };
 
+/** Other names of outputs. What a service writes to stderr is in the journal of systemd. */
+const logStreams: ReadonlyMap<string, string> = new Map([
+  ['default', 'stderr'],
+  ['systemd/journal', 'stderr'],
+  ['/dev/stderr', 'stderr'],
+  ['/dev/stdout', 'stdout'],
+]);
+
+/** `stderr`, `stdout`, or paths of files, which zap also takes as URLs. */
 export const logOutputs: ValueType<readonly string[]> = {
-  ...list,
+  ...refined(list, (outputs) => [
+    ...new Set(outputs.map((output) => logStreams.get(output) ?? output.replace(/^file:\/\/(?=\/)/, ''))),
+  ]),
   paths: (outputs) =>
     outputs
-      .filter((output) => !/^(default|(\/dev\/)?std(out|err)|\/dev\/null)$/.test(output))
+      .filter((output) => !['stderr', 'stdout', '/dev/null'].includes(output))
       .map((path) => ({ path, use: 'written file' })),
 };
 
@@ -123,6 +143,14 @@ export const oneOf = <const Choice extends string>(...choices: readonly Choice[]
   },
 });
 
+/** One of etcd's choices. Its config files have `key: ''` for the default. */
+export const etcdChoice = <const Choice extends string>(
+  ...choices: readonly Choice[]
+): ValueType<Choice> => ({
+  ...oneOf(...choices),
+  emptyIsDefault: true,
+});
+
 const urls: ValueType<readonly Address[]> = {
   syntax: 'list',
   parse(value, option) {
@@ -137,6 +165,10 @@ const urls: ValueType<readonly Address[]> = {
 const sockets = (addresses: readonly Address[]): NamedPath[] =>
   addresses.map(({ path }) => ({ path, use: 'written file' }));
 
+/** 0.0.0.0 takes the port for IPv6, too, unless an IPv6 address has it already (host/listen.ts). */
+const bindsLast = ({ host, port }: Address, all: readonly Address[]): number =>
+  Number(host === '0.0.0.0' && all.some((other) => other.port === port && other.host.includes(':')));
+
 /** URLs to listen on. */
 export const listenUrls: ValueType<readonly Address[]> = {
   ...refined(urls, (addresses, option) => {
@@ -145,22 +177,14 @@ export const listenUrls: ValueType<readonly Address[]> = {
     } catch (error) {
       throw new ConfigError(`--${option}: ${(error as Error).message}`);
     }
-    return addresses;
-  }),
-  paths: sockets,
-};
-
-export const nonEmptyListenUrls: ValueType<readonly Address[]> = {
-  ...refined(listenUrls, (addresses, option) => {
-    if (addresses.length === 0) throw new ConfigError(`--${option} must not be empty`);
-    return addresses;
+    return addresses.toSorted((a, b) => bindsLast(a, addresses) - bindsLast(b, addresses));
   }),
   paths: sockets,
 };
 
 /** URLs that this replica tells others of. @param form what the error says that they must be */
 export const advertisedUrls = (form: string): ValueType<readonly string[]> =>
-  refined(urls, (addresses, option, value) => {
+  refined({ ...urls, emptyIsDefault: true }, (addresses, option, value) => {
     try {
       checkHosts(addresses);
     } catch (error) {
@@ -214,8 +238,9 @@ const bytesOf = (value: string): string => Buffer.from(value, 'utf8').toString('
 export const keyPrefix = refined(text, bytesOf);
 export const keyPrefixes = refined(list, (prefixes): readonly string[] => prefixes.map(bytesOf));
 
-/** etcd's names; levels above error are logged as errors. */
-export const logLevel = refined(
-  oneOf('debug', 'info', 'warn', 'error', 'dpanic', 'panic', 'fatal'),
-  (level): Level => (level === 'debug' || level === 'info' || level === 'warn' ? level : 'error'),
-);
+/** zap's names, in any case; levels above error are logged as errors. */
+export const logLevel = refined({ ...text, emptyIsDefault: true }, (value, option): Level => {
+  const levels = oneOf('debug', 'info', 'warn', 'error', 'dpanic', 'panic', 'fatal');
+  const level = levels.parse(value.toLowerCase().replace(/^warning$/, 'warn'), option);
+  return level === 'debug' || level === 'info' || level === 'warn' ? level : 'error';
+});

@@ -6,6 +6,7 @@
 import { limits } from '../base/limits.ts';
 import { memberId } from '../config/cluster.ts';
 import { ConfigError } from '../config/errors.ts';
+import { checkOwnMember } from '../config/own-member.ts';
 import { withInitialCluster } from '../config/settings.ts';
 import type { Settings } from '../config/settings.ts';
 import type { Discovery, SeedAddress } from '../discovery/discovery.ts';
@@ -37,6 +38,8 @@ export function identify(
     const restored = onDisk !== null && isUnfounded(onDisk) ? onDisk : null;
     const saved = restored === null ? onDisk : null;
     // A disk with a membership needs no initial cluster, and so neither DNS nor the discovery service.
+    if (saved === null)
+      await checkOwnMember(given.initialClusterMismatch, given.advertisePeerUrls, host.names);
     let settings = given;
     if (discovery !== null && given.discovery.bootstrap && saved === null)
       settings = await withDiscoveredCluster(given, host, log, discovery);

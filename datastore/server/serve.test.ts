@@ -259,7 +259,11 @@ describe('an error at start is logged in one line, with exit code 1', () => {
 
   test('a missing certificate', async () => {
     await fails(
-      await serve('--cert-file=/nowhere/c.pem', '--key-file=/nowhere/k.pem'),
+      await serve(
+        '--listen-metrics-urls=https://127.0.0.1:0',
+        '--cert-file=/nowhere/c.pem',
+        '--key-file=/nowhere/k.pem',
+      ),
       /\/nowhere\/[ck].pem: no such file/,
     );
   });

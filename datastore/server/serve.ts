@@ -1,12 +1,15 @@
 /** `edgestore serve`: runs one replica as a process, with its log and signals. */
+import { existsSync } from 'node:fs';
 import { deprecationNotices } from '../config/compatibility.ts';
 import type { StartConfiguration } from '../config/config.ts';
+import type { Settings } from '../config/settings.ts';
 import { EDGESTORE_VERSION, ETCD_API_LEVEL } from '../config/version.ts';
 import type { Timer } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
 import { nodeClock } from '../host/node-clock.ts';
 import { nodeDisk } from '../host/node-disk.ts';
 import { jsonLog } from '../host/node-log.ts';
+import { notifySystemd } from '../host/systemd-notify.ts';
 import { BlockedPeers } from '../lifecycle/blocked-peers.ts';
 import type { DiscoveryService } from '../lifecycle/discovery-service.ts';
 import { StaleDataError } from '../lifecycle/errors.ts';
@@ -34,6 +37,8 @@ export async function serveReplica(
   const sink = openLogSink(settings.logOutputs, settings.logFormat);
   const log = jsonLog({ clock: nodeClock, level: settings.logLevel, write: (line) => sink.write(line) });
   logConfiguration(log, configuration);
+  // As in etcd, the files need not even exist then.
+  const clientTls = servesTls(settings) ? settings.clientTls : undefined;
 
   const onUnexpected = (error: unknown): void => {
     log.error('unexpected error; exiting', { error, stack: stackOf(error) });
@@ -62,7 +67,7 @@ export async function serveReplica(
     // A function of its own, so that no variable holds an error, and with it the store, during the next run.
     const runOnce = async (): Promise<'stopped' | 'again'> => {
       const error = await runReplica(
-        { ...settings, joining, blockedPeers, discoveryService },
+        { ...settings, clientTls, joining, blockedPeers, discoveryService },
         log,
         stopping.signal,
         (fn) => (reload = fn),
@@ -123,7 +128,10 @@ async function runReplica(
     if (replica === null) return null;
     onReload(() => replica.reload());
     replica.ready.then(
-      (reason) => log.info('ready to serve client requests', { reason }),
+      (reason) => {
+        log.info('ready to serve client requests', { reason });
+        notifyReady(log);
+      },
       () => undefined,
     );
     await end;
@@ -138,6 +146,41 @@ async function runReplica(
     shutdown.removeEventListener('abort', onShutdown);
     onReload(nothingToReload);
   }
+}
+
+/** Like etcd, tells systemd only when clients are served, so that the units after this one can connect. */
+function notifyReady(log: Logger): void {
+  const socketName = process.env['NOTIFY_SOCKET'] ?? '';
+  if (socketName === '') return;
+  try {
+    notifySystemd(socketName, 'READY=1');
+  } catch (error) {
+    log.error('cannot tell systemd that the replica is ready; use Type=exec in the unit', { error });
+  }
+}
+
+const servesTls = (settings: Settings): boolean =>
+  [
+    settings.listenClientUrls,
+    settings.listenClientHttpUrls,
+    settings.listenMetricsUrls,
+    settings.listenAdminUrls,
+  ]
+    .flat()
+    .some(({ tls }) => tls);
+
+/** What is valid, and probably not what the user expects. */
+function surprises({ settings, given }: StartConfiguration): string[] {
+  const found: string[] = [];
+  if (settings.clientTls !== undefined && !servesTls(settings))
+    found.push('no client URL begins with https, so clients are served without TLS and without certificates');
+  const etcdDir = `${settings.name}.etcd`;
+  if (!given.get('data-dir') && existsSync(etcdDir) && !existsSync(settings.dataDir))
+    found.push(
+      `the data of etcd in ${etcdDir} is not used: the default of --data-dir is ${settings.dataDir}. ` +
+        'To convert it, see "edgestore snapshot --help"',
+    );
+  return found;
 }
 
 const nothingToReload = (): Promise<void> => Promise.resolve();
@@ -189,7 +232,8 @@ function logConfiguration(log: Logger, configuration: StartConfiguration): void 
   });
   if (configFile !== undefined)
     log.info('using the config file; flags and environment variables are ignored', { path: configFile });
-  for (const warning of warnings) log.warn('check the environment variables', { warning });
+  for (const warning of [...warnings, ...surprises(configuration)])
+    log.warn('check the configuration', { warning });
   if (Object.keys(withoutEffect).length > 0)
     log.info('some options have no effect in EdgeStore', { options: withoutEffect });
   for (const [name, notice] of deprecationNotices)

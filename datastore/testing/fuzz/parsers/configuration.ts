@@ -1,11 +1,12 @@
 /** What a user writes: flags, environment variables, config files, merge policies and files with secrets. */
 import { configure } from '../../../config/config.ts';
+import { fromFile } from '../../../config/config-file.ts';
 import { ConfigError } from '../../../config/errors.ts';
 import { environmentName } from '../../../config/option.ts';
 import type { Option } from '../../../config/option.ts';
 import { options } from '../../../config/options.ts';
 import { settingsFrom } from '../../../config/settings.ts';
-import { fromFile, fromFlags } from '../../../config/sources.ts';
+import { fromFlags } from '../../../config/sources.ts';
 import { PolicyError, parsePolicy } from '../../../merge/policy/file.ts';
 import { parsePeerSecrets } from '../../../server/peer-secret.ts';
 import type { SimRandom } from '../../sim-random.ts';
