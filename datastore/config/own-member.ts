@@ -22,11 +22,11 @@ export interface InitialClusterMismatch {
 const named = (name: string, urls: readonly string[]): string =>
   urls.map((url) => `${name}=${url}`).join(',');
 
-/** With the texts of etcd. Null: the entry has exactly the advertised URLs. */
+/** With the texts of etcd. Undefined: the entry has exactly the advertised URLs. */
 export function mismatchOf(
   members: readonly InitialMember[],
   { name, advertisePeerUrls: advertised }: OwnOptions,
-): InitialClusterMismatch | null {
+): InitialClusterMismatch | undefined {
   const listedUrls = members.find((member) => member.name === name)?.peerUrls ?? [];
   const mismatch = (message: string): InitialClusterMismatch => ({ message, listedUrls });
   if (listedUrls.length === 0)
@@ -38,7 +38,7 @@ export function mismatchOf(
         `--initial-advertise-peer-urls=${advertised.join(',')}`,
     );
   const extra = advertised.filter((url) => !listedUrls.includes(url));
-  if (extra.length === 0) return null;
+  if (extra.length === 0) return undefined;
   return mismatch(
     `--initial-advertise-peer-urls has ${extra.join(',')} but missing from ` +
       `--initial-cluster=${named(name, listedUrls)}`,
@@ -62,11 +62,11 @@ export function withOwnMember(
  * address. @throws ConfigError
  */
 export async function checkOwnMember(
-  mismatch: InitialClusterMismatch | null,
+  mismatch: InitialClusterMismatch | undefined,
   advertised: readonly string[],
   names: Pick<Resolver, 'addresses'>,
 ): Promise<void> {
-  if (mismatch === null) return;
+  if (mismatch === undefined) return;
   const resolve = async (url: string): Promise<string[]> => {
     const { scheme, host, port, path } = parseAddress(url);
     if (path !== '') return [url];

@@ -36,8 +36,8 @@ interface InitialClusterSettings {
 /** What follows from several options. */
 interface DerivedSettings extends InitialClusterSettings {
   readonly dataDir: string;
-  /** Stops a first start (own-member.ts). Null: --initial-cluster has this replica as it is configured. */
-  readonly initialClusterMismatch: InitialClusterMismatch | null;
+  /** Stops a first start (own-member.ts). Absent if --initial-cluster has this replica as it is configured. */
+  readonly initialClusterMismatch?: InitialClusterMismatch | undefined;
   /** Never 0. Negative: no limit. */
   readonly quotaBytes: number;
   /** The budget for requests and responses in progress. */
@@ -193,7 +193,7 @@ export function exposesPeers(
 export function withInitialCluster(settings: Settings, text: string): Settings {
   const members = parseInitialCluster(text, settings.initialClusterToken);
   const mismatch = mismatchOf(members, settings);
-  if (mismatch !== null) throw new ConfigError(mismatch.message);
+  if (mismatch !== undefined) throw new ConfigError(mismatch.message);
   return { ...settings, ...initialCluster(members, settings) };
 }
 
