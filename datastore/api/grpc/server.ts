@@ -9,7 +9,6 @@ import { PacedEnds } from '../../host/paced-ends.ts';
 import type { TimeSlices } from '../../host/time-slices.ts';
 import { http2Request } from '../http/http2-request.ts';
 import type { HttpRequest, HttpResponse } from '../http/types.ts';
-import { outlastsDrain } from '../interruptible.ts';
 import { Http2Connection } from '../http2/connection.ts';
 import type { Headers } from '../http2/hpack.ts';
 import type { Http2Stream, StreamHandler } from '../http2/stream.ts';
@@ -54,6 +53,8 @@ const errConnectionShed = () =>
 
 /** Streams of changes, which a client cannot continue at another replica. */
 const isWatch = ({ method }: GrpcCall): boolean => method.name === 'Watch' || method.name === 'Observe';
+/** @param name of a method, or a path of gRPC or of the gateway */
+const isRemoval = (name: string): boolean => name.endsWith('MemberRemove') || name.endsWith('/member/remove');
 /** Such as lease keepalives. They never end by themselves, and clients resume them on another connection. */
 const isResumable = (call: GrpcCall): boolean => call.method.type === 'bidi_stream' && !isWatch(call);
 /** These calls wait for other clients, possibly for ever. */
@@ -73,7 +74,8 @@ export class GrpcServer {
   readonly #methods = new Map<string, Method>();
   readonly #services = new Set<string>();
   readonly #connections = new Set<Http2Connection>();
-  readonly #clients = new WeakMap<Http2Connection, ClientInfo>();
+  /** Connections on which the removal of a member has been requested. */
+  readonly #removers = new WeakSet<Http2Connection>();
   readonly #pending = new Set<GrpcCall>();
   readonly #environment: CallEnvironment;
 
@@ -122,6 +124,7 @@ export class GrpcServer {
       queue: this.#options.turns.queueOf(socket),
       onRequest: (stream, headers) => {
         sheddable ??= this.#options.shedder?.add(headers[':authority'] ?? '', shed, hasWatch);
+        if (isRemoval(headers[':path'] ?? '')) this.#removers.add(connection);
         const handler = this.#open(stream, headers, client, memory, socket);
         if (handler instanceof GrpcCall && isWatch(handler)) {
           watches++;
@@ -145,7 +148,6 @@ export class GrpcServer {
       },
     });
     this.#connections.add(connection);
-    this.#clients.set(connection, client);
     const start = clock.after(this.#options.connectionStartMs ?? connectionStartMs, () => {
       if (!connection.settled) this.#timedOut(connection);
     });
@@ -170,12 +172,14 @@ export class GrpcServer {
 
   /**
    * Ends every call with `error` and closes all connections, so that clients connect elsewhere.
-   * @param spares calls that go on. Their connections take no new calls, and close after the last one
+   * @param sparesRemovals a replica that is told to remove itself drains, and must still answer that call.
+   *   Its connection takes no new calls, and closes afterwards
    */
-  async closeAll(error: EtcdError, spares = outlastsDrain): Promise<void> {
-    for (const call of [...this.#pending]) if (!spares(call.method)) call.end(error);
-    const waiting = new Set([...this.#pending].flatMap((call) => (spares(call.method) ? call.client : [])));
-    const isSpared = (connection: Http2Connection): boolean => waiting.has(this.#clients.get(connection)!);
+  async closeAll(error: EtcdError, sparesRemovals = true): Promise<void> {
+    for (const call of [...this.#pending])
+      if (!sparesRemovals || !isRemoval(call.method.name)) call.end(error);
+    const isSpared = (connection: Http2Connection): boolean =>
+      sparesRemovals && this.#removers.has(connection);
     void this.#drainConnections([...this.#connections].filter(isSpared));
     const connections = [...this.#connections].filter((connection) => !isSpared(connection));
     await this.#atMost(flushMs, this.#drainConnections(connections));
@@ -190,7 +194,7 @@ export class GrpcServer {
     for (const call of [...this.#pending])
       if (call.method.type !== 'unary' || waitsForTurn(call.method)) call.end(error);
     await this.#atMost(graceMs, this.#drainConnections([...this.#connections]));
-    await this.closeAll(error, () => false);
+    await this.closeAll(error, false);
   }
 
   /** Closes every connection at once. */
