@@ -247,6 +247,13 @@ export const plantedBugs: readonly PlantedBug[] = [
       });
     },
   },
+  {
+    name: 'a running member is removed without a drain',
+    rare: true,
+    store({ cluster }) {
+      cluster.remove = (id) => cluster.removeUndrained(id);
+    },
+  },
 ];
 
 /** @throws Error if there is none of this name */

@@ -19,6 +19,7 @@ import {
 } from './faults/administrator.ts';
 import { runLoneSite } from './faults/lone-site.ts';
 import { Nemesis } from './faults/nemesis.ts';
+import { removeOnceSteady } from './faults/removals.ts';
 import { SimRandom } from '../sim-random.ts';
 import {
   checkAtRest,
@@ -58,6 +59,8 @@ const CONVERGENCE_MS = 120_000;
 const SETTLE_MS = 15_000;
 /** Clients ask for shorter leases, but one whose keeper is gone has to wait for another keeper. */
 const LEASE_EXPIRY_MS = 60_000;
+/** In this share of the seeds a member is removed under writes. The nemesis seldom finds the chance. */
+const REMOVAL_SHARE = 0.3;
 const SWEEP_MS = 18_000;
 
 export async function runSeed(
@@ -121,6 +124,8 @@ async function run(cluster: SimCluster, loneSiteShare: number): Promise<void> {
     );
   nemesis.run();
   if (cluster.random.fork('lone site').chance(loneSiteShare)) cluster.background(() => runLoneSite(cluster));
+  if (cluster.random.fork('removal').chance(REMOVAL_SHARE))
+    cluster.background(() => removeOnceSteady(cluster));
   if (cluster.random.fork('upgrade').chance(0.5))
     cluster.background(() => upgradeAll(cluster, cluster.busyMs / 8));
   for (let passed = 0; passed < cluster.busyMs; passed += 1_000) {

@@ -82,3 +82,15 @@ export async function removeUnderWrites(
     );
   cluster.counters.add('check removed under writes');
 }
+
+/** Removes one member under writes, at the first chance after a random time. */
+export async function removeOnceSteady(cluster: SimCluster): Promise<void> {
+  const random = cluster.random.fork('removal under writes');
+  await cluster.sleep((random.float() * cluster.busyMs) / 2);
+  while (cluster.busy && !(cluster.steady && cluster.nodes.length >= 3)) await cluster.sleep(50);
+  if (!cluster.busy) return;
+  cluster.removing = true;
+  cluster.counters.add('fault removal under writes');
+  await removeUnderWrites(cluster, random.pick(cluster.serving), random);
+  cluster.removing = false;
+}
