@@ -29,8 +29,8 @@ const flags = {
     value: 'N',
     default: '0',
     help: `
-      For restore: the slot of the replica that will use the directory. It is the replica's --slot, or else
-      the number at the end of its name, as in store-2.`,
+      For restore: the slot of the replica that will use the directory. Needed if the replica has --slot,
+      or --slot-base and a name like store-2.`,
   },
   'local-keys': {
     type: 'string',

@@ -38,8 +38,8 @@ export const etcdOptions = {
       type: nonEmptyText,
       default: 'default',
       help: `
-        Human-readable name for this replica. If it ends in -N, like the names of a StatefulSet's pods, N
-        determines the slot.`,
+        Human-readable name for this replica. If it ends in -N, like the names of a StatefulSet's pods, the
+        replica prefers slot N.`,
     },
     dataDir: {
       name: 'data-dir',

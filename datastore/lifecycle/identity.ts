@@ -34,11 +34,11 @@ export function identify(
   discovery: Discovery | null = null,
   service: DiscoveryService | null = null,
 ): (saved: SavedMembership | null, recovered: LogId | null) => Promise<Identified> {
-  return async (onDisk, recovered) => {
+  const find = async (onDisk: SavedMembership | null, recovered: LogId | null): Promise<Identified> => {
     const restored = onDisk !== null && isUnfounded(onDisk) ? onDisk : null;
     const saved = restored === null ? onDisk : null;
     // A disk with a membership needs no initial cluster, and so neither DNS nor the discovery service.
-    if (saved === null)
+    if (saved === null && !(await rejoins(given, host)))
       await checkOwnMember(given.initialClusterMismatch, given.advertisePeerUrls, host.names);
     let settings = given;
     if (discovery !== null && given.discovery.bootstrap && saved === null)
@@ -50,7 +50,7 @@ export function identify(
       if (restored === null) checkSlot(settings, slotOf(recovered));
     }
     const incarnation = recovered === null ? host.random.uint32() : incarnationOf(recovered);
-    if (saved !== null) return fromDisk(settings, log, saved, recovered, incarnation);
+    if (saved !== null) return fromDisk(settings, saved, recovered, incarnation);
     const initial =
       restored === null || recovered === null
         ? initialMembership(settings)
@@ -65,6 +65,15 @@ export function identify(
       };
     }
     return fromCluster(settings, host, log, discovery, initial, incarnation);
+  };
+  return async (onDisk, recovered) => {
+    const { self, ...rest } = await find(onDisk, recovered);
+    if (self.name === given.name) return { self, ...rest };
+    log.warn('the peers know this member by another name than --name', {
+      name: given.name,
+      knownAs: self.name,
+    });
+    return { self: { ...self, newName: given.name }, ...rest };
   };
 }
 
@@ -89,7 +98,6 @@ function checkSlot({ slotGiven, slot }: Settings, recorded: number): void {
 
 function fromDisk(
   settings: Settings,
-  log: Logger,
   saved: SavedMembership,
   recovered: LogId | null,
   incarnation: number,
@@ -98,17 +106,11 @@ function fromDisk(
   const member = saved.configuration.members.find(
     ({ id, standing }) => id === saved.id && standing !== 'added',
   );
-  if (member !== undefined && member.name !== settings.name) {
-    if (isOtherMember(settings, saved))
-      throw new ConfigError(
-        `the data directory belongs to ${member.name}, but this replica is configured as ` +
-          `${settings.name}. Correct --name, or use another --data-dir`,
-      );
-    log.warn('the member has been renamed; its peers keep using its first name', {
-      name: settings.name,
-      firstName: member.name,
-    });
-  }
+  if (member !== undefined && member.name !== settings.name && isOtherMember(settings, saved))
+    throw new ConfigError(
+      `the data directory belongs to ${member.name}, but this replica is configured as ` +
+        `${settings.name}. Correct --name, or use another --data-dir`,
+    );
   const slot = member?.slot ?? slotOf(recovered ?? 0);
   return { self: ownInfo(settings, saved, slot), membership: saved, incarnation };
 }
@@ -178,7 +180,6 @@ function ownInfo(
   return {
     id,
     name: member?.name || settings.name,
-    ...(member?.name && member.name !== settings.name ? { newName: settings.name } : {}),
     slot,
     peerURLs: member?.peerURLs ?? settings.advertisePeerUrls,
     clientURLs: settings.advertiseClientUrls,
@@ -232,15 +233,11 @@ async function withDiscoveredCluster(
     try {
       const members = await discovery.members();
       const own = members.find(({ url }) => ownUrls.includes(url));
-      if (own !== undefined && own.name !== settings.name)
-        throw new ConfigError(
-          `--name must be ${own.name}: the SRV records give this name to ${own.url}, and all replicas ` +
-            'must use the same names',
-        );
       if (own !== undefined) {
         // A replica that joins again after a quarantine must arrive at the slot of its first start.
         const text = members.map(({ name, url }) => `${name}=${url}`).join(',');
-        const found = withInitialCluster({ ...settings, joining: false }, text);
+        // The other founders cannot know --name, so the member goes by the name in its record.
+        const found = withInitialCluster({ ...settings, name: own.name, joining: false }, text);
         return { ...found, joining: settings.joining };
       }
       reason =

@@ -13,7 +13,7 @@ import { SimRandom } from '../testing/sim-random.ts';
 import { identify } from './identity.ts';
 
 /** A replica that bootstraps from SRV records. The other member notes the slots that it is asked for. */
-async function fixture(other: string, name: string) {
+async function fixture(other: string, name: string, flag = name) {
   const clock = new SimClock();
   const random = new SimRandom(1);
   const disk = new MemoryDisk({ random });
@@ -33,7 +33,7 @@ async function fixture(other: string, name: string) {
     };
   });
   const options = {
-    name,
+    name: flag,
     'data-dir': 'data',
     'discovery-srv': 'example',
     'initial-advertise-peer-urls': `http://${name}:2380`,
@@ -69,4 +69,11 @@ test.each([
   void identifier(true)(null, null);
   await clock.run(1_000);
   expect([...asked]).toEqual([slot]);
+});
+
+test('--name need not be the name in the SRV record', async () => {
+  const { clock, identifier } = await fixture('a', 'b', 'infra1');
+  const { self, membership, incarnation } = await clock.wait(identifier(false)(null, null), 60_000);
+  expect(self).toMatchObject({ slot: 1, name: 'b', newName: 'infra1' });
+  expect((await clock.wait(identifier(false)(membership, logId(1, incarnation)), 1_000)).self).toEqual(self);
 });

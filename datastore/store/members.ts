@@ -15,7 +15,7 @@ export interface MemberInfo {
   readonly id: bigint;
   /** The name in the configuration, by which the peers know the member. */
   readonly name: string;
-  /** --name, if it has been changed since. Clients see this one. */
+  /** --name, if that is another one, as after a host has been renamed. Clients see this one. */
   readonly newName?: string;
   readonly slot: number;
   readonly peerURLs: readonly string[];
