@@ -10,6 +10,8 @@ import type { WatchHub } from '../watch/types.ts';
 
 export interface Backend {
   readonly kv: Kv;
+  /** --max-txn-ops, with which the bounds for decoding a transaction grow. Absent: the default. */
+  readonly txnOps?: number;
   readonly watch: WatchHub;
   readonly leases: Leases;
   /**

@@ -70,10 +70,11 @@ export const errResponseTooLarge = error(
   Code.RESOURCE_EXHAUSTED,
   'response is too large: gRPC allows at most 4 GiB',
 );
-export const errTxnResponseTooLarge = error(
-  Code.RESOURCE_EXHAUSTED,
-  `response is too large: a transaction can return at most ${limits.txn_response_bytes} bytes`,
-);
+export const errTxnResponseTooLarge = (bytesMax: number): EtcdError =>
+  error(
+    Code.RESOURCE_EXHAUSTED,
+    `response is too large: a transaction can return at most ${bytesMax} bytes`,
+  )();
 export const errTxnTooLarge = error(
   Code.RESOURCE_EXHAUSTED,
   `transaction reads too many keys: at most ${limits.txn_keys} are allowed`,

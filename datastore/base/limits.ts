@@ -6,7 +6,7 @@ export const limits = {
 
   /** --max-request-bytes, and the highest value that it may have. */
   request_bytes: 1_572_864,
-  request_bytes_max: 64 * 1_048_576,
+  request_bytes_max: 120 * 1_048_576,
   /** --max-txn-ops. */
   txn_ops: 128,
   /** The minimum lease TTL with the default election ticks. */
@@ -26,11 +26,11 @@ export const limits = {
   step_keys: 512,
   /** Keys that one transaction may visit, since other writes wait meanwhile; */
   txn_keys: 500_000,
-  /** … the size of its response, */
+  /** … the size of its response, unless twice --max-request-bytes is more, */
   txn_response_bytes: 8 * 1_048_576,
   /**
-   * … and its operations with those of nested transactions, whatever --max-txn-ops is. Each counts once for
-   * every transaction that it is in.
+   * … and its operations with those of nested transactions, unless four times --max-txn-ops is more. Each
+   * counts once for every transaction that it is in.
    */
   txn_nested_ops: 16_384,
   /** Protobuf fields in a request of KV or Watch, and in any other. Each occurrence takes time to decode. */

@@ -69,6 +69,7 @@ export function backendOf(
       leaseExists: (id) => store.leases.exists(id),
       orderedWrites: settings.orderedWrites,
     }),
+    txnOps: settings.maxTxnOps,
     watch: store.watch,
     leases: store.leases,
     readBarrier,

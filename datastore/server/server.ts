@@ -127,6 +127,7 @@ async function start(
       quotaBytes: settings.quotaBytes,
       deletionBytes: deletionBytes(),
       txnOps: settings.maxTxnOps,
+      requestBytes: settings.maxRequestBytes,
       keyBytes: settings.maxKeyBytes,
       watch: {
         progressIntervalMs: settings.watchProgressNotifyMs,

@@ -145,6 +145,7 @@ export class Store implements Service {
       checkWritable: (bytes) => quota.check(bytes),
       refusalOfNewKey: () => deletions.refusal(),
       txnOps: options.txnOps,
+      requestBytes: options.requestBytes,
       keyBytes: options.keyBytes,
       slices,
     });

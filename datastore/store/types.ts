@@ -34,6 +34,8 @@ export interface StoreOptions {
   /** Memory for deletions that are kept for a missing member. Absent: no limit. */
   readonly deletionBytes?: number | undefined;
   readonly txnOps: number;
+  /** --max-request-bytes. */
+  readonly requestBytes?: number;
   /** The longest key that a client may put. Absent: the default of --max-key-bytes. */
   readonly keyBytes?: number;
   readonly watch: WatchOptions;

@@ -94,6 +94,7 @@ export class Engine implements Kv {
     this.#evaluationPorts = {
       keyspace,
       isLocal: this.#isLocal,
+      requestBytes: options.requestBytes,
       get striding() {
         return policy.striding;
       },

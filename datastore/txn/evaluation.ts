@@ -34,6 +34,8 @@ const covers = ({ start, end }: KeyRange, key: Key): boolean =>
 
 export interface EvaluationPorts {
   readonly keyspace: Keyspace;
+  /** See `KvOptions`. */
+  readonly requestBytes?: number | undefined;
   /** Keys that are never replicated. */
   readonly isLocal: (key: Key) => boolean;
   /** A mod revision also equals the revision that the write has at its author's replica. */
@@ -56,8 +58,9 @@ export class Evaluation {
   /** How many more keys may be visited, in all and in this step; */
   #keysLeft: number;
   #keysLeftInStep: number = limits.range_keys_at_once;
-  /** … and how much larger the response may get. */
-  #bytesLeft: number = limits.txn_response_bytes;
+  /** … and how large the response is, and may get. */
+  #responseBytes = 0;
+  readonly #responseBytesMax: number;
   readonly writes: Write[] = [];
   readonly local: Write[] = [];
   /** How many of these writes are puts. */
@@ -78,6 +81,7 @@ export class Evaluation {
    */
   constructor(ports: EvaluationPorts, base: number, next: number, keysMax: number, collected?: OnCollected) {
     this.#ports = ports;
+    this.#responseBytesMax = Math.max(limits.txn_response_bytes, 2 * (ports.requestBytes ?? 0));
     this.#base = base;
     this.#next = next;
     this.#keysLeft = keysMax;
@@ -194,8 +198,8 @@ export class Evaluation {
 
   /** Refuses the transaction if its response gets too large, before memory is taken for it. */
   #addToResponse(kv: KeyValue, keysOnly: boolean): void {
-    this.#bytesLeft -= responseBytes(kv, keysOnly);
-    if (this.#bytesLeft < 0) throw errTxnResponseTooLarge();
+    this.#responseBytes += responseBytes(kv, keysOnly);
+    if (this.#responseBytes > this.#responseBytesMax) throw errTxnResponseTooLarge(this.#responseBytesMax);
   }
 
   *#addAllToResponse(kvs: readonly KeyValue[], keysOnly: boolean): Generator<undefined, void> {

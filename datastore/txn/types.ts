@@ -186,6 +186,8 @@ export interface KvOptions {
   readonly slices?: TimeSlices;
   /** --max-txn-ops. */
   readonly txnOps?: number;
+  /** --max-request-bytes: a transaction can return two values of this size. */
+  readonly requestBytes?: number | undefined;
   /** --max-key-bytes. */
   readonly keyBytes?: number | undefined;
 }

@@ -52,7 +52,7 @@ export const plantedDefects: readonly PlantedDefect[] = [
   {
     name: 'the response of a transaction has no limit',
     file: 'datastore/txn/evaluation.ts',
-    edit: ['= limits.txn_response_bytes', '= Infinity'],
+    edit: ['Math.max(limits.txn_response_bytes,', 'Math.max(Infinity,'],
     test: ['datastore/txn/large-requests.test.ts', 'a small request with a huge response'],
   },
   {

@@ -51,7 +51,7 @@ export function checkCaller(
 
 /** `checkCaller` by the rule of the method. */
 export const checkRequest = (context: ServiceContext, call: RpcCall, request: Buffer): Promise<void> | null =>
-  checkCaller(context, call, (caller) => ruleOf(call.method)(caller, request));
+  checkCaller(context, call, (caller) => ruleOf(call.method)(caller, request, context.txnOps));
 
 function checkOf(method: Method, context: ServiceContext): Check {
   const rule = ruleOf(method);
@@ -62,7 +62,7 @@ function checkOf(method: Method, context: ServiceContext): Check {
   return (request, call, identify) => {
     if (!context.auth.enabled) return null;
     try {
-      const rest = checkCaller(context, call, (caller) => rule(caller, request), identify);
+      const rest = checkCaller(context, call, (caller) => rule(caller, request, context.txnOps), identify);
       return rest?.catch((error: unknown) => Promise.reject(relay(error))) ?? null;
     } catch (error) {
       throw relay(error);

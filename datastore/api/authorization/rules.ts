@@ -15,7 +15,7 @@ import { parseRequest } from '../services/rpc.ts';
 import type { Caller } from './caller.ts';
 
 /** Throws an `EtcdError` if the caller may not send this request. */
-export type Rule = (caller: Caller, request: Buffer) => void;
+export type Rule = (caller: Caller, request: Buffer, txnOps?: number) => void;
 
 const none: Rule = () => {};
 const user: Rule = (caller) => caller.isUser();
@@ -62,10 +62,10 @@ const rules: Readonly<Record<string, Readonly<Record<string, Rule>>>> = {
     RangeStream: range,
     Put: (caller, request) => put(caller, decodePut(request)),
     DeleteRange: (caller, request) => deletion(caller, decodeDeleteRange(request)),
-    Txn(caller, request) {
+    Txn(caller, request, txnOps) {
       // It may have no operations.
       caller.isValid();
-      txn(caller, decodeTxn(request));
+      txn(caller, decodeTxn(request, txnOps));
     },
     Compact: root,
   },

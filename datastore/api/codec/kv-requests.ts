@@ -18,7 +18,9 @@ export const decodeRange = (bytes: Buffer): RangeRequest => readRange(new Reques
 export const decodePut = (bytes: Buffer): PutRequest => readPut(new RequestReader(bytes));
 export const decodeDeleteRange = (bytes: Buffer): DeleteRangeRequest =>
   readDeleteRange(new RequestReader(bytes));
-export const decodeTxn = (bytes: Buffer): TxnRequest => readTxn(new RequestReader(bytes));
+/** @param txnOps --max-txn-ops, which holds for each of the three lists of a transaction */
+export const decodeTxn = (bytes: Buffer, txnOps: number = limits.txn_ops): TxnRequest =>
+  readTxn(new RequestReader(bytes, Math.max(1, (4 * txnOps) / limits.txn_nested_ops)));
 
 function readRange(r: RequestReader): RangeRequest {
   let start = '';
@@ -109,7 +111,7 @@ function readTxn(r: RequestReader): TxnRequest {
   for (let tag = r.tag(); tag !== 0; tag = r.tag()) {
     if (tag !== 0x0a && tag !== 0x12 && tag !== 0x1a) throw errUnknownField('TxnRequest', tag >>> 3);
     r.operations += transactions;
-    if (r.operations > limits.txn_nested_ops) throw errTooManyOps();
+    if (r.operations > r.scale * limits.txn_nested_ops) throw errTooManyOps();
     const outer = r.enter();
     if (tag === 0x0a) compare.push(readCompare(r));
     else (tag === 0x12 ? success : failure).push(readRequestOp(r));

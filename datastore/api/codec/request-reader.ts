@@ -42,7 +42,11 @@ export class RequestReader {
   #depth = 0;
   #fields = 0;
 
-  constructor(bytes: Buffer) {
+  /** Multiplies the limits of fields and operations. */
+  readonly scale: number;
+
+  constructor(bytes: Buffer, scale = 1) {
+    this.scale = scale;
     this.bytes = bytes;
     this.end = bytes.length;
   }
@@ -58,7 +62,7 @@ export class RequestReader {
 
   /** `tag` calls it. Items of a packed list have no tag. */
   countField(): void {
-    if (++this.#fields > limits.request_fields) throw errTooManyFields();
+    if (++this.#fields > this.scale * limits.request_fields) throw errTooManyFields();
   }
 
   /** A varint below 2^32. */

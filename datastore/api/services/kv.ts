@@ -174,7 +174,7 @@ export function kvService(context: ServiceContext): Method[] {
       name: 'Txn',
       type: 'unary',
       handle: (bytes, call) => {
-        const request = decodeTxn(bytes);
+        const request = decodeTxn(bytes, context.txnOps);
         // In etcd, transactions that only read do not enter the Raft log, so their size is not limited.
         if (tooLarge(bytes) && writes(request)) throw errRequestTooLarge();
         return countingKeys(call, (collected) => {
