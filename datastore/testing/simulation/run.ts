@@ -175,14 +175,16 @@ async function converge(cluster: SimCluster): Promise<void> {
   const converged = (): boolean => {
     followNoMajorityAlarm(cluster);
     updateInitialClusters(cluster);
-    for (const { process } of cluster.nodes) process?.drainController?.undrain();
+    for (const { process } of cluster.nodes)
+      if (process?.drainController?.isHeld !== true) process?.drainController?.undrain();
     // A salvage that has given up continues with the next process.
     for (const node of cluster.nodes) {
       if (node.process?.replication?.alarms().includes('unsalvagedWrites') !== true) continue;
       node.kill('process');
       node.start();
     }
-    if (cluster.pendingReboots > 0 || cluster.serving.length < cluster.nodes.length) return false;
+    if (cluster.pendingReboots > 0 || cluster.removing) return false;
+    if (cluster.serving.length < cluster.nodes.length) return false;
     if (!cluster.nodes.every(({ process }) => process!.store!.replica.idle)) return false;
     const vectors = cluster.nodes.map(vectorOf);
     return vectors.every((vector) => vector === vectors[0]);
