@@ -59,7 +59,7 @@ function imports(allowed) {
                 message: DOOR,
               },
             ]),
-        { name: 'ws', message: DOOR },
+        ...(allowed.includes('ws') ? [] : [{ name: 'ws', message: DOOR }]),
       ],
     },
   ];
@@ -68,7 +68,7 @@ function imports(allowed) {
 /** Folders that may import more than the rest, each with its reason. */
 const doors = {
   // the client port: HTTP/2 and HTTP are its subject, and simulations do not go through it
-  'datastore/api': networkModules,
+  'datastore/api': [...networkModules, 'ws'],
   // reads certificates and policies, and removes a socket file that a dead process left
   'datastore/server': ['fs', 'fs/promises', 'tls'],
   // the connection to the apiserver, through proxies and credential plugins

@@ -9,11 +9,12 @@ import type { Logger } from '../host/log.ts';
 import { TimeSlices } from '../host/time-slices.ts';
 import type { Backend } from './backend.ts';
 import { type Versions, serviceContext } from './context.ts';
-import { gateway } from './gateway/gateway.ts';
+import { gateway, jsonBytesMax } from './gateway/gateway.ts';
 import { type ClientMemory, MemoryBudget } from './memory-budget.ts';
 import { healthHandler, probeHandlers } from './http/health.ts';
 import { router } from './http/router.ts';
-import type { WebAccess } from './http/web-access.ts';
+import { type WebAccess, unrestricted } from './http/web-access.ts';
+import { type WebSocketDoor, webSocketDoor } from './http/websocket.ts';
 import { type HttpHandler, asRequest, asResponse, sendJson } from './http/types.ts';
 import { allMethods, alwaysServed } from './services/all.ts';
 import { ApiListener, type ListenerProtocols } from './grpc/listener.ts';
@@ -105,6 +106,7 @@ export class ApiServer {
   readonly #turns: TurnBudget;
   readonly #grpc: GrpcServer;
   readonly #http: ReturnType<typeof router>;
+  readonly #webSockets: WebSocketDoor | undefined;
   readonly #metricsHttp: ReturnType<typeof router>;
   readonly #adminHttp: ReturnType<typeof router>;
   readonly #listeners: ApiListener[] = [];
@@ -158,6 +160,12 @@ export class ApiServer {
       log,
       options.webAccess,
     );
+    if (options.gateway)
+      this.#webSockets = webSocketDoor({
+        handle: this.#http,
+        access: options.webAccess ?? unrestricted,
+        messageBytesMax: jsonBytesMax(messageBytesMax),
+      });
     this.#grpc = new GrpcServer({
       clock,
       log,
@@ -220,6 +228,7 @@ export class ApiServer {
         removeFile,
         ...(this.#options.startMs === undefined ? {} : { headersMs: this.#options.startMs }),
         tls: certificates,
+        webSockets: handler === this.#http ? this.#webSockets : undefined,
         onHttp2: (socket) => this.#grpc.attach(socket),
         onRequest: (request, response) => handler(asRequest(request), asResponse(response)),
       });

@@ -55,11 +55,13 @@ export class GatewayCall implements StreamCall {
   /** The client is gone, or has received everything. */
   #closed = false;
   #headersSent = false;
+  #isStream: boolean;
   #onEnded: (() => void)[] = [];
 
   constructor(options: GatewayCallOptions) {
     this.#options = options;
     this.method = options.method;
+    this.#isStream = options.method.type !== 'unary';
     this.metadata = options.metadata;
     this.client = options.client;
     this.memory = options.memory;
@@ -146,6 +148,12 @@ export class GatewayCall implements StreamCall {
     answerWith(error, (answer) => this.#fail(statusOf(answer)));
   }
 
+  /** Ends a call whose request cannot be read. As in etcd, that is not an error of its stream. */
+  refuse(error: unknown): void {
+    this.#isStream = false;
+    this.end(error);
+  }
+
   #fail(status: GrpcStatus): void {
     if (this.#ended) return;
     const { response } = this.#options;
@@ -155,7 +163,9 @@ export class GatewayCall implements StreamCall {
     else {
       response.statusCode = httpStatus[status.code];
       response.setHeader('content-type', 'application/json');
-      response.end(JSON.stringify(body));
+      if (status.code === Code.UNAUTHENTICATED)
+        response.setHeader('www-authenticate', status.message.replace(/[^ -~]/g, '?'));
+      response.end(this.#isStream ? `${JSON.stringify({ error: body })}\n` : JSON.stringify(body));
     }
   }
 

@@ -99,6 +99,16 @@ describe('unary', () => {
     });
   });
 
+  test('Grpc-Timeout ends a call that waits', async () => {
+    h.backend.gate = () => new Promise(() => {});
+    const options = { method: 'POST', body: '{"key":"YQ=="}', headers: { 'grpc-timeout': '10m' } };
+    const response = await fetch(`http://127.0.0.1:${h.port}/v3/kv/put`, options);
+    expect([response.status, await response.json()]).toEqual([
+      504,
+      { code: 4, message: 'context deadline exceeded' },
+    ]);
+  });
+
   test('only POST', async () => {
     expect(await post('/v3/kv/range', undefined, 'GET')).toEqual({
       status: 501,

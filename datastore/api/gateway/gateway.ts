@@ -9,7 +9,7 @@ import { descriptors } from '../descriptors.ts';
 import type { ClientMemory, MemoryBudget } from '../memory-budget.ts';
 import { hostOfClient, unnamedClientOf } from '../grpc/client-info.ts';
 import { errMessageTooLarge } from '../grpc/deframer.ts';
-import { cancelledStatus, logUnexpected } from '../grpc/status.ts';
+import { cancelledStatus, deadlineExceededStatus, logUnexpected, parseTimeoutMs } from '../grpc/status.ts';
 import type { CallObserver, Method, Receiver } from '../grpc/types.ts';
 import { type HttpHandler, type HttpRequest, type HttpResponse, sendJson } from '../http/types.ts';
 import { headerBytes, OPEN_CALL_BYTES } from '../open-calls.ts';
@@ -34,6 +34,10 @@ export interface GatewayOptions {
   readonly turns: TurnBudget;
   readonly memory: MemoryBudget;
 }
+
+/** The largest request in JSON. Base64 makes it larger than protobuf by a third, and strings may be escaped. */
+export const jsonBytesMax = (messageBytesMax: number): number =>
+  2 * Math.ceil((messageBytesMax * 4) / 3) + 65_536;
 
 export function gateway(options: GatewayOptions): HttpHandler {
   // Parsing them takes longer than a request may block the others.
@@ -78,30 +82,36 @@ function serveCall(
   memory.add(2 * OPEN_CALL_BYTES + headerBytes(call.metadata));
   const refused = refusal(method, memory);
   if (refused !== null) return call.end(refused);
+  endAtDeadline(call, request, clock);
+  if (call.ended) return;
 
+  let messages = 0;
   /** Runs a step of the call unless it has ended; an error ends it. */
   const attempt = (step: () => void) => {
     if (call.ended) return;
     try {
       step();
     } catch (error) {
-      call.end(error);
+      if (messages === 0) call.refuse(error);
+      else call.end(error);
     }
   };
   const receiver = method.type === 'bidi_stream' ? openStream(method, call) : singleRequest(method, call);
-  // Base64 makes JSON larger than protobuf by a third, and strings may be escaped.
-  const splitter = new JsonSplitter(2 * Math.ceil((messageBytesMax * 4) / 3) + 65_536);
+  const splitter = new JsonSplitter(
+    jsonBytesMax(messageBytesMax),
+    method.type === 'bidi_stream' ? Infinity : 1,
+  );
   let heldBytes = 0;
   const countHeldBytes = (bytes: number) => {
     memory.add(bytes - heldBytes);
     heldBytes = bytes;
   };
   call.onEnded(() => countHeldBytes(0));
-  let messages = 0;
   const receive = (json: string) => {
     const bytes = requestBytes(descriptor.input, json);
     if (bytes.length > messageBytesMax) throw errMessageTooLarge(bytes.length, messageBytesMax);
     messages++;
+    if (request.isWebSocket === true) complete.cancel();
     observer.received(method, bytes.length);
     receiver.message(bytes);
   };
@@ -195,6 +205,18 @@ const partBytes = 16_384;
 /** Memory that a waiting request takes beside its text. */
 const waitingRequestBytes = 32;
 
+/** The header Grpc-Timeout limits how long a call may wait, as for a lock. */
+function endAtDeadline(call: GatewayCall, { headers }: HttpRequest, clock: Clock): void {
+  const timeout = headers['grpc-timeout'];
+  if (typeof timeout !== 'string') return;
+  const timeoutMs = parseTimeoutMs(timeout);
+  if (timeoutMs === null)
+    return call.refuse(new EtcdError(Code.INVALID_ARGUMENT, `invalid grpc-timeout: ${timeout}`));
+  const { code, message } = deadlineExceededStatus;
+  const timer = clock.after(timeoutMs, () => call.end(new EtcdError(code, message)));
+  call.onEnded(() => timer.cancel());
+}
+
 function openStream(method: Method & { type: 'bidi_stream' }, call: GatewayCall): Receiver {
   try {
     return method.handle(call);
@@ -204,13 +226,10 @@ function openStream(method: Method & { type: 'bidi_stream' }, call: GatewayCall)
   }
 }
 
-/** For methods that take one request. Further messages are ignored, as in grpc-gateway. */
+/** For methods that take one request. What follows it is ignored, as in grpc-gateway. */
 function singleRequest(method: Exclude<Method, { type: 'bidi_stream' }>, call: GatewayCall): Receiver {
-  let received = false;
   return {
     message(bytes) {
-      if (received) return;
-      received = true;
       if (method.type === 'server_stream') return method.handle(bytes, call);
       const response = method.handle(bytes, call);
       if (!(response instanceof Promise)) call.respond(response);

@@ -9,6 +9,8 @@ export interface JsonField {
   /** As in the .proto file. */
   readonly name: string;
   readonly number: number;
+  /** The name of its oneof, or its own. A request may have one field of each. */
+  readonly choice: string;
   readonly type: JsonType;
   readonly isList: boolean;
   /** The field is omitted when it is zero. */
@@ -67,6 +69,7 @@ function jsonField(field: DescField): JsonField {
   return {
     name: field.name,
     number: field.number,
+    choice: (field.oneof ?? field).name,
     type,
     isList,
     omitsZero: !isList && type !== 'message' && field.oneof === undefined,

@@ -1,7 +1,8 @@
 /**
  * Converts requests from JSON to protobuf, by the rules of protojson: 64-bit integers may be strings, bytes
  * are base64, enums are names or numbers. Fields have the names of the .proto files, or the same in
- * lowerCamelCase. As in etcd, unknown fields are ignored.
+ * lowerCamelCase. As in etcd, unknown fields are ignored. `fromJson` of @bufbuild/protobuf would refuse
+ * `null` beside another field of a oneof, and store a value from damaged base64.
  */
 import type { DescMessage } from '@bufbuild/protobuf';
 import { Code, EtcdError } from '../../base/errors.ts';
@@ -41,11 +42,15 @@ function writeMessage(schema: DescMessage, value: unknown, depth: number): void 
   if (depth > depthMax) throw errJson('proto: nested too deeply');
   const { byName } = fieldsOf(schema);
   const entries = Object.entries(value);
+  const given = new Map<string, string>();
   // The writer writes from the end to the front.
   for (let i = entries.length - 1; i >= 0; i--) {
     const [name, json] = entries[i]!;
     const field = byName.get(name);
     if (field === undefined || json === null) continue;
+    const other = given.get(field.choice);
+    if (other !== undefined) throw errJson(`proto: ${name} and ${other} exclude each other`);
+    given.set(field.choice, name);
     if (!field.isList) writeField(field, json, depth);
     else if (Array.isArray(json))
       for (let j = json.length - 1; j >= 0; j--) writeField(field, json[j], depth);
@@ -94,8 +99,9 @@ function writeTag({ number }: JsonField, wireType: number): void {
   w.varint(number * 8 + wireType);
 }
 
-/** Accepts the standard alphabet and that for URLs, with and without padding. */
-function fromBase64(field: JsonField, text: string): Buffer {
+/** Accepts the standard alphabet and that for URLs, with and without padding, and broken into lines. */
+function fromBase64(field: JsonField, lines: string): Buffer {
+  const text = lines.includes('\n') ? lines.replace(/\r?\n/g, '') : lines;
   let { length } = text;
   while (length > 0 && text[length - 1] === '=' && text.length - length < 2) length--;
   const content = Buffer.from(text, 'base64');
@@ -103,6 +109,8 @@ function fromBase64(field: JsonField, text: string): Buffer {
   if (content.length !== Math.floor((length * 3) / 4) || length % 4 === 1) throw errField(field, 'base64');
   return content;
 }
+
+const JSON_NUMBER = /^-?(0|[1-9]\d*)(\.\d+)?(e[+-]?\d+)?$/i;
 
 const ranges = {
   int64: [-(2n ** 63n), 2n ** 63n - 1n],
@@ -113,8 +121,8 @@ const ranges = {
 function toInteger(field: JsonField, json: unknown): bigint {
   const [least, most] = ranges[field.type as keyof typeof ranges];
   let value: bigint | null = null;
-  if (typeof json === 'string' && /^-?\d{1,20}$/.test(json)) value = BigInt(json);
-  else if (typeof json === 'string' && json !== '' && Number.isSafeInteger(Number(json)))
+  if (typeof json === 'string' && /^-?(0|[1-9]\d{0,19})$/.test(json)) value = BigInt(json);
+  else if (typeof json === 'string' && JSON_NUMBER.test(json) && Number.isSafeInteger(Number(json)))
     value = BigInt(Number(json));
   else if (typeof json === 'number' && Number.isSafeInteger(json)) value = BigInt(json);
   if (value === null || value < least || value > most) throw errField(field, `an integer (${field.type})`);

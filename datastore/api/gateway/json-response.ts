@@ -1,6 +1,7 @@
 /**
  * Converts responses from protobuf to JSON, by the rules of protojson: 64-bit integers are strings, bytes are
- * base64, enums are names, zero values are omitted. Fields have the names of the .proto files.
+ * base64, enums are names, zero values are omitted. Fields have the names of the .proto files. `toJson` of
+ * @bufbuild/protobuf takes 20 times as long for a range of 1,000 values of 1 kB.
  */
 import type { DescMessage } from '@bufbuild/protobuf';
 import { type JsonField, fieldsOf } from './json-fields.ts';

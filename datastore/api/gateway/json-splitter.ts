@@ -35,6 +35,8 @@ const CLOSE_BRACE = 0x7d;
 
 export class JsonSplitter {
   readonly #bytesMax: number;
+  /** How many more objects are wanted. What follows them is ignored. */
+  #objectsLeft: number;
   /** Received bytes, with room for more: small chunks must not cost a copy of everything before them. */
   #buffer: Buffer = Buffer.alloc(0);
   #end = 0;
@@ -55,7 +57,8 @@ export class JsonSplitter {
   #beforeValue = false;
   #inString = false;
 
-  constructor(bytesMax: number) {
+  constructor(bytesMax: number, objectsMax = Infinity) {
+    this.#objectsLeft = objectsMax;
     this.#bytesMax = bytesMax;
   }
 
@@ -69,6 +72,7 @@ export class JsonSplitter {
    * protojson accepts as well. Throws `EtcdError`.
    */
   push(chunk: Buffer): string[] {
+    if (this.#objectsLeft === 0) return [];
     this.#append(chunk);
     const buffer = this.#buffer;
     const objects: string[] = [];
@@ -80,6 +84,8 @@ export class JsonSplitter {
         start = ++this.#scanned;
         continue;
       }
+      if (this.#depth === 0 && byte !== OPEN_BRACE)
+        throw new EtcdError(Code.INVALID_ARGUMENT, 'malformed JSON: a request must be an object');
       if (++this.#structureBytes > STRUCTURE_BYTES_MAX)
         throw new EtcdError(Code.INVALID_ARGUMENT, 'request has too many bytes outside of strings');
       this.#findIntegers(byte);
@@ -94,9 +100,9 @@ export class JsonSplitter {
       } else if (byte === COMMA) this.#countValue();
       else if ((byte === CLOSE_BRACE || byte === CLOSE_BRACKET) && --this.#depth === 0) {
         objects.push(this.#takeObject(start));
+        if (--this.#objectsLeft === 0) this.#scanned = this.#end;
         start = this.#scanned;
       }
-      if (this.#depth < 0) throw new EtcdError(Code.INVALID_ARGUMENT, 'malformed JSON');
     }
     if (start > 0) this.#keepFrom(start);
     return objects;

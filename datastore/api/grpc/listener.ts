@@ -17,6 +17,7 @@ import type { Logger } from '../../host/log.ts';
 import { PacedEnds } from '../../host/paced-ends.ts';
 import { UnprovenSockets } from '../../host/unproven-sockets.ts';
 import { PacedSocket } from '../http/paced-socket.ts';
+import type { WebSocketDoor } from '../http/websocket.ts';
 import type { ClientMemory, MemoryBudget } from '../memory-budget.ts';
 import { FIELD_BYTES, OPEN_CALL_BYTES } from '../open-calls.ts';
 import type { TurnBudget } from '../turn-budget.ts';
@@ -45,6 +46,8 @@ export interface ListenerOptions {
   /** Serves a connection that speaks HTTP/2. */
   readonly onHttp2: (socket: net.Socket) => void;
   readonly onRequest: http.RequestListener;
+  /** Absent: the port has no WebSockets. */
+  readonly webSockets?: WebSocketDoor | undefined;
   /** How long a client may take to send the headers of an HTTP/1.1 request; absent: 5 minutes, as in etcd. */
   readonly headersMs?: number;
   /** Removes a stale socket file. */
@@ -95,6 +98,8 @@ export class ApiListener {
     this.#http = http.createServer(
       {
         keepAliveTimeout: 0,
+        // Other upgrades are ignored, such as that to h2c which Java's client offers.
+        shouldUpgradeCallback: (request) => options.webSockets?.accepts(request) === true,
         headersTimeout: options.headersMs ?? headersMs,
         // Watches through the gateway are requests that do not end.
         requestTimeout: 0,
@@ -112,6 +117,13 @@ export class ApiListener {
         if (request.listenerCount('data') === 0) request.resume();
       },
     );
+    this.#http.on('upgrade', (request, socket, head) => {
+      const paced = socket as PacedSocket;
+      // The handshake would get between the bytes of an earlier response.
+      if (options.webSockets === undefined || paced._httpMessage) return void paced.destroy();
+      this.#http1Clients.add(paced.socket);
+      options.webSockets.open(request, paced, head);
+    });
     // Sockets come from `#server`. Only a server that listens checks its timeouts.
     this.#http.emit('listening');
     this.#http.on('clientError', (error: NodeJS.ErrnoException, socket) => {

@@ -60,7 +60,7 @@ export class PacedSocket extends Duplex {
     this.socket = socket;
     this.#queue = queue;
     this.#budget = budget;
-    this.#input = new WaitingInput(socket, (bytes) => this.#countMemory(bytes));
+    this.#input = new WaitingInput(socket, (bytes) => this.countMemory(bytes));
     // Requests that wait are answered even if the client has closed its side. node:http closes the other.
     socket.allowHalfOpen = true;
     socket.on('data', (chunk: Buffer) => this.#receive(chunk));
@@ -86,13 +86,13 @@ export class PacedSocket extends Duplex {
     const heldBytes = this.#responses.get(response);
     if (heldBytes === undefined) return;
     this.#responses.set(response, heldBytes + bytes);
-    this.#countMemory(bytes);
+    this.countMemory(bytes);
   }
 
   #forget(response: ServerResponse): void {
     const heldBytes = this.#responses.get(response) ?? 0;
     this.#responses.delete(response);
-    if (heldBytes > 0) this.#countMemory(-heldBytes);
+    if (heldBytes > 0) this.countMemory(-heldBytes);
   }
 
   /** A request that will be refused must not be completed and take effect in the meantime. */
@@ -127,7 +127,8 @@ export class PacedSocket extends Duplex {
     });
   }
 
-  #countMemory(addedBytes: number): void {
+  /** Counts memory of the client. The caller must give it back. */
+  countMemory(addedBytes: number): void {
     this.#memory ??= this.#budget.open(hostOfClient(unnamedClientOf(this.socket)), () => this.destroy());
     this.#memory.add(addedBytes);
     if (this.#memory.bytes > 0) return;

@@ -1,7 +1,7 @@
 /** Routes HTTP requests that are not gRPC: version, health, metrics, admin commands and the JSON gateway. */
 import type { Logger } from '../../host/log.ts';
 import { type HttpHandler, type HttpRequest, type HttpResponse, sendError } from './types.ts';
-import { allowOrigin, refusedHost, unrestricted } from './web-access.ts';
+import { allowOrigin, isWebSocket, mayOpenWebSocket, refusedHost, unrestricted } from './web-access.ts';
 import type { WebAccess } from './web-access.ts';
 
 export interface Routes {
@@ -53,8 +53,17 @@ export function router(
           '--host-whitelist.',
       );
     }
+    if (isWebSocket(request) && !mayOpenWebSocket(request, access))
+      return sendError(response, 403, 'Pages of this origin may not open a WebSocket. Add it to --cors.');
     allowOrigin(request, response, access);
     if (request.method === 'OPTIONS') {
+      response.end();
+      return;
+    }
+    // As in Go. Clients send such paths if their endpoint ends with a slash.
+    if (url.pathname.includes('//')) {
+      response.statusCode = 307;
+      response.setHeader('location', url.pathname.replace(/\/+/g, '/') + url.search);
       response.end();
       return;
     }
@@ -73,7 +82,8 @@ export function router(
 
 function parse(target: string): URL | null {
   try {
-    return new URL(target, 'http://localhost');
+    // Not as a relative URL, in which `//v3/kv` would name the host v3.
+    return new URL(target.startsWith('/') ? `http://localhost${target}` : target, 'http://localhost');
   } catch {
     return null;
   }

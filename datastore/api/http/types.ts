@@ -9,6 +9,8 @@ export interface HttpRequest {
   readonly url?: string | undefined;
   readonly headers: Readonly<Record<string, string | string[] | undefined>>;
   readonly socket: Duplex;
+  /** The body consists of the messages of a WebSocket, and has no end. */
+  readonly isWebSocket?: true;
   /** A handler that needs the body must listen before it returns. Otherwise the body is discarded. */
   on(event: 'data', fn: (chunk: Buffer) => void): unknown;
   on(event: 'end', fn: () => void): unknown;
