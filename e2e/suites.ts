@@ -46,6 +46,20 @@ export const suites: readonly Suite[] = [
     { tools: ['etcd'] },
   ),
   suite(
+    'compatibility/certificates',
+    'etcd and EdgeStore accept the same certificates and files: at each port, and as clients',
+    ['e2e/compatibility/certificates/main.ts'],
+    6,
+    { tools: ['etcd'] },
+  ),
+  suite(
+    'compatibility/gateway',
+    'The JSON gateways of etcd and EdgeStore give the same answers, over HTTP and WebSockets',
+    ['e2e/compatibility/gateway/main.ts'],
+    3,
+    { tools: ['etcd'] },
+  ),
+  suite(
     'compatibility/snapshot',
     'Keys and leases move between etcd and EdgeStore: snapshots both ways, import, data directories',
     ['e2e/compatibility/snapshot/main.ts', '--keys', '500'],
