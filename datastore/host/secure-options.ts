@@ -19,10 +19,10 @@ const SIGNATURES = [
 ].join(':');
 
 /**
- * Options with which OpenSSL works with the same certificates as Go. Its security levels refuse RSA with 1,024
- * bits, and SHA-1 even on a trusted CA, whose signature means nothing. What they forbid otherwise is left out
- * here, or refused in `trust/`. So these options need `inspectClients` or `connectInspected`, unless no
- * certificate is asked for.
+ * Options with which OpenSSL works with the same certificates as Go. Its security levels refuse RSA with
+ * 1,024 bits, and SHA-1 even on a trusted CA, whose signature means nothing. What they forbid otherwise is
+ * left out here, or refused in `trust/`. So these options need `inspectClients` or `connectInspected`, unless
+ * no certificate is asked for.
  * @param ciphers in OpenSSL's notation
  */
 export function keyOptions(ciphers: string = DEFAULT_CIPHERS): { ciphers: string; sigalgs: string } {

@@ -35,7 +35,7 @@ export interface GatewayOptions {
   readonly memory: MemoryBudget;
 }
 
-/** The largest request in JSON. Base64 makes it larger than protobuf by a third, and strings may be escaped. */
+/** The largest request in JSON: base64 adds a third, and strings may be escaped. */
 export const jsonBytesMax = (messageBytesMax: number): number =>
   2 * Math.ceil((messageBytesMax * 4) / 3) + 65_536;
 

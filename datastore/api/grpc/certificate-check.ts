@@ -28,12 +28,12 @@ export function rejectionOf(
   if (commonNames.length > 0 && !commonNames.includes(commonName))
     return `the common name of the certificate (${commonName}) is not allowed`;
   // As in Go, the common name is not a host name: it is often the name of a user.
-  if (hostnames.length > 0 && !hostnames.some((name) => hasAltName(names, name)))
-    return (
-      'client certificate authentication failed: ' +
-      `the certificate (${[...names.dns, ...names.ip].join(', ') || commonName}) is not valid for an allowed host name`
-    );
-  return null;
+  if (hostnames.length === 0 || hostnames.some((name) => hasAltName(names, name))) return null;
+  const own = [...names.dns, ...names.ip].join(', ') || commonName;
+  return (
+    'client certificate authentication failed: ' +
+    `the certificate (${own}) is not valid for an allowed host name`
+  );
 }
 
 /**

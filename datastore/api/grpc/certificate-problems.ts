@@ -1,6 +1,6 @@
 /**
- * Finds out why others will reject a replica's certificate, or it theirs, although its files can be read. That
- * does not stop the start, as in etcd: the clock may still be wrong, or a renewal may be on its way.
+ * Finds out why others will reject a replica's certificate, or it theirs, although its files can be read.
+ * That does not stop the start, as in etcd: the clock may still be wrong, or a renewal be on its way.
  */
 import type { TlsFiles } from '../../config/tls.ts';
 import { inspectChain } from '../../host/inspection/chain.ts';
@@ -58,7 +58,7 @@ function ownProblem(
   const isEcdsa = own.x509.publicKey.asymmetricKeyType === 'ec';
   if (isEcdsa && !own.keyMaySignHandshakes && usages.includes('server'))
     return {
-      reason: `${own.label} has an ECDSA key without the key usage digitalSignature, and works only with TLS 1.3`,
+      reason: `${own.label} lacks the key usage digitalSignature, so its ECDSA key works only with TLS 1.3`,
       rejectsAll: maxVersion === 'TLSv1.2',
     };
   if (!isForPeers) {

@@ -74,7 +74,7 @@ test('errors are messages', async () => {
   expect(await unary(watch, 'watch')).toEqual([{ error: { code: 14, message: 'etcdserver: draining' } }]);
 });
 
-test('an incomplete message counts as memory of its client, and cannot exceed the largest request', async () => {
+test('an incomplete message counts as memory, and cannot exceed the largest request', async () => {
   await start({ requestBytesMax: 100_000 });
   const { socket, closed } = await opened('watch');
   socket.send(Buffer.alloc(1_000_000), { fin: false });
@@ -104,7 +104,7 @@ test('there is none without the gateway', async () => {
   expect(await statusOf({})).toBe(404);
 });
 
-test('a token comes in the subprotocols, a header, or a cookie unless another site has opened it', async () => {
+test('a token comes in the subprotocols, a header, or a cookie of a trusted origin', async () => {
   await start({ webAccess: { origins: ['*', 'https://app.test'], hosts: [] } });
   await enableAuth(h.backend.auth);
   const token = await h.backend.auth.authenticate('root', 'secret', '');

@@ -40,7 +40,7 @@ function blocksOf({ content }: PemFile): Block[] {
   });
 }
 
-/** Other blocks, such as keys, are ignored. @throws CertificateFileError if there is none, or one is damaged */
+/** Keys and other blocks are ignored. @throws CertificateFileError if there is none, or one is damaged */
 export function certificatesIn(file: PemFile): [Certificate, ...Certificate[]] {
   const blocks = blocksOf(file).filter(({ label }) => /^(TRUSTED |X509 )?CERTIFICATE$/.test(label));
   const [first, ...others] = blocks.map(({ der }, i) => {
@@ -136,8 +136,9 @@ export function identityIn(
   if (!isUsable(key)) {
     const { modulusLength, namedCurve } = key.asymmetricKeyDetails ?? {};
     const size = modulusLength === undefined ? (namedCurve ?? '') : `${modulusLength} bits`;
+    const kind = `${key.asymmetricKeyType} ${size}`.trim();
     throw new CertificateFileError(
-      `the key in ${keyFile.path} cannot be used (${`${key.asymmetricKeyType} ${size}`.trim()}): it must be ` +
+      `the key in ${keyFile.path} cannot be used (${kind}): it must be ` +
         'RSA with at least 1,024 bits, ECDSA on P-256, P-384 or P-521, or Ed25519',
     );
   }

@@ -108,7 +108,8 @@ export function timeProblem(certificate: Certificate, nowMs: number): Certificat
   const error = (code: string, limit: string, timeMs: number): CertificateError =>
     new CertificateError(
       code,
-      `x509: certificate has expired or is not yet valid: ${label} is valid ${limit} ${new Date(timeMs).toISOString()}`,
+      'x509: certificate has expired or is not yet valid: ' +
+        `${label} is valid ${limit} ${new Date(timeMs).toISOString()}`,
     );
   if (nowMs < validFromMs) return error('CERT_NOT_YET_VALID', 'from', validFromMs);
   return nowMs > validUntilMs ? error('CERT_HAS_EXPIRED', 'until', validUntilMs) : null;

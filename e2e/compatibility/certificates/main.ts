@@ -1,14 +1,6 @@
 /**
- * Gives the same certificates to etcd and to EdgeStore, as servers and as clients.
- *
- * Intended differences, which unit tests cover:
- *
- * | files                                          | etcd                  | EdgeStore                         |
- * | ---------------------------------------------- | --------------------- | --------------------------------- |
- * | a CA file that is empty or has a damaged block | starts                | does not start                    |
- * | a CA file with a key, or a byte order mark     | fails, or skips a CA  | works                             |
- * | an own certificate that has expired            | is ready              | starts, and is not ready          |
- * | a server named only by its common name         | is rejected           | is accepted                       |
+ * Gives the same certificates to etcd and to EdgeStore, as servers and as clients. The intended differences
+ * are listed in docs/operations/certificates.md.
  */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
