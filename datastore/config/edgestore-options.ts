@@ -256,8 +256,8 @@ export const edgestoreOptions = {
       default: '0',
       help: `
         Age, give or take 10%, at which a client connection is closed gracefully (HTTP/2 GOAWAY), so that
-        clients spread over replicas that were added later. Watches and lease keepalives end at once with a
-        retryable error. 0 disables the limit.`,
+        clients spread over replicas that were added later. Lease keepalives end at once with a retryable
+        error. A connection with an open watch stays. 0 disables the limit.`,
     },
     maxConnectionAgeGraceMs: {
       name: 'max-connection-age-grace',

@@ -582,3 +582,37 @@ concurrently(
     expect([await get(a, 'k'), await get(b, 'k')]).toEqual(['1', '1']);
   },
 );
+
+concurrently(
+  'a replica hands over its clients and writes to another one while a third is away',
+  async ({ cluster }) => {
+    const { places, replicas } = await cluster(3);
+    const [a, b] = places as [ReplicaUrls, ReplicaUrls];
+    await kill(replicas[2]!);
+    const body = JSON.stringify({ create_request: { key: btoa('lock/') } });
+    const watch = await fetch(`${a.client}/v3/watch`, { method: 'POST', body });
+    const watchEnded = watch.text().catch(() => 'closed');
+    expect(await put(a, 'lock/holder', '')).toBe(200);
+    const queued = await post(a, '/v3/kv/put', JSON.stringify({ key: btoa('lock/waiter') }));
+
+    expect((await post(a, '/admin/connections/close')).status).toBe(200);
+    expect(await watchEnded).toBe('closed');
+    expect((await post(a, '/admin/flush?wait=60&to=n-1')).body).toEqual({ flushed: true });
+    expect((await post(a, '/admin/flush?wait=0.1&to=n-2')).body).toEqual({ flushed: false });
+    expect((await post(a, '/admin/flush?to=n-9')).status).toBe(400);
+
+    // What the waiter asks to find out whether it has the lock. Only its own replica knows its place.
+    const predecessor = JSON.stringify({
+      key: btoa('lock/'),
+      range_end: btoa('lock0'),
+      sort_target: 'CREATE',
+      sort_order: 'DESCEND',
+      limit: 1,
+      max_create_revision: Number((queued.body['header'] as { revision: string }).revision) - 1,
+    });
+    expect((await post(a, '/v3/kv/range', predecessor)).body).toMatchObject({
+      kvs: [{ key: btoa('lock/holder') }],
+    });
+    expect((await post(b, '/v3/kv/range', predecessor)).body['message']).toContain('compacted');
+  },
+);

@@ -62,6 +62,9 @@ const tlsHandshake = 0x16;
 const firstBytesMs = 300_000;
 const headersMs = 300_000;
 
+/** Requests that can have the connections of clients closed, and must still get their response. */
+const mayDrain = /^\/admin\/|\/cluster\/member\/remove/;
+
 const fieldBytes = (fields: readonly string[]): number =>
   fields.reduce((sum, text) => sum + FIELD_BYTES + text.length, 0);
 
@@ -89,7 +92,7 @@ export class ApiListener {
   readonly #server: net.Server;
   readonly #http: http.Server;
   readonly #sockets = new Set<net.Socket>();
-  /** The connections with HTTP/1.1, except those whose last request was for the admin API. */
+  /** The connections with HTTP/1.1, except those whose last request `mayDrain`. */
   readonly #http1Clients = new Set<net.Socket>();
   readonly #unwatch: () => void;
 
@@ -109,7 +112,7 @@ export class ApiListener {
         const paced = request.socket as unknown as PacedSocket;
         paced.closeWithConnection(response);
         const socket = paced.socket as net.Socket;
-        if (request.url?.startsWith('/admin/') === true) this.#http1Clients.delete(socket);
+        if (mayDrain.test(request.url ?? '')) this.#http1Clients.delete(socket);
         else if (!socket.destroyed) this.#http1Clients.add(socket);
         if (response.socket === null) holdWaiting(paced, request, response);
         options.onRequest(request, response);
@@ -189,7 +192,7 @@ export class ApiListener {
     if (this.#server.listening) this.#server.close();
   }
 
-  /** Closes the HTTP/1.1 connections of clients. The admin request that asks for it keeps its own. */
+  /** Closes the HTTP/1.1 connections of clients. */
   async closeHttp1Clients(): Promise<void> {
     await Promise.all(
       [...this.#http1Clients].map(

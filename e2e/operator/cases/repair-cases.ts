@@ -101,7 +101,16 @@ export async function repairs({ cluster, store, step }: CaseContext): Promise<vo
     });
     await single.ready(1, 180);
     await until('the phase is Ready', 30, async () => (await single.get()).status?.phase === 'Ready');
-    await loseVolume(single, 0);
+    await cluster.kubectl(['delete', 'pvc', 'data-single-0', '-n', store.namespace, '--wait=false']);
+    await degraded(single, 'VolumeDeleting', 60);
+    await single.patch({ logLevel: 'debug' });
+    await until(
+      'the update waits',
+      60,
+      async () => (await single.condition('Progressing'))?.message === 'a claim is being deleted',
+    );
+    await waitForWrite(single, 0, 10);
+    await cluster.kubectl(['delete', 'pod', 'single-0', '-n', store.namespace, '--wait=false']);
     const message = await degraded(single, 'DataLost', 120);
     await cluster.kubectl(['delete', 'edgestore', 'single', '-n', store.namespace, '--timeout=120s']);
     return message;
