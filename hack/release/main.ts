@@ -14,6 +14,7 @@ import { gzipSync } from 'node:zlib';
 import { tool } from '../../e2e/tools/tools.ts';
 import { readPackages } from '../build/packages.ts';
 import { buildProgram } from '../build/program.ts';
+import { forKubeadm, kubeadmName } from '../image/kubeadm.ts';
 import { defaultName, imageOptions, versionOf } from '../image/main.ts';
 import { buildImage } from '../image/oci.ts';
 import type { ImageOptions } from '../image/oci.ts';
@@ -108,6 +109,8 @@ try {
   const image = buildImage(first, ...others);
   files.set('edgestore-image.tar', image.archive);
   console.log(`${name}@${image.digest}`);
+  const variant = (one: ImageOptions): ImageOptions => forKubeadm(one, kubeadmName(version));
+  files.set('edgestore-kubeadm-image.tar', buildImage(variant(first), ...others.map(variant)).archive);
 } finally {
   rmSync(temporary, { recursive: true });
 }
