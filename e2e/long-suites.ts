@@ -199,6 +199,13 @@ export const longSuites: readonly Suite[] = [
     { tools: ['k8s'], long: true },
   ),
   suite(
+    'robustness/year-offline',
+    'A site that is cut off takes the leases, pods and events of a year with flat memory and disk, and heals',
+    ['--expose-gc', '--max-semi-space-size=64', 'e2e/robustness/year-offline/main.ts'],
+    60,
+    { long: true },
+  ),
+  suite(
     'robustness/unattached',
     'A million overwrites at other replicas do not increase the memory of a replica without clients',
     ['e2e/robustness/unattached/main.ts'],

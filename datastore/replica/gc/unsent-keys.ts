@@ -13,14 +13,12 @@ import type { Key, LogRecord, RecordSink, RecordWrite, Write } from '../types.ts
 type SinkView = Pick<RecordSink, 'isStored' | 'isTombstoneRemovable'>;
 type KeyInSpace = Pick<Write, 'space' | 'key'>;
 
-const nameOf = ({ space, key }: KeyInSpace): Key => `${space}${key}`;
-
 export class UnsentKeys {
   readonly #sink: SinkView;
   readonly #isAwaited: () => boolean;
   #isCutOff = false;
   /** Keys that were put here without a link, when no log held a write of them. */
-  readonly #created = new Set<Key>();
+  readonly #created = { [Space.client]: new Set<Key>(), [Space.system]: new Set<Key>() };
   /** The same for system keys that were only deleted. These mark a record, such as the expiry of a lease. */
   readonly #markers = new Set<Key>();
 
@@ -34,7 +32,7 @@ export class UnsentKeys {
   setCutOff(isCutOff: boolean): void {
     this.#isCutOff = isCutOff;
     if (isCutOff) return;
-    this.#created.clear();
+    for (const keys of Object.values(this.#created)) keys.clear();
     this.#markers.clear();
   }
 
@@ -46,29 +44,30 @@ export class UnsentKeys {
     if (!this.#isAwaited()) return;
     for (const write of writes) {
       if (this.#sink.isStored(write)) continue;
-      if (write.valueLength >= 0) this.#created.add(nameOf(write));
-      else if (write.space === Space.system) this.#markers.add(nameOf(write));
+      if (write.valueLength >= 0) this.#created[write.space].add(write.key);
+      else if (write.space === Space.system) this.#markers.add(write.key);
     }
   }
 
   /** Whether no other replica needs this deletion, which is in `record`. */
   has(record: LogRecord, write: RecordWrite): boolean {
     if (!this.#isCutOff) return false;
-    if (this.#created.has(nameOf(write))) return true;
+    if (this.#created[write.space].has(write.key)) return true;
     // A marker goes with the deletion that it marks. If others know the lease, they need it for a rescue.
     const [first, marked] = record.writes;
     return (
       write === first &&
       marked?.space === Space.system &&
-      this.#markers.has(nameOf(write)) &&
-      this.#created.has(nameOf(marked)) &&
+      write.space === Space.system &&
+      this.#markers.has(write.key) &&
+      this.#created[marked.space].has(marked.key) &&
       this.#sink.isTombstoneRemovable(record, marked)
     );
   }
 
   forget(write: KeyInSpace): void {
     if (!this.#isCutOff) return;
-    this.#created.delete(nameOf(write));
-    this.#markers.delete(nameOf(write));
+    this.#created[write.space].delete(write.key);
+    if (write.space === Space.system) this.#markers.delete(write.key);
   }
 }
