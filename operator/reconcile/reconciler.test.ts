@@ -476,7 +476,7 @@ test.each([{ logLevel: 'debug' }, { hibernated: true }, { replicas: 2 }] as cons
       replicas: 3,
       updateStrategy: { rollingUpdate: { partition: 256 } },
     });
-    expect(store.status()?.drain).toBeUndefined();
+    expect(store.events).toEqual(['VolumeDeleting']);
   },
 );
 
