@@ -26,7 +26,8 @@ const DEFAULT_PORTS: Ports = [
 ];
 /** A replica logs this line when it serves clients. */
 const READY_LINE = 'ready to serve client requests';
-const START_TIMEOUT_MS = 30_000;
+/** Generous, for slow and busy machines. A replica that cannot start exits, which is noticed at once. */
+const START_TIMEOUT_MS = 120_000;
 /** Longer than a replica needs to shut down in order. */
 const STOP_TIMEOUT_MS = 15_000;
 
