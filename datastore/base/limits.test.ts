@@ -38,6 +38,10 @@ const relations: readonly (readonly [boolean, string])[] = [
   [limits.metered_delay_ms < limits.frame_wait_metered_ms, 'a frame must outwait the heartbeats it needs'],
   [limits.metered_part_bytes * 4 <= limits.bundle_bytes, 'a bundle must not exceed twice its nominal size'],
   [limits.answer_buffer_bytes < limits.peer_buffer_bytes, 'a response must not fill the queue to a peer'],
+  [
+    limits.removal_drain_ms + 3 * limits.membership_change_ms < limits.removal_hold_ms,
+    'a member must stay drained for as long as its removal can be proposed',
+  ],
   [limits.dial_backoff_min_ms < limits.dial_backoff_max_ms, 'the backoff must be able to grow'],
   [limits.hello_bytes + 256 < limits.unproven_bytes, 'a hello must fit into what an unproven link may send'],
   [limits.resolve_ms < limits.dial_timeout_ms, 'a name must be resolved before the attempt times out'],

@@ -2,7 +2,7 @@
  * What the member that was told to remove another one and that member say to each other (protocol rule 12).
  * Both write system keys, so their words also arrive through a third member, and survive a restart.
  *
- *     removal/<member>/<requester>   the request: "<cluster id> <number of the configuration> <random number>"
+ *     removal/<member>/<requester>   the request: "<cluster id> <configuration number> <random number>"
  *     drained/<member>/<requester>   the answer: the same text. In the member's log, it follows every write
  *                                    that the member has acknowledged
  */

@@ -216,29 +216,33 @@ concurrently(
   },
 );
 
-concurrently(
-  'a replica that is told to remove itself answers, and no write that it has acknowledged is lost',
-  async ({ cluster, until }) => {
-    const { places, replicas } = await cluster(2);
-    const [a, b] = places as [ReplicaUrls, ReplicaUrls];
-    const acknowledged: string[] = [];
-    const writers = [0, 1, 2, 3].map(async (writer) => {
-      for (let n = 0; (await put(b, `k/${writer}/${n}`, 'v').catch(() => 0)) === 200; n++)
-        acknowledged.push(`k/${writer}/${n}`);
-    });
-    await until(() => acknowledged.length >= 20);
-    const ID = BigInt(`0x${(await members(a)).members.find(({ name }) => name === b.name)!.id}`);
-    const left = await callCluster(b, 'MemberRemove', MemberRemoveRequest, MemberRemoveResponse, { ID });
-    expect(left.members.map(({ name }) => name)).toEqual([a.name]);
-    await Promise.all(writers);
-    expect(await replicas[1]!.ended).toBe(1);
-    const range = { key: btoa('k/'), range_end: btoa('k0') };
-    const { body } = await post(a, '/v3/kv/range', JSON.stringify(range));
-    expect((body['kvs'] as { key: string }[]).map(({ key }) => atob(key))).toEqual(
-      expect.arrayContaining(acknowledged),
-    );
-  },
-);
+for (const door of ['gRPC', 'the gateway'])
+  concurrently(
+    `a replica that ${door} tells to remove itself answers, and none of its acknowledged writes is lost`,
+    async ({ cluster, until }) => {
+      const { places, replicas } = await cluster(2);
+      const [a, b] = places as [ReplicaUrls, ReplicaUrls];
+      const acknowledged: string[] = [];
+      const writers = [0, 1, 2, 3].map(async (writer) => {
+        for (let n = 0; (await put(b, `k/${writer}/${n}`, 'v').catch(() => 0)) === 200; n++)
+          acknowledged.push(`k/${writer}/${n}`);
+      });
+      await until(() => acknowledged.length >= 20);
+      const ID = BigInt(`0x${(await members(a)).members.find(({ name }) => name === b.name)!.id}`);
+      const left =
+        door === 'gRPC'
+          ? await callCluster(b, 'MemberRemove', MemberRemoveRequest, MemberRemoveResponse, { ID })
+          : ((await post(b, '/v3/cluster/member/remove', `{"ID":"${ID}"}`)).body as { members: Member[] });
+      expect(left.members.map(({ name }) => name)).toEqual([a.name]);
+      await Promise.all(writers);
+      expect(await replicas[1]!.ended).toBe(1);
+      const range = { key: btoa('k/'), range_end: btoa('k0') };
+      const { body } = await post(a, '/v3/kv/range', JSON.stringify(range));
+      expect((body['kvs'] as { key: string }[]).map(({ key }) => atob(key))).toEqual(
+        expect.arrayContaining(acknowledged),
+      );
+    },
+  );
 
 concurrently(
   'the member list leads clients to other replicas only with --client-discovery=all',

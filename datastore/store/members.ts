@@ -169,7 +169,7 @@ export class Members {
     return this.#list(await this.#membership.propose(updating(id, peerURLs)));
   }
 
-  /** Changes nothing. It succeeds for a member that is listed as a learner, because kubeadm waits for that. */
+  /** Changes nothing. It succeeds for a member that is listed as a learner: kubeadm waits for that. */
   async promote(id: bigint): Promise<readonly ListedMember[]> {
     const member = this.members().find((m) => m.id === id);
     if (member === undefined) throw errMemberNotFound();
