@@ -75,8 +75,8 @@ export const backupUsage = usage(
       LOCATION is a path, or s3://BUCKET/KEY. If it ends with a slash, it is a folder: create names the file
       after the time, and restore takes the newest backup. Give each store a folder of its own.`,
     `
-      S3 is configured with $AWS_ENDPOINT_URL, $AWS_REGION, $AWS_ACCESS_KEY_ID and $AWS_SECRET_ACCESS_KEY, and
-      a private CA with $NODE_EXTRA_CA_CERTS. $TMPDIR must have space for one backup.`,
+      S3 is configured like the AWS CLI: with a profile, or with $AWS_ENDPOINT_URL, $AWS_REGION, $AWS_CA_BUNDLE,
+      $AWS_ACCESS_KEY_ID and $AWS_SECRET_ACCESS_KEY. $TMPDIR must have space for one backup.`,
   ],
   flags,
 );
@@ -91,7 +91,7 @@ function wholeNumber(flag: string, text: string, least: number, most: number): n
 async function openLocation(
   location: string,
   pathStyle: boolean,
-  region: string,
+  environment: Readonly<Record<string, string | undefined>>,
 ): Promise<{ readonly folder: BackupFolder; readonly name: string }> {
   const end = location.lastIndexOf('/') + 1;
   const [path, name] = [location.slice(0, end), location.slice(end)];
@@ -100,7 +100,9 @@ async function openLocation(
   if (bucket === undefined) throw new ConfigError(`${location} is neither a path nor s3://BUCKET/KEY`);
   // Loaded late, because the library is large.
   const { S3Folder } = await import('./backup/s3.ts');
-  return { folder: new S3Folder(bucket, prefix, pathStyle, region), name };
+  const { s3Settings } = await import('./backup/s3-settings.ts');
+  const settings = { ...(await s3Settings(environment)), forcePathStyle: pathStyle };
+  return { folder: new S3Folder(bucket, prefix, settings), name };
 }
 
 /**
@@ -164,7 +166,7 @@ export async function backup(
   const { folder, name } = await openLocation(
     command === 'list' ? location.replace(/\/?$/, '/') : location,
     values['s3-path-style'],
-    environment['AWS_REGION'] ?? 'us-east-1',
+    environment,
   );
   if (command === 'list') {
     for (const each of await listBackups(folder)) print(printable(folder.locate(each)));

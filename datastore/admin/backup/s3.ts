@@ -1,4 +1,4 @@
-/** Backups in S3-compatible storage. Endpoint, region and credentials come from AWS's usual variables. */
+/** Backups in S3-compatible storage. */
 import { createHash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { stat } from 'node:fs/promises';
@@ -13,11 +13,12 @@ import {
   S3Client,
   UploadPartCommand,
 } from '@aws-sdk/client-s3';
-import type { CompletedPart } from '@aws-sdk/client-s3';
+import type { CompletedPart, MultipartUpload, S3ClientConfig } from '@aws-sdk/client-s3';
 import type { Progress } from '../../backup/read.ts';
 import { ConfigError } from '../../config/errors.ts';
 import { writeChunks } from './directory.ts';
 import type { BackupFolder } from './folder.ts';
+import type { S3Settings } from './s3-settings.ts';
 
 /** A broken connection costs one part. S3 allows 10,000 of them, which is 78 GiB. */
 const PART_BYTES = 8 * 1_048_576;
@@ -28,14 +29,14 @@ export class S3Folder implements BackupFolder {
   readonly #prefix: string;
 
   /** @param prefix empty, or with a slash at the end */
-  constructor(bucket: string, prefix: string, forcePathStyle: boolean, region: string) {
+  constructor(bucket: string, prefix: string, { ca, ...settings }: S3Settings & S3ClientConfig) {
     this.#bucket = bucket;
     this.#prefix = prefix;
     this.#client = new S3Client({
-      region,
-      forcePathStyle,
+      ...settings,
+      followRegionRedirects: true,
       maxAttempts: 5,
-      requestHandler: { connectionTimeout: 10_000, socketTimeout: 120_000 },
+      requestHandler: { connectionTimeout: 10_000, socketTimeout: 120_000, httpsAgent: { ca } },
       // Not all servers know the newer checksums of AWS. All of them check Content-MD5.
       requestChecksumCalculation: 'WHEN_REQUIRED',
       responseChecksumValidation: 'WHEN_REQUIRED',
@@ -99,11 +100,18 @@ export class S3Folder implements BackupFolder {
   removePartial(select: (name: string) => boolean): Promise<void> {
     return this.#explained('remove incomplete uploads in', '', async () => {
       const [Bucket, Prefix] = [this.#bucket, this.#prefix];
-      const { Uploads = [] } = await this.#client.send(new ListMultipartUploadsCommand({ Bucket, Prefix }));
-      for (const { Key = '', UploadId } of Uploads)
+      const inFolder = await this.#uploads(Prefix);
+      // MinIO lists those of one key or of the whole bucket, not of a folder. A policy may forbid the latter.
+      const uploads = inFolder.length > 0 ? inFolder : await this.#uploads('').catch(() => []);
+      for (const { Key = '', UploadId } of uploads)
         if (Key.startsWith(Prefix) && select(Key.slice(Prefix.length)))
           await this.#client.send(new AbortMultipartUploadCommand({ Bucket, Key, UploadId }));
     });
+  }
+
+  async #uploads(Prefix: string): Promise<MultipartUpload[]> {
+    const command = new ListMultipartUploadsCommand({ Bucket: this.#bucket, Prefix });
+    return (await this.#client.send(command)).Uploads ?? [];
   }
 
   #object(name: string): { readonly Bucket: string; readonly Key: string } {

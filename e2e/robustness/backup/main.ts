@@ -17,6 +17,7 @@ import { Program, run } from '../../support/process.ts';
 import { BUCKET, S3_CREDENTIALS, startS3 } from '../../support/s3.ts';
 import { TempDir } from '../../support/temp.ts';
 import { Rpc } from '../shared/rpc.ts';
+import { otherServerSteps } from './other-servers.ts';
 
 const steps = new Steps('robustness/backup');
 await using dir = TempDir.create('backup');
@@ -34,6 +35,11 @@ for (const [i, value] of values.entries()) await writer.put(`key-${i}`, value);
 writer.close();
 
 const env = {
+  // Nothing of the user's own settings, and no request to a metadata service.
+  ...Object.fromEntries(Object.keys(process.env).flatMap((name) => (/^AWS_/.test(name) ? [[name, '']] : []))),
+  AWS_CONFIG_FILE: '/dev/null',
+  AWS_SHARED_CREDENTIALS_FILE: '/dev/null',
+  AWS_EC2_METADATA_DISABLED: 'true',
   ...S3_CREDENTIALS,
   AWS_ENDPOINT_URL: s3.url,
   NODE_EXTRA_CA_CERTS: s3.caFile,
@@ -96,6 +102,10 @@ await steps.run('wrong credentials and an unknown CA are named, and no backup is
     /cannot write s3:.*SignatureDoesNotMatch/,
   );
   assert.match(await backup(1, ['list', site], { NODE_EXTRA_CA_CERTS: '' }), /certificate/);
+  assert.match(
+    await backup(0, ['list', site], { NODE_EXTRA_CA_CERTS: '', AWS_CA_BUNDLE: s3.caFile }),
+    /\.db$/,
+  );
   assert.deepEqual(s3.backups(), [`site/${FIRST}`]);
 });
 
@@ -142,5 +152,7 @@ await steps.run('a damaged backup is refused, and a restore never runs over data
   assert.equal(await backup(0, ['restore', 'unread.db', into, '--id=a']), first);
   assert.match(await backup(1, ['restore', 'unread.db', into, '--id=b']), /is not empty/);
 });
+
+await otherServerSteps(dir, steps, backup);
 
 process.exitCode = steps.failed ? 1 : 0;
