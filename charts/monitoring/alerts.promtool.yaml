@@ -7,6 +7,9 @@ tests:
   - name: a healthy store raises no alert
     interval: 1m
     input_series:
+      - { series: 'edgestore_replica_info{namespace="ns", job="ns/a", instance="a-0"}', values: '1x180' }
+      - { series: 'edgestore_operator_drain_duration_seconds_count{instance="o-0"}', values: '0x180' }
+      - { series: 'edgestore_operator_drain_duration_seconds_count{instance="o-1"}', values: '0x180' }
       - {
           series: 'edgestore_peer_connected{namespace="ns", job="ns/a", instance="a-0", peer="a-1"}',
           values: '1x180',
@@ -137,6 +140,8 @@ tests:
   - name: ReplicaNotServing, but not while draining
     interval: 1m
     input_series:
+      - { series: 'edgestore_replica_info{namespace="ns", job="j", instance="a-0"}', values: '1x180' }
+      - { series: 'edgestore_replica_info{namespace="ns", job="j", instance="a-1"}', values: '1x180' }
       - { series: 'etcd_server_has_leader{namespace="ns", job="j", instance="a-0"}', values: '1x10 0x20' }
       - { series: 'edgestore_drain_state{namespace="ns", job="j", instance="a-0"}', values: '0x30' }
       - { series: 'etcd_server_has_leader{namespace="ns", job="j", instance="a-1"}', values: '1x10 0x20' }
@@ -316,6 +321,8 @@ tests:
   - name: DatabaseQuotaLowSpace, first warning, then critical; not without a quota
     interval: 1m
     input_series:
+      - { series: 'edgestore_replica_info{namespace="ns", job="j", instance="a-0"}', values: '1x180' }
+      - { series: 'edgestore_replica_info{namespace="ns", job="j", instance="b-0"}', values: '1x180' }
       - {
           series: 'etcd_mvcc_db_total_size_in_use_in_bytes{namespace="ns", job="j", instance="a-0"}',
           values: '850x60 960x60',
@@ -361,6 +368,8 @@ tests:
   - name: FsyncSlow
     interval: 1m
     input_series:
+      - { series: 'edgestore_replica_info{namespace="ns", job="j", instance="a-0"}', values: '1x180' }
+      - { series: 'edgestore_replica_info{namespace="ns", job="j", instance="b-0"}', values: '1x180' }
       - {
           series:
             'etcd_disk_wal_fsync_duration_seconds_bucket{namespace="ns", job="j", instance="a-0", le="0.512"}',
@@ -417,6 +426,7 @@ tests:
   - name: GRPCRequestsSlow by method, except for Defragment
     interval: 1m
     input_series:
+      - { series: 'edgestore_replica_info{namespace="ns", job="j", instance="a-0"}', values: '1x180' }
       - {
           series:
             'grpc_server_handling_seconds_bucket{namespace="ns", job="j", instance="a-0", grpc_type="unary",
@@ -467,6 +477,7 @@ tests:
   - name: WatchersSlow
     interval: 1m
     input_series:
+      - { series: 'edgestore_replica_info{namespace="ns", job="j", instance="a-0"}', values: '1x180' }
       - {
           series: 'etcd_debugging_mvcc_slow_watcher_total{namespace="ns", job="j", instance="a-0"}',
           values: '2x60',
@@ -544,13 +555,21 @@ tests:
   - name: OperatorNotLeading, with a standby that cannot lead, and after all operators are gone
     interval: 1m
     input_series:
+      - { series: 'edgestore_operator_drain_duration_seconds_count{instance="o-0"}', values: '0x180' }
+      - { series: 'edgestore_operator_drain_duration_seconds_count{instance="o-1"}', values: '0x180' }
+      - {
+          series: 'edgestore_operator_drain_duration_seconds_count{job="b", instance="o-0"}',
+          values: '0x10 _x50',
+        }
+      # Another operator, which does not lead either.
+      - { series: 'leader_election_master_status{namespace="c", name="l", instance="x"}', values: '0x60' }
       - {
           series: 'leader_election_master_status{namespace="a", name="l", instance="o-0"}',
           values: '1x10 0x50',
         }
       - { series: 'leader_election_master_status{namespace="a", name="l", instance="o-1"}', values: '0x60' }
       - {
-          series: 'leader_election_master_status{namespace="b", name="l", instance="o-0"}',
+          series: 'leader_election_master_status{namespace="b", name="l", job="b", instance="o-0"}',
           values: '1x10 _x50',
         }
     alert_rule_test:

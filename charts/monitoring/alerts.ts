@@ -3,6 +3,8 @@
  * can check with a real Prometheus that the value exists: an alert on a metric that does not exist never
  * fires.
  */
+import { ownSeries } from './own-series.ts';
+import type { Source } from './own-series.ts';
 
 export interface Alert {
   readonly name: string;
@@ -17,7 +19,7 @@ export interface Alert {
   /** A template of Prometheus: `{{ $labels.x }}`, `{{ $value }}`. */
   readonly description: string;
   /** Which program the metrics come from. */
-  readonly source: 'replicas' | 'operator';
+  readonly source: Source;
 }
 
 /** The labels that Prometheus adds to the metrics of a replica. Outside Kubernetes there is no namespace. */
@@ -297,8 +299,8 @@ export const alerts: readonly Alert[] = [
 ];
 
 /** The complete expression. */
-export const expressionOf = ({ value, condition, where }: Alert): string =>
-  where === undefined ? `${value} ${condition}` : `(${value} ${condition}) and ${where}`;
+export const expressionOf = ({ value, condition, where, source }: Alert): string =>
+  ownSeries(where === undefined ? `${value} ${condition}` : `(${value} ${condition}) and ${where}`, source);
 
 /** Each name once: some alerts have two severities. */
 export const alertNames: readonly string[] = [...new Set(alerts.map(({ name }) => name))];

@@ -1,4 +1,6 @@
 /** Dashboards: variables, and rows of panels that are laid out from left to right. */
+import { ownSeries } from './own-series.ts';
+import type { Source } from './own-series.ts';
 import { panelJson } from './panel.ts';
 import type { DashboardRow } from './panel.ts';
 
@@ -7,6 +9,8 @@ export interface Dashboard {
   readonly uid: string;
   readonly title: string;
   readonly description: string;
+  /** The program that metrics with shared names, such as `process_*`, must come from. */
+  readonly source: Source;
   readonly variables: readonly Variable[];
   readonly rows: readonly DashboardRow[];
 }
@@ -38,8 +42,7 @@ function variableJson({ name, label, query, several }: Variable): object {
     hide: 0,
     skipUrlSync: false,
     regex: '',
-    // '.*' also matches a missing label: outside Kubernetes there is no namespace. Without it, "All"
-    // means the listed values, which keeps out other jobs with the same metrics, such as an etcd.
+    // '.*' also matches a missing label: outside Kubernetes there is no namespace.
     ...(several && name === 'namespace' ? { allValue: '.*' } : {}),
     ...(several ? { current: { selected: true, text: ['All'], value: ['$__all'] } } : { current: {} }),
     options: [],
@@ -62,7 +65,7 @@ const datasource = {
 };
 
 /** Places the panels of a row side by side, and wraps them at 24 columns. */
-function layout(rows: readonly DashboardRow[]): object[] {
+function layout({ rows, source }: Dashboard): object[] {
   const panels: object[] = [];
   let y = 0;
   for (const row of rows) {
@@ -83,7 +86,8 @@ function layout(rows: readonly DashboardRow[]): object[] {
         y += lineHeight;
         lineHeight = 0;
       }
-      panels.push(panelJson(panel, panels.length + 1, x, y));
+      const queries = panel.queries.map((query) => ({ ...query, expr: ownSeries(query.expr, source) }));
+      panels.push(panelJson({ ...panel, queries }, panels.length + 1, x, y));
       x += panel.width;
       lineHeight = Math.max(lineHeight, panel.height);
     }
@@ -139,6 +143,6 @@ export function dashboardJson(dashboard: Dashboard): object {
       },
     ],
     templating: { list: [datasource, ...dashboard.variables.map(variableJson)] },
-    panels: layout(dashboard.rows),
+    panels: layout(dashboard),
   };
 }

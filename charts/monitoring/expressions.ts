@@ -33,7 +33,7 @@ export function metricsOf(expr: string): string[] {
 
 /** Replaces the variables of a dashboard in an expression. @throws Error if a variable has no value */
 export function withVariables(expr: string, values: Readonly<Record<string, string>>): string {
-  return expr.replace(/\$(\w+)/g, (_, name: string) => {
+  return expr.replace(/\$([a-z_]\w*)/g, (_, name: string) => {
     const value = values[name];
     if (value === undefined) throw new Error(`no variable $${name}: ${expr}`);
     return value;

@@ -2,7 +2,7 @@
  * Generates dashboards, alert rules and the index of runbooks: path (from the repository's root) → contents.
  */
 import { dump } from 'js-yaml';
-import { alertNames, alerts, expressionOf, ruleFile } from './alerts.ts';
+import { alertNames, alerts, ruleFile } from './alerts.ts';
 import { dashboardJson } from './dashboard.ts';
 import type { Dashboard } from './dashboard.ts';
 import { operator } from './operator.ts';
@@ -51,16 +51,12 @@ function runbookIndex(): string {
       rules[0]?.summary ?? '',
     ];
   });
-  const expressions = alerts.map(
-    (alert) => `${alert.name}, ${alert.severity}, for ${alert.for}:\n\n    ${expressionOf(alert)}\n`,
-  );
   return `<!-- Generated from charts/monitoring/alerts.ts by npm run generate. Do not edit. -->
 
 # Runbooks
 
-There is a runbook for each alert: what the alert means, how to find the cause, and what to do. The chart
-installs the alerts as a PrometheusRule (\`prometheusRule.enabled\`). Without the Prometheus Operator, load
-\`charts/edgestore/rules/edgestore.yaml\` as a rule file (\`rule_files\`).
+Each alert has a runbook. The [chart](../../charts/edgestore/README.md#monitoring) installs the alerts;
+[its rule file](../../charts/edgestore/rules/edgestore.yaml) has their expressions.
 
 ${markdownTable([['alert', 'severity', 'summary'], ...rows])}
 
@@ -82,8 +78,5 @@ For \`etcdctl\`, which is not in the image, forward the port. This also works wh
     kubectl port-forward -n NAMESPACE POD 2379 &
     export ETCDCTL_ENDPOINTS=https://127.0.0.1:2379
     export ETCDCTL_CACERT=ca.crt ETCDCTL_CERT=tls.crt ETCDCTL_KEY=tls.key
-
-## Expressions
-
-${expressions.join('\n')}`;
+`;
 }

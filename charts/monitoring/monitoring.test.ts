@@ -10,6 +10,7 @@ import { alertNames, alerts, expressionOf } from './alerts.ts';
 import { dashboardJson } from './dashboard.ts';
 import { metricsOf, withVariables } from './expressions.ts';
 import { dashboards } from './files.ts';
+import { ownSeries } from './own-series.ts';
 
 const root = join(import.meta.dirname, '../..');
 
@@ -29,6 +30,13 @@ test('variables are replaced', () => {
     'a{b=~".*"}[1m]',
   );
   expect(() => withVariables('$c', {})).toThrow('no variable $c');
+});
+
+test('metrics with shared names are restricted to the targets of EdgeStore', () => {
+  const own = 'and on (namespace, job, instance) edgestore_replica_info';
+  expect(
+    ownSeries('sum by (grpc_code) (rate(etcd_a{b="c"}[5m])) / process_d > edgestore_e', 'replicas'),
+  ).toBe(`sum by (grpc_code) ((rate(etcd_a{b="c"}[5m]) ${own})) / (process_d ${own}) > edgestore_e`);
 });
 
 const operatorMetrics = new Set(

@@ -15,6 +15,7 @@ export const operator: Dashboard = {
   uid: 'edgestore-operator',
   title: 'EdgeStore / Operator',
   description: 'The EdgeStores of a Kubernetes cluster, and the performance of the operator.',
+  source: 'operator',
   variables: [
     {
       name: 'namespace',
@@ -86,7 +87,8 @@ export const operator: Dashboard = {
           'Leaders',
           'none',
           'Exactly one of the operator pods should be the leader.',
-          'sum(leader_election_master_status)',
+          // Without a value, Grafana would go on showing the last one.
+          'sum(leader_election_master_status) or vector(0)',
           { limits: [1, 0] },
         ),
         number(

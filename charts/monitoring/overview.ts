@@ -12,12 +12,18 @@ const sumOf = (metric: string): string => `sum by (instance) (${metric}{${SELECT
 const rateOf = (metric: string, matchers = ''): string =>
   `sum by (instance) (rate(${metric}{${SELECTED}${matchers}}${RATE}))`;
 
+/** The desired replicas of the selected EdgeStores. Their monitors name each instance after its pod. */
+const TARGET =
+  'max by (namespace, name) (edgestore_resource_replicas{state="desired"}) and on (namespace, name) ' +
+  `label_replace(edgestore_replica_info{${SELECTED}}, "name", "$1", "instance", "(.+)-[0-9]+")`;
+
 const SERVER_ERRORS = 'Unavailable|ResourceExhausted|Internal|DataLoss|DeadlineExceeded|Unknown';
 
 export const overview: Dashboard = {
   uid: 'edgestore-overview',
   title: 'EdgeStore / Overview',
   description: 'All replicas of an EdgeStore: availability, load, replication lag and resource usage.',
+  source: 'replicas',
   variables: [
     {
       name: 'namespace',
@@ -40,7 +46,8 @@ export const overview: Dashboard = {
           'Replicas serving',
           'none',
           'Replicas that serve clients. There is no leader and no quorum: one replica is enough.',
-          `sum(etcd_server_has_leader{${SELECTED}})`,
+          // Without a value, Grafana would go on showing the last one.
+          `sum(etcd_server_has_leader{${SELECTED}}) or vector(0)`,
           { limits: [1, 0.5] },
         ),
         number(
@@ -77,6 +84,17 @@ export const overview: Dashboard = {
           'How often two replicas had received the same writes but held different data. Must be 0.',
           `sum(edgestore_digest_mismatch_total{${SELECTED}})`,
           { limits: [1, 1] },
+        ),
+        lines(
+          'Replicas and target',
+          'none',
+          'Replicas that serve, and the number that the autoscaler or spec.replicas asks for. The target ' +
+            "comes from the operator's metrics.",
+          {
+            '{{job}} serving': `sum by (job) (etcd_server_has_leader{${SELECTED}})`,
+            '{{namespace}}/{{name}} target': TARGET,
+          },
+          { width: 24, height: 6 },
         ),
       ],
     },

@@ -19,6 +19,7 @@ export const replica: Dashboard = {
   uid: 'edgestore-replica',
   title: 'EdgeStore / Replica',
   description: 'A single replica of an EdgeStore: requests, watches, journal, replication and process.',
+  source: 'replicas',
   variables: [
     {
       name: 'namespace',

@@ -103,5 +103,9 @@ With the Prometheus Operator and the dashboard sidecar of Grafana, enable alerts
 
 Without them, load \`rules/edgestore.yaml\` as a rule file of Prometheus, and import \`dashboards/*.json\`
 into Grafana. There is a runbook for each alert in docs/runbooks.
+
+The dashboards show all replicas of a store, one replica, and the operator. Panels and alerts use only targets
+that have EdgeStore's own metrics, so Prometheus may also scrape an etcd or other operators. A test runs every
+query against Prometheus. No test runs Grafana: the JSON was only compared with the schema in its source.
 `;
 }

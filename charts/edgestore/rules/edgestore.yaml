@@ -3,7 +3,7 @@ groups:
   - name: edgestore.replicas
     rules:
       - alert: ReplicaNotServing
-        expr: (etcd_server_has_leader == 0) and edgestore_drain_state == 0
+        expr: ((etcd_server_has_leader and on (namespace, job, instance) edgestore_replica_info) == 0) and edgestore_drain_state == 0
         for: 5m
         labels:
           severity: critical
@@ -75,7 +75,7 @@ groups:
           description: No other replica holds the writes that {{ if $labels.namespace }}{{ $labels.namespace }}/{{ end }}{{ $labels.instance }} acknowledged {{ $value | humanizeDuration }} ago. If its disk fails, they are lost.
           runbook_url: https://edgestore.dev/docs/runbooks/OnlyOneCopy.md
       - alert: DatabaseQuotaLowSpace
-        expr: etcd_mvcc_db_total_size_in_use_in_bytes / (etcd_server_quota_backend_bytes > 0) > 0.8
+        expr: (etcd_mvcc_db_total_size_in_use_in_bytes and on (namespace, job, instance) edgestore_replica_info) / ((etcd_server_quota_backend_bytes and on (namespace, job, instance) edgestore_replica_info) > 0) > 0.8
         for: 10m
         labels:
           severity: warning
@@ -84,7 +84,7 @@ groups:
           description: '{{ if $labels.namespace }}{{ $labels.namespace }}/{{ end }}{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its quota. At 100%, it rejects the writes of its clients (alarm NOSPACE).'
           runbook_url: https://edgestore.dev/docs/runbooks/DatabaseQuotaLowSpace.md
       - alert: DatabaseQuotaLowSpace
-        expr: etcd_mvcc_db_total_size_in_use_in_bytes / (etcd_server_quota_backend_bytes > 0) > 0.95
+        expr: (etcd_mvcc_db_total_size_in_use_in_bytes and on (namespace, job, instance) edgestore_replica_info) / ((etcd_server_quota_backend_bytes and on (namespace, job, instance) edgestore_replica_info) > 0) > 0.95
         for: 10m
         labels:
           severity: critical
@@ -102,7 +102,7 @@ groups:
           description: '{{ if $labels.namespace }}{{ $labels.namespace }}/{{ end }}{{ $labels.instance }} rejects writes that add data (alarm NOSPACE). If its disk is full, it also stops taking the writes of other replicas, and its clients read old data.'
           runbook_url: https://edgestore.dev/docs/runbooks/DiskFull.md
       - alert: FsyncSlow
-        expr: histogram_quantile(0.99, sum by (namespace, job, instance, le) (rate(etcd_disk_wal_fsync_duration_seconds_bucket[5m]))) > 0.5
+        expr: histogram_quantile(0.99, sum by (namespace, job, instance, le) ((rate(etcd_disk_wal_fsync_duration_seconds_bucket[5m]) and on (namespace, job, instance) edgestore_replica_info))) > 0.5
         for: 10m
         labels:
           severity: warning
@@ -111,7 +111,7 @@ groups:
           description: The 99th percentile of the duration of an fsync of the journal on {{ if $labels.namespace }}{{ $labels.namespace }}/{{ end }}{{ $labels.instance }} is {{ $value | humanizeDuration }}. Every write waits for an fsync.
           runbook_url: https://edgestore.dev/docs/runbooks/FsyncSlow.md
       - alert: FsyncSlow
-        expr: histogram_quantile(0.99, sum by (namespace, job, instance, le) (rate(etcd_disk_wal_fsync_duration_seconds_bucket[5m]))) > 2
+        expr: histogram_quantile(0.99, sum by (namespace, job, instance, le) ((rate(etcd_disk_wal_fsync_duration_seconds_bucket[5m]) and on (namespace, job, instance) edgestore_replica_info))) > 2
         for: 10m
         labels:
           severity: critical
@@ -120,7 +120,7 @@ groups:
           description: The 99th percentile of the duration of an fsync of the journal on {{ if $labels.namespace }}{{ $labels.namespace }}/{{ end }}{{ $labels.instance }} is {{ $value | humanizeDuration }}. Every write waits for an fsync.
           runbook_url: https://edgestore.dev/docs/runbooks/FsyncSlow.md
       - alert: GRPCRequestsSlow
-        expr: histogram_quantile(0.99, sum by (namespace, job, instance, grpc_method, le) (rate(grpc_server_handling_seconds_bucket{grpc_type="unary", grpc_method!~"Defragment|LeaseGrant|MemberAdd|MemberRemove"}[5m]))) > 0.5
+        expr: histogram_quantile(0.99, sum by (namespace, job, instance, grpc_method, le) ((rate(grpc_server_handling_seconds_bucket{grpc_type="unary", grpc_method!~"Defragment|LeaseGrant|MemberAdd|MemberRemove"}[5m]) and on (namespace, job, instance) edgestore_replica_info))) > 0.5
         for: 10m
         labels:
           severity: warning
@@ -129,7 +129,7 @@ groups:
           description: The 99th percentile of the duration of {{ $labels.grpc_method }} requests on {{ if $labels.namespace }}{{ $labels.namespace }}/{{ end }}{{ $labels.instance }} is {{ $value | humanizeDuration }}.
           runbook_url: https://edgestore.dev/docs/runbooks/GRPCRequestsSlow.md
       - alert: WatchersSlow
-        expr: etcd_debugging_mvcc_slow_watcher_total > 0
+        expr: (etcd_debugging_mvcc_slow_watcher_total and on (namespace, job, instance) edgestore_replica_info) > 0
         for: 15m
         labels:
           severity: warning
@@ -158,7 +158,7 @@ groups:
           description: EdgeStore {{ $labels.namespace }}/{{ $labels.name }} has been degraded for 15 minutes. The message of its condition Degraded says why.
           runbook_url: https://edgestore.dev/docs/runbooks/EdgeStoreDegraded.md
       - alert: OperatorNotLeading
-        expr: (sum by (namespace, name) (leader_election_master_status) or sum by (namespace, name) (last_over_time(leader_election_master_status[1d]) * 0)) == 0
+        expr: (sum by (namespace, name) ((leader_election_master_status and on (job, instance) edgestore_operator_drain_duration_seconds_count)) or sum by (namespace, name) ((last_over_time(leader_election_master_status[1d]) and on (job, instance) last_over_time(edgestore_operator_drain_duration_seconds_count[1d])) * 0)) == 0
         for: 5m
         labels:
           severity: warning

@@ -1,6 +1,6 @@
 /**
  * Checks dashboards and alerts with real metrics: of three replicas under load, and of the operator. Every
- * expression must return a value, and every metric in it must exist.
+ * expression must return a value, every metric in it must exist, and other programs must not count.
  *
  *   node e2e/operator/monitoring/main.ts
  *
@@ -12,6 +12,7 @@ import { alerts, expressionOf } from '../../../charts/monitoring/alerts.ts';
 import { dashboardJson } from '../../../charts/monitoring/dashboard.ts';
 import { metricsOf, withVariables } from '../../../charts/monitoring/expressions.ts';
 import { dashboards } from '../../../charts/monitoring/files.ts';
+import { ownSeries } from '../../../charts/monitoring/own-series.ts';
 import { ControlPlane } from '../../kubernetes/control-plane.ts';
 import { until } from '../../kubernetes/scenario.ts';
 import { writeResults } from '../../results.ts';
@@ -21,6 +22,7 @@ import { freePort } from '../../support/ports.ts';
 import { Program, run } from '../../support/process.ts';
 import { TempDir } from '../../support/temp.ts';
 import { tool } from '../../tools/tools.ts';
+import { startImpostor } from './impostor.ts';
 import { Load } from './load.ts';
 import { Prometheus } from './prometheus.ts';
 import type { Series } from './prometheus.ts';
@@ -31,7 +33,7 @@ const FOREIGN_NAMES = new RegExp(
     'nodejs_active_(handles|requests|resources))_total ' +
     'non-counter metrics should not have "_total" suffix$',
 );
-const VARIABLES = { namespace: '.*', job: '.*', instance: 'n1', __rate_interval: '10s' };
+const VARIABLES = { namespace: '.*', job: '.*', instance: 'example-1', __rate_interval: '10s' };
 
 const results: Result[] = [];
 async function check(name: string, test: () => Promise<void>): Promise<void> {
@@ -95,16 +97,25 @@ await until('the operator has metrics for the EdgeStore', 120, async () =>
 );
 
 await using load = new Load(store.endpoints);
+await until('the load has begun', 60, async () => load.done.every((count) => count > 0));
+// They even share the jobs, as with a job for all pods that have an annotation.
+const impostors = [
+  { address: await startImpostor(`${store.endpoints[0]}/metrics`), job: 'example', namespace: 'default' },
+  { address: await startImpostor(`http://127.0.0.1:${operatorPort}/metrics`), job: 'operator' },
+].map((target) => ({ ...target, instance: 'impostor' }));
+await using otherDir = TempDir.create('impostors');
+await using onlyImpostors = await Prometheus.start(otherDir, impostors);
 await using prometheus = await Prometheus.start(dir, [
-  ...store.members.map(({ name, endpoint }) => ({
+  ...impostors,
+  ...store.members.map(({ endpoint }, ordinal) => ({
     address: endpoint.replace('http://', ''),
     job: 'example',
-    instance: name,
+    instance: `example-${ordinal}`,
     namespace: 'default',
   })),
   { address: `127.0.0.1:${operatorPort}`, job: 'operator', instance: 'operator' },
 ]);
-// Activates an alarm, so that its metric exists. Replica n1 refuses writes from then on.
+// Activates an alarm, so that its metric exists. This replica refuses writes from then on.
 const post = async (
   path: string,
   body: object,
@@ -119,10 +130,10 @@ const {
 // The compacted revision is shown only after a compaction.
 await post('/v3/kv/compaction', { revision });
 await prometheus.until(
-  'all four targets have been scraped for a minute',
+  'all targets have been scraped 15 times',
   90,
   async () =>
-    (await prometheus.query('sum(up)'))[0]?.value === 4 &&
+    (await prometheus.query('sum(up)'))[0]?.value === 6 &&
     ((await prometheus.query('min(count_over_time(up[1m]))'))[0]?.value ?? 0) >= 15,
 );
 
@@ -131,11 +142,11 @@ await post('/v3/maintenance/alarm', { action: 'ACTIVATE', alarm: 'NOSPACE', memb
 // checks look at one moment, whose scrapes have ended and succeeded.
 let moment = 0;
 const valuesOf = (expr: string): Promise<Series[]> => prometheus.query(expr, moment);
-await prometheus.until('the alarm and all four targets have been scraped', 60, async () => {
+await prometheus.until('the alarm and all targets have been scraped', 60, async () => {
   moment = Math.floor(Date.now() / 1000) - 3;
   // A rate needs several samples.
   const scraped = await valuesOf('up == 1 and sum_over_time(up[10s]) >= 3');
-  return scraped.length === 4 && (await valuesOf('edgestore_alarm{instance="n1"}')).length > 0;
+  return scraped.length === 6 && (await valuesOf('edgestore_alarm{instance="example-1"}')).length > 0;
 });
 
 const missing = async (expr: string): Promise<string[]> => {
@@ -150,6 +161,7 @@ for (const [name, definition] of Object.entries(dashboards)) {
     panels: { title: string; targets?: { expr: string }[] }[];
     templating: { list: { name: string; type: string; definition?: string; allValue?: string }[] };
   };
+  const strangers = definition.source === 'operator' ? ['impostor'] : ['impostor', 'operator'];
   // What Grafana substitutes for "All".
   const job = templating.list.find((variable) => variable.name === 'job')?.allValue ?? 'example';
   await check(`dashboard ${name}: every expression returns a value, and all its metrics exist`, async () => {
@@ -162,11 +174,8 @@ for (const [name, definition] of Object.entries(dashboards)) {
         if (absent.length > 0) problems.push(`${title}: these metrics do not exist: ${absent.join(', ')}`);
         if (typeof answer === 'string') problems.push(`${title}: ${answer}`);
         else if (answer.length === 0) problems.push(`${title}: no value for ${query}`);
-        else if (
-          name !== 'edgestore-operator' &&
-          answer.some(({ metric }) => metric['instance'] === 'operator')
-        )
-          problems.push(`${title}: shows a process that is not a replica`);
+        else if (answer.some(({ metric }) => strangers.includes(metric['instance'] ?? '')))
+          problems.push(`${title}: shows another program`);
       }
     }
     assert.deepEqual(problems, []);
@@ -192,10 +201,36 @@ await check('all metrics of every alert exist, and its value can be computed', a
   for (const alert of alerts) {
     const absent = await missing(expressionOf(alert));
     if (absent.length > 0) problems.push(`${alert.name}: these metrics do not exist: ${absent.join(', ')}`);
-    else if ((await valuesOf(alert.value)).length === 0)
+    else if ((await valuesOf(ownSeries(alert.value, alert.source))).length === 0)
       problems.push(`${alert.name}: no value for ${alert.value}`);
   }
   assert.deepEqual(problems, []);
+});
+const panels = Object.values(dashboards).flatMap(
+  (definition) =>
+    (dashboardJson(definition) as { panels: { title: string; targets?: { expr: string }[] }[] }).panels,
+);
+/** What the panel with this title shows. @param at as for `query` */
+async function shown(title: string, at?: number): Promise<number[]> {
+  const { targets = [] } = panels.find((panel) => panel.title === title) ?? {};
+  const answers = targets.map(({ expr }) => prometheus.query(withVariables(expr, VARIABLES), at));
+  return (await Promise.all(answers)).flat().map(({ value }) => value);
+}
+await check('no panel and no alert uses a metric of another program', async () => {
+  const queries = panels.flatMap(({ targets = [] }) => targets.map(({ expr }) => expr));
+  const values = alerts.map((alert) => ownSeries(alert.value, alert.source));
+  const found: string[] = [];
+  assert.equal(
+    (await onlyImpostors.query('max_over_time(leader_election_master_status[1m]) == 1')).length,
+    1,
+  );
+  for (const expr of [...queries, ...values]) {
+    const query = withVariables(expr.replace(' or vector(0)', ''), { ...VARIABLES, instance: 'impostor' });
+    if ((await onlyImpostors.query(query)).length > 0) found.push(query);
+  }
+  assert.deepEqual(found, []);
+  assert.deepEqual(await shown('Leaders', moment), [1]);
+  assert.deepEqual(await shown('Replicas and target', moment), [3, 2]);
 });
 await check('Prometheus evaluates all rules without errors', async () => {
   const rules = await prometheus.rules();
@@ -235,6 +270,10 @@ for (const [name, url] of [
     assert.ok(code === 0 || lines.length > 0);
   });
 }
+await check('"Leaders" falls to 0 when the operator is gone', async () => {
+  await operator.stop();
+  await prometheus.until('no leader is shown', 30, async () => (await shown('Leaders')).join() === '0');
+});
 console.log(
   `monitoring: ${load.done.join(' + ')} requests, ` +
     `${(await prometheus.query('count({__name__=~".+"})'))[0]?.value} series`,

@@ -1,13 +1,10 @@
 /** A real Prometheus with the rules of the chart. */
-import { renameSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ROOT } from '../../support/edgestore.ts';
 import { freePort } from '../../support/ports.ts';
 import { Program } from '../../support/process.ts';
 import type { TempDir } from '../../support/temp.ts';
-
-/** The number of values of a series in a range. */
-const RANGE_STEPS = 80;
 
 export interface ScrapeTarget {
   /** The host and port of /metrics. */
@@ -32,26 +29,22 @@ interface PrometheusResponse<T> {
 export class Prometheus implements AsyncDisposable {
   private readonly program: Program;
   private readonly url: string;
-  private readonly targetsFile: string;
 
-  private constructor(program: Program, url: string, targetsFile: string) {
+  private constructor(program: Program, url: string) {
     this.program = program;
     this.url = url;
-    this.targetsFile = targetsFile;
   }
 
   static async start(dir: TempDir, targets: readonly ScrapeTarget[]): Promise<Prometheus> {
     const port = await freePort();
-    const targetsFile = `${dir.mkdir('targets')}/targets.json`;
+    const groups = targets.map(({ address, ...labels }) => ({ targets: [address], labels }));
     const file = dir.join('prometheus.json'); // JSON is valid YAML
     writeFileSync(
       file,
       JSON.stringify({
         global: { scrape_interval: '1s', scrape_timeout: '1s', evaluation_interval: '1s' },
         rule_files: [`${ROOT}/charts/edgestore/rules/edgestore.yaml`],
-        scrape_configs: [
-          { job_name: 'all', honor_labels: true, file_sd_configs: [{ files: [targetsFile] }] },
-        ],
+        scrape_configs: [{ job_name: 'all', honor_labels: true, static_configs: groups }],
       }),
     );
     const program = new Program({
@@ -64,8 +57,7 @@ export class Prometheus implements AsyncDisposable {
         `--web.listen-address=127.0.0.1:${port}`,
       ],
     });
-    const prometheus = new Prometheus(program, `http://127.0.0.1:${port}`, targetsFile);
-    prometheus.scrape(targets);
+    const prometheus = new Prometheus(program, `http://127.0.0.1:${port}`);
     program.start();
     await prometheus.until(
       'Prometheus is ready',
@@ -73,29 +65,6 @@ export class Prometheus implements AsyncDisposable {
       async () => (await fetch(`${prometheus.url}/-/ready`)).ok,
     );
     return prometheus;
-  }
-
-  /** Replaces the targets. */
-  scrape(targets: readonly ScrapeTarget[]): void {
-    const groups = targets.map(({ address, ...labels }) => ({ targets: [address], labels }));
-    writeFileSync(`${this.targetsFile}.part`, JSON.stringify(groups));
-    renameSync(`${this.targetsFile}.part`, this.targetsFile);
-  }
-
-  /** The values of each series between two times, which are in seconds since 1970. */
-  async range(
-    expr: string,
-    from: number,
-    to: number,
-  ): Promise<{ metric: Series['metric']; points: [time: number, value: number][] }[]> {
-    const times = `start=${from}&end=${to}&step=${((to - from) / RANGE_STEPS).toFixed(3)}`;
-    const { data } = await this.get<{ result: { metric: Series['metric']; values: [number, string][] }[] }>(
-      `/api/v1/query_range?query=${encodeURIComponent(expr)}&${times}`,
-    );
-    return data.result.map(({ metric, values }) => ({
-      metric,
-      points: values.map(([time, value]) => [time, Number(value)]),
-    }));
   }
 
   /**

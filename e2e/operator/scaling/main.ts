@@ -2,7 +2,7 @@
  * A HorizontalPodAutoscaler scales an EdgeStore from 2 replicas to 5 under read load, and back to 2 without
  * it. Clients write at every replica, and watch at every replica and at the Service all the time. The readers
  * keep their connections, so new replicas get their share only because the operator moves them. --report
- * writes docs/reports/autoscaling.md and .svg, and the pictures in docs/dashboards. It needs Prometheus.
+ * writes docs/reports/autoscaling.md and .svg.
  *
  *   node e2e/operator/scaling/main.ts [--name e2e-hpa] [--keep] [--rate 1200] [--report]
  */
@@ -11,14 +11,12 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Rpc } from '../../robustness/shared/rpc.ts';
-import { TempDir } from '../../support/temp.ts';
 import { DrainWatch, createStore, install, restrictedNamespace } from '../install.ts';
 import { ROOT, RealCluster, until } from '../real-cluster.ts';
 import { Steps, expect } from '../steps.ts';
 import { prefixEnd } from '../store.ts';
 import { Traffic } from '../traffic/traffic.ts';
 import { Watcher } from '../traffic/watcher.ts';
-import { DashboardRecorder } from './dashboard-recorder.ts';
 import { graph } from './graph.ts';
 import type { Mark } from './graph.ts';
 import { Readers, SteadyReader } from './readers.ts';
@@ -83,8 +81,6 @@ const rpc = new Rpc(url);
 for (let i = 0; i < KEYS; i++) await rpc.put(`${DATA}${String(i).padStart(3, '0')}`, 'x'.repeat(200));
 rpc.close();
 
-await using dir = TempDir.create('scaling');
-const dashboards = values.report ? await DashboardRecorder.start(dir, store) : undefined;
 // Like a kube-apiserver, it uses the Service of one replica, and must not be disturbed.
 const pinnedUrl = await store.clientUrl('elastic-0');
 const pinned = new Watcher(() => pinnedUrl, DATA);
@@ -107,7 +103,6 @@ async function observe(
 ): Promise<void> {
   const from = sampler.t;
   for (;;) {
-    await dashboards?.discover();
     const sample = await sampler.takeSample().catch(() => undefined);
     if (sample !== undefined) {
       const replicas = Object.entries(sample.replicas)
@@ -216,8 +211,6 @@ await steps.run(
     );
   },
 );
-
-await dashboards?.finish();
 
 let summary = '';
 await steps.run('no acknowledged write and no event is lost', async () => (summary = await traffic.finish()));
