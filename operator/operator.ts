@@ -14,6 +14,7 @@ import { createMetrics } from './metrics.ts';
 import type { OperatorMetrics } from './metrics.ts';
 import type { OperatorSettings } from './options.ts';
 import { serveHealth } from './health.ts';
+import { claimAnnotator } from './reconcile/claim-annotations.ts';
 import { ConnectionBalancer } from './reconcile/connection-balancer.ts';
 import { Informers } from './reconcile/informers.ts';
 import { Reconciler } from './reconcile/reconciler.ts';
@@ -99,6 +100,7 @@ export async function runOperator(settings: OperatorSettings): Promise<number> {
     podEvents: podEvents(client, clock, log),
     autoscaled: autoscaledReplicas(client, clock),
     volumes: volumeExpander(client, clock, events),
+    annotateClaims: claimAnnotator(client, log),
     statefulSetDefaults: {
       replicaImage,
       replicaImagePullPolicy,

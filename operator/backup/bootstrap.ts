@@ -5,6 +5,7 @@
 import { isOwnedBy } from '../apply/object-writer.ts';
 import { kinds } from '../desired/kinds.ts';
 import { bootstrapJobName, claimName, identitySecretName, labelsOf } from '../desired/names.ts';
+import { KEEP_ANNOTATIONS } from '../desired/ownerless.ts';
 import { claimSpec } from '../desired/stateful-set.ts';
 import { SPEC_LABEL, bootstrapJob, fileAccess, importAccess } from '../desired/worker-jobs.ts';
 import type { PodPart } from '../desired/worker-jobs.ts';
@@ -70,7 +71,7 @@ async function prepareClaim(ports: BackupPorts, key: string, store: EdgeStore): 
         name,
         namespace,
         labels: labelsOf(store.metadata.name),
-        annotations: { [CLAIM_ANNOTATION]: uid },
+        annotations: { [CLAIM_ANNOTATION]: uid, ...KEEP_ANNOTATIONS },
       },
       spec: claimSpec(store, store.spec.storage.size),
     });

@@ -5,6 +5,7 @@
 import { timeInName } from '../../datastore/base/text.ts';
 import { kinds } from '../desired/kinds.ts';
 import { INSTANCE_LABEL } from '../desired/names.ts';
+import { KEEP_ANNOTATIONS } from '../desired/ownerless.ts';
 import { WORKER_PROGRESS_MS } from '../limits.ts';
 import { SCHEDULE_LABEL, isFinished } from '../resource/backup.ts';
 import type { EdgeStore } from '../resource/edgestore.ts';
@@ -79,6 +80,7 @@ async function advanceSchedule(
       name: backupName,
       namespace,
       labels: { [INSTANCE_LABEL]: name, [SCHEDULE_LABEL]: uid },
+      annotations: KEEP_ANNOTATIONS,
     },
     spec: { edgeStoreName: name },
   });

@@ -5,6 +5,7 @@
 import { kinds, owned } from '../desired/kinds.ts';
 import type { DesiredObject } from '../desired/kinds.ts';
 import { caSecretName, retainedCaSecretName } from '../desired/names.ts';
+import { ownerless } from '../desired/ownerless.ts';
 import { awaitsBootstrap } from '../resource/edgestore.ts';
 import type { EdgeStore } from '../resource/edgestore.ts';
 import type { KubeObject } from '../runtime/objects.ts';
@@ -28,7 +29,5 @@ export function retainCa(store: EdgeStore, secrets: ReadonlyMap<string, KubeObje
       : null;
   const isNeeded = status?.backup !== undefined || (status?.bootstrap !== undefined && copy !== undefined);
   if (ca === undefined || !isNeeded) return null;
-  const { resource, object } = copied(ca, copyName);
-  const { ownerReferences: _, ...metadata } = object.metadata;
-  return { resource, object: { ...object, metadata } };
+  return ownerless(copied(ca, copyName));
 }

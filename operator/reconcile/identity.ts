@@ -5,6 +5,7 @@
 import { kinds, owned } from '../desired/kinds.ts';
 import type { DesiredObject } from '../desired/kinds.ts';
 import { CONTAINER, identitySecretName } from '../desired/names.ts';
+import { ownerless } from '../desired/ownerless.ts';
 import { ADOPT_ANNOTATION } from '../resource/edgestore.ts';
 import type { EdgeStore } from '../resource/edgestore.ts';
 import type { KubeObject } from '../runtime/objects.ts';
@@ -41,9 +42,7 @@ export function identitySecret(store: EdgeStore, token: string, clusterId: strin
       ]),
     ),
   });
-  if (store.spec.storage.retention === 'Delete') return made;
-  const { ownerReferences: _, ...metadata } = made.object.metadata;
-  return { ...made, object: { ...made.object, metadata } };
+  return store.spec.storage.retention === 'Delete' ? made : ownerless(made);
 }
 
 /** The token in the command line of the replicas. */

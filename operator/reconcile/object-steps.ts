@@ -14,6 +14,7 @@ import { awaitsBootstrap } from '../resource/edgestore.ts';
 import type { EdgeStore } from '../resource/edgestore.ts';
 import type { PendingEvent, Problem } from '../scale/plan.ts';
 import type { CertificateSecretChecker } from './certificate-secrets.ts';
+import type { ClaimAnnotator } from './claim-annotations.ts';
 import { deleteUndesired } from './cleanup.ts';
 import { identitySecret } from './identity.ts';
 import type { ClusterIdentity } from './identity.ts';
@@ -26,6 +27,7 @@ export interface ObjectPorts {
   readonly informers: Informers;
   readonly writer: ObjectWriter;
   readonly volumes: VolumeExpander;
+  readonly annotateClaims: ClaimAnnotator;
   readonly certificateSecrets: CertificateSecretChecker;
   readonly metrics: ResourceMetrics;
   readonly clock: Clock;
@@ -146,7 +148,7 @@ function reportExpiry(
  * @param services number of replicas that need a Service of their own
  */
 export async function writeDependents(
-  { informers, writer, volumes }: ObjectPorts,
+  { informers, writer, volumes, annotateClaims }: ObjectPorts,
   key: string,
   store: EdgeStore,
   services: number,
@@ -154,6 +156,8 @@ export async function writeDependents(
 ): Promise<void> {
   problems.push(...(await writer.writeAll(store, dependents(store, services))));
   await deleteUndesired(informers, writer, key, store, services);
-  const problem = await volumes.expand(store, informers.byOrdinal('claim', key));
+  const claims = informers.byOrdinal('claim', key);
+  await annotateClaims(claims.values());
+  const problem = await volumes.expand(store, claims);
   if (problem !== null) problems.push(problem);
 }

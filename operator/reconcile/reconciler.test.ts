@@ -126,6 +126,7 @@ function setUp(store: EdgeStore) {
     autoscaled: autoscaledReplicas(api, clock),
     certificateSecrets: certificateSecretChecker(api, clock),
     volumes: volumeExpander(api, clock, recorder),
+    annotateClaims: () => Promise.resolve(),
     statefulSetDefaults: {
       replicaImage: 'i:1',
       replicaImagePullPolicy: '',

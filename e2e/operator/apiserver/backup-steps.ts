@@ -1,6 +1,6 @@
 /** The resources of backups. The pods are simulated here; operator/backup runs real ones. */
 import { SCHEDULE_LABEL, backupDefinition } from '../../../operator/resource/backup.ts';
-import type { KubeApi } from '../../kubernetes/kube-api.ts';
+import type { KubeApi, KubeObject } from '../../kubernetes/kube-api.ts';
 import { until } from '../real-cluster.ts';
 import { expect } from '../steps.ts';
 import type { Steps } from '../steps.ts';
@@ -76,6 +76,39 @@ export async function backupSteps(
       await until('the pods are deleted', 60, async () => (await names(PODS)) === '');
       const left = await names(BACKUPS);
       expect(left === 'vault-next', `the backups are: ${left}`);
+    },
+  );
+
+  await steps.run(
+    'Argo CD is told to keep all objects that have its tracking label and no owner',
+    async () => {
+      const stores = new EdgeStores(api, 'gitops');
+      await stores.createNamespace();
+      const backup = { target: { volume: { claimName: 'backups' } }, schedule: '@yearly' };
+      await stores.create('app', { replicas: 1, backup });
+      await stores.ready('app', 1);
+      const paths = [
+        '/api/v1/namespaces/gitops/secrets',
+        '/api/v1/namespaces/gitops/configmaps',
+        '/api/v1/namespaces/gitops/persistentvolumeclaims',
+        BACKUPS.replace('vault', 'gitops'),
+      ];
+      const ownerless = async (): Promise<KubeObject['metadata'][]> =>
+        (
+          await Promise.all(
+            paths.map((path) => api.list(`${path}?labelSelector=app.kubernetes.io/instance=app`)),
+          )
+        )
+          .flatMap(({ items }) => items.map(({ metadata }) => metadata))
+          .filter(({ ownerReferences }) => ownerReferences === undefined);
+      await until('the identity, the claim and the backup are kept', 60, async () => {
+        const options = (await ownerless()).map(
+          ({ annotations }) =>
+            (annotations as Record<string, string> | undefined)?.['argocd.argoproj.io/sync-options'],
+        );
+        return options.length === 3 && options.every((each) => each === 'Prune=false,Delete=false');
+      });
+      await stores.remove('app');
     },
   );
 }
