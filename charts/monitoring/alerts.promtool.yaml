@@ -474,6 +474,25 @@ tests:
               value: 1,
             }
 
+  - name: LostCompareAndSwap, for an hour
+    interval: 1m
+    input_series:
+      - series: 'edgestore_lost_compare_and_swaps_total{namespace="ns", job="j", instance="a-0"}'
+        values: '0x10 1x90'
+    alert_rule_test:
+      - { alertname: LostCompareAndSwap, eval_time: 10m, exp_alerts: [] }
+      - alertname: LostCompareAndSwap
+        eval_time: 12m
+        exp_alerts:
+          - exp_labels: { severity: critical, namespace: ns, job: j, instance: a-0 }
+            exp_annotations:
+              summary: Two clients have both won the same compare-and-swap.
+              description:
+                'ns/a-0 has seen two conditional writes on one version of a key that both succeeded. One of
+                them is lost. Clients that use compare-and-swap, locks or elections must all use one replica.'
+              runbook_url: https://edgestore.dev/docs/runbooks/LostCompareAndSwap.md
+      - { alertname: LostCompareAndSwap, eval_time: 75m, exp_alerts: [] }
+
   - name: WatchersSlow
     interval: 1m
     input_series:

@@ -139,6 +139,18 @@ export const alerts: readonly Alert[] = [
       'If its disk fails, they are lost.',
   },
   {
+    name: 'LostCompareAndSwap',
+    severity: 'critical',
+    source: 'replicas',
+    for: '0m',
+    value: 'increase(edgestore_lost_compare_and_swaps_total[1h])',
+    condition: '> 0',
+    summary: 'Two clients have both won the same compare-and-swap.',
+    description:
+      `${REPLICA} has seen two conditional writes on one version of a key that both succeeded. One of them ` +
+      'is lost. Clients that use compare-and-swap, locks or elections must all use one replica.',
+  },
+  {
     name: 'DatabaseQuotaLowSpace',
     severity: 'warning',
     source: 'replicas',

@@ -197,6 +197,14 @@ export const overview: Dashboard = {
               'sum by (kind, rule) ' + `(rate(edgestore_merge_conflicts_total{${SELECTED}}${RATE}))`,
           },
         ),
+        lines(
+          'Lost compare-and-swaps',
+          'short',
+          'Conditional writes that succeeded but lost to a concurrent one, since the start of the replica. ' +
+            'Their clients must use one replica.',
+          { '{{instance}}': sumOf('edgestore_lost_compare_and_swaps_total') },
+          { limits: [1, 1] },
+        ),
         lines('Single-copy transactions', 'short', 'Transactions that no other replica holds on disk.', {
           '{{instance}}': `edgestore_single_copy_ops{${SELECTED}}`,
         }),

@@ -74,6 +74,15 @@ groups:
           summary: Acknowledged writes are on one disk only.
           description: No other replica holds the writes that {{ if $labels.namespace }}{{ $labels.namespace }}/{{ end }}{{ $labels.instance }} acknowledged {{ $value | humanizeDuration }} ago. If its disk fails, they are lost.
           runbook_url: https://edgestore.dev/docs/runbooks/OnlyOneCopy.md
+      - alert: LostCompareAndSwap
+        expr: increase(edgestore_lost_compare_and_swaps_total[1h]) > 0
+        for: 0m
+        labels:
+          severity: critical
+        annotations:
+          summary: Two clients have both won the same compare-and-swap.
+          description: '{{ if $labels.namespace }}{{ $labels.namespace }}/{{ end }}{{ $labels.instance }} has seen two conditional writes on one version of a key that both succeeded. One of them is lost. Clients that use compare-and-swap, locks or elections must all use one replica.'
+          runbook_url: https://edgestore.dev/docs/runbooks/LostCompareAndSwap.md
       - alert: DatabaseQuotaLowSpace
         expr: (etcd_mvcc_db_total_size_in_use_in_bytes and on (namespace, job, instance) edgestore_replica_info) / ((etcd_server_quota_backend_bytes and on (namespace, job, instance) edgestore_replica_info) > 0) > 0.8
         for: 10m
