@@ -5,7 +5,6 @@
 #
 #   containers   containerd, runc, CNI plugins: containers for a real kubelet
 #   monitoring   prometheus: scrapes a running server, with the rules of this project
-#   browser      chromium: pictures of dashboards
 #   images       pdftoppm: pages of reports as pictures
 #   systemd      systemd-analyze: checks the units of a site
 #   python       Python with venv: client libraries and their tests
@@ -15,7 +14,6 @@ set -euo pipefail
 declare -A packages=(
   [containers]="containerd runc containernetworking-plugins iptables conntrack socat ethtool"
   [monitoring]="prometheus"
-  [browser]="chromium fonts-dejavu-core"
   [python]="python3-venv"
   [systemd]="systemd"
   [images]="poppler-utils"
