@@ -9,6 +9,8 @@ import type { VisibleListener } from './change-feed.ts';
 import { Compactor } from './compactor.ts';
 import type { ConflictListener } from './conflict.ts';
 import type { LeaseIndex } from './lease-index.ts';
+import { noOutcomeJournal } from './merge-outcome.ts';
+import type { OutcomeJournal } from './merge-outcome.ts';
 import { SiblingIndex } from './sibling-index.ts';
 import { KeyspaceSink } from './sink.ts';
 import { KeyspaceState } from './state.ts';
@@ -30,6 +32,7 @@ export interface KeyspaceOptions {
   readonly onConflict?: ConflictListener;
   /** Merges concurrent writes of an object. Without it the write with the higher stamp wins. */
   readonly merger?: Merger;
+  readonly outcomes?: OutcomeJournal;
 }
 
 /**
@@ -71,6 +74,7 @@ export class Keyspace {
       state,
       system: this.system,
       siblings: this.siblings,
+      outcomes: options.outcomes ?? noOutcomeJournal,
       feed: this.#feed,
       compactor: this.compactor,
       onConflict,

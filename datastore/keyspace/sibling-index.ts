@@ -185,8 +185,8 @@ export class SiblingIndex {
   }
 
   /**
-   * What siblings merge to for good. Those from a snapshot may have been merged under other merge tables
-   * before, so their conflicts are reported again.
+   * What siblings merge to for good. A snapshot has no conflicts, so those of its siblings are reported
+   * again.
    */
   finalResult(siblings: Siblings): MergeResult {
     return siblings.result ?? runAtOnce(this.finalResultInSteps(siblings));
@@ -248,16 +248,16 @@ export class SiblingIndex {
   /**
    * The log's owner has dropped a sibling. The key's value stays as it is, in both of these cases:
    *
-   * - The owner does not merge this key (merging is off there, or it has raised the alarm MERGE-TABLES), so
-   *   to the owner a later stamp has simply won. With different merge rules the later write wins here, too.
+   * - The owner does not merge this key (merging is off there, or has another prefix), so to the owner a
+   *   later stamp has simply won. Then the later write wins here, too.
    * - It is a deletion that the owner had collected before a returning replica brought the other siblings.
    *   If it had won over them, that replica would have deleted the key again (protocol rule 16), or the
    *   deletion would be gone already (collected-deletions.ts).
    *
-   * @param isHidden the key shows a local write, so its value does not depend on the siblings
+   * @param isHarmless the key shows a local write, or the drop was checked before it went to the journal
    * @throws ForgottenDeletionError
    */
-  dropHead(entry: KeyEntry, record: LogRecord, isHidden: boolean): void {
+  dropHead(entry: KeyEntry, record: LogRecord, isHarmless: boolean): void {
     const { key } = entry;
     const siblings = this.get(key);
     if (siblings === undefined) return;
@@ -265,7 +265,7 @@ export class SiblingIndex {
     if (index < 0) return;
     // If neither case applies, this disk lacks a deletion that the others have forgotten.
     const { record: highestRecord, write } = siblings.highest;
-    const isChecked = highestRecord !== record || isHidden || this.#collected.has(write);
+    const isChecked = highestRecord !== record || isHarmless || this.#collected.has(write);
     if (!isChecked && !runAtOnce(this.#isCollectedDeletion(entry, siblings)))
       throw new ForgottenDeletionError();
     record.countCurrent(siblings.heads[index]!.write, -1);
@@ -296,7 +296,6 @@ export class SiblingIndex {
   *#isCollectedDeletion({ live }: KeyEntry, siblings: Siblings): Steps<boolean> {
     const index = siblings.heads.indexOf(siblings.highest);
     if (siblings.heads[index]!.write.valueLength >= 0) return false;
-    // The journal may have been written with other merge tables.
     if (this.merger.lastWriterWins) return true;
     // Large siblings take long to merge. If one of them were opaque, the deletion would have won.
     const heads = siblings.heads.map(({ record, write }) => encodedHead(record, write));

@@ -1,5 +1,4 @@
 import { limits } from '../base/limits.ts';
-import type { MergeResult } from '../merge/heads.ts';
 import type { Steps } from '../merge/steps.ts';
 import { assert } from '../replica/assert.ts';
 import type { LogRecord, RecordSink, RecordWrite, Stamp, Write } from '../replica/types.ts';
@@ -21,6 +20,8 @@ import {
 } from './head.ts';
 import type { KeyHead } from './head.ts';
 import type { KeyEntry } from './key-entry.ts';
+import { addMergedVersion, mergedVersion } from './merge-outcome.ts';
+import type { MergedVersion, OutcomeJournal } from './merge-outcome.ts';
 import { PeerMerges } from './peer-merges.ts';
 import { hasPrefix } from './prefixes.ts';
 import { encodedHead } from './siblings.ts';
@@ -36,6 +37,7 @@ export interface KeyspaceSinkParts {
   readonly state: KeyspaceState;
   readonly system: SystemSpace;
   readonly siblings: SiblingIndex | null;
+  readonly outcomes: OutcomeJournal;
   readonly feed: ChangeFeed;
   readonly compactor: Compactor;
   readonly onConflict: ConflictListener;
@@ -50,6 +52,7 @@ export class KeyspaceSink implements RecordSink {
   readonly #state: KeyspaceState;
   readonly #system: SystemSpace;
   readonly #siblings: SiblingIndex | null;
+  readonly #outcomes: OutcomeJournal;
   readonly #feed: ChangeFeed;
   readonly #compactor: Compactor;
   readonly #onConflict: ConflictListener;
@@ -65,6 +68,7 @@ export class KeyspaceSink implements RecordSink {
     this.#system = parts.system;
     this.#siblings = parts.siblings;
     this.#metadata = new CommitMetadata(this.#state, this.#siblings);
+    this.#outcomes = parts.outcomes;
     this.#feed = parts.feed;
     this.#compactor = parts.compactor;
     this.#onConflict = parts.onConflict;
@@ -148,13 +152,20 @@ export class KeyspaceSink implements RecordSink {
     if (placement === 'sibling') {
       const siblings = index.get(write.key)!;
       const result = index.mergedWith(siblings, write);
-      if (recorded === 0 || !differs(entry, siblings.leaseOf(result), result)) return false;
-      const replaces =
-        hasSecondRevision &&
-        entry.live !== null &&
-        result.value !== null &&
-        this.#peerMerges.mergeReplaces(entry.live, write, result, earlier);
-      this.#showMerged(entry, siblings, result, revision, replaces);
+      const outcome = this.#outcomes.outcomeOf(record, write, () => {
+        if (recorded === 0) return null;
+        // Under the rules of an earlier release the write may have changed the key. It keeps that revision.
+        const hadRevision = recorded !== undefined && record.writes.length === 1;
+        if (!hadRevision && !differs(entry, siblings.leaseOf(result), result)) return null;
+        const replaces =
+          hasSecondRevision &&
+          entry.live !== null &&
+          result.value !== null &&
+          this.#peerMerges.mergeReplaces(entry.live, write, result, earlier);
+        return mergedVersion(siblings, result, replaces);
+      });
+      if (outcome === null) return false;
+      this.#showMerged(entry, siblings, outcome, revision);
       return true;
     }
     if (write.merged === true && sharesBytes(state, entry, record, write)) return false;
@@ -179,29 +190,12 @@ export class KeyspaceSink implements RecordSink {
     return true;
   }
 
-  /**
-   * Adds what siblings merge to as the key's next version.
-   * @param replaces it is another object than the visible one
-   */
-  #showMerged(
-    entry: KeyEntry,
-    siblings: Siblings,
-    result: MergeResult,
-    revision: number,
-    replaces: boolean,
-  ): void {
-    if (!replaces) return this.#addMerged(entry, siblings, result, revision);
+  /** Adds what siblings merge to as the key's next version. */
+  #showMerged(entry: KeyEntry, siblings: Siblings, version: MergedVersion, revision: number): void {
+    if (!version.replaces) return addMergedVersion(this.#state, entry, siblings, version, revision);
     // A watcher must never see one object turn into another: it sees a deletion, then a creation.
     this.#state.addComputedVersion(entry, null, 0n, revision);
-    this.#replacements.push((second) => this.#addMerged(entry, siblings, result, second));
-  }
-
-  #addMerged(entry: KeyEntry, siblings: Siblings, result: MergeResult, revision: number): void {
-    const head = siblings.heads[result.from];
-    const lease = siblings.leaseOf(result);
-    if (head !== undefined && head.write.lease === lease)
-      this.#state.addVersion(entry, head.record, head.write, revision, 0);
-    else this.#state.addComputedVersion(entry, result.value, lease, revision);
+    this.#replacements.push((second) => addMergedVersion(this.#state, entry, siblings, version, second));
   }
 
   addMergeMetadata(writes: readonly Write[], isKnownToAll: (stamp: Stamp) => boolean): readonly Write[] {
@@ -316,7 +310,7 @@ export class KeyspaceSink implements RecordSink {
         entry.record === record &&
         this.#siblings?.merger.lastWriterWins === true &&
         !this.#keepsLocalWrite(entry);
-      this.#siblings?.dropHead(entry, record, isHidden);
+      this.#siblings?.dropHead(entry, record, isHidden || this.#outcomes.isReplaying);
       dropFromHead(entry, record, write);
       // At a replay with other merge tables, a deletion may have hidden a write that had won at first.
       if (hadWon && entry.live === null && entry.record !== null && entry.write!.valueLength >= 0)

@@ -34,9 +34,17 @@ export function decodeForOverwrite(
   }
 }
 
-export function decodeCreationDot(bytes: Uint8Array, own: Stamp, tables: number): Stamp | null {
+export function decodeTable(bytes: Uint8Array | null): number | null {
   try {
-    return metadata.decodeCreationDot(bytes, own, tables);
+    return bytes === null ? null : metadata.decodeTable(bytes);
+  } catch (error) {
+    return orAbsent(error, null);
+  }
+}
+
+export function decodeCreationDot(bytes: Uint8Array, own: Stamp): Stamp | null {
+  try {
+    return metadata.decodeCreationDot(bytes, own);
   } catch (error) {
     return orAbsent(error, null);
   }

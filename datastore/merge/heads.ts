@@ -7,6 +7,7 @@ import { decodeCreation } from './foreign-metadata.ts';
 import { DELETED } from './resolve/resolve.ts';
 import type { DecodedHead, Resolution } from './resolve/resolve.ts';
 import type { Steps } from './steps.ts';
+import type { MergeTable } from './tables.ts';
 
 /** A head of a key as its record has it. */
 export interface EncodedHead {
@@ -21,6 +22,8 @@ export interface EncodedHead {
 export interface MergeResult extends Resolution {
   /** null: the key is deleted. */
   readonly value: Uint8Array | null;
+  /** The table by which they were merged. */
+  readonly table: MergeTable;
   readonly heads: readonly DecodedHead[];
   /** Of the heads, in the same order. */
   readonly values: readonly (Uint8Array | null)[];
@@ -63,7 +66,7 @@ export function* hasDifferentUid(
   earlier: MergeResult | null,
 ): Steps<boolean> {
   const { heads, values, from } = result;
-  // While merge tables differ, an object wins as a whole, and may not have been decoded.
+  // If the tables of the heads differ, an object wins as a whole, and may not have been decoded.
   const won = result.object ?? heads[from]?.object;
   const object = won === 'opaque' ? yield* decodeOrNull(result.value!) : won;
   if (object == null) return false;
@@ -101,6 +104,6 @@ export function continuesObject(
   return created !== null && created.lamport > 0 && sameStamp(created, creationOfHead(write));
 }
 
-/** After a restart with other merge tables, the siblings may merge to something else than is visible. */
+/** After a restart with other merge rules, the siblings may merge to something else than is visible. */
 const ifVisible = (result: MergeResult | null, visible: Uint8Array): MergeResult | null =>
   result !== null && sameValue(result.value, visible) ? result : null;

@@ -41,13 +41,12 @@ describe('merge metadata', () => {
     const read = decodeMetadata(encodeMetadata(dots, TABLES), own, TABLES)!;
     expect([read.created, read.defaultDot]).toEqual([a, b]);
     expect([...read.exceptions]).toEqual(paths.map((path, i) => [path, [own, STABLE_DOT, a, b][i % 4]]));
-    expect(decodeCreationDot(encodeMetadata(dots, TABLES), own, TABLES)).toEqual(a);
+    expect(decodeCreationDot(encodeMetadata(dots, TABLES), own)).toEqual(a);
   });
 
   test('is ignored under other merge tables', () => {
     const metadata = encodeMetadata(dots, TABLES);
-    for (const read of [decodeMetadata, decodeCreationDot])
-      expect(read(metadata, own, TABLES - 1)).toBeNull();
+    expect(decodeMetadata(metadata, own, TABLES - 1)).toBeNull();
     expect(decodeForOverwrite(metadata, own, TABLES - 1, () => true)).toBeNull();
   });
 

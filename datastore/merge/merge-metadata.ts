@@ -4,7 +4,7 @@
  * (replica/log/record.ts).
  *
  *     u8       format version, 2
- *     u32      the start of the hash of the author's merge tables, on which the paths depend
+ *     u32      the id of the author's merge table (tables.ts), on which the paths depend
  *     varuint  number of stamps; for each: u8 slot · u32 incarnation · varuint Lamport counter
  *     varuint  created: an index, see below
  *     varuint  default dot: an index
@@ -13,8 +13,8 @@
  *
  * An index is 0 for the stamp of the record itself, 1 for a stable dot, and from 2 on a stamp of the list.
  *
- * In a merge record, which has no exceptions, the siblings that it replaces follow: a varuint for their
- * number, and their stamps. Earlier versions of the program do not read that far.
+ * In a merge record the siblings that it replaces follow: a varuint for their number, and their stamps.
+ * Earlier versions of the program do not read that far.
  *
  * There are three other kinds of metadata. Earlier versions of the program ignore them, and take the value
  * for one that does not merge by field:
@@ -82,7 +82,7 @@ const KNOWN_CREATION = Uint8Array.of(CREATION_ONLY);
 
 /**
  * @param own the stamp of the record
- * @param tables the start of the hash of this replica's merge tables
+ * @param tables the id of the merge table by which the paths will be read
  * @returns null if the metadata was made under other tables, or in another version of the format
  * @throws MalformedError if it is damaged, which the CRC of the record should prevent
  */
@@ -103,10 +103,15 @@ export function decodeForOverwrite(
   return read(bytes, own, tables, isStable);
 }
 
-/** Only the dot of the object's creation. */
-export function decodeCreationDot(bytes: Uint8Array, own: Stamp, tables: number): Stamp | null {
+/** The id of the table under which an object was written; null if the value does not merge by field. */
+export function decodeTable(bytes: Uint8Array): number | null {
+  return readTable(new Reader(bytes), OWN_DOT);
+}
+
+/** Only the dot of the object's creation, which does not depend on the table. */
+export function decodeCreationDot(bytes: Uint8Array, own: Stamp): Stamp | null {
   const r = new Reader(bytes);
-  const stamps = readStamps(r, own, tables);
+  const stamps = readStamps(r, own, null);
   return stamps === null ? null : readDot(r, stamps);
 }
 
@@ -144,16 +149,19 @@ function read(
 
 const NONE: ReadonlyMap<string, Stamp> = new Map();
 
-/** The stamps by index. Null if the metadata was made under other tables, or in another version. */
-function readStamps(r: Reader, own: Stamp, tables: number | null): Stamp[] | null {
+function readTable(r: Reader, own: Stamp): number | null {
   let version = r.u8();
   if (version === WITH_DELETIONS) {
     readDeletions(r, own);
     version = r.u8();
   }
-  if (version !== VERSION) return null;
-  const writtenUnder = r.u32();
-  if (tables !== null && writtenUnder !== tables) return null;
+  return version === VERSION ? r.u32() : null;
+}
+
+/** The stamps by index. Null if the metadata was made under other tables, or in another version. */
+function readStamps(r: Reader, own: Stamp, tables: number | null): Stamp[] | null {
+  const writtenUnder = readTable(r, own);
+  if (writtenUnder === null || (tables !== null && writtenUnder !== tables)) return null;
   const stamps: Stamp[] = [{ lamport: own.lamport, log: own.log }, STABLE_DOT];
   for (let left = r.count(6); left > 0; left--) {
     const slot = r.u8();
@@ -185,8 +193,7 @@ export function decodeCreation(bytes: Uint8Array, own: Stamp): Stamp | null {
     r.u8();
     return bytes.length === KNOWN_CREATION.length ? STABLE_DOT : readStamp(r, own);
   }
-  const stamps = readStamps(r, own, null);
-  return stamps === null ? null : readDot(r, stamps);
+  return decodeCreationDot(bytes, own);
 }
 
 /** Whether the value merges by field. */
@@ -228,7 +235,7 @@ function readDeletions(r: Reader, own: Stamp): KnownDeletion[] {
 
 /**
  * The metadata of a merge record.
- * @param metadata of the object, without exceptions; null if the value is no object
+ * @param metadata of the object; null if the value is no object
  */
 export function encodeReplaced(siblings: readonly Stamp[], metadata: Uint8Array | null): Uint8Array {
   writer.reset();
@@ -246,10 +253,15 @@ export function decodeReplaced(bytes: Uint8Array, own: Stamp): readonly Stamp[] 
   else {
     const stamps = readStamps(r, own, null);
     if (stamps === null) return [];
-    // The creation, the default dot, and the number of exceptions.
+    // The creation, the default dot, and the exceptions.
     readDot(r, stamps);
     readDot(r, stamps);
-    if (r.varuint() > 0 || r.left === 0) return [];
+    for (let left = r.count(3); left > 0; left--) {
+      r.u8();
+      r.skip(r.varuint());
+      r.varuint();
+    }
+    if (r.left === 0) return [];
   }
   return Array.from({ length: r.count(1) }, () => readStamp(r, own));
 }

@@ -1,124 +1,81 @@
 /** Merging as the keyspace uses it: bytes in, bytes out. */
-import { createHash } from 'node:crypto';
 import { inContext } from '../base/stamp.ts';
 import type { Context, Stamp } from '../base/stamp.ts';
 import { runAtOnce } from '../host/time-slices.ts';
-import {
-  comparable,
-  comparableInSteps,
-  decodeInSteps,
-  encodeInSteps,
-  isTooLargeIfEscaped,
-} from './codec/codec.ts';
-import type { DecodedObject } from './codec/codec.ts';
-import { decodeBoth, decodeVersionPair } from './diff/pair.ts';
-import { diffObjects, newObjectDots } from './diff/tree.ts';
+import { decodeInSteps, encodeInSteps, isTooLargeIfEscaped } from './codec/codec.ts';
 import { Dots, sameStamp, STABLE_DOT } from './dots.ts';
-import { DELETED, MERGED, resolveHeads, resolveWrites } from './resolve/resolve.ts';
+import { DELETED, isOverwritten, MERGED, resolveHeads, resolveWrites } from './resolve/resolve.ts';
 import type { DecodedHead } from './resolve/resolve.ts';
-import { creationOfHead, creationOfResult } from './heads.ts';
+import { creationOfHead } from './heads.ts';
 import type { EncodedHead, MergeResult } from './heads.ts';
 import { deletionsOf, stillToName } from './known-deletions.ts';
 import {
   decodeCreationDot,
   decodeDeletions,
-  decodeForOverwrite,
   decodeMetadata,
   decodeReplaced,
+  decodeTable,
 } from './foreign-metadata.ts';
-import {
-  encodeDeletions,
-  encodeMetadata,
-  encodeReplaced,
-  OWN_DOT,
-  replacedObjectDots,
-} from './merge-metadata.ts';
-import { detectKind } from './detect-kind.ts';
-import { CompiledPolicy } from './policy/compiled-policy.ts';
+import { encodeDeletions, encodeMetadata, encodeReplaced, OWN_DOT } from './merge-metadata.ts';
 import { defaultPolicy } from './policy/default-policy.ts';
-import type { Policy } from './policy/types.ts';
-import { FastDiff } from './diff/fast-path.ts';
-import { schemaTable } from './schema/schema.ts';
 import type { Steps } from './steps.ts';
+import { hashOfTable, KnownTables, RELEASED_TABLES } from './tables.ts';
+import type { MergerOptions, MergeTable } from './tables.ts';
+import { dotsOfWrite, dotsOfWriteInSteps, dotsOfWriteOverMerge } from './write-dots.ts';
+
+export type { MergerOptions } from './tables.ts';
 
 /**
- * Part of the hash of the merge tables. Raise it whenever the same heads may merge to different bytes. Merge
- * records that name their siblings did not need that: if an earlier version lets one win over a client's
- * write, the next merge record corrects it. Nor did exact numbers above 2^53, which no real counter reaches:
- * a new version costs all users the merging by field during their upgrade.
+ * Raise it whenever the same heads may merge to different bytes under the same table. A replica that starts
+ * with another version then keeps what its siblings have shown so far (store/merge-records.ts).
  */
 const RULES_VERSION = 5;
-/** Raise it whenever the paths in merge metadata get another meaning. Older metadata is ignored then. */
-const PATHS_VERSION = 2;
-
-export interface MergerOptions {
-  /** Only keys with this prefix hold objects that merge. */
-  readonly prefix: string;
-  readonly policy: Policy;
-}
 
 export const defaultMergerOptions: MergerOptions = { prefix: '/registry/', policy: defaultPolicy };
 
 const NO_CONTEXT: Context = new Map();
 
-interface CompiledTables {
-  readonly policy: CompiledPolicy;
-  readonly hash: string;
-  /** The start of a hash of everything that the paths in merge metadata depend on. */
-  readonly paths: number;
-}
-
-/** Compiling takes milliseconds, and each snapshot needs a merger. */
-const known = new WeakMap<MergerOptions, CompiledTables>();
-
-function tablesOf(options: MergerOptions): CompiledTables {
-  const before = known.get(options);
-  if (before !== undefined) return before;
-  const policy = new CompiledPolicy(options.policy);
-  const hashOf = (version: number): string =>
-    createHash('sha256')
-      .update(JSON.stringify([version, options.prefix, policy.hash, schemaTable]))
-      .digest('hex')
-      .slice(0, 16);
-  const paths = Number.parseInt(hashOf(PATHS_VERSION).slice(0, 8), 16);
-  const tables = { policy, hash: hashOf(RULES_VERSION), paths };
-  known.set(options, tables);
-  return tables;
-}
-
-/** The dots of a value that continues no object; null if it is none itself. */
-function* dotsIfObject(value: Uint8Array, dots = newObjectDots): Steps<Dots | null> {
-  return (yield* decodeInSteps(value)) === null ? null : dots;
-}
-
 export class Merger {
-  /**
-   * Of the merge tables: everything that decides the bytes of a merged value. Replicas with different hashes
-   * must not merge by field.
-   */
+  /** Of everything that decides the bytes of a merged value: the rules, the table and the prefix. */
   readonly hash: string;
+  readonly prefix: string;
+  readonly tables: KnownTables;
   /**
-   * True while the merge tables of the members differ: of concurrent writes the later one wins as a whole,
+   * True while not all members merge the same keys: of concurrent writes the later one wins as a whole,
    * deletions included.
    */
   lastWriterWins = false;
-  readonly #prefix: string;
-  readonly #policy: CompiledPolicy;
-  readonly #fastDiff: FastDiff;
-  /** See `CompiledTables.paths`. */
-  readonly #tables: number;
+  /**
+   * True while the tables of the members may differ: an object is updated under the table of its last write.
+   * Otherwise the update would not merge with those at a member that has not changed its table yet.
+   */
+  keepsTables = false;
+  readonly #options: MergerOptions;
 
   constructor(options: MergerOptions = defaultMergerOptions) {
-    const { policy, hash, paths } = tablesOf(options);
-    this.hash = hash;
-    this.#prefix = options.prefix;
-    this.#policy = policy;
-    this.#fastDiff = new FastDiff(policy);
-    this.#tables = paths;
+    this.hash = hashOfTable(RULES_VERSION, options);
+    this.prefix = options.prefix;
+    this.tables = new KnownTables(options);
+    this.#options = options;
   }
 
   appliesTo(key: string): boolean {
-    return key.startsWith(this.#prefix);
+    return key.startsWith(this.prefix);
+  }
+
+  /** Whether a replica with this `hash`, of any version of the rules, has this prefix and a known table. */
+  hasTableOf(hash: string): boolean {
+    const released = this.prefix === defaultMergerOptions.prefix ? [...RELEASED_TABLES.values()] : [];
+    const known = [this.#options, ...released.map((policy) => ({ prefix: this.prefix, policy }))];
+    for (let version = RULES_VERSION; version > 0; version--)
+      if (known.some((options) => hashOfTable(version, options) === hash)) return true;
+    return false;
+  }
+
+  /** The table for a write over this head. */
+  #tableAfter(before: EncodedHead | null): MergeTable {
+    const kept = this.keepsTables ? this.tables.get(decodeTable(before?.mergeMetadata ?? null)) : null;
+    return kept ?? this.tables.own;
   }
 
   /**
@@ -134,20 +91,8 @@ export class Merger {
     isStable: (stamp: Stamp) => boolean,
   ): Uint8Array | null {
     if (isTooLargeIfEscaped(value)) return null;
-    const after = comparable(value);
-    if (before === null || before.value === null)
-      return this.#metadataOf(
-        detectKind(after) === '' ? runAtOnce(dotsIfObject(after)) : newObjectDots,
-        before,
-        isStable,
-      );
-    const old = comparable(before.value);
-    let decoded: Dots | undefined;
-    const oldDots = (): Dots => (decoded ??= this.#dotsForOverwrite(before, isStable));
-    const dots =
-      this.#fastDiff.diff(old, after, oldDots) ??
-      runAtOnce(this.#dotsByFullDecode(oldDots(), old, after, isStable));
-    return this.#metadataOf(dots, before, isStable);
+    const table = this.#tableAfter(before);
+    return metadataOf(table, dotsOfWrite(table, before, value, isStable), before, isStable);
   }
 
   /**
@@ -160,34 +105,8 @@ export class Merger {
     isStable: (stamp: Stamp) => boolean,
   ): Steps<Uint8Array | null> {
     if (isTooLargeIfEscaped(value)) return null;
-    const after = yield* comparableInSteps(value);
-    if (before === null || before.value === null)
-      return this.#metadataOf(
-        detectKind(after) === '' ? yield* dotsIfObject(after) : newObjectDots,
-        before,
-        isStable,
-      );
-    const old = yield* comparableInSteps(before.value);
-    const oldDots = this.#dotsForOverwrite(before, isStable);
-    yield;
-    const dots =
-      (yield* this.#fastDiff.diffInSteps(old, after, () => oldDots)) ??
-      (yield* this.#dotsByFullDecode(oldDots, old, after, isStable));
-    yield;
-    return this.#metadataOf(dots, before, isStable);
-  }
-
-  /** @param dots null: the value is not a Kubernetes object */
-  #metadataOf(
-    dots: Dots | null,
-    before: EncodedHead | null,
-    isStable: (stamp: Stamp) => boolean,
-  ): Uint8Array | null {
-    const metadata = dots === null ? null : encodeMetadata(dots, this.#tables);
-    const knownDeletions = before === null ? [] : decodeDeletions(before.mergeMetadata, before.stamp);
-    return knownDeletions.length === 0
-      ? metadata
-      : this.#withDeletions([{ knownDeletions }], metadata, isStable);
+    const table = this.#tableAfter(before);
+    return metadataOf(table, yield* dotsOfWriteInSteps(table, before, value, isStable), before, isStable);
   }
 
   /**
@@ -208,53 +127,6 @@ export class Merger {
     return encodeDeletions(deletionsOf(deleted, isStable), null);
   }
 
-  #withDeletions(
-    heads: readonly Pick<DecodedHead, 'knownDeletions'>[],
-    metadata: Uint8Array | null,
-    isStable: (stamp: Stamp) => boolean,
-  ): Uint8Array | null {
-    if (metadata === null) return null;
-    const created = decodeCreationDot(metadata, OWN_DOT, this.#tables);
-    return encodeDeletions(stillToName(heads, created, isStable), metadata);
-  }
-
-  /**
-   * @param dots of `old`
-   * @returns null if the value is not a Kubernetes object
-   */
-  *#dotsByFullDecode(
-    dots: Dots,
-    old: Uint8Array,
-    value: Uint8Array,
-    isStable: (stamp: Stamp) => boolean,
-  ): Steps<Dots | null> {
-    // An object that replaces an opaque value is no new object: it may only have been decrypted.
-    const kind = detectKind(value);
-    if (this.#policy.isLight(kind)) {
-      const oldKind = detectKind(old);
-      return oldKind === kind || oldKind === ''
-        ? new Dots(dots.created, STABLE_DOT, new Map())
-        : newObjectDots;
-    }
-    yield;
-    const pair = yield* decodeVersionPair(old, value, (object) => this.#policy.forObject(object).root);
-    yield;
-    if (pair === null) return yield* dotsIfObject(value, replacedObjectDots(dots.created));
-    const changed = yield* this.#dotsOfChange(pair.before, dots, pair.after, isStable);
-    // The unchanged fields are listed instead of the changed ones, so none may be left out.
-    const whole = pair.isIncomplete && changed.defaultDot === OWN_DOT ? yield* decodeBoth(old, value) : null;
-    yield;
-    return whole === null ? changed : yield* this.#dotsOfChange(whole.before, dots, whole.after, isStable);
-  }
-
-  /** The dots of a head that is about to be replaced. */
-  #dotsForOverwrite(head: EncodedHead, isStable: (stamp: Stamp) => boolean): Dots {
-    const { mergeMetadata, stamp } = head;
-    const dots =
-      mergeMetadata === null ? null : decodeForOverwrite(mergeMetadata, stamp, this.#tables, isStable);
-    return dots ?? new Dots(creationOfHead(head), isStable(stamp) ? STABLE_DOT : stamp, new Map());
-  }
-
   /** The merge metadata of a write that replaces several heads. */
   *metadataForWriteOverMerge(
     before: MergeResult,
@@ -262,36 +134,35 @@ export class Merger {
     isStable: (stamp: Stamp) => boolean,
   ): Steps<Uint8Array | null> {
     if (isTooLargeIfEscaped(value)) return null;
-    const after = yield* decodeInSteps(value);
-    if (after === null) return null;
-    yield;
-    const dots =
-      before.object === null || before.dots === null
-        ? replacedObjectDots(creationOfResult(before) ?? OWN_DOT)
-        : yield* this.#dotsOfChange(before.object, before.dots, after, isStable);
-    yield;
-    return this.#withDeletions(before.heads, encodeMetadata(dots, this.#tables), isStable);
-  }
-
-  *#dotsOfChange(
-    before: DecodedObject,
-    dots: Dots,
-    after: DecodedObject,
-    isStable: (stamp: Stamp) => boolean,
-  ): Steps<Dots> {
-    if (after.uid !== before.uid || after.kind !== before.kind) return newObjectDots;
-    return yield* diffObjects(before, dots, after, this.#policy.forObject(after), isStable);
+    const table = this.keepsTables ? before.table : this.tables.own;
+    const dots = yield* dotsOfWriteOverMerge(table, before, value, isStable);
+    return dots === null ? null : withDeletions(before.heads, encodeMetadata(dots, table.id), isStable);
   }
 
   /** The merge metadata of a merge record, whose dots are all stable. */
-  metadataForMergeRecord({ dots, value, heads }: MergeResult): Uint8Array {
+  metadataForMergeRecord({ dots, value, heads, table }: MergeResult): Uint8Array {
     const metadata =
       value === null || dots === null
         ? null
-        : encodeMetadata(new Dots(dots.created, STABLE_DOT, new Map()), this.#tables);
+        : encodeMetadata(new Dots(dots.created, STABLE_DOT, new Map()), table.id);
     return encodeReplaced(
       heads.map(({ stamp }) => stamp),
       metadata,
+    );
+  }
+
+  /**
+   * The same if the record has another value than the heads merge to. It counts as a change of the fields
+   * that differ, so that it merges with writes that are still on their way.
+   */
+  *metadataForKeptValue(
+    before: MergeResult,
+    value: Uint8Array | null,
+    isStable: (stamp: Stamp) => boolean,
+  ): Steps<Uint8Array> {
+    return encodeReplaced(
+      before.heads.map(({ stamp }) => stamp),
+      value === null ? null : yield* this.metadataForWriteOverMerge(before, value, isStable),
     );
   }
 
@@ -324,21 +195,22 @@ export class Merger {
   }
 
   decodeInSteps(head: EncodedHead): Steps<DecodedHead> {
-    return this.#decodeWith(head, head.value === null ? null : this.#dotsOf(head));
+    return this.#decodeWith(head, this.tables.get(decodeTable(head.mergeMetadata)));
   }
 
-  /** @param dots null: the value stays opaque */
-  *#decodeWith(head: EncodedHead, dots: Dots | null): Steps<DecodedHead> {
+  /** @param table null: the value stays opaque */
+  *#decodeWith(head: EncodedHead, table: MergeTable | null): Steps<DecodedHead> {
     const { stamp, value } = head;
     const knownDeletions = decodeDeletions(head.mergeMetadata, stamp);
     const replaced = decodeReplaced(head.mergeMetadata, stamp);
     if (value === null)
       return { stamp, context: head.context(), object: null, dots: null, knownDeletions, replaced };
+    const dots = table === null ? null : decodeMetadata(head.mergeMetadata!, stamp, table.id);
     const object = dots === null ? null : yield* decodeInSteps(value);
     const common = { stamp, context: head.context(), knownDeletions, replaced };
     return object === null
       ? { ...common, object: 'opaque', dots: null, keyCreated: creationOfHead(head) }
-      : { ...common, object, dots };
+      : { ...common, object, dots, table: table! };
   }
 
   /**
@@ -351,12 +223,15 @@ export class Merger {
   }
 
   *resolveInSteps(heads: readonly DecodedHead[], values: readonly (Uint8Array | null)[]): Steps<MergeResult> {
-    const compared: readonly DecodedHead[] = this.lastWriterWins
-      ? heads.map((head) => (head.object === null ? head : { ...head, object: 'opaque', dots: null }))
-      : heads;
+    const named = heads.flatMap((head) => (isOverwritten(head, heads) ? [] : (head.table ?? [])));
+    const [table = this.tables.own, ...others] = new Set(named);
+    const compared: readonly DecodedHead[] =
+      this.lastWriterWins || others.length > 0
+        ? heads.map((head) => (head.object === null ? head : { ...head, object: 'opaque', dots: null }))
+        : heads;
     // Members that do not merge treat a merge record like any other write.
     const resolve = this.lastWriterWins ? resolveWrites : resolveHeads;
-    const resolution = yield* resolve(compared, this.#policy);
+    const resolution = yield* resolve(compared, table.policy);
     if (resolution.from === MERGED) yield;
     const value =
       resolution.from === DELETED
@@ -364,7 +239,8 @@ export class Merger {
         : resolution.from === MERGED
           ? yield* encodeInSteps(resolution.object!)
           : values[resolution.from]!;
-    return { ...resolution, value, heads, values };
+    // With different tables, the next write continues under that of the sibling that has won.
+    return { ...resolution, value, table: heads[resolution.from]?.table ?? table, heads, values };
   }
 
   /**
@@ -381,10 +257,27 @@ export class Merger {
   }
 
   #creationDotOf({ mergeMetadata, stamp }: EncodedHead): Stamp | null {
-    return mergeMetadata === null ? null : decodeCreationDot(mergeMetadata, stamp, this.#tables);
+    return mergeMetadata === null ? null : decodeCreationDot(mergeMetadata, stamp);
   }
+}
 
-  #dotsOf({ mergeMetadata, stamp }: EncodedHead): Dots | null {
-    return mergeMetadata === null ? null : decodeMetadata(mergeMetadata, stamp, this.#tables);
-  }
+/** @param dots null: the value is not a Kubernetes object */
+function metadataOf(
+  table: MergeTable,
+  dots: Dots | null,
+  before: EncodedHead | null,
+  isStable: (stamp: Stamp) => boolean,
+): Uint8Array | null {
+  if (dots === null) return null;
+  const metadata = encodeMetadata(dots, table.id);
+  const knownDeletions = before === null ? [] : decodeDeletions(before.mergeMetadata, before.stamp);
+  return knownDeletions.length === 0 ? metadata : withDeletions([{ knownDeletions }], metadata, isStable);
+}
+
+function withDeletions(
+  heads: readonly Pick<DecodedHead, 'knownDeletions'>[],
+  metadata: Uint8Array,
+  isStable: (stamp: Stamp) => boolean,
+): Uint8Array | null {
+  return encodeDeletions(stillToName(heads, decodeCreationDot(metadata, OWN_DOT), isStable), metadata);
 }

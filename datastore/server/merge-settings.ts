@@ -27,12 +27,11 @@ export async function mergerOptions({
 export function logMergeTables(tables: MergeTables, log: Logger): void {
   const report = (slots: readonly number[]): void => {
     if (slots.length > 0)
-      log.warn(
-        'merge rules differ between replicas, so objects are not merged; compare --merge, ' +
-          '--merge-policy, --merge-prefix and the versions',
-        { slots, hash: tables.value },
-      );
-    else log.info('merge rules are equal on all replicas again', { hash: tables.value });
+      log.warn('merge rules differ between replicas; compare the --merge options and the versions', {
+        slots,
+        hash: tables.hash,
+      });
+    else log.info('merge rules are equal on all replicas again', { hash: tables.hash });
   };
   if (tables.differing.length > 0) report(tables.differing);
   tables.onDiffering(report);

@@ -1,31 +1,52 @@
 /**
- * Writes merge records: a key with several heads gets a single one again, with the value that they merge to
+ * Writes merge records: a key with several heads gets a single one again, with the value that it shows
  * (protocol rule 4). Clients see no change.
  *
  * All heads must be stable first. Otherwise another head could still arrive, and the merge record would
  * change what they merge to. The owner of the highest head writes the record or, if it is no longer a member,
  * the member with the lowest log. If that does not happen for long, another member does: the owner has no
  * siblings if its merging was turned off when they arrived.
+ *
+ * After a change of the rules, siblings may merge to something else than the key shows. Then the record is
+ * written at once, so that no replica comes to the new result.
  */
 import { limits } from '../base/limits.ts';
 import type { Service } from '../base/service.ts';
+import { whenComplete } from '../base/when-complete.ts';
 import { afterAbout } from '../host/timer-grid.ts';
 import type { Clock, Timer } from '../host/host.ts';
+import { runAtOnce } from '../host/time-slices.ts';
+import type { TimeSlices } from '../host/time-slices.ts';
+import type { KeyEntry } from '../keyspace/key-entry.ts';
+import type { Keyspace } from '../keyspace/keyspace.ts';
+import { hasPrefix } from '../keyspace/prefixes.ts';
 import type { SiblingIndex } from '../keyspace/sibling-index.ts';
-import type { Siblings } from '../keyspace/siblings.ts';
+import { Siblings } from '../keyspace/siblings.ts';
+import { differs } from '../keyspace/visible-value.ts';
 import { conflictBytesOf } from '../keyspace/write-metadata.ts';
+import { clockBetweenChanges } from '../lease/between-changes.ts';
+import type { Membership } from '../membership/membership.ts';
+import type { MergeResult } from '../merge/heads.ts';
+import type { Steps } from '../merge/steps.ts';
+import type { Replica } from '../replica/replica.ts';
 import type { Key, LogId, Stamp, Write } from '../replica/types.ts';
 import { Space } from '../replica/types.ts';
+import type { Notes } from './notes.ts';
 
 export interface MergeRecordsPort {
   /** null if this replica does not merge. */
   readonly siblings: SiblingIndex | null;
+  readonly slices: TimeSlices;
+  /** What a key with siblings shows; null if that is a local write, which must not reach the peers. */
+  shown(key: Key): KeyEntry | null;
+  /** Resolves when the sync batch that is being applied is complete; null: there is none. */
+  readonly pendingBatch: () => Promise<void> | null;
   commit(write: Write): void;
   /** Runs steps in time slices, while no key changes. An error in a step ends the process. */
   prepare(steps: Iterator<undefined, unknown>): void;
   /** Whether this replica may write now. */
   ready(): boolean;
-  stable(stamp: Stamp): boolean;
+  readonly stable: (stamp: Stamp) => boolean;
   /** The log of this replica. */
   self(): LogId;
   /** The logs of all members. */
@@ -57,6 +78,29 @@ export class MergeRecords implements Service {
   stop(): void {
     this.#stopped = true;
     this.#timer?.cancel();
+  }
+
+  /** Writes the records of the keys that show something else than their siblings merge to by now. */
+  async keepShownValues(): Promise<void> {
+    const { siblings: index, slices, pendingBatch } = this.#port;
+    // A member that does not merge would let such a record win over a write of its clients.
+    if (index === null || index.merger.lastWriterWins) return;
+    for (const [key, siblings] of [...index.entries()]) {
+      const heads = [...siblings.heads];
+      // A copy, because peers may change the heads between the steps, and decoded objects take much memory.
+      const copy = new Siblings(
+        key,
+        heads.map((head) => ({ ...head, decoded: null })),
+      );
+      const result = await slices.run(copy.mergedInSteps(index.merger));
+      const write = await slices.run(this.#recordOfShown(index, copy, result));
+      if (write === null) continue;
+      await whenComplete(pendingBatch, () => {
+        const now = index.get(key)?.heads ?? [];
+        const isCurrent = now.length === heads.length && now.every((head, i) => head === heads[i]);
+        if (isCurrent && !this.#stopped) this.#port.commit(write);
+      });
+    }
   }
 
   #schedule(): void {
@@ -92,9 +136,21 @@ export class MergeRecords implements Service {
         this.#merged = siblings;
         return this.#port.prepare(index.finalResultInSteps(siblings));
       }
-      this.#port.commit(recordOf(index, siblings));
+      const result = index.finalResult(siblings);
+      const shown = runAtOnce(this.#recordOfShown(index, siblings, result));
+      this.#port.commit(shown ?? recordOf(index, siblings, result));
       written++;
     }
+  }
+
+  /** @returns null if the key shows what its siblings merge to, as it nearly always does */
+  *#recordOfShown(index: SiblingIndex, siblings: Siblings, result: MergeResult): Steps<Write | null> {
+    const { key } = siblings;
+    const entry = this.#port.shown(key);
+    if (entry === null || !differs(entry, siblings.leaseOf(result), result)) return null;
+    const { value = null, lease = 0n } = entry.live ?? {};
+    const mergeMetadata = yield* index.merger.metadataForKeptValue(result, value, this.#port.stable);
+    return { space: Space.client, key, value, lease, merged: true, mergeMetadata };
   }
 
   /** @returns null after the last siblings; the next call begins with the first again */
@@ -117,8 +173,7 @@ export class MergeRecords implements Service {
   }
 }
 
-function recordOf(index: SiblingIndex, siblings: Siblings): Write {
-  const result = index.finalResult(siblings);
+function recordOf(index: SiblingIndex, siblings: Siblings, result: MergeResult): Write {
   return {
     space: Space.client,
     key: siblings.key,
@@ -127,4 +182,39 @@ function recordOf(index: SiblingIndex, siblings: Siblings): Write {
     merged: true,
     mergeMetadata: index.merger.metadataForMergeRecord(result),
   };
+}
+
+export interface MergeRecordsParts {
+  readonly replica: Replica;
+  readonly keyspace: Keyspace;
+  readonly membership: Membership;
+  readonly notes: Notes;
+}
+
+/** The merge records of a store. */
+export function mergeRecordsOf(
+  clock: Clock,
+  { replica, keyspace, membership, notes }: MergeRecordsParts,
+): MergeRecords {
+  const pendingBatch = (): Promise<void> | null => replica.sync.pendingBatch();
+  return new MergeRecords(clockBetweenChanges(clock, pendingBatch), {
+    siblings: keyspace.siblings,
+    slices: keyspace.slices,
+    shown(key) {
+      const entry = keyspace.state.keys.get(key);
+      // Snapshots of the first releases do not tell merged values from local ones.
+      const wasLocal = entry?.latest?.isLocal === true && notes.get('local-keys') !== undefined;
+      return entry === undefined || wasLocal || hasPrefix(key, keyspace.state.localPrefixes) ? null : entry;
+    },
+    pendingBatch,
+    commit: (write) => void replica.commit([write]).durable.catch(() => {}),
+    prepare: (steps) => replica.change.prepare(steps, () => {}),
+    ready: () => replica.writable && !replica.writesSuspended,
+    stable: (stamp) => replica.isKnownToAll(stamp),
+    self: () => replica.log,
+    members: () =>
+      membership.configuration.members.flatMap(({ log, standing }) =>
+        standing === 'evicted' || log === null ? [] : [log],
+      ),
+  });
 }

@@ -1,6 +1,7 @@
 /** A watcher never sees one object turn into another of the same name. */
 import { expect, test } from '@jest/globals';
 import { defaultMergerOptions } from '../merge/merger.ts';
+import type { MergerOptions } from '../merge/merger.ts';
 import { configMap, MAP, put, SalvageCluster } from '../testing/salvage-cluster.ts';
 
 async function started(): Promise<SalvageCluster> {
@@ -17,7 +18,7 @@ async function eventsOfPull(cluster: SalvageCluster): Promise<string[]> {
   return [...r0!.keyspace.changes(from)].filter(({ kv }) => kv.key === MAP).map(({ type }) => type);
 }
 
-async function restart(cluster: SalvageCluster, slot: number, merging = defaultMergerOptions) {
+async function restart(cluster: SalvageCluster, slot: number, merging: MergerOptions | null) {
   await cluster.wait(cluster.stores[slot]!.maintenance.defragment());
   await cluster.wait(cluster.stores[slot]!.stop());
   cluster.stores[slot] = await cluster.open(slot, { merging });
@@ -51,23 +52,15 @@ test('an update of an object with siblings is one event', async () => {
   expect(await eventsOfPull(cluster)).toEqual(['put']);
 });
 
-test.each([1, 2])('while r%i has other merge tables, an object that loses is deleted first', async (slot) => {
+test.each([
+  [1, 'another table', otherTables],
+  [2, 'merging off', null],
+])('while r%i has %s, an object that loses is deleted first', async (slot, _, merging) => {
   const cluster = await started();
-  await restart(cluster, slot, otherTables);
+  await restart(cluster, slot, merging);
   await cluster.exchange(1, 0, 1, 2);
   await cluster.write(0, configMap({}, 'loses'));
   await cluster.raiseStamps(1, 5);
   await cluster.write(1, configMap({}, 'wins'));
   expect(await eventsOfPull(cluster)).toEqual(['delete', 'put']);
-});
-
-test('a write is listed if it loses when siblings from a snapshot are merged under other rules', async () => {
-  const cluster = await withSiblings();
-  await cluster.pull(cluster.stores[2]!, cluster.stores[0]!);
-  await restart(cluster, 2, otherTables);
-  await restart(cluster, 1);
-  await cluster.pull(cluster.stores[1]!, cluster.stores[2]!);
-  await cluster.exchange(4, 0, 1, 2);
-  expect(cluster.data()).toEqual({ a: '0', b: '1' });
-  expect(cluster.stores[1]!.conflicts.entries).toMatchObject([{ rule: 'last-writer' }]);
 });

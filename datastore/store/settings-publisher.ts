@@ -5,10 +5,12 @@ import type { Replica } from '../replica/replica.ts';
 import type { Write } from '../replica/types.ts';
 import type { SharedSetting } from './shared-setting.ts';
 
+type Setting = Pick<SharedSetting, 'publication' | 'removals' | 'onDeleted'>;
+
 export interface SettingsPublisherParts {
   readonly clock: Clock;
   readonly replica: Replica;
-  readonly settings: readonly SharedSetting[];
+  readonly settings: readonly Setting[];
   readonly slot: number;
   /** The slots of all members. */
   readonly slots: () => readonly number[];
@@ -38,7 +40,7 @@ export class SettingsPublisher {
     this.#commit((setting) => setting.removals(new Set(this.#parts.slots()))).catch(() => {});
   }
 
-  #commit(writesOf: (setting: SharedSetting) => Write[]): Promise<void> {
+  #commit(writesOf: (setting: Setting) => Write[]): Promise<void> {
     const { replica, settings } = this.#parts;
     return whenComplete(
       () => replica.sync.pendingBatch(),

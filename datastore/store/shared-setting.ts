@@ -53,6 +53,11 @@ export class SharedSetting {
       .map(([key]) => Number(key.slice(this.#prefix.length)));
   }
 
+  /** The values that the replicas have published. */
+  get values(): string[] {
+    return [...this.#published.values()];
+  }
+
   /** The value that the replica in a slot has published. */
   valueOf(slot: number): string | undefined {
     return this.#published.get(this.#prefix + slot);
@@ -64,6 +69,12 @@ export class SharedSetting {
     const known = this.#space.get(key);
     const value = Buffer.from(this.value);
     return known !== null && value.equals(known) ? [] : [{ space: Space.system, key, value, lease: 0n }];
+  }
+
+  /** The write that removes the value of a slot; none if it has none. */
+  removal(slot: number): Write[] {
+    const key = this.#prefix + slot;
+    return this.#published.has(key) ? [{ space: Space.system, key, value: null, lease: 0n }] : [];
   }
 
   /** The writes that remove the values of all slots but these. */

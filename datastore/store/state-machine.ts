@@ -16,10 +16,11 @@ import { Replica } from '../replica/replica.ts';
 import type { LogLayout } from '../replica/log/segment.ts';
 import { incarnationOf } from '../replica/types.ts';
 import { decodePrefixes } from './local-keys.ts';
+import { MERGE_OUTCOME, MergeOutcomes } from './merge-outcomes.ts';
 import { MergeTables } from './merge-tables.ts';
 import { Notes } from './notes.ts';
 
-export const SnapshotPart = { replica: 0, keyspace: 1, notes: 2 } as const;
+export const SnapshotPart = { replica: 0, keyspace: 1, notes: 2, outcome: 3 } as const;
 
 /** What a snapshot adds for each key besides its record. */
 const KEY_BYTES = 32;
@@ -45,12 +46,14 @@ export class StateMachine implements JournaledState {
   readonly replica: Replica;
   readonly notes: Notes;
   readonly mergeTables: MergeTables;
+  readonly outcomes = new MergeOutcomes((body) => this.replica.note(MERGE_OUTCOME, body));
 
   constructor(options: StateMachineOptions) {
     const { clock, onConflict, onFatal, logLayout, merging = null } = options;
     const merger = merging === null ? null : new Merger(merging);
     this.keyspace = new Keyspace({
       clock,
+      outcomes: this.outcomes,
       localVersionBase: () =>
         this.replica.revisions.striding ? LOCAL_VERSION_BASE + incarnationOf(this.replica.log) : 0,
       ...(onConflict === undefined ? {} : { onConflict }),
@@ -63,6 +66,7 @@ export class StateMachine implements JournaledState {
       ...(onFatal === undefined ? {} : { onFatal }),
       ...(logLayout === undefined ? {} : { layout: logLayout }),
     });
+    this.replica.onNote(MERGE_OUTCOME, (body) => this.outcomes.load(body));
     this.notes = new Notes(this.replica);
     this.notes.on('local-keys', (body) => (this.keyspace.state.localPrefixes = decodePrefixes(body)));
   }
@@ -83,6 +87,9 @@ export class StateMachine implements JournaledState {
           break;
         case SnapshotPart.notes:
           this.notes.load(body);
+          break;
+        case SnapshotPart.outcome:
+          this.outcomes.load(body);
           break;
         default:
           throw new Error(`the snapshot has a chunk of kind ${chunk[0]}, which this version does not know`);
@@ -112,6 +119,7 @@ export class StateMachine implements JournaledState {
     for (const chunk of encodeKeyspace(this.keyspace, (log, lamport) => this.replica.logs.find(log, lamport)))
       yield tagged(SnapshotPart.keyspace, chunk);
     for (const chunk of this.notes.encode()) yield tagged(SnapshotPart.notes, chunk);
+    for (const chunk of this.outcomes.encode()) yield tagged(SnapshotPart.outcome, chunk);
   }
 }
 

@@ -5,7 +5,6 @@ import type { Host } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
 import type { DiskShortage, Journal } from '../journal/types.ts';
 import type { Keyspace } from '../keyspace/keyspace.ts';
-import { clockBetweenChanges } from '../lease/between-changes.ts';
 import { Lessor } from '../lease/lessor.ts';
 import { ForcedRemovals } from '../membership/forced-removals.ts';
 import { Membership } from '../membership/membership.ts';
@@ -27,7 +26,8 @@ import { LocalKeysSetting, notePrefixes } from './local-keys.ts';
 import { Maintenance } from './maintenance.ts';
 import { Members } from './members.ts';
 import type { MemberInfo } from './members.ts';
-import { MergeRecords } from './merge-records.ts';
+import { mergeRecordsOf } from './merge-records.ts';
+import type { MergeRecords } from './merge-records.ts';
 import type { MergeTables } from './merge-tables.ts';
 import { problemsOf, raisedAlarms } from './problems.ts';
 import { Quota } from './quota.ts';
@@ -177,7 +177,7 @@ export class Store implements Service {
     });
     const compactTo = (revision: number): Promise<void> => this.#compactTo(revision);
     this.floor = new RevisionFloor({ clock: host.clock, replica, keyspace, log, compactTo });
-    this.#mergeRecords = this.#createMergeRecords();
+    this.#mergeRecords = mergeRecordsOf(host.clock, this);
     this.#compaction = this.#createCompaction();
   }
 
@@ -196,6 +196,7 @@ export class Store implements Service {
     // Before the first commit, which may collect garbage: that appends to the log, too (protocol rule 13).
     replica.writesSuspended = replica.initialised && !this.soleMember;
     replica.start(this.#journal);
+    this.#machine.outcomes.recovered();
     if (replica.initialised && replica.revisions.slot !== self.slot)
       throw new Error(
         `the data directory belongs to slot ${replica.revisions.slot}, but this replica is configured ` +
@@ -295,8 +296,13 @@ export class Store implements Service {
   async resume(): Promise<void> {
     this.replica.writesSuspended = false;
     this.leases.clock.resume();
-    if (this.mergeTables.haveChanged(this.self.slot)) await this.floor.raiseHere();
+    // Before the new rules are published, so that the next start does it again if this one is interrupted.
+    if (this.mergeTables.hasScopeChanged(this.self.slot)) await this.floor.raiseHere();
+    else if (this.mergeTables.haveChanged(this.self.slot)) await this.#mergeRecords.keepShownValues();
     await this.#startServices();
+    // The next version might merge these siblings differently. A snapshot has them as they are now.
+    if (this.#machine.outcomes.wereMissing)
+      this.#journal.snapshot().catch((error: unknown) => this.#log.warn('cannot make a snapshot', { error }));
   }
 
   /** Continues in the log of a new incarnation, because the disk may be an old copy (protocol rule 13). */
@@ -350,23 +356,6 @@ export class Store implements Service {
         .stride()
         .then(() => this.#settings.publish())
         .catch(() => {});
-  }
-
-  #createMergeRecords(): MergeRecords {
-    const { replica, keyspace, membership } = this;
-    const clock = clockBetweenChanges(this.#host.clock, () => replica.sync.pendingBatch());
-    return new MergeRecords(clock, {
-      siblings: keyspace.siblings,
-      commit: (write) => void replica.commit([write]).durable.catch(() => {}),
-      prepare: (steps) => replica.change.prepare(steps, () => {}),
-      ready: () => replica.writable && !replica.writesSuspended,
-      stable: (stamp) => replica.isKnownToAll(stamp),
-      self: () => replica.log,
-      members: () =>
-        membership.configuration.members.flatMap(({ log, standing }) =>
-          standing === 'evicted' || log === null ? [] : [log],
-        ),
-    });
   }
 
   #createCompaction(): AutoCompaction {

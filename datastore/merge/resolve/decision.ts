@@ -7,7 +7,7 @@ import type { ReportedValueRule } from '../policy/rules.ts';
  */
 export const commonDecisions = {
   'last-writer':
-    'The value is not a Kubernetes object, or the merge rules differ: the later write or deletion won.',
+    'The value is not a Kubernetes object, or the policies differed: the later write or deletion won.',
   whole: 'The object merges whole: the later write won.',
   delete: 'A deletion won over changes of the same object.',
   finalizer: 'A finalizer that the author of the deletion had not seen won over the deletion.',

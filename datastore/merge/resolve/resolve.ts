@@ -19,6 +19,7 @@ import { groupKindOf } from '../policy/compiled-policy.ts';
 import type { CompiledKindPolicy, CompiledPolicy } from '../policy/compiled-policy.ts';
 import { contentKey } from '../shape.ts';
 import type { Steps } from '../steps.ts';
+import type { MergeTable } from '../tables.ts';
 import { equal, list, nodeAt, number, replaceAt, string, textAt } from '../tree.ts';
 import type { FieldsNode, TreeNode } from '../tree.ts';
 
@@ -29,6 +30,8 @@ export interface DecodedHead {
   readonly object: DecodedObject | 'opaque' | null;
   /** null unless there is an object. */
   readonly dots: Dots | null;
+  /** The table to which the paths in `dots` refer. */
+  readonly table?: MergeTable;
   /** Of an opaque value: the write that created its key. */
   readonly keyCreated?: Stamp;
   /** Deletions that the author knew but that other members may not hold yet (known-deletions.ts). */
@@ -62,7 +65,7 @@ interface LiveHead extends ObjectHead {
  * Whether a head is a merge record of siblings that a client has overwritten meanwhile. The record only
  * repeats their value, so it must not win over that write, even if it has the higher stamp.
  */
-const isOverwritten = ({ replaced }: DecodedHead, heads: readonly DecodedHead[]): boolean =>
+export const isOverwritten = ({ replaced }: DecodedHead, heads: readonly DecodedHead[]): boolean =>
   replaced.length > 0 &&
   heads.some(
     (other) => other.replaced.length === 0 && replaced.every((stamp) => inContext(other.context, stamp)),

@@ -1,11 +1,12 @@
 /**
  * Two replicas merge Kubernetes objects by a custom table, under a custom prefix. Then one of them gets
- * another table. Both must report it and stay equal, objects must merge as a whole, and writes that lost must
- * be listed. Once the tables are equal again, merging must continue. Finally, one of three replicas does not
+ * another table. Both must report it, stay equal, and go on merging by the first table, until the other one
+ * has the new table, too. Finally, one of three replicas does not
  * merge from the start (off.ts).
  *
  *   node e2e/robustness/merge-tables/main.ts
  */
+import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { writeResults } from '../../results.ts';
 import { edgestoreCluster } from '../../support/edgestore.ts';
@@ -24,7 +25,6 @@ import {
   DIFFER,
   expectEqual,
   lines,
-  pending,
   results,
   until,
 } from './shared.ts';
@@ -90,6 +90,8 @@ async function writeApart(keys: readonly string[], here: Edit, there: Edit): Pro
 
 const here: Edit = { replicas: 5, labels: { here: 'yes' } };
 const there: Edit = { replicas: 4, labels: { there: 'yes' } };
+const both = { ...here.labels, ...there.labels };
+const plain = 'extends: default\nkinds: []\n';
 
 /** Restarts a replica after a change of its table. */
 async function restart(member: EtcdLike, change: () => void): Promise<void> {
@@ -135,35 +137,27 @@ async function checkDifferentTables(key: string): Promise<void> {
   for (const member of [a, b])
     if (lines(member, DIFFER) === 0) throw new Error(`${member.name} has not logged "${DIFFER}"`);
   await writeApart([key], here, there);
-  expectEqual('the later write wins as a whole', await shown(key), there);
-  // Each replica lists the write that lost.
-  for (const member of [a, b]) {
-    const found = await conflictsOf(member, key);
-    if (
-      !found.some(
-        ({ rule, lost }) => rule === 'last-writer' && lost === deployment(key.split('/').at(-1)!, here),
-      )
-    )
-      throw new Error(`${member.name} does not list the write that lost: ${JSON.stringify(found)}`);
-  }
+  expectEqual('the object keeps its table', await shown(key), { replicas: 4, labels: both });
+  for (const member of [a, b])
+    expectEqual(
+      `conflicts listed by ${member.name}`,
+      (await conflictsOf(member, key)).map(({ rule }) => rule),
+      ['smallest'],
+    );
 }
 
-await check('if one replica has another table, both report it, and objects merge as a whole', async () => {
-  // Until the merge record is written, the object is merged anew by the present table.
-  await until('all merge records are written', async () =>
-    (await Promise.all([a, b].map(pending))).every((keys) => keys === 0),
-  );
-  await restart(b, () => writeFileSync(policies[1]!, 'extends: default\nkinds: []\n'));
+await check('if one replica has another table, both report it, and merge alike', async () => {
+  const before = await rpcs[1].range('/objects/one', '');
+  await restart(b, () => writeFileSync(policies[1]!, plain));
+  const after = await rpcs[1].range('/objects/one', '', Number(before.header!.revision));
+  assert.deepEqual(after.kvs, before.kvs);
   await checkDifferentTables('/objects/two');
-  expectEqual('earlier merge results stay', await shown('/objects/one'), {
-    replicas: 4,
-    labels: { here: 'yes', there: 'yes' },
-  });
+  expectEqual('earlier merge results stay', await shown('/objects/one'), { replicas: 4, labels: both });
 });
 
-await check('when the tables are equal again, the alarm ends, and all objects merge by field', async () => {
+await check('when both have the new table, the alarm ends, and all objects merge by it', async () => {
   const before = [a, b].map((member) => lines(member, ALIKE));
-  await restart(b, () => writeFileSync(policies[1]!, own));
+  await restart(a, () => writeFileSync(policies[0]!, plain));
   await until(
     'both replicas have ended the alarm',
     async () => !(await Promise.all([a, b].map(alarmed))).some(Boolean),
@@ -173,7 +167,7 @@ await check('when the tables are equal again, the alarm ends, and all objects me
   });
   await writeApart(['/objects/two', '/objects/three'], here, there);
   for (const key of ['/objects/two', '/objects/three'])
-    expectEqual(key, await shown(key), { replicas: 4, labels: { here: 'yes', there: 'yes' } });
+    expectEqual(key, await shown(key), { replicas: 5, labels: both });
 });
 
 for (const rpc of rpcs) rpc.close();

@@ -9,13 +9,17 @@ import { inContext, slotOf } from '../../../replica/types.ts';
 import type { LogId } from '../../../replica/types.ts';
 import type { KeyName, KnownRecord, KnownVersion } from './registry.ts';
 
-// The simulated objects have only a few fields and would fail the checks of a pod template.
-const policy = {
-  ...defaultMergerOptions.policy,
-  kinds: defaultMergerOptions.policy.kinds.map((kind) => ({ ...kind, checks: [] })),
-};
-export const merging = { ...defaultMergerOptions, policy };
+// The simulated objects have only a few fields and would fail the checks of a pod template. The rows of other
+// kinds are left out, because the replicas publish their table, and it counts towards their small quotas.
+const KINDS = ['apps/Deployment', 'PersistentVolume', 'PersistentVolumeClaim', 'coordination.k8s.io/Lease'];
+const rows = defaultMergerOptions.policy.kinds
+  .map((row) => ({ ...row, kinds: row.kinds.filter((kind) => KINDS.includes(kind)), checks: [] }))
+  .filter(({ kinds }) => kinds.length > 0);
+export const merging = { ...defaultMergerOptions, policy: { ...defaultMergerOptions.policy, kinds: rows } };
+/** Before an upgrade, Deployments may merge whole. */
+export const earlierTable = { ...merging, policy: { ...merging.policy, kinds: rows.slice(1) } };
 const merger = new Merger(merging);
+merger.tables.learn(new Merger(earlierTable).tables.publication!);
 
 /** Whether a key is under the merge prefix. */
 export const isObject = (name: KeyName): boolean => name.startsWith(`0${merging.prefix}`);

@@ -1,0 +1,56 @@
+/**
+ * What a key showed after a write had become one of its siblings. The journal keeps that beside the record,
+ * because the program that replays it may have other merge rules, and history must not depend on them.
+ */
+import type { MergeResult } from '../merge/heads.ts';
+import type { LogRecord, RecordWrite, Stamp } from '../replica/types.ts';
+import { compareStamps } from '../replica/types.ts';
+import type { KeyEntry } from './key-entry.ts';
+import type { Siblings } from './siblings.ts';
+import type { KeyspaceState } from './state.ts';
+
+/** The next version of a key with siblings. */
+export interface MergedVersion {
+  /** A sibling as it is, or a value that none has; null for a deletion. */
+  readonly source:
+    { readonly sibling: Stamp } | { readonly value: Uint8Array | null; readonly lease: bigint };
+  /** Whether it is another object than the visible one. */
+  readonly replaces: boolean;
+}
+
+/** null: the key has not changed. */
+export type MergeOutcome = MergedVersion | null;
+
+export interface OutcomeJournal {
+  /** True until the journal has been replayed. */
+  readonly isReplaying: boolean;
+  /** @param decide called unless the journal that is being replayed has the outcome */
+  outcomeOf(record: LogRecord, write: RecordWrite, decide: () => MergeOutcome): MergeOutcome;
+}
+
+/** For a keyspace without a journal. */
+export const noOutcomeJournal: OutcomeJournal = {
+  isReplaying: false,
+  outcomeOf: (_record, _write, decide) => decide(),
+};
+
+export function mergedVersion(siblings: Siblings, result: MergeResult, replaces: boolean): MergedVersion {
+  const head = siblings.heads[result.from];
+  const lease = siblings.leaseOf(result);
+  const isSibling = head !== undefined && head.write.lease === lease;
+  return { source: isSibling ? { sibling: head.record } : { value: result.value, lease }, replaces };
+}
+
+export function addMergedVersion(
+  state: KeyspaceState,
+  entry: KeyEntry,
+  siblings: Siblings,
+  { source }: MergedVersion,
+  revision: number,
+): void {
+  if (!('sibling' in source)) return state.addComputedVersion(entry, source.value, source.lease, revision);
+  // A snapshot that was made while merging was off has only the highest sibling.
+  const { record, write } =
+    siblings.heads.find((head) => compareStamps(head.record, source.sibling) === 0) ?? siblings.highest;
+  state.addVersion(entry, record, write, revision, 0);
+}

@@ -1,0 +1,107 @@
+/**
+ * Keeps the outcomes of merges in the journal (keyspace/merge-outcome.ts). Each is a note that precedes the
+ * entry of its record:
+ *
+ *     varuint  log and Lamport counter of the record; index of the write
+ *     u8       0 no change, 1 a sibling, 2 a value, 3 a deletion; plus 4 if it replaces another object
+ *              of a sibling: varuint log and Lamport counter; of a value: i64 lease, bytes
+ *
+ * The entry of a sync batch follows much later, or after a crash never. So a snapshot has the notes that
+ * still wait for their record, and an empty note discards them.
+ */
+import { Reader, Writer } from '../base/bytes.ts';
+import type { MergeOutcome, OutcomeJournal } from '../keyspace/merge-outcome.ts';
+import type { LogRecord, RecordWrite } from '../replica/types.ts';
+
+/** The name of the notes. */
+export const MERGE_OUTCOME = 'merge-outcome';
+
+const Kind = { unchanged: 0, sibling: 1, value: 2, deletion: 3 } as const;
+const REPLACES = 4;
+
+export class MergeOutcomes implements OutcomeJournal {
+  isReplaying = true;
+  /** Whether the replay has merged siblings again, because an earlier release had not kept the outcome. */
+  wereMissing = false;
+  readonly #note: (body: Uint8Array) => Promise<void>;
+  readonly #waiting = new Map<string, Uint8Array>();
+
+  /** @param note appends a note to the journal */
+  constructor(note: (body: Uint8Array) => Promise<void>) {
+    this.#note = note;
+  }
+
+  outcomeOf(record: LogRecord, write: RecordWrite, decide: () => MergeOutcome): MergeOutcome {
+    const id = [record.log, record.lamport, record.writes.indexOf(write)];
+    if (!this.isReplaying) {
+      const outcome = decide();
+      this.#append(encodeOutcome(id, outcome));
+      return outcome;
+    }
+    const body = this.#waiting.get(id.join());
+    if (body !== undefined && this.#waiting.delete(id.join())) return decodeOutcome(body);
+    this.wereMissing = true;
+    return decide();
+  }
+
+  /** Takes a note of the journal or of a snapshot. */
+  load(body: Uint8Array): void {
+    if (!this.isReplaying) return;
+    if (body.length === 0) this.#waiting.clear();
+    else this.#waiting.set(readId(new Reader(body)).join(), new Uint8Array(body));
+  }
+
+  /** The notes for a snapshot. */
+  encode(): Iterable<Uint8Array> {
+    return this.#waiting.values();
+  }
+
+  /** Call it when the replica has started. */
+  recovered(): void {
+    this.isReplaying = false;
+    if (this.#waiting.size > 0) this.#append(new Uint8Array(0));
+    this.#waiting.clear();
+  }
+
+  #append(body: Uint8Array): void {
+    // It rejects if the journal has failed, which ends the process.
+    this.#note(body).catch(() => {});
+  }
+}
+
+const readId = (r: Reader): number[] => [r.varuint(), r.varuint(), r.varuint()];
+
+function encodeOutcome(id: readonly number[], outcome: MergeOutcome): Uint8Array {
+  const w = new Writer();
+  for (const part of id) w.varuint(part);
+  if (outcome === null) return w.u8(Kind.unchanged).view();
+  const { source } = outcome;
+  const flags = outcome.replaces ? REPLACES : 0;
+  if ('sibling' in source)
+    w.u8(Kind.sibling | flags)
+      .varuint(source.sibling.log)
+      .varuint(source.sibling.lamport);
+  else if (source.value === null) w.u8(Kind.deletion | flags);
+  else
+    w.u8(Kind.value | flags)
+      .i64(source.lease)
+      .bytes(source.value);
+  return w.view();
+}
+
+function decodeOutcome(body: Uint8Array): MergeOutcome {
+  const r = new Reader(body);
+  readId(r);
+  const flags = r.u8();
+  const replaces = (flags & REPLACES) !== 0;
+  switch (flags & ~REPLACES) {
+    case Kind.sibling:
+      return { source: { sibling: { log: r.varuint(), lamport: r.varuint() } }, replaces };
+    case Kind.value:
+      return { source: { lease: r.i64(), value: r.bytes() }, replaces };
+    case Kind.deletion:
+      return { source: { value: null, lease: 0n }, replaces };
+    default:
+      return null;
+  }
+}
