@@ -12,12 +12,14 @@
  * runs one seed. With --trace it prints everything that happens.
  *
  * With --earlier DIR, most replicas start with the release in that checkout, and are upgraded during the run.
+ * With --earlier rules, that release is this one with another merge table or other merge rules.
  */
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { parseArgs } from 'node:util';
 import { isMainThread, parentPort, Worker, workerData } from 'node:worker_threads';
-import { loadProgram } from './cluster/program.ts';
+import { earlierBuild, loadProgram } from './cluster/program.ts';
+import type { Program } from './cluster/program.ts';
 import { plantedBug } from './planted-bugs.ts';
 import { Progress } from './progress.ts';
 import { describeError, report, runSeed } from './run.ts';
@@ -44,10 +46,13 @@ interface Variant {
   readonly earlier: string | undefined;
 }
 
+const programOf = async (earlier: string): Promise<Program> =>
+  earlier === 'rules' ? earlierBuild : await loadProgram(pathToFileURL(`${resolve(earlier)}/`));
+
 async function optionsFor({ plant, earlier }: Variant): Promise<RunOptions> {
   return {
     ...(plant === undefined ? {} : { bug: plantedBug(plant) }),
-    earlier: earlier === undefined ? null : await loadProgram(pathToFileURL(`${resolve(earlier)}/`)),
+    earlier: earlier === undefined ? null : await programOf(earlier),
   };
 }
 

@@ -19,6 +19,7 @@ import {
 } from './faults/administrator.ts';
 import { runLoneSite } from './faults/lone-site.ts';
 import { Nemesis } from './faults/nemesis.ts';
+import { upgradeAll, upgradeWhileBusy } from './faults/upgrades.ts';
 import { removeOnceSteady } from './faults/removals.ts';
 import { SimRandom } from '../sim-random.ts';
 import {
@@ -126,8 +127,8 @@ async function run(cluster: SimCluster, loneSiteShare: number): Promise<void> {
   if (cluster.random.fork('lone site').chance(loneSiteShare)) cluster.background(() => runLoneSite(cluster));
   if (cluster.random.fork('removal').chance(REMOVAL_SHARE))
     cluster.background(() => removeOnceSteady(cluster));
-  if (cluster.random.fork('upgrade').chance(0.5))
-    cluster.background(() => upgradeAll(cluster, cluster.busyMs / 8));
+  if (cluster.mixesReleases && cluster.random.fork('upgrade').chance(0.8))
+    cluster.background(() => upgradeWhileBusy(cluster));
   for (let passed = 0; passed < cluster.busyMs; passed += 1_000) {
     await cluster.advance(1_000);
     checkReplicas(cluster);
@@ -154,14 +155,6 @@ async function run(cluster: SimCluster, loneSiteShare: number): Promise<void> {
   await checkAtRest(cluster, watchers);
   await removeMembersThatNeverStarted(cluster);
   await checkCollected(cluster);
-}
-
-/** Upgrades the replicas that run an earlier release, with a pause before each. */
-async function upgradeAll(cluster: SimCluster, pauseMs: number): Promise<void> {
-  for (const node of [...cluster.nodes].filter(({ outdated }) => outdated)) {
-    await cluster.sleep(pauseMs);
-    node.upgrade();
-  }
 }
 
 async function checkAll(cluster: SimCluster, watchers: readonly WatchClient[]): Promise<void> {

@@ -10,8 +10,8 @@ import { check } from './violation.ts';
 
 /**
  * What a process finds on its disk. `current`: everything that was durable. `restored`: an older copy.
- * `cloned`: a copy of the disk of another machine. `upgraded`: everything that was durable, but the merge
- * rules are new, so conflicts may have other outcomes.
+ * `cloned`: a copy of the disk of another machine. `upgraded`: everything that was durable, but the earlier
+ * merge table is unknown, so conflicts may have other outcomes.
  */
 export type DiskContent = 'current' | 'restored' | 'cloned' | 'upgraded';
 

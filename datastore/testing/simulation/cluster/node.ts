@@ -17,6 +17,7 @@ import { createApiServer } from '../api/server.ts';
 import type { Contacts } from '../checks/contact.ts';
 import { History } from '../checks/history.ts';
 import { LocalKeysCheck } from '../checks/local-keys.ts';
+import { checkMergeRecords } from '../checks/merge-records.ts';
 import { Observer } from '../checks/observer.ts';
 import type { KnownRecord } from '../checks/registry.ts';
 import type { DiskContent } from '../checks/restart-check.ts';
@@ -164,6 +165,8 @@ export class SimNode {
     if (!this.outdated || this.left) return;
     this.#simulation.trace.add(this.host, 'is upgraded');
     this.#simulation.counters.add('event upgraded');
+    if ((this.process?.store?.keyspace.siblings?.size ?? 0) > 0)
+      this.#simulation.counters.add('event upgraded with siblings');
     this.#program = present;
     this.#simulation.background(async () => {
       await this.stop();
@@ -381,6 +384,7 @@ export class SimNode {
     store.membership.onChange((configuration) => this.#cluster.configurationSeen(configuration));
     this.#observe(process, store);
     noteUnsalvagedWrites(simulation, store);
+    if (program === present) checkMergeRecords(this.host, store, simulation.counters);
     if (this.#sharedLogs !== null)
       fenceClone(store, this.#sharedLogs, () => {
         simulation.counters.add('event clone not noticed');
@@ -438,7 +442,7 @@ export class SimNode {
   #contentFor({ program }: SimProcess): DiskContent {
     const last = this.#lastProgram;
     this.#lastProgram = program;
-    if (this.disk.content !== 'current' || last === program || this.#simulation.mergesAlike)
+    if (this.disk.content !== 'current' || last === program || !this.#simulation.upgradeCompacts)
       return this.disk.content;
     // The replica makes its clients list again.
     this.#cluster.historyCleared(this);

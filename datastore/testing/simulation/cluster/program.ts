@@ -30,6 +30,9 @@ export const present = {
 };
 export type Program = typeof present;
 
+/** These sources as an earlier release, to which the simulation gives another merge table or other rules. */
+export const earlierBuild: Program = { ...present };
+
 const MODULES = [
   'lifecycle/drain.ts',
   'lifecycle/errors.ts',

@@ -6,18 +6,19 @@ import { provenNetwork } from '../../../gossip/proven-network.ts';
 import type { Clock, Network } from '../../../host/host.ts';
 import type { MergerOptions } from '../../../merge/merger.ts';
 import { LeaseModel } from '../checks/lease-model.ts';
-import { merging } from '../checks/object-model.ts';
+import { earlierTable, merging } from '../checks/object-model.ts';
 import { Registry } from '../checks/registry.ts';
 import { SalvageLedger } from '../checks/salvage-ledger.ts';
 import { Violation } from '../checks/violation.ts';
 import type { Counters } from '../counters.ts';
+import { withEarlierRules } from '../../earlier-rules.ts';
 import { MemoryNet } from '../../memory-net.ts';
 import { SimClock } from '../../sim-clock.ts';
 import { SimRandom } from '../../sim-random.ts';
 import { drawOptions } from './options.ts';
 import type { SimOptions } from './options.ts';
 import type { PlantedBug } from './planted-bug.ts';
-import { present } from './program.ts';
+import { earlierBuild, present } from './program.ts';
 import type { Program } from './program.ts';
 import { SentFrames } from './sent-frames.ts';
 import { Trace } from './trace.ts';
@@ -65,8 +66,10 @@ export class Simulation {
   readonly distanceMs: number;
   /** The merge rules of replicas that run the earlier release. */
   readonly earlierMerging: MergerOptions;
-  /** False if these rules differ from the present ones, or the earlier release applies them differently. */
+  /** False if the earlier release may merge the same siblings differently. */
   readonly mergesAlike: boolean;
+  /** Whether the table changes together with a release that has not published it. */
+  readonly upgradeCompacts: boolean;
   /** Whether some replicas start with an earlier release. */
   readonly mixesReleases: boolean;
   readonly #earlier: Program | null;
@@ -86,12 +89,15 @@ export class Simulation {
     if (this.random.fork('length').chance(0.04)) this.busyMs = LONG_MS;
     this.#earlier = earlier;
     this.mixesReleases = earlier !== null;
-    const changed = earlier !== null && this.random.fork('merge rules').chance(0.4);
-    this.earlierMerging = changed
-      ? { ...merging, policy: { ...merging.policy, kinds: merging.policy.kinds.slice(1) } }
-      : merging;
+    const isChanged = this.random.fork('merge rules').chance(0.4);
+    if (earlier === earlierBuild) this.earlierMerging = isChanged ? earlierTable : withEarlierRules(merging);
+    else this.earlierMerging = earlier !== null && isChanged ? earlierTable : merging;
     this.mergesAlike =
-      earlier === null || new earlier.Merger(this.earlierMerging).hash === new present.Merger(merging).hash;
+      earlier === earlierBuild
+        ? isChanged
+        : earlier === null ||
+          new earlier.Merger(this.earlierMerging).hash === new present.Merger(merging).hash;
+    this.upgradeCompacts = earlier !== earlierBuild && this.earlierMerging === earlierTable;
     this.distanceMs = distanceMs;
     this.counters = counters;
     this.bug = bug;
