@@ -6,8 +6,8 @@ import { ROOT } from '../../support/edgestore.ts';
 import { output } from '../../support/output.ts';
 import { expect } from '../steps.ts';
 
-/** The last commit of 0.3.0. After each release, change it and raise the version. */
-export const LAST_RELEASE = '9b4a64130bedab74a535d55099b331cef9dcd81c';
+/** The last commit of 0.4.0. After each release, change it and raise the version. */
+export const LAST_RELEASE = '4fa3f1be531528f064f677273e97d2545e0bd328';
 
 /** A shallow clone does not have earlier releases. */
 export const isShallowClone = async (): Promise<boolean> =>

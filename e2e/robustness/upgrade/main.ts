@@ -3,25 +3,19 @@
  * each. Two of them have a quarantined data directory: 0.1.0 has dealt with one, but not with the other.
  *
  *   node e2e/robustness/upgrade/main.ts
- *
- * It needs the history of the repository.
  */
 import assert from 'node:assert/strict';
-import { existsSync, readdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
-import { join, resolve } from 'node:path';
-import { flagsOf } from '../../../hack/image/executables.ts';
-import { output } from '../../support/output.ts';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { Steps } from '../../operator/steps.ts';
-import { edgestoreMain, ROOT } from '../../support/edgestore.ts';
 import { Cluster } from '../../support/member.ts';
 import type { EtcdLike } from '../../support/member.ts';
 import { TempDir } from '../../support/temp.ts';
 import { until } from '../merge-tables/shared.ts';
 import { EVERYTHING, Rpc } from '../shared/rpc.ts';
+import { FIRST_RELEASE, install } from './release.ts';
 import { Writer } from './writer.ts';
 
-/** 0.1.0, with wire version 3. The packages that it needs are among those of this checkout. */
-const FIRST_RELEASE = '6a8101c294eef9ace033cd1354560f4f7381d621';
 /** Each client has this many writes acknowledged before the next replica is upgraded. */
 const WRITES_BETWEEN = 80;
 
@@ -32,18 +26,8 @@ interface Status {
 }
 
 await using dir = TempDir.create('upgrade');
-const release = dir.mkdir('release');
-await output('git', ['archive', '-o', dir.join('release.tar'), FIRST_RELEASE, 'datastore', 'package.json']);
-await output('tar', ['-xf', dir.join('release.tar')], release);
-symlinkSync(join(ROOT, 'node_modules'), join(release, 'node_modules'));
-
-// Node follows the link when it starts, so replicas that run already keep their version.
-const program = dir.join('program');
-symlinkSync(join(release, 'datastore/main.ts'), program);
-await using cluster = await Cluster.create(
-  { kind: 'edgestore', command: process.execPath, args: [...flagsOf('edgestore'), program, 'serve'] },
-  { dir, members: 3 },
-);
+const { launcher, use } = await install(FIRST_RELEASE, dir);
+await using cluster = await Cluster.create(launcher, { dir, members: 3 });
 const { members } = cluster;
 const [first, second, third] = members as [EtcdLike, EtcdLike, EtcdLike];
 const clients = new Map(members.map((member) => [member, new Rpc(member.endpoint)]));
@@ -137,8 +121,7 @@ const stages: Record<string, () => Promise<string | void>> = {
   async 'one replica after another is upgraded while clients write'() {
     writers.push(...members.map((member) => new Writer(member.name, at(member), expected)));
     await writeOn(writers.slice(0, 2));
-    rmSync(program);
-    symlinkSync(resolve(edgestoreMain()), program);
+    use('this checkout');
     for (const member of [third, first, second]) {
       await member.restart();
       assert.notEqual((await statusOf(member)).version, '0.1.0');
