@@ -19,11 +19,6 @@ type Actions = Record<string, (...words: string[]) => Promise<unknown>>;
 const untilSucceeds = (machine: Machine, command: string): Promise<boolean> =>
   until(`${machine.name}: ${command}`, WITHIN_S, async () => (await machine.mustRun(command), true));
 
-async function mustRunLong(machine: Machine, command: string): Promise<void> {
-  const { code, text } = await machine.run(command, WITHIN_S);
-  expect(code === 0, `${machine.name}: ${command}\n${text}`);
-}
-
 async function onTwoNodes(work: (nodes: Nodes, folder: string) => Promise<number>): Promise<string> {
   await using dir = TempDir.create('guide-kubeadm');
   const nodes = {
@@ -128,7 +123,7 @@ export async function runWithKubelets(show: boolean): Promise<string> {
           return prepareKubelet(node, folder, cgroupOf(node.name), images);
         }),
       );
-      await mustRunLong(first, `kubeadm init --config ${INIT_CONFIG}`);
+      await first.mustRun(`kubeadm init --config ${INIT_CONFIG}`);
       let count = 0;
       const actions: Actions = {
         ...objectChecks(first),

@@ -149,7 +149,7 @@ export class Machine {
 
   /** Runs a command of the test itself, which must not fail. */
   async mustRun(script: string): Promise<string> {
-    const { code, text } = await this.run(script, 60);
+    const { code, text } = await this.run(script, 240);
     if (code !== 0) throw new Error(`${this.name}: exit code ${code}: ${script}\n${text}`);
     return text;
   }
