@@ -62,8 +62,9 @@ esac
 case $1 in start | restart)
   [ -e /run/kubelet.pid ] && exit
   . /var/lib/kubelet/kubeadm-flags.env
-  kubelet --bootstrap-kubeconfig /etc/kubernetes/bootstrap-kubelet.conf --kubeconfig /etc/kubernetes/kubelet.conf \\
-    --config /var/lib/kubelet/config.yaml --cgroup-root ${cgroup} $KUBELET_KUBEADM_ARGS >>/var/log/kubelet.log 2>&1 &
+  kubelet --bootstrap-kubeconfig /etc/kubernetes/bootstrap-kubelet.conf \\
+    --kubeconfig /etc/kubernetes/kubelet.conf --config /var/lib/kubelet/config.yaml \\
+    --cgroup-root ${cgroup} $KUBELET_KUBEADM_ARGS >>/var/log/kubelet.log 2>&1 &
   echo $! >/run/kubelet.pid
 esac
 `;

@@ -73,7 +73,7 @@ function certificateChecks(nodes: Nodes): Actions {
   };
 }
 
-/** The guide to moving from etcd. kubeadm writes the files of etcd and the apiserver, which run as processes. */
+/** The guide to moving from etcd. kubeadm writes the pods, whose commands run as plain processes. */
 export const runWithoutKubelet = (show: boolean): Promise<string> =>
   onTwoNodes(async (nodes) => {
     const node = nodes['node-1'];

@@ -177,7 +177,7 @@ describe('files', () => {
     expect(a.files()[pod]).toContain('# mine');
   });
 
-  test('the apiserver of K3s connects to kubelets directly, so that it reaches those of other sites', async () => {
+  test('K3s connects to kubelets directly, so that it reaches those of other sites', async () => {
     const files = (await unchangedMachine('--layout=k3s')).files();
     expect(files['etc/rancher/k3s/config.yaml.d/50-edgestore.yaml']).toMatch(
       /^egress-selector-mode: disabled$/m,
