@@ -119,3 +119,13 @@ test('a token comes in the subprotocols, a header, or a cookie of a trusted orig
   expect(await range({ headers, origin: 'https://app.test' })).toMatchObject(served);
   expect(await range({ headers, origin: 'https://other.test' })).toMatchObject(refused);
 });
+
+test('it is closed with the other connections when the replica stops serving', async () => {
+  await start();
+  const { socket, messages, closed } = await opened('watch');
+  socket.send(watch);
+  await until(() => messages.length === 1);
+  await h.server.closeAll(errUnavailable('draining'));
+  await closed;
+  await until(() => h.backend.streams.size === 0);
+});
