@@ -124,7 +124,7 @@ export class ApiServer {
     const memory = new MemoryBudget(options.memoryBytes ?? limits.client_memory_bytes, log, clock);
     this.#memory = memory;
     const context = serviceContext(backend, versions, requestBytesMax, slices, memory);
-    const { messageBytesMax } = context;
+    const { messageBytesMax, txnOps } = context;
     this.#waiting = new WaitingRequests(memory.limitBytes);
     this.#waitingLocks = new WaitingRequests(LOCK_BUDGET * memory.limitBytes, errLockMemory);
     const methods = allMethods(context).map((method) => {
@@ -153,7 +153,7 @@ export class ApiServer {
         ? null
         : (backend.serving.refusal() ?? (client.exhausted ? errClientMemory() : null));
     const json = options.gateway
-      ? gateway({ methods, clock, log, observer, refusal, messageBytesMax, slices, turns, memory })
+      ? gateway({ methods, clock, log, observer, refusal, messageBytesMax, txnOps, slices, turns, memory })
       : null;
     this.#http = router(
       { get, gateway: json, ...(options.clientAdmin === undefined ? {} : { admin: options.clientAdmin }) },

@@ -226,7 +226,7 @@ export function applyLegacyOptions({ values, ignored, warnings }: GivenOptions):
   const isOn = (name: string): boolean => !OFF.test(ignored.get(name) ?? '');
   if (isOn('enable-v2')) warnings.push(`--enable-v2 has no effect. ${NO_V2}`);
   if (isOn('proxy')) warnings.push('--proxy has no effect. This process is a replica, and no proxy.');
-  if (isOn('debug')) {
+  if (/^(1|t|true|y|yes|on)$/i.test(ignored.get('debug') ?? '')) {
     values.set('log-level', 'debug');
     ignored.delete('debug');
   }

@@ -29,6 +29,8 @@ export interface GatewayOptions {
   readonly refusal: (method: Method, memory: ClientMemory) => EtcdError | null;
   /** Largest request in protobuf. */
   readonly messageBytesMax: number;
+  /** --max-txn-ops. Absent: the default. */
+  readonly txnOps?: number | undefined;
   /** Runs what takes long. */
   readonly slices: TimeSlices;
   readonly turns: TurnBudget;
@@ -55,7 +57,7 @@ export function gateway(options: GatewayOptions): HttpHandler {
 }
 
 function serveCall(
-  { clock, log, observer, refusal, messageBytesMax, slices, turns, memory: budget }: GatewayOptions,
+  { clock, log, observer, refusal, messageBytesMax, txnOps, slices, turns, memory: budget }: GatewayOptions,
   method: Method,
   descriptor: DescMethod,
   request: HttpRequest,
@@ -100,6 +102,7 @@ function serveCall(
   const splitter = new JsonSplitter(
     jsonBytesMax(messageBytesMax),
     method.type === 'bidi_stream' ? Infinity : 1,
+    txnOps,
   );
   let heldBytes = 0;
   const countHeldBytes = (bytes: number) => {

@@ -11,6 +11,8 @@ const VALUES_MAX = 20_000;
 const STRUCTURE_BYTES_MAX = 262_144;
 /** The bytes of its names, which the parser must look up. No field has a name of over 25 bytes. */
 const NAME_BYTES_MAX = 25 * VALUES_MAX;
+/** These three limits leave room for so many operations in each list of a transaction, and grow beyond. */
+const TXN_OPS = 512;
 /**
  * Its escapes, each of which takes as long as ten other characters. Some encoders escape the `/` or `+` of
  * base64, which are one character in 32.
@@ -35,6 +37,7 @@ const CLOSE_BRACE = 0x7d;
 
 export class JsonSplitter {
   readonly #bytesMax: number;
+  readonly #scale: number;
   /** How many more objects are wanted. What follows them is ignored. */
   #objectsLeft: number;
   /** Received bytes, with room for more: small chunks must not cost a copy of everything before them. */
@@ -57,7 +60,9 @@ export class JsonSplitter {
   #beforeValue = false;
   #inString = false;
 
-  constructor(bytesMax: number, objectsMax = Infinity) {
+  /** @param txnOps --max-txn-ops */
+  constructor(bytesMax: number, objectsMax = Infinity, txnOps = 0) {
+    this.#scale = Math.max(1, txnOps / TXN_OPS);
     this.#objectsLeft = objectsMax;
     this.#bytesMax = bytesMax;
   }
@@ -86,7 +91,7 @@ export class JsonSplitter {
       }
       if (this.#depth === 0 && byte !== OPEN_BRACE)
         throw new EtcdError(Code.INVALID_ARGUMENT, 'malformed JSON: a request must be an object');
-      if (++this.#structureBytes > STRUCTURE_BYTES_MAX)
+      if (++this.#structureBytes > this.#scale * STRUCTURE_BYTES_MAX)
         throw new EtcdError(Code.INVALID_ARGUMENT, 'request has too many bytes outside of strings');
       this.#findIntegers(byte);
       this.#scanned++;
@@ -132,7 +137,7 @@ export class JsonSplitter {
   #countName(): void {
     this.#nameBytes += this.#stringBytes;
     this.#stringBytes = 0;
-    if (this.#nameBytes > NAME_BYTES_MAX)
+    if (this.#nameBytes > this.#scale * NAME_BYTES_MAX)
       throw new EtcdError(Code.INVALID_ARGUMENT, 'request has too many bytes in field names');
   }
 
@@ -162,7 +167,7 @@ export class JsonSplitter {
   }
 
   #countValue(): void {
-    if (++this.#values > VALUES_MAX)
+    if (++this.#values > this.#scale * VALUES_MAX)
       throw new EtcdError(Code.INVALID_ARGUMENT, 'request has too many values');
   }
 
