@@ -129,6 +129,13 @@ export const longSuites: readonly Suite[] = [
     { tools: ['etcd', 'etcd-older'], long: true },
   ),
   suite(
+    'compatibility/startup-versions',
+    'The configurations of etcd 3.4 to 3.6 start EdgeStore, and a request limit of 100 MiB holds',
+    ['e2e/compatibility/startup/main.ts', '--releases', '3.4,3.5,3.6', '--request-mib', '100'],
+    30,
+    { tools: ['etcd', 'etcd-older'], long: true },
+  ),
+  suite(
     'compatibility/clients',
     'The tests and examples of six client libraries, with authentication and TLS',
     ['e2e/compatibility/clients/main.ts'],

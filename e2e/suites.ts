@@ -60,6 +60,13 @@ export const suites: readonly Suite[] = [
     { tools: ['etcd'] },
   ),
   suite(
+    'compatibility/startup',
+    'The same flags, variables and config files start etcd and EdgeStore, with the same meaning',
+    ['e2e/compatibility/startup/main.ts'],
+    8,
+    { tools: ['etcd'] },
+  ),
+  suite(
     'compatibility/snapshot',
     'Keys and leases move between etcd and EdgeStore: snapshots both ways, import, data directories',
     ['e2e/compatibility/snapshot/main.ts', '--keys', '500'],

@@ -11,6 +11,7 @@ import { parseArgs } from 'node:util';
 import { defaultName, versionOf } from '../../../hack/image/main.ts';
 import { librariesOf } from '../../../hack/image/runtime.ts';
 import { ROOT } from '../../support/edgestore.ts';
+import { NotifySocket } from '../../support/notify-socket.ts';
 import { freePort } from '../../support/ports.ts';
 import { Program } from '../../support/process.ts';
 import { TempDir } from '../../support/temp.ts';
@@ -54,7 +55,9 @@ await steps.run('the archive runs on a machine without Node, also through a symb
   expect((await inside('/bin/kubectl-edgestore --help')).includes('kubectl edgestore status'), 'help');
 });
 
-await steps.run('a replica of the archive stores data with one command', async () => {
+await steps.run('a replica of the archive stores data with one command, and notifies systemd', async () => {
+  const socketName = `@archive-${process.pid}`;
+  using socket = new NotifySocket(socketName);
   const [client, peer] = [await freePort(), await freePort()];
   const url = `http://127.0.0.1:${client}`;
   const flags =
@@ -64,7 +67,7 @@ await steps.run('a replica of the archive stores data with one command', async (
   const program = new Program({
     name: 'the archive',
     command: 'unshare',
-    args: root.args(`exec /usr/local/bin/edgestore ${flags}`),
+    args: root.args(`NOTIFY_SOCKET=${socketName} exec /usr/local/bin/edgestore ${flags}`),
     logFile: dir.join('serve.log'),
   });
   program.start();
@@ -73,6 +76,7 @@ await steps.run('a replica of the archive stores data with one command', async (
     const body = JSON.stringify({ key: 'YQ==', value: 'Yg==' });
     const put = await fetch(`${url}/v3/kv/put`, { method: 'POST', body });
     expect(put.ok, await put.text());
+    expect(socket.receive()?.text === 'READY=1', `systemd was not notified: ${program.tail()}`);
   } finally {
     await program.stop();
   }

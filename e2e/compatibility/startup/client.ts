@@ -1,0 +1,60 @@
+/** A gRPC client without limits on the size of messages. */
+import { Client as GrpcClient, credentials } from '@grpc/grpc-js';
+import type { ChannelCredentials } from '@grpc/grpc-js';
+import * as pb from '../../../datastore/api/generated/etcdserverpb/rpc.ts';
+
+interface Codec<T> {
+  encode(message: T): { finish(): Uint8Array };
+  decode(bytes: Uint8Array): T;
+  fromPartial(message: object): T;
+}
+
+const DEADLINE_MS = 120_000;
+
+/** Puts of the keys 0, 1, 2 and so on. */
+export const puts = (count: number): object[] =>
+  Array.from({ length: count }, (_, i) => ({
+    request: { $case: 'request_put', value: { key: Buffer.from(`${i}`), value: Buffer.from('v') } },
+  }));
+
+export class Client implements Disposable {
+  readonly #client: GrpcClient;
+
+  constructor(endpoint: string, tls: ChannelCredentials = credentials.createInsecure()) {
+    this.#client = new GrpcClient(endpoint.replace('http://', ''), tls, {
+      'grpc.max_receive_message_length': -1,
+      'grpc.use_local_subchannel_pool': 1,
+      'grpc.ssl_target_name_override': 'localhost',
+      'grpc-node.max_session_memory': Number.MAX_SAFE_INTEGER,
+    });
+  }
+
+  call<Q, A>(method: string, input: Codec<Q>, output: Codec<A>, request: object): Promise<A> {
+    return new Promise((resolve, reject) =>
+      this.#client.makeUnaryRequest(
+        `/etcdserverpb.${method}`,
+        (message: Q) => Buffer.from(input.encode(message).finish()),
+        (bytes) => output.decode(bytes),
+        input.fromPartial(request),
+        { deadline: Date.now() + DEADLINE_MS },
+        (error, response) => (error === null ? resolve(response!) : reject(error)),
+      ),
+    );
+  }
+
+  put(key: string, value: Buffer): Promise<pb.PutResponse> {
+    return this.call('KV/Put', pb.PutRequest, pb.PutResponse, { key: Buffer.from(key), value });
+  }
+
+  get(key: string): Promise<pb.RangeResponse> {
+    return this.call('KV/Range', pb.RangeRequest, pb.RangeResponse, { key: Buffer.from(key) });
+  }
+
+  txn(request: object): Promise<pb.TxnResponse> {
+    return this.call('KV/Txn', pb.TxnRequest, pb.TxnResponse, request);
+  }
+
+  [Symbol.dispose](): void {
+    this.#client.close();
+  }
+}
