@@ -2,8 +2,8 @@
  * Marks the writes of plain keys whose transaction compared the key. If two such writes are concurrent, both
  * clients believe that their compare-and-swap has won.
  *
- * The mark is a byte 1 after the creation in the merge metadata (merge/merge-metadata.ts), which every release
- * reads up to there:
+ * The mark is a byte 1 after the creation in the merge metadata (merge/merge-metadata.ts), which every
+ * release reads up to there:
  *
  *     u8 4 · the stamp of the creation · u8 1
  *     u8 5 · varuint 0 · u8 1                    if all members know the creation

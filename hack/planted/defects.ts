@@ -220,7 +220,7 @@ export const plantedDefects: readonly PlantedDefect[] = [
   {
     name: 'deletions are never collected',
     file: 'datastore/replica/gc/collector.ts',
-    edit: ['|| !isStable(record) ||', '|| true ||'],
+    edit: ['if (write.valueLength >= 0) return true;', 'return true;'],
     test: [MEMORY, 'deletions are collected while'],
   },
   {

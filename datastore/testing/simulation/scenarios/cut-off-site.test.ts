@@ -28,7 +28,7 @@ async function churn(cluster, from, to) {
   }
 }
 
-test('a site that is cut off keeps no more deletions as time passes, refuses nothing, and heals', async () => {
+test('a cut-off site keeps no more deletions as time passes, refuses nothing, and heals', async () => {
   // Room for about 60 deletions.
   const cluster = await ScriptedCluster.start({ replicas: 2, quotaBytes: 100_000 });
   for (const key of ['deleted', 'changed']) await cluster.write(1, key, 'old');
@@ -65,7 +65,7 @@ test('a key that a link may have sent keeps its deletion', async () => {
   cluster.expectEverywhere('key', null);
 });
 
-test('a lease that others renew is rescued, however long the site that let it expire was cut off', async () => {
+test('a lease that others renew is rescued, however long ago the site let it expire', async () => {
   const cluster = await ScriptedCluster.start({ replicas: 2 });
   const { id } = await cluster.answer(cluster.store(1).leases.grant(0n, 5));
   await cluster.write(1, 'held', 'value', id);
@@ -103,7 +103,7 @@ test('after a restart, the site goes on forgetting, and an eviction loses none o
   for (const key of ['goes', '/registry/pods/3', '/registry/events/3']) cluster.expectEverywhere(key, null);
 });
 
-test('a key stays deleted if a copy of the disk from before the deletion is restored after the heal', async () => {
+test('a key stays deleted if a disk from before the deletion is restored after the heal', async () => {
   const cluster = await ScriptedCluster.start();
   await cutOff(cluster);
   await cluster.write(0, 'key', 'value');
