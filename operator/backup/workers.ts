@@ -1,4 +1,5 @@
 /** Starts, observes and removes the Jobs that run `edgestore backup`. */
+import type { V1JobStatus } from '@kubernetes/client-node';
 import type { BackupResult } from '../../datastore/base/backup-result.ts';
 import type { Clock } from '../../datastore/host/host.ts';
 import type { ObjectWriter } from '../apply/object-writer.ts';
@@ -19,7 +20,7 @@ import { ApiError } from '../runtime/client.ts';
 import type { KubeClient } from '../runtime/client.ts';
 import type { EventRecorder } from '../runtime/events.ts';
 import { apiVersionOf, pathOf } from '../runtime/objects.ts';
-import type { KubeObject, Resource } from '../runtime/objects.ts';
+import type { KubeObject, Plain, Resource } from '../runtime/objects.ts';
 import { lastError, podProblem, whyUnschedulable } from '../status/pod.ts';
 import type { CachedPod } from '../status/pod.ts';
 
@@ -115,7 +116,7 @@ export async function observeWorker(ports: BackupPorts, job: KubeObject): Promis
   const rejection = await ports.podEvents.rejectionOf(job, pod === undefined);
   if (rejection !== null) return failed(0, rejection);
   const state = pod === undefined ? working(`starting the Job ${name}`) : await observePod(ports, pod);
-  const { completionTime } = (job['status'] ?? {}) as { readonly completionTime?: string };
+  const { completionTime } = (job['status'] ?? {}) as Plain<V1JobStatus>;
   // The result is lost with its pod, as when the node has been removed. Another Job repeats the work.
   if (completionTime !== undefined && (pod === undefined || hasFailed(pod))) await removeWorker(ports, job);
   // A Job keeps all pods that the kubelet has evicted, and a bootstrap never gives up.

@@ -4,6 +4,7 @@
  */
 import { request as httpRequest } from 'node:http';
 import { request as httpsRequest } from 'node:https';
+import type { V1Pod } from '@kubernetes/client-node';
 import { parseFigures } from '../../datastore/admin/figures.ts';
 import type { ReplicaFigures } from '../../datastore/admin/figures.ts';
 import { kinds } from '../desired/kinds.ts';
@@ -13,7 +14,7 @@ import type { BackupOverview, Condition, EdgeStoreReplicaStatus, LagBucket } fro
 import { createClient } from '../runtime/client.ts';
 import type { ApiserverConnection } from '../runtime/apiserver-connection.ts';
 import { pathOf } from '../runtime/objects.ts';
-import type { KubeObject } from '../runtime/objects.ts';
+import type { KubeObject, Plain } from '../runtime/objects.ts';
 
 export interface ReplicaSummary extends Partial<ReplicaFigures> {
   readonly pod: string;
@@ -95,18 +96,7 @@ function messageIn(body: string): string {
   }
 }
 
-interface Pod extends KubeObject {
-  readonly spec?: {
-    readonly nodeName?: string;
-    readonly containers?: readonly {
-      readonly ports?: readonly { readonly name?: string; readonly containerPort: number }[];
-    }[];
-  };
-  readonly status?: {
-    readonly phase?: string;
-    readonly conditions?: readonly { readonly type: string; readonly status: string }[];
-  };
-}
+type Pod = KubeObject & Plain<Pick<V1Pod, 'spec' | 'status'>>;
 
 const isReady = ({ metadata, status }: Pod): boolean =>
   metadata.deletionTimestamp === undefined &&

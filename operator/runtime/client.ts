@@ -2,6 +2,7 @@
 import { request as httpRequest } from 'node:http';
 import type { IncomingMessage } from 'node:http';
 import { request as httpsRequest } from 'node:https';
+import type { V1Status } from '@kubernetes/client-node';
 import type { Timer } from '../../datastore/host/host.ts';
 import { nodeClock } from '../../datastore/host/node-clock.ts';
 import type { ApiserverConnection } from './apiserver-connection.ts';
@@ -83,11 +84,7 @@ async function readAll(response: IncomingMessage): Promise<string> {
 /** @param body a metav1.Status, or any text */
 export function errorFrom(status: number, body: string, header?: string): ApiError {
   try {
-    const { reason, message, details } = JSON.parse(body) as {
-      reason?: string;
-      message?: string;
-      details?: { retryAfterSeconds?: number };
-    };
+    const { reason, message, details } = JSON.parse(body) as V1Status;
     return new ApiError(
       status,
       reason ?? '',

@@ -7,13 +7,14 @@
  * can take over. A leader that shuts down releases the lease, so that its successor need not wait for it to
  * expire.
  */
+import type { V1LeaseSpec } from '@kubernetes/client-node';
 import type { Clock, Random, Timer } from '../../datastore/host/host.ts';
 import type { Logger } from '../../datastore/host/log.ts';
 import { isConflict, isNotFound } from './client.ts';
 import type { KubeClient } from './client.ts';
 import type { ServiceAccount } from './apiserver-connection.ts';
 import { formatMicroTime } from './timestamps.ts';
-import type { KubeObject, Resource } from './objects.ts';
+import type { KubeObject, Plain, Resource } from './objects.ts';
 import { pathOf } from './objects.ts';
 
 export const LEASE: Resource = {
@@ -42,13 +43,7 @@ export interface ElectionOptions {
   readonly retryPeriodMs?: number;
 }
 
-interface LeaseSpec {
-  readonly holderIdentity?: string;
-  readonly leaseDurationSeconds?: number;
-  readonly acquireTime?: string;
-  readonly renewTime?: string;
-  readonly leaseTransitions?: number;
-}
+type LeaseSpec = Plain<V1LeaseSpec>;
 
 const JITTER = 1.2;
 

@@ -2,31 +2,15 @@
  * Kubernetes objects as plain JSON. Typed classes would drop the fields that they do not know, and
  * server-side apply would then remove these fields.
  */
+import type { V1ObjectMeta } from '@kubernetes/client-node';
 
-export interface OwnerReference {
-  readonly apiVersion: string;
-  readonly kind: string;
-  readonly name: string;
-  readonly uid: string;
-  readonly controller?: boolean;
-  readonly blockOwnerDeletion?: boolean;
-}
+/** A type of the Kubernetes client as the apiserver sends it: read-only, and with times as text. */
+export type Plain<T> = T extends Date ? string : { readonly [K in keyof T]: Plain<T[K]> };
 
 export interface KubeObject {
   readonly apiVersion?: string;
   readonly kind?: string;
-  readonly metadata: {
-    readonly name: string;
-    readonly namespace?: string;
-    readonly uid?: string;
-    readonly resourceVersion?: string;
-    readonly generation?: number;
-    readonly creationTimestamp?: string;
-    readonly deletionTimestamp?: string;
-    readonly labels?: Readonly<Record<string, string>>;
-    readonly annotations?: Readonly<Record<string, string>>;
-    readonly ownerReferences?: readonly OwnerReference[];
-  };
+  readonly metadata: Plain<V1ObjectMeta> & { readonly name: string };
   readonly [field: string]: unknown;
 }
 
