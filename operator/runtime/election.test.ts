@@ -118,6 +118,19 @@ test('a leader whose requests hang stops 10 s after it began its last renewal', 
   expect([a.log, a.election.leading]).toEqual([['gained', 'lost'], false]);
 });
 
+test('a leader stays while each renewal takes 4.5 s', async () => {
+  const clock = new SimClock();
+  const api = leases().api();
+  const call = api.call.bind(api);
+  const a = operator('a', api, clock);
+  api.call = async (request) => {
+    if (request.method === 'PUT') await new Promise<void>((resolve) => clock.machine().after(4_500, resolve));
+    return call(request);
+  };
+  await clock.run(60_000);
+  expect(a.log).toEqual(['gained']);
+});
+
 test('a leader that stops releases the lease, and its successor takes over at once', async () => {
   const clock = new SimClock();
   const { api, holder } = leases();

@@ -116,9 +116,9 @@ export class Election {
           onGained();
         }
       }
-      await this.#pause(
-        this.#leading ? this.#retryPeriodMs : this.#retryPeriodMs * (1 + (JITTER - 1) * random.float()),
-      );
+      // After a slow attempt, a leader has no time to pause.
+      const dueInMs = Math.max(0, startedAtMs + this.#retryPeriodMs - clock.monotonicMs());
+      await this.#pause(this.#leading ? dueInMs : this.#retryPeriodMs * (1 + (JITTER - 1) * random.float()));
     }
   }
 
