@@ -90,7 +90,7 @@ const ours = new Set([
   ...Object.values(commandUsages).flatMap((usage) => usage.match(/--[a-z][a-z-]+/g) ?? []),
   ...options.map(({ name }) => `--${name}`),
   ...operatorOptions.map(({ name }) => `--${name}`),
-  ...['datastore/admin', 'datastore/testing/fuzz', 'operator/kubectl', 'hack', 'e2e', 'charts']
+  ...['datastore/admin', 'datastore/testing', 'operator/kubectl', 'hack', 'e2e', 'charts']
     .flatMap((folder) => filesBelow(join(ROOT, folder), '.ts', '.sh'))
     .filter((path) => !path.endsWith('docs.test.ts'))
     .flatMap((path) =>
@@ -126,9 +126,7 @@ test('the glossary has at most 40 terms, and each names an existing file', () =>
 
 describe('flags', () => {
   test('that documents name exist', () => {
-    expect(
-      pages.filter((page) => !/etcd-suite|differential|reports\//.test(page)).flatMap(unknownFlags),
-    ).toEqual([]);
+    expect(pages.filter((page) => !/etcd-suite|differential/.test(page)).flatMap(unknownFlags)).toEqual([]);
   });
 
   test('of all commands are described by --help', () => {

@@ -5,7 +5,7 @@ import { dirname, join, resolve } from 'node:path';
 import { ROOT, filesBelow, fromRoot } from './files.ts';
 
 const sources = filesBelow(ROOT, '.ts', '.js', '.sh');
-const pages = filesBelow(ROOT, '.md').filter((path) => !fromRoot(path).startsWith('docs/reports/'));
+const pages = filesBelow(ROOT, '.md');
 const everything = new Set([...sources, ...pages].map(fromRoot));
 const rules = new Set(
   [...readFileSync(join(ROOT, 'docs/replication-protocol.md'), 'utf8').matchAll(/^#+ Rule (\d+)\b/gm)].map(
@@ -45,7 +45,7 @@ const FOREIGN = /etcd|k8s|apiserver|kubernetes|client-go|yjs|lib0|node_modules/i
 
 /** Documents of other projects: the specification of OCI images. */
 const FOREIGN_DOCUMENTS = new Set(['config.md']);
-/** Part of a name that stands for any text: `docs/reports/wan-DATE.md`. */
+/** Part of a name that stands for any text: `dist/reports/wan-DATE.md`. */
 const PLACEHOLDER = /\b(DATE|ALERT)\b/;
 
 test('documents that are named exist', () => {

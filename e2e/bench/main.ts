@@ -4,15 +4,15 @@
  * Absolute results depend on the machine, so only the ratios within one run are meaningful. The two systems
  * take turns, each with an empty data directory, and the medians over all rounds are compared.
  */
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { cpus, totalmem } from 'node:os';
 import { parseArgs } from 'node:util';
-import { edgestoreLauncher, ROOT } from '../support/edgestore.ts';
+import { edgestoreLauncher } from '../support/edgestore.ts';
 import { etcdLauncher } from '../support/etcd.ts';
 import type { Launcher } from '../support/member.ts';
+import { writeReport } from '../support/reports.ts';
 import { CASES, CURVE, SETUPS, WARM_UP } from './cases.ts';
 import { measureGoals } from './goals/measure.ts';
-import { goalsTable, withResults } from './goals/table.ts';
+import { goalsTable } from './goals/table.ts';
 import { runCurve, runRound } from './round.ts';
 import type { Sample, System } from './round.ts';
 import { curveTable, table } from './table.ts';
@@ -30,8 +30,6 @@ const { values: options } = parseArgs({
     help: { type: 'boolean', short: 'h', default: false },
   },
 });
-
-const GOALS_REPORT = 'docs/reports/speed.md';
 
 const launcherOf = (system: System): Launcher => (system === 'etcd' ? etcdLauncher() : edgestoreLauncher());
 
@@ -51,11 +49,11 @@ npm run bench -- --curve [--rounds 3]
 npm run bench -- --goals [--rounds 3] [--scale 1] [--report]
 
 --scale   multiplies the number of operations, except those of the warm-up and of cold cases
---report  writes docs/reports/bench-DATE.md
+--report  writes dist/reports/bench-DATE.md
 --curve   measures how a new server warms up: the p50 of one client's first ${measured.total * windows} puts,
           in windows of ${measured.total}
---goals   measures the goals for speed with the release build. --report then replaces the results in
-          ${GOALS_REPORT}, and --scale also applies to the warm-up, the watchers and the keys
+--goals   measures the goals for speed with the release build. --report then writes
+          dist/reports/speed.md, and --scale also applies to the warm-up, the watchers and the keys
 
 These only run on request: ${idsOf(
     [...SETUPS, ...CASES].filter(({ optional }) => optional),
@@ -129,14 +127,13 @@ async function goals(rounds: number, scale: number): Promise<void> {
   console.log(results);
   if (!options.report) return;
   const text = [
+    '# Goals for speed',
     `Measured on ${new Date().toISOString().slice(0, 10)} in ${Math.ceil((Date.now() - started) / 60_000)} ` +
       `minutes, on ${machine()}:`,
     `    npm run bench -- ${process.argv.slice(2).join(' ')}`,
     results,
   ].join('\n\n');
-  const path = `${ROOT}/${GOALS_REPORT}`;
-  writeFileSync(path, withResults(readFileSync(path, 'utf8'), text));
-  console.error(`wrote ${path}`);
+  writeReport('speed.md', `${text}\n`);
 }
 
 async function main(): Promise<void> {
@@ -168,10 +165,8 @@ async function main(): Promise<void> {
   }
   console.log(table(samples));
   if (options.report) {
-    const path = `${ROOT}/docs/reports/bench-${new Date().toISOString().slice(0, 10)}.md`;
-    mkdirSync(`${ROOT}/docs/reports`, { recursive: true });
-    writeFileSync(path, report(samples, rounds, (Date.now() - started) / 1_000));
-    console.error(`wrote ${path}`);
+    const name = `bench-${new Date().toISOString().slice(0, 10)}.md`;
+    writeReport(name, report(samples, rounds, (Date.now() - started) / 1_000));
   }
 }
 

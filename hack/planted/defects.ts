@@ -1,6 +1,6 @@
 /**
  * Defects that EdgeStore once had, as edits of today's sources. Those that can be planted in a running
- * replica are in datastore/testing/simulation/scenarios. docs/reports/findings.md lists both kinds.
+ * replica are in datastore/testing/simulation/scenarios.
  */
 export interface PlantedDefect {
   readonly name: string;

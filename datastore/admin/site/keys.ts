@@ -1,4 +1,4 @@
-/** The keys that all sites share, and the certificates that each site issues to itself (decision 70). */
+/** The keys that all sites share, and the certificates that each site issues to itself (decision 51). */
 import { X509Certificate, createPublicKey, generateKeyPairSync } from 'node:crypto';
 import { join } from 'node:path';
 import { ConfigError } from '../../config/errors.ts';

@@ -1,6 +1,6 @@
 /**
  * Asks some clients of a load balancer to reconnect, so that they reach other replicas
- * (docs/decisions/0047-balancing-connections.md). A connection with an open watch stays: another replica
+ * (docs/decisions/0040-operator.md). A connection with an open watch stays: another replica
  * would refuse the revision at which the watch continues.
  */
 import type { Clock, Timer } from '../../host/host.ts';

@@ -12,7 +12,7 @@
  * the traffic.
  *
  * Segments are rewritten in pieces, from the beginning. Rewriting a whole segment in one transaction blocked
- * all replicas for 30 ms at the same moment (docs/decisions/0012-segments-rewritten-in-pieces.md).
+ * all replicas for 30 ms at the same moment (docs/decisions/0010-logs.md).
  */
 import { limits } from '../../base/limits.ts';
 import { tombstonesOf } from './segment.ts';

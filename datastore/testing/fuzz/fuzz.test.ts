@@ -2,7 +2,7 @@ import { expect, test } from '@jest/globals';
 import { parsers } from './parsers.ts';
 import { fuzz } from './runner.ts';
 
-/** `npm run fuzz` feeds more: docs/reports/fuzzing.md. */
+/** `npm run fuzz` feeds more: docs/testing.md. */
 const INPUTS = 1_000;
 /** Inputs of these take longer. */
 const slow: readonly string[] = ['objects', 'peer-frames', 'snapshot', 'backup', 'config'];

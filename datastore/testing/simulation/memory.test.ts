@@ -1,6 +1,6 @@
 /**
  * What replicas keep does not grow with the number of writes, deletions or joins. With FULL_SIZE=1, the tests
- * run at the sizes of docs/reports/findings.md, and print their figures.
+ * run at a realistic size, for about three minutes, and print their figures.
  */
 import { afterEach, expect, test } from '@jest/globals';
 import { limits } from '../../base/limits.ts';

@@ -1,6 +1,6 @@
 /**
  * Measures what 1 to 5 replicas serve if each has 0.3 of a core. It needs root for cgroups, and takes about
- * four minutes. --report updates the plot and the tables of docs/reports/capacity.md.
+ * four minutes. --report writes the plot and the tables to dist/reports/.
  *
  *   npm run bench:capacity -- [--replicas 1,2,3,4,5] [--seconds 6] [--report]
  */

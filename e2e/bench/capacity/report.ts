@@ -1,14 +1,11 @@
-/** The tables and the plot of docs/reports/capacity.md. */
-import { readFileSync, writeFileSync } from 'node:fs';
-import { ROOT } from '../../support/edgestore.ts';
+/** The tables and the plot of the capacities. */
 import { drawPlot, svgDocument } from '../../support/plot.ts';
+import { writeReport } from '../../support/reports.ts';
 import { workloads } from './workloads.ts';
 import type { Workload } from './workloads.ts';
 
 /** The limit of each replica. */
 export const CORES = 0.3;
-/** The text before this heading is written by hand. */
-const HEADING = '## Measurements';
 const BOX = { width: 280, height: 240 };
 const TOP = 30;
 
@@ -68,9 +65,7 @@ function plot(results: readonly Capacity[]): string {
 }
 
 export function writeCapacityReport(results: readonly Capacity[]): void {
-  const path = `${ROOT}/docs/reports/capacity`;
-  const [text] = readFileSync(`${path}.md`, 'utf8').split(HEADING);
   const date = new Date().toISOString().slice(0, 10);
-  writeFileSync(`${path}.md`, `${text}${HEADING} of ${date}\n\n${capacityTables(results)}`);
-  writeFileSync(`${path}.svg`, plot(results));
+  writeReport('capacity.md', `# Capacity, ${date}\n\n![plot](capacity.svg)\n\n${capacityTables(results)}`);
+  writeReport('capacity.svg', plot(results));
 }

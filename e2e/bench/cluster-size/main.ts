@@ -3,18 +3,18 @@
  * "Rearchitecting Kubernetes for the Edge". Needs root, because each member has its own hosts file.
  *
  *   npm run bench:cluster-size -- [--members 1,3,5,7] [--delays 0,5,25,50] [--operations 100000]
- *     [--repetitions 10] [--nodes 1000] [--pods 10000] [--minutes M] [--dir docs/benchmarks]
+ *     [--repetitions 10] [--nodes 1000] [--pods 10000] [--minutes M] [--dir dist/reports/cluster-size]
  *
  * Results are appended to runs.jsonl in the directory, and runs that are there already are not repeated. So
  * the command can be interrupted; after --minutes it starts no further run. It ends by writing the report.
  * To keep one commit in all runs, continue in a checkout of that commit.
- * quick.ts runs a small part as a test.
+ * The plots in docs/plots/ are copies of its plots. quick.ts runs a small part as a test.
  */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { ROOT } from '../../support/edgestore.ts';
 import { output } from '../../support/output.ts';
+import { REPORTS } from '../../support/reports.ts';
 import { TempDir } from '../../support/temp.ts';
 import { releaseLauncher } from '../release-launcher.ts';
 import { report, SYSTEMS } from './report.ts';
@@ -31,7 +31,7 @@ const { values } = parseArgs({
     nodes: { type: 'string', default: '1000' },
     pods: { type: 'string', default: '10000' },
     minutes: { type: 'string', default: 'Infinity' },
-    dir: { type: 'string', default: `${ROOT}/docs/benchmarks` },
+    dir: { type: 'string', default: join(REPORTS, 'cluster-size') },
   },
 });
 const numbers = (list: string): number[] => list.split(',').map(Number);

@@ -1,4 +1,4 @@
-/** The tables and plots of the experiment. What they mean is written by hand, in README.md beside them. */
+/** The tables and plots of the experiment. docs/performance.md says what they mean. */
 import { drawPlot, svgDocument } from '../../support/plot.ts';
 import type { Plot } from '../../support/plot.ts';
 import type { System } from '../round.ts';
@@ -131,8 +131,7 @@ export function report(all: readonly RunResult[]): Map<string, string> {
   const machines = distinct(all.map(({ machine }) => machine));
   const text = [
     '# Results',
-    'Written by `npm run bench:cluster-size` from [runs.jsonl](runs.jsonl), on\n' +
-      `${machines.join(', ')}. [The overview](README.md) explains them.`,
+    'Written by `npm run bench:cluster-size` from [runs.jsonl](runs.jsonl), on\n' + `${machines.join(', ')}.`,
     '## Load',
     `Medians of all runs, each with ${show(load[0]?.run.operations ?? 0)} operations by 1,000 clients.\n` +
       `In brackets: the lowest and the highest run. ${commitsOf(load)}`,

@@ -1,6 +1,9 @@
 /**
  * Measures the bytes and flushes that reach the disk under an idle Kubernetes, for EdgeStore, etcd and kine.
- * Needs root, for loop devices. docs/reports/flash.md explains the two tables.
+ * Needs root, for loop devices.
+ *
+ * The first table is of --seconds in real time, scaled to a day. The second is of --hours without pauses: it
+ * has the compactions and snapshots of that time, but joins writes that would be apart.
  *
  *   npm run bench:flash -- [--seconds 300] [--hours 2] [--nodes 3,100] [--only REGEXP]
  *

@@ -4,15 +4,13 @@
  * EdgeStore runs as in a release: compiled, and with a Node of its own, because the system divides the pages
  * of a program file between all processes that run it.
  */
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { cpus, totalmem } from 'node:os';
-import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { ROOT } from '../../support/edgestore.ts';
 import { etcdLauncher } from '../../support/etcd.ts';
 import type { EtcdLike, Launcher } from '../../support/member.ts';
 import { output } from '../../support/output.ts';
+import { writeReport } from '../../support/reports.ts';
 import { TempDir } from '../../support/temp.ts';
 import { releaseLauncher } from '../release-launcher.ts';
 import { median } from '../table.ts';
@@ -111,13 +109,10 @@ const markdown = [
 console.log(markdown);
 
 if (values.report) {
-  const path = join(ROOT, 'docs/reports/footprint.md');
-  // What follows the table is written by hand.
-  const notes = existsSync(path) ? (/\n## .*/s.exec(readFileSync(path, 'utf8'))?.[0] ?? '') : '';
   const machine = `${cpus().length} × ${cpus()[0]?.model.trim()}, ${Math.round(totalmem() / 2 ** 30)} GiB`;
   const commit = (await output('git', ['rev-parse', '--short=7', 'HEAD'])).trim();
-  writeFileSync(
-    path,
+  writeReport(
+    'footprint.md',
     `# Memory and startup time
 
 Written by \`npm run bench:footprint -- --report\` on ${machine}, with Node ${process.versions.node} and
@@ -129,6 +124,6 @@ after the overwrites.
 The startup time ends when the server is ready for clients; the table shows the median of ${starts}.
 
 ${markdown}
-${notes}`,
+`,
   );
 }

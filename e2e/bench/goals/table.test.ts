@@ -1,8 +1,7 @@
 /** node --test e2e/bench/goals/table.test.ts */
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { goalsTable, withResults } from './table.ts';
+import { goalsTable } from './table.ts';
 
 function tableOf(name: string, etcd: number[], edgestore: number[]): string {
   const figures = [
@@ -31,12 +30,4 @@ test('watchers are served only if they are in every round, whatever etcd does', 
 
 test('no goal is reached without figures', () => {
   assert.doesNotMatch(goalsTable([], 1), /reached/);
-});
-
-test('new results replace the old ones, and nothing else in the report', () => {
-  const report = readFileSync(new URL('../../../docs/reports/speed.md', import.meta.url), 'utf8');
-  const once = withResults(report, 'new');
-  assert.equal(withResults(withResults(report, 'old'), 'new'), once);
-  assert.equal(once.slice(0, once.indexOf('<!--')), report.slice(0, report.indexOf('<!--')));
-  assert.equal(once.slice(once.lastIndexOf('<!--')), report.slice(report.lastIndexOf('<!--')));
 });

@@ -1,18 +1,8 @@
-/** The table of the goals, and its place in the report. */
+/** The table of the goals. */
 import type { System } from '../round.ts';
 import { median, show } from '../table.ts';
 import { goals } from './goals.ts';
 import type { Figure, Goal } from './goals.ts';
-
-const BEGIN = '<!-- Begin of the generated results. -->';
-const END = '<!-- End of the generated results. -->';
-
-/** Replaces the results in the report, and keeps the text around them. */
-export function withResults(report: string, results: string): string {
-  const [begin, end] = [report.indexOf(BEGIN), report.indexOf(END)];
-  if (begin < 0 || end < begin) throw new Error(`the report lacks the lines ${BEGIN} and ${END}`);
-  return `${report.slice(0, begin)}${BEGIN}\n\n${results}\n\n${report.slice(end)}`;
-}
 
 /** A Markdown table with a row for each goal. The ratio is that of the medians over all rounds. */
 export function goalsTable(figures: readonly Figure[], scale: number): string {

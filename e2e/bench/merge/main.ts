@@ -8,9 +8,9 @@
  * changes. Each round has a new store (round.ts). The result is the median of the ratios of all rounds.
  */
 import { execFileSync } from 'node:child_process';
-import { writeFileSync } from 'node:fs';
 import { cpus } from 'node:os';
 import { parseArgs } from 'node:util';
+import { writeReport } from '../../support/reports.ts';
 import { memory } from './memory.ts';
 import { median, round } from './round.ts';
 import type { MergeFigures } from './round.ts';
@@ -123,8 +123,4 @@ ${row('get, one client, p50 ms', 'getMs', 3)}
 ${row(`updates a second, ${CLIENTS} clients`, 'puts', 0)}
 `;
 console.log(text);
-if (options.report)
-  writeFileSync(
-    new URL(`../../../docs/reports/merge-cost-${new Date().toISOString().slice(0, 10)}.md`, import.meta.url),
-    text,
-  );
+if (options.report) writeReport(`merge-cost-${new Date().toISOString().slice(0, 10)}.md`, text);

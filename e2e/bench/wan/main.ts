@@ -5,12 +5,12 @@
  *   npm run bench:wan -- [--members 3,5] [--systems etcd,edgestore] [--delay 25] [--puts 2000]
  *                        [--cut 30] [--lag 10] [--report]
  *
- * --report writes docs/reports/wan-DATE.md. The exit code is 1 if an expectation was not met.
+ * --report writes dist/reports/wan-DATE.md. The exit code is 1 if an expectation was not met.
  */
-import { writeFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
-import { ROOT, edgestoreLauncher } from '../../support/edgestore.ts';
+import { edgestoreLauncher } from '../../support/edgestore.ts';
 import { etcdLauncher } from '../../support/etcd.ts';
+import { writeReport } from '../../support/reports.ts';
 import { TempDir } from '../../support/temp.ts';
 import { lag } from './lag.ts';
 import { latencies, leader, partition } from './phases.ts';
@@ -66,6 +66,5 @@ for (const members of values.members.split(',').map(Number)) {
 const command = `npm run bench:wan -- ${process.argv.slice(2).join(' ')}`.trim();
 const text = report(outcomes, delayMs, command, (Date.now() - started) / 1_000);
 console.log(text);
-if (values.report)
-  writeFileSync(`${ROOT}/docs/reports/wan-${new Date().toISOString().slice(0, 10)}.md`, text);
+if (values.report) writeReport(`wan-${new Date().toISOString().slice(0, 10)}.md`, text);
 process.exitCode = verdicts(outcomes, delayMs).every(({ met }) => met) ? 0 : 1;

@@ -2,17 +2,16 @@
  * A HorizontalPodAutoscaler scales an EdgeStore from 2 replicas to 5 under read load, and back to 2 without
  * it. Clients write at every replica, and watch at every replica and at the Service all the time. The readers
  * keep their connections, so new replicas get their share only because the operator moves them. --report
- * writes docs/reports/autoscaling.md and .svg.
+ * writes a page and a plot to dist/reports/.
  *
  *   node e2e/operator/scaling/main.ts [--name e2e-hpa] [--keep] [--rate 1200] [--report]
  */
-import { mkdirSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Rpc } from '../../robustness/shared/rpc.ts';
 import { DrainWatch, createStore, install, restrictedNamespace } from '../install.ts';
-import { ROOT, RealCluster, until } from '../real-cluster.ts';
+import { writeReport } from '../../support/reports.ts';
+import { RealCluster, until } from '../real-cluster.ts';
 import { Steps, expect } from '../steps.ts';
 import { prefixEnd } from '../store.ts';
 import { Traffic } from '../traffic/traffic.ts';
@@ -235,10 +234,8 @@ await steps.run('Events show all steps in order', async () => {
 });
 
 if (values.report) {
-  const folder = join(ROOT, 'docs/reports');
-  mkdirSync(folder, { recursive: true });
-  writeFileSync(
-    join(folder, 'autoscaling.svg'),
+  writeReport(
+    'autoscaling.svg',
     graph(
       'A HorizontalPodAutoscaler scales an EdgeStore from 2 replicas to 5 and back',
       sampler.samples,
@@ -259,8 +256,8 @@ if (values.report) {
     ['load with 5 replicas', full],
     ['after the load', sampler.samples.filter(({ t }) => t >= (marks[2]?.t ?? Infinity))],
   ];
-  writeFileSync(
-    join(folder, 'autoscaling.md'),
+  writeReport(
+    'autoscaling.md',
     [
       '# Autoscaling in both directions',
       '',

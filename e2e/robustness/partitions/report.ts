@@ -1,4 +1,4 @@
-/** The report of a long run, for docs/reports. */
+/** The report of a long run. */
 import { cpus } from 'node:os';
 import { execFileSync } from 'node:child_process';
 

@@ -1,5 +1,5 @@
 /**
- * Real replicas with real TCP and TLS behind slow lines (docs/reports/slow-links.md). The simulation models
+ * Real replicas with real TCP and TLS behind slow lines (docs/performance.md). The simulation models
  * neither TCP nor a line that several connections share, and the proxies of other suites end TCP.
  *
  *   node e2e/robustness/slow-links/main.ts [--only REGEXP]
