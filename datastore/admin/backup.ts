@@ -75,8 +75,8 @@ export const backupUsage = usage(
       LOCATION is a path, or s3://BUCKET/KEY. If it ends with a slash, it is a folder: create names the file
       after the time, and restore takes the newest backup. Give each store a folder of its own.`,
     `
-      S3 is configured like the AWS CLI: with a profile, or with $AWS_ENDPOINT_URL, $AWS_REGION, $AWS_CA_BUNDLE,
-      $AWS_ACCESS_KEY_ID and $AWS_SECRET_ACCESS_KEY. $TMPDIR must have space for one backup.`,
+      S3 is configured like the AWS CLI: with a profile, or with $AWS_ENDPOINT_URL, $AWS_REGION,
+      $AWS_CA_BUNDLE, $AWS_ACCESS_KEY_ID and $AWS_SECRET_ACCESS_KEY. $TMPDIR must hold one backup.`,
   ],
   flags,
 );

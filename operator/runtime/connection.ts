@@ -6,7 +6,7 @@ import type { Clock } from '../../datastore/host/host.ts';
 import { AGENT_OPTIONS } from './apiserver-connection.ts';
 import type { ApiserverConnection, ServiceAccount } from './apiserver-connection.ts';
 import { chooseContext, kubeconfigPaths } from './kubeconfig-files.ts';
-import type { Environment, KubeconfigFlags } from './kubeconfig-files.ts';
+import type { ProcessVariables, KubeconfigFlags } from './kubeconfig-files.ts';
 
 /** The service account that a token of the kubelet names; undefined for other tokens. */
 export function accountOf(token: string): ServiceAccount | undefined {
@@ -60,7 +60,7 @@ function inCluster(clock: Clock): ApiserverConnection {
 export async function connectLikeKubectl(
   flags: KubeconfigFlags,
   clock: Clock,
-  environment: Environment = process.env,
+  environment: ProcessVariables = process.env,
 ): Promise<ApiserverConnection> {
   const chosen = chooseContext(flags, environment);
   const ownNamespace = inPod() ? environment['POD_NAMESPACE'] || podNamespace() : undefined;

@@ -8,7 +8,7 @@ import { KubeConfig } from '@kubernetes/client-node';
 import { AGENT_OPTIONS } from './apiserver-connection.ts';
 import type { ApiserverConnection, CredentialHeaders } from './apiserver-connection.ts';
 import { PLUGIN_PROVIDER, credentialPlugin } from './credential-plugin.ts';
-import type { ChosenContext, ClusterEntry, Environment, UserEntry } from './kubeconfig-files.ts';
+import type { ChosenContext, ClusterEntry, ProcessVariables, UserEntry } from './kubeconfig-files.ts';
 import { proxyFromEnvironment } from './proxy.ts';
 
 /** The library knows only `as`. */
@@ -55,7 +55,7 @@ function libraryConfig(cluster: ClusterEntry, { exec, ...user }: UserEntry): Kub
 /** @throws Error if a file that the context names cannot be read, or its credential plugin fails */
 export async function connectWith(
   chosen: ChosenContext,
-  environment: Environment,
+  environment: ProcessVariables,
 ): Promise<ApiserverConnection> {
   const written = chosen.cluster.server;
   const address = written.includes('://') ? written : `http://${written}`;

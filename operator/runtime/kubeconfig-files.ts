@@ -7,7 +7,7 @@ import { homedir } from 'node:os';
 import { delimiter, dirname, join, resolve } from 'node:path';
 import { loadAll } from 'js-yaml';
 
-export type Environment = Readonly<Record<string, string | undefined>>;
+export type ProcessVariables = Readonly<Record<string, string | undefined>>;
 
 /** The flags of kubectl with these names. An empty one counts as absent. */
 export interface KubeconfigFlags {
@@ -57,16 +57,16 @@ export interface ChosenContext {
   readonly namespace: string | undefined;
 }
 
-type Fields = Record<string, unknown>;
+type YamlMapping = Record<string, unknown>;
 interface KubeconfigFile {
   readonly path: string;
-  readonly content: Fields;
+  readonly content: YamlMapping;
 }
 
 const PATH_FIELDS = ['certificate-authority', 'client-certificate', 'client-key', 'tokenFile'];
 
 /** The files that kubectl would read, whether they exist or not. */
-export function kubeconfigPaths(flags: KubeconfigFlags, environment: Environment): string[] {
+export function kubeconfigPaths(flags: KubeconfigFlags, environment: ProcessVariables): string[] {
   if (flags.kubeconfig) return [flags.kubeconfig];
   const listed = environment['KUBECONFIG'];
   if (listed) return listed.split(delimiter).filter((path) => path !== '');
@@ -81,7 +81,7 @@ function readKubeconfig(path: string): KubeconfigFile {
     // With `json`, the last of two equal keys wins.
     const content = loadAll(text, { json: true })[0] ?? {};
     if (typeof content !== 'object' || Array.isArray(content)) throw new Error('it is not a YAML mapping');
-    return { path, content: content as Fields };
+    return { path, content: content as YamlMapping };
   } catch (error) {
     // The further lines quote the file, which may show a token.
     const [reason] = (error as Error).message.split('\n');
@@ -90,7 +90,7 @@ function readKubeconfig(path: string): KubeconfigFile {
 }
 
 /** Drops empty fields, and resolves paths against the folder of the file. */
-function normalized(entry: Fields, folder: string): Fields {
+function normalized(entry: YamlMapping, folder: string): YamlMapping {
   const fields = Object.fromEntries(Object.entries(entry).filter(([, value]) => (value ?? '') !== ''));
   for (const name of PATH_FIELDS) if (name in fields) fields[name] = resolve(folder, String(fields[name]));
   const exec = fields['exec'] as Partial<ExecEntry> | undefined;
@@ -100,13 +100,13 @@ function normalized(entry: Fields, folder: string): Fields {
 }
 
 /** The first file with an entry of this name provides all of it. */
-function findEntry(files: readonly KubeconfigFile[], kind: string, name: string): Fields | undefined {
+function findEntry(files: readonly KubeconfigFile[], kind: string, name: string): YamlMapping | undefined {
   for (const { path, content } of files) {
     const entries = content[`${kind}s`] ?? [];
     if (!Array.isArray(entries)) throw new Error(`${kind}s in the kubeconfig ${path} is not a list`);
-    const [found, second] = (entries as (Fields | null)[]).filter((entry) => entry?.['name'] === name);
+    const [found, second] = (entries as (YamlMapping | null)[]).filter((entry) => entry?.['name'] === name);
     if (second) throw new Error(`the kubeconfig ${path} has two ${kind}s with the name "${name}"`);
-    if (found) return normalized((found[kind] ?? {}) as Fields, dirname(path));
+    if (found) return normalized((found[kind] ?? {}) as YamlMapping, dirname(path));
   }
   return undefined;
 }
@@ -115,10 +115,13 @@ function findEntry(files: readonly KubeconfigFile[], kind: string, name: string)
  * @returns undefined if the files select nothing: none exists, or none has a current context
  * @throws Error if a file is invalid, or lacks what is selected
  */
-export function chooseContext(flags: KubeconfigFlags, environment: Environment): ChosenContext | undefined {
+export function chooseContext(
+  flags: KubeconfigFlags,
+  environment: ProcessVariables,
+): ChosenContext | undefined {
   const paths = kubeconfigPaths(flags, environment);
   const files = (flags.kubeconfig ? paths : paths.filter((path) => existsSync(path))).map(readKubeconfig);
-  const required = (kind: string, name: string): Fields => {
+  const required = (kind: string, name: string): YamlMapping => {
     const entry = findEntry(files, kind, name);
     if (entry !== undefined) return entry;
     throw new Error(`the kubeconfig ${paths.join(delimiter)} has no ${kind} "${name}"`);

@@ -3,7 +3,7 @@
  * does not know CIDR ranges in NO_PROXY, which is how most clusters are exempted.
  */
 import { BlockList, isIP } from 'node:net';
-import type { Environment } from './kubeconfig-files.ts';
+import type { ProcessVariables } from './kubeconfig-files.ts';
 
 const familyOf = (address: string): 'ipv4' | 'ipv6' => (isIP(address) === 6 ? 'ipv6' : 'ipv4');
 const unbracketed = (host: string): string => host.replace(/^\[|\]$/g, '');
@@ -30,7 +30,7 @@ function exempts(entry: string, host: string, port: string): boolean {
 }
 
 /** The URL of the proxy for `server`; undefined for a direct connection. */
-export function proxyFromEnvironment(server: URL, environment: Environment): string | undefined {
+export function proxyFromEnvironment(server: URL, environment: ProcessVariables): string | undefined {
   const variable = (name: string): string => environment[name] || environment[name.toLowerCase()] || '';
   const secure = server.protocol === 'https:';
   const proxy = variable(secure ? 'HTTPS_PROXY' : 'HTTP_PROXY');

@@ -1,6 +1,6 @@
 /**
  * Profile, region, keys and CA as the AWS CLI resolves them. The SDK alone ignores AWS_DEFAULT_REGION and
- * AWS_CA_BUNDLE, prefers AWS_PROFILE to keys in the environment, and asks EC2's metadata service for a region.
+ * AWS_CA_BUNDLE, prefers AWS_PROFILE to keys in the environment, and asks EC2's metadata for a region.
  */
 import { readFile } from 'node:fs/promises';
 import { getCACertificates } from 'node:tls';

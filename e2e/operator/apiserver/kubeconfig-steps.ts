@@ -1,4 +1,4 @@
-/** With the same kubeconfig, the plugin and the operator arrive where the real kubectl does, as the same user. */
+/** With the same kubeconfig, plugin and operator arrive where the real kubectl does, as the same user. */
 import assert from 'node:assert/strict';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';

@@ -1,4 +1,4 @@
-/** Test cases for what the CRDs and the chart of each release accepted. They need the repository's history. */
+/** Test cases for what the CRDs and the chart of each release accepted. They need the Git history. */
 import assert from 'node:assert/strict';
 import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { load } from 'js-yaml';

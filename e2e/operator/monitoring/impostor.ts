@@ -1,4 +1,4 @@
-/** Stands for an etcd, or another operator: it has all metrics of a program except those of EdgeStore alone. */
+/** Stands for an etcd or another operator: it has all metrics of a program but those of EdgeStore alone. */
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
