@@ -31,7 +31,7 @@ The etcd project tests its releases with the packages \`common\` and \`e2e\` of 
 | --- | --- | --: | --: | --: | --: |
 ${packages.flatMap(countRows).join('\n')}
 
-The counts of \`common\` for EdgeStore are without the cases with TLS between members. Tests that are not run
+The counts of \`common\` for EdgeStore lack most cases with TLS between members. Tests that are not run
 cannot pass, and most would only end at their time limit. The result of every case is in
 [e2e/compatibility/common](../e2e/compatibility/common/).
 
