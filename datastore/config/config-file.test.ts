@@ -93,6 +93,7 @@ peer-transport-security:
     ['client-transport-security: {ca-file: x}', 'client-transport-security.trusted-ca-file?'],
     ['peer-transport-security: {data-dir: x}', '(did you mean data-dir?)'],
     ['client-transport-securty: {cert-file: x}', '(did you mean client-transport-security?)'],
+    ['# nothing', 'it is empty'],
     ['backend-batch-interval: 100', 'would be nanoseconds'],
   ])('%s causes a warning', (text, warning) =>
     expect(fromFile(text).warnings).toEqual([expect.stringContaining(warning)]),

@@ -126,5 +126,7 @@ export function fromFile(text: string): GivenOptions {
     }
   };
   takeAll('', document);
+  if (Object.keys(document).length === 0)
+    result.warnings.push('config file: it is empty, so the defaults apply');
   return result;
 }
