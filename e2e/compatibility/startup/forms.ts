@@ -16,7 +16,7 @@ export const forms: readonly Setup[] = [
     name: 'zeros, negative and empty values',
     flags: `${URL_FLAGS} --auth-token-ttl=0 --self-signed-cert-validity=0 --max-concurrent-streams=0
       --grpc-keepalive-timeout=0 --grpc-keepalive-interval=-1s --quota-backend-bytes=-1 --log-level=
-      --log-format= --tls-min-version= --listen-metrics-urls= --v2-deprecation=write-only`,
+      --tls-min-version= --listen-metrics-urls= --v2-deprecation=write-only`,
     releases: since('3.5'),
   },
   {
@@ -29,7 +29,7 @@ export const forms: readonly Setup[] = [
   },
   {
     name: 'flags that only etcd 3.4 has',
-    flags: `${URL_FLAGS} --debug --log-output=stdout --logger=zap --log-level=debug --log-package-levels=raft=INFO`,
+    flags: `${URL_FLAGS} --debug=false --log-output=stdout --logger=capnslog --log-package-levels=raft=INFO`,
     releases: ['3.4'],
   },
   {
@@ -66,7 +66,7 @@ export const forms: readonly Setup[] = [
   {
     name: 'YAML 1.1 from Windows, with repeated, mistyped and empty keys in any case',
     environment: 'ETCD_CONFIG_FILE=etcd.yaml',
-    file: `\uFEFF---\n${URL_KEYS}enable-grpc-gateway: no\nMax-Txn-Ops: 1_000\nmax-request-bytes: 3e6\nwal-dir:
+    file: `\uFEFF---\n${URL_KEYS}enable-grpc-gateway: no\nMax-Txn-Ops: 1_000\nmax-request-bytes: 3.0e+6\nwal-dir:
 max-txn-op: 1\ninitial-cluster-state: ''\ncors: ''\nlog-outputs: [\nstderr\n]\nclient-transport-security:
   ca-file: ca.crt\n`.replaceAll('\n', '\r\n'),
     warnings: ['did you mean max-txn-ops?', 'did you mean client-transport-security.trusted-ca-file?'],

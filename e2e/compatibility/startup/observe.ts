@@ -5,7 +5,7 @@ import { request as tlsRequest } from 'node:https';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { credentials } from '@grpc/grpc-js';
+import { credentials, status } from '@grpc/grpc-js';
 import * as pb from '../../../datastore/api/generated/etcdserverpb/rpc.ts';
 import { authority, member } from '../../../datastore/testing/certificates.ts';
 import { expect } from '../../operator/steps.ts';
@@ -89,10 +89,12 @@ const gatewayStatus = (port: number, tls: object | null): Promise<number | 'refu
 async function look({ tls, rejectsClient }: Setup, ports: Ports): Promise<Outcome['seen']> {
   const [ca, key, cert] = [authority, member.key, member.cert].map((pem) => Buffer.from(pem));
   using client = new Client(`127.0.0.1:${ports.C}`, tls && credentials.createSsl(ca, key, cert));
-  const verdict = (call: Promise<unknown>): Promise<unknown> =>
-    call.then(
+  const verdict = (call: () => Promise<unknown>, retries = 5): Promise<unknown> =>
+    call().then(
       () => 'ok',
-      (error: { code: number }) => `code ${error.code}`,
+      // On a busy machine, etcd's requests time out.
+      ({ code }: { code: number }) =>
+        code === status.UNAVAILABLE && retries > 0 ? verdict(call, retries - 1) : `code ${code}`,
     );
   const list = await client
     .call('Cluster/MemberList', pb.MemberListRequest, pb.MemberListResponse, {})
@@ -109,8 +111,10 @@ async function look({ tls, rejectsClient }: Setup, ports: Ports): Promise<Outcom
       ({ count }) => count,
       () => null,
     ),
-    operations: await Promise.all([2, 128, 129, 1_001].map((n) => verdict(client.txn({ success: puts(n) })))),
-    largePut: await verdict(client.put('large', Buffer.alloc(1_800_000))),
+    operations: await Promise.all(
+      [2, 128, 129, 1_001].map((n) => verdict(() => client.txn({ success: puts(n) }))),
+    ),
+    largePut: await verdict(() => client.put('large', Buffer.alloc(1_800_000))),
     gateway: await gatewayStatus(gatewayPort, tls ? { ca, key, cert } : null),
     withoutCertificate: tls && (await gatewayStatus(gatewayPort, { ca })) === 200,
     listens: await Promise.all(

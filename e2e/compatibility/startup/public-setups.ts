@@ -110,6 +110,8 @@ socket-options:
       ETCD_SERVICE_HOST=127.0.0.1
       ETCD_PORT_2379_TCP=tcp://127.0.0.1:$C`,
     warnings: ['variable ETCD_ON_K8S', 'variable ETCD_ROOT_PASSWORD'],
+    // etcd 3.4 cannot read a key in PKCS #8.
+    releases: since('3.5'),
   },
   {
     name: 'guides to Patroni',
