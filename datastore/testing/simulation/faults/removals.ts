@@ -4,6 +4,8 @@ import { limits } from '../../../base/limits.ts';
 import { logName } from '../../../replica/types.ts';
 import type { SimRandom } from '../../sim-random.ts';
 import { check } from '../checks/violation.ts';
+import { ClientSession, targetOf } from '../clients/session.ts';
+import { put } from '../clients/writes.ts';
 import type { SimCluster } from '../cluster/cluster.ts';
 import { memberId } from '../cluster/node-settings.ts';
 import type { SimNode } from '../cluster/node.ts';
@@ -14,6 +16,7 @@ const ATTEMPTS_MAX = 4;
 const LOOK_MS = 20;
 /** How long a removed replica goes on running, unless it ends by itself. */
 const AFTERMATH_MS = 2_000;
+const BURST_WRITES = 60;
 
 /**
  * Tells one member after the other to remove a member.
@@ -70,6 +73,7 @@ export async function removeUnderWrites(
     if (store!.self.slot === node.slot) return;
     wasInReach &&= replication!.reachable(node.slot) && replication!.awayMs(node.slot) < limits.relay_ms;
   };
+  cluster.background(() => writeInBurst(cluster, node));
   if (!(await removeMember(cluster, node, random, watch))) return;
   await cluster.sleep(AFTERMATH_MS);
   node.leave();
@@ -81,6 +85,17 @@ export async function removeUnderWrites(
         `${node.name} has acknowledged ${logName(log)} up to ${lamport}, and that was lost by its removal`,
     );
   cluster.counters.add('check removed under writes');
+}
+
+/** The other clients seldom write in the few milliseconds that a removal takes. */
+async function writeInBurst(cluster: SimCluster, node: SimNode): Promise<void> {
+  const client = new ClientSession(cluster, `burst${cluster.clock.monotonicMs()}`);
+  for (let n = 0; n < BURST_WRITES && cluster.busy && node.serving; n++) {
+    const to = targetOf(node);
+    await put(client, to).catch((error: unknown) => {
+      if (to.process.serving && !(error instanceof EtcdError)) throw error;
+    });
+  }
 }
 
 /** Removes one member under writes, at the first chance after a random time. */
