@@ -11,14 +11,14 @@ import { TempDir } from '../../support/temp.ts';
 import { edgestore, etcdctl } from '../snapshot/commands.ts';
 import { Client, puts } from './client.ts';
 
-const OPERATIONS = 20_000;
+/** In each of the three lists of a transaction: together more than the default bounds permit. */
+const OPERATIONS = 6_000;
 const KEY = Buffer.from('large');
 
+const base64 = (bytes: Buffer): string => bytes.toString('base64');
+
 async function post({ endpoint }: EtcdLike, path: string, request: object): Promise<Record<string, unknown>> {
-  const body = JSON.stringify(request, function (this: Record<string, unknown>, key, value: unknown) {
-    const original = this[key];
-    return Buffer.isBuffer(original) ? original.toString('base64') : value;
-  });
+  const body = JSON.stringify(request);
   const response = await fetch(`${endpoint}/v3/kv/${path}`, { method: 'POST', body });
   const text = await response.text();
   expect(response.ok, `${path} through the gateway: ${text.slice(0, 200)}`);
@@ -73,16 +73,18 @@ export async function checkRaisedLimits(requestMib: number): Promise<void> {
   const compare = keys.map((key) => ({ key, target_union: { $case: 'version', value: 0n } }));
   const written = await client.txn({ compare, success: puts(OPERATIONS), failure: puts(OPERATIONS) });
   expect(written.responses.length === OPERATIONS, 'the transaction lacks responses');
-  const jsonPuts = keys.map((key) => ({ request_put: { key, value: key } }));
+  const jsonPuts = keys.map(base64).map((key) => ({ request_put: { key, value: key } }));
   const json = await post(writer, 'txn', {
-    compare: keys.map((key) => ({ key, target: 'VERSION', result: 'EQUAL', version: '1' })),
+    compare: keys.map(base64).map((key) => ({ key, target: 'VERSION', result: 'EQUAL', version: '1' })),
     success: jsonPuts,
     failure: jsonPuts,
   });
   expect(json['succeeded'] === true, 'the transaction through the gateway has failed');
 
   await client.put('large', first);
-  const { events } = await watchedDuring(writer, () => post(writer, 'put', { key: KEY, value: second }));
+  const { events } = await watchedDuring(writer, () =>
+    post(writer, 'put', { key: base64(KEY), value: base64(second) }),
+  );
   expect(events[0]?.kv?.value.equals(second) === true, 'the event lacks the value');
   expect(events[0]?.prev_kv?.value.equals(first) === true, 'the event lacks the previous value');
   const { responses } = await client.txn({
@@ -90,8 +92,8 @@ export async function checkRaisedLimits(requestMib: number): Promise<void> {
   });
   const read = responses[0]?.response?.value as pb.RangeResponse;
   expect(read.kvs[0]?.value.equals(second) === true, 'a transaction cannot read it');
-  const { kvs } = (await post(writer, 'range', { key: KEY })) as { kvs: { value: string }[] };
-  expect(kvs[0]?.value === second.toString('base64'), 'the gateway cannot read it');
+  const { kvs } = (await post(writer, 'range', { key: base64(KEY) })) as { kvs: { value: string }[] };
+  expect(kvs[0]?.value === base64(second), 'the gateway cannot read it');
 
   await holds(peer, second, 'from its peer');
   await peer.stop();
