@@ -33,11 +33,14 @@ const RELEASES: readonly Release[] = [
 const WRITES_BETWEEN = 10;
 
 const keyOf = (name: string): string => `/registry/configmaps/default/${name}`;
-/** With the names in the order in which a merge writes them. */
 const configMap = (name: string, changes: Readonly<Record<string, string>>): string => {
   const data = { n0: 'old', n1: 'old', n2: 'old', ...changes };
   return `${JSON.stringify({ kind: 'ConfigMap', apiVersion: 'v1', metadata: { name, uid: name }, data })}\n`;
 };
+
+/** A merge may write the fields of an object in another order. */
+const parsed = (values: ReadonlyMap<string, string>): Map<string, unknown> =>
+  new Map([...values].map(([key, value]) => [key, key.startsWith('/registry/') ? JSON.parse(value) : value]));
 
 async function upgradeSingle({ commit, hasUsers }: Release): Promise<void> {
   await using dir = TempDir.create('upgrade-single');
@@ -79,7 +82,7 @@ class Sites implements Disposable {
   async converged(members = this.#cluster.members): Promise<void> {
     for (const member of members)
       await until(`${member.name} holds what was acknowledged, and the merges`, async () => {
-        assert.deepEqual(await all(this.at(member)), this.expected);
+        assert.deepEqual(parsed(await all(this.at(member))), parsed(this.expected));
         return true;
       });
   }
