@@ -149,6 +149,13 @@ export const suites: readonly Suite[] = [
     { tools: ['k8s', 's3'] },
   ),
   suite(
+    'robustness/rolling-upgrade',
+    'Upgrades from the first and the last release keep data, history and merges, with a site offline',
+    ['e2e/robustness/upgrade/rolling.ts'],
+    6,
+    { lane: 'second' },
+  ),
+  suite(
     'robustness/kept-deletions',
     'A replica with a small heap keeps deletions up to its limit, and survives the return of the member',
     ['e2e/robustness/kept-deletions/main.ts'],
