@@ -5,7 +5,7 @@
  *
  * Each case sends requests to the services of a real store in this process. It prints the longest turn in
  * milliseconds of processor time, first without garbage collections and then with them. No request may hold
- * the event loop for over 20 ms.
+ * the event loop for over 1 s (docs/limits.md).
  */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
