@@ -272,6 +272,22 @@ concurrently(
   },
 );
 
+for (const names of [
+  ['ip-10-0-1-10', 'ip-10-0-2-10'],
+  ['master-101', 'master-301'],
+])
+  concurrently(`${names[1]} joins ${names[0]} after "member add"`, async ({ ready, start }) => {
+    const places = await Promise.all(names.map(replicaUrls));
+    const [a, b] = places as [ReplicaUrls, ReplicaUrls];
+    await ready(start(a, [a], 'new'));
+    expect(await put(a, 'k', 'v')).toBe(200);
+    expect((await post(a, '/v3/cluster/member/add', JSON.stringify({ peerURLs: [b.peer] }))).status).toBe(
+      200,
+    );
+    await ready(start(b, places, 'existing'));
+    expect(await get(b, 'k')).toBe('v');
+  });
+
 concurrently('a replica serves again after its drain is cancelled', async ({ cluster }) => {
   const { places } = await cluster(2);
   const [a] = places as [ReplicaUrls, ReplicaUrls];
