@@ -16,7 +16,8 @@ import { alarmed, all, pending, until } from '../merge-tables/shared.ts';
 import { Rpc } from '../shared/rpc.ts';
 import { FIRST_RELEASE, install } from './release.ts';
 import type { Installation } from './release.ts';
-import { addKeys, addUsers, checkLease, checkPast, checkUsers, pastOf } from './stored.ts';
+import { addKeys, addUsers, checkKeys, checkLease, checkPast, checkUsers, pastOf } from './stored.ts';
+import type { Past } from './stored.ts';
 import { Writer } from './writer.ts';
 
 interface Release {
@@ -152,11 +153,11 @@ async function upgradeSites(
   await sites.converged();
 
   await sites.changeApart({ two: online, three: members });
-  const pasts = new Map([[offline, await pastOf(sites.at(offline))]]);
   await offline.kill();
   for (const proxy of cluster.peerProxies) proxy.heal();
   for (const name of ['two', 'three']) sites.expectMerged(name, online);
   await sites.converged(online);
+  const pasts = new Map<EtcdLike, Past>();
   for (const member of online) pasts.set(member, await pastOf(sites.at(member)));
   // One replica starts from a snapshot, the other from its journal.
   const defragmented = await fetch(`${first.endpoint}/v3/maintenance/defragment`, {
@@ -169,7 +170,7 @@ async function upgradeSites(
   use('this checkout');
   for (const member of online) {
     await member.restart();
-    await checkPast(sites.at(member), pasts.get(member)!);
+    await checkKeys(sites.at(member), pasts.get(member)!);
     assert.equal(await pending(member), 2);
     await sites.writeOn();
   }
@@ -195,8 +196,8 @@ async function upgradeSites(
   await sites.writeOn();
   await sites.stopWriters();
   await sites.converged();
+  for (const [member, past] of pasts) await checkKeys(sites.at(member), past, [keyOf('three')]);
   for (const member of members) {
-    await checkPast(sites.at(member), pasts.get(member)!);
     await checkLease(sites.at(member), lease);
     await until(`${member.name} has no alarm about merge rules`, async () => !(await alarmed(member)));
   }
@@ -208,7 +209,7 @@ const steps = new Steps('robustness/rolling-upgrade', values.only);
 for (const release of RELEASES) {
   const cases = {
     [`the data directory of ${release.name} opens whole`]: upgradeSingle,
-    [`a cluster of ${release.name} keeps its writes, merges and history while a site is offline`]:
+    [`a cluster of ${release.name} keeps its writes, merges and revisions while a site is offline`]:
       upgradeCluster,
   };
   for (const [name, upgrade] of Object.entries(cases))

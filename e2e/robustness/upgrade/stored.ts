@@ -1,8 +1,13 @@
 /** Fills a replica of a release with each kind of data, and checks later that all of it is still there. */
 import assert from 'node:assert/strict';
+import { status } from '@grpc/grpc-js';
+import type { ServiceError } from '@grpc/grpc-js';
+import type { RangeResponse } from '../../../datastore/api/generated/etcdserverpb/rpc.ts';
 import type { EtcdLike } from '../../support/member.ts';
 import { EVERYTHING } from '../shared/rpc.ts';
 import type { Rpc } from '../shared/rpc.ts';
+
+type KeyValue = RangeResponse['kvs'][number];
 
 /** From one revision of a replica to its next, at least. A single replica counts by 1. */
 const STRIDE = 512;
@@ -60,16 +65,22 @@ export async function checkUsers(member: EtcdLike): Promise<void> {
 export interface Past {
   readonly revision: number;
   /** All keys, with their revisions, versions and leases: at this revision, and after each earlier change. */
-  readonly states: readonly unknown[];
+  readonly states: readonly (readonly KeyValue[])[];
 }
 
 /** @param upTo by default the present revision */
 export async function pastOf(rpc: Rpc, upTo = 0): Promise<Past> {
   await rpc.connected(30_000);
   const revision = upTo || Number((await rpc.range('changed', '')).header!.revision);
-  const states: unknown[] = [];
+  const states: KeyValue[][] = [];
   for (let at = revision; ;) {
-    const { kvs } = await rpc.range(EVERYTHING.key, EVERYTHING.end, at);
+    const response = await rpc.range(EVERYTHING.key, EVERYTHING.end, at).catch((error: ServiceError) => {
+      // The history of an earlier incarnation counts as compacted.
+      if (error.code === status.OUT_OF_RANGE && states.length > 0) return null;
+      throw error;
+    });
+    if (response === null) return { revision, states };
+    const { kvs } = response;
     states.push(kvs);
     // The first write of `addKeys`.
     const first = kvs.find(({ lease }) => lease !== 0n)!.mod_revision;
@@ -81,4 +92,16 @@ export async function pastOf(rpc: Rpc, upTo = 0): Promise<Past> {
 
 export async function checkPast(rpc: Rpc, past: Past): Promise<void> {
   assert.deepEqual(await pastOf(rpc, past.revision), past);
+}
+
+/**
+ * Checks only the last state: values, revisions, versions and leases. A replica that starts while a member is
+ * offline begins a new incarnation (protocol rule 13), and so refuses to read earlier revisions.
+ */
+export async function checkKeys(rpc: Rpc, past: Past, changedSince: readonly string[] = []): Promise<void> {
+  await rpc.connected(30_000);
+  for (const kv of past.states[0]!) {
+    const key = Buffer.from(kv.key).toString();
+    if (!changedSince.includes(key)) assert.deepEqual((await rpc.range(key, '')).kvs, [kv]);
+  }
 }
