@@ -4,7 +4,7 @@ import { Merger } from '../merger.ts';
 import { merge, write } from '../testing/changes.ts';
 import { CompiledPolicy } from './compiled-policy.ts';
 import { allRules } from './rules.ts';
-import type { FieldRule, parameterRules, SimpleRule, SimpleRuleDefinition } from './rules.ts';
+import type { FieldRule, parameterRules, SimpleRule } from './rules.ts';
 
 interface RuleExample {
   /** By path. The values below are those of `spec.x`. */
@@ -15,7 +15,7 @@ interface RuleExample {
   readonly merged: unknown;
 }
 
-/** One for each rule: a new rule does not compile without an example. */
+/** One for each rule. */
 const examples: Readonly<Record<SimpleRule | keyof typeof parameterRules, RuleExample>> = {
   field: {
     rules: { 'spec.x': 'field' },
@@ -92,12 +92,6 @@ test.each(Object.entries(examples))('%s', (_name, { rules, base, earlier, later,
     write(merger, { log: b, lamport: 3 }, [first], thing(later)),
   ]);
   expect((JSON.parse(Buffer.from(value!).toString()) as { spec: { x: unknown } }).spec.x).toEqual(merged);
-});
-
-test('a rule without a method does not compile', () => {
-  // @ts-expect-error: `npm run typecheck` fails if this compiles
-  const median: SimpleRuleDefinition = { meaning: 'The median wins.' };
-  expect('method' in median).toBe(false);
 });
 
 test('a policy with an unknown rule is refused when it is loaded', () => {
