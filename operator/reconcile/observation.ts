@@ -145,7 +145,8 @@ export const primaryPods = (store: EdgeStore, { pods, reports, live, desired }: 
       return {
         name,
         uid,
-        ready: isReady(pod),
+        // Hibernation ends the pods one by one. Those that still run must not start a move.
+        ready: isReady(pod) && live?.replicas !== 0,
         deleting: deletionTimestamp !== undefined,
         running: isRunning(pod),
         draining:

@@ -67,6 +67,11 @@ export class PrimaryMover {
     }
     if (next.pod !== route.pod) {
       const moved = `${primaryServiceName(name)} leads to ${next.pod} instead of ${route.pod}`;
+      // Once the pod has ended, a clean shutdown looks like a deletion by force, or with its dead node.
+      const outcome =
+        step.type === 'handOver' && step.donors.includes(route.pod)
+          ? 'has handed over its writes'
+          : 'has ended. Unless it has shut down cleanly, its last writes may be missing';
       events.record(eventSubject(store), {
         action: 'MovePrimary',
         ...(isForced
@@ -75,7 +80,7 @@ export class PrimaryMover {
               reason: 'PrimaryFailedOver',
               note: `${moved}, without a handover: writes may be missing, and clients may remain there`,
             }
-          : { type: 'Normal', reason: 'PrimaryMoved', note: `${moved}, which has handed over its writes` }),
+          : { type: 'Normal', reason: 'PrimaryMoved', note: `${moved}, which ${outcome}` }),
       });
     }
     const isWaiting = !next.isOpen || needsSuccessor(next, pods);

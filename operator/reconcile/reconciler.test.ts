@@ -458,6 +458,41 @@ test('after a failover, the old primary loses its clients when it returns, once'
   expect(store.log.filter((entry) => entry === 'disconnectClients')).toHaveLength(1);
 });
 
+/** What Kubernetes does first when it deletes a pod. */
+function terminate(store: Fixture, name: string, fields: object = {}): void {
+  const { metadata } = store.informers.of('pod', KEY).get(name)!;
+  const deleted = { ...metadata, deletionTimestamp: '2026-01-01T00:00:00Z' };
+  update(store, 'pod', name, { metadata: deleted, ...fields });
+}
+
+test('hibernation keeps the primary, even if its pod ends first and returns last', async () => {
+  const store = await ready(edgestore());
+  store.change({ hibernated: true });
+  await store.reconcile();
+  for (const name of ['shop-0', 'shop-1', 'shop-2']) {
+    terminate(store, name);
+    await store.reconcile();
+  }
+  await reconcileFor(store, 60);
+  store.change({ hibernated: false });
+  await store.reconcile();
+  store.start(0, 1, 2);
+  update(store, 'pod', 'shop-0', { status: { phase: 'Pending' } });
+  await reconcileFor(store, 5);
+  expect(selected(store)).toBe('shop-0');
+});
+
+test('the Event does not claim a handover by a primary that has ended unobserved', async () => {
+  const store = await ready(edgestore());
+  terminate(store, 'shop-0', notReady);
+  store.start(1, 2);
+  await reconcileFor(store, 20);
+  expect(store.notes[store.events.indexOf('PrimaryMoved')]).toBe(
+    'shop-primary leads to shop-1 instead of shop-0, which has ended. ' +
+      'Unless it has shut down cleanly, its last writes may be missing',
+  );
+});
+
 test.each([{ logLevel: 'debug' }, { hibernated: true }, { replicas: 2 }] as const)(
   'a claim that is being deleted is reported, and %j waits',
   async (change) => {
