@@ -77,6 +77,12 @@ const flags = ['--look-interval', String(POLL_SECONDS)];
 await using first = await OperatorProcess.start(api, dir, 'first', flags);
 await until('an operator leads', 60, () => first.leads);
 await using second = await OperatorProcess.start(api, dir, 'second', flags);
+await until('the second operator serves its metrics', 120, () =>
+  second.metric('leader_election_master_status').then(
+    () => true,
+    () => false,
+  ),
+);
 const shop = new EdgeStores(api, 'shop');
 await shop.createNamespace();
 await lifecycleSteps(steps, shop, first, second);
