@@ -27,6 +27,10 @@ export class Liveness {
   readonly #beats = new Map<number, number>();
   /** When that beat last advanced here, or the member itself has sent something; monotonic. */
   readonly #heardMs = new Map<number, number>();
+  /** When the member itself last sent something; monotonic. */
+  readonly #directMs = new Map<number, number>();
+  /** Slots whose beats have gone on advancing since then. */
+  readonly #relayed = new Set<number>();
   /** Starts with the time of day, so that a restart is normally no step back. */
   #ownBeat: number;
 
@@ -61,6 +65,8 @@ export class Liveness {
   /** Something has arrived from the member in `slot` itself. */
   heard(slot: number, atMs = this.#clock.monotonicMs()): void {
     this.#heardMs.set(slot, Math.max(atMs, this.#heardMs.get(slot) ?? this.#startedMs));
+    this.#directMs.set(slot, atMs);
+    this.#relayed.delete(slot);
   }
 
   learn(slot: number, beat: number): void {
@@ -72,8 +78,17 @@ export class Liveness {
     }
     const known = this.#beats.get(slot);
     if (known !== undefined && ahead(beat, known) <= 0) return;
+    const now = this.#clock.monotonicMs();
     this.#beats.set(slot, beat);
-    this.#heardMs.set(slot, this.#clock.monotonicMs());
+    this.#heardMs.set(slot, now);
+    // The last beat of a member that has died may still arrive through others.
+    if (known !== undefined && now - (this.#directMs.get(slot) ?? -Infinity) > limits.relay_ms)
+      this.#relayed.add(slot);
+  }
+
+  /** Whether the member was last heard of only through others, whose links may hold its beats back. */
+  isRelayed(slot: number): boolean {
+    return this.#relayed.has(slot);
   }
 
   /** How long nothing has been heard of the member in `slot`, beyond `delayMs`. A restart resets the time. */

@@ -73,6 +73,28 @@ test('a member that is only in reach through a third one is drained, too', async
   await expectGoneWithoutLoss(cluster, node, keys);
 });
 
+test('so is one behind a metered link of that third member, which passes on few beats', async () => {
+  const cluster = await ScriptedCluster.start({ peerBandwidths: [{ name: 'r2', bytesPerS: 20_000 }] });
+  cluster.net.cut('r0', 'r2');
+  // After a restart, r0 knows of no metered link.
+  cluster.node(0).kill('process');
+  cluster.node(0).start();
+  await cluster.advance(40_000);
+  const { replication } = cluster.node(0).process!;
+  const isSilent = () => replication!.awayMs(cluster.store(2).self.slot) > limits.removal_silence_ms;
+  await cluster.waitUntil(
+    () => !isSilent(),
+    60_000,
+    () => 'no beat arrives',
+  );
+  await cluster.waitUntil(isSilent, 60_000, () => 'the beats are never late');
+  const node = cluster.node(2);
+  const keys = keepWriting(cluster, node, 20);
+  await remove(cluster, 0, 2);
+  expect(node.serving).toBe(false);
+  await expectGoneWithoutLoss(cluster, node, keys);
+});
+
 test('two members that are told to remove each other lose nothing', async () => {
   const cluster = await start();
   const nodes = [cluster.node(1), cluster.node(2)];

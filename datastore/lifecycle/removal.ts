@@ -182,11 +182,10 @@ export class Removal implements SafeRemoval, Service {
   /** The member, if it may be serving clients. */
   #running(id: bigint, silenceMs: number): ConfiguredMember | undefined {
     const { store, replication } = this.#parts;
-    return voters(store.membership.configuration).find(
-      (member) =>
-        member.id === id &&
-        (replication.reachable(member.slot) || replication.awayMs(member.slot) < silenceMs),
-    );
+    const member = voters(store.membership.configuration).find((voter) => voter.id === id);
+    if (member === undefined || replication.reachable(member.slot)) return member;
+    const limitMs = replication.gossip.liveness.isRelayed(member.slot) ? limits.silence_ms : silenceMs;
+    return replication.awayMs(member.slot) < limitMs ? member : undefined;
   }
 
   #isDraining({ name }: ConfiguredMember): boolean {
