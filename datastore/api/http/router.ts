@@ -34,7 +34,7 @@ export function router(
   };
 
   function route(request: HttpRequest, response: HttpResponse): void {
-    const url = parse(request.url ?? '/');
+    const url = parseTarget(request.url ?? '/');
     if (url === null) return sendError(response, 400, '400 Bad Request');
     const command = admin?.get(`${request.method} ${url.pathname}`);
     if (command !== undefined) return command(request, response, url);
@@ -80,7 +80,7 @@ export function router(
   }
 }
 
-function parse(target: string): URL | null {
+export function parseTarget(target: string): URL | null {
   try {
     // Not as a relative URL, in which `//v3/kv` would name the host v3.
     return new URL(target.startsWith('/') ? `http://localhost${target}` : target, 'http://localhost');

@@ -1,6 +1,6 @@
 import { afterEach, expect, test } from '@jest/globals';
 import { once } from 'node:events';
-import type { IncomingMessage } from 'node:http';
+import type { ClientRequest, IncomingMessage } from 'node:http';
 import { type ClientOptions, WebSocket } from 'ws';
 import { enableAuth } from '../../auth/testing/memory-auth.ts';
 import { errUnavailable } from '../../base/errors.ts';
@@ -97,6 +97,15 @@ test('--cors and --host-whitelist apply', async () => {
   expect(await Promise.all(origins.map((origin) => statusOf({ origin })))).toEqual([101, 101, 403, 403]);
   expect(await statusOf({})).toBe(101);
   expect(await statusOf({ headers: { host: 'rebound.test' } })).toBe(421);
+});
+
+test('a path that leads out of the gateway opens none, and is no admin request', async () => {
+  await start({ clientAdmin: new Map([['POST /admin/drain', (_request, response) => response.end()]]) });
+  for (const path of ['/v3/../admin/drain', '/v3/%2e%2e/admin/drain']) {
+    // The client would resolve the dots of a URL.
+    const finishRequest = (request: ClientRequest): void => void Object.assign(request, { path }).end();
+    expect(await statusOf({ finishRequest })).toBe(404);
+  }
 });
 
 test('there is none without the gateway', async () => {

@@ -6,6 +6,7 @@ import { EventEmitter } from 'node:events';
 import type { IncomingMessage } from 'node:http';
 import { type WebSocket, WebSocketServer } from 'ws';
 import type { PacedSocket } from './paced-socket.ts';
+import { parseTarget } from './router.ts';
 import type { HttpRequest, HttpResponse } from './types.ts';
 import { type WebAccess, isWebSocket, mayOpenWebSocket, refusedHost, trustsCookies } from './web-access.ts';
 
@@ -39,7 +40,9 @@ export function webSocketDoor({ handle, access, messageBytesMax }: WebSocketOpti
   return {
     accepts({ method, url = '', headers, socket }) {
       const request = { headers, socket: (socket as unknown as PacedSocket).socket };
-      const isGateway = method === 'GET' && /^\/v3(beta)?\//.test(url) && isWebSocket(request);
+      // As the router sees it: /v3/../admin/ must not turn a GET into the POST of an admin request.
+      const path = parseTarget(url)?.pathname ?? '';
+      const isGateway = method === 'GET' && /^\/v3(beta)?\//.test(path) && isWebSocket(request);
       return isGateway && refusedHost(request, access) === null && mayOpenWebSocket(request, access);
     },
     open(upgrade, socket, head) {
