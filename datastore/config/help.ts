@@ -88,7 +88,8 @@ ${rows.join('\n')}
 - in a configuration file in etcd's format, named by \`--config-file\`. As in etcd, all flags and environment
   variables are then ignored.
 
-Durations are written as in Go: \`10s\`, \`1h30m\`. [Starting like etcd](starting-like-etcd.md) lists what differs.
+Durations are written as in Go: \`10s\`, \`1h30m\`. [Starting like etcd](starting-like-etcd.md) lists what
+differs.
 
 ${tables.join('\n')}`;
 }

@@ -36,7 +36,7 @@ interface InitialClusterSettings {
 /** What follows from several options. */
 interface DerivedSettings extends InitialClusterSettings {
   readonly dataDir: string;
-  /** Stops a first start (own-member.ts). Absent if --initial-cluster has this replica as it is configured. */
+  /** Stops a first start (own-member.ts). Absent if --initial-cluster has this replica as configured. */
   readonly initialClusterMismatch?: InitialClusterMismatch | undefined;
   /** Never 0. Negative: no limit. */
   readonly quotaBytes: number;

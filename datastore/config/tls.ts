@@ -141,7 +141,8 @@ function tlsFiles(side: SideOptions, values: OptionValues, generatedDir: string)
   }
   if (allowedCommonNames.length > 0 && allowedHostnames.length > 0)
     throw new ConfigError(
-      `--${prefix || 'client-'}cert-allowed-cn and --${prefix || 'client-'}cert-allowed-hostname are mutually exclusive`,
+      `--${prefix || 'client-'}cert-allowed-cn and ` +
+        `--${prefix || 'client-'}cert-allowed-hostname are mutually exclusive`,
     );
   checkCipherSuites(cipherSuites);
   if (max !== '' && min > max)

@@ -2,7 +2,8 @@
 import { FROM_FILE, URL_FLAGS, URL_KEYS, since } from './setup.ts';
 import type { Setup } from './setup.ts';
 
-const HTTPS_FLAGS = `${URL_FLAGS.replace(/(client-urls=http):/g, '$1s:')} --cert-file=member.crt --key-file=member.key`;
+const HTTPS_FLAGS = `${URL_FLAGS.replace(/(client-urls=http):/g, '$1s:')}
+  --cert-file=member.crt --key-file=member.key`;
 const inFile = (keys: string): Pick<Setup, 'flags' | 'file'> => ({ flags: FROM_FILE, file: URL_KEYS + keys });
 
 export const forms: readonly Setup[] = [
@@ -21,8 +22,8 @@ export const forms: readonly Setup[] = [
   },
   {
     name: 'values that etcd replaces or does not check',
-    flags: `${URL_FLAGS} --bcrypt-cost=40 --metrics=all --backend-bbolt-freelist-type=hashmap --unsafe-no-fsync
-      --auto-compaction-mode=revision --auto-compaction-retention=5m --log-level=DEBUG
+    flags: `${URL_FLAGS} --bcrypt-cost=40 --metrics=all --backend-bbolt-freelist-type=hashmap
+      --unsafe-no-fsync --auto-compaction-mode=revision --auto-compaction-retention=5m --log-level=DEBUG
       --quota-backend-bytes=9223372036854775807 --max-request-bytes=1073741824 --max-txn-ops=0`,
     warnings: ['--bcrypt-cost=40', '--metrics=all', 'in mode revision', '--max-request-bytes is lowered'],
     releases: since('3.5'),
@@ -66,7 +67,8 @@ export const forms: readonly Setup[] = [
   {
     name: 'YAML 1.1 from Windows, with repeated, mistyped and empty keys in any case',
     environment: 'ETCD_CONFIG_FILE=etcd.yaml',
-    file: `\uFEFF---\n${URL_KEYS}enable-grpc-gateway: no\nMax-Txn-Ops: 1_000\nmax-request-bytes: 3.0e+6\nwal-dir:
+    file: `\uFEFF---\n${URL_KEYS}enable-grpc-gateway: no\nMax-Txn-Ops: 1_000
+max-request-bytes: 3.0e+6\nwal-dir:
 max-txn-op: 1\ninitial-cluster-state: ''\ncors: ''\nlog-outputs: [\nstderr\n]\nclient-transport-security:
   ca-file: ca.crt\n`.replaceAll('\n', '\r\n'),
     warnings: ['did you mean max-txn-ops?', 'did you mean client-transport-security.trusted-ca-file?'],

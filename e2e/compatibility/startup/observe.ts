@@ -1,4 +1,4 @@
-/** Starts a server with a setup as systemd would, and finds out what a client can see of its configuration. */
+/** Starts a server with a setup as systemd would, and finds out what a client sees of its configuration. */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { request } from 'node:http';
 import { request as tlsRequest } from 'node:https';

@@ -99,7 +99,7 @@ socket-options:
   },
   {
     name: "Bitnami's chart",
-    environment: `${variables(URL_FLAGS.replace('client-urls=http://127.0.0.1', 'client-urls=http://0.0.0.0'))}
+    environment: `${variables(URL_FLAGS.replace(/(?<=client-urls=http:\/\/)127\.0\.0\.1/, '0.0.0.0'))}
       ETCD_LOG_LEVEL=info
       ETCD_AUTH_TOKEN=jwt,priv-key=member.key,sign-method=ES256,ttl=10m
       ETCD_AUTO_TLS=false

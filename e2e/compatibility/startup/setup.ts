@@ -4,8 +4,8 @@ export const RELEASES = ['3.4', '3.5', '3.6', '3.7'] as const;
 export type Release = (typeof RELEASES)[number];
 
 /**
- * In all texts, $C, $P, $M and $H are free ports. Clients connect to $C. The working directory has ca.crt, and
- * member.crt and member.key for 127.0.0.1.
+ * In all texts, $C, $P, $M and $H are free ports. Clients connect to $C. The working directory has ca.crt,
+ * and member.crt and member.key for 127.0.0.1.
  */
 export interface Start {
   /** Separated by white space. */
