@@ -44,7 +44,12 @@ export async function plannedMoves(store: DeployedStore, image: string, director
     const [increments, turns] = [counter.acknowledged.length, locks.turns];
     await until('the clients make progress', 60, () =>
       Promise.resolve(counter.acknowledged.length > increments + 20 && locks.turns > turns + 1),
-    );
+    ).catch((error: unknown) => {
+      throw new Error(
+        `${String(error)}; ${counter.acknowledged.length - increments} increments (${counter.lastError}), ` +
+          `${locks.turns - turns} turns (${locks.lastError})`,
+      );
+    });
   };
   const moved = async (): Promise<void> => {
     primaries.push(await primaryOf(store, primaries.at(-1)));

@@ -10,6 +10,7 @@ import { expect } from '../steps.ts';
 import type { DeployedStore } from '../store.ts';
 
 const RETRY_MS = 100;
+const CALL_MS = 10_000;
 
 /**
  * Increments a counter by compare-and-swap. Each increment also writes a key of its own, so that even those
@@ -20,6 +21,7 @@ export class Counter {
   readonly acknowledged: string[] = [];
   /** The longest time without an increment. */
   longestPauseMs = 0;
+  lastError = '';
   private readonly prefix: string;
   private readonly loops: Promise<void>[];
   private lastMs = performance.now();
@@ -48,7 +50,7 @@ export class Counter {
   }
 
   private async increment(url: string, client: number): Promise<void> {
-    const rpc = new Rpc(url, {}, 5_000);
+    let rpc = new Rpc(url, {}, CALL_MS);
     const key = `${this.prefix}value`;
     for (let serial = 0; !this.stopped; serial++) {
       try {
@@ -63,7 +65,13 @@ export class Counter {
         this.longestPauseMs = Math.max(this.longestPauseMs, performance.now() - this.lastMs);
         this.lastMs = performance.now();
         await sleep(20);
-      } catch {
+      } catch (error) {
+        this.lastError = String(error);
+        // Unlike Go's client, this one waits for minutes if an attempt to connect gets no answer.
+        if (this.lastError.includes('DEADLINE_EXCEEDED')) {
+          rpc.close();
+          rpc = new Rpc(url, {}, CALL_MS);
+        }
         await sleep(RETRY_MS);
       }
     }
@@ -80,6 +88,7 @@ const CRITICAL_SECTION = 'mkdir "$0" || { echo overlap; exit; }; sleep 0.2; rmdi
  */
 export class Locks {
   turns = 0;
+  lastError = '';
   private readonly problems: string[] = [];
   private readonly lock: readonly string[];
   private readonly loops: Promise<void>[] = [];
@@ -140,7 +149,8 @@ export class Locks {
   private async takeTurns(directory: string): Promise<void> {
     const args = [...this.lock, '--ttl=5', '/locks/turns', '--', 'sh', '-c', CRITICAL_SECTION, directory];
     while (!this.stopped) {
-      const { stdout } = await run(tool('etcdctl'), args, { timeoutMs: 120_000 });
+      const { stdout, stderr } = await run(tool('etcdctl'), args, { timeoutMs: 120_000 });
+      if (stderr !== '') this.lastError = stderr.slice(-300);
       if (stdout.includes('overlap')) this.problems.push('two clients had the lock at the same time');
       if (stdout.includes('alone')) this.turns++;
       else await sleep(RETRY_MS);
