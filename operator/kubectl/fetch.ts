@@ -35,7 +35,7 @@ export interface StoreSummary {
   readonly desired: number;
   readonly ready: number;
   readonly phase?: string;
-  /** Set if the status, with its phase and conditions, does not match the spec or the pods. */
+  /** Set if the operator is down, or if the status does not match the spec or the pods. */
   readonly outdated?: true;
   /** The pod behind the Service NAME-primary. */
   readonly primary?: string;
@@ -47,6 +47,7 @@ export interface StoreSummary {
   readonly replicas: readonly ReplicaSummary[];
 }
 
+const OPERATOR_SELECTOR = 'app.kubernetes.io/name=edgestore-operator,app.kubernetes.io/component=operator';
 const METRICS_TIMEOUT_MS = 10_000;
 const METRICS_BYTES_MAX = 16 * 1_048_576;
 
@@ -150,6 +151,12 @@ export async function fetchStores(
     client.call({ method: 'GET', path, query: { labelSelector } });
   const found = await get(pathOf(kinds.edgestore, namespace, name));
   const stores = (name === undefined ? found['items'] : [found]) as EdgeStore[];
+  // Few users may list them, and an operator may run without a Deployment. Then nothing is known.
+  const operators = await get('/apis/apps/v1/deployments', OPERATOR_SELECTOR).then(
+    (list) => list['items'] as readonly { readonly status?: { readonly readyReplicas?: number } }[],
+    () => [],
+  );
+  const isOperatorDown = operators.length > 0 && operators.every(({ status }) => !status?.readyReplicas);
   return Promise.all(
     stores.map(async ({ metadata, spec, status }): Promise<StoreSummary> => {
       const pods = (await get(pathOf(kinds.pod, metadata.namespace), selectorText(metadata.name)))[
@@ -158,7 +165,9 @@ export async function fetchStores(
       const ready = pods.filter(isReady).length;
       const isOutdated =
         status?.phase !== undefined &&
-        ((status.observedGeneration ?? 0) < (metadata.generation ?? 0) || status.readyReplicas !== ready);
+        (isOperatorDown ||
+          (status.observedGeneration ?? 0) < (metadata.generation ?? 0) ||
+          status.readyReplicas !== ready);
       return {
         namespace: metadata.namespace,
         name: metadata.name,

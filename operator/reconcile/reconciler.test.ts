@@ -431,6 +431,7 @@ test('the primary loses its clients and sends its writes while the Service leads
   expect(selected(store)).toBe('shop-0');
   await reconcileFor(store, 1);
   expect([selected(store), store.status()?.primary]).toEqual(['none', undefined]);
+  expect(store.condition('Available')?.message).toContain('shop-primary leads to none');
   await reconcileFor(store, 3);
   expect(store.log.filter((entry) => entry !== 'status')).toEqual([
     'Service shop-primary',

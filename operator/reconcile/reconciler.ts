@@ -221,6 +221,7 @@ export class Reconciler {
       volumes: observed.volumes,
       reports,
       primary,
+      isPrimaryDown: ![...pods.values()].some((pod) => pod.metadata.name === primary && isReady(pod)),
       drain: scale.drain,
       scaleInBlocked: scale.scaleInBlocked,
       updating: rollout.updating,

@@ -38,6 +38,8 @@ export interface StatusInput {
   readonly reports: ReadonlyMap<number, ReplicaReport>;
   /** The pod that the Service NAME-primary leads to; undefined: none. */
   readonly primary?: string | undefined;
+  /** Whether that Service leads to no ready replica. */
+  readonly isPrimaryDown?: boolean;
   readonly drain: DrainRecord | null;
   readonly scaleInBlocked: Problem | null;
   readonly updating: boolean;

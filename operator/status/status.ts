@@ -12,7 +12,7 @@ import type {
   Phase,
 } from '../resource/status.ts';
 import { formatTime } from '../runtime/timestamps.ts';
-import { selectorText } from '../desired/names.ts';
+import { primaryServiceName, selectorText } from '../desired/names.ts';
 import type { Problem } from '../scale/plan.ts';
 import { allProblems } from './problems.ts';
 import { replicaStatus } from './replicas.ts';
@@ -60,14 +60,15 @@ function activity(input: StatusInput, replicas: readonly EdgeStoreReplicaStatus[
   return null;
 }
 
-function availableCondition({ pods, refused, hibernated }: StatusInput): BareCondition {
+function availableCondition({ pods, refused, hibernated, store, isPrimaryDown }: StatusInput): BareCondition {
   const ready = pods.filter((pod) => pod.ready).length;
   if (ready > 0)
     return condition(
       'Available',
       true,
       'ReplicasReady',
-      ready === 1 ? '1 replica is ready' : `${ready} replicas are ready`,
+      (ready === 1 ? '1 replica is ready' : `${ready} replicas are ready`) +
+        (isPrimaryDown === true ? `, but ${primaryServiceName(store.metadata.name)} leads to none` : ''),
     );
   if (refused === null && hibernated)
     return condition('Available', false, 'Hibernated', 'all replicas are stopped (spec.hibernated)');
