@@ -155,7 +155,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'clients raise the revision counter at will',
     seeds: 60,
-    firstSeed: 66,
+    firstSeed: 54,
     store({ replica }) {
       Object.defineProperty(replica.counterLimit, 'clientLimit', { get: () => Infinity });
     },

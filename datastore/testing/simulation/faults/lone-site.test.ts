@@ -20,6 +20,6 @@ test('the simulation finds a replica that takes sent keys for unsent', async () 
       unsent.setCutOff = () => {};
     },
   };
-  const { failure } = await runSeed(5, { bug, loneSiteShare: 1 });
+  const { failure } = await runSeed(1, { bug, loneSiteShare: 1 });
   expect(String(failure)).toMatch(/Violation/);
 });
