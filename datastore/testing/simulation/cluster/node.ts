@@ -6,6 +6,7 @@ import type { Disk, Host } from '../../../host/host.ts';
 import type { Conflict } from '../../../keyspace/conflict.ts';
 import { RemovedError, StaleDataError } from '../../../lifecycle/errors.ts';
 import type { Configuration } from '../../../membership/configuration.ts';
+import { defaultMergerOptions } from '../../../merge/merger.ts';
 import { ForgottenDeletionError } from '../../../replica/update-errors.ts';
 import { slotOf } from '../../../replica/types.ts';
 import type { LogId } from '../../../replica/types.ts';
@@ -362,6 +363,7 @@ export class SimNode {
     const onFatal = (error: unknown): void => this.processFailed(process, error);
     const log = traceLogger(trace, this.host);
     const { program } = process;
+    const table = simulation.options.defaultTable === true ? defaultMergerOptions : merging;
     if (stale !== null) await program.quarantineDataDir(disk, DATA_DIR, stale.peerURLs);
     const quarantined = await program.finishQuarantine(disk, DATA_DIR);
     const settings = settingsOf(this.#config, simulation.options, this.#joining || quarantined);
@@ -375,7 +377,7 @@ export class SimNode {
       settings,
       host,
       log,
-      { ...storeOptions, merging: program === present ? merging : simulation.earlierMerging, onConflict },
+      { ...storeOptions, merging: program === present ? table : simulation.earlierMerging, onConflict },
       onFatal,
     );
     if (process.dead) return;

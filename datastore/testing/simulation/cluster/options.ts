@@ -19,6 +19,11 @@ export interface SimOptions {
   readonly smallLimits: boolean;
   /** --peer-bandwidth */
   readonly peerBandwidths: readonly PeerBandwidth[];
+  /**
+   * Whether the replicas have the default merge table instead of that of checks/object-model.ts. That one is
+   * published, which fills a third of a small segment and counts towards the quota.
+   */
+  readonly defaultTable?: boolean;
 }
 
 export const defaultOptions: SimOptions = {

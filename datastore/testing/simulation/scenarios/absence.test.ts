@@ -36,6 +36,7 @@ knownDefect('an evicted site brings back its updates and deletions', {
 });
 
 knownDefect('an evicted site does not bring back a key that was deleted meanwhile', {
+  options: { defaultTable: true },
   async schedule(cluster) {
     await cluster.write(0, 'key', 'old');
     await whileAway(cluster, async () => {

@@ -28,7 +28,7 @@ test('a local write of a key that was replicated does not make the peers quarant
 });
 
 test('an earlier release may drop a replicated compact_rev_key once the peers have restarted', async () => {
-  const cluster = await ScriptedCluster.start();
+  const cluster = await ScriptedCluster.start({ defaultTable: true });
   await replicateCompactKey(cluster);
   for (const index of [1, 2]) {
     await cluster.answer(cluster.node(index).stop());

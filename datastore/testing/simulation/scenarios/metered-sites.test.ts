@@ -82,7 +82,7 @@ test('a catch-up at the lowest bandwidth uses one of two links', async () => {
 
 test('in a large cluster, too, reports wait for the next bundle', async () => {
   Object.assign(limits, { small_cluster_members: 1 });
-  const cluster = await start();
+  const cluster = await start({ defaultTable: true });
   const { messages } = cluster.net.stats;
   for (let second = 0; second < 40; second++) {
     await put(cluster, 0, ...renewal(cluster, { name: 'node', durationS: 40 }));

@@ -102,7 +102,7 @@ const isStored = (cluster: ScriptedCluster, index: number): boolean =>
   (cluster.store(index).keyspace.state.keys.get('deleted')?.storedWrites ?? 0) > 0;
 
 test('an old copy that wrote nothing brings back no deleted key after all others restarted', async () => {
-  const cluster = await ScriptedCluster.start();
+  const cluster = await ScriptedCluster.start({ defaultTable: true });
   await cluster.write(1, 'deleted', 'old');
   await cluster.synchronize();
   await cluster.advance(20_000);
