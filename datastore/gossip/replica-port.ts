@@ -22,9 +22,18 @@ export class ReplicaAdapter implements ReplicaPort {
   readonly #verifiedBy = new Set<LogId>();
 
   readonly #beforeResponse: () => Promise<void> | undefined;
+  readonly #isFromCopy: (held: Vector) => boolean;
 
-  /** @param beforeResponse called before a response of a peer is applied; a promise delays that */
-  constructor(replica: Replica, beforeResponse: () => Promise<void> | undefined = () => undefined) {
+  /**
+   * @param beforeResponse called before a response of a peer is applied; a promise delays that
+   * @param isFromCopy whether a member that holds this much has got it from a copy of this disk
+   */
+  constructor(
+    replica: Replica,
+    beforeResponse: () => Promise<void> | undefined = () => undefined,
+    isFromCopy: (held: Vector) => boolean = () => false,
+  ) {
+    this.#isFromCopy = isFromCopy;
     this.#replica = replica;
     this.#beforeResponse = beforeResponse;
   }
@@ -153,12 +162,13 @@ export class ReplicaAdapter implements ReplicaPort {
 
   /**
    * Whether the reports show that this data directory is an old copy: a member holds more of the current log
-   * or of an earlier one than it does, or this replica itself once held more than it does now.
+   * or of an earlier one than it does, or this replica itself once held more than it does now. It is treated
+   * alike if a copy has sent what this replica took for unsent.
    */
   #isStale({ sender, reports }: Frame): boolean {
     const own = this.#replica.log;
     for (const report of reports) {
-      if (this.#exceedsOwnLog(report.held)) return true;
+      if (this.#exceedsOwnLog(report.held) || this.#isFromCopy(report.held)) return true;
       // Only a peer's first report is believed without the record that proves it (protocol rule 25).
       if (report.log === sender && !this.#verifiedBy.has(sender) && this.#exceedsFormerLogs(report.held))
         return true;

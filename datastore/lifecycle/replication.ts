@@ -24,6 +24,7 @@ import { MembershipController } from './membership-controller.ts';
 import { describeCounterAhead, describeUnprovenReport, PeerAlarm } from './peer-alarm.ts';
 import { Salvage } from './salvage.ts';
 import { StrangerSearch } from './stranger-search.ts';
+import { UnsentSpans } from './unsent-spans.ts';
 
 export type ReplicationSettings = Pick<Settings, 'dataDir' | 'joining' | 'listenPeerUrls'> &
   Partial<
@@ -309,13 +310,17 @@ export class Replication implements Service {
     const settings = this.#settings;
     const { clock, random, net } = this.#host;
     const { membership, self, replica } = this.#store;
+    const spans = new UnsentSpans(this.#store);
+    replica.unsent.beforeFirstDeletion = (created) => spans.open(created);
     return new Gossip({
       clock,
       random,
       net,
       log: this.#log,
-      replica: new ReplicaAdapter(replica, () =>
-        this.gossip.state === 'existing' ? this.#store.floor.beforeCatchUp() : undefined,
+      replica: new ReplicaAdapter(
+        replica,
+        () => (this.gossip.state === 'existing' ? this.#store.floor.beforeCatchUp() : undefined),
+        (held) => spans.isFromCopy(held),
       ),
       self: { clusterId: membership.clusterId, memberId: self.id, name: self.name, slot: self.slot },
       listen: settings.listenPeerUrls.map(({ url }) => url),
@@ -327,7 +332,10 @@ export class Replication implements Service {
       responseBytesMax: memoryBytes() / 2,
       alarm: (alarm) => this.#onAlarm(alarm),
       onMemberLog: (slot, log) => this.#controller.learnMemberLog(slot, log),
-      onCutOff: (isCutOff) => replica.unsent.setCutOff(isCutOff),
+      onCutOff(isCutOff) {
+        replica.unsent.setCutOff(isCutOff);
+        if (!isCutOff) spans.close();
+      },
       holdsPulls: () => this.#verification.isSlow,
       onPeerReport: (hello) => this.#verification.confirm(hello),
       membership: this.#controller,

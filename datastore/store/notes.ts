@@ -21,6 +21,7 @@ export const noteNames = [
   'evictions',
   'salvage',
   'local-keys',
+  'unsent',
 ] as const;
 export type NoteName = (typeof noteNames)[number];
 

@@ -3,20 +3,24 @@
  * stable: dropping the put and the deletion equals never having written them. So a site that is cut off keeps
  * nothing of the pods, events and leases that come and go.
  *
- * This is known only in memory. A replica that restarts without its peers writes to a new log (rule 13) and
- * cannot drop the puts in the old one, so it could not use the knowledge. And a disk that is restored or
- * copied cannot carry a claim that has become false.
+ * The keys are known only in memory. A replica that restarts without its peers writes to a new log (rule 13)
+ * and cannot drop the puts in the old one, so it could not use the knowledge. lifecycle/unsent-spans.ts
+ * notices if a copy of the disk has sent them.
  */
 import { Space } from '../types.ts';
-import type { Key, LogRecord, RecordSink, RecordWrite, Write } from '../types.ts';
+import type { Key, LogRecord, RecordSink, RecordWrite, Stamp, Write } from '../types.ts';
 
 type SinkView = Pick<RecordSink, 'isStored' | 'isTombstoneRemovable'>;
 type KeyInSpace = Pick<Write, 'space' | 'key'>;
 
 export class UnsentKeys {
+  /** Called once in each time without links, before the first of these keys is deleted. */
+  beforeFirstDeletion: (oldestCreation: Stamp) => void = () => {};
   readonly #sink: SinkView;
   readonly #isAwaited: () => boolean;
   #isCutOff = false;
+  #oldestCreation: Stamp | null = null;
+  #hasDeleted = false;
   /** Keys that were put here without a link, when no log held a write of them. */
   readonly #created = { [Space.client]: new Set<Key>(), [Space.system]: new Set<Key>() };
   /** The same for system keys that were only deleted. These mark a record, such as the expiry of a lease. */
@@ -34,18 +38,27 @@ export class UnsentKeys {
     if (isCutOff) return;
     for (const keys of Object.values(this.#created)) keys.clear();
     this.#markers.clear();
+    this.#oldestCreation = null;
+    this.#hasDeleted = false;
   }
 
   /** Call it before a new record is applied to the sink. @param own it is being written here */
-  beforeRecord({ writes }: LogRecord, own: boolean): void {
+  beforeRecord({ log, lamport, writes }: LogRecord, own: boolean): void {
     if (!this.#isCutOff) return;
     // What has come over a link may still be applied after the link has ended.
     if (!own) return writes.forEach((write) => this.forget(write));
     if (!this.#isAwaited()) return;
     for (const write of writes) {
+      const { space, key, valueLength } = write;
+      if (valueLength < 0 && !this.#hasDeleted && this.#created[space].has(key)) {
+        this.#hasDeleted = true;
+        this.beforeFirstDeletion(this.#oldestCreation!);
+      }
       if (this.#sink.isStored(write)) continue;
-      if (write.valueLength >= 0) this.#created[write.space].add(write.key);
-      else if (write.space === Space.system) this.#markers.add(write.key);
+      if (valueLength >= 0) {
+        this.#created[space].add(key);
+        this.#oldestCreation ??= { log, lamport };
+      } else if (space === Space.system) this.#markers.add(key);
     }
   }
 

@@ -141,3 +141,25 @@ test('a key stays deleted if a clone has passed it on while the site was cut off
   cluster.expectEverywhere('later', 'value');
   expect(others.map((node, i) => storeOf(node).replica === replicas[i])).toEqual([true, true, true]);
 });
+
+test('the other members keep their data if a copy of the disk has only shown them a key', async () => {
+  const cluster = await ScriptedCluster.start();
+  await cutOff(cluster);
+  await cluster.write(0, 'key', 'value');
+  const clone = cluster.addClone(cluster.node(0));
+  await cluster.write(0, 'key', null);
+  await cluster.write(0, 'later', 'value');
+  await churn(cluster, 0, 20);
+  // Its verification fails, and it is stopped before it has started a log of its own.
+  cluster.net.cut(clone.host, 'r2');
+  clone.start();
+  const others = cluster.nodes.slice(1);
+  await cluster.everywhere('lacks the key', ({ keyspace }) => keyspace.get('key') !== null, [others[0]]);
+  clone.leave();
+  await cluster.advance(5_000);
+  const replicas = others.map((node) => storeOf(node).replica);
+  await heal(cluster);
+  cluster.expectEverywhere('key', null);
+  cluster.expectEverywhere('later', 'value');
+  expect(others.map((node, i) => storeOf(node).replica === replicas[i])).toEqual([true, true]);
+});
