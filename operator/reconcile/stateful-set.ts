@@ -10,7 +10,7 @@ import type { KubeObject } from '../runtime/objects.ts';
 import type { PendingEvent, Problem } from '../scale/plan.ts';
 import { planRollout } from '../scale/rollout.ts';
 import type { Rollout, RolloutInput } from '../scale/rollout.ts';
-import { hasCaughtUp } from '../status/lag.ts';
+import { hasCaughtUp } from '../replica/lag.ts';
 import { isReady } from '../status/pod.ts';
 
 /** Settings of the operator that end up in the pod template. */

@@ -11,7 +11,7 @@
 import type { PrimaryRoute } from '../desired/primary-service.ts';
 import { HANDOVER_MS, PRIMARY_PATIENCE_MS, SERVICE_SETTLE_MS } from '../limits.ts';
 import type { ReplicaReport } from '../replica/replica-api.ts';
-import { hasCaughtUp } from '../status/lag.ts';
+import { hasCaughtUp } from '../replica/lag.ts';
 
 export interface PrimaryPod {
   readonly name: string;

@@ -3,7 +3,7 @@ import { ordinalOf, podName } from '../desired/names.ts';
 import type { MemberReport, ReplicaReport } from '../replica/replica-api.ts';
 import type { EdgeStoreReplicaStatus, ReplicaStateName } from '../resource/status.ts';
 import { newestConfiguration } from '../scale/plan.ts';
-import { lagOf } from './lag.ts';
+import { lagOf } from '../replica/lag.ts';
 import type { PodState, StatusInput } from './input.ts';
 
 /** The fields of StatusInput that the state of the replicas depends on. */

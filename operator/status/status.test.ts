@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
 import { growth } from '../../datastore/testing/growth.ts';
 import { edgestore, reports } from '../testing.ts';
-import { hasCaughtUp, lagOf } from './lag.ts';
+import { hasCaughtUp, lagOf } from '../replica/lag.ts';
 import { computeStatus } from './status.ts';
 import type { StatusInput } from './input.ts';
 

@@ -1,6 +1,6 @@
 /** How far a replica is behind, according to the reports of all replicas. */
 import { BEHIND_S, CAUGHT_UP_S } from '../limits.ts';
-import type { ReplicaReport } from '../replica/replica-api.ts';
+import type { ReplicaReport } from './replica-api.ts';
 import type { LagBucket } from '../resource/status.ts';
 
 /** The lag of the replica `name`. `reports` contains only replicas that responded. */
