@@ -1,10 +1,10 @@
 /**
- * The parts of this disk's logs in which keys were dropped as never sent (protocol rule 8). This replica sends
- * such a span whole. A peer that holds only its beginning has it from a copy of the disk, and may show a key
- * whose deletion is gone. The replica then joins again, and its salvage repeats these deletions.
+ * The parts of this disk's logs in which keys were dropped as never sent (protocol rule 8). This replica
+ * sends such a span whole. A peer that holds only its beginning has it from a copy of the disk, and may show
+ * a key whose deletion is gone. The replica then joins again, and its salvage repeats these deletions.
  *
- * The note is `varuint n × { log, varuint first, varuint last }`: Lamport counters. `last` is 0 until the next
- * link comes up.
+ * The note is `varuint n × { log, varuint first, varuint last }`: Lamport counters. `last` is 0 until the
+ * next link comes up.
  */
 import { Reader, Writer } from '../base/bytes.ts';
 import { readLog, writeLog } from '../replica/log/vector.ts';
