@@ -76,6 +76,10 @@ export async function removeUnderWrites(
   cluster.background(() => writeInBurst(cluster, node));
   if (!(await removeMember(cluster, node, random, watch))) return;
   await cluster.sleep(AFTERMATH_MS);
+  // A member that was out of reach, and has restarted, may have joined again and salvaged its writes.
+  const listsNode = ({ process }: SimNode): boolean =>
+    process?.store?.membership.configuration.members.some(({ slot }) => slot === node.slot) === true;
+  if (!wasInReach && cluster.nodes.every(listsNode)) return;
   node.leave();
   if (!wasInReach) return;
   for (const { log, lamport } of records().filter((record) => record.acknowledged && !excused.has(record)))
