@@ -1,4 +1,5 @@
 /** Runs the guides for clusters of kubeadm, with the real kubeadm. */
+import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { makeCgroups, removeCgroups } from '../../hack/cluster/cgroups.ts';
 import { until } from '../operator/real-cluster.ts';
@@ -45,7 +46,7 @@ function objectChecks(node: Machine): Actions {
     remember: async () => (before = await objects()),
     async unchanged() {
       expect(before.length > 1_000, 'no objects were found');
-      expect(before === (await objects()), 'some objects have changed');
+      assert.equal(await objects(), before);
     },
   };
 }
@@ -110,6 +111,16 @@ async function failOver(from: Machine, to: Machine): Promise<void> {
   }
 }
 
+/** The controllers create service accounts and fill in roles, which the move must find complete. */
+function untilControllersRest(node: Machine): Promise<unknown> {
+  const kubectl = 'kubectl --kubeconfig /etc/kubernetes/admin.conf';
+  const objects = `$(${kubectl} get ${KINDS} -A -o yaml)`;
+  return untilSucceeds(
+    node,
+    `${kubectl} get sa default && seen=${objects} && sleep 10 && [ "$seen" = "${objects}" ]`,
+  );
+}
+
 /** Both guides, on a cluster that `kubeadm init` has created with etcd. */
 export async function runWithKubelets(show: boolean): Promise<string> {
   const images = kubeadmImages();
@@ -124,6 +135,7 @@ export async function runWithKubelets(show: boolean): Promise<string> {
         }),
       );
       await first.mustRun(`kubeadm init --config ${INIT_CONFIG}`);
+      await untilControllersRest(first);
       let count = 0;
       const actions: Actions = {
         ...objectChecks(first),
