@@ -12,6 +12,14 @@ export class Withdrawals {
   readonly #loaded = new WeakSet<KnownRecord>();
   /** For each withdrawn write, all writes of its key from the creation to the deletion that was dropped. */
   readonly #lives = new WeakMap<KnownWrite, readonly KnownVersion[]>();
+  readonly #all: (readonly KnownVersion[])[] = [];
+
+  /** Whether a copy of a disk has sent a write that was withdrawn. */
+  get wasPassedOn(): boolean {
+    return this.#all.some(
+      (life) => this.#wasLoaded(life) && life.some(({ record }) => this.#received.has(record)),
+    );
+  }
 
   received(record: KnownRecord): void {
     this.#received.add(record);
@@ -26,6 +34,7 @@ export class Withdrawals {
     const life = versions.filter(
       ({ record }) => record.log === created.log && record.lamport >= created.lamport,
     );
+    this.#all.push(life);
     // A copy of the disk may have sent them.
     const wasCopied = this.#wasLoaded(life);
     for (const { record, write } of life)

@@ -316,8 +316,9 @@ export class SimNode {
   processFailed(process: SimProcess, cause: unknown): void {
     if (this.process !== process || process.dead) return;
     const { trace, clock, counters } = this.#simulation;
-    // Only an old copy of a disk may lack a deletion that all others have collected.
-    const oldCopy = cause instanceof ForgottenDeletionError && (this.isClone || this.disk.restored);
+    // Only an old copy of a disk may lack a collected deletion, or a member that has the put from a copy.
+    const mayLack = this.isClone || this.disk.restored || this.#simulation.registry.withdrawals.wasPassedOn;
+    const oldCopy = cause instanceof ForgottenDeletionError && mayLack;
     if (oldCopy) counters.add('event old copy noticed late');
     const error = oldCopy ? this.#program.explainFatalError(cause, process.store!, DATA_DIR) : cause;
     const code = (error as { code?: unknown }).code;

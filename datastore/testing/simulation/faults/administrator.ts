@@ -18,7 +18,10 @@ export function followNoMajorityAlarm(cluster: SimCluster): void {
     const ids = named.split(' ').map((id) => BigInt(`0x${id}`));
     const voting = membership.configuration.members.filter(({ standing }) => standing === 'voting');
     const nodeOf = (id: bigint) => cluster.nodes.find(({ slot }) => memberId(slot) === id);
-    const left = voting.filter(({ id, log }) => log === null || nodeOf(id)?.disk.logs.has(log) === true);
+    const left = voting.filter(({ id, log }) => {
+      const disk = nodeOf(id)?.disk;
+      return log === null || (disk?.logs.has(log) === true && !disk.quarantining);
+    });
     if (left.some(({ id }) => ids.includes(id))) continue;
     // Others may have admitted it a moment ago. Removing it then would split the cluster.
     if (ids.some((id) => (nodeOf(id)?.process?.store?.membership.number ?? 0) > membership.number)) continue;
