@@ -109,6 +109,13 @@ export async function backupSteps(
         return options.length === 3 && options.every((each) => each === 'Prune=false,Delete=false');
       });
       await stores.remove('app');
+      // The unfinished backup fails now. A later step expects that the operator writes nothing.
+      await until('the backup and its Job have ended', 60, async () => {
+        const backups = await api.list(BACKUPS.replace('vault', 'gitops'));
+        const jobs = await api.list('/apis/batch/v1/namespaces/gitops/jobs');
+        const phases = backups.items.map(({ status }) => (status as { phase?: string } | undefined)?.phase);
+        return !phases.includes('Running') && jobs.items.length === 0;
+      });
     },
   );
 }
