@@ -4,6 +4,33 @@ import type { Suite } from './suite.ts';
 
 export const longSuites: readonly Suite[] = [
   suite(
+    'robustness/attacks',
+    'Attacks beside a kube-apiserver and writers: no failed health check, no lost write, memory stays flat',
+    ['e2e/robustness/attacks/main.ts', '--seconds', '45', '--each', '2'],
+    8,
+    { tools: ['k8s'], lane: 'alone', long: true },
+  ),
+  suite(
+    'bench/cluster-size',
+    'Puts and ranges beside etcd, with one and three members: no ratio has fallen by more than its spread',
+    ['e2e/bench/cluster-size/quick.ts'],
+    10,
+    { tools: ['etcd'], root: true, lane: 'alone', long: true },
+  ),
+  suite(
+    'operator/scaling',
+    'A HorizontalPodAutoscaler scales an EdgeStore from 2 replicas to 5 and back on a real cluster',
+    ['e2e/operator/scaling/main.ts'],
+    12,
+    {
+      tools: ['etcd', 'k8s', 'kubelet', 'cluster', 'helm'],
+      debian: ['containers'],
+      root: true,
+      lane: 'alone',
+      long: true,
+    },
+  ),
+  suite(
     'docs/guides-cluster',
     'The guide to a tenant control plane and the federated samples, on a real cluster',
     ['e2e/guides/cluster.ts'],
