@@ -20,6 +20,9 @@ test('the simulation finds a replica that takes sent keys for unsent', async () 
       unsent.setCutOff = () => {};
     },
   };
-  const { failure } = await runSeed(1, { bug, loneSiteShare: 1 });
+  // About one seed in five shows it, and each change of the replica changes which.
+  let failure = null;
+  for (let seed = 5; seed < 25 && failure === null; seed++)
+    ({ failure } = await runSeed(seed, { bug, loneSiteShare: 1 }));
   expect(String(failure)).toMatch(/Violation/);
 });
