@@ -240,6 +240,13 @@ export const longSuites: readonly Suite[] = [
     { long: true },
   ),
   suite(
+    'robustness/offline-apiserver',
+    'A replica that is cut off keeps no deletions of the pods and events of a real kube-apiserver',
+    ['e2e/robustness/year-offline/apiserver.ts'],
+    15,
+    { tools: ['k8s'], long: true },
+  ),
+  suite(
     'robustness/unattached',
     'A million overwrites at other replicas do not increase the memory of a replica without clients',
     ['e2e/robustness/unattached/main.ts'],
