@@ -17,12 +17,13 @@ import {
   decodeTable,
 } from './foreign-metadata.ts';
 import { encodeDeletions, encodeMetadata, encodeReplaced, OWN_DOT } from './merge-metadata.ts';
-import { defaultPolicy } from './policy/default-policy.ts';
+import { asReleased } from './policy/released-policy.ts';
 import type { Steps } from './steps.ts';
-import { hashOfTable, KnownTables, RELEASED_TABLES } from './tables.ts';
+import { defaultMergerOptions, hashOfTable, KnownTables, RELEASED_TABLES } from './tables.ts';
 import type { MergerOptions, MergeTable } from './tables.ts';
 import { dotsOfWrite, dotsOfWriteInSteps, dotsOfWriteOverMerge } from './write-dots.ts';
 
+export { defaultMergerOptions } from './tables.ts';
 export type { MergerOptions } from './tables.ts';
 
 /**
@@ -30,8 +31,6 @@ export type { MergerOptions } from './tables.ts';
  * with another version then keeps what its siblings have shown so far (store/merge-records.ts).
  */
 const RULES_VERSION = 5;
-
-export const defaultMergerOptions: MergerOptions = { prefix: '/registry/', policy: defaultPolicy };
 
 const NO_CONTEXT: Context = new Map();
 
@@ -50,6 +49,8 @@ export class Merger {
    * Otherwise the update would not merge with those at a member that has not changed its table yet.
    */
   keepsTables = false;
+  /** True while a member runs a release that knows only `tables.released`: new objects get that, too. */
+  hasReleasedMember = false;
   readonly #options: MergerOptions;
 
   constructor(options: MergerOptions = defaultMergerOptions) {
@@ -66,7 +67,8 @@ export class Merger {
   /** Whether a replica with this `hash`, of any version of the rules, has this prefix and a known table. */
   hasTableOf(hash: string): boolean {
     const released = this.prefix === defaultMergerOptions.prefix ? [...RELEASED_TABLES.values()] : [];
-    const known = [this.#options, ...released.map((policy) => ({ prefix: this.prefix, policy }))];
+    const policies = [this.#options.policy, asReleased(this.#options.policy), ...released];
+    const known = policies.map((policy) => ({ prefix: this.prefix, policy }));
     for (let version = RULES_VERSION; version > 0; version--)
       if (known.some((options) => hashOfTable(version, options) === hash)) return true;
     return false;
@@ -75,7 +77,7 @@ export class Merger {
   /** The table for a write over this head. */
   #tableAfter(before: EncodedHead | null): MergeTable {
     const kept = this.keepsTables ? this.tables.get(decodeTable(before?.mergeMetadata ?? null)) : null;
-    return kept ?? this.tables.own;
+    return kept ?? (this.hasReleasedMember ? this.tables.released : this.tables.own);
   }
 
   /**

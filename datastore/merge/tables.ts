@@ -10,6 +10,7 @@ import { FastDiff } from './diff/fast-path.ts';
 import { CompiledPolicy } from './policy/compiled-policy.ts';
 import { defaultPolicy } from './policy/default-policy.ts';
 import { parsePolicy } from './policy/file.ts';
+import { asReleased, releasedPolicy } from './policy/released-policy.ts';
 import type { Policy } from './policy/types.ts';
 import { schemaTable } from './schema/schema.ts';
 
@@ -18,15 +19,17 @@ const PATHS_VERSION = 2;
 
 /**
  * The tables of the releases with the default options, by id. Every replica knows them, so they are not
- * published. Before the default policy changes, its entry gets a copy of it.
+ * published, and neither is the default. Before a released default changes, a copy of it is added here.
  */
-export const RELEASED_TABLES: ReadonlyMap<number, Policy> = new Map([[0x859b3688, defaultPolicy]]);
+export const RELEASED_TABLES: ReadonlyMap<number, Policy> = new Map([[0x859b3688, releasedPolicy]]);
 
 export interface MergerOptions {
   /** Only keys with this prefix hold objects that merge. */
   readonly prefix: string;
   readonly policy: Policy;
 }
+
+export const defaultMergerOptions: MergerOptions = { prefix: '/registry/', policy: defaultPolicy };
 
 export interface MergeTable {
   /** Its name in merge metadata. */
@@ -64,18 +67,28 @@ const tableOf = (id: number, policy: Policy): MergeTable => ({
 export class KnownTables {
   /** The table that this replica is configured with. */
   readonly own: MergeTable;
+  /** The table that the releases up to 0.4.0 have under the same options. They know no other. */
+  readonly released: MergeTable;
   /** `own` for `learn` at other replicas; null if they know it anyway. */
   readonly publication: string | null;
   readonly #tables = new Map<number, MergeTable>();
 
   constructor(options: MergerOptions) {
-    const id = Number.parseInt(hashOfTable(PATHS_VERSION, options).slice(0, 8), 16);
-    for (const [released, policy] of RELEASED_TABLES) this.#tables.set(released, tableOf(released, policy));
-    this.own = tableOf(id, options.policy);
-    this.#tables.set(id, this.own);
-    this.publication = RELEASED_TABLES.has(id)
+    for (const [id, policy] of RELEASED_TABLES) this.#tables.set(id, tableOf(id, policy));
+    this.#add(defaultMergerOptions);
+    const builtIn = new Set(this.#tables.keys());
+    this.released = this.#add({ ...options, policy: asReleased(options.policy) });
+    this.own = this.#add(options);
+    const { id } = this.own;
+    this.publication = builtIn.has(id)
       ? null
       : JSON.stringify({ id, paths: PATHS_VERSION, policy: options.policy });
+  }
+
+  #add(options: MergerOptions): MergeTable {
+    const id = Number.parseInt(hashOfTable(PATHS_VERSION, options).slice(0, 8), 16);
+    if (!this.#tables.has(id)) this.#tables.set(id, tableOf(id, options.policy));
+    return this.#tables.get(id)!;
   }
 
   /** null if it is unknown. Objects that were written under such a table do not merge by field. */

@@ -1,9 +1,11 @@
 /** What clients have seen stays when the merge rules or the table of a replica change. */
 import { createHash } from 'node:crypto';
 import { describe, expect, test } from '@jest/globals';
+import { decodeTable } from '../merge/foreign-metadata.ts';
 import { defaultMergerOptions, Merger } from '../merge/merger.ts';
 import type { MergerOptions } from '../merge/merger.ts';
 import { parsePolicy } from '../merge/policy/file.ts';
+import { releasedPolicy } from '../merge/policy/released-policy.ts';
 import { hashOfTable, RELEASED_TABLES } from '../merge/tables.ts';
 import { Space } from '../replica/types.ts';
 import { withEarlierRules } from '../testing/earlier-rules.ts';
@@ -129,12 +131,23 @@ test('of writes under different tables the later one wins everywhere, and the ot
 
 test('a replica publishes no hash at which earlier releases would stop merging', async () => {
   const cluster = await withSiblings(defaultMergerOptions);
-  const ofFirstRelease = hashOfTable(2, defaultMergerOptions);
+  const ofFirstRelease = hashOfTable(2, { ...defaultMergerOptions, policy: releasedPolicy });
   const system = (key: string, value: string | null) => ({ ...put(key, value), space: Space.system });
   await cluster.write(0, system('merge/0', ofFirstRelease), system('merge/2', ofFirstRelease));
   const { keyspace, raisedAlarms } = await restart(cluster, 0, defaultMergerOptions);
   expect([keyspace.system.get('merge/0'), keyspace.siblings!.merger.lastWriterWins]).toEqual([null, false]);
   expect(raisedAlarms).toEqual(['MERGE-TABLES']);
+  // Those releases would take an object of another table for an opaque value.
+  const created = keyspace.siblings!.merger.metadataForWrite(null, configMap(base).value!, () => false);
+  expect(decodeTable(created)).toBe(0x859b3688);
+});
+
+test('a policy that extends the default has the table that a release made of it, too', () => {
+  const kinds = [...releasedPolicy.kinds, { kinds: ['ConfigMap'], merge: 'whole' as const }];
+  const then = new Merger({ prefix: '/other/', policy: { ...releasedPolicy, kinds } });
+  const now = new Merger({ ...wholeMaps, prefix: '/other/' });
+  expect([now.hasTableOf(then.hash), now.tables.released.id]).toEqual([true, then.tables.own.id]);
+  expect(now.tables.own.id).not.toBe(then.tables.own.id);
 });
 
 test.each([
@@ -151,7 +164,6 @@ test.each([
 });
 
 test('the table of the releases is still known', () => {
-  // If this fails, the default policy has changed: give its entry in RELEASED_TABLES a copy of the old one.
   const policy = JSON.stringify(RELEASED_TABLES.get(0x859b3688));
   expect(createHash('sha256').update(policy).digest('hex').slice(0, 16)).toBe('0eb988aea375013a');
   // Of 0.1.0 and of 0.4.0. They include the schema: when that changes, name them in `hasTableOf`.

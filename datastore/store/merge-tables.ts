@@ -105,6 +105,7 @@ export class MergeTables {
       const scope = scopeOf(this.#rules.value);
       const earlier = new Set(this.#earlier.values);
       this.#merger.keepsTables = differing.length > 0;
+      this.#merger.hasReleasedMember = earlier.size > 0;
       // A member that does not merge a key drops the siblings that have lost to the highest. And earlier
       // releases that differ from each other merge nothing.
       this.#merger.lastWriterWins =

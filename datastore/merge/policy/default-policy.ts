@@ -160,6 +160,7 @@ export const defaultPolicy: Policy = {
         'apps/ControllerRevision',
         'certificates.k8s.io/CertificateSigningRequest',
         'ResourceQuota',
+        'LimitRange',
         'policy/PodDisruptionBudget',
       ],
       merge: 'whole',

@@ -72,12 +72,9 @@ const whole = defaultPolicy.kinds.filter(
   ({ merge: how, kinds }) => how === 'whole' && !kinds.includes('builtin'),
 );
 const wholeKinds = whole.flatMap(({ kinds, light = false }) => kinds.map((kind) => ({ kind, light })));
-const builtinKinds = [
-  'LimitRange',
-  'PodTemplate',
-  'resource.k8s.io/ResourceClaim',
-  'scheduling.k8s.io/Workload',
-].map((kind) => ({ kind, light: false }));
+const builtinKinds = ['PodTemplate', 'resource.k8s.io/ResourceClaim', 'scheduling.k8s.io/Workload'].map(
+  (kind) => ({ kind, light: false }),
+);
 
 describe.each([...wholeKinds, ...builtinKinds])('kinds that merge whole: $kind', ({ kind, light }) => {
   const found = formats.flatMap((format) => sample(kind, format) ?? []);
