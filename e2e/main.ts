@@ -15,7 +15,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { writeProgram } from '../hack/build/program.ts';
-import { countLine, lastError, readResults, summary, writeResults } from './results.ts';
+import { REPORTER_FLAGS, countLine, lastError, readResults, summary, writeResults } from './results.ts';
 import type { Result } from './results.ts';
 import { suites } from './suites.ts';
 import type { Suite } from './suite.ts';
@@ -126,8 +126,8 @@ async function prepare(chosen: readonly Suite[]): Promise<SetupProblems> {
 }
 
 /**
- * Runs a suite and returns the results that it has written. If the process failed but none of its results
- * did, a failure is added.
+ * Runs a suite and returns the results that it has written. If the process failed for another reason than
+ * a failed step, a failure is added.
  * @param output a file for what it prints
  */
 async function runSuite(
@@ -150,7 +150,7 @@ async function runSuite(
     .find((problem) => problem !== undefined);
   if (setupProblem !== undefined) return [single('failed', setupProblem)];
   const { args, limitMinutes } = suite;
-  const problem = await run(process.execPath, args, {
+  const problem = await run(process.execPath, [...REPORTER_FLAGS, ...args], {
     limitMinutes,
     env: { E2E_RESULTS: resultsFile },
     output,
@@ -158,8 +158,8 @@ async function runSuite(
   const written = readResults(resultsFile);
   if (written === undefined) return [problem === '' ? single('passed', '') : single('failed', problem)];
   const results = written.map((result) => ({ ...result, suite: suite.name }));
-  const hasFailure = results.some((result) => result.status === 'failed');
-  return problem === '' || hasFailure ? results : [...results, single('failed', problem)];
+  const isExplained = /^exit code 1$/m.test(problem) && results.some(({ status }) => status === 'failed');
+  return problem === '' || isExplained ? results : [...results, single('failed', problem)];
 }
 
 /** All results in the order of the suites, and the time that each suite took. */

@@ -6,6 +6,15 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 
 export type Status = 'passed' | 'failed' | 'skipped';
 
+/** The exit code of a suite after an error outside of its steps. A failed step gives 1. */
+export const CRASH_EXIT_CODE = 70;
+
+/** The flags with which Node prints the results of `node:test`, and writes them to E2E_RESULTS. */
+export const REPORTER_FLAGS = ['spec', new URL('reporter.ts', import.meta.url).href].flatMap((reporter) => [
+  `--test-reporter=${reporter}`,
+  '--test-reporter-destination=stdout',
+]);
+
 export interface Result {
   readonly suite: string;
   readonly name: string;
@@ -75,7 +84,7 @@ export function fromJest(text: string, suite: string, root: string): Result[] {
   });
 }
 
-const firstLine = (text: string): string => text.trim().split('\n')[0] ?? '';
+export const firstLine = (text: string): string => text.trim().split('\n')[0] ?? '';
 
 const ERROR_CHARACTERS = 1_500;
 

@@ -3,15 +3,17 @@
  *
  *   node e2e/guides/cluster.ts [--name guides] [--keep] [--show]
  */
+import assert from 'node:assert/strict';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { kubeconfigPath } from '../../hack/cluster/kubeconfig.ts';
 import { load } from '../../hack/cluster/lifecycle.ts';
 import { install } from '../operator/install.ts';
-import { ROOT, RealCluster, until } from '../operator/real-cluster.ts';
-import { Steps, expect } from '../operator/steps.ts';
+import { ROOT, RealCluster } from '../operator/real-cluster.ts';
+import { hasFailed, step } from '../support/steps.ts';
 import { TempDir } from '../support/temp.ts';
+import { until } from '../support/until.ts';
 import { runGuide } from './guide.ts';
 import { kubernetesImage } from './node.ts';
 import { Machine } from './machine.ts';
@@ -50,10 +52,9 @@ const { values } = parseArgs({
     show: { type: 'boolean', default: false },
   },
 });
-const steps = new Steps('docs/guides-cluster');
 await using cluster = await RealCluster.start(values.name, values.keep);
 
-await steps.run('docs/guides/tenant-control-plane.md', async () => {
+await step('docs/guides/tenant-control-plane.md', async () => {
   cluster.loadImage();
   for (const [program, name] of Object.entries(IMAGES)) {
     const file = join(cluster.folder, `${program}.tar`);
@@ -75,36 +76,32 @@ await steps.run('docs/guides/tenant-control-plane.md', async () => {
   }
 });
 
-await steps.run(
-  'the federated samples form one store of six replicas, and a site can be scaled in',
-  async () => {
-    await using dir = TempDir.create('guide-federated');
-    const admin = await Machine.create('admin', dir.path, 'host');
-    try {
-      await admin.mustRun(
-        `export KUBECONFIG='${kubeconfigPath(cluster.settings)}'; cd '${ROOT}'; files=$(mktemp -d)`,
-      );
-      await admin.mustRun(FEDERATED);
-      await until(
-        'both EdgeStores are ready',
-        180,
-        async () =>
-          (await admin.mustRun('kubectl get est -A')).match(/(north|south) +3 +3 +True +Ready/g)?.length ===
-          2,
-      );
-      await admin.mustRun('kubectl scale edgestore south -n south --replicas 2');
-      await until('the southern site has two replicas', 180, async () =>
-        / south +2 +2 +True +Ready/.test(await admin.mustRun('kubectl get est -A')),
-      );
-      const members = await admin.mustRun('kubectl exec -n north north-0 -- edgestore member list');
-      const names = [...members.matchAll(/(north|south)-\d(?= )/g)].map(([name]) => name).join(' ');
-      expect(names === 'north-0 north-1 north-2 south-0 south-1', members);
-    } finally {
-      await admin.stop();
-    }
-  },
-);
+await step('the federated samples form one store of six replicas, and a site can be scaled in', async () => {
+  await using dir = TempDir.create('guide-federated');
+  const admin = await Machine.create('admin', dir.path, 'host');
+  try {
+    await admin.mustRun(
+      `export KUBECONFIG='${kubeconfigPath(cluster.settings)}'; cd '${ROOT}'; files=$(mktemp -d)`,
+    );
+    await admin.mustRun(FEDERATED);
+    await until(
+      'both EdgeStores are ready',
+      180,
+      async () =>
+        (await admin.mustRun('kubectl get est -A')).match(/(north|south) +3 +3 +True +Ready/g)?.length === 2,
+    );
+    await admin.mustRun('kubectl scale edgestore south -n south --replicas 2');
+    await until('the southern site has two replicas', 180, async () =>
+      / south +2 +2 +True +Ready/.test(await admin.mustRun('kubectl get est -A')),
+    );
+    const members = await admin.mustRun('kubectl exec -n north north-0 -- edgestore member list');
+    const names = [...members.matchAll(/(north|south)-\d(?= )/g)].map(([name]) => name).join(' ');
+    assert.equal(names, 'north-0 north-1 north-2 south-0 south-1', members);
+  } finally {
+    await admin.stop();
+  }
+});
 
-if (steps.failed) await cluster.diagnose('tenant-a');
+if (hasFailed()) await cluster.diagnose('tenant-a');
 await cluster[Symbol.asyncDispose]();
-process.exit(steps.failed ? 1 : 0);
+process.exit();

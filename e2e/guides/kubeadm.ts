@@ -2,9 +2,8 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { makeCgroups, removeCgroups } from '../../hack/cluster/cgroups.ts';
-import { until } from '../operator/real-cluster.ts';
-import { expect } from '../operator/steps.ts';
 import { TempDir } from '../support/temp.ts';
+import { until } from '../support/until.ts';
 import { runGuide } from './guide.ts';
 import { INIT_CONFIG, VIRTUAL_IP, kubeadmImages, prepareKubelet, prepareNodes } from './kubeadm-node.ts';
 import { Machine } from './machine.ts';
@@ -45,7 +44,7 @@ function objectChecks(node: Machine): Actions {
   return {
     remember: async () => (before = await objects()),
     async unchanged() {
-      expect(before.length > 1_000, 'no objects were found');
+      assert.ok(before.length > 1_000, 'no objects were found');
       assert.equal(await objects(), before);
     },
   };
@@ -66,7 +65,10 @@ function certificateChecks(nodes: Nodes): Actions {
       const node = nodes[at as keyof Nodes];
       for (const [name, port] of Object.entries(PORTS)) {
         const old = before.get(`${at} ${name}`);
-        expect(old !== undefined && old !== (await node.mustRun(stored(name))), `${name}.crt is the old one`);
+        assert.ok(
+          old !== undefined && old !== (await node.mustRun(stored(name))),
+          `${name}.crt is the old one`,
+        );
         const presented = `openssl s_client -connect ${at}:${port} 2>/dev/null | openssl x509 -noout -serial`;
         await untilSucceeds(node, `[ "$(${presented})" = "$(${stored(name)})" ]`);
       }

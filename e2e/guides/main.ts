@@ -8,8 +8,8 @@
  */
 import { parseArgs } from 'node:util';
 import { makeCgroups, removeCgroups } from '../../hack/cluster/cgroups.ts';
-import { Steps } from '../operator/steps.ts';
 import { cellNode, kwokCellConfig } from '../kubernetes/kwok.ts';
+import { step } from '../support/steps.ts';
 import { TempDir } from '../support/temp.ts';
 import { runGuide } from './guide.ts';
 import { runWithKubelets, runWithoutKubelet } from './kubeadm.ts';
@@ -24,7 +24,6 @@ const { values } = parseArgs({
   options: { only: { type: 'string' }, show: { type: 'boolean', default: false } },
 });
 const chosen = values.only?.split(',');
-const steps = new Steps('docs/guides');
 const wanted = (name: string): boolean => chosen === undefined || chosen.includes(name);
 
 /** Runs a guide with two sites. The action `cut` takes the link between them down without a reset. */
@@ -33,7 +32,7 @@ async function twoSites(
   [a, addressesA]: readonly [string, readonly string[]],
   [b, addressesB]: readonly [string, readonly string[]],
 ): Promise<void> {
-  await steps.run(`docs/guides/${name}.md`, async () => {
+  await step(`docs/guides/${name}.md`, async () => {
     await using dir = TempDir.create(`guide-${name}`);
     const one = await Machine.create(a, dir.path);
     const other = await Machine.create(b, dir.path);
@@ -90,7 +89,7 @@ async function runPod(machine: Machine, file: string): Promise<void> {
 
 /** Two nodes, of which the first has a kubelet. */
 async function staticPods(): Promise<void> {
-  await steps.run('docs/guides/static-pods.md', async () => {
+  await step('docs/guides/static-pods.md', async () => {
     await using dir = TempDir.create('guide-pods');
     const machines = {
       'node-1': await Machine.create('node-1', dir.path),
@@ -126,14 +125,14 @@ if (wanted('federation'))
   await twoSites('federation', ['north', addresses(11, 12, 13)], ['south', addresses(21, 22, 23)]);
 if (wanted('cells')) await twoSites('cells', ['a', addresses(1)], ['b', addresses(2)]);
 if (wanted('moving-from-etcd'))
-  await steps.run('docs/guides/moving-from-etcd.md', () => runWithoutKubelet(values.show));
+  await step('docs/guides/moving-from-etcd.md', () => runWithoutKubelet(values.show));
 if (chosen?.includes('kubeadm') === true)
-  await steps.run('docs/guides/kubeadm.md', () => runWithKubelets(values.show));
+  await step('docs/guides/kubeadm.md', () => runWithKubelets(values.show));
 if (chosen?.includes('static-pods') === true) await staticPods();
-if (chosen?.includes('site-pods') === true) await runSitePods(steps);
+if (chosen?.includes('site-pods') === true) await runSitePods();
 if (chosen?.includes('two-machines') === true)
-  await steps.run('docs/guides/two-machines.md', async () => {
+  await step('docs/guides/two-machines.md', async () => {
     await using dir = TempDir.create('guide-two');
     return await runTwoMachines(dir.path, values.show, simulateNodes);
   });
-process.exit(steps.failed ? 1 : 0);
+process.exit();

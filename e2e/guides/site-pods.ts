@@ -1,14 +1,14 @@
 /** Runs the static pods that `edgestore site` writes, on two machines with a real kubelet each. */
+import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { makeCgroups, removeCgroups } from '../../hack/cluster/cgroups.ts';
 import { defaultName, versionOf } from '../../hack/image/main.ts';
 import { PAUSE_IMAGE } from '../../hack/cluster/node.ts';
-import { until } from '../operator/real-cluster.ts';
 import { LAST_RELEASE, buildRelease, isShallowClone } from '../operator/release/last-release.ts';
-import { expect } from '../operator/steps.ts';
-import type { Steps } from '../operator/steps.ts';
 import { ROOT } from '../support/edgestore.ts';
+import { skip, step } from '../support/steps.ts';
 import { TempDir } from '../support/temp.ts';
+import { until } from '../support/until.ts';
 import { BACKGROUND_OUTPUT } from './blocks.ts';
 import { Machine, connect } from './machine.ts';
 import { kubernetesImage, nodeImages, startNode } from './node.ts';
@@ -47,7 +47,7 @@ const untilPrints = (machine: Machine, command: string, expected: RegExp): Promi
     WITHIN_S,
     async () => {
       const { text } = await machine.run(command, WITHIN_S);
-      expect(expected.test(text), text);
+      assert.ok(expected.test(text), text);
       return text;
     },
     2_000,
@@ -65,7 +65,7 @@ async function init(a: Machine): Promise<void> {
 async function join(a: Machine, b: Machine): Promise<void> {
   await carryLine(a, b);
   const { code, text } = await b.run('edgestore site join $LINE --name b && . /etc/edgestore/env', WITHIN_S);
-  expect(code === 0, text);
+  assert.equal(code, 0, text);
   for (const machine of [b, a]) await untilPrints(machine, STATUS, SAFE);
 }
 
@@ -75,7 +75,7 @@ async function startWorkload(a: Machine, b: Machine): Promise<() => Promise<void
   await untilPrints(a, 'kubectl get statefulset db', / 1\/1 /);
   const pid = (): Promise<string> => b.mustRun("pgrep -f '^/bin/sleep 1d'");
   const before = await pid();
-  return async () => expect((await pid()) === before, 'the container of the workload has been restarted');
+  return async () => assert.equal(await pid(), before, 'the container of the workload has been restarted');
 }
 
 /** Writes at `machine` during `work`. @returns the longest time without an acknowledged write, in seconds */
@@ -109,7 +109,7 @@ async function changeImage(site: Machine, other: Machine, writes: string): Promi
     await untilPrints(site, REPLICA, new RegExp(`^(?!${pid} )\\d+ `));
     await untilPrints(site, STATUS, SAFE);
   });
-  expect((await site.mustRun(pod)) === podBefore, `the pod was replaced: no write for ${pause} s`);
+  assert.equal(await site.mustRun(pod), podBefore, `the pod was replaced: no write for ${pause} s`);
   await haveWrites([site, other], writes);
   return pause;
 }
@@ -121,7 +121,7 @@ async function initAndJoin(a: Machine, b: Machine, dir: TempDir): Promise<string
   const before = await untilPrints(a, REPLICA, /--initial-cluster-state=new/);
   const writes = dir.join('acknowledged');
   const pause = await whileWriting(a, writes, () => join(a, b));
-  expect((await a.mustRun(REPLICA)) === before, `the replica of a was restarted: no write for ${pause} s`);
+  assert.equal(await a.mustRun(REPLICA), before, `the replica of a was restarted: no write for ${pause} s`);
   await haveWrites([a, b], writes);
   for (const { name } of [a, b]) {
     await untilReady(b, `edgestore-${name}`);
@@ -167,7 +167,7 @@ async function upgrade(a: Machine, b: Machine, dir: TempDir, release: string): P
       );
       await hasVersion(machine, versionOf(ROOT));
       const status = await untilPrints(machine, 'edgestore site status', /^a .* yes\s+^b .* yes *$/m);
-      expect(!/^Alarm: (?!MERGE-TABLES)/m.test(status), status);
+      assert.doesNotMatch(status, /^Alarm: (?!MERGE-TABLES)/m);
     });
     pauses.push(pause);
     await haveWrites([a, b], writes);
@@ -203,17 +203,17 @@ async function onTwoNodes(
   }
 }
 
-export async function runSitePods(steps: Steps): Promise<void> {
+export async function runSitePods(): Promise<void> {
   const images = [
     ...nodeImages(imageOf('kube-apiserver')),
     ...['kube-controller-manager', 'kube-scheduler'].map((name) => kubernetesImage(name, imageOf(name))),
   ];
-  await steps.run('kubelets run the pods of two sites, and the first goes on while the second joins', () =>
+  await step('kubelets run the pods of two sites, and the first goes on while the second joins', () =>
     onTwoNodes(images, initAndJoin),
   );
   const name = 'two sites with static pods are upgraded from the last release, and no write is lost';
-  if (await isShallowClone()) return steps.skip(name, 'a shallow clone does not have the last release');
-  await steps.run(name, async () => {
+  if (await isShallowClone()) return skip(name, 'a shallow clone does not have the last release');
+  await step(name, async () => {
     await using release = TempDir.create('last-release');
     const image = readFileSync(await buildRelease(LAST_RELEASE, release.path));
     return await onTwoNodes([...images, image], (a, b, dir) => upgrade(a, b, dir, release.path));

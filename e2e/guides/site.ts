@@ -1,8 +1,8 @@
 /** Actions for the guides that use `edgestore site`. */
+import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { load } from 'js-yaml';
 import { MANIFESTS, TARGET, UNITS } from '../../datastore/admin/site/layouts.ts';
-import { expect } from '../operator/steps.ts';
 import { BACKGROUND_OUTPUT } from './blocks.ts';
 import type { Machine } from './machine.ts';
 
@@ -70,7 +70,7 @@ export async function expectWrites(machine: Machine, file: string): Promise<numb
   const acknowledged = readFileSync(file, 'utf8').match(/^\S+/gm) ?? [];
   const listed = await machine.mustRun('kubectl get configmaps -n kube-public -o name');
   const lost = acknowledged.filter((write) => !listed.includes(`${write}\n`));
-  expect(lost.length === 0, `${machine.name} lacks acknowledged writes: ${lost.join(', ')}`);
+  assert.equal(lost.length, 0, `${machine.name} lacks acknowledged writes: ${lost.join(', ')}`);
   return acknowledged.length;
 }
 

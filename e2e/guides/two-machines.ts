@@ -1,9 +1,9 @@
 /** Runs the guide to two machines. They have disks of their own, so that their power can be cut. */
+import assert from 'node:assert/strict';
 import { mkdtempSync } from 'node:fs';
 import { join } from 'node:path';
 import { sh } from '../../hack/cluster/shell.ts';
-import { until } from '../operator/real-cluster.ts';
-import { expect } from '../operator/steps.ts';
+import { until } from '../support/until.ts';
 import { runGuide } from './guide.ts';
 import { Machine, connect } from './machine.ts';
 import { carryLine, expectWrites, siteLogs, startSite, startWriter } from './site.ts';
@@ -58,7 +58,7 @@ export async function runTwoMachines(
     'note-pods': async (name) => (workloads = await machines[name]!.mustRun(WORKLOADS)),
     'same-pods': async (name) => {
       const found = await machines[name]!.mustRun(WORKLOADS);
-      expect(found === workloads, `${name} has other nodes or pods:\n${found}instead of:\n${workloads}`);
+      assert.equal(found, workloads, `${name} has other nodes or pods:\n${found}instead of:\n${workloads}`);
     },
     unplug,
     'plug-in': plugIn,
@@ -71,7 +71,7 @@ export async function runTwoMachines(
     reboot: async (name) => {
       const machine = await turnOn(name, disks.get(name));
       const { code } = await machine.run(`grep data ${UNFLUSHED}`, 60);
-      expect(code !== 0, 'data that was not flushed has survived the power cut');
+      assert.notEqual(code, 0, 'data that was not flushed has survived the power cut');
       await startSite(machine);
     },
     'new-machine': (name) => turnOn(name).then(plugIn),

@@ -1,6 +1,6 @@
 /** Lets the real systemd check the units that `edgestore site` has written. */
+import assert from 'node:assert/strict';
 import { UNITS } from '../../datastore/admin/site/layouts.ts';
-import { expect } from '../operator/steps.ts';
 import type { Machine } from './machine.ts';
 
 export async function verifyUnits(machine: Machine): Promise<void> {
@@ -10,5 +10,5 @@ export async function verifyUnits(machine: Machine): Promise<void> {
       `systemd-analyze verify ${UNITS}/{edgestore,kube}-*'`,
   );
   // An unknown setting is only a warning. Those about the units of this machine do not count.
-  expect(!/edgestore-|kube-/.test(printed), `systemd-analyze verify:\n${printed}`);
+  assert.doesNotMatch(printed, /edgestore-|kube-/, `systemd-analyze verify:\n${printed}`);
 }

@@ -8,15 +8,14 @@ import assert from 'node:assert/strict';
 import { readFileSync, readlinkSync, realpathSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { flagsOf } from '../../hack/image/executables.ts';
-import { Steps } from '../operator/steps.ts';
 import { Cluster } from '../support/member.ts';
 import { output } from '../support/output.ts';
 import { run } from '../support/process.ts';
+import { step } from '../support/steps.ts';
 import { TempDir } from '../support/temp.ts';
 import { installations } from './installations.ts';
 import { useInstalled } from './uses.ts';
 
-const steps = new Steps('install/npm');
 await using dir = TempDir.create('install');
 process.chdir(dir.path);
 // npm scripts have the Node of the checkout first. A Node of the machine, such as nvm's, stays.
@@ -50,9 +49,6 @@ async function checkCommands(bin: string): Promise<void> {
 const installed = Object.entries(installations).map(([way, install]) => ({ way, bin: install(dir) }));
 await Promise.allSettled(installed.map(({ bin }) => bin));
 for (const { way, bin } of installed) {
-  const works = await steps.run(`installed as ${way}, the commands run`, async () =>
-    checkCommands(await bin),
-  );
-  if (works && way === 'packed package') await useInstalled(steps, await bin, dir);
+  const works = await step(`installed as ${way}, the commands run`, async () => checkCommands(await bin));
+  if (works && way === 'packed package') await useInstalled(await bin, dir);
 }
-process.exitCode = steps.failed ? 1 : 0;

@@ -3,15 +3,15 @@ import assert from 'node:assert/strict';
 import { existsSync, readFileSync } from 'node:fs';
 import { planReplicas } from '../../datastore/admin/dev.ts';
 import { ControlPlane } from '../kubernetes/control-plane.ts';
-import { until } from '../kubernetes/scenario.ts';
-import type { Steps } from '../operator/steps.ts';
 import { deployment } from '../robustness/merge-tables/shared.ts';
 import { ROOT } from '../support/edgestore.ts';
 import { Cluster } from '../support/member.ts';
 import { freePort } from '../support/ports.ts';
 import { Program, run } from '../support/process.ts';
 import { BUCKET, S3_CREDENTIALS, startS3 } from '../support/s3.ts';
+import { step } from '../support/steps.ts';
 import type { TempDir } from '../support/temp.ts';
+import { until } from '../support/until.ts';
 import { tool } from '../tools/tools.ts';
 
 type Environment = Readonly<Record<string, string>>;
@@ -39,7 +39,7 @@ async function get(endpoint: string, key: string): Promise<string> {
 }
 
 /** @param bin the directory with the commands */
-export async function useInstalled(steps: Steps, bin: string, dir: TempDir): Promise<void> {
+export async function useInstalled(bin: string, dir: TempDir): Promise<void> {
   const command = `${bin}/edgestore`;
   const edgestore = (...args: string[]): Promise<string> => succeed(command, args);
   const launcher = { kind: 'edgestore', command, args: ['serve'] } as const;
@@ -47,7 +47,7 @@ export async function useInstalled(steps: Steps, bin: string, dir: TempDir): Pro
   await store.start();
   const [here = '', there = ''] = store.endpoints;
 
-  await steps.run('objects merge, and conflicts show a key that is not text', async () => {
+  await step('objects merge, and conflicts show a key that is not text', async () => {
     const [object, binary] = ['/registry/deployments/a/b', 'k\xff\n'];
     await put(here, object, deployment('b', {}));
     await until('both replicas have the object', 60, async () => (await get(there, object)) !== '');
@@ -68,7 +68,7 @@ export async function useInstalled(steps: Steps, bin: string, dir: TempDir): Pro
     await call(here, 'kv/deleterange', { key: btoa(object) });
   });
 
-  await steps.run('a kube-apiserver, the operator and kubectl edgestore run', async () => {
+  await step('a kube-apiserver, the operator and kubectl edgestore run', async () => {
     await using plane = await ControlPlane.create({ dir, name: 'plane', etcd: here, apiserverOnly: true });
     await plane.start(240);
     const env = { KUBECONFIG: dir.join('plane/kubeconfig'), PATH: `${bin}:${process.env['PATH']}` };
@@ -97,13 +97,13 @@ export async function useInstalled(steps: Steps, bin: string, dir: TempDir): Pro
     );
   });
 
-  await steps.run('the process for snapshots and the thread for passwords run', async () => {
+  await step('the process for snapshots and the thread for passwords run', async () => {
     await call(here, 'maintenance/defragment', {});
     assert.match(readFileSync(store.members[0]!.logFile, 'utf8'), /made a snapshot/);
     await call(here, 'auth/user/add', { name: 'user', password: 'password' });
   });
 
-  await steps.run('a backup reaches S3', async () => {
+  await step('a backup reaches S3', async () => {
     await using s3 = await startS3(dir);
     const env = {
       ...S3_CREDENTIALS,
@@ -117,7 +117,7 @@ export async function useInstalled(steps: Steps, bin: string, dir: TempDir): Pro
     assert.match(await edgestore('snapshot', 'status', `${s3.folder}/a.db`), /correct/);
   });
 
-  await steps.run('site and manifest write their files', async () => {
+  await step('site and manifest write their files', async () => {
     const root = dir.mkdir('site');
     await edgestore('site', 'init', '--name=a', '--address=192.0.2.1', `--root=${root}`);
     assert.ok(existsSync(`${root}/etc/systemd/system/edgestore-replica.service`));
@@ -125,7 +125,7 @@ export async function useInstalled(steps: Steps, bin: string, dir: TempDir): Pro
     assert.match(await edgestore('manifest', '--image=edgestore', '--', ...flags), /^kind: Pod$/m);
   });
 
-  await steps.run('dev starts its replicas', async () => {
+  await step('dev starts its replicas', async () => {
     await planReplicas(dir.join('dev'), [[await freePort(), await freePort()]]);
     const args = ['dev', '--replicas=1', `--data-dir=${dir.join('dev')}`];
     const dev = new Program({ name: 'dev', command, args, logFile: dir.join('dev.log') });

@@ -5,9 +5,9 @@
 import { edgestoreCluster } from '../support/edgestore.ts';
 import type { Cluster, EtcdLike } from '../support/member.ts';
 import type { TempDir } from '../support/temp.ts';
+import { secondsUntil } from '../support/until.ts';
 import { ControlPlane, type ControlPlaneOptions } from './control-plane.ts';
 import type { KubeApi } from './kube-api.ts';
-import { until } from './scenario.ts';
 
 export interface Cell {
   readonly name: string;
@@ -104,7 +104,7 @@ export class Cells implements AsyncDisposable {
    * Waits until all replicas have the same keys and values below `prefix`. Returns the seconds that it took.
    */
   converged(prefix: string, timeoutSeconds: number): Promise<number> {
-    return until(`all replicas have the same values below ${prefix}`, timeoutSeconds, async () => {
+    return secondsUntil(`all replicas have the same values below ${prefix}`, timeoutSeconds, async () => {
       const all = await Promise.all(this.cells.map((cell) => stored(cell.store.endpoint, prefix)));
       return new Set(all.map((values) => JSON.stringify([...values]))).size === 1;
     });

@@ -2,7 +2,7 @@
  * What the tests do with a control plane: create nodes, scale a Deployment, roll out an image, delete a
  * namespace.
  */
-import { setTimeout as sleep } from 'node:timers/promises';
+import { secondsUntil, until } from '../support/until.ts';
 import { KubeError } from './kube-api.ts';
 import type { KubeApi, KubeObject } from './kube-api.ts';
 import { fakeNode } from './kwok.ts';
@@ -12,32 +12,6 @@ interface DeploymentStatus {
   readonly readyReplicas?: number;
   readonly updatedReplicas?: number;
   readonly observedGeneration?: number;
-}
-
-/**
- * Polls until `done` returns true, and returns the seconds that it took. Errors of `done` count as false.
- * @param what the expected state, for the error after `timeoutSeconds`
- */
-export async function until(
-  what: string,
-  timeoutSeconds: number,
-  done: () => Promise<boolean>,
-): Promise<number> {
-  const from = Date.now();
-  let last: unknown;
-  for (;;) {
-    try {
-      if (await done()) return (Date.now() - from) / 1000;
-    } catch (error) {
-      last = error;
-    }
-    if (Date.now() - from > timeoutSeconds * 1000)
-      throw new Error(
-        `expected within ${timeoutSeconds} s: ` +
-          `${what}${last === undefined ? '' : `; last error: ${String(last)}`}`,
-      );
-    await sleep(250);
-  }
 }
 
 export async function createNodes(api: KubeApi, count: number): Promise<void> {
@@ -102,7 +76,7 @@ export const rolledOut = (
   replicas: number,
   timeoutSeconds: number,
 ): Promise<number> =>
-  until(`${namespace}/${name} has ${replicas} ready replicas`, timeoutSeconds, async () => {
+  secondsUntil(`${namespace}/${name} has ${replicas} ready replicas`, timeoutSeconds, async () => {
     const deployment = (await api.get(deploymentPath(namespace, name))) as KubeObject;
     const status = (deployment['status'] ?? {}) as DeploymentStatus;
     return (
@@ -130,7 +104,7 @@ export async function deleteNamespace(
   timeoutSeconds: number,
 ): Promise<number> {
   await api.remove(`/api/v1/namespaces/${namespace}`);
-  return until(`namespace ${namespace} is gone`, timeoutSeconds, async () => {
+  return secondsUntil(`namespace ${namespace} is gone`, timeoutSeconds, async () => {
     try {
       await api.get(`/api/v1/namespaces/${namespace}`);
       return false;

@@ -2,7 +2,6 @@
 import { createHash } from 'node:crypto';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { adminToken, kubeconfigPath } from '../../hack/cluster/kubeconfig.ts';
 import { down, load, up } from '../../hack/cluster/lifecycle.ts';
 import { apiserverUrl } from '../../hack/cluster/settings.ts';
@@ -161,35 +160,5 @@ export class RealCluster implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     this.api.close();
     if (!this.keep && process.env['EDGESTORE_E2E_KEEP'] !== '1') await down(this.settings.name);
-  }
-}
-
-/**
- * Calls `check` every `intervalMs` until it returns something, and returns that. After `timeoutSeconds` it
- * throws with the last error.
- * @param what the expected state, for that error
- */
-export async function until<T>(
-  what: string,
-  timeoutSeconds: number,
-  check: () => Promise<T | undefined | false>,
-  intervalMs = 250,
-): Promise<T> {
-  const deadline = Date.now() + timeoutSeconds * 1000;
-  let last: unknown;
-  for (;;) {
-    try {
-      const found = await check();
-      if (found !== undefined && found !== false) return found;
-      last = undefined;
-    } catch (error) {
-      last = error;
-    }
-    if (Date.now() > deadline)
-      throw new Error(
-        `expected within ${timeoutSeconds} s: ` +
-          `${what}${last === undefined ? '' : `; last error: ${String(last)}`}`,
-      );
-    await sleep(intervalMs);
   }
 }

@@ -1,8 +1,8 @@
 /** An EdgeStore on a real cluster: the resource, its pods, and the API of its replicas. */
+import assert from 'node:assert/strict';
 import { Rpc } from '../robustness/shared/rpc.ts';
 import type { KubeObject, WatchEvent } from '../kubernetes/kube-api.ts';
-import { expect } from './steps.ts';
-import { until } from './real-cluster.ts';
+import { until } from '../support/until.ts';
 import type { RealCluster } from './real-cluster.ts';
 
 export interface Condition {
@@ -191,7 +191,7 @@ export class DeployedStore {
   async converged(prefix: string, timeoutSeconds: number): Promise<Map<string, string>> {
     return until(`all replicas of ${this.name} are equal`, timeoutSeconds, async () => {
       const endpoints = await this.endpoints();
-      expect(endpoints.length > 0, 'no replica is ready');
+      assert.ok(endpoints.length > 0, 'no replica is ready');
       const [first = new Map<string, string>(), ...others] = await Promise.all(
         endpoints.map(({ url }) => DeployedStore.list(url, prefix)),
       );

@@ -3,11 +3,11 @@ import { readdirSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { once } from 'node:events';
 import { issue, makeCa } from '../../operator/certificates/issue.ts';
-import { until } from '../kubernetes/scenario.ts';
 import { tool } from '../tools/tools.ts';
 import { LOOPBACK, freePort } from './ports.ts';
 import { Program } from './process.ts';
 import type { TempDir } from './temp.ts';
+import { until } from './until.ts';
 
 export const BUCKET = 'backups';
 export const S3_CREDENTIALS = { AWS_ACCESS_KEY_ID: 'e2e', AWS_SECRET_ACCESS_KEY: 'secret-of-the-tests' };

@@ -1,10 +1,10 @@
 /** One run of the experiment: a new cluster of one system, and one load. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { until } from '../../kubernetes/scenario.ts';
 import { Rpc } from '../../robustness/shared/rpc.ts';
 import { etcdLauncher } from '../../support/etcd.ts';
 import type { Launcher } from '../../support/member.ts';
 import { TempDir } from '../../support/temp.ts';
+import { until } from '../../support/until.ts';
 import { benchmark, RANGE_KEY } from '../benchmark.ts';
 import type { BenchCase } from '../cases.ts';
 import { leader } from '../wan/phases.ts';

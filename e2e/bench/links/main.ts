@@ -16,9 +16,9 @@ import { LOCAL_KEYS } from '../../../datastore/admin/site/programs.ts';
 import { Cells } from '../../kubernetes/cells.ts';
 import { cellNode, kwokCellConfig } from '../../kubernetes/kwok.ts';
 import { isReady } from '../../kubernetes/partition/workloads.ts';
-import { until } from '../../kubernetes/scenario.ts';
 import { run } from '../../support/process.ts';
 import { TempDir } from '../../support/temp.ts';
+import { until } from '../../support/until.ts';
 import { printRow, sum } from '../rows.ts';
 import { bytesByPart, compressionCost } from './profile.ts';
 

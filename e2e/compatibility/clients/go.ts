@@ -1,7 +1,7 @@
 /** The examples of etcd's Go client, and the examples and tests of its locks, elections and sessions. */
+import assert from 'node:assert/strict';
 import { cpSync, readFileSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect } from '../../operator/steps.ts';
 import { ROOT } from '../../support/edgestore.ts';
 import { run } from '../../support/process.ts';
 import { LIBRARY_TIMEOUT_MS } from './library.ts';
@@ -27,7 +27,7 @@ export const goClient: Library = {
         env: { CGO_ENABLED: '0' },
         timeoutMs: LIBRARY_TIMEOUT_MS,
       });
-      expect(code === 0, `go ${args.join(' ')}: ${stderr}`);
+      assert.equal(code, 0, `go ${args.join(' ')}: ${stderr}`);
       return stdout.trim();
     };
     cpSync(join(ROOT, 'e2e/tools/etcd-suite'), cwd, { recursive: true });

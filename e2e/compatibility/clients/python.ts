@@ -1,8 +1,8 @@
 /** The test suites of Python libraries, from their source archives. secure_server.py connects them. */
+import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { expect } from '../../operator/steps.ts';
 import { run } from '../../support/process.ts';
 import { tool, toolsCache } from '../../tools/tools.ts';
 import { mustRun } from '../snapshot/commands.ts';
@@ -70,7 +70,10 @@ const library = (name: string, args: readonly string[], more: Record<string, str
     ];
     const { code, stdout, stderr } = await run(python, pytest, { cwd, env, timeoutMs: LIBRARY_TIMEOUT_MS });
     // 1 means that tests have failed.
-    expect((code === 0 || code === 1) && existsSync(results), `pytest: ${(stdout + stderr).slice(-2_000)}`);
+    assert.ok(
+      (code === 0 || code === 1) && existsSync(results),
+      `pytest: ${(stdout + stderr).slice(-2_000)}`,
+    );
     return JSON.parse(readFileSync(results, 'utf8')) as LibraryResult[];
   },
 });

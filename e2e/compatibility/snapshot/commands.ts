@@ -1,5 +1,5 @@
 /** The command-line programs that these tests use. */
-import { expect } from '../../operator/steps.ts';
+import assert from 'node:assert/strict';
 import { edgestoreMain } from '../../support/edgestore.ts';
 import { run } from '../../support/process.ts';
 import { tool } from '../../tools/tools.ts';
@@ -7,7 +7,7 @@ import { tool } from '../../tools/tools.ts';
 /** Runs a program that must succeed. @returns its output */
 export async function mustRun(command: string, args: readonly string[]): Promise<string> {
   const { code, stdout, stderr } = await run(command, args, { timeoutMs: 900_000 });
-  expect(code === 0, `${args.slice(0, 3).join(' ')}: exit code ${code}: ${stderr.slice(-500)}`);
+  assert.equal(code, 0, `${args.slice(0, 3).join(' ')}: exit code ${code}: ${stderr.slice(-500)}`);
   return stdout + stderr;
 }
 

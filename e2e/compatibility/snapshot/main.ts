@@ -4,6 +4,7 @@
  *
  *   node e2e/compatibility/snapshot/main.ts [--only REGEXP] [--keys 2000] [--seed 1]
  */
+import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { WatchRequest } from '../../../datastore/api/generated/etcdserverpb/rpc.ts';
@@ -12,11 +13,11 @@ import { edgestoreCluster, edgestoreMain } from '../../support/edgestore.ts';
 import { etcdCluster } from '../../support/etcd.ts';
 import type { Cluster } from '../../support/member.ts';
 import { Program, run } from '../../support/process.ts';
+import { runOnly, step } from '../../support/steps.ts';
 import { TempDir } from '../../support/temp.ts';
+import { until } from '../../support/until.ts';
 import { tool } from '../../tools/tools.ts';
-import { Steps, expect } from '../../operator/steps.ts';
 import { EtcdClient } from '../differential/client.ts';
-import { until } from '../../kubernetes/scenario.ts';
 import { edgestore, etcdctl, isRefused, mustRun } from './commands.ts';
 import { Content } from './content.ts';
 import { READER, ROOT_USER, addUsers, checkUsers, revisionOf } from './users.ts';
@@ -29,7 +30,7 @@ const { values } = parseArgs({
   },
 });
 const keys = Number(values.keys);
-const steps = new Steps('compatibility/snapshot', values.only);
+runOnly(values.only);
 const content = new Content(Number(values.seed));
 
 const hostPort = ({ members }: Cluster): string => members[0]!.endpoint.replace('http://', '');
@@ -51,15 +52,15 @@ const withoutRevisions = (lines: readonly string[]): string[] =>
 
 function expectEqual(found: readonly string[], expected: readonly string[]): void {
   const different = found.findIndex((line, i) => line !== expected[i]);
-  expect(
+  assert.ok(
     found.length === expected.length && different === -1,
     `${found.length} keys found, ${expected.length} expected; the first difference: ` +
       `${found[different]} instead of ${expected[different]}`,
   );
-  expect(expected.length > 0, 'there are no keys');
+  assert.ok(expected.length > 0, 'there are no keys');
 }
 
-await steps.run('a snapshot of etcd restores into EdgeStore', async () => {
+await step('a snapshot of etcd restores into EdgeStore', async () => {
   await using dir = TempDir.create('snapshot');
   await using etcd = await etcdCluster({ dir });
   await using store = await edgestoreCluster({
@@ -85,7 +86,10 @@ await steps.run('a snapshot of etcd restores into EdgeStore', async () => {
     );
     const value = { key: Buffer.from('a'), start_revision };
     stream.write(WatchRequest.fromPartial({ request_union: { $case: 'create_request', value } }));
-    expect((await canceled).compact_revision > start_revision, 'an old watch is not canceled as compacted');
+    assert.ok(
+      (await canceled).compact_revision > start_revision,
+      'an old watch is not canceled as compacted',
+    );
     stream.on('error', () => undefined).cancel();
   });
   // The other replica joins with an empty directory.
@@ -102,14 +106,14 @@ await steps.run('a snapshot of etcd restores into EdgeStore', async () => {
   ];
   const other = new EtcdClient(store.endpoints[1]!);
   const answer = await other.call('txn', { compare }).finally(() => other.close());
-  expect(
+  assert.ok(
     JSON.stringify(answer).includes('"succeeded":true'),
     `the compare has failed: ${JSON.stringify(answer)}`,
   );
   return `${before.length} keys`;
 });
 
-await steps.run('a snapshot of EdgeStore, taken while clients write, restores into etcd', async () => {
+await step('a snapshot of EdgeStore, taken while clients write, restores into etcd', async () => {
   await using dir = TempDir.create('snapshot');
   await using store = await edgestoreCluster({ dir });
   await store.start();
@@ -123,7 +127,7 @@ await steps.run('a snapshot of EdgeStore, taken while clients write, restores in
   });
   await mustRun(tool('etcdctl'), ['--endpoints', hostPort(store), 'snapshot', 'save', file]);
   writing = false;
-  expect((await writes) > 0, 'nothing was written during the snapshot');
+  assert.ok((await writes) > 0, 'nothing was written during the snapshot');
   const { revision } = JSON.parse(await edgestore('snapshot', 'status', file, '-o', 'json')) as {
     revision: number;
   };
@@ -139,7 +143,7 @@ await steps.run('a snapshot of EdgeStore, taken while clients write, restores in
   return `${expected.length} keys`;
 });
 
-await steps.run(
+await step(
   'the data directory of an etcd that was stopped has all writes, and can be converted',
   async () => {
     await using dir = TempDir.create('snapshot');
@@ -151,11 +155,11 @@ await steps.run(
     const database = `${dataDir}/member/snap/db`;
     const convert = ['snapshot', 'restore', database, '--skip-hash-check', '--data-dir'];
     const early = await run(process.execPath, [edgestoreMain(), ...convert, dir.join('early')]);
-    expect(early.stderr.includes('is in use: stop etcd'), 'the database of a running etcd is accepted');
+    assert.ok(early.stderr.includes('is in use: stop etcd'), 'the database of a running etcd is accepted');
     await etcd.members[0]!.stop();
     const refused = await run(process.execPath, [edgestoreMain(), 'serve', '--data-dir', dataDir]);
     const command = `edgestore snapshot restore ${database} --skip-hash-check --data-dir NEW`;
-    expect((refused.stdout + refused.stderr).includes(command), 'the start does not name the command');
+    assert.ok((refused.stdout + refused.stderr).includes(command), 'the start does not name the command');
     await using store = await edgestoreCluster({ dir });
     await edgestore(...convert, store.members[0]!.dataDir);
     await store.start();
@@ -163,7 +167,7 @@ await steps.run(
   },
 );
 
-await steps.run('import copies a running etcd, and follows it until clients have stopped', async () => {
+await step('import copies a running etcd, and follows it until clients have stopped', async () => {
   await using dir = TempDir.create('snapshot');
   await using etcd = await etcdCluster({ dir });
   await using store = await edgestoreCluster({ dir });
@@ -192,12 +196,12 @@ await steps.run('import copies a running etcd, and follows it until clients have
   await changeWhile(sleep(2_500));
   importer.signal('SIGINT');
   const { code } = await importer.wait();
-  expect(code === 0, `exit code ${code}: ${importer.tail()}`);
+  assert.equal(code, 0, `exit code ${code}: ${importer.tail()}`);
   expectEqual(withoutRevisions(await all(store)), withoutRevisions(await all(etcd)));
   return importer.tail(1);
 });
 
-await steps.run('import does not take an etcd as its target', async () => {
+await step('import does not take an etcd as its target', async () => {
   await using dir = TempDir.create('snapshot');
   await using etcd = await etcdCluster({ dir });
   await using store = await edgestoreCluster({ dir });
@@ -206,11 +210,11 @@ await steps.run('import does not take an etcd as its target', async () => {
   // The two addresses are swapped.
   const args = ['import', '--resume', '--from', hostPort(store), '--endpoint', hostPort(etcd)];
   const { stderr } = await run(process.execPath, [edgestoreMain(), ...args]);
-  expect((await all(etcd)).length === 1, 'the keys of etcd were deleted');
-  expect(stderr.includes('--endpoint must be a replica of EdgeStore'), stderr);
+  assert.equal((await all(etcd)).length, 1, 'the keys of etcd were deleted');
+  assert.ok(stderr.includes('--endpoint must be a replica of EdgeStore'), stderr);
 });
 
-await steps.run(
+await step(
   'import copies users, and raises the revisions of all replicas, also of an absent one',
   async () => {
     await using dir = TempDir.create('snapshot');
@@ -230,22 +234,22 @@ await steps.run(
       '--from-user',
     ];
     const refused = await run(process.execPath, [edgestoreMain(), ...args, READER]);
-    expect(refused.stderr.includes('needs a user with the role root'), refused.stderr);
+    assert.ok(refused.stderr.includes('needs a user with the role root'), refused.stderr);
     await etcdctl(etcd.endpoints[0]!, `--user ${ROOT_USER} role add long`);
     await etcdctl(
       etcd.endpoints[0]!,
       `--user ${ROOT_USER} role grant-permission long read ${'k'.repeat(1_025)}`,
     );
     const tooLong = await run(process.execPath, [edgestoreMain(), ...args, ROOT_USER]);
-    expect(tooLong.stderr.includes('--users cannot copy the role "long"'), tooLong.stderr);
-    expect((await all(store)).length === 0, 'keys were copied before the role was refused');
+    assert.ok(tooLong.stderr.includes('--users cannot copy the role "long"'), tooLong.stderr);
+    assert.equal((await all(store)).length, 0, 'keys were copied before the role was refused');
     await etcdctl(etcd.endpoints[0]!, `--user ${ROOT_USER} role delete long`);
     // As an interrupted import leaves it.
     await etcdctl(store.endpoints[0]!, 'user add reader:another');
     await etcdctl(store.endpoints[0]!, 'user add stranger --no-password');
     const output = await edgestore(...args, ROOT_USER);
-    expect(!output.includes('has changed since'), output);
-    expect(output.includes('keep their roles: ["stranger"]'), output);
+    assert.ok(!output.includes('has changed since'), output);
+    assert.ok(output.includes('keep their roles: ["stranger"]'), output);
     await store.members[2]!.start();
     for (const [i, endpoint] of store.endpoints.entries()) {
       await until(`replica ${i} has compacted its earlier revisions`, 60, () =>
@@ -263,4 +267,4 @@ await steps.run(
   },
 );
 
-process.exit(steps.failed ? 1 : 0);
+process.exit();

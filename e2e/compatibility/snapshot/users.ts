@@ -1,5 +1,5 @@
 /** Users and roles that must survive a move to another store. */
-import { expect } from '../../operator/steps.ts';
+import assert from 'node:assert/strict';
 import { etcdctl, isRefused } from './commands.ts';
 
 export const ROOT_USER = 'root:secret';
@@ -28,14 +28,14 @@ export async function checkUsers(endpoint: string): Promise<void> {
     [`--user ${READER} get /app/a`, 'visible'],
     [`--user ${ROOT_USER} user get by-certificate`, 'Roles: app'],
   ] as const)
-    expect((await etcdctl(endpoint, line)).includes(output), `${line} does not print "${output}"`);
+    assert.ok((await etcdctl(endpoint, line)).includes(output), `${line} does not print "${output}"`);
   for (const [line, message] of [
     ['get /app/a', 'user name is empty'],
     ['--user reader:another get /app/a', 'authentication failed'],
     [`--user ${READER} put /app/a b`, 'permission denied'],
     [`--user ${READER} get /other`, 'permission denied'],
   ] as const)
-    expect(await isRefused(endpoint, line, message), `${line} does not fail with "${message}"`);
+    assert.ok(await isRefused(endpoint, line, message), `${line} does not fail with "${message}"`);
 }
 
 /** Works with and without authentication. */

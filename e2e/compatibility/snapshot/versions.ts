@@ -5,6 +5,7 @@
  *
  *   node e2e/compatibility/snapshot/versions.ts [--only REGEXP] [--keys 1000000]
  */
+import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { statSync } from 'node:fs';
 import { parseArgs } from 'node:util';
@@ -12,10 +13,10 @@ import { parseEndpoint } from '../../../datastore/admin/client.ts';
 import { StoreClient } from '../../../datastore/admin/mirror/store-client.ts';
 import { credentialsFrom } from '../../../datastore/admin/target.ts';
 import { flagsOf } from '../../../hack/image/executables.ts';
-import { Steps, expect } from '../../operator/steps.ts';
 import { edgestoreCluster, edgestoreMain } from '../../support/edgestore.ts';
 import { etcdCluster, etcdLauncher } from '../../support/etcd.ts';
 import { Cluster } from '../../support/member.ts';
+import { runOnly, step } from '../../support/steps.ts';
 import { TempDir } from '../../support/temp.ts';
 import { tool } from '../../tools/tools.ts';
 import { EtcdClient } from '../differential/client.ts';
@@ -27,7 +28,7 @@ import { ROOT_USER, addUsers, checkUsers } from './users.ts';
 const { values } = parseArgs({
   options: { only: { type: 'string' }, keys: { type: 'string', default: '1000000' } },
 });
-const steps = new Steps('compatibility/snapshot-versions', values.only);
+runOnly(values.only);
 const PAGE_KEYS = 50_000n;
 const READY_MS = 600_000;
 /** Resident memory of `snapshot restore`, and what `snapshot save` adds to that of the replica. */
@@ -75,7 +76,7 @@ async function digest(endpoint: string): Promise<string> {
 
 async function check(endpoint: string, expected: string): Promise<void> {
   const found = await digest(endpoint);
-  expect(found === expected, `${found} instead of ${expected}`);
+  assert.equal(found, expected, `${found} instead of ${expected}`);
   await checkUsers(endpoint);
 }
 
@@ -85,7 +86,7 @@ for (const [version, binary] of [
   ['3.6', 'etcd-3.6'],
   ['3.7', 'etcd'],
 ] as const)
-  await steps.run(`from etcd ${version} to EdgeStore, and on to etcd 3.7`, async () => {
+  await step(`from etcd ${version} to EdgeStore, and on to etcd 3.7`, async () => {
     await using dir = TempDir.create('snapshot');
     await using source = await Cluster.create({ ...etcdLauncher(), command: tool(binary) }, { dir });
     await source.start();
@@ -101,13 +102,13 @@ for (const [version, binary] of [
     const nodeFlags = [...flagsOf('edgestore'), '--import', PRINT_PEAK];
     const restored = await mustRun(process.execPath, [...nodeFlags, edgestoreMain(), ...restore]);
     const restoring = mebibytes(restored, /peak (\d+)/);
-    expect(restoring <= RESTORE_MIB_MAX, `the restore needed ${restoring} MiB of memory`);
+    assert.ok(restoring <= RESTORE_MIB_MAX, `the restore needed ${restoring} MiB of memory`);
     await store.start();
     resetPeak(replica.pid!);
     const before = peakOf(replica.pid!);
     await etcdctl(replica.endpoint, `--user ${ROOT_USER} snapshot save ${ours}`);
     const during = peakOf(replica.pid!);
-    expect(during - before <= SAVE_MIB_MAX, `saving needed ${during - before} MiB of memory`);
+    assert.ok(during - before <= SAVE_MIB_MAX, `saving needed ${during - before} MiB of memory`);
     await check(replica.endpoint, expected);
     await store.stop();
 
@@ -123,4 +124,4 @@ for (const [version, binary] of [
     );
   });
 
-process.exit(steps.failed ? 1 : 0);
+process.exit();

@@ -1,9 +1,9 @@
 /** The flags and the keys of the config file that a release of etcd has, from its help and its sources. */
+import assert from 'node:assert/strict';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fromFile } from '../../../datastore/config/config-file.ts';
 import { fromEnvironment, fromFlags } from '../../../datastore/config/sources.ts';
-import { expect } from '../../operator/steps.ts';
 import { ROOT } from '../../support/edgestore.ts';
 import { run } from '../../support/process.ts';
 import { tool } from '../../tools/tools.ts';
@@ -18,7 +18,7 @@ async function moduleDir(release: Release, module: string): Promise<string> {
     cwd,
     timeoutMs: 300_000,
   });
-  expect(code === 0, `go mod download ${module}: ${stdout}${stderr}`);
+  assert.equal(code, 0, `go mod download ${module}: ${stdout}${stderr}`);
   return (JSON.parse(stdout) as { Dir: string }).Dir;
 }
 
@@ -72,7 +72,10 @@ function isUnknown(read: () => { readonly warnings: readonly string[] }): boolea
 /** @returns a summary @throws if EdgeStore does not know a flag, its variable, or a key */
 export async function checkNames(release: Release): Promise<string> {
   const { flags, keys } = await namesOf(release);
-  expect(flags.length > 80 && keys.length > 70, `found only ${flags.length} flags and ${keys.length} keys`);
+  assert.ok(
+    flags.length > 80 && keys.length > 70,
+    `found only ${flags.length} flags and ${keys.length} keys`,
+  );
   const variables = flags.map((flag) => `ETCD_${flag.toUpperCase().replaceAll('-', '_')}`);
   const nested = (path: string): string =>
     path.split('.').reduceRight((inner, key) => `{${key}: ${inner}}`, '0');
@@ -81,6 +84,6 @@ export async function checkNames(release: Release): Promise<string> {
     ...variables.filter((name) => isUnknown(() => fromEnvironment({ [name]: '0' }, new Map()))),
     ...keys.filter((path) => isUnknown(() => fromFile(nested(path)))),
   ];
-  expect(unknown.length === 0, `unknown: ${unknown.join(', ')}`);
+  assert.equal(unknown.length, 0, `unknown: ${unknown.join(', ')}`);
   return `${flags.length} flags, ${keys.length} keys`;
 }

@@ -1,4 +1,5 @@
 /** Starts a server with a setup as systemd would, and finds out what a client sees of its configuration. */
+import assert from 'node:assert/strict';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { request } from 'node:http';
 import { request as tlsRequest } from 'node:https';
@@ -8,7 +9,6 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { credentials, status } from '@grpc/grpc-js';
 import * as pb from '../../../datastore/api/generated/etcdserverpb/rpc.ts';
 import { authority, member } from '../../../datastore/testing/certificates.ts';
-import { expect } from '../../operator/steps.ts';
 import { ROOT } from '../../support/edgestore.ts';
 import type { Launcher } from '../../support/member.ts';
 import { NotifySocket } from '../../support/notify-socket.ts';
@@ -57,11 +57,11 @@ async function started(
   program.start();
   try {
     for (const deadline = Date.now() + READY_MS; program.running; await sleep(20)) {
-      expect(Date.now() < deadline, `${launcher.kind} has not sent READY=1:\n${program.tail()}`);
+      assert.ok(Date.now() < deadline, `${launcher.kind} has not sent READY=1:\n${program.tail()}`);
       const message = socket.receive();
       if (message === undefined) continue;
-      expect(message.text === 'READY=1', `${launcher.kind} has sent ${message.text}`);
-      expect(message.pid === program.pid, `READY=1 came from ${message.pid}, not from ${program.pid}`);
+      assert.equal(message.text, 'READY=1', `${launcher.kind} has sent ${message.text}`);
+      assert.equal(message.pid, program.pid, `READY=1 came from ${message.pid}, not from ${program.pid}`);
       return { seen: await look(), log: program.log() };
     }
     return { seen: null, log: program.log() };
@@ -99,8 +99,9 @@ async function look({ tls, rejectsClient }: Setup, ports: Ports): Promise<Outcom
   const list = await client
     .call('Cluster/MemberList', pb.MemberListRequest, pb.MemberListResponse, {})
     .catch(() => null);
-  expect(
-    (list === null) === (rejectsClient === true),
+  assert.equal(
+    list === null,
+    rejectsClient === true,
     `the client is ${rejectsClient ? 'accepted' : 'rejected'}`,
   );
   const gatewayPort = (await isOpen('127.0.0.1', ports.H)) ? ports.H : ports.C;
@@ -135,7 +136,7 @@ export async function observe(launcher: Launcher, setup: Setup, dir: string, por
     writeFileSync(join(dir, name), pem);
   if (setup.before !== undefined) {
     const { seen, log } = await started(launcher, setup.before, dir, ports, () => look(setup, ports));
-    expect(seen !== null, `the first start of ${launcher.kind} has failed: ${log.slice(-500)}`);
+    assert.ok(seen !== null, `the first start of ${launcher.kind} has failed: ${log.slice(-500)}`);
   }
   return started(launcher, setup, dir, ports, () =>
     setup.differs ? Promise.resolve({}) : look(setup, ports),

@@ -1,13 +1,13 @@
 /** Raised limits hold on every path: gRPC, gateway, watch, peers, journal, catch-up, backup and restore. */
+import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import * as pb from '../../../datastore/api/generated/etcdserverpb/rpc.ts';
-import { expect } from '../../operator/steps.ts';
-import { until } from '../../robustness/merge-tables/shared.ts';
 import { Rpc } from '../../robustness/shared/rpc.ts';
 import { edgestoreCluster } from '../../support/edgestore.ts';
 import type { EtcdLike } from '../../support/member.ts';
 import { TempDir } from '../../support/temp.ts';
+import { until } from '../../support/until.ts';
 import { edgestore, etcdctl } from '../snapshot/commands.ts';
 import { Client, puts } from './client.ts';
 
@@ -21,7 +21,7 @@ async function post({ endpoint }: EtcdLike, path: string, request: object): Prom
   const body = JSON.stringify(request);
   const response = await fetch(`${endpoint}/v3/kv/${path}`, { method: 'POST', body });
   const text = await response.text();
-  expect(response.ok, `${path} through the gateway: ${text.slice(0, 200)}`);
+  assert.ok(response.ok, `${path} through the gateway: ${text.slice(0, 200)}`);
   return JSON.parse(text) as Record<string, unknown>;
 }
 
@@ -29,9 +29,14 @@ async function holds(member: EtcdLike, value: Buffer, how: string): Promise<void
   using client = new Client(member.endpoint);
   await until(
     `${member.name} has the value ${how}`,
+    60,
     async () => (await client.get('large')).kvs[0]?.value.equals(value) === true,
   );
-  expect((await client.get(`${OPERATIONS - 1}`)).count === 1n, `${member.name} lacks the transaction ${how}`);
+  assert.equal(
+    (await client.get(`${OPERATIONS - 1}`)).count,
+    1n,
+    `${member.name} lacks the transaction ${how}`,
+  );
 }
 
 /** The next event of the large key at `member`, with the previous value. */
@@ -72,28 +77,28 @@ export async function checkRaisedLimits(requestMib: number): Promise<void> {
   const keys = Array.from({ length: OPERATIONS }, (_, i) => Buffer.from(`${i}`));
   const compare = keys.map((key) => ({ key, target_union: { $case: 'version', value: 0n } }));
   const written = await client.txn({ compare, success: puts(OPERATIONS), failure: puts(OPERATIONS) });
-  expect(written.responses.length === OPERATIONS, 'the transaction lacks responses');
+  assert.equal(written.responses.length, OPERATIONS, 'the transaction lacks responses');
   const jsonPuts = keys.map(base64).map((key) => ({ request_put: { key, value: key } }));
   const json = await post(writer, 'txn', {
     compare: keys.map(base64).map((key) => ({ key, target: 'VERSION', result: 'EQUAL', version: '1' })),
     success: jsonPuts,
     failure: jsonPuts,
   });
-  expect(json['succeeded'] === true, 'the transaction through the gateway has failed');
+  assert.equal(json['succeeded'], true, 'the transaction through the gateway has failed');
 
   await client.put('large', first);
   const { events } = await watchedDuring(writer, () =>
     post(writer, 'put', { key: base64(KEY), value: base64(second) }),
   );
-  expect(events[0]?.kv?.value.equals(second) === true, 'the event lacks the value');
-  expect(events[0]?.prev_kv?.value.equals(first) === true, 'the event lacks the previous value');
+  assert.equal(events[0]?.kv?.value.equals(second), true, 'the event lacks the value');
+  assert.equal(events[0]?.prev_kv?.value.equals(first), true, 'the event lacks the previous value');
   const { responses } = await client.txn({
     success: [{ request: { $case: 'request_range', value: { key: KEY } } }],
   });
   const read = responses[0]?.response?.value as pb.RangeResponse;
-  expect(read.kvs[0]?.value.equals(second) === true, 'a transaction cannot read it');
+  assert.equal(read.kvs[0]?.value.equals(second), true, 'a transaction cannot read it');
   const { kvs } = (await post(writer, 'range', { key: base64(KEY) })) as { kvs: { value: string }[] };
-  expect(kvs[0]?.value === base64(second), 'the gateway cannot read it');
+  assert.equal(kvs[0]?.value, base64(second), 'the gateway cannot read it');
 
   await holds(peer, second, 'from its peer');
   await peer.stop();

@@ -3,19 +3,20 @@
  *
  *   node e2e/compatibility/users/main.ts [--only REGEXP]
  */
+import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { Steps, expect } from '../../operator/steps.ts';
 import { edgestoreCluster, edgestoreMain } from '../../support/edgestore.ts';
 import { etcdCluster } from '../../support/etcd.ts';
 import type { Cluster, EtcdLike } from '../../support/member.ts';
 import { run } from '../../support/process.ts';
+import { runOnly, step } from '../../support/steps.ts';
 import { TempDir } from '../../support/temp.ts';
 import { requests } from './requests.ts';
 import type { UserRequest } from './requests.ts';
 
 const { values } = parseArgs({ options: { only: { type: 'string' } } });
-const steps = new Steps('compatibility/users', values.only);
+runOnly(values.only);
 
 /** Sends requests to one server, with the tokens that it has given to users. */
 class Gateway {
@@ -41,7 +42,7 @@ class Gateway {
   /** The same for a request that must succeed. */
   async change(...request: UserRequest): Promise<void> {
     const response = await this.send(request);
-    expect(response.startsWith('200 '), `${JSON.stringify(request)}: ${response}`);
+    assert.ok(response.startsWith('200 '), `${JSON.stringify(request)}: ${response}`);
   }
 }
 
@@ -58,7 +59,7 @@ const sorted = (name: string, value: unknown): unknown =>
         ? Object.fromEntries(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1)))
         : value;
 
-await steps.run('the same requests get the same responses from etcd and EdgeStore', async () => {
+await step('the same requests get the same responses from etcd and EdgeStore', async () => {
   await using dir = TempDir.create('users');
   await using etcd = await etcdCluster({ dir });
   await using store = await edgestoreCluster({ dir });
@@ -66,7 +67,7 @@ await steps.run('the same requests get the same responses from etcd and EdgeStor
   const [theirs, ours] = [etcd, store].map(({ members }) => new Gateway(members[0]!)) as [Gateway, Gateway];
   for (const request of requests) {
     const [expected, found] = await Promise.all([theirs.send(request), ours.send(request)]);
-    expect(found === expected, `${JSON.stringify(request)}: ${found} instead of ${expected}`);
+    assert.equal(found, expected, `${JSON.stringify(request)}: ${found} instead of ${expected}`);
   }
   return `${requests.length} requests`;
 });
@@ -89,21 +90,24 @@ async function withUsers(cluster: Cluster): Promise<Gateway[]> {
 
 const rootLogin = { name: 'root', password: 'r' };
 
-await steps.run('a revoked permission wins over a replica that extends it alone', async () => {
+await step('a revoked permission wins over a replica that extends it alone', async () => {
   await using dir = TempDir.create('users');
   await using cluster = await edgestoreCluster({ dir, members: 3 });
   const [first, second, third] = cluster.members as [EtcdLike, EtcdLike, EtcdLike];
   const [a, b, c] = (await withUsers(cluster)) as [Gateway, Gateway, Gateway];
   const read: UserRequest = ['kv/range', { key: 'YQ==' }, 'alice'];
   for (const gateway of [a, b, c]) {
-    expect((await gateway.send(['kv/range', { key: 'YQ==' }])).includes('user name is empty'), 'not enabled');
+    assert.ok(
+      (await gateway.send(['kv/range', { key: 'YQ==' }])).includes('user name is empty'),
+      'not enabled',
+    );
     await gateway.change('auth/authenticate', { name: 'alice', password: 'a' });
     await gateway.change('auth/authenticate', rootLogin);
     await gateway.change(...read);
   }
   await third.kill();
   await a.change('auth/role/revoke', { role: 'reader', key: 'YQ==' }, 'root');
-  expect((await b.send(read)).includes('permission denied'), 'revoked at one replica only');
+  assert.ok((await b.send(read)).includes('permission denied'), 'revoked at one replica only');
   await Promise.all([first.kill(), second.kill()]);
   await third.start();
   await c.change(...read);
@@ -116,10 +120,10 @@ await steps.run('a revoked permission wins over a replica that extends it alone'
       !(await gateway.send(['auth/user/get', { name: 'bob' }, 'root'])).startsWith('200');
       tries++
     ) {
-      expect(tries < 100, 'the replicas do not converge');
+      assert.ok(tries < 100, 'the replicas do not converge');
       await sleep(200);
     }
-    expect((await gateway.send(read)).includes('permission denied'), 'the permission is back');
+    assert.ok((await gateway.send(read)).includes('permission denied'), 'the permission is back');
   }
   const { stdout } = await run(process.execPath, [
     ...[edgestoreMain(), 'conflicts', '--endpoints', first.endpoint.replace('http://', '')],
@@ -127,9 +131,7 @@ await steps.run('a revoked permission wins over a replica that extends it alone'
   ]);
   const [replica] = JSON.parse(stdout) as { conflicts: { key: string; rule: string }[] }[];
   const found = replica!.conflicts.map(({ key, rule }) => `${rule} ${key.split('/').slice(2, 4).join('/')}`);
-  expect(found.includes('delete permission/reader'), `conflicts: ${found.join(', ')}`);
-  expect(found.includes('disconnected user/'), `conflicts: ${found.join(', ')}`);
+  assert.ok(found.includes('delete permission/reader'), `conflicts: ${found.join(', ')}`);
+  assert.ok(found.includes('disconnected user/'), `conflicts: ${found.join(', ')}`);
   return found.join(', ');
 });
-
-process.exitCode = steps.failed ? 1 : 0;

@@ -6,8 +6,9 @@
  *
  * `--write` updates the values that the unit tests of CBOR use.
  */
+import assert from 'node:assert/strict';
 import { parseArgs } from 'node:util';
-import { Steps, expect } from '../../operator/steps.ts';
+import { runOnly, step } from '../../support/steps.ts';
 import { TempDir } from '../../support/temp.ts';
 import { Cells } from '../cells.ts';
 import { defineRecipes, recipes } from '../merge/custom.ts';
@@ -22,9 +23,9 @@ const { values: flags } = parseArgs({
     write: { type: 'boolean', default: false },
   },
 });
-const steps = new Steps('kubernetes/1.37', flags.only);
+runOnly(flags.only);
 const objects = Number(flags.objects);
-expect(objects > 0, `--objects must be a positive number, not ${flags.objects}`);
+assert.ok(objects > 0, `--objects must be a positive number, not ${flags.objects}`);
 
 {
   await using dir = TempDir.create('kubernetes-1.37');
@@ -52,21 +53,15 @@ expect(objects > 0, `--objects must be a positive number, not ${flags.objects}`)
   });
   const mixed = cells.withSides('a', 'older');
   await defineRecipes(cells);
-  await steps.run('the codec converts between the JSON and the CBOR that apiservers store', () =>
+  await step('the codec converts between the JSON and the CBOR that apiservers store', () =>
     checkCodec(mixed, flags.write),
   );
-  await steps.run('custom resources merge by field: CBOR with CBOR', () =>
-    checkPairs(cells, recipes, 'cbor'),
-  );
-  await steps.run('custom resources merge by field: CBOR with JSON', () =>
-    checkPairs(mixed, recipes, 'mixed'),
-  );
-  await steps.run('Deployments merge by field: 1.37 with 1.36', () =>
-    checkPairs(mixed, deployments, 'mixed'),
-  );
-  await steps.run('a storage version migration writes each object once', () => migrate(cells, objects));
-  await steps.run('after the migration, an apiserver reads all objects with RangeStream', () =>
+  await step('custom resources merge by field: CBOR with CBOR', () => checkPairs(cells, recipes, 'cbor'));
+  await step('custom resources merge by field: CBOR with JSON', () => checkPairs(mixed, recipes, 'mixed'));
+  await step('Deployments merge by field: 1.37 with 1.36', () => checkPairs(mixed, deployments, 'mixed'));
+  await step('a storage version migration writes each object once', () => migrate(cells, objects));
+  await step('after the migration, an apiserver reads all objects with RangeStream', () =>
     checkRangeStream(cells.b, objects),
   );
 }
-process.exit(steps.failed ? 1 : 0);
+process.exit();

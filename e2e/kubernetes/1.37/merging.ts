@@ -1,8 +1,9 @@
 /** Objects that apiservers of different versions store in different formats. */
+import assert from 'node:assert/strict';
 import { cborToJson, isCbor } from '../../../datastore/merge/codec/cbor.ts';
 import { jsonToCbor } from '../../../datastore/merge/codec/json-to-cbor.ts';
 import { cborCorpusPath, writeCorpus } from '../../../datastore/merge/testing/corpus.ts';
-import { expect } from '../../operator/steps.ts';
+import { until } from '../../support/until.ts';
 import { stored } from '../cells.ts';
 import type { Cell, Cells } from '../cells.ts';
 import type { KubeObject } from '../kube-api.ts';
@@ -15,7 +16,6 @@ import {
   waitForOutcomes,
 } from '../merge/pairs.ts';
 import type { Subject } from '../merge/subject.ts';
-import { until } from '../scenario.ts';
 
 /** Values at the borders between the encodings of CBOR, and names that the two formats sort differently. */
 const spec = {
@@ -41,11 +41,11 @@ export async function checkCodec({ a, b }: Cells, write: boolean): Promise<void>
     b.api.patch(`${recipes.path}/sample`, {}).then(() => true),
   );
   const json = await valueAt(b);
-  expect(isCbor(cbor) && !isCbor(json), 'the apiservers do not store CBOR and JSON');
+  assert.ok(isCbor(cbor) && !isCbor(json), 'the apiservers do not store CBOR and JSON');
   if (write) writeCorpus(new Map(Object.entries({ cbor, json })), cborCorpusPath);
   const converted = Buffer.from(cborToJson(cbor) ?? []);
-  expect(converted.equals(json), `${converted.toString()} instead of ${json.toString()}`);
-  expect(Buffer.from(jsonToCbor(json) ?? []).equals(cbor), 'the CBOR differs from that of the apiserver');
+  assert.ok(converted.equals(json), `${converted.toString()} instead of ${json.toString()}`);
+  assert.ok(Buffer.from(jsonToCbor(json) ?? []).equals(cbor), 'the CBOR differs from that of the apiserver');
 }
 
 /** Makes all pairs of edits during a partition, in a namespace of their own. */
@@ -64,7 +64,7 @@ export async function checkPairs(cells: Cells, kind: Subject, namespace: string)
   await applyEdits(cells, subject).finally(() => cells.heal());
   const results = await waitForOutcomes(cells, subject);
   const problems = unexpectedOutcomes(subject, results);
-  expect(problems.length === 0, problems.join('; '));
+  assert.equal(problems.length, 0, problems.join('; '));
   for (const prefix of ['/registry/deployments/', '/registry/pairs.example.test/'])
     await cells.converged(prefix, 60);
   return `${results.length} pairs of edits`;

@@ -1,13 +1,13 @@
 /** Kubernetes' own controller rewrites all objects of a custom resource: from v1 in JSON to v2 in CBOR. */
+import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseExposition } from '../../../datastore/admin/exposition.ts';
 import { decode } from '../../../datastore/merge/codec/codec.ts';
 import { nodeAt } from '../../../datastore/merge/tree.ts';
-import { expect } from '../../operator/steps.ts';
+import { until } from '../../support/until.ts';
 import type { Cell, Cells } from '../cells.ts';
 import { definition } from '../merge/custom.ts';
 import { inParallel } from '../merge/pairs.ts';
-import { until } from '../scenario.ts';
 
 const GROUP = 'migration.example.test';
 const NAME = `recipes.${GROUP}`;
@@ -112,9 +112,13 @@ export async function migrate(cells: Cells, count: number): Promise<string> {
     const migrated = objects.filter(
       (object) => object?.format === 'cbor' && object.apiVersion === `${GROUP}/v2`,
     );
-    expect(migrated.length === count, `cell ${cell.name} has ${migrated.length} migrated objects`);
+    assert.equal(migrated.length, count, `cell ${cell.name} has ${migrated.length} migrated objects`);
     const kept = objects.filter((object) => nodeAt(object?.tree, 'spec', 'edited') !== undefined);
-    expect(kept.length === edited.length, `cell ${cell.name} has ${kept.length} of ${edited.length} edits`);
+    assert.equal(
+      kept.length,
+      edited.length,
+      `cell ${cell.name} has ${kept.length} of ${edited.length} edits`,
+    );
     events.push(found.reduce((sum, { version }) => sum + version - 1, 0));
     bytes = found.reduce((sum, { value }) => sum + value.length, 0);
   }
@@ -122,9 +126,9 @@ export async function migrate(cells: Cells, count: number): Promise<string> {
   const summary =
     `${count} objects, ${edited.length} edits; events at the replicas: ${events.join(', ')}; ` +
     `${sent} bytes sent for ${needed} bytes of values; ${cpu.toFixed(1)} s of CPU at all replicas`;
-  expect(Math.max(...events) <= count + edited.length, `more than one event for each write: ${summary}`);
-  expect(sent > 0 && sent < 2 * needed, `objects were sent repeatedly: ${summary}`);
-  expect((await fullSyncs()) === 0, 'a replica has copied the whole store');
+  assert.ok(Math.max(...events) <= count + edited.length, `more than one event for each write: ${summary}`);
+  assert.ok(sent > 0 && sent < 2 * needed, `objects were sent repeatedly: ${summary}`);
+  assert.equal(await fullSyncs(), 0, 'a replica has copied the whole store');
   return summary;
 }
 
@@ -139,6 +143,6 @@ export async function checkRangeStream(cell: Cell, count: number): Promise<strin
     120,
     async () => (await cell.api.list(`${OBJECTS}?resourceVersion=0`)).items.length === count,
   );
-  expect((await streams()) > before, 'the apiserver has not used RangeStream');
+  assert.ok((await streams()) > before, 'the apiserver has not used RangeStream');
   return `${await streams()} streams`;
 }

@@ -2,8 +2,8 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { load } from 'js-yaml';
+import { secondsUntil } from '../../support/until.ts';
 import { KubeError, type KubeApi, type KubeObject } from '../kube-api.ts';
-import { until } from '../scenario.ts';
 
 /** In an order in which they can be created. */
 export function objects(): KubeObject[] {
@@ -74,7 +74,7 @@ export async function createAll(api: KubeApi, discovery: Discovery): Promise<voi
   // repeated.
   let waiting = objects();
   const failures = new Map<KubeObject, string>();
-  await until('all objects are created', 20, async () => {
+  await secondsUntil('all objects are created', 20, async () => {
     failures.clear();
     for (const object of waiting)
       await create(api, discovery, object).catch((error: unknown) => failures.set(object, String(error)));

@@ -12,9 +12,10 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { writeResults } from '../../results.ts';
 import { edgestoreCluster } from '../../support/edgestore.ts';
 import { TempDir } from '../../support/temp.ts';
+import { secondsUntil } from '../../support/until.ts';
 import { ControlPlane } from '../control-plane.ts';
 import { Informer, listableResources } from '../informer.ts';
-import { createDeployment, createNodes, rolledOut, setImage, until } from '../scenario.ts';
+import { createDeployment, createNodes, rolledOut, setImage } from '../scenario.ts';
 
 const { values } = parseArgs({
   options: {
@@ -60,7 +61,7 @@ async function workAndCompare(where: string, round: number): Promise<void> {
   // Some objects, such as leases, change all the time. So an informer only has to equal a list once.
   for (const informer of informers) {
     let differences: string[] = [];
-    await until(
+    await secondsUntil(
       `the informer of ${informer.path} equals a new list`,
       60,
       async () => (differences = await informer.compare()).length === 0,

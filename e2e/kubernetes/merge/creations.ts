@@ -3,9 +3,9 @@
  * merged. Objects that refer to each other must all come from the same side.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
+import { until } from '../../support/until.ts';
 import type { Cells } from '../cells.ts';
 import type { KubeApi, KubeObject } from '../kube-api.ts';
-import { until } from '../scenario.ts';
 import { deployments } from './edits.ts';
 
 const namespace = 'creations';

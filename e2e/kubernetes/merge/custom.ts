@@ -1,9 +1,9 @@
 /**
  * The edits of a custom resource. Its maps merge by field, and each list is one value.
  */
+import { until } from '../../support/until.ts';
 import type { KubeObject } from '../kube-api.ts';
 import type { Cells } from '../cells.ts';
-import { until } from '../scenario.ts';
 import { addsFinalizer, addsLabel, asManager, conditions, deletes, valueFor, patchEdits } from './subject.ts';
 import type { Edit, Outcome, Subject } from './subject.ts';
 

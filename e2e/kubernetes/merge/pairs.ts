@@ -2,9 +2,9 @@
  * Makes all pairs of edits at once. Each pair has its own object, which each side edits while the link is
  * cut.
  */
+import { until } from '../../support/until.ts';
 import { KubeError, type KubeApi, type KubeObject } from '../kube-api.ts';
 import type { Cells } from '../cells.ts';
-import { until } from '../scenario.ts';
 import { expected, pairs, type Outcome, type Subject } from './subject.ts';
 
 export interface PairResult {

@@ -3,9 +3,9 @@
  * written any more.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
+import { secondsUntil } from '../../support/until.ts';
 import type { Cells } from '../cells.ts';
 import type { KubeApi, KubeObject } from '../kube-api.ts';
-import { until } from '../scenario.ts';
 
 const QUIET_MS = 5_000;
 
@@ -92,7 +92,7 @@ const differing = (before: ReadonlyMap<string, string>, after: ReadonlyMap<strin
  */
 export async function waitUntilSettled(cells: Cells, namespace: string): Promise<string[]> {
   let problems: string[] = [];
-  await until('all workloads are settled', 120, async () => {
+  await secondsUntil('all workloads are settled', 120, async () => {
     problems = (
       await Promise.all(
         cells.cells.map(async ({ name, api }) =>

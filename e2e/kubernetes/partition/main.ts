@@ -11,12 +11,12 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { writeResults, type Result } from '../../results.ts';
 import { TempDir } from '../../support/temp.ts';
+import { secondsUntil, until } from '../../support/until.ts';
 import { Audit } from '../audit.ts';
 import { Cells, type Cell } from '../cells.ts';
 import { Informer, listableResources } from '../informer.ts';
 import type { KubeObject } from '../kube-api.ts';
 import { cellNode, kwokCellConfig } from '../kwok.ts';
-import { until } from '../scenario.ts';
 import {
   createWorkloads,
   deployments,
@@ -188,13 +188,18 @@ await step('after healing, both sides have the same pods, exactly as many as spe
   // election.
   let since = Date.now();
   let last = '';
-  const seconds = await until('all workloads are settled and do not change any more', 120, async () => {
-    const now = await Promise.all(cells.cells.map(async (cell) => uids((await cell.api.list(pods)).items)));
-    const rests = now[0] === now[1] && now[0] === last && (await both((cell) => settled(cell.api, 'after')));
-    if (!rests) since = Date.now();
-    last = now[0]!;
-    return Date.now() - since > RESTS_MS;
-  });
+  const seconds = await secondsUntil(
+    'all workloads are settled and do not change any more',
+    120,
+    async () => {
+      const now = await Promise.all(cells.cells.map(async (cell) => uids((await cell.api.list(pods)).items)));
+      const rests =
+        now[0] === now[1] && now[0] === last && (await both((cell) => settled(cell.api, 'after')));
+      if (!rests) since = Date.now();
+      last = now[0]!;
+      return Date.now() - since > RESTS_MS;
+    },
+  );
   console.log(`settled after ${(seconds - RESTS_MS / 1_000).toFixed(1)} s`);
   return [];
 });
@@ -277,7 +282,7 @@ await step('pods that tolerate unreachable nodes have survived', async () => {
     : [`${names(edgePods).join(' ')} were replaced by ${names(now).join(' ')}`];
 });
 await step('all nodes are ready and have no taints', () =>
-  until('all nodes are ready and have no taints', 60, () =>
+  secondsUntil('all nodes are ready and have no taints', 60, () =>
     both(async (cell) =>
       (await nodes(cell)).every(
         (node) => isReady(node) && ((node['spec'] as { taints?: unknown[] }).taints ?? []).length === 0,

@@ -1,6 +1,6 @@
 /** The workloads that run while the link between the cells is cut. */
+import { until } from '../../support/until.ts';
 import type { KubeApi, KubeObject } from '../kube-api.ts';
-import { until } from '../scenario.ts';
 
 export const namespace = 'partition';
 export const pods = `/api/v1/namespaces/${namespace}/pods`;

@@ -1,9 +1,9 @@
 /** The resources of backups. The pods are simulated here; operator/backup runs real ones. */
+import assert from 'node:assert/strict';
 import { SCHEDULE_LABEL, backupDefinition } from '../../../operator/resource/backup.ts';
 import type { KubeApi, KubeObject } from '../../kubernetes/kube-api.ts';
-import { until } from '../real-cluster.ts';
-import { expect } from '../steps.ts';
-import type { Steps } from '../steps.ts';
+import { step } from '../../support/steps.ts';
+import { until } from '../../support/until.ts';
 import { EdgeStores } from './edge-stores.ts';
 import type { OperatorProcess } from './operator-process.ts';
 
@@ -29,12 +29,8 @@ async function succeed(api: KubeApi, job: string): Promise<void> {
   );
 }
 
-export async function backupSteps(
-  api: KubeApi,
-  steps: Steps,
-  operators: readonly OperatorProcess[],
-): Promise<void> {
-  await steps.run(
+export async function backupSteps(api: KubeApi, operators: readonly OperatorProcess[]): Promise<void> {
+  await step(
     'replicas wait for the bootstrap; records of backups expire, and outlive the EdgeStore',
     async () => {
       const stores = new EdgeStores(api, 'vault');
@@ -68,54 +64,51 @@ export async function backupSteps(
       for (const name of [first, 'vault-next']) await succeed(api, `${name}-backup`);
       const metric = 'edgestore_resource_backup_last_success_timestamp_seconds';
       const times = await Promise.all(operators.map((operator) => operator.metric(metric).catch(() => 0)));
-      expect(
+      assert.ok(
         times.some((time) => time > 0),
         `${metric} is missing`,
       );
       await stores.remove('vault');
       await until('the pods are deleted', 60, async () => (await names(PODS)) === '');
       const left = await names(BACKUPS);
-      expect(left === 'vault-next', `the backups are: ${left}`);
+      assert.equal(left, 'vault-next', `the backups are: ${left}`);
     },
   );
 
-  await steps.run(
-    'Argo CD is told to keep all objects that have its tracking label and no owner',
-    async () => {
-      const stores = new EdgeStores(api, 'gitops');
-      await stores.createNamespace();
-      const backup = { target: { volume: { claimName: 'backups' } }, schedule: '@yearly' };
-      await stores.create('app', { replicas: 1, backup });
-      await stores.ready('app', 1);
-      const paths = [
-        '/api/v1/namespaces/gitops/secrets',
-        '/api/v1/namespaces/gitops/configmaps',
-        '/api/v1/namespaces/gitops/persistentvolumeclaims',
-        BACKUPS.replace('vault', 'gitops'),
-      ];
-      const ownerless = async (): Promise<KubeObject['metadata'][]> =>
-        (
-          await Promise.all(
-            paths.map((path) => api.list(`${path}?labelSelector=app.kubernetes.io/instance=app`)),
-          )
+  await step('Argo CD is told to keep all objects that have its tracking label and no owner', async () => {
+    const stores = new EdgeStores(api, 'gitops');
+    await stores.createNamespace();
+    const backup = { target: { volume: { claimName: 'backups' } }, schedule: '@yearly' };
+    await stores.create('app', { replicas: 1, backup });
+    await stores.ready('app', 1);
+    const paths = [
+      '/api/v1/namespaces/gitops/secrets',
+      '/api/v1/namespaces/gitops/configmaps',
+      '/api/v1/namespaces/gitops/persistentvolumeclaims',
+      BACKUPS.replace('vault', 'gitops'),
+    ];
+    const ownerless = async (): Promise<KubeObject['metadata'][]> =>
+      (
+        await Promise.all(
+          paths.map((path) => api.list(`${path}?labelSelector=app.kubernetes.io/instance=app`)),
         )
-          .flatMap(({ items }) => items.map(({ metadata }) => metadata))
-          .filter(({ ownerReferences }) => ownerReferences === undefined);
-      await until('the identity, the claim and the backup are kept', 60, async () => {
-        const options = (await ownerless()).map(
-          ({ annotations }) =>
-            (annotations as Record<string, string> | undefined)?.['argocd.argoproj.io/sync-options'],
-        );
-        return options.length === 3 && options.every((each) => each === 'Prune=false,Delete=false');
-      });
-      await stores.remove('app');
-      // The unfinished backup fails now. A later step expects that the operator writes nothing.
-      await until('the backup and its Job have ended', 60, async () => {
-        const backups = await api.list(BACKUPS.replace('vault', 'gitops'));
-        const jobs = await api.list('/apis/batch/v1/namespaces/gitops/jobs');
-        const phases = backups.items.map(({ status }) => (status as { phase?: string } | undefined)?.phase);
-        return !phases.includes('Running') && jobs.items.length === 0;
-      });
-    },
-  );
+      )
+        .flatMap(({ items }) => items.map(({ metadata }) => metadata))
+        .filter(({ ownerReferences }) => ownerReferences === undefined);
+    await until('the identity, the claim and the backup are kept', 60, async () => {
+      const options = (await ownerless()).map(
+        ({ annotations }) =>
+          (annotations as Record<string, string> | undefined)?.['argocd.argoproj.io/sync-options'],
+      );
+      return options.length === 3 && options.every((each) => each === 'Prune=false,Delete=false');
+    });
+    await stores.remove('app');
+    // The unfinished backup fails now. A later step expects that the operator writes nothing.
+    await until('the backup and its Job have ended', 60, async () => {
+      const backups = await api.list(BACKUPS.replace('vault', 'gitops'));
+      const jobs = await api.list('/apis/batch/v1/namespaces/gitops/jobs');
+      const phases = backups.items.map(({ status }) => (status as { phase?: string } | undefined)?.phase);
+      return !phases.includes('Running') && jobs.items.length === 0;
+    });
+  });
 }

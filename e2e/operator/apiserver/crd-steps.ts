@@ -1,12 +1,12 @@
 /** The CRD: what the apiserver refuses, accepts and prunes. */
+import assert from 'node:assert/strict';
 import { readFileSync, readdirSync } from 'node:fs';
 import { load } from 'js-yaml';
 import { API_VERSION, KIND, customResourceDefinition } from '../../../operator/resource/edgestore.ts';
 import type { KubeApi, KubeObject } from '../../kubernetes/kube-api.ts';
 import { ROOT } from '../../support/edgestore.ts';
-import { until } from '../real-cluster.ts';
-import { expect } from '../steps.ts';
-import type { Steps } from '../steps.ts';
+import { step } from '../../support/steps.ts';
+import { until } from '../../support/until.ts';
 import { EdgeStores } from './edge-stores.ts';
 import { accepted, refusals } from './refusals.ts';
 
@@ -25,7 +25,7 @@ function withEarlierDefaults(): object {
   const at = (...path: readonly string[]): Schema => {
     let schema = crd.spec.versions[0]?.schema.openAPIV3Schema;
     for (const name of path) schema = schema?.properties[name];
-    expect(schema !== undefined, `the CRD has no field ${path.join('.')}`);
+    assert.ok(schema !== undefined, `the CRD has no field ${path.join('.')}`);
     return schema;
   };
   const client = { source: 'None', clientCertAuth: false };
@@ -41,10 +41,10 @@ function withEarlierDefaults(): object {
   return crd;
 }
 
-export async function crdSteps(api: KubeApi, steps: Steps): Promise<void> {
+export async function crdSteps(api: KubeApi): Promise<void> {
   const stores = new EdgeStores(api, 'rules');
 
-  await steps.run('the apiserver accepts the CRD with a structural schema', async () => {
+  await step('the apiserver accepts the CRD with a structural schema', async () => {
     await api.create(CRDS, withEarlierDefaults());
     await until('the CRD is established', 30, async () => {
       const { status } = (await api.get(`${CRDS}/edgestores.edgestore.dev`)) as {
@@ -52,7 +52,7 @@ export async function crdSteps(api: KubeApi, steps: Steps): Promise<void> {
       };
       const conditions = (status?.conditions ?? []).filter((condition) => condition.status === 'True');
       const problem = conditions.find(({ type }) => type === 'NonStructuralSchema');
-      expect(problem === undefined, problem?.message ?? '');
+      assert.equal(problem, undefined, problem?.message ?? '');
       return (
         conditions.some(({ type }) => type === 'Established') &&
         (await api.list(stores.path).then(
@@ -64,7 +64,7 @@ export async function crdSteps(api: KubeApi, steps: Steps): Promise<void> {
   });
 
   await stores.createNamespace();
-  await steps.run('an EdgeStore keeps the defaults of the version that it was created with', async () => {
+  await step('an EdgeStore keeps the defaults of the version that it was created with', async () => {
     const transport = async (name: string): Promise<string> => {
       const { spec } = (await stores.get(name)) as unknown as {
         spec: { tls: { client: { source: string } }; networkPolicy: { enabled: boolean } };
@@ -82,10 +82,10 @@ export async function crdSteps(api: KubeApi, steps: Steps): Promise<void> {
     });
     await stores.patch('earlier', { spec: { replicas: 2 } });
     const kept = await transport('earlier');
-    expect(kept === 'None false', `the defaults have changed to ${kept}`);
+    assert.equal(kept, 'None false', `the defaults have changed to ${kept}`);
   });
   for (const [i, { name, before, spec, metadata, error }] of refusals.entries()) {
-    await steps.run(`refused: ${name}`, async () => {
+    await step(`refused: ${name}`, async () => {
       const store = `refused-${i}`;
       const request =
         before === undefined
@@ -95,43 +95,40 @@ export async function crdSteps(api: KubeApi, steps: Steps): Promise<void> {
         () => 'it was accepted',
         (refusal: Error) => refusal.message,
       );
-      expect(answer.includes(error), `expected the error "${error}", got: ${answer}`);
+      assert.ok(answer.includes(error), `expected the error "${error}", got: ${answer}`);
     });
   }
   for (const [i, { name, before, spec }] of accepted.entries()) {
-    await steps.run(`accepted: ${name}`, async () => {
+    await step(`accepted: ${name}`, async () => {
       const store = `accepted-${i}`;
       await stores.create(store, before ?? spec);
       if (before !== undefined) await stores.patch(store, { spec });
     });
   }
   for (const file of readdirSync(`${ROOT}/crds/samples`)) {
-    await steps.run(`accepted: the sample ${file}`, async () => {
+    await step(`accepted: the sample ${file}`, async () => {
       const sample = load(readFileSync(`${ROOT}/crds/samples/${file}`, 'utf8')) as KubeObject;
       const path = stores.path.replace(/edgestores$/, `${String(sample.kind).toLowerCase()}s`);
       const created = (await api.create(`${path}?fieldValidation=Strict`, sample)) as KubeObject;
-      expect(created.metadata.name === sample.metadata.name, JSON.stringify(created));
+      assert.equal(created.metadata.name, sample.metadata.name, JSON.stringify(created));
       await api.remove(`${path}/${created.metadata.name}`);
     });
   }
 
-  await steps.run('unknown fields are removed', async () => {
+  await step('unknown fields are removed', async () => {
     await stores.create('unknown', { replicas: 1, shards: 9, storage: { disks: 3 } });
     const { spec } = (await stores.get('unknown')) as unknown as {
       spec: { shards?: number; storage: { disks?: number; size: string } };
     };
-    expect(
+    assert.ok(
       spec.shards === undefined && spec.storage.disks === undefined && spec.storage.size === '1Gi',
       `the stored specification is ${JSON.stringify(spec)}`,
     );
   });
 
-  await steps.run(
-    '/scale has the number of replicas before the operator has seen the EdgeStore',
-    async () => {
-      const scale = (await api.get(`${stores.path}/unknown/scale`)) as { spec: { replicas: number } };
-      expect(scale.spec.replicas === 1, `expected 1 replica: ${JSON.stringify(scale)}`);
-    },
-  );
+  await step('/scale has the number of replicas before the operator has seen the EdgeStore', async () => {
+    const scale = (await api.get(`${stores.path}/unknown/scale`)) as { spec: { replicas: number } };
+    assert.equal(scale.spec.replicas, 1, `expected 1 replica: ${JSON.stringify(scale)}`);
+  });
   await api.remove(stores.path);
 }

@@ -1,6 +1,6 @@
 /** EdgeStores through the API of one apiserver. */
 import type { KubeApi, KubeObject } from '../../kubernetes/kube-api.ts';
-import { until } from '../real-cluster.ts';
+import { until } from '../../support/until.ts';
 
 interface EdgeStoreObject extends KubeObject {
   readonly status?: {

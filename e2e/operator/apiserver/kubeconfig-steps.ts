@@ -9,9 +9,9 @@ import { connectLikeKubectl } from '../../../operator/runtime/connection.ts';
 import type { KubeconfigFlags } from '../../../operator/runtime/kubeconfig-files.ts';
 import { ROOT } from '../../support/edgestore.ts';
 import { run } from '../../support/process.ts';
+import { step } from '../../support/steps.ts';
 import type { TempDir } from '../../support/temp.ts';
 import { tool } from '../../tools/tools.ts';
-import type { Steps } from '../steps.ts';
 import { Witnesses } from './witnesses.ts';
 
 /** `arrives`: proxy, server, namespace and identity; empty if the client must refuse. */
@@ -156,7 +156,7 @@ async function casesIn(root: string, witnesses: Witnesses): Promise<Case[]> {
   ];
 }
 
-export async function kubeconfigSteps(dir: TempDir, steps: Steps): Promise<void> {
+export async function kubeconfigSteps(dir: TempDir): Promise<void> {
   using witnesses = new Witnesses();
   const home = dir.mkdir('kubeconfig');
   const cases = await casesIn(home, witnesses);
@@ -166,7 +166,7 @@ export async function kubeconfigSteps(dir: TempDir, steps: Steps): Promise<void>
     Object.entries(flags).map(([flag, value]) => `--${flag}=${value}`);
 
   for (const [name, arrives, variables, flags = {}] of cases)
-    await steps.run(`kubeconfig: ${name}`, async () => {
+    await step(`kubeconfig: ${name}`, async () => {
       const env = { ...common, ...variables };
       const { stderr } = await run(tool('kubectl'), [...argsOf(flags), 'create', 'configmap', 'a'], { env });
       assert.equal(witnesses.take(), arrives, `kubectl: ${stderr}`);
@@ -180,7 +180,7 @@ export async function kubeconfigSteps(dir: TempDir, steps: Steps): Promise<void>
       assert.equal(seen, arrives, `arrived as "${seen}": ${JSON.stringify(outcome)}`);
     });
 
-  await steps.run('kubeconfig: kubectl edgestore repair follows KUBECONFIG and --context', async () => {
+  await step('kubeconfig: kubectl edgestore repair follows KUBECONFIG and --context', async () => {
     for (const [, arrives, variables, flags = {}] of cases.slice(0, 2)) {
       const args = [`${ROOT}/operator/kubectl/main.ts`, 'repair', 'a-0', '--force', ...argsOf(flags)];
       await run(process.execPath, args, { env: { ...common, ...variables } });

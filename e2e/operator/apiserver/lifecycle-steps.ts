@@ -1,9 +1,9 @@
 /** What the operator does with EdgeStores: create, scale, update, adopt. */
+import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { KubeObject } from '../../kubernetes/kube-api.ts';
-import { until } from '../real-cluster.ts';
-import { expect } from '../steps.ts';
-import type { Steps } from '../steps.ts';
+import { step } from '../../support/steps.ts';
+import { until } from '../../support/until.ts';
 import type { EdgeStores } from './edge-stores.ts';
 import type { OperatorProcess } from './operator-process.ts';
 
@@ -14,7 +14,6 @@ interface Scale {
 
 /** @param first the operator that leads. It is killed, and `second` takes over */
 export async function lifecycleSteps(
-  steps: Steps,
   stores: EdgeStores,
   first: OperatorProcess,
   second: OperatorProcess,
@@ -25,25 +24,25 @@ export async function lifecycleSteps(
       .map(({ metadata }) => metadata.name)
       .join();
 
-  await steps.run(
-    'an empty spec gives three ready replicas, and the second operator writes nothing',
-    async () => {
-      await stores.create('minimal', {});
-      await stores.ready('minimal', 3);
-      const { status } = (await api.get(`${stores.path}/minimal/scale`)) as Scale;
-      expect(
-        status.replicas === 3 &&
-          status.selector === 'app.kubernetes.io/name=edgestore,app.kubernetes.io/instance=minimal',
-        `wrong status of /scale: ${JSON.stringify(status)}`,
-      );
-      const writes =
-        (await second.metric('rest_client_requests_total', 'method="PATCH"')) +
-        (await second.metric('rest_client_requests_total', 'method="POST"'));
-      expect(writes === 0 && !(await second.leads), `the second operator sent ${writes} writes; expected: 0`);
-    },
-  );
+  await step('an empty spec gives three ready replicas, and the second operator writes nothing', async () => {
+    await stores.create('minimal', {});
+    await stores.ready('minimal', 3);
+    const { status } = (await api.get(`${stores.path}/minimal/scale`)) as Scale;
+    assert.ok(
+      status.replicas === 3 &&
+        status.selector === 'app.kubernetes.io/name=edgestore,app.kubernetes.io/instance=minimal',
+      `wrong status of /scale: ${JSON.stringify(status)}`,
+    );
+    const writes =
+      (await second.metric('rest_client_requests_total', 'method="PATCH"')) +
+      (await second.metric('rest_client_requests_total', 'method="POST"'));
+    assert.ok(
+      writes === 0 && !(await second.leads),
+      `the second operator sent ${writes} writes; expected: 0`,
+    );
+  });
 
-  await steps.run(
+  await step(
     'after the operator is killed, the other one takes over and removes replicas with their volumes',
     async () => {
       await stores.patch('minimal', { spec: { replicas: 5 } });
@@ -53,16 +52,17 @@ export async function lifecycleSteps(
       await until('the second operator leads', 60, () => second.leads);
       await stores.ready('minimal', 2);
       const claims = await namesIn('persistentvolumeclaims');
-      expect(claims === 'data-minimal-0,data-minimal-1', `remaining claims: ${claims}`);
+      assert.equal(claims, 'data-minimal-0,data-minimal-1', `remaining claims: ${claims}`);
       const services = await namesIn('services');
-      expect(
-        services === 'minimal-0,minimal-1,minimal-client,minimal-headless,minimal-primary',
+      assert.equal(
+        services,
+        'minimal-0,minimal-1,minimal-client,minimal-headless,minimal-primary',
         `remaining Services: ${services}`,
       );
     },
   );
 
-  await steps.run('a repeated Event is one Event with a count', async () => {
+  await step('a repeated Event is one Event with a count', async () => {
     for (const replicas of [3, 2, 3, 2]) {
       await stores.patch('minimal', { spec: { replicas } });
       await stores.ready('minimal', replicas);
@@ -70,18 +70,18 @@ export async function lifecycleSteps(
     const counts = (await api.list(`/apis/events.k8s.io/v1/namespaces/${stores.namespace}/events`)).items
       .filter(({ reason, note }) => reason === 'ScalingOut' && note === 'Scaling out from 2 to 3 replicas')
       .map(({ series }) => (series as { count?: number } | undefined)?.count ?? 1);
-    expect(counts.join() === '2', `expected one Event with count 2, found the counts ${counts.join()}`);
+    assert.equal(counts.join(), '2', `expected one Event with count 2, found the counts ${counts.join()}`);
   });
 
-  await steps.run('all optional parts can be enabled and disabled', () => optionalParts(stores));
+  await step('all optional parts can be enabled and disabled', () => optionalParts(stores));
 
-  await steps.run('applying a manifest again does not change what the autoscaler has set', () =>
+  await step('applying a manifest again does not change what the autoscaler has set', () =>
     autoscaled(stores),
   );
 
-  await steps.run('a replica whose PersistentVolume was deleted is replaced', () => withoutVolume(stores));
+  await step('a replica whose PersistentVolume was deleted is replaced', () => withoutVolume(stores));
 
-  await steps.run('the Events of a pod that does not start are read', async () => {
+  await step('the Events of a pod that does not start are read', async () => {
     await stores.create('gated', {
       replicas: 1,
       podTemplate: { spec: { schedulingGates: [{ name: 'example.com/gate' }] } },
@@ -90,11 +90,11 @@ export async function lifecycleSteps(
     // The operator reads them when the pod is ten seconds old.
     await sleep(15_000);
     const { status } = await stores.get('gated');
-    expect(status?.phase === 'Starting', `the status is ${JSON.stringify(status)}`);
+    assert.equal(status?.phase, 'Starting', `the status is ${JSON.stringify(status)}`);
     await stores.remove('gated');
   });
 
-  await steps.run("the operator does not change another owner's object, and reports it", async () => {
+  await step("the operator does not change another owner's object, and reports it", async () => {
     const services = `/api/v1/namespaces/${stores.namespace}/services`;
     await api.create(services, { metadata: { name: 'taken-client' }, spec: { ports: [{ port: 1 }] } });
     await stores.create('taken', { replicas: 1 });
@@ -103,15 +103,15 @@ export async function lifecycleSteps(
       'Service taken-client already exists and does not belong to this EdgeStore',
     );
     const service = (await api.get(`${services}/taken-client`)) as KubeObject;
-    expect(service.metadata['labels'] === undefined, 'the Service was changed');
+    assert.equal(service.metadata['labels'], undefined, 'the Service was changed');
   });
 
-  await steps.run('if volumes cannot be expanded, the status says why', async () => {
+  await step('if volumes cannot be expanded, the status says why', async () => {
     await stores.patch('minimal', { spec: { storage: { size: '2Gi' } } });
     await stores.degraded('minimal', 'cannot expand data-minimal-0 from 1Gi to 2Gi');
   });
 
-  await steps.run('resources are those of a Pod, and the status names a mistake in them', async () => {
+  await step('resources are those of a Pod, and the status names a mistake in them', async () => {
     await stores.create('sized', { replicas: 1, resources: { requests: { cpu: 0.5, memory: '.25Gi' } } });
     await stores.ready('sized', 1);
     for (const [resources, error] of [
@@ -128,7 +128,7 @@ export async function lifecycleSteps(
     await stores.remove('sized');
   });
 
-  await steps.run(
+  await step(
     'an EdgeStore that is created again on its volumes is refused, then adopted with the same cluster ID',
     async () => {
       const clusterId = async (): Promise<string> => (await stores.get('again')).status?.clusterId ?? '';
@@ -148,7 +148,7 @@ export async function lifecycleSteps(
       });
       await stores.ready('again', 2);
       const after = await clusterId();
-      expect(after === before && before !== '', `the cluster ID has changed from ${before} to ${after}`);
+      assert.ok(after === before && before !== '', `the cluster ID has changed from ${before} to ${after}`);
     },
   );
 }
@@ -168,7 +168,7 @@ async function autoscaled(stores: EdgeStores): Promise<void> {
   await stores.patch('elastic', { spec: { replicas: 2 } });
   await until('spec.replicas has been corrected', 10, async () => (await size()) === 4);
   const { status } = await stores.get('elastic');
-  expect(status?.replicas === 4 && status.phase === 'Ready', `the status is ${JSON.stringify(status)}`);
+  assert.ok(status?.replicas === 4 && status.phase === 'Ready', `the status is ${JSON.stringify(status)}`);
   await stores.remove('elastic');
 }
 
@@ -252,7 +252,7 @@ async function optionalParts(stores: EdgeStores): Promise<void> {
     podMonitor,
     certificate,
   ];
-  for (const path of optional) expect(await exists(path), `${path} is missing`);
+  for (const path of optional) assert.ok(await exists(path), `${path} is missing`);
   await stores.patch('full', {
     spec: { monitoring: { kind: 'ServiceMonitor' }, podDisruptionBudget: { enabled: false } },
   });
@@ -309,7 +309,7 @@ export async function manyStores(
   }
   times.sort((a, b) => a - b);
   const residentMib = operator.residentMib();
-  expect(residentMib < 200, `the operator uses ${residentMib.toFixed(0)} MiB; allowed: 200`);
+  assert.ok(residentMib < 200, `the operator uses ${residentMib.toFixed(0)} MiB; allowed: 200`);
   return (
     `ready after ${readySeconds.toFixed(0)} s; the operator uses ${residentMib.toFixed(0)} MiB; ` +
     `a change takes ${times[5]} ms (median of 10, maximum ${times[9]} ms)`

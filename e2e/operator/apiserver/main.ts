@@ -4,6 +4,7 @@
  *
  *   node e2e/operator/apiserver/main.ts [--only REGEXP] [--edgestores 200] [--replicas 1]
  */
+import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
@@ -12,10 +13,10 @@ import { ControlPlane } from '../../kubernetes/control-plane.ts';
 import { kwokConfig } from '../../kubernetes/kwok.ts';
 import { createNodes } from '../../kubernetes/scenario.ts';
 import { edgestoreCluster } from '../../support/edgestore.ts';
+import { hasFailed, runOnly, step } from '../../support/steps.ts';
 import { TempDir } from '../../support/temp.ts';
+import { until } from '../../support/until.ts';
 import { foreignCrds } from '../../tools/crds.ts';
-import { until } from '../real-cluster.ts';
-import { Steps, expect } from '../steps.ts';
 import { isWrite, requestsOf, writePolicy } from './audit.ts';
 import { backupSteps, installBackupCrd } from './backup-steps.ts';
 import { crdSteps } from './crd-steps.ts';
@@ -33,13 +34,13 @@ const { values } = parseArgs({
     replicas: { type: 'string', default: '1' },
   },
 });
-const steps = new Steps('operator/apiserver', values.only);
+runOnly(values.only);
 const storeCount = Number(values.edgestores);
 const replicasEach = Number(values.replicas);
 const POLL_SECONDS = 5;
 
 await using dir = TempDir.create('operator');
-await kubeconfigSteps(dir, steps);
+await kubeconfigSteps(dir);
 await using backend = await edgestoreCluster({ dir });
 await backend.start();
 writePolicy(dir.join('audit-policy.json'));
@@ -67,7 +68,7 @@ await createAccount(api);
 await using _volumes = new SimulatedVolumes(api);
 
 await installBackupCrd(api);
-await crdSteps(api, steps);
+await crdSteps(api);
 
 // With the CRDs of other projects, server-side apply refuses objects that do not match them.
 for (const crd of foreignCrds())
@@ -85,10 +86,10 @@ await until('the second operator serves its metrics', 120, () =>
 );
 const shop = new EdgeStores(api, 'shop');
 await shop.createNamespace();
-await lifecycleSteps(steps, shop, first, second);
-await backupSteps(api, steps, [first, second]);
+await lifecycleSteps(shop, first, second);
+await backupSteps(api, [first, second]);
 
-await steps.run('the operator writes nothing while nothing changes', async () => {
+await step('the operator writes nothing while nothing changes', async () => {
   await shop.remove('taken');
   await shop.remove('minimal');
   await shop.ready('full', 2);
@@ -99,14 +100,14 @@ await steps.run('the operator writes nothing while nothing changes', async () =>
     .filter(isWrite)
     .slice(before.length)
     .filter(({ resource }) => resource !== 'leases');
-  expect(writes.length === 0, `unexpected writes: ${JSON.stringify(writes)}`);
+  assert.equal(writes.length, 0, `unexpected writes: ${JSON.stringify(writes)}`);
   return `${POLL_SECONDS * 4} s with 2 EdgeStores`;
 });
 
-await steps.run('the operator uses all of its permissions, and needs no others', () => {
+await step('the operator uses all of its permissions, and needs no others', () => {
   const requests = requestsOf(auditLog, ACCOUNT);
   const refused = requests.filter(({ forbidden }) => forbidden);
-  expect(refused.length === 0, `refused requests: ${JSON.stringify(refused.slice(0, 3))}`);
+  assert.equal(refused.length, 0, `refused requests: ${JSON.stringify(refused.slice(0, 3))}`);
   const used = new Set(
     requests.flatMap(({ apiGroup, resource, verb, code }) => [
       `${apiGroup}/${resource} ${verb}`,
@@ -121,16 +122,15 @@ await steps.run('the operator uses all of its permissions, and needs no others',
   // An admission plugin checks this permission without a request. It would have refused the steps above.
   const checkedOnly = new Set(['edgestore.dev/edgestores/finalizers update']);
   const unused = granted.filter((permission) => !used.has(permission) && !checkedOnly.has(permission));
-  expect(unused.length === 0, `granted but never used: ${unused.join(', ')}`);
+  assert.equal(unused.length, 0, `granted but never used: ${unused.join(', ')}`);
   const foreign = [...used].filter((permission) => !granted.includes(permission));
-  expect(foreign.length === 0, `used but not granted by the operator's own roles: ${foreign.join(', ')}`);
+  assert.equal(foreign.length, 0, `used but not granted by the operator's own roles: ${foreign.join(', ')}`);
   return Promise.resolve(`${requests.length} requests, ${used.size} permissions`);
 });
 
-await steps.run(`one operator handles ${storeCount} EdgeStores with ${replicasEach} replicas each`, () =>
+await step(`one operator handles ${storeCount} EdgeStores with ${replicasEach} replicas each`, () =>
   manyStores(new EdgeStores(api, 'many'), second, storeCount, replicasEach),
 );
 
 for (const problem of plane.ended()) console.log(problem);
-if (steps.failed) console.log(readFileSync(second.program.logFile, 'utf8').split('\n').slice(-40).join('\n'));
-process.exitCode = steps.failed ? 1 : 0;
+if (hasFailed()) console.log(readFileSync(second.program.logFile, 'utf8').split('\n').slice(-40).join('\n'));

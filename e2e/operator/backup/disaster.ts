@@ -8,7 +8,8 @@ import type { ControlPlane } from '../../kubernetes/control-plane.ts';
 import { run } from '../../support/process.ts';
 import { BUCKET, S3_CREDENTIALS } from '../../support/s3.ts';
 import type { S3Server } from '../../support/s3.ts';
-import { ROOT, until } from '../real-cluster.ts';
+import { until } from '../../support/until.ts';
+import { ROOT } from '../real-cluster.ts';
 import type { DeployedStore } from '../store.ts';
 
 const CONFIG_MAPS = '/api/v1/namespaces/kube-public/configmaps';

@@ -14,12 +14,13 @@ import { etcdCluster } from '../../support/etcd.ts';
 import { freePort } from '../../support/ports.ts';
 import { run } from '../../support/process.ts';
 import { S3_CREDENTIALS, startS3 } from '../../support/s3.ts';
+import { hasFailed, runOnly, step } from '../../support/steps.ts';
 import { TempDir } from '../../support/temp.ts';
+import { until } from '../../support/until.ts';
 import { tool } from '../../tools/tools.ts';
 import { loseVolume } from '../cases/repair-cases.ts';
 import { SYSTEM, createStore, install, restrictedNamespace } from '../install.ts';
-import { RealCluster, until } from '../real-cluster.ts';
-import { Steps } from '../steps.ts';
+import { RealCluster } from '../real-cluster.ts';
 import { DeployedStore } from '../store.ts';
 import {
   backUpDeleteRestore,
@@ -37,7 +38,7 @@ const { values } = parseArgs({
     only: { type: 'string' },
   },
 });
-const steps = new Steps('operator/backup', values.only);
+runOnly(values.only);
 await using dir = TempDir.create('backup');
 await using cluster = await RealCluster.start(values.name, values.keep);
 const host = cluster.settings.net?.hostAddress;
@@ -81,68 +82,62 @@ const read = (store: DeployedStore): Promise<string> =>
 const write = (store: DeployedStore, value: string): Promise<string> =>
   etcdctl(store, ROOT_USER, 'put', 'key', value);
 
-await steps.run(
-  'an etcd with TLS and users is imported, once a wrong address has been corrected',
-  async () => {
-    const [url, plainUrl] = [`https://${host}:${await freePort()}`, `http://${host}:${await freePort()}`];
-    const ca = await makeCa('etcd', Date.now());
-    const { certPem, keyPem } = await issue(ca, 'etcd', [host ?? ''], Date.now());
-    const files = { 'ca.crt': ca.certPem, 'tls.crt': certPem, 'tls.key': keyPem };
-    for (const [name, text] of Object.entries(files)) writeFileSync(dir.join(name), text);
-    await using etcd = await etcdCluster({
-      dir,
-      flags: [
-        ...['--listen-client-urls', `${url},${plainUrl}`, '--bcrypt-cost=4', '--client-cert-auth'],
-        `--trusted-ca-file=${dir.join('ca.crt')}`,
-        `--cert-file=${dir.join('tls.crt')}`,
-        `--key-file=${dir.join('tls.key')}`,
-      ],
-    });
-    await etcd.start();
-    for (const command of ['put key imported', 'user add root --new-user-password=pass:word', 'auth enable'])
-      await etcdctl(plainUrl, ...command.split(' '));
-    const stringData = { ...files, username: 'root', password: 'pass:word' };
-    await cluster.apply({
-      apiVersion: 'v1',
-      kind: 'Secret',
-      metadata: { name: 'root', namespace },
-      stringData,
-    });
-    await createStore(cluster, namespace, 'shop', {
-      replicas: 2,
-      slotBase: 8,
-      bootstrap: { import: { endpoints: [`http://${host}:1`], userSecretName: 'root' } },
-    });
-    const message = await degraded(shop, /^BootstrapFailing.*ECONNREFUSED/);
-    assert.deepEqual(await shop.pods(), []);
-    await shop.patch({
-      bootstrap: { import: { endpoints: [url], caSecretName: 'root', certificateSecretName: 'root' } },
-    });
-    await shop.ready(2, WAIT_S);
-    assert.equal(await read(shop), 'imported');
-    await assert.rejects(etcdctl(shop, 'get', 'key'), /user name is empty/);
-    return message;
-  },
-);
+await step('an etcd with TLS and users is imported, once a wrong address has been corrected', async () => {
+  const [url, plainUrl] = [`https://${host}:${await freePort()}`, `http://${host}:${await freePort()}`];
+  const ca = await makeCa('etcd', Date.now());
+  const { certPem, keyPem } = await issue(ca, 'etcd', [host ?? ''], Date.now());
+  const files = { 'ca.crt': ca.certPem, 'tls.crt': certPem, 'tls.key': keyPem };
+  for (const [name, text] of Object.entries(files)) writeFileSync(dir.join(name), text);
+  await using etcd = await etcdCluster({
+    dir,
+    flags: [
+      ...['--listen-client-urls', `${url},${plainUrl}`, '--bcrypt-cost=4', '--client-cert-auth'],
+      `--trusted-ca-file=${dir.join('ca.crt')}`,
+      `--cert-file=${dir.join('tls.crt')}`,
+      `--key-file=${dir.join('tls.key')}`,
+    ],
+  });
+  await etcd.start();
+  for (const command of ['put key imported', 'user add root --new-user-password=pass:word', 'auth enable'])
+    await etcdctl(plainUrl, ...command.split(' '));
+  const stringData = { ...files, username: 'root', password: 'pass:word' };
+  await cluster.apply({
+    apiVersion: 'v1',
+    kind: 'Secret',
+    metadata: { name: 'root', namespace },
+    stringData,
+  });
+  await createStore(cluster, namespace, 'shop', {
+    replicas: 2,
+    slotBase: 8,
+    bootstrap: { import: { endpoints: [`http://${host}:1`], userSecretName: 'root' } },
+  });
+  const message = await degraded(shop, /^BootstrapFailing.*ECONNREFUSED/);
+  assert.deepEqual(await shop.pods(), []);
+  await shop.patch({
+    bootstrap: { import: { endpoints: [url], caSecretName: 'root', certificateSecretName: 'root' } },
+  });
+  await shop.ready(2, WAIT_S);
+  assert.equal(await read(shop), 'imported');
+  await assert.rejects(etcdctl(shop, 'get', 'key'), /user name is empty/);
+  return message;
+});
 
-await steps.run(
-  'the first replica loses its volume: it gets the present data, not the initial ones',
-  async () => {
-    await write(shop, 'later');
-    const before = await statusOf(shop);
-    await loseVolume(shop, 0);
-    await until('the replica has been replaced', WAIT_S, async () => {
-      const { volume, ready } = (await statusOf(shop)).replicaStatus?.[0] ?? {};
-      return ready === true && volume !== before.replicaStatus?.[0]?.volume;
-    });
-    await shop.ready(2, WAIT_S);
-    assert.equal(await read(shop), 'later');
-    const { clusterId, bootstrap } = await statusOf(shop);
-    assert.deepEqual([clusterId, bootstrap], [before.clusterId, before.bootstrap]);
-  },
-);
+await step('the first replica loses its volume: it gets the present data, not the initial ones', async () => {
+  await write(shop, 'later');
+  const before = await statusOf(shop);
+  await loseVolume(shop, 0);
+  await until('the replica has been replaced', WAIT_S, async () => {
+    const { volume, ready } = (await statusOf(shop)).replicaStatus?.[0] ?? {};
+    return ready === true && volume !== before.replicaStatus?.[0]?.volume;
+  });
+  await shop.ready(2, WAIT_S);
+  assert.equal(await read(shop), 'later');
+  const { clusterId, bootstrap } = await statusOf(shop);
+  assert.deepEqual([clusterId, bootstrap], [before.clusterId, before.bootstrap]);
+});
 
-await steps.run('wrong credentials make the EdgeStore Degraded, with the words of the server', async () => {
+await step('wrong credentials make the EdgeStore Degraded, with the words of the server', async () => {
   await s3Target(shop, s3, { ...S3_CREDENTIALS, AWS_SECRET_ACCESS_KEY: 'wrong' });
   await shop.patch({
     replicas: 1,
@@ -151,7 +146,7 @@ await steps.run('wrong credentials make the EdgeStore Degraded, with the words o
   return degraded(shop, /^BackupFailed.*SignatureDoesNotMatch/).finally(() => s3Target(shop, s3));
 });
 
-await steps.run('the operator and the pod are killed during an upload: the backup completes', async () => {
+await step('the operator and the pod are killed during an upload: the backup completes', async () => {
   s3.program.signal('SIGSTOP');
   try {
     await plugin(shop, 'backup', 'shop', '--name=interrupted', '--no-wait');
@@ -176,7 +171,7 @@ await steps.run('the operator and the pod are killed during an upload: the backu
   await destroy(copy);
 });
 
-await steps.run('retention deletes the older scheduled backup and its record, but no other', async () => {
+await step('retention deletes the older scheduled backup and its record, but no other', async () => {
   await write(shop, 'scheduled');
   await shop.patch({ backup: { schedule: '* * * * *' } });
   const seen = new Set<string | undefined>(['interrupted']);
@@ -194,33 +189,30 @@ await steps.run('retention deletes the older scheduled backup and its record, bu
   return `\n${await cluster.kubectl(['get', 'estb', '-n', namespace])}`;
 });
 
-await steps.run(
-  'a misspelled field and a missing ServiceAccount are reported, and can be corrected',
-  async () => {
-    // Too long for the name of a Job.
-    const name = 'long.name-'.repeat(10) + 'end';
-    const reports = (pattern: RegExp): Promise<unknown> =>
-      until(`the backup reports ${pattern}`, WAIT_S, async () => {
-        const { phase, message } = (await backupStatus(name)) ?? {};
-        assert.match(`${phase}: ${message}`, pattern);
-        return true;
-      });
-    await shop.patch({
-      backup: {
-        target: { s3: { serviceAccountName: 'uploader' } },
-        podTemplate: { spec: { nodeSelecter: {} } },
-      },
+await step('a misspelled field and a missing ServiceAccount are reported, and can be corrected', async () => {
+  // Too long for the name of a Job.
+  const name = 'long.name-'.repeat(10) + 'end';
+  const reports = (pattern: RegExp): Promise<unknown> =>
+    until(`the backup reports ${pattern}`, WAIT_S, async () => {
+      const { phase, message } = (await backupStatus(name)) ?? {};
+      assert.match(`${phase}: ${message}`, pattern);
+      return true;
     });
-    await plugin(shop, 'backup', 'shop', `--name=${name}`, '--no-wait');
-    await reports(/unknown field.*nodeSelecter/);
-    await shop.patch({ backup: { podTemplate: null } });
-    await reports(/serviceaccount "uploader" not found/);
-    await cluster.kubectl(['create', 'serviceaccount', 'uploader', '-n', namespace]);
-    await reports(/^Completed/);
-  },
-);
+  await shop.patch({
+    backup: {
+      target: { s3: { serviceAccountName: 'uploader' } },
+      podTemplate: { spec: { nodeSelecter: {} } },
+    },
+  });
+  await plugin(shop, 'backup', 'shop', `--name=${name}`, '--no-wait');
+  await reports(/unknown field.*nodeSelecter/);
+  await shop.patch({ backup: { podTemplate: null } });
+  await reports(/serviceaccount "uploader" not found/);
+  await cluster.kubectl(['create', 'serviceaccount', 'uploader', '-n', namespace]);
+  await reports(/^Completed/);
+});
 
-await steps.run(
+await step(
   'the only volume is lost: the status names the backup, and the bucket suffices to restore it',
   async () => {
     await loseVolume(shop, 0);
@@ -241,7 +233,7 @@ await steps.run(
   },
 );
 
-await steps.run('restored from a volume, under an apiserver that keeps its client certificate', async () => {
+await step('restored from a volume, under an apiserver that keeps its client certificate', async () => {
   await cluster.apply({
     apiVersion: 'v1',
     kind: 'PersistentVolumeClaim',
@@ -275,6 +267,6 @@ await steps.run('restored from a volume, under an apiserver that keeps its clien
   await checkRecovered(plane);
 });
 
-if (steps.failed) await cluster.diagnose(namespace);
+if (hasFailed()) await cluster.diagnose(namespace);
 await cluster[Symbol.asyncDispose]();
-process.exit(steps.failed ? 1 : 0);
+process.exit();

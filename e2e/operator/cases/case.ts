@@ -1,6 +1,6 @@
 /** Helpers for the cases. */
+import { until } from '../../support/until.ts';
 import type { RealCluster } from '../real-cluster.ts';
-import { until } from '../real-cluster.ts';
 import { isReady } from '../store.ts';
 import type { Pod, DeployedStore } from '../store.ts';
 import type { Traffic } from '../traffic/traffic.ts';

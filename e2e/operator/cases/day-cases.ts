@@ -1,8 +1,8 @@
 /** Everyday disruptions of pods and nodes, and an EdgeStore that is deleted by mistake. */
+import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { until } from '../../support/until.ts';
 import { createStore } from '../install.ts';
-import { until } from '../real-cluster.ts';
-import { expect } from '../steps.ts';
 import { podOf, setSize, waitForWrite } from './case.ts';
 import type { CaseContext } from './case.ts';
 import { claims } from './disks.ts';
@@ -16,7 +16,7 @@ export async function days({ cluster, store, step }: CaseContext): Promise<void>
     const from = Date.now();
     await deletePod(cluster, pod);
     await waitForReplacement(cluster, pod);
-    expect(
+    assert.ok(
       (await setSize(store)) === 3 && (await claims(cluster, store)) === '0,1,2',
       `expected 3 replicas and the claims 0,1,2; ` +
         `found ${await setSize(store)} replicas and ${await claims(cluster, store)}`,
@@ -48,8 +48,9 @@ export async function days({ cluster, store, step }: CaseContext): Promise<void>
       const before = await claims(cluster, store);
       await cluster.kubectl(['delete', 'edgestore', store.name, '-n', store.namespace, '--timeout=120s']);
       await until('all pods are deleted', 120, async () => (await store.pods()).length === 0);
-      expect(
-        (await claims(cluster, store)) === before,
+      assert.equal(
+        await claims(cluster, store),
+        before,
         `the claims have changed from ${before} to ${await claims(cluster, store)}`,
       );
       await createStore(cluster, store.namespace, store.name, spec);
@@ -59,13 +60,14 @@ export async function days({ cluster, store, step }: CaseContext): Promise<void>
       });
       const why =
         refused.status?.conditions?.find(({ reason }) => reason === 'VolumesNotAdopted')?.message ?? '';
-      expect(why.includes(ADOPT), JSON.stringify(refused.status));
+      assert.ok(why.includes(ADOPT), JSON.stringify(refused.status));
       await sleep(3_000);
-      expect((await store.pods()).length === 0, 'pods were created for a refused EdgeStore');
+      assert.equal((await store.pods()).length, 0, 'pods were created for a refused EdgeStore');
       await cluster.api.patch(store.path, { metadata: { annotations: { [ADOPT]: 'true' } } });
       const after = await store.ready(3, 180);
-      expect(
-        after.status?.clusterId === status?.clusterId,
+      assert.equal(
+        after.status?.clusterId,
+        status?.clusterId,
         `the cluster ID has changed from ${status?.clusterId} to ${after.status?.clusterId}`,
       );
       return why;
@@ -115,13 +117,14 @@ export async function days({ cluster, store, step }: CaseContext): Promise<void>
           '--timeout=15s',
         ])
         .catch(String);
-      expect(/Cannot evict pod as it would violate the pod's disruption budget/.test(output), output);
-      expect(
+      assert.match(output, /Cannot evict pod as it would violate the pod's disruption budget/);
+      assert.ok(
         (await fewest.stop()) >= 2,
         `only ${fewest.ready} replicas were ready at one time; expected: at least 2`,
       );
-      expect(
-        (await store.endpoints()).length === 2,
+      assert.equal(
+        (await store.endpoints()).length,
+        2,
         `${(await store.endpoints()).length} replicas are ready; expected: 2`,
       );
       return output.split('\n').find((line) => line.includes('evicting')) ?? '';
@@ -131,6 +134,10 @@ export async function days({ cluster, store, step }: CaseContext): Promise<void>
   await step('evicted', 'when the node is schedulable again, the replica returns', async () => {
     await cordon(cluster, false);
     await store.ready(3, 180);
-    expect((await setSize(store)) === 3, `the StatefulSet has ${await setSize(store)} replicas; expected: 3`);
+    assert.equal(
+      await setSize(store),
+      3,
+      `the StatefulSet has ${await setSize(store)} replicas; expected: 3`,
+    );
   });
 }

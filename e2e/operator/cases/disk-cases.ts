@@ -1,8 +1,8 @@
 /** Replicas are removed and added, and old volumes are put back. No deleted key may return. */
+import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { until } from '../../support/until.ts';
 import { DrainWatch } from '../install.ts';
-import { until } from '../real-cluster.ts';
-import { expect } from '../steps.ts';
 import { incarnations, setSize, eventCount, waitForWrite } from './case.ts';
 import type { CaseContext } from './case.ts';
 import { waitUntilClaimDeleted, claims, copyDisk, deleteClaim, putBack } from './disks.ts';
@@ -22,9 +22,10 @@ export async function disks({ cluster, store, step }: CaseContext, onScaledIn: (
       await store.scale(2);
       await store.ready(2, 300);
       await watch.stop();
-      expect(watch.problems.length === 0, watch.problems.join('\n'));
-      expect(
-        (await claims(cluster, store)) === '0,1',
+      assert.equal(watch.problems.length, 0, watch.problems.join('\n'));
+      assert.equal(
+        await claims(cluster, store),
+        '0,1',
         `there are the claims ${await claims(cluster, store)}; expected: 0,1`,
       );
       // The operator writes its Events in order, and each after the status.
@@ -38,8 +39,9 @@ export async function disks({ cluster, store, step }: CaseContext, onScaledIn: (
       const expected = [4, 3, 2].flatMap((ordinal) =>
         ['DrainStarted', 'ReplicaRemoved', 'ScaledIn'].map((reason) => `${reason} ${ordinal}`),
       );
-      expect(
-        story.join() === expected.join(),
+      assert.equal(
+        story.join(),
+        expected.join(),
         `the Events are ${story.join(', ')}; expected: ${expected.join(', ')}`,
       );
       onScaledIn();
@@ -51,7 +53,7 @@ export async function disks({ cluster, store, step }: CaseContext, onScaledIn: (
         return found.size === 5 && [...found.values()].every((log) => log !== '') ? found : undefined;
       });
       const same = [0, 1, 2, 3, 4].filter((slot) => before.get(slot) === after.get(slot)).join();
-      expect(same === '0,1', `the incarnations of replicas ${same} are unchanged; expected: 0,1`);
+      assert.equal(same, '0,1', `the incarnations of replicas ${same} are unchanged; expected: 0,1`);
       return `drained: ${[...watch.seen].join(', ')}`;
     },
   );
@@ -65,7 +67,7 @@ export async function disks({ cluster, store, step }: CaseContext, onScaledIn: (
     'putBack',
     'the old volume of a removed replica is not used again, and an Event says what to do',
     async () => {
-      expect(copy !== undefined, 'the volume was not copied');
+      assert.ok(copy !== undefined, 'the volume was not copied');
       await store.scale(4);
       await store.ready(4, 180);
       await waitUntilClaimDeleted(store, 4);
@@ -75,8 +77,9 @@ export async function disks({ cluster, store, step }: CaseContext, onScaledIn: (
         const found = await store.condition('Degraded');
         return found?.status === 'True' && found.message.includes(`data-${name}-4`) ? found : undefined;
       });
-      expect(
-        (await setSize(store)) === 4,
+      assert.equal(
+        await setSize(store),
+        4,
         `the StatefulSet has ${await setSize(store)} replicas; expected: 4`,
       );
       await until(
@@ -94,7 +97,7 @@ export async function disks({ cluster, store, step }: CaseContext, onScaledIn: (
     'putBack',
     'without labels the operator does not recognize the old volume, but the replica refuses to start with it',
     async () => {
-      expect(copy !== undefined, 'the volume was not copied');
+      assert.ok(copy !== undefined, 'the volume was not copied');
       const pod = `${name}-4`;
       await store.scale(4);
       await store.ready(4, 180);
@@ -114,7 +117,7 @@ export async function disks({ cluster, store, step }: CaseContext, onScaledIn: (
         1_000,
       );
       const { status } = await store.get();
-      expect(
+      assert.ok(
         status?.readyReplicas === 4 && !(await store.endpoints()).some((endpoint) => endpoint.pod === pod),
         `${status?.readyReplicas} replicas are ready; expected: 4, without ${pod}`,
       );
@@ -127,7 +130,7 @@ export async function disks({ cluster, store, step }: CaseContext, onScaledIn: (
       const now = await until('the status has the incarnation of replica 4', 60, async () =>
         (await incarnations(store)).get(4),
       );
-      expect(
+      assert.ok(
         now !== '' && ![...old.values()].includes(now),
         `the new replica has an old incarnation: ${now}`,
       );

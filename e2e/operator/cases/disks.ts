@@ -1,9 +1,9 @@
 /** Copies of volumes that an administrator puts back under the name of a replica. */
+import assert from 'node:assert/strict';
 import { KubeError } from '../../kubernetes/kube-api.ts';
 import type { KubeObject } from '../../kubernetes/kube-api.ts';
 import { run } from '../../support/process.ts';
-import { expect } from '../steps.ts';
-import { until } from '../real-cluster.ts';
+import { until } from '../../support/until.ts';
 import type { RealCluster } from '../real-cluster.ts';
 import type { DeployedStore } from '../store.ts';
 
@@ -29,7 +29,7 @@ async function volumeOf(store: DeployedStore, ordinal: number): Promise<Volume> 
 /** Copies a directory with owners and modes. Journal files may be deleted while it is copied. */
 async function copy(from: string, to: string): Promise<void> {
   const { code, stderr } = await run('cp', ['-a', from, to], { timeoutMs: 60_000 });
-  expect(
+  assert.ok(
     code === 0 || stderr.split('\n').every((line) => line === '' || line.includes('No such file')),
     `cp: ${stderr}`,
   );

@@ -1,10 +1,10 @@
 /** Disruptions of pods and nodes: killed processes, evictions, and a node that accepts no pods. */
+import assert from 'node:assert/strict';
 import { readFileSync, readdirSync } from 'node:fs';
+import { until } from '../../support/until.ts';
 import { isReady } from '../store.ts';
 import type { Pod, DeployedStore } from '../store.ts';
 import type { RealCluster } from '../real-cluster.ts';
-import { until } from '../real-cluster.ts';
-import { expect } from '../steps.ts';
 
 function read(path: string): string {
   try {
@@ -41,7 +41,7 @@ function sigkill(pid: number): boolean {
 export function kill9(...pods: readonly Pod[]): void {
   for (const { metadata } of pods) {
     const killed = processesOf(String(metadata.uid)).filter(sigkill);
-    expect(killed.length > 0, `pod ${metadata.name} (${metadata.uid}) has no process`);
+    assert.ok(killed.length > 0, `pod ${metadata.name} (${metadata.uid}) has no process`);
   }
 }
 
@@ -125,8 +125,9 @@ export async function operators(
   const selector = encodeURIComponent('app.kubernetes.io/component=operator');
   const { items } = await cluster.api.list(`/api/v1/namespaces/${namespace}/pods?labelSelector=${selector}`);
   const leases = await cluster.api.list(`/apis/coordination.k8s.io/v1/namespaces/${namespace}/leases`);
-  expect(
-    leases.items.length === 1,
+  assert.equal(
+    leases.items.length,
+    1,
     `expected one Lease, found: ${leases.items.map(({ metadata }) => metadata.name).join(', ')}`,
   );
   return {

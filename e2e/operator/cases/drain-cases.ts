@@ -1,10 +1,10 @@
 /**
  * Cases with two operators, with drains that are blocked or cancelled, and with an operator that is killed.
  */
+import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { until } from '../../support/until.ts';
 import { SYSTEM } from '../install.ts';
-import { until } from '../real-cluster.ts';
-import { expect } from '../steps.ts';
 import { isReady } from '../store.ts';
 import type { Pod } from '../store.ts';
 import { podOf, setSize, eventCount, waitForWrite } from './case.ts';
@@ -28,17 +28,17 @@ export async function drains({ cluster, store, step }: CaseContext, mayKill: Pro
     const { holder, pods } = await operators(cluster, SYSTEM);
     const [leader] = pods.filter((pod) => leads(pod, holder));
     const [other] = pods.filter((pod) => !leads(pod, holder));
-    expect(
+    assert.ok(
       leader !== undefined && other !== undefined,
       `the holder is ${holder}, the pods are ${pods.map(({ metadata }) => metadata.name).join()}`,
     );
     const [did, didNot] = await Promise.all([requests(leader, 'PATCH'), requests(other, 'PATCH')]);
-    expect(
+    assert.ok(
       did > 0 && didNot === 0,
       `the leader sent ${did} PATCH requests, and the other operator ${didNot}; expected: 0`,
     );
     const removed = (await requests(other, 'DELETE')) + (await requests(other, 'POST'));
-    expect(
+    assert.ok(
       removed <= 1,
       `the other operator sent ${removed} POST and DELETE requests; expected: at most 1, for the Lease`,
     );
@@ -50,8 +50,9 @@ export async function drains({ cluster, store, step }: CaseContext, mayKill: Pro
   await step(null, 'the operator renews an old certificate', async () => {
     oldSerial = await issuedSerial(store);
     keeper = await podOf(store, 0);
-    expect(
-      (await servedSerial(keeper.status.podIP ?? '', 2380)) === oldSerial,
+    assert.equal(
+      await servedSerial(keeper.status.podIP ?? '', 2380),
+      oldSerial,
       'the replica does not use the certificate in the Secret',
     );
     const aged = await replaceByOld(store, 300);
@@ -83,7 +84,7 @@ export async function drains({ cluster, store, step }: CaseContext, mayKill: Pro
         async () => (await eventCount(store, 'DrainCancelled')) === 1,
       );
       await waitForWrite(store, 2);
-      expect(
+      assert.ok(
         (await store.get()).status?.drain === undefined && (await setSize(store)) === 3,
         'the drain is still in the status',
       );
@@ -105,7 +106,7 @@ export async function drains({ cluster, store, step }: CaseContext, mayKill: Pro
           : undefined;
       });
       since = ((await store.get()).status?.drain as { since?: string } | undefined)?.since;
-      expect(
+      assert.ok(
         (await setSize(store)) === 3 && since !== undefined,
         'the StatefulSet was scaled in, or the status has no drain',
       );
@@ -126,7 +127,7 @@ export async function drains({ cluster, store, step }: CaseContext, mayKill: Pro
     async () => {
       const before = await operators(cluster, SYSTEM);
       const leader = before.pods.find((pod) => leads(pod, before.holder));
-      expect(leader !== undefined, `no pod is the holder ${before.holder}`);
+      assert.ok(leader !== undefined, `no pod is the holder ${before.holder}`);
       kill9(leader);
       await until('another operator holds the Lease', 90, async () => {
         const { holder } = await operators(cluster, SYSTEM);
@@ -134,12 +135,13 @@ export async function drains({ cluster, store, step }: CaseContext, mayKill: Pro
       });
       await sleep(5_000);
       const { status } = await store.get();
-      expect(
+      assert.ok(
         (status?.drain as { since?: string } | undefined)?.since === since && status?.drain?.pod === leaver,
         `the drain in the status has changed: ${JSON.stringify(status?.drain)}`,
       );
-      expect(
-        (await setSize(store)) === 3,
+      assert.equal(
+        await setSize(store),
+        3,
         `the StatefulSet has ${await setSize(store)} replicas; expected: 3`,
       );
       return `from ${before.holder} to ${(await operators(cluster, SYSTEM)).holder}`;
@@ -150,17 +152,18 @@ export async function drains({ cluster, store, step }: CaseContext, mayKill: Pro
     await setSchedulable(cluster, store.name, true);
     await store.ready(2, 180);
     const started = await eventCount(store, 'DrainStarted');
-    expect(started === begun, `${started - begun} further drains were started`);
-    expect(
-      (await claims(cluster, store)) === '0,1',
+    assert.equal(started, begun, `${started - begun} further drains were started`);
+    assert.equal(
+      await claims(cluster, store),
+      '0,1',
       `there are the claims ${await claims(cluster, store)}; expected: 0,1`,
     );
-    expect((await store.condition('ScaleInBlocked'))?.status === 'False', 'ScaleInBlocked is still True');
+    assert.equal((await store.condition('ScaleInBlocked'))?.status, 'False', 'ScaleInBlocked is still True');
   });
 
   await step(null, 'running replicas use the new certificate without a restart', async () => {
     const serial = await issuedSerial(store);
-    expect(serial !== oldSerial && keeper !== undefined, 'there is no new certificate');
+    assert.ok(serial !== oldSerial && keeper !== undefined, 'there is no new certificate');
     const {
       metadata: { uid },
       status: { podIP, containerStatuses },
@@ -174,7 +177,7 @@ export async function drains({ cluster, store, step }: CaseContext, mayKill: Pro
       1_000,
     );
     const now = await podOf(store, 0);
-    expect(
+    assert.ok(
       now.metadata.uid === uid && now.status.containerStatuses?.[0]?.restartCount === restarts,
       'the pod was restarted',
     );

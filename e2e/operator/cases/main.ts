@@ -9,12 +9,13 @@
  * --older selects the program that runs before the upgrade. Without it, that is the present program with a
  * lower version.
  */
+import assert from 'node:assert/strict';
 import { parseArgs } from 'node:util';
 import { versionOf } from '../../../hack/image/main.ts';
+import { concurrently, hasFailed, runOnly, step } from '../../support/steps.ts';
 import { TempDir } from '../../support/temp.ts';
 import { RELEASE, SYSTEM, createStore, install, installChart, restrictedNamespace } from '../install.ts';
 import { ROOT, RealCluster } from '../real-cluster.ts';
-import { Steps, expect } from '../steps.ts';
 import { Traffic } from '../traffic/traffic.ts';
 import type { CaseContext } from './case.ts';
 import { days } from './day-cases.ts';
@@ -24,7 +25,7 @@ import { nodeSelectorOf, setSchedulable } from './disruptions.ts';
 import { OLDER_VERSION, olderChart, olderProgram } from './older.ts';
 import { RETENTION_SECONDS, outpost } from './outpost-case.ts';
 import { repairs } from './repair-cases.ts';
-import { rowResults, rowReport, rows } from './rows.ts';
+import { rows } from './rows.ts';
 import type { Row } from './rows.ts';
 import { SETTINGS_NAMESPACE, settings } from './setting-cases.ts';
 import { statuses } from './status-cases.ts';
@@ -46,7 +47,7 @@ if (unknown.length > 0) throw new Error(`unknown part ${unknown.join()}; the par
 
 const from = Date.now();
 const log = (text: string): void => console.log(`${((Date.now() - from) / 1000).toFixed(0)} s: ${text}`);
-const steps = new Steps('operator/cases', values.only);
+runOnly(values.only);
 await using dir = TempDir.create('cases');
 await using cluster = await RealCluster.start(values.name, values.keep);
 log('the cluster is ready');
@@ -60,7 +61,7 @@ const older = {
 await installChart(cluster, olderChart(dir.join('older')), '--set', 'image.tag=e2e-older');
 log('the older chart is installed');
 
-const rowOf = new Map<string, Row>();
+const notRun = new Set(Object.keys(rows) as Row[]);
 const opened = new Set<string>();
 
 /** Creates an EdgeStore in a namespace of the same name, waits until it is ready, and starts its clients. */
@@ -85,9 +86,8 @@ async function openCase(name: string, replicas: number, spec: object = {}): Prom
     store,
     traffic,
     step: (row, what, work) => {
-      const title = `${name}: ${what}`;
-      if (row !== null) rowOf.set(title, row);
-      return steps.run(title, async () => {
+      if (row !== null) notRun.delete(row);
+      return step(`${name}: ${what}`, async () => {
         const found = await work();
         const held = await traffic.check();
         return found === undefined ? held : `${found}; ${held}`;
@@ -124,13 +124,13 @@ const runPart = async (
 const runSettings = async (): Promise<void> => {
   if (!parts.includes('settings')) return;
   opened.add(SETTINGS_NAMESPACE);
-  await settings(cluster, steps, older.image);
+  await settings(cluster, older.image);
 };
 
 /** An error outside of a step also fails the suite, but must not stop the other parts. */
 const guarded = (what: string, work: Promise<unknown>): Promise<unknown> =>
   work.catch((error: unknown) =>
-    steps.run(`setup and cleanup of ${what}`, () =>
+    step(`setup and cleanup of ${what}`, () =>
       Promise.reject(error instanceof Error ? error : new Error(String(error))),
     ),
   );
@@ -163,49 +163,45 @@ let onScaledIn = (): void => undefined;
 const scaledIn = new Promise<void>((resolve) => (onScaledIn = resolve));
 
 let oldest: CaseContext | undefined;
-await Promise.all([
-  guarded(
-    'outpost',
-    (async () => {
-      if (!parts.includes('outpost') && !parts.includes('upgrade')) return;
-      oldest = await openCase('outpost', 3, { compaction: { retention: `${RETENTION_SECONDS}s` } });
-      log('outpost is ready');
-      if (parts.includes('outpost')) await outpost(oldest);
-    })(),
-  ),
-  guarded(
-    'shop',
-    runPart('drains', 'shop', 3, (context) => drains(context, scaledIn)),
-  ),
-  guarded('depot', runPart('disks', 'depot', 5, (context) => disks(context, onScaledIn)).finally(onScaledIn)),
-  guarded(
-    'kiosk',
-    (async () => {
-      await runPart('days', 'kiosk', 3, days);
-      // These wait because `days` makes the node unschedulable, which their statuses would show.
-      await Promise.all([
-        guarded('booth', runPart('statuses', 'booth', 3, statuses)),
-        guarded('stall', runPart('repairs', 'stall', 3, repairs)),
-        guarded('settings', runSettings()),
-      ]);
-    })(),
-  ),
-]);
+await concurrently('all parts except the upgrade', () =>
+  Promise.all([
+    guarded(
+      'outpost',
+      (async () => {
+        if (!parts.includes('outpost') && !parts.includes('upgrade')) return;
+        oldest = await openCase('outpost', 3, { compaction: { retention: `${RETENTION_SECONDS}s` } });
+        log('outpost is ready');
+        if (parts.includes('outpost')) await outpost(oldest);
+      })(),
+    ),
+    guarded(
+      'shop',
+      runPart('drains', 'shop', 3, (context) => drains(context, scaledIn)),
+    ),
+    guarded(
+      'depot',
+      runPart('disks', 'depot', 5, (context) => disks(context, onScaledIn)).finally(onScaledIn),
+    ),
+    guarded(
+      'kiosk',
+      (async () => {
+        await runPart('days', 'kiosk', 3, days);
+        // These wait because `days` makes the node unschedulable, which their statuses would show.
+        await Promise.all([
+          guarded('booth', runPart('statuses', 'booth', 3, statuses)),
+          guarded('stall', runPart('repairs', 'stall', 3, repairs)),
+          guarded('settings', runSettings()),
+        ]);
+      })(),
+    ),
+  ]),
+);
 log('all parts except the upgrade are finished');
 await guarded('outpost', runUpgrade(oldest));
 
-const results = rowResults(steps.results, rowOf);
-const run = results.filter((result) => result.steps.length > 0);
-const whole = values.only === undefined && parts.length === PARTS.length;
-console.log(`\nResults by case:\n${rowReport(whole ? results : run)}\n`);
-if (whole) {
-  await steps.run('every case of rows.ts was run', () => {
-    const missing = results.filter((result) => !run.includes(result)).map(({ row }) => rows[row]);
-    expect(missing.length === 0, `not run: ${missing.join('; ')}`);
-    return Promise.resolve(`${results.length} cases`);
-  });
-}
-if (steps.failed) for (const namespace of opened) await cluster.diagnose(namespace);
+if (values.only === undefined && parts.length === PARTS.length)
+  await step('every case of rows.ts was run', () => assert.deepEqual([...notRun], []));
+if (hasFailed()) for (const namespace of opened) await cluster.diagnose(namespace);
 await cluster[Symbol.asyncDispose]();
 log('the cluster is removed');
-process.exit(steps.failed ? 1 : 0);
+process.exit();

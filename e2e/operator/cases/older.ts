@@ -2,11 +2,11 @@
  * An older EdgeStore for upgrade tests: an image with a lower version, and a chart whose CRD lacks a field
  * and whose operator lacks a flag.
  */
+import assert from 'node:assert/strict';
 import { cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { PROGRAM_PARTS, checkOutProgram } from '../../support/checkout.ts';
 import { ROOT } from '../real-cluster.ts';
-import { expect } from '../steps.ts';
 
 /** The field that the older CRD does not have. */
 export const NEW_FIELD = 'maxConnectionAge';
@@ -17,7 +17,7 @@ export const OLDER_VERSION = '0.0.1';
 function edit(path: string, from: RegExp, to: string): void {
   const text = readFileSync(path, 'utf8');
   const edited = text.replace(from, to);
-  expect(edited !== text, `${path} does not match ${String(from)}`);
+  assert.notEqual(edited, text, `${path} does not match ${String(from)}`);
   writeFileSync(path, edited);
 }
 

@@ -1,8 +1,8 @@
 /** A replica whose node is lost for much longer than history is kept. */
+import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Rpc } from '../../robustness/shared/rpc.ts';
-import { until } from '../real-cluster.ts';
-import { expect } from '../steps.ts';
+import { until } from '../../support/until.ts';
 import { DeployedStore } from '../store.ts';
 import { podOf, setSize, waitForWrite } from './case.ts';
 import type { CaseContext } from './case.ts';
@@ -51,19 +51,20 @@ export async function outpost({ cluster, store, step }: CaseContext): Promise<vo
           store.get(),
           claims(cluster, store),
         ]);
-        expect(
+        assert.ok(
           size === 3 && status?.drain === undefined && disks === '0,1,2',
           `while the node is away, expected 3 replicas, no drain and the claims 0,1,2; ` +
             `found ${size} replicas, drain ${JSON.stringify(status?.drain)}, claims ${disks}`,
         );
       }
       const awaySeconds = (Date.now() - from) / 1000;
-      expect(
-        (await store.condition('Available'))?.status === 'True',
+      assert.equal(
+        (await store.condition('Available'))?.status,
+        'True',
         'Available is not True, although two replicas are ready',
       );
       const { items } = await cluster.api.list(`/api/v1/namespaces/${store.namespace}/pods`);
-      expect(
+      assert.ok(
         items.some(
           ({ metadata }) => metadata.name === pod.metadata.name && metadata.uid !== pod.metadata.uid,
         ),
@@ -76,7 +77,7 @@ export async function outpost({ cluster, store, step }: CaseContext): Promise<vo
       await store.waitFor('Synced', 'True', 120);
       for (const { pod: name, url } of await store.endpoints()) {
         const { size } = await DeployedStore.list(url, PREFIX);
-        expect(size === 0, `${name} still has ${size} keys that were deleted while it was away`);
+        assert.equal(size, 0, `${name} still has ${size} keys that were deleted while it was away`);
       }
       return (
         `away for ${awaySeconds.toFixed(0)} s, ${(awaySeconds / RETENTION_SECONDS).toFixed(0)} ` +

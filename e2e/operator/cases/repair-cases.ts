@@ -1,11 +1,12 @@
 /** Lost volumes and removed replicas, which the operator replaces without an administrator. */
+import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { kubeconfigPath } from '../../../hack/cluster/kubeconfig.ts';
 import { run } from '../../support/process.ts';
 import type { RunResult } from '../../support/process.ts';
+import { until } from '../../support/until.ts';
 import { createStore } from '../install.ts';
-import { ROOT, until } from '../real-cluster.ts';
-import { expect } from '../steps.ts';
+import { ROOT } from '../real-cluster.ts';
 import type { DeployedStore } from '../store.ts';
 import { eventCount, incarnations, waitForWrite } from './case.ts';
 import type { CaseContext } from './case.ts';
@@ -54,7 +55,11 @@ export async function repairs({ cluster, store, step }: CaseContext): Promise<vo
     ]);
     await replaced(store, before, [2], 3);
     const count = await eventCount(store, 'ReplacingReplica');
-    expect(count === 1, `expected one Event ReplacingReplica: ${JSON.stringify(await store.eventDetails())}`);
+    assert.equal(
+      count,
+      1,
+      `expected one Event ReplacingReplica: ${JSON.stringify(await store.eventDetails())}`,
+    );
   });
 
   await step(
@@ -86,9 +91,12 @@ export async function repairs({ cluster, store, step }: CaseContext): Promise<vo
         ...['--kubeconfig', kubeconfigPath(cluster.settings)],
       ]);
     const { code, stdout, stderr } = await repair(`${store.name}-1`);
-    expect(code === 0, stderr);
+    assert.equal(code, 0, stderr);
     const refused = await repair(`${store.name}-0`);
-    expect(refused.code === 1 && refused.stderr.includes('would be lost'), refused.stdout + refused.stderr);
+    assert.ok(
+      refused.code === 1 && refused.stderr.includes('would be lost'),
+      refused.stdout + refused.stderr,
+    );
     await replaced(store, before, [1], 2);
     return stdout.trim();
   });

@@ -1,5 +1,4 @@
 /** The cases of this suite, with their expected outcomes. Each step names the case that it belongs to. */
-import type { Result } from '../../results.ts';
 
 /**
  * What happens, and what must come out. After every step, no acknowledged write may be lost, no deleted key
@@ -34,27 +33,3 @@ export const rows = {
 } as const;
 
 export type Row = keyof typeof rows;
-
-export interface RowResult {
-  readonly row: Row;
-  readonly steps: readonly Result[];
-  /** Whether there was a step, and all have passed. */
-  readonly passed: boolean;
-}
-
-/** @param rowOf the row of each step, by the name of the step */
-export function rowResults(results: readonly Result[], rowOf: ReadonlyMap<string, Row>): RowResult[] {
-  return (Object.keys(rows) as Row[]).map((row) => {
-    const steps = results.filter(({ name }) => rowOf.get(name) === row);
-    return { row, steps, passed: steps.length > 0 && steps.every(({ status }) => status === 'passed') };
-  });
-}
-
-export function rowReport(results: readonly RowResult[]): string {
-  return results
-    .flatMap(({ row, steps, passed }) => [
-      `${passed ? 'ok    ' : 'FAILED'} ${rows[row]}${steps.length === 0 ? ' (not run)' : ''}`,
-      ...steps.map(({ name, status, seconds }) => `         ${status}: ${name} (${seconds.toFixed(0)} s)`),
-    ])
-    .join('\n');
-}

@@ -1,9 +1,9 @@
 /** Settings with which a replica cannot run, and settings for particular platforms. */
+import assert from 'node:assert/strict';
+import { step } from '../../support/steps.ts';
+import { until } from '../../support/until.ts';
 import { createStore, restrictedNamespace } from '../install.ts';
-import { until } from '../real-cluster.ts';
 import type { RealCluster } from '../real-cluster.ts';
-import { expect } from '../steps.ts';
-import type { Steps } from '../steps.ts';
 import type { DeployedStore } from '../store.ts';
 import { setSize } from './case.ts';
 import { degraded } from './status-cases.ts';
@@ -34,11 +34,11 @@ async function platformSettings(store: DeployedStore): Promise<void> {
     await get(`pod/${name}-0`, '{.metadata.labels.team} {.spec.containers[0].env[?(@.name=="TZ")].value}'),
     await get(`pod/${name}-0`, '{.spec.containers[*].name}'),
   ].join('; ');
-  expect(found === 'example.com/lb 192.0.2.0/24; client peer; edge UTC; edgestore sidecar', found);
+  assert.equal(found, 'example.com/lb 192.0.2.0/24; client peer; edge UTC; edgestore sidecar', found);
 }
 
 /** @param image an image of EdgeStore that the node has */
-export async function settings(cluster: RealCluster, steps: Steps, image: string): Promise<void> {
+export async function settings(cluster: RealCluster, image: string): Promise<void> {
   await restrictedNamespace(cluster, SETTINGS_NAMESPACE);
   const create = (name: string, spec: object): Promise<DeployedStore> =>
     createStore(cluster, SETTINGS_NAMESPACE, name, { replicas: 1, resources, ...spec });
@@ -47,7 +47,7 @@ export async function settings(cluster: RealCluster, steps: Steps, image: string
 
   await Promise.all(
     Object.entries(failures).map(([reason, [spec, text]]) =>
-      steps.run(`settings: the status reports ${reason}`, async () => {
+      step(`settings: the status reports ${reason}`, async () => {
         const store = await create(reason.toLowerCase(), spec);
         await until(`the message has "${text}"`, 60, async () =>
           (await degraded(store, reason, 120)).includes(text),
@@ -77,19 +77,17 @@ export async function settings(cluster: RealCluster, steps: Steps, image: string
       spec: { containers: [{ name: 'edgestore', env: [{ name: 'TZ', value: 'UTC' }] }, sidecar] },
     },
   });
-  await steps.run('settings: pod template and Service options reach their objects', () =>
-    platformSettings(store),
-  );
+  await step('settings: pod template and Service options reach their objects', () => platformSettings(store));
 
-  await steps.run('settings: kubectl scale refuses fewer replicas than writeAcks', async () => {
+  await step('settings: kubectl scale refuses fewer replicas than writeAcks', async () => {
     const outcome = await store.scale(1).then(() => 'it was accepted', String);
-    expect(outcome.includes('writeAcks must not exceed replicas'), outcome);
+    assert.ok(outcome.includes('writeAcks must not exceed replicas'), outcome);
   });
 
-  await steps.run('settings: a paused EdgeStore is scaled only when the pause ends', async () => {
+  await step('settings: a paused EdgeStore is scaled only when the pause ends', async () => {
     await store.patch({ paused: true, replicas: 3 });
     await until('the phase is Paused', 60, async () => (await store.get()).status?.phase === 'Paused');
-    expect((await setSize(store)) === 2, 'the StatefulSet has been scaled');
+    assert.equal(await setSize(store), 2, 'the StatefulSet has been scaled');
     await store.patch({ paused: false });
     await store.ready(3, 180);
   });

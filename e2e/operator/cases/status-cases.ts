@@ -1,7 +1,7 @@
 /** What the status says about invalid changes and broken pods, and that normal scaling is no problem. */
+import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { until } from '../real-cluster.ts';
-import { expect } from '../steps.ts';
+import { until } from '../../support/until.ts';
 import type { DeployedStore } from '../store.ts';
 import { eventCount, podOf } from './case.ts';
 import type { CaseContext } from './case.ts';
@@ -50,7 +50,7 @@ export async function statuses({ cluster, store, step }: CaseContext): Promise<v
       await store.scale(3);
       await store.ready(3, 180);
     });
-    expect(problems.length === 0, problems.join('\n'));
+    assert.equal(problems.length, 0, problems.join('\n'));
   });
 
   await step(
@@ -59,7 +59,7 @@ export async function statuses({ cluster, store, step }: CaseContext): Promise<v
     async () => {
       await store.patch({ affinity: { podAffinty: {} } });
       const message = await degraded(store, 'ApplyFailed', 30);
-      expect(message.includes('podAffinty'), message);
+      assert.ok(message.includes('podAffinty'), message);
       await until('there is an Event', 10, async () => (await eventCount(store, 'ApplyFailed')) > 0);
       await store.patch({ affinity: null });
       await store.waitFor('Degraded', 'False', 30);
@@ -77,7 +77,7 @@ export async function statuses({ cluster, store, step }: CaseContext): Promise<v
         (await store.condition('Degraded'))?.message.includes('Failed to pull image'),
       );
       const ready = (await store.endpoints()).length;
-      expect(ready === 2, `${ready} replicas are ready; expected: 2`);
+      assert.equal(ready, 2, `${ready} replicas are ready; expected: 2`);
       await store.patch({ image: null, imagePullPolicy: null });
       await store.ready(3, 180);
       await store.waitFor('Degraded', 'False', 60);
@@ -93,7 +93,7 @@ export async function statuses({ cluster, store, step }: CaseContext): Promise<v
       const containers = [{ name: 'edgestore', volumeMounts: [{ name: 'v', mountPath: '/v' }] }];
       await store.patch({ podTemplate: { spec: { volumes: [volume], containers } } });
       const mount = await degraded(store, 'FailedMount', 90);
-      expect(mount.includes('does-not-exist'), mount);
+      assert.ok(mount.includes('does-not-exist'), mount);
       await store.patch({ podTemplate: null });
       await store.ready(3, 180);
       await store.waitFor('Degraded', 'False', 60);
@@ -132,6 +132,6 @@ export async function statuses({ cluster, store, step }: CaseContext): Promise<v
     );
     await store.patch({ hibernated: false });
     const after = await store.ready(3, 180);
-    expect(after.status?.clusterId === status?.clusterId, 'the cluster ID has changed');
+    assert.equal(after.status?.clusterId, status?.clusterId, 'the cluster ID has changed');
   });
 }

@@ -1,6 +1,6 @@
 /** Upgrades and rollbacks of the chart, the operator and the replicas. */
-import { until } from '../real-cluster.ts';
-import { expect } from '../steps.ts';
+import assert from 'node:assert/strict';
+import { until } from '../../support/until.ts';
 import type { CaseContext } from './case.ts';
 import { NEW_FIELD } from './older.ts';
 import { RolloutWatch } from './rollout.ts';
@@ -40,7 +40,7 @@ export async function upgrade(
   const checkRollout = async (from: Version, to: Version, change: () => Promise<void>): Promise<string> => {
     const created = await uid();
     const before = await versions();
-    expect(
+    assert.ok(
       before.length === 3 && before.every((version) => version === from.version),
       `replicas have versions ${before.join()} before the change; expected: ${from.version}`,
     );
@@ -57,24 +57,25 @@ export async function upgrade(
     );
     await store.waitFor('Progressing', 'False', 60);
     await watch.stop();
-    expect(watch.problems.length === 0, watch.problems.slice(0, 5).join('\n'));
+    assert.equal(watch.problems.length, 0, watch.problems.slice(0, 5).join('\n'));
     // The partition must be set to 2, 1 and 0, so that replicas are updated one by one from the highest
     // ordinal.
     const moved = watch.partitions.filter((partition) => partition < 3);
-    expect(
+    assert.ok(
       moved.join().startsWith('2,1,0'),
       `the partitions were ${watch.partitions.join()}; expected: 2,1,0`,
     );
-    expect(
-      watch.replaced.join() === [2, 1, 0].map((ordinal) => `${store.name}-${ordinal}`).join(),
+    assert.equal(
+      watch.replaced.join(),
+      [2, 1, 0].map((ordinal) => `${store.name}-${ordinal}`).join(),
       `pods were replaced in the order ${watch.replaced.join()}`,
     );
     const after = await versions();
-    expect(
+    assert.ok(
       after.length === 3 && after.every((version) => version === to.version),
       `replicas have versions ${after.join()}; expected: ${to.version}`,
     );
-    expect((await uid()) === created, 'the EdgeStore has been created again');
+    assert.equal(await uid(), created, 'the EdgeStore has been created again');
     return `from ${from.version} to ${to.version}: ${watch.replaced.join(', then ')}`;
   };
 
@@ -82,9 +83,9 @@ export async function upgrade(
     'rolled',
     'helm upgrade from an older chart updates CRD, operator and replicas, one replica at a time',
     async () => {
-      expect(!(await hasNewField()), `the older CRD has the field ${NEW_FIELD}`);
+      assert.ok(!(await hasNewField()), `the older CRD has the field ${NEW_FIELD}`);
       const summary = await checkRollout(older, newer, charts.upgrade);
-      expect(await hasNewField(), `the CRD does not have the field ${NEW_FIELD}`);
+      assert.ok(await hasNewField(), `the CRD does not have the field ${NEW_FIELD}`);
       return summary;
     },
   );
@@ -94,7 +95,7 @@ export async function upgrade(
     'helm rollback restores the older version, which reads the data of the newer one',
     async () => {
       const summary = await checkRollout(newer, older, charts.rollback);
-      expect(!(await hasNewField()), `the CRD still has the field ${NEW_FIELD}`);
+      assert.ok(!(await hasNewField()), `the CRD still has the field ${NEW_FIELD}`);
       return summary;
     },
   );

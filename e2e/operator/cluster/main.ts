@@ -5,15 +5,17 @@
  *
  *   node e2e/operator/cluster/main.ts [--name e2e] [--keep] [--only REGEXP]
  */
+import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { down, up } from '../../../hack/cluster/lifecycle.ts';
 import { edgestoreImage, versionOf } from '../../../hack/image/main.ts';
+import { hasFailed, runOnly, step } from '../../support/steps.ts';
+import { until } from '../../support/until.ts';
 import { hostNetwork, remainsOf } from '../host-state.ts';
-import { ROOT, RealCluster, until } from '../real-cluster.ts';
-import { Steps, expect } from '../steps.ts';
+import { ROOT, RealCluster } from '../real-cluster.ts';
 import { DeployedStore, isReady } from '../store.ts';
 import { Traffic } from '../traffic/traffic.ts';
 import { manifestsWithoutOperator } from './stateful-set.ts';
@@ -25,7 +27,7 @@ const { values } = parseArgs({
     only: { type: 'string' },
   },
 });
-const steps = new Steps('operator/cluster', values.only);
+runOnly(values.only);
 const network = hostNetwork();
 const from = Date.now();
 let cluster = await RealCluster.start(values.name, values.keep);
@@ -42,27 +44,28 @@ const ready = (count: number, timeoutSeconds: number): Promise<true> =>
 const image = cluster.loadImage();
 
 try {
-  await steps.run('`up` does not change a running cluster', async () => {
+  await step('`up` does not change a running cluster', async () => {
     const pid = readFileSync(join(folder, 'supervisor.pid'), 'utf8');
     await up(values.name, 'full', 'etcd', console.log);
-    expect(readFileSync(join(folder, 'supervisor.pid'), 'utf8') === pid, 'the cluster was started again');
-    expect(
-      hostNetwork() === network,
+    assert.equal(readFileSync(join(folder, 'supervisor.pid'), 'utf8'), pid, 'the cluster was started again');
+    assert.equal(
+      hostNetwork(),
+      network,
       `the network settings of the host have changed from ${network} to ${hostNetwork()}`,
     );
   });
 
-  await steps.run('two builds of the image have the same digest, and its size is below 200 MB', () => {
+  await step('two builds of the image have the same digest, and its size is below 200 MB', () => {
     const again = edgestoreImage(ROOT, image.name, versionOf(ROOT));
-    expect(again.digest === image.digest, `the digests are ${image.digest} and ${again.digest}`);
-    expect(image.unpackedBytes < 200e6, `the size is ${image.unpackedBytes} bytes`);
+    assert.equal(again.digest, image.digest, `the digests are ${image.digest} and ${again.digest}`);
+    assert.ok(image.unpackedBytes < 200e6, `the size is ${image.unpackedBytes} bytes`);
     return Promise.resolve(
       `${image.digest}, ${(image.archiveBytes / 1e6).toFixed(1)} MB compressed, ` +
         `${(image.unpackedBytes / 1e6).toFixed(1)} MB unpacked`,
     );
   });
 
-  await steps.run(
+  await step(
     'three pods of a StatefulSet with restricted security settings find each other by DNS',
     async () => {
       await cluster.kubectl([
@@ -85,11 +88,11 @@ try {
         '--endpoints',
         'localhost:2379',
       ]);
-      expect(/2\/2/.test(status), `the replica is not connected to both others:\n${status}`);
+      assert.match(status, /2\/2/, `the replica is not connected to both others:\n${status}`);
     },
   );
 
-  await steps.run(
+  await step(
     'if one pod, then all pods are deleted under load, no acknowledged write and no event is lost',
     async () => {
       const traffic = new Traffic(store, { writers: 2, pauseMs: 10, roaming: 2 });
@@ -112,7 +115,7 @@ try {
     },
   );
 
-  await steps.run(
+  await step(
     'volumes are created with the group of the pod, can be expanded, and are deleted with their claims',
     async () => {
       const id = await cluster.kubectl([
@@ -125,7 +128,7 @@ try {
         '-p',
         '(({mode,gid})=>(mode & 0o7777).toString(8)+" "+gid)(fs.statSync("/var/lib/edgestore"))',
       ]);
-      expect(/^2?7?\d7\d 65532/.test(id.trim()), `the volume has mode and group ${id}`);
+      assert.match(id.trim(), /^2?7?\d7\d 65532/, `the volume has mode and group ${id}`);
       await cluster.kubectl([
         'patch',
         'pvc',
@@ -166,7 +169,7 @@ try {
     },
   );
 
-  await steps.run(
+  await step(
     'after the supervisor is killed nothing keeps running; `up` starts a new cluster, and `down` ' +
       'removes everything',
     async () => {
@@ -185,16 +188,17 @@ try {
       await cluster.kubectl(['get', 'nodes']);
       await down(values.name);
       const left = await remainsOf(number, folder);
-      expect(left.length === 0, `left after the removal of the cluster:\n${left.join('\n')}`);
-      expect(
-        hostNetwork() === network,
+      assert.equal(left.length, 0, `left after the removal of the cluster:\n${left.join('\n')}`);
+      assert.equal(
+        hostNetwork(),
+        network,
         `the network settings of the host have changed from ${network} to ${hostNetwork()}`,
       );
     },
   );
 } finally {
-  if (steps.failed) await cluster.diagnose(namespace);
+  if (hasFailed()) await cluster.diagnose(namespace);
   cluster.api.close();
   if (!values.keep) await down(values.name);
 }
-process.exit(steps.failed ? 1 : 0);
+process.exit();

@@ -5,19 +5,20 @@
  *
  *   node e2e/operator/federation/main.ts [--name e2e-fed] [--keep]
  */
+import assert from 'node:assert/strict';
 import { request } from 'node:https';
 import { parseArgs } from 'node:util';
 import { issue, makeCa } from '../../../operator/certificates/issue.ts';
 import { Rpc } from '../../robustness/shared/rpc.ts';
+import { hasFailed, step } from '../../support/steps.ts';
+import { until } from '../../support/until.ts';
 import { createStore, install, restrictedNamespace } from '../install.ts';
-import { RealCluster, until } from '../real-cluster.ts';
-import { Steps, expect } from '../steps.ts';
+import { RealCluster } from '../real-cluster.ts';
 import { DeployedStore } from '../store.ts';
 
 const { values } = parseArgs({
   options: { name: { type: 'string', default: 'e2e-fed' }, keep: { type: 'boolean', default: false } },
 });
-const steps = new Steps('operator/federation');
 const DATA = '/both/';
 const KEYS = 50;
 const host = (side: string, pod: string): string => `${pod}.${side}-headless.${side}.svc.cluster.local`;
@@ -85,7 +86,7 @@ const waitForKeys = (keys: number): Promise<unknown> =>
   });
 let written = 0;
 
-await steps.run('without its certificate the founder reports what it waits for; then it starts', async () => {
+await step('without its certificate the founder reports what it waits for; then it starts', async () => {
   north = await create('north', 0, true, []);
   await until(
     'Degraded names the missing Secret',
@@ -99,7 +100,7 @@ await steps.run('without its certificate the founder reports what it waits for; 
   await north.ready(2, 180);
 });
 
-await steps.run('the other site joins through one of its peers, with its own slots', async () => {
+await step('the other site joins through one of its peers, with its own slots', async () => {
   await createCertificate('south');
   // The first of the two peers does not exist.
   south = await create('south', 64, false, [
@@ -108,23 +109,28 @@ await steps.run('the other site joins through one of its peers, with its own slo
   ]);
   await south.ready(2, 180);
   const [one, other] = [await north.get(), await south.get()];
-  expect(
-    one.status?.clusterId === other.status?.clusterId,
+  assert.equal(
+    one.status?.clusterId,
+    other.status?.clusterId,
     `the cluster IDs differ: ${one.status?.clusterId} and ${other.status?.clusterId}`,
   );
   const slots = [one, other].map(({ status }) =>
     (status?.replicaStatus ?? []).map(({ name, slot }) => `${name}:${slot}`).join(),
   );
-  expect(slots.join(' ') === 'north-0:0,north-1:1 south-0:64,south-1:65', `wrong slots: ${slots.join(' ')}`);
+  assert.equal(
+    slots.join(' '),
+    'north-0:0,north-1:1 south-0:64,south-1:65',
+    `wrong slots: ${slots.join(' ')}`,
+  );
 });
 
-await steps.run('all four replicas receive the writes of each', async () => {
+await step('all four replicas receive the writes of each', async () => {
   written += await write('all');
   await waitForKeys(written);
   return `${written} keys`;
 });
 
-await steps.run('while one site is down, the other one accepts writes; then they converge', async () => {
+await step('while one site is down, the other one accepts writes; then they converge', async () => {
   await cluster.kubectl([
     'delete',
     'pod',
@@ -143,7 +149,7 @@ await steps.run('while one site is down, the other one accepts writes; then they
   await waitForKeys(written);
 });
 
-await steps.run('a site can be scaled in without losing writes', async () => {
+await step('a site can be scaled in without losing writes', async () => {
   written += await write('before');
   await south.scale(1);
   await south.ready(1, 180);
@@ -157,10 +163,10 @@ await steps.run('a site can be scaled in without losing writes', async () => {
     .map(({ name }) => name)
     .sort()
     .join();
-  expect(members === 'north-0,north-1,south-0', `wrong members: ${members}`);
+  assert.equal(members, 'north-0,north-1,south-0', `wrong members: ${members}`);
 });
 
-await steps.run('with TLS, clients need a certificate only if clientCertAuth is set', async () => {
+await step('with TLS, clients need a certificate only if clientCertAuth is set', async () => {
   const sealed = await createStore(cluster, 'north', 'sealed', {
     replicas: 1,
     tls: { client: { source: 'SelfSigned' } },
@@ -196,7 +202,7 @@ await steps.run('with TLS, clients need a certificate only if clientCertAuth is 
         .end();
     });
   };
-  expect(
+  assert.ok(
     (await version({})).includes('etcdserver'),
     'a client without a certificate cannot read the version',
   );
@@ -215,15 +221,15 @@ await steps.run('with TLS, clients need a certificate only if clientCertAuth is 
         () => false,
       )),
   );
-  expect(
+  assert.ok(
     (await version({ cert: file('tls.crt'), key: file('tls.key') })).includes('etcdserver'),
     'a client with a certificate cannot read the version',
   );
 });
 
-if (steps.failed) {
+if (hasFailed()) {
   await cluster.diagnose('north');
   await cluster.diagnose('south');
 }
 await cluster[Symbol.asyncDispose]();
-process.exit(steps.failed ? 1 : 0);
+process.exit();

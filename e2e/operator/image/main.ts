@@ -4,6 +4,7 @@
  *
  *   node e2e/operator/image/main.ts
  */
+import assert from 'node:assert/strict';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { buildProgram } from '../../../hack/build/program.ts';
@@ -11,13 +12,12 @@ import { programTree } from '../../../hack/image/program.ts';
 import { ROOT } from '../../support/edgestore.ts';
 import { freePort } from '../../support/ports.ts';
 import { Program } from '../../support/process.ts';
+import { step } from '../../support/steps.ts';
 import { TempDir } from '../../support/temp.ts';
-import { until } from '../real-cluster.ts';
-import { Steps, expect } from '../steps.ts';
+import { until } from '../../support/until.ts';
 import { parse } from './dockerfile.ts';
 import { DockerfileBuilder } from './builder.ts';
 
-const steps = new Steps('operator/image');
 await using dir = TempDir.create('dockerfile');
 const builder = new DockerfileBuilder(
   dir.path,
@@ -28,11 +28,11 @@ const stages = parse(readFileSync(join(ROOT, 'hack/image/Dockerfile'), 'utf8'));
 const final = stages.at(-1);
 if (final === undefined) throw new Error('the Dockerfile has no stage');
 
-await steps.run('every instruction of the Dockerfile succeeds', async () => {
+await step('every instruction of the Dockerfile succeeds', async () => {
   for (const [i, stage] of stages.entries()) await builder.build(stage, stages.slice(0, i));
 });
 
-await steps.run('the image has the same programs as that of npm run image', async () => {
+await step('the image has the same programs as that of npm run image', async () => {
   const root = builder.root(final);
   const wrong = programTree(ROOT, buildProgram(ROOT))
     .sorted()
@@ -45,24 +45,25 @@ await steps.run('the image has the same programs as that of npm run image', asyn
         ),
     )
     .map(({ path }) => path);
-  expect(
-    wrong.length === 0,
+  assert.equal(
+    wrong.length,
+    0,
     `${wrong.length} files are missing or different: ${wrong.slice(0, 10).join(', ')}`,
   );
 });
 
-await steps.run('the programs start as the user of the image, with only libraries around them', async () => {
+await step('the programs start as the user of the image, with only libraries around them', async () => {
   for (const [program, expected] of [
     ['edgestore --version', /^EdgeStore Version: /m],
     ['edgestore-operator --help', /--leader-elect/],
     ['kubectl-edgestore --help', /status/],
   ] as const) {
     const { stdout, stderr } = await builder.run(final, 'libraries', `/usr/local/bin/${program}`);
-    expect(expected.test(stdout + stderr), `${program}: ${stdout}${stderr}`);
+    assert.ok(expected.test(stdout + stderr), `${program}: ${stdout}${stderr}`);
   }
 });
 
-await steps.run('the entry point starts a replica that stores data', async () => {
+await step('the entry point starts a replica that stores data', async () => {
   const [client, peer] = [await freePort(), await freePort()];
   const url = `http://127.0.0.1:${client}`;
   const flags = [
@@ -88,9 +89,8 @@ await steps.run('the entry point starts a replica that stores data', async () =>
     await until('the replica is ready', 60, async () => (await fetch(`${url}/readyz`)).ok);
     await post('/v3/kv/put', { key: base64('a'), value: base64('b') });
     const { kvs } = (await post('/v3/kv/range', { key: base64('a') })) as { kvs: { value: string }[] };
-    expect(kvs[0]?.value === base64('b'), JSON.stringify(kvs));
+    assert.equal(kvs[0]?.value, base64('b'), JSON.stringify(kvs));
   } finally {
     await program.stop(10_000);
   }
 });
-process.exitCode = steps.failed ? 1 : 0;

@@ -1,10 +1,10 @@
 /** The Service NAME-primary while its replica goes away. The EdgeStore has three replicas and no TLS. */
+import assert from 'node:assert/strict';
 import { Rpc } from '../../robustness/shared/rpc.ts';
+import { until } from '../../support/until.ts';
 import { podOf } from '../cases/case.ts';
 import { processesOf } from '../cases/disruptions.ts';
 import { SYSTEM } from '../install.ts';
-import { until } from '../real-cluster.ts';
-import { expect } from '../steps.ts';
 import { ordinal } from '../store.ts';
 import type { DeployedStore } from '../store.ts';
 import { Counter, Locks } from '../traffic/contenders.ts';
@@ -78,7 +78,7 @@ export async function plannedMoves(store: DeployedStore, image: string, director
     await store.ready(3, 180);
     await progress();
     const afterScaleOut = await primaryOf(store);
-    expect(afterScaleOut === primaries.at(-1), `scaling out has moved the primary to ${afterScaleOut}`);
+    assert.equal(afterScaleOut, primaries.at(-1), `scaling out has moved the primary to ${afterScaleOut}`);
     await evict(store, afterScaleOut);
     await moved();
     await store.ready(3, 180);
@@ -92,7 +92,7 @@ export async function plannedMoves(store: DeployedStore, image: string, director
   const warnings = (await store.events())
     .slice(eventsBefore)
     .filter((event) => /^(PrimaryFailedOver|LostCompareAndSwap):/.test(event));
-  expect(warnings.length === 0, warnings.join('\n'));
+  assert.equal(warnings.length, 0, warnings.join('\n'));
   return (
     `${counter.acknowledged.length} increments and ${locks.turns} turns at the lock, at ` +
     `${primaries.filter((name, i) => name !== primaries[i - 1]).join(', ')}; the longest pause was ` +
@@ -140,9 +140,9 @@ export async function failover(store: DeployedStore): Promise<string> {
     const seconds = (performance.now() - from) / 1000;
     await until('the old client has moved, too', 60, () => isAtPrimary(store, oldClient));
     const { status } = await podOf(store, ordinal(old));
-    expect(status.containerStatuses?.[0]?.restartCount === 0, 'a restart has closed the connection');
+    assert.equal(status.containerStatuses?.[0]?.restartCount, 0, 'a restart has closed the connection');
     const events = await store.events();
-    expect(
+    assert.ok(
       events.some((event) => event.startsWith('PrimaryFailedOver:')),
       events.join('\n'),
     );

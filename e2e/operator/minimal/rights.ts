@@ -1,11 +1,12 @@
 /** `kubectl edgestore status` for users with limited permissions in a namespace. */
+import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { kubeconfigPath } from '../../../hack/cluster/kubeconfig.ts';
 import { run } from '../../support/process.ts';
-import { ROOT, until } from '../real-cluster.ts';
+import { until } from '../../support/until.ts';
+import { ROOT } from '../real-cluster.ts';
 import type { RealCluster } from '../real-cluster.ts';
-import { expect } from '../steps.ts';
 import type { DeployedStore } from '../store.ts';
 
 interface CommandResult {
@@ -76,12 +77,12 @@ export async function checkPermissions(
     const answer = await runAs(cluster, namespace, 'view', ['status', name]);
     return answer.stdout === '' ? undefined : answer;
   });
-  expect(
+  assert.ok(
     view.code === 1 && new RegExp(`^${namespace}/${name}: Ready, 3 of 3 replicas ready`).test(view.stdout),
     describe(view),
   );
   for (const ordinal of [0, 1, 2])
-    expect(
+    assert.ok(
       new RegExp(
         `${name}-${ordinal} .*CaughtUp; metrics unavailable: requires permission to get pods/proxy`,
       ).test(view.stdout),
@@ -91,7 +92,7 @@ export async function checkPermissions(
   const [store] = JSON.parse(edit.stdout) as {
     replicas: { pod: string; revision?: number; links?: unknown[]; error?: string }[];
   }[];
-  expect(
+  assert.ok(
     edit.code === 0 &&
       store?.replicas.length === 3 &&
       store.replicas.every(
@@ -100,7 +101,7 @@ export async function checkPermissions(
     describe(edit),
   );
   const none = await runAs(cluster, namespace, null, ['status', name]);
-  expect(
+  assert.ok(
     none.code === 1 &&
       none.stdout === '' &&
       /edgestores.*is forbidden|cannot get resource "edgestores"/.test(none.stderr),

@@ -14,13 +14,13 @@ import { metricsOf, withVariables } from '../../../charts/monitoring/expressions
 import { dashboards } from '../../../charts/monitoring/files.ts';
 import { ownSeries } from '../../../charts/monitoring/own-series.ts';
 import { ControlPlane } from '../../kubernetes/control-plane.ts';
-import { until } from '../../kubernetes/scenario.ts';
 import { writeResults } from '../../results.ts';
 import type { Result } from '../../results.ts';
 import { ROOT, edgestoreCluster } from '../../support/edgestore.ts';
 import { freePort } from '../../support/ports.ts';
 import { Program, run } from '../../support/process.ts';
 import { TempDir } from '../../support/temp.ts';
+import { until } from '../../support/until.ts';
 import { tool } from '../../tools/tools.ts';
 import { startImpostor } from './impostor.ts';
 import { Load } from './load.ts';

@@ -1,12 +1,13 @@
 /** Upgrades a real cluster with several EdgeStores from the last release to the files of a new one. */
+import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { load } from '../../../hack/cluster/lifecycle.ts';
 import { defaultName, versionOf } from '../../../hack/image/main.ts';
+import { skip, step } from '../../support/steps.ts';
 import type { TempDir } from '../../support/temp.ts';
+import { until } from '../../support/until.ts';
 import { RELEASE, SYSTEM, createStore, installChart, restrictedNamespace } from '../install.ts';
-import { RealCluster, until } from '../real-cluster.ts';
-import { expect } from '../steps.ts';
-import type { Steps } from '../steps.ts';
+import { RealCluster } from '../real-cluster.ts';
 import { DeployedStore } from '../store.ts';
 import { Traffic } from '../traffic/traffic.ts';
 import { buildRelease, isShallowClone } from './last-release.ts';
@@ -53,7 +54,7 @@ async function upgrade(cluster: RealCluster, dist: string, version: string): Pro
     summaries = await Promise.all(traffic.map((clients) => clients.finish()));
   }
   const after = await Promise.all(stores.map(identityOf));
-  expect(after.join() === before.join(), `before: ${before.join('; ')}\nafter: ${after.join('; ')}`);
+  assert.equal(after.join(), before.join(), `before: ${before.join('; ')}\nafter: ${after.join('; ')}`);
   return summaries.join('; ');
 }
 
@@ -67,27 +68,21 @@ async function uninstall(cluster: RealCluster): Promise<void> {
 }
 
 /** @param from the commit of the release that is installed first */
-export async function fleetUpgrade(
-  steps: Steps,
-  dir: TempDir,
-  dist: string,
-  version: string,
-  from: string,
-): Promise<void> {
+export async function fleetUpgrade(dir: TempDir, dist: string, version: string, from: string): Promise<void> {
   const name = 'a fleet is upgraded from the last release under load, and no write or event is lost';
-  if (await isShallowClone()) return steps.skip(name, 'a shallow clone does not have the last release');
+  if (await isShallowClone()) return skip(name, 'a shallow clone does not have the last release');
   await using cluster = await RealCluster.start('e2e-rel');
-  const upgraded = await steps.run(name, async () => {
+  const upgraded = await step(name, async () => {
     const folder = dir.mkdir('last-release');
     load(cluster.settings, await buildRelease(from, folder));
     await installChart(cluster, join(folder, 'charts/edgestore'));
     return `from ${versionOf(folder)}; ${await upgrade(cluster, dist, version)}`;
   });
   if (!upgraded) return await cluster.diagnose(NAMESPACE);
-  await steps.run('helm uninstall leaves no Lease for which the next operator would wait', () =>
+  await step('helm uninstall leaves no Lease for which the next operator would wait', () =>
     uninstall(cluster),
   );
-  await steps.run('the operator of install.yaml takes over the fleet', async () => {
+  await step('the operator of install.yaml takes over the fleet', async () => {
     await cluster.kubectl(['apply', '--server-side', '-f', join(dist, 'install.yaml')]);
     const store = new DeployedStore(cluster, NAMESPACE, 'single');
     await store.scale(2);

@@ -1,10 +1,10 @@
 /** The last release, for the tests that upgrade from it. */
+import assert from 'node:assert/strict';
 import { readFileSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { versionOf } from '../../../hack/image/main.ts';
 import { ROOT } from '../../support/edgestore.ts';
 import { output } from '../../support/output.ts';
-import { expect } from '../steps.ts';
 
 /** The last commit of 0.4.0. After each release, change it and raise the version. */
 export const LAST_RELEASE = '4fa3f1be531528f064f677273e97d2545e0bd328';
@@ -30,7 +30,11 @@ function productionPackages(root: string): string[] {
 export async function buildRelease(commit: string, folder: string): Promise<string> {
   await output('git', ['archive', '-o', join(folder, 'source.tar'), commit]);
   await output('tar', ['-xf', 'source.tar'], folder);
-  expect(versionOf(folder) !== versionOf(ROOT), 'raise the version: with the same tag, no pod is updated');
+  assert.notEqual(
+    versionOf(folder),
+    versionOf(ROOT),
+    'raise the version: with the same tag, no pod is updated',
+  );
   const installed = new Set(productionPackages(ROOT));
   if (productionPackages(folder).every((one) => installed.has(one)))
     symlinkSync(join(ROOT, 'node_modules'), join(folder, 'node_modules'));

@@ -5,6 +5,7 @@
  *
  * --dist uses an existing release. --from upgrades the fleet from another release than the last one.
  */
+import assert from 'node:assert/strict';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
@@ -14,10 +15,10 @@ import { ROOT } from '../../support/edgestore.ts';
 import { NotifySocket } from '../../support/notify-socket.ts';
 import { freePort } from '../../support/ports.ts';
 import { Program } from '../../support/process.ts';
+import { step } from '../../support/steps.ts';
 import { TempDir } from '../../support/temp.ts';
+import { until } from '../../support/until.ts';
 import { tool } from '../../tools/tools.ts';
-import { until } from '../real-cluster.ts';
-import { Steps, expect } from '../steps.ts';
 import { CleanRoot } from './clean-root.ts';
 import { fleetUpgrade } from './fleet-upgrade.ts';
 import { LAST_RELEASE } from './last-release.ts';
@@ -26,36 +27,35 @@ import { output } from '../../support/output.ts';
 const { values } = parseArgs({
   options: { dist: { type: 'string' }, from: { type: 'string', default: LAST_RELEASE } },
 });
-const steps = new Steps('operator/release');
 await using dir = TempDir.create('release');
 const dist = values.dist ?? dir.join('dist');
 const version = versionOf(ROOT);
 const architecture = process.arch === 'arm64' ? 'arm64' : 'amd64';
 
 if (values.dist === undefined)
-  await steps.run('npm run release builds all files', async () => {
+  await step('npm run release builds all files', async () => {
     await output(process.execPath, ['hack/release/main.ts', '--out', dist, '--arch', architecture]);
   });
 
-await steps.run('the checksums are right', async () => {
+await step('the checksums are right', async () => {
   await output('sha256sum', ['--check', '--quiet', 'SHA256SUMS'], dist);
 });
 
 const root = new CleanRoot(dir.mkdir('root'));
 const inside = (command: string): Promise<string> => output('unshare', root.args(command));
 
-await steps.run('the archive runs on a machine without Node, also through a symbolic link', async () => {
+await step('the archive runs on a machine without Node, also through a symbolic link', async () => {
   await root.extract(join(dist, `edgestore-${version}-linux-${architecture}.tar.gz`));
   for (const library of librariesOf(join(root.path, 'usr/local/lib/edgestore/node'))) root.copy(library);
-  expect(
+  assert.ok(
     (await inside('/usr/local/bin/edgestore version')).includes(`EdgeStore Version: ${version}`),
     'version',
   );
   await output('ln', ['-s', '../usr/local/bin/kubectl-edgestore', join(root.path, 'bin/kubectl-edgestore')]);
-  expect((await inside('/bin/kubectl-edgestore --help')).includes('kubectl edgestore status'), 'help');
+  assert.ok((await inside('/bin/kubectl-edgestore --help')).includes('kubectl edgestore status'), 'help');
 });
 
-await steps.run('a replica of the archive stores data with one command, and notifies systemd', async () => {
+await step('a replica of the archive stores data with one command, and notifies systemd', async () => {
   const socketName = `@archive-${process.pid}`;
   using socket = new NotifySocket(socketName);
   const [client, peer] = [await freePort(), await freePort()];
@@ -75,14 +75,14 @@ await steps.run('a replica of the archive stores data with one command, and noti
     await until('the replica is ready', 60, async () => (await fetch(`${url}/readyz`)).ok);
     const body = JSON.stringify({ key: 'YQ==', value: 'Yg==' });
     const put = await fetch(`${url}/v3/kv/put`, { method: 'POST', body });
-    expect(put.ok, await put.text());
-    expect(socket.receive()?.text === 'READY=1', `systemd was not notified: ${program.tail()}`);
+    assert.ok(put.ok, await put.text());
+    assert.equal(socket.receive()?.text, 'READY=1', `systemd was not notified: ${program.tail()}`);
   } finally {
     await program.stop();
   }
 });
 
-await steps.run('bash completes commands and flags', async () => {
+await step('bash completes commands and flags', async () => {
   const file = join(root.path, 'usr/local/share/bash-completion/completions/edgestore');
   const complete = (...words: readonly string[]): Promise<string> =>
     output('bash', [
@@ -92,11 +92,11 @@ await steps.run('bash completes commands and flags', async () => {
       'edgestore',
       ...words,
     ]);
-  expect((await complete('mem')).trim() === 'member', await complete('mem'));
-  expect((await complete('--data')).trim() === '--data-dir', await complete('--data'));
+  assert.equal((await complete('mem')).trim(), 'member', await complete('mem'));
+  assert.equal((await complete('--data')).trim(), '--data-dir', await complete('--data'));
 });
 
-await steps.run('containerd imports the image and runs it', async () => {
+await step('containerd imports the image and runs it', async () => {
   const folder = dir.mkdir('containerd');
   const address = join(folder, 'c.sock');
   const config = `version = 2
@@ -121,13 +121,13 @@ disabled_plugins = ["io.containerd.grpc.v1.cri"]
     await ctr('images', 'import', join(dist, 'edgestore-image.tar'));
     const command = ['release', '/usr/local/bin/edgestore', 'version'];
     const text = await ctr('run', '--rm', '--read-only', defaultName(version), ...command);
-    expect(text.includes(`EdgeStore Version: ${version}`), text);
+    assert.ok(text.includes(`EdgeStore Version: ${version}`), text);
   } finally {
     await containerd.stop();
   }
 });
 
-await steps.run('Helm reads the chart, and install.yaml has the same objects', async () => {
+await step('Helm reads the chart, and install.yaml has the same objects', async () => {
   const text = await output(tool('helm'), [
     'template',
     'edgestore',
@@ -136,10 +136,10 @@ await steps.run('Helm reads the chart, and install.yaml has the same objects', a
     '--no-hooks',
   ]);
   const manifest = await output('cat', [join(dist, 'install.yaml')]);
-  expect(manifest.endsWith(text), 'install.yaml differs from the output of helm template');
+  assert.ok(manifest.endsWith(text), 'install.yaml differs from the output of helm template');
 });
 
-await fleetUpgrade(steps, dir, dist, version, values.from);
+await fleetUpgrade(dir, dist, version, values.from);
 await dir[Symbol.asyncDispose]();
 // Connections to pods that no longer exist would keep the process alive.
-process.exit(steps.failed ? 1 : 0);
+process.exit();

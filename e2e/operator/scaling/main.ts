@@ -6,13 +6,15 @@
  *
  *   node e2e/operator/scaling/main.ts [--name e2e-hpa] [--keep] [--rate 1200] [--report]
  */
+import assert from 'node:assert/strict';
 import { parseArgs } from 'node:util';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Rpc } from '../../robustness/shared/rpc.ts';
+import { hasFailed, step } from '../../support/steps.ts';
+import { until } from '../../support/until.ts';
 import { DrainWatch, createStore, install, restrictedNamespace } from '../install.ts';
 import { writeReport } from '../../support/reports.ts';
-import { RealCluster, until } from '../real-cluster.ts';
-import { Steps, expect } from '../steps.ts';
+import { RealCluster } from '../real-cluster.ts';
 import { prefixEnd } from '../store.ts';
 import { Traffic } from '../traffic/traffic.ts';
 import { Watcher } from '../traffic/watcher.ts';
@@ -48,7 +50,6 @@ const DATA = '/data/';
 /** The number of keys in each read. */
 const KEYS = 100;
 
-const steps = new Steps('operator/scaling');
 const namespace = 'elastic';
 await using cluster = await RealCluster.start(values.name, values.keep);
 cluster.loadImage();
@@ -130,7 +131,7 @@ function sharesOf({ replicas }: Sample): number[] {
 let shares = '';
 let full: readonly Sample[] = [];
 let programs = 0;
-await steps.run(
+await step(
   'under read load the autoscaler adds replicas up to 5, and the new ones get their share within 30 s',
   async () => {
     if (values.report) await observe('ten seconds have passed', 60, (_, since) => since > 10);
@@ -154,13 +155,14 @@ await steps.run(
     full = sampler.samples.slice(first).filter((sample) => sample.ready === MAX);
     const percent = sharesOf(full.at(-1)!);
     // No replica has been removed, so reads can only fail because connections were closed.
-    expect(
-      steady.failures.length === 0,
+    assert.equal(
+      steady.failures.length,
+      0,
       `${steady.failures.length} of ${steady.answers} reads of the steady client failed: ` +
         steady.failures.slice(0, 3).join('; '),
     );
     await pinned.stop();
-    expect(pinned.resumed === 1, `the watcher at the Service elastic-0 needed ${pinned.resumed} streams`);
+    assert.equal(pinned.resumed, 1, `the watcher at the Service elastic-0 needed ${pinned.resumed} streams`);
     shares =
       `Each replica had at least half of an equal share of the reads ${sharedSeconds.toFixed(0)} s after ` +
       `the fifth was ready. In the end, the shares were ` +
@@ -169,7 +171,7 @@ await steps.run(
   },
 );
 
-await steps.run('a manifest with fewer replicas does not change what the autoscaler has set', async () => {
+await step('a manifest with fewer replicas does not change what the autoscaler has set', async () => {
   // Again and again, so that the autoscaler sees the wrong number in one of its runs.
   const applying = (async () => {
     for (let i = 0; i < 12; i++) {
@@ -179,43 +181,41 @@ await steps.run('a manifest with fewer replicas does not change what the autosca
   })();
   await Promise.all([applying, observe('the autoscaler has run', 60, (_, since) => since > 6)]);
   await until('spec.replicas is corrected', 30, async () => (await store.get()).spec.replicas === MAX);
-  expect(drains.seen.size === 0, `drained: ${[...drains.seen].join(', ')}`);
+  assert.equal(drains.seen.size, 0, `drained: ${[...drains.seen].join(', ')}`);
 });
 
-await steps.run(
-  'without reads the autoscaler removes replicas down to 2, one by one after a drain',
-  async () => {
-    mark('reads stop');
-    programs = readers.count;
-    await readers.set(0, 0);
-    await store.patch({ autoscaling: { behavior: { scaleDown: { selectPolicy: 'Max' } } } });
-    await observe(
-      'two replicas remain',
-      600,
-      (sample) => sample.desired === MIN && sample.ready === MIN && sample.draining === '',
-    );
-    mark('2 replicas');
-    if (values.report) await observe('fifteen seconds have passed', 60, (_, since) => since > 15);
-    await drains.stop();
-    await steady.stop();
-    expect(drains.problems.length === 0, drains.problems.join('\n'));
-    await store.ready(MIN, 60);
-    expect(
-      drains.seen.size === MAX - MIN,
-      `drained: ${[...drains.seen].join(', ')}; expected: ${MAX - MIN} replicas`,
-    );
-    return (
-      `drained one at a time: ${[...drains.seen].join(', ')}; ` +
-      `steady client: ${steady.answers} reads, ${steady.failures.length} failed`
-    );
-  },
-);
+await step('without reads the autoscaler removes replicas down to 2, one by one after a drain', async () => {
+  mark('reads stop');
+  programs = readers.count;
+  await readers.set(0, 0);
+  await store.patch({ autoscaling: { behavior: { scaleDown: { selectPolicy: 'Max' } } } });
+  await observe(
+    'two replicas remain',
+    600,
+    (sample) => sample.desired === MIN && sample.ready === MIN && sample.draining === '',
+  );
+  mark('2 replicas');
+  if (values.report) await observe('fifteen seconds have passed', 60, (_, since) => since > 15);
+  await drains.stop();
+  await steady.stop();
+  assert.equal(drains.problems.length, 0, drains.problems.join('\n'));
+  await store.ready(MIN, 60);
+  assert.equal(
+    drains.seen.size,
+    MAX - MIN,
+    `drained: ${[...drains.seen].join(', ')}; expected: ${MAX - MIN} replicas`,
+  );
+  return (
+    `drained one at a time: ${[...drains.seen].join(', ')}; ` +
+    `steady client: ${steady.answers} reads, ${steady.failures.length} failed`
+  );
+});
 
 let summary = '';
-await steps.run('no acknowledged write and no event is lost', async () => (summary = await traffic.finish()));
+await step('no acknowledged write and no event is lost', async () => (summary = await traffic.finish()));
 
 let events: string[] = [];
-await steps.run('Events show all steps in order', async () => {
+await step('Events show all steps in order', async () => {
   events = await store.events();
   const story = [
     'ScalingOut: Scaling out from 2',
@@ -229,7 +229,7 @@ await steps.run('Events show all steps in order', async () => {
   let at = -1;
   for (const text of story) {
     at = events.findIndex((event, i) => i > at && event.startsWith(text));
-    expect(at >= 0, `"${text}" is missing, or not in the expected order:\n${events.join('\n')}`);
+    assert.ok(at >= 0, `"${text}" is missing, or not in the expected order:\n${events.join('\n')}`);
   }
 });
 
@@ -293,8 +293,6 @@ if (values.report) {
           ].join(' | ')} |`,
       ),
       '',
-      ...steps.results.map(({ name, status, seconds }) => `- ${status}: ${name} (${seconds.toFixed(0)} s)`),
-      '',
       `${summary}.`,
       '',
       'Times:',
@@ -308,6 +306,6 @@ if (values.report) {
     ].join('\n'),
   );
 }
-if (steps.failed) await cluster.diagnose(namespace);
+if (hasFailed()) await cluster.diagnose(namespace);
 await cluster[Symbol.asyncDispose]();
-process.exit(steps.failed ? 1 : 0);
+process.exit();

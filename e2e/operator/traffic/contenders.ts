@@ -1,4 +1,5 @@
 /** Clients that compete through one address. Each kind notices when two of them have both won. */
+import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
@@ -6,7 +7,6 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Rpc } from '../../robustness/shared/rpc.ts';
 import { run } from '../../support/process.ts';
 import { tool } from '../../tools/tools.ts';
-import { expect } from '../steps.ts';
 import type { DeployedStore } from '../store.ts';
 
 const RETRY_MS = 100;
@@ -41,12 +41,13 @@ export class Counter {
   async check(store: DeployedStore): Promise<void> {
     const keys = await store.converged(this.prefix, 60);
     const value = Number(keys.get(`${this.prefix}value`));
-    expect(
-      value === keys.size - 1,
+    assert.equal(
+      value,
+      keys.size - 1,
       `${keys.size - 1} increments have succeeded, but the counter is ${value}`,
     );
     const lost = this.acknowledged.filter((key) => !keys.has(key));
-    expect(lost.length === 0, `acknowledged increments are lost: ${lost.join(', ')}`);
+    assert.equal(lost.length, 0, `acknowledged increments are lost: ${lost.join(', ')}`);
   }
 
   private async increment(url: string, client: number): Promise<void> {
@@ -112,10 +113,10 @@ export class Locks {
 
   /** Throws if two clients have had the same lock, or if the holder has lost its own. */
   async check(store: DeployedStore): Promise<void> {
-    expect(this.problems.length === 0, this.problems.join('\n'));
-    expect(this.holder?.child.exitCode === null, 'the session of the holder has ended');
+    assert.equal(this.problems.length, 0, this.problems.join('\n'));
+    assert.equal(this.holder?.child.exitCode, null, 'the session of the holder has ended');
     const { key } = this.holder;
-    expect((await store.converged(key, 60)).has(key), `the key ${key} of the holder is gone`);
+    assert.ok((await store.converged(key, 60)).has(key), `the key ${key} of the holder is gone`);
   }
 
   async stop(): Promise<void> {

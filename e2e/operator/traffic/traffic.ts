@@ -3,9 +3,9 @@
  * go.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
+import { until } from '../../support/until.ts';
 import { ordinal } from '../store.ts';
 import type { Pod, DeployedStore } from '../store.ts';
-import { until } from '../real-cluster.ts';
 import { Ledger } from './ledger.ts';
 import { Meter } from './meter.ts';
 import { Watcher } from './watcher.ts';

@@ -9,17 +9,16 @@ import { once } from 'node:events';
 import { readFileSync, readdirSync, writeFileSync } from 'node:fs';
 import { connect, createServer } from 'node:net';
 import type { AddressInfo } from 'node:net';
-import { until } from '../../kubernetes/scenario.ts';
-import { Steps } from '../../operator/steps.ts';
 import { edgestoreCluster, edgestoreMain } from '../../support/edgestore.ts';
 import { LOOPBACK } from '../../support/ports.ts';
 import { Program, run } from '../../support/process.ts';
 import { BUCKET, S3_CREDENTIALS, startS3 } from '../../support/s3.ts';
+import { step } from '../../support/steps.ts';
 import { TempDir } from '../../support/temp.ts';
+import { secondsUntil, until } from '../../support/until.ts';
 import { Rpc } from '../shared/rpc.ts';
 import { otherServerSteps } from './other-servers.ts';
 
-const steps = new Steps('robustness/backup');
 await using dir = TempDir.create('backup');
 await using s3 = await startS3(dir);
 writeFileSync(dir.join('token'), 'admin-token');
@@ -74,11 +73,11 @@ async function checkRestore(location: string): Promise<string> {
 
 const FIRST = '20260101-000000.db';
 
-await steps.run('a snapshot of the admin API needs the token, even from this machine', async () => {
+await step('a snapshot of the admin API needs the token, even from this machine', async () => {
   assert.equal((await fetch(`${endpoint}/admin/snapshot`)).status, 401);
 });
 
-await steps.run('clients that vanish during a snapshot do not prevent later ones', async () => {
+await step('clients that vanish during a snapshot do not prevent later ones', async () => {
   for (let i = 0; i < 6; i++)
     await until('a snapshot begins', 30, async () => {
       const response = await fetch(`${endpoint}/admin/snapshot`, {
@@ -89,13 +88,13 @@ await steps.run('clients that vanish during a snapshot do not prevent later ones
     });
 });
 
-await steps.run('a backup is restored from S3, although the first replica was unreachable', async () => {
+await step('a backup is restored from S3, although the first replica was unreachable', async () => {
   await backup(0, ['create', site + FIRST, `--endpoints=${LOOPBACK}:1,${endpoint}`]);
   assert.deepEqual(readdirSync(env.TMPDIR), []);
   return checkRestore(site + FIRST);
 });
 
-await steps.run('wrong credentials and an unknown CA are named, and no backup is deleted', async () => {
+await step('wrong credentials and an unknown CA are named, and no backup is deleted', async () => {
   const wrongKey = { AWS_SECRET_ACCESS_KEY: 'wrong' };
   assert.match(
     await backup(1, ['create', site, '--keep=1'], wrongKey),
@@ -109,7 +108,7 @@ await steps.run('wrong credentials and an unknown CA are named, and no backup is
   assert.deepEqual(s3.backups(), [`site/${FIRST}`]);
 });
 
-await steps.run('an upload that is killed leaves no backup, and the next one removes its parts', async () => {
+await step('an upload that is killed leaves no backup, and the next one removes its parts', async () => {
   // Lets the first part through, but not the second.
   let allowedBytes = 9 * 1_048_576;
   const proxy = createServer((client) => {
@@ -129,7 +128,7 @@ await steps.run('an upload that is killed leaves no backup, and the next one rem
     logFile: dir.join('upload.log'),
   });
   upload.start();
-  await until('a part has arrived', 120, () => Promise.resolve(s3.parts() === 1)).finally(() =>
+  await secondsUntil('a part has arrived', 120, () => Promise.resolve(s3.parts() === 1)).finally(() =>
     upload.kill(),
   );
   await upload.wait();
@@ -142,7 +141,7 @@ await steps.run('an upload that is killed leaves no backup, and the next one rem
   return checkRestore(site);
 });
 
-await steps.run('a damaged backup is refused, and a restore never runs over data', async () => {
+await step('a damaged backup is refused, and a restore never runs over data', async () => {
   const into = `--data-dir=${dir.join('twice')}`;
   const bytes = readFileSync(`${s3.folder}/site/20260103-000000.db`);
   writeFileSync(`${s3.folder}/damaged.db`, bytes.fill(0, 5_000_000, 5_010_000));
@@ -153,6 +152,4 @@ await steps.run('a damaged backup is refused, and a restore never runs over data
   assert.match(await backup(1, ['restore', 'unread.db', into, '--id=b']), /is not empty/);
 });
 
-await otherServerSteps(dir, steps, backup);
-
-process.exitCode = steps.failed ? 1 : 0;
+await otherServerSteps(dir, backup);

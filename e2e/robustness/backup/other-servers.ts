@@ -5,8 +5,8 @@ import { writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { S3Folder } from '../../../datastore/admin/backup/s3.ts';
-import type { Steps } from '../../operator/steps.ts';
 import { LOOPBACK } from '../../support/ports.ts';
+import { step } from '../../support/steps.ts';
 import type { TempDir } from '../../support/temp.ts';
 
 type Backup = (code: number, args: readonly string[], variables: object) => Promise<string>;
@@ -25,7 +25,7 @@ aws_secret_access_key = b
 `;
 const UPLOADS = ['site/mine.db', 'site/other.txt', 'site-2/mine.db'];
 
-export async function otherServerSteps(dir: TempDir, steps: Steps, backup: Backup): Promise<void> {
+export async function otherServerSteps(dir: TempDir, backup: Backup): Promise<void> {
   let signedAs = '';
   const aborted: string[] = [];
   const server = createServer((request, response) => {
@@ -43,7 +43,7 @@ export async function otherServerSteps(dir: TempDir, steps: Steps, backup: Backu
   await once(server.listen(0, LOOPBACK), 'listening');
   const endpoint = `http://${LOOPBACK}:${(server.address() as AddressInfo).port}`;
 
-  await steps.run('region and keys are those that the AWS CLI would use', async () => {
+  await step('region and keys are those that the AWS CLI would use', async () => {
     const files = { AWS_CONFIG_FILE: dir.join('config'), AWS_SHARED_CREDENTIALS_FILE: dir.join('keys') };
     writeFileSync(files.AWS_CONFIG_FILE, CONFIG);
     writeFileSync(files.AWS_SHARED_CREDENTIALS_FILE, CREDENTIALS);
@@ -62,7 +62,7 @@ export async function otherServerSteps(dir: TempDir, steps: Steps, backup: Backu
     }
   });
 
-  await steps.run('unfinished uploads are removed from a server that lists none by folder', async () => {
+  await step('unfinished uploads are removed from a server that lists none by folder', async () => {
     const credentials = { accessKeyId: 'a', secretAccessKey: 'b' };
     const folder = new S3Folder('b', 'site/', { endpoint, forcePathStyle: true, region: 'r', credentials });
     await folder.removePartial((name) => name.endsWith('.db'));

@@ -15,7 +15,7 @@ import { edgestoreCluster, edgestoreMain } from '../../support/edgestore.ts';
 import { freePort } from '../../support/ports.ts';
 import { run } from '../../support/process.ts';
 import { TempDir } from '../../support/temp.ts';
-import { until } from '../merge-tables/shared.ts';
+import { until } from '../../support/until.ts';
 import { Rpc } from '../shared/rpc.ts';
 
 const results: Result[] = [];
@@ -319,7 +319,7 @@ await check(
           throw new Error('writes are still refused although the disk has free space');
         await sleep(250);
       }
-      await until('the replica is ready again', async () => {
+      await until('the replica is ready again', 60, async () => {
         expectText(await probe(member.endpoint, 'readyz'), /^200 /, '[+]disk_space ok');
         return true;
       });

@@ -8,11 +8,11 @@
  * With `--linearizable-reads local` it fails, and says how many reads miss a write without the waiting.
  */
 import { parseArgs } from 'node:util';
-import { until } from '../../kubernetes/scenario.ts';
 import { writeResults } from '../../results.ts';
 import type { Result } from '../../results.ts';
 import { edgestoreCluster } from '../../support/edgestore.ts';
 import { TempDir } from '../../support/temp.ts';
+import { until } from '../../support/until.ts';
 
 /** Longer than reads wait for a frozen replica once (`read_barrier_ms`), even on a busy machine. */
 const READ_MS_MAX = 5_000;

@@ -12,6 +12,7 @@ import { writeResults } from '../../results.ts';
 import { edgestoreCluster } from '../../support/edgestore.ts';
 import type { EtcdLike } from '../../support/member.ts';
 import { TempDir } from '../../support/temp.ts';
+import { until } from '../../support/until.ts';
 import { Rpc } from '../shared/rpc.ts';
 import { besideOff } from './off.ts';
 import {
@@ -26,7 +27,6 @@ import {
   expectEqual,
   lines,
   results,
-  until,
 } from './shared.ts';
 import type { Edit } from './shared.ts';
 
@@ -71,7 +71,7 @@ const shown = async (key: string): Promise<Edit> => {
 async function writeApart(keys: readonly string[], here: Edit, there: Edit): Promise<void> {
   const name = (key: string): string => key.split('/').at(-1)!;
   for (const key of keys) await rpcs[0].put(key, deployment(name(key), {}));
-  await until('both replicas have the objects', equal);
+  await until('both replicas have the objects', 60, equal);
   for (const proxy of cluster.peerProxies) proxy.cut();
   for (const key of keys) {
     await rpcs[0].put(key, deployment(name(key), here));
@@ -80,12 +80,12 @@ async function writeApart(keys: readonly string[], here: Edit, there: Edit): Pro
     await rpcs[1].put(key, deployment(name(key), there));
   }
   for (const proxy of cluster.peerProxies) proxy.heal();
-  await until('both replicas have the writes of the other side', async () =>
+  await until('both replicas have the writes of the other side', 60, async () =>
     (await Promise.all(rpcs.map(all))).every((held) =>
       keys.every((key) => held.get(`${key}-only-here`) === 'a' && held.get(`${key}-only-there`) === '2'),
     ),
   );
-  await until('both replicas are equal', equal);
+  await until('both replicas are equal', 60, equal);
 }
 
 const here: Edit = { replicas: 5, labels: { here: 'yes' } };
@@ -124,7 +124,7 @@ await check('a custom table and prefix take effect on both replicas', async () =
 
 /** The checks while the tables differ. */
 async function checkDifferentTables(key: string): Promise<void> {
-  await until('both replicas raise the alarm', async () =>
+  await until('both replicas raise the alarm', 60, async () =>
     (await Promise.all([a, b].map(alarmed))).every(Boolean),
   );
   const status = await cli(
@@ -160,6 +160,7 @@ await check('when both have the new table, the alarm ends, and all objects merge
   await restart(a, () => writeFileSync(policies[0]!, plain));
   await until(
     'both replicas have ended the alarm',
+    60,
     async () => !(await Promise.all([a, b].map(alarmed))).some(Boolean),
   );
   [a, b].forEach((member, i) => {

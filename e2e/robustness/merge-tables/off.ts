@@ -5,19 +5,9 @@
 import { edgestoreCluster } from '../../support/edgestore.ts';
 import type { EtcdLike } from '../../support/member.ts';
 import { TempDir } from '../../support/temp.ts';
+import { until } from '../../support/until.ts';
 import { Rpc } from '../shared/rpc.ts';
-import {
-  alarmed,
-  all,
-  check,
-  cli,
-  conflictsOf,
-  deployment,
-  DIFFER,
-  expectEqual,
-  lines,
-  until,
-} from './shared.ts';
+import { alarmed, all, check, cli, conflictsOf, deployment, DIFFER, expectEqual, lines } from './shared.ts';
 import type { Edit } from './shared.ts';
 
 const NOT_MERGING = 2;
@@ -41,7 +31,7 @@ export async function besideOff(): Promise<void> {
     new Set((await Promise.all(rpcs.map(all))).map((held) => JSON.stringify([...held]))).size === 1;
 
   await check('if one replica of three does not merge, all of them report it', async () => {
-    await until('all replicas raise the alarm', async () =>
+    await until('all replicas raise the alarm', 60, async () =>
       (await Promise.all(members.map(alarmed))).every(Boolean),
     );
     const status = await cli(
@@ -68,7 +58,7 @@ export async function besideOff(): Promise<void> {
     'after a partition one write wins on all replicas, and the others are listed as conflicts',
     async () => {
       for (const name of NAMES) await rpcs[0]!.put(key(name), deployment(name, {}));
-      await until('all replicas have the objects', async () =>
+      await until('all replicas have the objects', 60, async () =>
         (await Promise.all(rpcs.map(all))).every((held) => NAMES.every((name) => held.has(key(name)))),
       );
       for (const proxy of cluster.peerProxies) proxy.cut();
@@ -83,6 +73,7 @@ export async function besideOff(): Promise<void> {
       for (const proxy of cluster.peerProxies) proxy.heal();
       await until(
         'all replicas are equal',
+        60,
         async () => (await all(rpcs[NOT_MERGING]!)).has('/healed') && (await equal()),
       );
       const held = await all(rpcs[0]!);
@@ -109,6 +100,7 @@ export async function besideOff(): Promise<void> {
     await Promise.all(members.map((member) => member.restart()));
     await until(
       'all replicas are equal and unchanged',
+      60,
       async () => JSON.stringify([...(await all(rpcs[0]!))]) === before && (await equal()),
     );
   });

@@ -1,6 +1,5 @@
 /** Helpers for the checks of this suite. */
 import { readFileSync } from 'node:fs';
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { Result } from '../../results.ts';
 import { edgestoreMain } from '../../support/edgestore.ts';
 import type { EtcdLike } from '../../support/member.ts';
@@ -24,18 +23,6 @@ export async function check(name: string, work: () => Promise<void>): Promise<vo
     seconds: (Date.now() - started) / 1000,
   });
   console.log(`${reason === '' ? 'ok' : 'FAILED'}: ${name}${reason === '' ? '' : `: ${reason}`}`);
-}
-
-export async function until(what: string, done: () => Promise<boolean>): Promise<void> {
-  const end = Date.now() + 60_000;
-  let last: unknown;
-  while (!(await done().catch((error: unknown) => ((last = error), false)))) {
-    if (Date.now() > end)
-      throw new Error(
-        `expected within 60 s: ${what}${last === undefined ? '' : `; last error: ${String(last)}`}`,
-      );
-    await sleep(100);
-  }
 }
 
 export function expectEqual(what: string, found: unknown, wanted: unknown): void {

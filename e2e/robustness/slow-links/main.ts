@@ -8,7 +8,7 @@
  * the same time. EDGESTORE_MAIN names another version to test.
  */
 import { parseArgs } from 'node:util';
-import { Steps } from '../../operator/steps.ts';
+import { concurrently, runOnly, skip, step } from '../../support/steps.ts';
 import { TempDir } from '../../support/temp.ts';
 import { isolate } from './network.ts';
 import { scenarios } from './scenarios.ts';
@@ -17,9 +17,9 @@ import { Sites } from './sites.ts';
 import type { Replica } from './sites.ts';
 
 const { values } = parseArgs({ options: { only: { type: 'string' } } });
-const steps = new Steps('robustness/slow-links', values.only);
+runOnly(values.only);
 if (process.getuid?.() !== 0) {
-  steps.skip('all scenarios', 'network namespaces need root');
+  await skip('all scenarios', 'network namespaces need root');
   process.exit(0);
 }
 isolate();
@@ -43,5 +43,7 @@ async function play(scenario: Scenario): Promise<string> {
   }
 }
 
-await Promise.all(scenarios.map((scenario) => steps.run(scenario.name, () => play(scenario))));
-process.exit(steps.failed ? 1 : 0);
+await concurrently('scenarios', () =>
+  Promise.all(scenarios.map((scenario) => step(scenario.name, () => play(scenario)))),
+);
+process.exit();

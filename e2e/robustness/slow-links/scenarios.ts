@@ -2,9 +2,9 @@
  * The scenarios. Their limits are mostly bytes on the line, which do not depend on the speed of the machine.
  * The limits in seconds are several times what the line needs.
  */
+import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { expect } from '../../operator/steps.ts';
 import { ROOT } from '../../support/edgestore.ts';
 import type { Shape } from './line.ts';
 import { LOAD_VALUE_BYTES, within } from './sites.ts';
@@ -29,7 +29,7 @@ const line = (kBPerSecond: number, roundTripMs = 300): Shape => ({
 const kB = (bytes: number): string => `${Math.round(bytes / 1_000)} kB`;
 
 function expectCarried(bytes: number, limitBytes: number): string {
-  expect(bytes <= limitBytes, `the line carried ${kB(bytes)}; expected at most ${kB(limitBytes)}`);
+  assert.ok(bytes <= limitBytes, `the line carried ${kB(bytes)}; expected at most ${kB(limitBytes)}`);
   return `${kB(bytes)} on the line`;
 }
 
@@ -37,9 +37,9 @@ function expectCarried(bytes: number, limitBytes: number): string {
 function expectNoLeaseExpired({ replicas }: Sites): void {
   const message = 'expired a lease whose keeper is away';
   const messages = readFileSync(`${ROOT}/docs/operations/log-messages.md`, 'utf8');
-  expect(messages.includes(message), `replicas no longer log '${message}'; adapt this check`);
+  assert.ok(messages.includes(message), `replicas no longer log '${message}'; adapt this check`);
   for (const { program } of replicas)
-    expect(!program.log().includes(message), `${program.name} has ended a lease that was being renewed`);
+    assert.ok(!program.log().includes(message), `${program.name} has ended a lease that was being renewed`);
 }
 
 /** Waits until repeated data have arrived too: the line is not full for 10 s. */
@@ -67,7 +67,7 @@ async function catchUp(sites: Sites, shape: Shape, bytes: number): Promise<strin
 async function steady(sites: Sites, writers: readonly Replica[], bytesPerSecond: number): Promise<string> {
   await sites.load(writers, bytesPerSecond, 100);
   const behindSeconds = Math.round((LOAD_VALUE_BYTES * (await sites.missingKeys())) / bytesPerSecond);
-  expect(behindSeconds <= 40, `a replica lacks the writes of ${behindSeconds} s; expected at most 40 s`);
+  assert.ok(behindSeconds <= 40, `a replica lacks the writes of ${behindSeconds} s; expected at most 40 s`);
   await sites.converged(90);
   return `${behindSeconds} s behind`;
 }

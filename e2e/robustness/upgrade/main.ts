@@ -7,11 +7,11 @@
 import assert from 'node:assert/strict';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { Steps } from '../../operator/steps.ts';
 import { Cluster } from '../../support/member.ts';
 import type { EtcdLike } from '../../support/member.ts';
+import { hasFailed, step } from '../../support/steps.ts';
 import { TempDir } from '../../support/temp.ts';
-import { until } from '../merge-tables/shared.ts';
+import { until } from '../../support/until.ts';
 import { EVERYTHING, Rpc } from '../shared/rpc.ts';
 import { FIRST_RELEASE, install } from './release.ts';
 import { Writer } from './writer.ts';
@@ -50,7 +50,7 @@ async function put(member: EtcdLike, key: string, value: string, lease = 0n): Pr
 
 async function converged(): Promise<void> {
   for (const member of members)
-    await until(`${member.name} holds exactly what was acknowledged`, async () => {
+    await until(`${member.name} holds exactly what was acknowledged`, 60, async () => {
       const { kvs } = await at(member).range(EVERYTHING.key, EVERYTHING.end);
       const text = (bytes: Uint8Array): string => Buffer.from(bytes).toString();
       const found = new Map(kvs.map(({ key, value }) => [text(key), text(value)]));
@@ -69,14 +69,14 @@ async function evictAfter(member: EtcdLike, write: () => Promise<void>): Promise
   await write();
   await member.kill();
   await Promise.all(others.map((other) => other.start()));
-  await until(`${member.name} is evicted`, async () => {
+  await until(`${member.name} is evicted`, 60, async () => {
     return (await fetch(`${first.endpoint}/admin/members/evict?id=${memberId}`, { method: 'POST' })).ok;
   });
 }
 
 async function writeOn(some: readonly Writer[]): Promise<void> {
   const before = some.map(({ acknowledged }) => acknowledged);
-  await until('the clients can write', async () =>
+  await until('the clients can write', 60, async () =>
     some.every(({ acknowledged }, index) => acknowledged >= before[index]! + WRITES_BETWEEN),
   );
 }
@@ -92,7 +92,7 @@ const stages: Record<string, () => Promise<string | void>> = {
     await converged();
     await evictAfter(second, () => put(second, 'repeated', '1'));
     await second.start();
-    await until('the directory is marked', async () => existsSync(aside(second, 'offered')));
+    await until('the directory is marked', 60, async () => existsSync(aside(second, 'offered')));
     await converged();
     // It would come back if the directory were salvaged a second time.
     await at(second).delete('repeated');
@@ -109,7 +109,7 @@ const stages: Record<string, () => Promise<string | void>> = {
     // Without a majority the replica cannot join again.
     await second.stop();
     const started = third.start().catch(() => undefined);
-    await until('the directory is quarantined', async () =>
+    await until('the directory is quarantined', 60, async () =>
       readFileSync(third.logFile, 'utf8').includes('it is set aside'),
     );
     await third.kill();
@@ -150,7 +150,7 @@ const stages: Record<string, () => Promise<string | void>> = {
     await converged();
     for (const member of members) {
       assert.equal((await at(member).timeToLive(lease)).keys.length, 1);
-      await until(`${member.name} has no alarm`, async () => {
+      await until(`${member.name} has no alarm`, 60, async () => {
         assert.deepEqual((await statusOf(member)).alarms, []);
         return true;
       });
@@ -159,12 +159,11 @@ const stages: Record<string, () => Promise<string | void>> = {
   },
 };
 
-const steps = new Steps('robustness/upgrade');
 // Each stage builds on the one before it.
-for (const [name, stage] of Object.entries(stages)) if (!(await steps.run(name, stage))) break;
-if (steps.failed)
+for (const [name, stage] of Object.entries(stages)) if (!(await step(name, stage))) break;
+if (hasFailed())
   for (const { name, logFile } of members)
     console.log(`--- end of the log of ${name}\n${readFileSync(logFile, 'utf8').slice(-4_000)}`);
 await cluster.stop();
 // After a failure the writers may still be trying.
-process.exit(steps.failed ? 1 : 0);
+process.exit();

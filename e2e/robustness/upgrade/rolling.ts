@@ -8,11 +8,12 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import { isShallowClone, LAST_RELEASE } from '../../operator/release/last-release.ts';
-import { Steps } from '../../operator/steps.ts';
 import { Cluster } from '../../support/member.ts';
 import type { EtcdLike } from '../../support/member.ts';
+import { runOnly, skip, step } from '../../support/steps.ts';
 import { TempDir } from '../../support/temp.ts';
-import { alarmed, all, pending, until } from '../merge-tables/shared.ts';
+import { until } from '../../support/until.ts';
+import { alarmed, all, pending } from '../merge-tables/shared.ts';
 import { Rpc } from '../shared/rpc.ts';
 import { FIRST_RELEASE, install } from './release.ts';
 import type { Installation } from './release.ts';
@@ -82,7 +83,7 @@ class Sites implements Disposable {
   /** Waits until these replicas hold exactly what is expected. */
   async converged(members = this.#cluster.members): Promise<void> {
     for (const member of members)
-      await until(`${member.name} holds what was acknowledged, and the merges`, async () => {
+      await until(`${member.name} holds what was acknowledged, and the merges`, 60, async () => {
         assert.deepEqual(parsed(await all(this.at(member))), parsed(this.expected));
         return true;
       });
@@ -107,7 +108,7 @@ class Sites implements Disposable {
 
   async writeOn(): Promise<void> {
     const before = this.#writers.map(({ acknowledged }) => acknowledged);
-    await until('the clients can write', async () =>
+    await until('the clients can write', 60, async () =>
       this.#writers.every(({ acknowledged }, i) => acknowledged >= before[i]! + WRITES_BETWEEN),
     );
   }
@@ -182,7 +183,7 @@ async function upgradeSites(
   await sites.stopWriters();
   sites.expectMerged('three', members);
   await sites.converged();
-  await until('the conflicts are resolved for good', async () =>
+  await until('the conflicts are resolved for good', 60, async () =>
     (await Promise.all(members.map(pending))).every((keys) => keys === 0),
   );
   await sites.converged();
@@ -199,13 +200,13 @@ async function upgradeSites(
   for (const [member, past] of pasts) await checkKeys(sites.at(member), past, [keyOf('three')]);
   for (const member of members) {
     await checkLease(sites.at(member), lease);
-    await until(`${member.name} has no alarm about merge rules`, async () => !(await alarmed(member)));
+    await until(`${member.name} has no alarm about merge rules`, 60, async () => !(await alarmed(member)));
   }
   if (hasUsers) await checkUsers(offline);
 }
 
 const { values } = parseArgs({ options: { only: { type: 'string' } } });
-const steps = new Steps('robustness/rolling-upgrade', values.only);
+runOnly(values.only);
 for (const release of RELEASES) {
   const cases = {
     [`the data directory of ${release.name} opens whole`]: upgradeSingle,
@@ -213,8 +214,8 @@ for (const release of RELEASES) {
       upgradeCluster,
   };
   for (const [name, upgrade] of Object.entries(cases))
-    if (await isShallowClone()) steps.skip(name, 'a shallow clone does not have the releases');
-    else await steps.run(name, () => upgrade(release));
+    if (await isShallowClone()) await skip(name, 'a shallow clone does not have the releases');
+    else await step(name, () => upgrade(release));
 }
 // After a failure the writers may still be trying.
-process.exit(steps.failed ? 1 : 0);
+process.exit();
