@@ -249,7 +249,6 @@ export const replica: Dashboard = {
           'Frames exchanged with peers. Duplicate: contained nothing new. Gap: an earlier frame was missing.',
           {
             'sent {{peer}}': rate('edgestore_deltas_sent_total'),
-            'forwarded {{peer}}': rate('edgestore_deltas_forwarded_total'),
             'received {{peer}}': rate('edgestore_deltas_received_total'),
             'applied {{peer}}': rate('edgestore_deltas_applied_total'),
             'duplicate {{peer}}': rate('edgestore_deltas_duplicate_total'),

@@ -100,29 +100,6 @@ export const gossipLimits = {
   /** Interval of anti-entropy while the peer reports nothing that is missing. */
   anti_entropy_metered_ms: 600_000,
 
-  // ---- forwarding (protocol rule 27)
-
-  /** With fewer peers, a replica sends its writes to each of them. */
-  forward_peers: 29,
-  /** Of the batches that follow each other closely, one peer forwards at most this many, and this size. */
-  forward_batches: 8,
-  forward_bytes: 32_768,
-  /** A forwarder refuses more than that from one writer within this time. */
-  forward_window_ms: 1_000,
-  /**
-   * The time that a peer has to forward: enough for a slow flush or a garbage collection on a busy machine.
-   * If it fails, it is not asked again for `forwarder_rest_ms`.
-   */
-  forward_wait_ms: 2_000,
-  forwarder_rest_ms: 600_000,
-  /**
-   * If no batch follows, the peers that have not reported the last one by then get it directly. A writer is
-   * steady while its batches are at most this far apart.
-   */
-  forward_repeat_ms: 3_000,
-  /** Batches are sent directly this long after two failures, a gap, heavy load, or a wait for all peers. */
-  forward_pause_ms: 10_000,
-
   // ---- exchange of writes
 
   /**

@@ -17,7 +17,7 @@ import type { PushBatch } from './push-batcher.ts';
 import { closeReasons } from './close-codes.ts';
 import type { Session } from './session.ts';
 import type { ResponseSource, PeerStats, ReplicaPort } from './types.ts';
-import { FORWARD_VERSION, MADE_VERSION, PULSE_VERSION } from './versions.ts';
+import { MADE_VERSION, PULSE_VERSION } from './versions.ts';
 import { encodeMessage } from './wire.ts';
 import type { Message } from './message.ts';
 
@@ -87,15 +87,8 @@ export class Donor {
     if (this.#heldBytes > limits.peer_buffer_bytes) this.#overflow();
   }
 
-  /** Whether the peer has been sent everything so far, so that the next frames may take another way. */
-  get takesForwarded(): boolean {
-    const { hello, metered, bufferedBytes } = this.#session;
-    if (hello!.versionMax < FORWARD_VERSION || metered !== null) return false;
-    return this.#pushing && this.#held.length === 0 && bufferedBytes <= limits.forward_bytes;
-  }
-
   /** Tells the peer when the frames were made, if the batch says so. */
-  announce({ made }: PushBatch): void {
+  #announce({ made }: PushBatch): void {
     if (made !== null && (this.#session.hello?.versionMax ?? 0) >= MADE_VERSION)
       this.#session.sendEncoded(made);
   }
@@ -226,7 +219,7 @@ export class Donor {
       return this.#overflow();
     this.#stats.framesSent += batch.frames.length;
     const delayMs = this.#session.metered === null ? 0 : batch.meteredDelayMs();
-    if (delayMs === 0) this.announce(batch);
+    if (delayMs === 0) this.#announce(batch);
     if (this.#session.metered !== null) this.#pushed.add(batch.message);
     this.#session.sendEncoded(batch.message, delayMs);
   }

@@ -1,7 +1,7 @@
 /**
  * Gossip: the links between this replica and its peers, and what they carry. This replica's frames are pushed
- * to every peer, directly or through another one. What a broken link lost is fetched by anti-entropy, from
- * any peer. Reports tell every peer what is durable here.
+ * to every peer. What a broken link lost is fetched by anti-entropy, from any peer. Reports tell every peer
+ * what is durable here.
  */
 import type { Network } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
@@ -16,8 +16,6 @@ import { CatchUps } from './catch-ups.ts';
 import { closeReasons, isNotListed } from './close-codes.ts';
 import type { CloseReason } from './close-codes.ts';
 import { behindMs, measureDelay, peerClocks } from './delays.ts';
-import { Fanout } from './forwarding/fanout.ts';
-import { Forwarder } from './forwarding/forwarder.ts';
 import { Handshakes } from './handshakes.ts';
 import type { Hello } from './hello.ts';
 import { Inbox } from './inbox.ts';
@@ -50,7 +48,6 @@ export class Gossip {
   readonly #handshakes: Handshakes;
   readonly #acks: Acknowledgements;
   readonly #batcher: PushBatcher;
-  readonly #fanout: Fanout;
   readonly #reporter: Reporter;
   readonly #intake: Intake;
   readonly #antiEntropy: AntiEntropy;
@@ -72,8 +69,9 @@ export class Gossip {
       options.onAck?.(peer, upTo),
     );
     const members = () => this.#peers.size + 1;
-    const fanout = (this.#fanout = new Fanout(clock, random, this.#peers));
-    this.#batcher = new PushBatcher(clock, members, (batch) => fanout.send(batch));
+    this.#batcher = new PushBatcher(clock, members, (batch) => {
+      for (const peer of this.#peers.values()) peer.link?.donor.push(batch);
+    });
     this.#batcher.ackWanted = options.ackWanted ?? false;
     const links = () => this.#peers.links;
     this.#reporter = new Reporter({ clock, replica, members, links });
@@ -113,9 +111,12 @@ export class Gossip {
       waitFor: options.linearizableReads ?? 'local',
       flush: () => this.#batcher.flush(),
     });
-    const parts = { intake: this.#intake, bootstrap: this.#bootstrap, readBarrier: this.#readBarrier };
-    const forwarder = new Forwarder(clock, replica, this.#peers, this.#intake);
-    this.#inbox = new Inbox(options, { ...parts, fanout, forwarder, pulses: this.#pulses });
+    this.#inbox = new Inbox(options, {
+      intake: this.#intake,
+      bootstrap: this.#bootstrap,
+      readBarrier: this.#readBarrier,
+      pulses: this.#pulses,
+    });
     this.#links = new LinkFactory(options, this.#acks, this.#intake, this.#antiEntropy, this.#bootstrap);
     this.#handshakes = new Handshakes(options, this.#peers, {
       ownHello: () => ownHello.current(this.#bootstrap.state),
@@ -149,7 +150,6 @@ export class Gossip {
       peers: this.#peers,
       acks: this.#acks,
       batcher: this.#batcher,
-      fanout: this.#fanout,
       reporter: this.#reporter,
       reconnect: () => this.reconnect(),
     });
@@ -171,7 +171,6 @@ export class Gossip {
   /** Sends what is queued and closes all links. Waits until the peers have taken it, at most `stop_ms`. */
   async stop(): Promise<void> {
     if (this.#state === 'stopped') return;
-    this.#fanout.pause();
     this.#batcher.flush();
     for (const { donor } of this.#peers.links) donor.flush();
     this.#state = 'stopped';
@@ -251,7 +250,6 @@ export class Gossip {
 
   /** Asks the peers to report at once what they durably hold. */
   requestReports(): void {
-    this.#fanout.pause();
     this.#batcher.hurry();
     this.#peers.broadcast({ type: 'frames', ackWanted: true, frames: [] });
   }

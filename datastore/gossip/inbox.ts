@@ -1,8 +1,6 @@
 /** Passes on the messages of admitted peers, each to the part that deals with it. */
 import type { Bootstrap } from './bootstrap.ts';
 import { closeReasons } from './close-codes.ts';
-import type { Fanout } from './forwarding/fanout.ts';
-import type { Forwarder } from './forwarding/forwarder.ts';
 import type { Intake } from './intake.ts';
 import { receiveAgreementMessage, receiveOrClose } from './membership-messages.ts';
 import type { GossipOptions } from './options.ts';
@@ -13,8 +11,6 @@ import type { Message } from './message.ts';
 
 export interface InboxParts {
   readonly intake: Intake;
-  readonly fanout: Fanout;
-  readonly forwarder: Forwarder;
   readonly bootstrap: Bootstrap;
   readonly pulses: Pulses;
   readonly readBarrier: ReadBarrier;
@@ -32,16 +28,12 @@ export class Inbox {
   /** @param link the link in use with the peer */
   receive(peer: Peer, link: ActiveLink, message: Message): void {
     const { replica, membership } = this.#options;
-    const { intake, fanout, forwarder, bootstrap, pulses, readBarrier } = this.#parts;
+    const { intake, bootstrap, pulses, readBarrier } = this.#parts;
     const { session, reports } = link;
     const { log } = session.hello!;
     switch (message.type) {
       case 'frames':
-        return void intake.receivePushed(peer, session, message.frames, message.ackWanted);
-      case 'forward':
-        return forwarder.receive(peer, link, message);
-      case 'forwarded':
-        return fanout.receiveConfirmation(link, message.request, message.missed);
+        return intake.receivePushed(peer, session, message.frames, message.ackWanted);
       case 'vector':
         return link.donor.receiveVector(message);
       case 'chunk':
@@ -59,8 +51,7 @@ export class Inbox {
       case 'pulse':
         return void receiveOrClose(session, () => pulses.receive(link, message.bytes));
       case 'clockRequest':
-        readBarrier.respond(session);
-        return fanout.repeatFor(link);
+        return readBarrier.respond(session);
       case 'clock':
         return readBarrier.receive(session, message.clock);
       case 'bandwidth':

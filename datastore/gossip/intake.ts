@@ -49,21 +49,14 @@ export class Intake {
 
   /**
    * Frames that a peer has pushed, in order. `ackWanted`: one of its clients waits until they are durable
-   * here. `budgetMs`: frames wait for the next turn once all frames of this one have taken that long.
-   * @returns whether each of them was new, and has been applied
+   * here.
    */
-  receivePushed(
-    peer: Peer,
-    session: Session,
-    frames: readonly Uint8Array[],
-    ackWanted: boolean,
-    budgetMs = turnMs(),
-  ): boolean {
+  receivePushed(peer: Peer, session: Session, frames: readonly Uint8Array[], ackWanted: boolean): void {
     // A peer that waits for the report sends no frames (`Gossip.requestReports`).
     if (frames.length === 0 && ackWanted) {
       this.#env.reportRequested(peer.link!);
       this.#env.durable(true);
-      return false;
+      return;
     }
     if (ackWanted) this.#awaitingAcks.add(session);
     // The frames may be deferred. Their acknowledgement must not wait for the next bundle then.
@@ -74,10 +67,10 @@ export class Intake {
     // They would wait in memory until the disk has space.
     if (!this.#env.replica.writable) {
       waiting.clear();
-      return false;
+      return;
     }
     for (const frame of frames) {
-      const result = waiting.occupied ? 'waiting' : this.receivePushedFrame(peer, session, frame, budgetMs);
+      const result = waiting.occupied ? 'waiting' : this.receivePushedFrame(peer, session, frame);
       if (result === null) break;
       if (result === 'applied') applied++;
       if (result !== 'waiting') continue;
@@ -86,17 +79,6 @@ export class Intake {
     }
     if (applied > 0) this.#applied(ackWanted);
     if (session.state !== 'closed') this.#releaseHeartbeats(peer, frames, ackWanted);
-    return applied > 0 && applied === frames.length;
-  }
-
-  /**
-   * Like `receivePushed`, for a batch to forward. Only what was applied at once is passed on, so it is not
-   * divided between turns, unless it is larger than a writer makes it.
-   */
-  receiveToForward(peer: Peer, session: Session, frames: readonly Uint8Array[]): boolean {
-    const isSmall = frames.reduce((bytes, frame) => bytes + frame.length, 0) <= limits.packed_bytes;
-    const budgetMs = isSmall && this.#spentMs < turnMs() ? Infinity : turnMs();
-    return this.receivePushed(peer, session, frames, false, budgetMs);
   }
 
   /** Whether the clients of this peer wait for acknowledgements. */
@@ -143,13 +125,8 @@ export class Intake {
   }
 
   /** Like `receiveFrame`, but the result is 'waiting' if this turn has no time left for frames. */
-  receivePushedFrame(
-    peer: Peer,
-    session: Session,
-    frame: Uint8Array,
-    budgetMs = turnMs(),
-  ): FrameOutcome['result'] | null {
-    if (this.#spentMs >= budgetMs) return 'waiting';
+  receivePushedFrame(peer: Peer, session: Session, frame: Uint8Array): FrameOutcome['result'] | null {
+    if (this.#spentMs >= turnMs()) return 'waiting';
     const { clock } = this.#env;
     const startMs = clock.monotonicMs();
     const result = this.receiveFrame(peer, session, frame);
@@ -200,7 +177,7 @@ export class Intake {
   #handle(
     peer: Peer,
     session: Session,
-    { result, acks, retryAfter, isMissing }: FrameOutcome,
+    { result, acks, retryAfter }: FrameOutcome,
   ): FrameOutcome['result'] | null {
     for (const [log, clock] of acks) this.#env.acked(log, clock, session);
     switch (result) {
@@ -215,8 +192,7 @@ export class Intake {
         break;
       case 'gap':
         peer.stats.framesGap++;
-        // Forwarded frames show one gap on many links. Each further response would repeat what is on its way.
-        peer.link?.pull.request(false, isMissing);
+        peer.link?.pull.request();
         break;
       case 'ahead':
         // Without an answer to a ping the peer's clock is not known yet, and this replica's may be wrong.

@@ -6,13 +6,6 @@ export type Message =
   | { readonly type: 'hello'; readonly hello: Hello }
   /** `ackWanted`: a client waits until the frames are durable; report that at once. */
   | { readonly type: 'frames'; readonly ackWanted: boolean; readonly frames: readonly Uint8Array[] }
-  | {
-      readonly type: 'forward';
-      readonly request: number;
-      readonly slots: readonly number[];
-      readonly frames: readonly Uint8Array[];
-    }
-  | { readonly type: 'forwarded'; readonly request: number; readonly missed: readonly number[] }
   /** `full`: respond with everything, whatever the vector says, because digests differed. */
   | {
       readonly type: 'vector';

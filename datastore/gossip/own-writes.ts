@@ -1,7 +1,6 @@
 /** Passes this replica's durable writes on to the links: as frames, or as a request to fetch them. */
 import type { OutboxFrame, WithheldWrites } from '../replica/commit/outbox.ts';
 import type { Acknowledgements } from './acknowledgements.ts';
-import type { Fanout } from './forwarding/fanout.ts';
 import type { Peers } from './peers.ts';
 import type { PushBatcher } from './push-batcher.ts';
 import type { Reporter } from './reporter.ts';
@@ -12,7 +11,6 @@ export interface OwnWritesParts {
   readonly peers: Peers;
   readonly acks: Acknowledgements;
   readonly batcher: PushBatcher;
-  readonly fanout: Fanout;
   readonly reporter: Reporter;
   /** Replaces all links. */
   reconnect(): void;
@@ -20,7 +18,7 @@ export interface OwnWritesParts {
 
 /** @returns a function that ends the subscription */
 export function sendOwnWrites(parts: OwnWritesParts): () => void {
-  const { replica, peers, acks, batcher, fanout, reporter } = parts;
+  const { replica, peers, acks, batcher, reporter } = parts;
   let pushedLog = replica.log;
 
   /** A link carries only frames of the log named in its hello, so a new log needs new links. */
@@ -41,7 +39,6 @@ export function sendOwnWrites(parts: OwnWritesParts): () => void {
   function withhold(writes: WithheldWrites): void {
     followLog();
     acks.add(writes);
-    fanout.pause();
     batcher.flush();
     for (const { donor } of peers.links) donor.withhold();
     reporter.changed(false);

@@ -17,16 +17,6 @@ import type { Message } from './message.ts';
 
 type Chunk = Extract<Message, { type: 'chunk' }>;
 
-/** A request that has not been sent yet. */
-interface NextRequest {
-  /** It asks for everything. */
-  readonly isFull: boolean;
-  /** Whether it is still of use when its turn comes. */
-  readonly isNeeded: () => boolean;
-}
-
-const ALWAYS = (): boolean => true;
-
 /** Decides which pull runs next: see `anti-entropy.ts`. */
 export interface PullQueue {
   /** Calls `pull.start()` when it is this pull's turn. */
@@ -62,8 +52,8 @@ export class Pull {
   readonly #unfinished: UnfinishedResponse;
   readonly #bytesMax: number;
   #state: 'idle' | 'waiting' | 'asking' = 'idle';
-  /** Waits for its turn, or for the end of the request under way. */
-  #next: NextRequest | null = null;
+  /** Waits for its turn, or for the end of the request under way. `isFull`: it asks for everything. */
+  #next: { readonly isFull: boolean } | null = null;
   /** Whether the request under way is for everything. */
   #isFull = false;
   #request = 0;
@@ -170,14 +160,10 @@ export class Pull {
   /**
    * Requests what is missing here, now or soon; not while the disk is full, since requests are repeated in
    * the background. `full`: request everything.
-   * @param isNeeded asked when the request is about to be sent; it replaces that of an earlier call
    */
-  request(full = false, isNeeded = ALWAYS): void {
+  request(full = false): void {
     if (this.#stopped || !this.#replica.writable) return;
-    this.#next = {
-      isFull: full || this.#next?.isFull === true,
-      isNeeded: this.#next?.isNeeded === ALWAYS ? ALWAYS : isNeeded,
-    };
+    this.#next = { isFull: full || this.#next?.isFull === true };
     if (this.#state !== 'idle') return;
     this.#state = 'waiting';
     // After responses that did not help, the next request waits longer.
@@ -196,10 +182,9 @@ export class Pull {
   /** Sends the request: it is this pull's turn. */
   start(): void {
     if (this.#stopped || this.#state !== 'waiting') return this.#turns.finished(this);
-    const { isFull: full, isNeeded } = this.#next!;
+    const full = this.#next!.isFull;
     this.#next = null;
-    this.#state = isNeeded() ? 'asking' : 'idle';
-    if (this.#state === 'idle') return this.#turns.finished(this);
+    this.#state = 'asking';
     this.#request++;
     this.#peerReady = this.#events.isPeerReady();
     this.#startedMs = this.#progressMs = this.#clock.monotonicMs();
@@ -273,7 +258,7 @@ export class Pull {
       this.#stats.pullsDone++;
       this.#fruitless = result === 'applied' || this.#next === null ? 0 : this.#fruitless + 1;
       if (!mismatch && this.#peerReady) this.#events.caughtUp();
-      if (this.#next !== null) this.request(false, this.#next.isNeeded);
+      if (this.#next !== null) this.request();
       return;
     }
     if (result === 'ahead') {

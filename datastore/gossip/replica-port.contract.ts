@@ -105,20 +105,6 @@ export function replicaPortContract(name: string, make: MakeTestReplica<TestRepl
       expect(c!.state()).toEqual({ x: '1', y: '1', z: '1' });
     });
 
-    test("a peer's next frames can be forwarded, and no others", async () => {
-      const [a, b, c] = await connected(A, B, C);
-      for (const key of ['x', 'y']) await write(a!, key, '1');
-      const frames = a!.frames.slice(-2).map(({ bytes }) => bytes);
-      expect(b!.port.framesToForward(frames.slice(1), A)).toBeNull();
-      expect(b!.port.framesToForward(frames, C)).toBeNull();
-      const forwarded = b!.port.framesToForward(frames, A)!;
-      for (const bytes of frames) expect(b!.port.receiveFrame(bytes, A).result).toBe('applied');
-      expect(b!.port.framesToForward(frames, A)).toBeNull();
-      for (const bytes of forwarded) expect(c!.port.receiveFrame(bytes, B).result).toBe('applied');
-      await clock.run(100);
-      expect(c!.state()).toEqual({ x: '1', y: '1' });
-    });
-
     test('a response brings everything that is missing, of any log', async () => {
       const [a, b, c] = await connected(A, B, C);
       for (let i = 0; i < 20; i++) await write(a!, `a${i}`, 'x'.repeat(1_000));

@@ -1,8 +1,7 @@
 import { limits } from '../base/limits.ts';
 import { MalformedError, Reader, Writer } from '../base/bytes.ts';
-import { decodeFrame, encodeFrame, FrameKind } from '../replica/log/frame.ts';
+import { decodeFrame, FrameKind } from '../replica/log/frame.ts';
 import type { Frame } from '../replica/log/frame.ts';
-import type { LogUpdate } from '../replica/log/log-update.ts';
 import { CounterAheadError, StaleDiskError } from '../replica/replica.ts';
 import type { Replica } from '../replica/replica.ts';
 import type { LogId } from '../replica/types.ts';
@@ -82,9 +81,6 @@ export class ReplicaAdapter implements ReplicaPort {
     if (frame.reports.some(({ log }) => log === from)) this.#verifiedBy.add(from);
     try {
       const result = this.#replica.sync.applyFrame(frame);
-      const last = frame.updates.at(-1);
-      if (result === 'gap' && last !== undefined && frame === received)
-        return { result, acks, isMissing: this.#isMissing(last) };
       if (result === 'waiting') this.#decoded.set(bytes, frame);
       const retryAfter = result === 'waiting' ? this.#replica.change.pending : null;
       const outcome: FrameOutcome = retryAfter === null ? { result, acks } : { result, acks, retryAfter };
@@ -92,41 +88,6 @@ export class ReplicaAdapter implements ReplicaPort {
     } catch (error) {
       if (error instanceof StaleDiskError) return { result: 'stale', acks: [] };
       if (error instanceof CounterAheadError) return { result: 'ahead', acks: [] };
-      throw error;
-    }
-  }
-
-  /** Keeps only two numbers in memory, not the frame. */
-  #isMissing({ log, toClock }: LogUpdate): () => boolean {
-    return () => (this.#replica.logs.docs.get(log)?.clock ?? 0) < toClock;
-  }
-
-  framesToForward(frames: readonly Uint8Array[], from: LogId): Uint8Array[] | null {
-    let clock = this.#replica.logs.docs.get(from)?.clock ?? 0;
-    const forwarded: Uint8Array[] = [];
-    for (const bytes of frames) {
-      const frame = this.#decodeAhead(bytes);
-      if (frame?.kind !== FrameKind.push) return null;
-      if (frame.reports.length + frame.retired.size + frame.digests.size > 0) return null;
-      const before = clock;
-      for (const { log, fromClock, toClock } of frame.updates) {
-        // An update that is known here would not be validated.
-        if (log !== from || fromClock !== clock || toClock <= before) return null;
-        clock = toClock;
-      }
-      forwarded.push(encodeFrame({ ...frame, sender: this.#replica.log }));
-    }
-    return forwarded;
-  }
-
-  /** @returns null if it is malformed, which `receiveFrame` will report */
-  #decodeAhead(bytes: Uint8Array): Frame | null {
-    try {
-      const frame = decodeFrame(bytes);
-      this.#decoded.set(bytes, frame);
-      return frame;
-    } catch (error) {
-      if (error instanceof MalformedError) return null;
       throw error;
     }
   }
@@ -200,9 +161,10 @@ export class ReplicaAdapter implements ReplicaPort {
    * The clocks to request in order to continue a response that was cut off. The last clock is requested
    * again: the peer sends nothing of a log with an equal clock, but its deletions are still missing here.
    */
-  *#continued(unfinished: ReadonlyMap<LogId, number>): IterableIterator<[LogId, number]> {
-    for (const [log, clock] of unfinished)
-      if (clock - 1 > this.clockOf(log) && log !== this.#replica.log) yield [log, clock - 1];
+  #continued(unfinished: ReadonlyMap<LogId, number>): [LogId, number][] {
+    return [...unfinished]
+      .filter(([log, clock]) => clock - 1 > this.clockOf(log) && log !== this.#replica.log)
+      .map(([log, clock]) => [log, clock - 1]);
   }
 
   clocksIn(piece: Uint8Array, from: LogId): ReadonlyMap<LogId, number> {

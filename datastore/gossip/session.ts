@@ -377,7 +377,7 @@ export class Session {
   }
 
   #pass(message: Message): void {
-    if (message.type === 'frames' || message.type === 'forward') this.#framesMs = this.#heardMs;
+    if (message.type === 'frames') this.#framesMs = this.#heardMs;
     if (this.#state === 'accepted') this.#events.message(this, message);
   }
 

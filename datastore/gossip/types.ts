@@ -46,8 +46,6 @@ export interface FrameOutcome {
   readonly acks: readonly (readonly [LogId, number])[];
   /** With `waiting`, if the replica is busy with a change in time slices: resolves at its end. */
   readonly retryAfter?: Promise<void>;
-  /** With `gap`: whether the frame's updates have still not arrived in another way. */
-  readonly isMissing?: () => boolean;
   /** It says that a member holds more of this replica's log than exists, but has no record to prove it. */
   readonly unproven?: true;
 }
@@ -99,11 +97,6 @@ export interface ReplicaPort {
    * @throws MalformedError also for a frame that names another sender
    */
   receiveFrame(frame: Uint8Array, from: LogId): FrameOutcome;
-  /**
-   * The same frames with this replica as their sender. Call it before they are applied.
-   * @returns null unless they contain exactly what comes next in the log `from`, and nothing else
-   */
-  framesToForward(frames: readonly Uint8Array[], from: LogId): Uint8Array[] | null;
   /**
    * What is durable here of every log. Replicas that hold the same return the same bytes.
    * @param unfinished up to which clock of each log there are pieces of a response that was cut off
@@ -221,8 +214,6 @@ export const emptyStats = (name: string) => ({
   unackedBytes: 0,
   bufferedBytes: 0,
   framesSent: 0,
-  /** … of which another member had written. */
-  framesForwarded: 0,
   framesReceived: 0,
   framesApplied: 0,
   framesKnown: 0,

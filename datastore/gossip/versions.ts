@@ -1,6 +1,10 @@
 /** The versions of the protocol between replicas. wire.ts lists the messages that each has added. */
 
-export const WIRE_VERSION = 7;
+/**
+ * Release 0.4.0 announces 7, and sends messages 24 and 25 (wire.ts) to every peer that announces 7 or more.
+ * So a higher version must either understand them, or refuse links to that release.
+ */
+export const WIRE_VERSION = 6;
 export const WIRE_VERSION_MIN = 1;
 
 /** The first protocol version with the messages of the membership. */
@@ -19,5 +23,3 @@ export const AUTH_VERSION = 5;
 export const PACKED_VERSION = 5;
 /** The first protocol version with `bandwidth` and `bundle`. */
 export const METERED_VERSION = 6;
-/** The first protocol version with `forward` and `forwarded`. */
-export const FORWARD_VERSION = 7;

@@ -47,8 +47,6 @@ const recorded: readonly (readonly [Message, string])[] = [
   [{ type: 'reportChange', changes: bytes(3, 1, 9) }, '11030301097dd196eb'],
   [{ type: 'clockRequest' }, '12c59ebb21'],
   [{ type: 'clock', clock: 300 }, '13ac02f2569d0d'],
-  [{ type: 'forward', request: 300, slots: [1, 200], frames: [bytes(3)] }, '18ac020201c8010103b353edd9'],
-  [{ type: 'forwarded', request: 300, missed: [200] }, '19ac0201c8fe0b4f23'],
 ];
 
 describe('wire', () => {

@@ -50,10 +50,7 @@
  *     22 bandwidth  bytes per second               the link is metered from now on (metered/sender.ts)
  *     23 bundle     bytes                          messages without their checksums (metered/bundles.ts)
  *
- * From version 7 on, `frames` may also contain updates of another member's log, and there are:
- *
- *     24 forward    request, slots, count, frames…   "take these frames, and pass them on" (forwarding/)
- *     25 forwarded  request, slots                   the response: the members that have not been sent them
+ * Numbers 24 and 25 are reserved: replicas of version 7 use them among themselves (versions.ts).
  */
 import * as encoding from 'lib0/encoding';
 import * as decoding from 'lib0/decoding';
@@ -97,11 +94,9 @@ const Type = {
   drain: 21,
   bandwidth: 22,
   bundle: 23,
-  forward: 24,
-  forwarded: 25,
 } as const;
 /** The first bytes of the messages that may be packed. */
-export const PACKABLE: ReadonlySet<number> = new Set([Type.frames, Type.forward, Type.report, Type.pulse]);
+export const PACKABLE: ReadonlySet<number> = new Set([Type.frames, Type.report, Type.pulse]);
 /** The first bytes of a part, a packed message and a bundle. */
 export const PART = Type.part;
 export const PACKED = Type.packed;
@@ -134,13 +129,6 @@ function writeBody(to: encoding.Encoder, message: Message): void {
     case 'frames':
       encoding.writeVarUint(to, message.ackWanted ? 1 : 0);
       return writeFrames(to, message.frames);
-    case 'forward':
-      encoding.writeVarUint(to, message.request);
-      encoding.writeVarUint8Array(to, Uint8Array.from(message.slots));
-      return writeFrames(to, message.frames);
-    case 'forwarded':
-      encoding.writeVarUint(to, message.request);
-      return encoding.writeVarUint8Array(to, Uint8Array.from(message.missed));
     case 'vector':
       encoding.writeVarUint(to, message.request);
       encoding.writeVarUint(to, message.full ? 1 : 0);
@@ -204,7 +192,6 @@ function writeBody(to: encoding.Encoder, message: Message): void {
 function sizeOf(message: Message): number {
   switch (message.type) {
     case 'frames':
-    case 'forward':
       return message.frames.reduce((sum, frame) => sum + frame.length + LENGTH_BYTES, OVERHEAD_BYTES);
     case 'chunk':
       return OVERHEAD_BYTES + message.piece.length;
@@ -247,24 +234,12 @@ function readFrames(from: decoding.Decoder): Uint8Array[] {
   return frames;
 }
 
-function readSlots(from: decoding.Decoder): number[] {
-  const slots = decoding.readVarUint8Array(from);
-  if (slots.length > limits.slots) throw new MalformedMessage('too many slots');
-  return [...slots];
-}
-
 function readBody(type: number, from: decoding.Decoder): Message {
   switch (type) {
     case Type.hello:
       return { type: 'hello', hello: decodeHello(from) };
     case Type.frames:
       return { type: 'frames', ackWanted: (decoding.readVarUint(from) & 1) !== 0, frames: readFrames(from) };
-    case Type.forward: {
-      const request = decoding.readVarUint(from);
-      return { type: 'forward', request, slots: readSlots(from), frames: readFrames(from) };
-    }
-    case Type.forwarded:
-      return { type: 'forwarded', request: decoding.readVarUint(from), missed: readSlots(from) };
     case Type.vector: {
       const request = decoding.readVarUint(from);
       const flags = decoding.readVarUint(from);

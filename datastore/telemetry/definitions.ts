@@ -213,11 +213,7 @@ export const metricDefinitions = {
       PEER,
     ],
     edgestore_deltas_sent_total: ['counter', 'Frames sent to the peer.', PEER],
-    edgestore_deltas_forwarded_total: [
-      'counter',
-      'Frames of other members that were forwarded to the peer. Only large clusters do that.',
-      PEER,
-    ],
+    edgestore_deltas_forwarded_total: ['counter', 'Always 0: each member sends its own frames.', PEER],
     edgestore_deltas_received_total: ['counter', 'Frames received from the peer.', PEER],
     edgestore_deltas_applied_total: ['counter', 'Frames from the peer that contained new data.', PEER],
     edgestore_deltas_duplicate_total: ['counter', 'Frames from the peer that contained no new data.', PEER],

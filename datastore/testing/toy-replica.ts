@@ -128,13 +128,6 @@ export class ToyReplica implements ReplicaPort, TestReplica {
     return { result, acks };
   }
 
-  framesToForward(frames: readonly Uint8Array[], from: LogId): Uint8Array[] | null {
-    const records = frames.map((bytes) => (decode(bytes) as ToyFrame).records);
-    if (records.flat().some(({ log, clock }, i) => log !== from || clock !== this.#length(from) + i + 1))
-      return null;
-    return records.map((some) => encode({ sender: this.log, records: some, reports: [] } satisfies ToyFrame));
-  }
-
   vector(): Uint8Array {
     return encode(this.#clocks());
   }

@@ -1,10 +1,13 @@
 /** How long frames may wait on a metered link: only heartbeats may (protocol rule 26). */
 import { limits } from '../../base/limits.ts';
+import { decodeRecord, parseKey } from '../../lease/record.ts';
 import { isJson } from '../../merge/codec/codec.ts';
 import { MalformedObject } from '../../merge/codec/errors.ts';
 import { WireReader } from '../../merge/codec/wire.ts';
 import { detectKind } from '../../merge/detect-kind.ts';
-import { writesIn } from '../frame-writes.ts';
+import { decodeFrame } from '../../replica/log/frame.ts';
+import { recordsIn } from '../../replica/log/inspect.ts';
+import { Space } from '../../replica/types.ts';
 
 /** "k8s\0" before runtime.Unknown. */
 const MAGIC_BYTES = 4;
@@ -45,10 +48,15 @@ export function delayOfFrames(frames: readonly Uint8Array[]): number {
   // They fill a bundle, so it is not worth the time to look into them.
   if (frames.reduce((sum, { length }) => sum + length, 0) >= limits.bundle_bytes) return 0;
   let delayMs: number = limits.metered_delay_ms;
-  for (const { value, lease } of writesIn(frames)) {
-    // Each apiserver grants a lease every 10 s, for a local key. Writes of other keys send it along.
-    // A new keeper must be known at once: the old one would let the lease expire.
-    if (lease !== 'grantOrEnd') delayMs = Math.min(delayMs, heartbeatDelayMs(value));
-  }
+  for (const { update } of frames.flatMap((frame) => decodeFrame(frame).updates))
+    for (const record of recordsIn(update))
+      for (const { space, key, valueOffset, valueLength } of record.writes) {
+        const value = record.bytes.subarray(valueOffset, valueOffset + Math.max(0, valueLength));
+        // Each apiserver grants a lease every 10 s, for a local key. Writes of other keys send it along.
+        // A new keeper must be known at once: the old one would let the lease expire.
+        const isGrantOrEnd =
+          space === Space.system && parseKey(key) !== null && decodeRecord(value).epoch <= 1;
+        if (!isGrantOrEnd) delayMs = Math.min(delayMs, heartbeatDelayMs(value));
+      }
   return delayMs;
 }

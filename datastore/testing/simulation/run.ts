@@ -86,8 +86,6 @@ export async function runSeed(
   cluster.busy = false;
   for (const { process } of cluster.allNodes) {
     if (process === null) continue;
-    for (const { framesForwarded } of process.replication?.gossip.stats() ?? [])
-      counters.add('event frames forwarded', framesForwarded);
     process.clock.halt();
     process.dead = true;
   }

@@ -23,5 +23,4 @@ test('clusters with random requests and faults pass all checks', async () => {
     if (result.failure !== null) throw new Error(report(result));
   }
   expect(counters.sum('check ')).toBeGreaterThan(SEEDS * 100);
-  expect(counters.sum('event frames forwarded')).toBeGreaterThan(0);
 }, 180_000);

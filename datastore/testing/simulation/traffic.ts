@@ -1,5 +1,4 @@
 /** Measures what replicas send and how busy they are, at rest and while one client writes. */
-import { limits } from '../../base/limits.ts';
 import { SimCluster } from './cluster/cluster.ts';
 import type { SimNode } from './cluster/node.ts';
 import { defaultOptions } from './cluster/options.ts';
@@ -40,17 +39,14 @@ export async function measureTraffic(
     () => 'not all replicas serve',
   );
   await cluster.advance(SETTLE_MS);
-  const load = async (write: (n: number) => void, forSeconds: number): Promise<void> => {
-    for (let n = 0; n < forSeconds * WRITES_PER_S; n++) {
-      write(n);
-      await cluster.advance(1_000 / WRITES_PER_S);
-    }
-  };
   const measure = async (write: (n: number) => void): Promise<Traffic> => {
     const before = { ...cluster.net.stats };
     const sentBefore = cluster.nodes.map(sentBy);
     const cpu = process.cpuUsage();
-    await load(write, seconds);
+    for (let n = 0; n < seconds * WRITES_PER_S; n++) {
+      write(n);
+      await cluster.advance(1_000 / WRITES_PER_S);
+    }
     const { user, system } = process.cpuUsage(cpu);
     const { stats } = cluster.net;
     return {
@@ -67,8 +63,6 @@ export async function measureTraffic(
       const options = { lease: 0n, prevKv: false, ignoreValue: false, ignoreLease: false };
       await kv.put({ key: `k${n % 10}`, value: Buffer.from(valueOf(n)), ...options });
     });
-  // Only the writes of a steady writer are forwarded.
-  if (replicas > limits.forward_peers) await load(put, limits.forward_pause_ms / 1_000 + 1);
   const oneWriter = await measure(put);
   cluster.busy = false;
   return { atRest, oneWriter };

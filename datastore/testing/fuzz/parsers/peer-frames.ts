@@ -246,9 +246,8 @@ class Receiver {
     return outcome;
   }
 
-  /** As a pushed frame that is to be forwarded, or the same bytes as a response to anti-entropy. */
+  /** As a pushed frame, or the same bytes as a response to anti-entropy. */
   async #receive(bytes: Uint8Array, from: LogId, asResponse: boolean): Promise<string> {
-    if (!asResponse) this.#port.framesToForward([bytes], from);
     if (!asResponse) return this.#port.receiveFrame(bytes, from).result;
     return (await this.#clock.wait(this.#port.receiveResponse([bytes], from), 10_000)).result;
   }

@@ -106,8 +106,6 @@ async function validMessages(): Promise<Message[]> {
   return [
     { type: 'frames', ackWanted: true, frames: frames.slice(3, 6) },
     { type: 'frames', ackWanted: false, frames: frames.slice(0, 1) },
-    { type: 'forward', request: 1, slots: [0, 2], frames: frames.slice(0, 2) },
-    { type: 'forwarded', request: 1, missed: [2] },
     {
       type: 'vector',
       request: 1,

@@ -26,14 +26,6 @@ const SMALL: readonly LimitValues[] = [
   { sent_at_once_bytes: 300, send_backlog_bytes: 2_000 },
 ];
 
-/** With these, three replicas forward each other's writes like a large cluster. */
-const FORWARDING: LimitValues = {
-  small_cluster_members: 1,
-  forward_peers: 2,
-  forward_pause_ms: 20,
-  forwarder_rest_ms: 3_000,
-};
-
 /** Ends after a few readings of a busy machine's clock. */
 const SLICE_MS = 0.004;
 
@@ -46,6 +38,6 @@ export function shrinkLimits(random: SimRandom, splitsMessages: boolean): () => 
   const before = { ...limits };
   const candidates = splitsMessages ? [...SMALL, { part_bytes: 1_024 }] : SMALL;
   Object.assign(limits, { slice_ms: SLICE_MS }, ...candidates.filter(() => random.chance(0.5)));
-  if (random.chance(0.5)) Object.assign(limits, FORWARDING);
+  if (random.chance(0.5)) Object.assign(limits, { small_cluster_members: 1 });
   return () => void Object.assign(limits, before);
 }
