@@ -143,8 +143,6 @@ export const limits = {
   auth_write_weight: 4,
   /** The same if the objects that it updates have more bytes, before and after, since their merges add up. */
   record_merge_bytes: 32_768,
-  /** Versions with more bytes are merged in steps in records of peers, and compared in steps in requests. */
-  merge_at_once_bytes: 49_152,
   /** Segments in a group. A deleted group leaves two Yjs structs behind. */
   group_segments: 256,
   /** Limits of one step of garbage collection: records that are rewritten, and bytes that are copied. */

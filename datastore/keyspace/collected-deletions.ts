@@ -4,8 +4,6 @@
  * the collection and of the write in one batch must come to the same result, although the writes of a batch
  * are applied before its removals.
  */
-import type { Steps } from '../merge/steps.ts';
-import { StepCounter } from '../merge/steps.ts';
 import { compareStamps } from '../replica/types.ts';
 import type { LogRecord, RecordWrite } from '../replica/types.ts';
 import { releaseHead } from './head.ts';
@@ -23,8 +21,8 @@ export function* forgetCollectedDeletions(
   arriving: Iterable<LogRecord>,
   onlyHead: (write: RecordWrite) => KeyHead | undefined,
   isLeaving: (record: LogRecord, write: RecordWrite) => boolean,
-): Steps<void> {
-  const step = new StepCounter(WRITES_PER_STEP);
+): Generator<undefined, void> {
+  let visited = 0;
   // If the deletion itself or a later write arrives, the deletion has been moved or superseded instead.
   const hidesAll = new Map<KeyHead, boolean>();
   for (const record of arriving)
@@ -32,10 +30,10 @@ export function* forgetCollectedDeletions(
       const head = onlyHead(write);
       if (head?.record != null && head.write!.valueLength < 0)
         hidesAll.set(head, hidesAll.get(head) !== false && compareStamps(record, head.record) < 0);
-      if (step.isOverAfter(1)) yield;
+      if (++visited % WRITES_PER_STEP === 0) yield;
     }
   for (const [head, hides] of hidesAll) {
     if (hides && isLeaving(head.record!, head.write!)) releaseHead(head);
-    if (step.isOverAfter(1)) yield;
+    if (++visited % WRITES_PER_STEP === 0) yield;
   }
 }

@@ -32,7 +32,7 @@ async function besideDeletion(value: Buffer, isSeen: boolean) {
 test('a deletion of another object is dropped without a merge, which could take long', async () => {
   const value = object({ name: 'x', uid: '1', labels: { a: 'b' } });
   const { keyspace, drop } = await besideDeletion(value, false);
-  const resolve = jest.spyOn(keyspace.siblings!.merger, 'resolveInSteps');
+  const resolve = jest.spyOn(keyspace.siblings!.merger, 'resolve');
   drop();
   expect(resolve).not.toHaveBeenCalled();
   expect(keyspace.siblings!.size).toBe(0);
@@ -71,40 +71,12 @@ async function collectedBesideMergeRecord(text: string) {
   b.replica.setMembers([{ slot: b.self.slot, log: b.replica.log }]);
   await write(b, 'filler', Buffer.alloc(1));
   await simulated.run(5_000);
-  return { a, value, frames, pull: () => pull(a, b) };
+  return { a, value, frames };
 }
 
-test('large siblings are merged in steps before a deletion among them is dropped', async () => {
-  const { a, value, frames, pull } = await collectedBesideMergeRecord('x'.repeat(40_000));
-  const { sink, siblings } = a.keyspace;
-  const resolve = jest.spyOn(siblings!.merger, 'resolveInSteps');
-  const dropped = sink.dropped.bind(sink);
-  let mergesAtOnce = 0;
-  jest.spyOn(sink, 'dropped').mockImplementation((record, writes) => {
-    const before = resolve.mock.calls.length;
-    dropped(record, writes);
-    mergesAtOnce += resolve.mock.calls.length - before;
-  });
-  // A frame is applied in one turn, so the replica asks for a sync batch instead.
-  expect(frames.map((frame) => a.replica.sync.applyFrame(frame))).toContain('gap');
-  await pull();
-  expect(resolve).toHaveBeenCalled();
-  expect(mergesAtOnce).toBe(0);
-  expect(siblings!.size).toBe(0);
-  expect(value.equals(a.keyspace.get(key)!.value)).toBe(true);
-});
-
-test('a frame that drops a deletion among small siblings is applied at once', async () => {
-  const { a, frames } = await collectedBesideMergeRecord('x');
+test('a frame drops a deletion that stands beside a merge record', async () => {
+  const { a, value, frames } = await collectedBesideMergeRecord('x'.repeat(40_000));
   for (const frame of frames) expect(a.replica.sync.applyFrame(frame)).toBe('applied');
   expect(a.keyspace.siblings!.size).toBe(0);
-});
-
-test('a frame that repeats its deletions does not have them looked up again and again', async () => {
-  const { a, frames } = await collectedBesideMergeRecord('x'.repeat(40_000));
-  const frame = frames.find((one) => a.replica.sync.applyFrame(one) === 'gap')!;
-  const dropBytes = jest.spyOn(a.keyspace.sink, 'dropBytes');
-  const updates = Array.from({ length: 100 }, () => frame.updates).flat();
-  expect(a.replica.sync.applyFrame({ ...frame, updates })).toBe('gap');
-  expect(dropBytes).toHaveBeenCalledTimes(1);
+  expect(value.equals(a.keyspace.get(key)!.value)).toBe(true);
 });

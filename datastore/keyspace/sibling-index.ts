@@ -1,11 +1,7 @@
-import { runAtOnce } from '../host/time-slices.ts';
-import { limits } from '../merge/codec/limits.ts';
 import type { Decision } from '../merge/resolve/decision.ts';
 import { sameValue } from '../merge/heads.ts';
 import type { MergeResult } from '../merge/heads.ts';
 import type { Merger } from '../merge/merger.ts';
-import { StepCounter } from '../merge/steps.ts';
-import type { Steps } from '../merge/steps.ts';
 import { assert } from '../replica/assert.ts';
 import { ForgottenDeletionError } from '../replica/update-errors.ts';
 import type { Key, LogRecord, RecordWrite } from '../replica/types.ts';
@@ -23,13 +19,6 @@ import type { Sibling } from './siblings.ts';
  */
 export type WritePlacement = 'superseded' | 'only-head' | 'sibling';
 
-/** The siblings that a key will have after a write, already merged. */
-interface PreparedMerge {
-  readonly siblings: Siblings;
-  /** See `Merger`. */
-  readonly lastWriterWins: boolean;
-}
-
 /**
  * The keys that have siblings. Few keys have any, so they are kept here and not in the keys' entries; an
  * entry holds the head with the highest stamp.
@@ -38,11 +27,6 @@ export class SiblingIndex {
   readonly merger: Merger;
   readonly #keys = new KeyMap<Siblings>();
   readonly #onConflict: ConflictListener;
-  readonly #prepared = new WeakMap<RecordWrite, PreparedMerge>();
-  /** Siblings whose merge was prepared, and whose conflicts wait for `reportPreparedConflicts`. */
-  readonly #unreported: Siblings[] = [];
-  /** The deletions that `prepareDrop` has checked. */
-  readonly #collected = new WeakSet<RecordWrite>();
 
   constructor(merger: Merger, onConflict: ConflictListener) {
     this.merger = merger;
@@ -135,53 +119,11 @@ export class SiblingIndex {
     return 'only-head';
   }
 
-  /** The siblings that `place` would leave for a write; none if it would not become one of several heads. */
-  siblingsWith(entry: KeyHead | undefined, record: LogRecord, write: RecordWrite): Sibling[] {
-    if (entry === undefined || entry.record === null) return [];
-    const heads = this.get(write.key)?.heads ?? [
-      { record: entry.record, write: entry.write!, decoded: null },
-    ];
-    const left = heads.filter((head) => !supersedes(record, head.record));
-    const isKnown = (head: Sibling): boolean =>
-      compareStamps(head.record, record) === 0 || supersedes(head.record, record);
-    return left.length === 0 || left.some(isKnown) ? [] : [...left, { record, write, decoded: null }];
-  }
-
-  /**
-   * Merges siblings before the write is placed, in steps.
-   * @param heads from `siblingsWith`
-   */
-  *prepareMerge(write: RecordWrite, heads: readonly Sibling[]): Steps<MergeResult> {
-    const { lastWriterWins } = this.merger;
-    const siblings = new Siblings(write.key, [...heads]);
-    const result = yield* siblings.mergedInSteps(this.merger);
-    if (lastWriterWins === this.merger.lastWriterWins)
-      this.#prepared.set(write, { siblings, lastWriterWins });
-    yield;
+  /** What siblings merge to. Reports what is lost by that, each loss once. */
+  merge(siblings: Siblings): MergeResult {
+    const result = siblings.merged(this.merger);
+    this.#reportConflicts(siblings, result);
     return result;
-  }
-
-  /**
-   * What siblings merge to, now that a write has been placed among them. Reports their conflicts, unless the
-   * merge was prepared.
-   */
-  mergedWith(siblings: Siblings, write: RecordWrite): MergeResult {
-    const prepared = this.#prepared.get(write);
-    this.#prepared.delete(write);
-    if (prepared?.lastWriterWins === this.merger.lastWriterWins) {
-      const { heads, result } = prepared.siblings;
-      if (
-        heads.length === siblings.heads.length &&
-        heads.every((head, i) => head.write === siblings.heads[i]!.write)
-      ) {
-        siblings.heads.splice(0, heads.length, ...heads);
-        siblings.result = result;
-        this.#unreported.push(siblings);
-        return result!;
-      }
-    }
-    runAtOnce(this.#reportConflicts(siblings));
-    return siblings.merged(this.merger);
   }
 
   /**
@@ -189,31 +131,15 @@ export class SiblingIndex {
    * again.
    */
   finalResult(siblings: Siblings): MergeResult {
-    return siblings.result ?? runAtOnce(this.finalResultInSteps(siblings));
+    return siblings.result ?? this.merge(siblings);
   }
 
-  /** The heads must not change between the steps. */
-  *finalResultInSteps(siblings: Siblings): Steps<MergeResult> {
-    const result = yield* siblings.mergedInSteps(this.merger);
-    yield* this.#reportConflicts(siblings, new StepCounter(limits.step_fields));
-    return result;
-  }
-
-  /** Reports the conflicts of the prepared merges that have been applied, in steps. */
-  *reportPreparedConflicts(): Steps<void> {
-    const step = new StepCounter(limits.step_fields);
-    for (const siblings of this.#unreported.splice(0)) yield* this.#reportConflicts(siblings, step);
-  }
-
-  /** Reports what is lost by merging the siblings, each loss once. */
-  *#reportConflicts(siblings: Siblings, step?: StepCounter): Steps<void> {
-    const { kind, decisions, value, values } = siblings.merged(this.merger);
+  #reportConflicts(siblings: Siblings, { kind, decisions, value, values }: MergeResult): void {
     // Members that cannot reach each other may each have written the same merge record.
     if (siblings.heads.every(({ write }, i) => write.merged === true && sameValue(values[i]!, value))) return;
     let previous: Decision | undefined;
     let reported!: Set<string>;
     for (const decision of decisions) {
-      if (step?.isOverAfter(1) === true) yield;
       const { rule, path, winner, loser, lost } = decision;
       // One write can lose thousands of fields to another.
       if (rule !== previous?.rule || winner !== previous.winner || loser !== previous.loser)
@@ -264,9 +190,7 @@ export class SiblingIndex {
     const index = siblings.heads.findIndex((head) => head.record === record);
     if (index < 0) return;
     // If neither case applies, this disk lacks a deletion that the others have forgotten.
-    const { record: highestRecord, write } = siblings.highest;
-    const isChecked = highestRecord !== record || isHarmless || this.#collected.has(write);
-    if (!isChecked && !runAtOnce(this.#isCollectedDeletion(entry, siblings)))
+    if (siblings.highest.record === record && !isHarmless && !this.#isCollectedDeletion(entry, siblings))
       throw new ForgottenDeletionError();
     record.countCurrent(siblings.heads[index]!.write, -1);
     siblings.heads.splice(index, 1);
@@ -274,13 +198,6 @@ export class SiblingIndex {
     const { highest } = siblings;
     setHead(entry, highest.record, highest.write);
     if (siblings.heads.length === 1) this.#keys.delete(key);
-  }
-
-  /** Does the merges that dropping the highest head needs, in steps. The drop must follow at once. */
-  *prepareDrop(entry: KeyEntry, siblings: Siblings): Steps<void> {
-    // Only the merge tells whether a deleted key shows a local deletion.
-    if (entry.live === null) yield* siblings.mergedInSteps(this.merger);
-    if (yield* this.#isCollectedDeletion(entry, siblings)) this.#collected.add(siblings.highest.write);
   }
 
   /** Forgets the siblings of a key. Its entry keeps the highest head. */
@@ -293,16 +210,16 @@ export class SiblingIndex {
   }
 
   /** Whether the highest head is a deletion without which the others merge to the same value. */
-  *#isCollectedDeletion({ live }: KeyEntry, siblings: Siblings): Steps<boolean> {
+  #isCollectedDeletion({ live }: KeyEntry, siblings: Siblings): boolean {
     const index = siblings.heads.indexOf(siblings.highest);
     if (siblings.heads[index]!.write.valueLength >= 0) return false;
     if (this.merger.lastWriterWins) return true;
     // Large siblings take long to merge. If one of them were opaque, the deletion would have won.
     const heads = siblings.heads.map(({ record, write }) => encodedHead(record, write));
     if (live !== null && this.merger.deletesNothing(heads[index]!, heads)) return true;
-    const { value } = yield* siblings.mergedInSteps(this.merger);
+    const { value } = siblings.merged(this.merger);
     const others = new Siblings(siblings.key, siblings.heads.toSpliced(index, 1));
-    return sameValue(value, (yield* others.mergedInSteps(this.merger)).value);
+    return sameValue(value, others.merged(this.merger).value);
   }
 }
 

@@ -1,9 +1,7 @@
-import { runAtOnce } from '../host/time-slices.ts';
 import type { Decision } from '../merge/resolve/decision.ts';
 import type { DecodedHead } from '../merge/resolve/resolve.ts';
 import type { EncodedHead, MergeResult } from '../merge/heads.ts';
 import type { Merger } from '../merge/merger.ts';
-import type { Steps } from '../merge/steps.ts';
 import { mergeMetadataOf } from '../replica/log/record.ts';
 import type { Key, LogRecord, RecordWrite, Stamp } from '../replica/types.ts';
 import { compareStamps, inContext } from '../replica/types.ts';
@@ -66,14 +64,9 @@ export class Siblings {
 
   /** What the heads merge to. */
   merged(merger: Merger): MergeResult {
-    return this.result ?? runAtOnce(this.mergedInSteps(merger));
-  }
-
-  /** The heads must not change between the steps. */
-  *mergedInSteps(merger: Merger): Steps<MergeResult> {
     if (this.result !== null) return this.result;
     try {
-      this.result = yield* this.#merge(merger);
+      this.result = this.#merge(merger);
     } catch {
       // Otherwise no replica could apply these writes, nor any later one. The merger itself does not catch
       // anything, so that its tests and the fuzzer see every exception.
@@ -84,14 +77,9 @@ export class Siblings {
     return this.result;
   }
 
-  *#merge(merger: Merger): Steps<MergeResult> {
-    for (const head of this.heads) {
-      yield;
-      head.decoded ??= yield* merger.decodeInSteps(encodedHead(head.record, head.write));
-    }
-    yield;
-    return yield* merger.resolveInSteps(
-      this.heads.map(({ decoded }) => decoded!),
+  #merge(merger: Merger): MergeResult {
+    return merger.resolve(
+      this.heads.map((head) => (head.decoded ??= merger.decode(encodedHead(head.record, head.write)))),
       this.heads.map(({ record, write }) => (write.valueLength < 0 ? null : valueOf(record, write))),
     );
   }

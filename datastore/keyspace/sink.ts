@@ -1,11 +1,10 @@
 import { limits } from '../base/limits.ts';
-import type { Steps } from '../merge/steps.ts';
+import { hasDifferentUid, writesDifferentUid } from '../merge/heads.ts';
 import { assert } from '../replica/assert.ts';
 import type { LogRecord, RecordSink, RecordWrite, Stamp, Write } from '../replica/types.ts';
 import { Space } from '../replica/types.ts';
 import type { ChangeFeed } from './change-feed.ts';
 import { forgetCollectedDeletions } from './collected-deletions.ts';
-import { CommitMetadata } from './commit-metadata.ts';
 import type { Compactor } from './compactor.ts';
 import type { ConflictListener } from './conflict.ts';
 import { detachVersions } from './detached-versions.ts';
@@ -22,7 +21,6 @@ import type { KeyHead } from './head.ts';
 import type { KeyEntry } from './key-entry.ts';
 import { addMergedVersion, mergedVersion } from './merge-outcome.ts';
 import type { MergedVersion, OutcomeJournal } from './merge-outcome.ts';
-import { PeerMerges } from './peer-merges.ts';
 import { hasPrefix } from './prefixes.ts';
 import { encodedHead } from './siblings.ts';
 import type { SiblingIndex } from './sibling-index.ts';
@@ -32,6 +30,7 @@ import { AUTH_PREFIX } from './system.ts';
 import type { SystemSpace } from './system.ts';
 import { localRecord } from './version.ts';
 import { differs, sharesBytes, showsLocalWrite } from './visible-value.ts';
+import { mergeBytesOf, withMergeMetadata } from './write-metadata.ts';
 
 export interface KeyspaceSinkParts {
   readonly state: KeyspaceState;
@@ -59,21 +58,17 @@ export class KeyspaceSink implements RecordSink {
   readonly #localVersionBase: () => number;
   /** Objects that replace a deleted one: they are added at the second revision of the record at hand. */
   readonly #replacements: ((revision: number) => void)[] = [];
-  readonly #metadata: CommitMetadata;
-  readonly #peerMerges: PeerMerges;
   readonly #recordListeners: ((record: LogRecord) => void)[] = [];
 
   constructor(parts: KeyspaceSinkParts) {
     this.#state = parts.state;
     this.#system = parts.system;
     this.#siblings = parts.siblings;
-    this.#metadata = new CommitMetadata(this.#state, this.#siblings);
     this.#outcomes = parts.outcomes;
     this.#feed = parts.feed;
     this.#compactor = parts.compactor;
     this.#onConflict = parts.onConflict;
     this.#localVersionBase = parts.localVersionBase;
-    this.#peerMerges = new PeerMerges(parts.state, parts.siblings);
   }
 
   /** Calls a listener with each record just before it is applied. The listener must not write. */
@@ -104,11 +99,9 @@ export class KeyspaceSink implements RecordSink {
         else if (state.addVersion(entry, record, write, revision, 0)) changed = true;
       } else if (isHidden) {
         // The merge reports the conflicts.
-        if (siblings.place(entry, record, write) === 'sibling')
-          siblings.mergedWith(siblings.get(write.key)!, write);
+        if (siblings.place(entry, record, write) === 'sibling') siblings.merge(siblings.get(write.key)!);
       } else if (this.#applyMerging(siblings, entry, record, write, revision, hasSecondRevision, recorded))
         changed = true;
-      this.#peerMerges.forget(write);
     }
     // A replay with other merge tables may replace no object although the record used two revisions at first.
     if (
@@ -151,7 +144,7 @@ export class KeyspaceSink implements RecordSink {
     if (placement === 'superseded') return false;
     if (placement === 'sibling') {
       const siblings = index.get(write.key)!;
-      const result = index.mergedWith(siblings, write);
+      const result = index.merge(siblings);
       const outcome = this.#outcomes.outcomeOf(record, write, () => {
         if (recorded === 0) return null;
         // Under the rules of an earlier release the write may have changed the key. It keeps that revision.
@@ -161,7 +154,7 @@ export class KeyspaceSink implements RecordSink {
           hasSecondRevision &&
           entry.live !== null &&
           result.value !== null &&
-          this.#peerMerges.mergeReplaces(entry.live, write, result, earlier);
+          hasDifferentUid(entry.live.value, result, earlier);
         return mergedVersion(siblings, result, replaces);
       });
       if (outcome === null) return false;
@@ -181,7 +174,7 @@ export class KeyspaceSink implements RecordSink {
       entry.live !== null &&
       write.valueLength >= 0 &&
       (hadSiblings
-        ? this.#peerMerges.writeReplaces(entry.live, record, write, earlier)
+        ? writesDifferentUid(entry.live.value, encodedHead(record, write), earlier)
         : merger.isDifferentObject(encodedHead(oldRecord, oldWrite!), encodedHead(record, write)));
     if (!replaced) return state.addVersion(entry, record, write, revision, 0);
     // The object was deleted and created again elsewhere, and the deletion did not come here.
@@ -199,42 +192,16 @@ export class KeyspaceSink implements RecordSink {
   }
 
   addMergeMetadata(writes: readonly Write[], isKnownToAll: (stamp: Stamp) => boolean): readonly Write[] {
-    return this.#metadata.add(writes, isKnownToAll);
+    return withMergeMetadata(writes, this.#state, this.#siblings, isKnownToAll);
   }
 
-  prepareMergeMetadata(
-    writes: readonly Write[],
-    isKnownToAll: (stamp: Stamp) => boolean,
-  ): Steps<number> | null {
-    return this.#metadata.prepare(writes, isKnownToAll);
-  }
-
-  mergeBytes(write: Pick<Write, 'space' | 'key'>, valueLength: number): number {
-    return this.#metadata.mergeBytes(write, valueLength);
+  mergeBytes({ space, key }: Pick<Write, 'space' | 'key'>, valueLength: number): number {
+    if (space !== Space.client || valueLength < 0 || this.#siblings?.merger.appliesTo(key) !== true) return 0;
+    return mergeBytesOf(valueLength, this.#state.keys.get(key), this.#siblings.get(key));
   }
 
   countsAs({ space, key }: Write): number {
     return space === Space.system && key.startsWith(AUTH_PREFIX) ? limits.auth_write_weight : 1;
-  }
-
-  conflictBytes(record: LogRecord): number {
-    return this.#peerMerges.bytesOf(record);
-  }
-
-  prepareMerges(record: LogRecord): Iterable<void> {
-    return this.#peerMerges.prepare(record);
-  }
-
-  reportPreparedConflicts(): Iterable<void> {
-    return this.#siblings?.reportPreparedConflicts() ?? [];
-  }
-
-  dropBytes(record: LogRecord): number {
-    return this.#peerMerges.bytesOfDrop(record);
-  }
-
-  prepareDrop(record: LogRecord): Iterable<void> {
-    return this.#peerMerges.prepareDrop(record);
   }
 
   forgetCollected(

@@ -67,7 +67,7 @@ export class KeyVersion implements KeyValue {
 }
 
 /** What merge metadata adds to the size of a version. */
-export const excessBytes = (metadataBytes: number, valueLength: number): number =>
+const excessBytes = (metadataBytes: number, valueLength: number): number =>
   Math.max(0, metadataBytes - FREE_METADATA_BYTES - valueLength);
 
 /** The size of a version: key, value and a constant overhead. */

@@ -1,37 +1,44 @@
 /**
  * What a write says about the versions that it replaces, so that it can be merged (protocol rules 1 and 17).
  */
-import { runAtOnce } from '../host/time-slices.ts';
-import { isCbor } from '../merge/codec/cbor.ts';
 import { creationOfHead, creationOfResult } from '../merge/heads.ts';
 import type { EncodedHead } from '../merge/heads.ts';
-import { encodeCreation, isObjectMetadata } from '../merge/merge-metadata.ts';
-import type { Steps } from '../merge/steps.ts';
+import { encodeCreation } from '../merge/merge-metadata.ts';
 import { mergeMetadataOf } from '../replica/log/record.ts';
-import { compareStamps } from '../replica/types.ts';
+import { Space } from '../replica/types.ts';
 import type { Stamp, Write } from '../replica/types.ts';
+import { markConditional } from './conditional-writes.ts';
 import type { KeyHead } from './head.ts';
 import { encodedHead } from './siblings.ts';
 import type { SiblingIndex } from './sibling-index.ts';
-import type { Sibling, Siblings } from './siblings.ts';
-import { valueOf } from './version.ts';
+import type { Siblings } from './siblings.ts';
+import type { KeyspaceState } from './state.ts';
 
-/**
- * @param head of the key; undefined: the key is not known here
- * @param isKnownToAll whether no write can appear any more whose author did not know this one
- * @returns null if the write needs no metadata
- */
-export function metadataOfWrite(
-  { key, value }: Write,
-  head: KeyHead | undefined,
+/** Whether no write can appear any more whose author did not know this one. */
+type IsKnownToAll = (stamp: Stamp) => boolean;
+
+/** The writes of a transaction that this replica is about to commit, with their merge metadata. */
+export function withMergeMetadata(
+  writes: readonly Write[],
+  { keys }: KeyspaceState,
   siblings: SiblingIndex | null,
-  isKnownToAll: (stamp: Stamp) => boolean,
-): Uint8Array | null {
-  if (siblings !== null && siblings.merger.appliesTo(key)) {
-    const metadata = metadataOfObject(siblings, key, value, head, isKnownToAll);
-    if (metadata !== null) return metadata;
+  isKnownToAll: IsKnownToAll,
+): readonly Write[] {
+  let extended: Write[] | null = null;
+  for (let i = 0; i < writes.length; i++) {
+    const write = writes[i]!;
+    const { key, value } = write;
+    if (write.space !== Space.client || write.merged === true) continue;
+    const head = keys.get(key);
+    const merges = siblings !== null && siblings.merger.appliesTo(key);
+    let mergeMetadata = merges ? metadataOfObject(siblings, key, value, head, isKnownToAll) : null;
+    if (value !== null && head !== undefined)
+      mergeMetadata ??= creationOfKey(key, head, siblings, isKnownToAll);
+    // Every write of kube-apiserver is conditional, and its objects are merged.
+    if (write.conditional === true && !merges) mergeMetadata = markConditional(mergeMetadata);
+    if (mergeMetadata !== null) (extended ??= [...writes])[i] = { ...write, mergeMetadata };
   }
-  return value === null || head === undefined ? null : creationOfKey(key, head, siblings, isKnownToAll);
+  return extended ?? writes;
 }
 
 /** The size of an updated object, before and after. A new object is not compared with anything. */
@@ -45,43 +52,6 @@ export function mergeBytesOf(
   return bytes === 0 ? 0 : bytes + valueLength;
 }
 
-/** How many times the bytes of a value count. CBOR has more fields per byte, and is converted first. */
-export const weightOf = (value: Uint8Array): number => (isCbor(value) ? 2 : 1);
-
-/**
- * The work of merging versions, in bytes. Their metadata lists the changed fields, which may conflict. That
- * of a new object lists none, although all may conflict, so its value counts again.
- */
-export function conflictBytesOf(heads: readonly Sibling[]): number {
-  let bytes = 0;
-  for (const { record, write } of heads) {
-    if (write.valueLength < 0) continue;
-    const mergeMetadata = mergeMetadataOf(record, write);
-    const isNew =
-      isObjectMetadata(mergeMetadata) &&
-      compareStamps(creationOfHead({ mergeMetadata, stamp: record }), record) === 0;
-    bytes += (isNew ? 2 : 1) * weightOf(valueOf(record, write)) * write.valueLength;
-    bytes += mergeMetadata?.length ?? 0;
-  }
-  return bytes;
-}
-
-/** Like `metadataOfWrite`, for a put of a key that merges. */
-export function* metadataInSteps(
-  key: string,
-  value: Uint8Array,
-  head: KeyHead | undefined,
-  siblings: SiblingIndex,
-  isKnownToAll: (stamp: Stamp) => boolean,
-): Steps<Uint8Array | null> {
-  const { merger } = siblings;
-  const current = siblings.get(key);
-  const metadata = yield* current === undefined
-    ? merger.metadataForWriteInSteps(onlyHead(head), value, isKnownToAll)
-    : merger.metadataForWriteOverMerge(yield* current.mergedInSteps(merger), value, isKnownToAll);
-  return metadata ?? (head === undefined ? null : creationOfKey(key, head, siblings, isKnownToAll));
-}
-
 const onlyHead = (head: KeyHead | undefined): EncodedHead | null =>
   head === undefined || head.record === null ? null : encodedHead(head.record, head.write!);
 
@@ -90,12 +60,12 @@ function metadataOfObject(
   key: string,
   value: Uint8Array | null,
   head: KeyHead | undefined,
-  isKnownToAll: (stamp: Stamp) => boolean,
+  isKnownToAll: IsKnownToAll,
 ): Uint8Array | null {
   const { merger } = siblings;
   const current = siblings.get(key);
   if (value !== null && current !== undefined)
-    return runAtOnce(merger.metadataForWriteOverMerge(current.merged(merger), value, isKnownToAll));
+    return merger.metadataForWriteOverMerge(current.merged(merger), value, isKnownToAll);
   const only = onlyHead(head);
   if (value !== null) return merger.metadataForWrite(only, value, isKnownToAll);
   const heads: readonly EncodedHead[] =
@@ -111,7 +81,7 @@ function creationOfKey(
   key: string,
   { record, write }: KeyHead,
   siblings: SiblingIndex | null,
-  isKnownToAll: (stamp: Stamp) => boolean,
+  isKnownToAll: IsKnownToAll,
 ): Uint8Array | null {
   // Of several heads, the one with the highest stamp may have lost.
   const merged = siblings?.get(key)?.merged(siblings.merger);

@@ -17,7 +17,6 @@ import { limits } from '../base/limits.ts';
 import { whenComplete } from '../base/when-complete.ts';
 import type { Host } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
-import { attemptSteps } from '../host/time-slices.ts';
 import { cutDamage } from '../journal/cut-damage.ts';
 import { DamagedError } from '../journal/errors.ts';
 import { replay } from '../journal/replay.ts';
@@ -277,18 +276,11 @@ export class Salvage {
    */
   async #commit(choose: () => readonly Write[]): Promise<void> {
     const { replica } = this.#options.store;
-    const commit = async (writes: readonly Write[]): Promise<void> => {
-      if (writes.length > 0) await replica.commit(writes).durable;
-    };
     await whenComplete(
       () => replica.sync.pendingBatch(),
-      () => {
+      async () => {
         const writes = choose();
-        const steps = replica.writer.prepare(writes);
-        if (steps === null) return commit(writes);
-        // An error in a step would end the process. The commit repeats the work, and may fail harmlessly.
-        const safe = attemptSteps(steps, ignore, ignore);
-        return new Promise<void>((resolve) => replica.change.prepare(safe, () => resolve(commit(writes))));
+        if (writes.length > 0) await replica.commit(writes).durable;
       },
     );
     this.#checkRunning();
@@ -350,7 +342,6 @@ export class Salvage {
   }
 }
 
-const ignore = (): void => {};
 const stopping = (): Error => new Error('the replica is stopping');
 
 /** Whether a system call has failed, as with ENOSPC, EIO or EMFILE. A missing directory does not count. */

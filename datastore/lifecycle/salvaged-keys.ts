@@ -8,7 +8,6 @@ import { decodeRecord, recordKey } from '../lease/record.ts';
 import { isObjectMetadata } from '../merge/merge-metadata.ts';
 import { creationOfHead } from '../merge/heads.ts';
 import type { Merger } from '../merge/merger.ts';
-import type { Steps } from '../merge/steps.ts';
 import { mergeMetadataOf } from '../replica/log/record.ts';
 import { compareStamps, inContext, Space } from '../replica/types.ts';
 import type { Context, Key, LogRecord, RecordWrite, Stamp, Write } from '../replica/types.ts';
@@ -69,7 +68,7 @@ interface Remainder {
   readonly settled: OldWrite[];
 }
 
-/** Called between keys and steps of merges. Returns a promise when other work should have its turn. */
+/** Called between keys. Returns a promise when other work should have its turn. */
 export type Pause = () => Promise<void> | undefined;
 
 const isDeletion = ({ write }: Head): boolean => write.valueLength < 0;
@@ -98,34 +97,30 @@ export class OldKeys {
 
   async compare(pause: Pause): Promise<Comparison> {
     const comparison: Comparison = { deleted: [], deletedSystem: [], replaced: [], expired: [], lost: [] };
-    for (const _ of this.#compareHeads(comparison)) await pause();
+    await this.#compareHeads(comparison, pause);
     await this.#compareOtherPuts(comparison, pause);
     return comparison;
   }
 
-  *#compareHeads({ deleted, replaced, expired, lost }: Comparison): Steps<void> {
+  async #compareHeads({ deleted, replaced, expired, lost }: Comparison, pause: Pause): Promise<void> {
     for (const entry of this.#old.keyspace.state.keys.values()) {
       const heads = headsOf(this.#old, entry);
       const unseen = heads.filter((head) => !this.#knows(head.record));
       const puts = unseen.filter((head) => !isDeletion(head));
       let isDeleted = false;
-      for (const head of puts) isDeleted ||= yield* this.#wasDeleted(entry.key, head);
+      for (const head of puts) isDeleted ||= this.#wasDeleted(entry.key, head);
       if (isDeleted) deleted.push(entry.key);
       const gone = isDeleted ? puts : puts.filter((head) => this.#wasReplaced(entry.key, head));
-      if (!isDeleted && gone.length > 0) {
-        replaced.push(entry.key);
-        // The salvage writes their value again.
-        yield* mergeSiblings(this.#store, entry.key);
-      }
-      const losers = isDeleted ? puts : [...gone, ...(yield* this.#losers(entry.key, unseen))];
+      if (!isDeleted && gone.length > 0) replaced.push(entry.key);
+      const losers = isDeleted ? puts : [...gone, ...this.#losers(entry.key, unseen)];
       for (const head of unseen)
         if (losers.includes(head) || this.#hasEnded(head.write.lease)) lost.push(oldWrite(head));
-      if (puts.length === 0 && (yield* this.#hasExpired(entry.key))) {
+      if (puts.length === 0 && this.#hasExpired(entry.key)) {
         const write = { ...oldWrite(heads[0]!), ...replicatedValue(this.#old, entry.key) };
         expired.push(write);
         lost.push(write);
       }
-      yield;
+      await pause();
     }
   }
 
@@ -162,10 +157,11 @@ export class OldKeys {
     }
   }
 
-  *#unseenPuts(records: readonly LogRecord[]): Iterable<Head> {
-    for (const record of records)
-      if (!this.#knows(record))
-        for (const write of record.writes) if (write.valueLength >= 0) yield { record, write };
+  #unseenPuts(records: readonly LogRecord[]): Head[] {
+    return records
+      .filter((record) => !this.#knows(record))
+      .flatMap((record) => record.writes.map((write) => ({ record, write })))
+      .filter((head) => !isDeletion(head));
   }
 
   /** The writes that are heads in the directory, but unknown here. */
@@ -174,8 +170,6 @@ export class OldKeys {
     for (const entry of this.#old.keyspace.state.keys.values()) {
       for (const head of headsOf(this.#old, entry)) {
         if (this.#knows(head.record)) continue;
-        for (const store of [this.#old, this.#store])
-          for (const _ of mergeSiblings(store, entry.key)) await pause();
         // Another returning replica may have created the key again, and a client deleted it.
         const isUndisputed = this.#headsHere(entry.key).every(({ record }) =>
           supersedes(head.record, record),
@@ -204,7 +198,6 @@ export class OldKeys {
   async remaining(writes: readonly OldWrite[], pause: Pause): Promise<Remainder> {
     const { unmerged, settled }: Remainder = { unmerged: [], settled: [] };
     for (const write of writes) {
-      for (const _ of mergeSiblings(this.#store, write.key)) await pause();
       const here = replicatedValue(this.#store, write.key);
       if (write.value === null || !isSameValue(write, here))
         (isSameValue(here, replicatedValue(this.#old, write.key)) ? settled : unmerged).push(write);
@@ -233,7 +226,7 @@ export class OldKeys {
   }
 
   /** The unseen heads of a key that lose, as a whole or in a field, when they meet the heads here. */
-  *#losers(key: Key, unseen: readonly Head[]): Steps<Head[]> {
+  #losers(key: Key, unseen: readonly Head[]): Head[] {
     if (unseen.length === 0) return [];
     const siblings = this.#siblingsWith(key, unseen);
     const { heads, highest } = siblings;
@@ -242,7 +235,7 @@ export class OldKeys {
     const losers: readonly Stamp[] =
       merger === null
         ? heads.filter((head) => head !== highest).map(({ record }) => record)
-        : (yield* siblings.mergedInSteps(merger)).decisions.map(({ loser }) => loser);
+        : siblings.merged(merger).decisions.map(({ loser }) => loser);
     return unseen.filter((head) => losers.some((loser) => hasStamp(head, loser)));
   }
 
@@ -273,7 +266,7 @@ export class OldKeys {
     return !there || this.#knows(there) || (!!here && compareStamps(here, there) > 0);
   }
 
-  *#wasDeleted(key: Key, head: Head): Steps<boolean> {
+  #wasDeleted(key: Key, head: Head): boolean {
     const heads = this.#headsHere(key);
     if (!heads.every(isDeletion)) return false;
     if (heads.length === 0 || this.#mergesByField(key, head)) return !this.#isCreation(head);
@@ -283,9 +276,7 @@ export class OldKeys {
     if (head.write.merged === true) return true;
     const siblings = this.#siblingsWith(key, [head]);
     const merger = this.#mergerOf(key);
-    return merger === null
-      ? isDeletion(siblings.highest)
-      : (yield* siblings.mergedInSteps(merger)).value === null;
+    return merger === null ? isDeletion(siblings.highest) : siblings.merged(merger).value === null;
   }
 
   /** Whether the creation of an object is known here, but not to the author of any value that the key has. */
@@ -313,12 +304,10 @@ export class OldKeys {
     return !this.#knows(creationOf(head));
   }
 
-  *#hasExpired(key: Key): Steps<boolean> {
-    yield* mergeSiblings(this.#old, key);
+  #hasExpired(key: Key): boolean {
     const { leases, self } = this.#store;
     const { value, lease } = replicatedValue(this.#old, key);
     if (value === null || lease === 0n || leases.exists(lease)) return false;
-    yield* mergeSiblings(this.#store, key);
     if (replicatedValue(this.#store, key).value !== null) return false;
     const record = this.#old.keyspace.system.get(recordKey(lease));
     return record !== null && decodeRecord(record).keeper === self.slot;
@@ -332,22 +321,6 @@ export const NO_VALUE: LeasedValue = { value: null, lease: 0n };
 export function isSameValue(a: LeasedValue, b: LeasedValue): boolean {
   if (a.value === null || b.value === null) return a.value === b.value;
   return a.lease === b.lease && Buffer.compare(a.value, b.value) === 0;
-}
-
-/**
- * Siblings from a snapshot have not been merged yet, and `replicatedValue` would merge them in one turn. A
- * copy is merged, because the writes of peers can change the heads between the steps.
- */
-function* mergeSiblings({ keyspace }: Pick<StateMachine, 'keyspace'>, key: Key): Steps<void> {
-  const siblings = keyspace.siblings?.get(key);
-  if (siblings === undefined || siblings.result !== null) return;
-  const { merger } = keyspace.siblings!;
-  const { lastWriterWins } = merger;
-  const heads = [...siblings.heads];
-  const result = yield* new Siblings(key, heads).mergedInSteps(merger);
-  const isUnchanged =
-    heads.length === siblings.heads.length && heads.every((h, i) => h === siblings.heads[i]);
-  if (isUnchanged && lastWriterWins === merger.lastWriterWins) siblings.result ??= result;
 }
 
 /** What the heads of a key say. Clients may see a local write instead, which must not reach the peers. */

@@ -1,12 +1,11 @@
 /** The heads of a key, what they merge to, and which object that is. */
 import type { Context, Stamp } from '../base/stamp.ts';
-import { decodeInSteps } from './codec/codec.ts';
+import { decode } from './codec/codec.ts';
 import type { DecodedObject } from './codec/codec.ts';
 import { sameStamp } from './dots.ts';
 import { decodeCreation } from './foreign-metadata.ts';
 import { DELETED } from './resolve/resolve.ts';
 import type { DecodedHead, Resolution } from './resolve/resolve.ts';
-import type { Steps } from './steps.ts';
 import type { MergeTable } from './tables.ts';
 
 /** A head of a key as its record has it. */
@@ -47,10 +46,9 @@ export const sameValue = (a: Uint8Array | null, b: Uint8Array | null): boolean =
   a === null || b === null ? a === b : a.length === b.length && Buffer.compare(a, b) === 0;
 
 /** Even a defect in a codec must not keep a peer's write from being applied. */
-function* decodeOrNull(value: Uint8Array): Steps<DecodedObject | null> {
-  yield;
+function decodeOrNull(value: Uint8Array): DecodedObject | null {
   try {
-    return yield* decodeInSteps(value);
+    return decode(value);
   } catch {
     return null;
   }
@@ -60,21 +58,21 @@ function* decodeOrNull(value: Uint8Array): Steps<DecodedObject | null> {
  * Whether the result has another uid than the value that was visible before.
  * @param earlier what the heads merged to before the last one came
  */
-export function* hasDifferentUid(
+export function hasDifferentUid(
   before: Uint8Array,
   result: MergeResult,
   earlier: MergeResult | null,
-): Steps<boolean> {
+): boolean {
   const { heads, values, from } = result;
   // If the tables of the heads differ, an object wins as a whole, and may not have been decoded.
   const won = result.object ?? heads[from]?.object;
-  const object = won === 'opaque' ? yield* decodeOrNull(result.value!) : won;
+  const object = won === 'opaque' ? decodeOrNull(result.value!) : won;
   if (object == null) return false;
   // The visible value has nearly always been decoded already.
   const isVisible = (value: Uint8Array | null): boolean => sameValue(value, before);
   if (earlier?.object?.uid === object.uid && isVisible(earlier.value)) return false;
   const known = heads[values.findIndex(isVisible)]?.object;
-  const visible = known == null || known === 'opaque' ? yield* decodeOrNull(before) : known;
+  const visible = known == null || known === 'opaque' ? decodeOrNull(before) : known;
   return visible !== null && visible.uid !== object.uid;
 }
 
@@ -82,23 +80,19 @@ export function* hasDifferentUid(
  * The same for a write that supersedes all siblings.
  * @param earlier what they merged to; null if they come from a snapshot
  */
-export function* writesDifferentUid(
-  before: Uint8Array,
-  write: EncodedHead,
-  earlier: MergeResult | null,
-): Steps<boolean> {
-  if (write.value === null || continuesObject(before, write, earlier)) return false;
-  const a = ifVisible(earlier, before)?.object ?? (yield* decodeOrNull(before));
-  const b = yield* decodeOrNull(write.value);
-  return a !== null && b !== null && a.uid !== b.uid;
-}
-
-/** Whether the metadata of a write shows that it updates the visible object, as it nearly always does. */
-export function continuesObject(
+export function writesDifferentUid(
   before: Uint8Array,
   write: EncodedHead,
   earlier: MergeResult | null,
 ): boolean {
+  if (write.value === null || continuesObject(before, write, earlier)) return false;
+  const a = ifVisible(earlier, before)?.object ?? decodeOrNull(before);
+  const b = decodeOrNull(write.value);
+  return a !== null && b !== null && a.uid !== b.uid;
+}
+
+/** Whether the metadata of a write shows that it updates the visible object, as it nearly always does. */
+function continuesObject(before: Uint8Array, write: EncodedHead, earlier: MergeResult | null): boolean {
   const visible = ifVisible(earlier, before);
   const created = visible === null ? null : creationOfResult(visible);
   return created !== null && created.lamport > 0 && sameStamp(created, creationOfHead(write));

@@ -5,7 +5,6 @@ import { compareUtf8 } from './codec/utf8.ts';
 import { childPath } from './dots.ts';
 import { Merger } from './merger.ts';
 import { ShortPaths } from './resolve/short-paths.ts';
-import type { Steps } from './steps.ts';
 import { write } from './testing/changes.ts';
 
 const merger = new Merger();
@@ -19,47 +18,37 @@ const object = (finalizer: string, name: string, group = 'a'): Buffer =>
       `"metadata":{"finalizers":["${finalizer}"],"uid":"1"},"spec":{"${name}":1}}\n`,
   );
 
-function mergeOf(version: (end: string) => Buffer): Steps<unknown> {
+function mergeOf(version: (end: string) => Buffer): () => unknown {
   const base = write(merger, { lamport: 1, log: 1 }, [], version('a'));
   const values = ['b', 'c'].map(version);
   const heads = values.map((value, i) =>
     merger.decode(write(merger, { lamport: 2, log: 1 + i }, [base], value)),
   );
-  return merger.resolveInSteps(heads, values);
+  return () => merger.resolve(heads, values);
 }
 
-/** How many long names are escaped in each step that escapes any. `childPath` first looks for a slash. */
-function escapesByStep(steps: Steps<unknown>): number[] {
+/** How many long names are escaped. `childPath` first looks for a slash. */
+function escapesIn(work: () => unknown): number {
   const includes = jest.spyOn(String.prototype, 'includes');
-  const counts: number[] = [];
-  for (let done = false; !done; includes.mockClear()) {
-    done = steps.next().done === true;
-    counts.push(includes.mock.contexts.filter((text) => String(text).length >= LONG.length).length);
-  }
-  return counts.filter((count) => count > 0);
+  work();
+  return includes.mock.contexts.filter((text) => String(text).length >= LONG.length).length;
 }
 
 test.each([
   ['finalizer', (end: string) => object(LONG + end, 'n')],
   ['name', (end: string) => object('f', LONG + end)],
-])('a merge escapes each long %s once, in a step of its own', (_, version) => {
-  expect(escapesByStep(mergeOf(version))).toEqual([1, 1]);
+])('a merge escapes each long %s once', (_, version) => {
+  expect(escapesIn(mergeOf(version))).toBe(2);
 });
 
 test('a merge of whole objects escapes a long finalizer once', () => {
-  expect(escapesByStep(mergeOf((end) => object(LONG, 'n', end)))).toEqual([1]);
-});
-
-test('an update that replaces a long finalizer escapes at most one in a step', () => {
-  const base = write(merger, { lamport: 1, log: 1 }, [], object(`${LONG}a`, 'n'));
-  const steps = merger.metadataForWriteInSteps(base, object(`${LONG}b`, 'n'), () => false);
-  expect(Math.max(...escapesByStep(steps))).toBe(1);
+  expect(escapesIn(mergeOf((end) => object(LONG, 'n', end)))).toBe(1);
 });
 
 test('a merge computes the key of a long finalizer once for each version', () => {
-  const steps = mergeOf(() => object(LONG, 'n'));
+  const merge = mergeOf(() => object(LONG, 'n'));
   const stringify = jest.spyOn(JSON, 'stringify');
-  Array.from(steps);
+  merge();
   expect(stringify.mock.calls.filter(([value]) => value === LONG).length).toBe(2);
 });
 

@@ -2,7 +2,6 @@
  * Sequences of writes that broke earlier versions of the merge rules, and single rules of the default policy.
  */
 import { expect, test } from '@jest/globals';
-import { runAtOnce } from '../host/time-slices.ts';
 import { logId } from '../base/stamp.ts';
 import type { Stamp } from '../base/stamp.ts';
 import { isCbor } from './codec/cbor.ts';
@@ -40,7 +39,7 @@ function write(
     value === null
       ? merger.metadataForDeletion(standing, stable)
       : standing.length > 1
-        ? runAtOnce(merger.metadataForWriteOverMerge(merge(standing), value, stable))
+        ? merger.metadataForWriteOverMerge(merge(standing), value, stable)
         : merger.metadataForWrite(standing[0] ?? null, value, stable);
   return { stamp: { log, lamport }, context: () => context, value, mergeMetadata };
 }

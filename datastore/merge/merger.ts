@@ -1,8 +1,7 @@
 /** Merging as the keyspace uses it: bytes in, bytes out. */
 import { inContext } from '../base/stamp.ts';
 import type { Context, Stamp } from '../base/stamp.ts';
-import { runAtOnce } from '../host/time-slices.ts';
-import { decodeInSteps, encodeInSteps, isTooLargeIfEscaped } from './codec/codec.ts';
+import { decode, encode, isTooLargeIfEscaped } from './codec/codec.ts';
 import { Dots, sameStamp, STABLE_DOT } from './dots.ts';
 import { DELETED, isOverwritten, MERGED, resolveHeads, resolveWrites } from './resolve/resolve.ts';
 import type { DecodedHead } from './resolve/resolve.ts';
@@ -18,10 +17,9 @@ import {
 } from './foreign-metadata.ts';
 import { encodeDeletions, encodeMetadata, encodeReplaced, OWN_DOT } from './merge-metadata.ts';
 import { asReleased } from './policy/released-policy.ts';
-import type { Steps } from './steps.ts';
 import { defaultMergerOptions, hashOfTable, KnownTables, RELEASED_TABLES } from './tables.ts';
 import type { MergerOptions, MergeTable } from './tables.ts';
-import { dotsOfWrite, dotsOfWriteInSteps, dotsOfWriteOverMerge } from './write-dots.ts';
+import { dotsOfWrite, dotsOfWriteOverMerge } from './write-dots.ts';
 
 export { defaultMergerOptions } from './tables.ts';
 export type { MergerOptions } from './tables.ts';
@@ -98,20 +96,6 @@ export class Merger {
   }
 
   /**
-   * The same for large objects. For small ones, the generators would take a third of the time.
-   * @param isStable must give the same answers in all steps
-   */
-  *metadataForWriteInSteps(
-    before: EncodedHead | null,
-    value: Uint8Array,
-    isStable: (stamp: Stamp) => boolean,
-  ): Steps<Uint8Array | null> {
-    if (isTooLargeIfEscaped(value)) return null;
-    const table = this.#tableAfter(before);
-    return metadataOf(table, yield* dotsOfWriteInSteps(table, before, value, isStable), before, isStable);
-  }
-
-  /**
    * The merge metadata of a deletion.
    * @param heads of the key
    */
@@ -130,14 +114,14 @@ export class Merger {
   }
 
   /** The merge metadata of a write that replaces several heads. */
-  *metadataForWriteOverMerge(
+  metadataForWriteOverMerge(
     before: MergeResult,
     value: Uint8Array,
     isStable: (stamp: Stamp) => boolean,
-  ): Steps<Uint8Array | null> {
+  ): Uint8Array | null {
     if (isTooLargeIfEscaped(value)) return null;
     const table = this.keepsTables ? before.table : this.tables.own;
-    const dots = yield* dotsOfWriteOverMerge(table, before, value, isStable);
+    const dots = dotsOfWriteOverMerge(table, before, value, isStable);
     return dots === null ? null : withDeletions(before.heads, encodeMetadata(dots, table.id), isStable);
   }
 
@@ -157,14 +141,14 @@ export class Merger {
    * The same if the record has another value than the heads merge to. It counts as a change of the fields
    * that differ, so that it merges with writes that are still on their way.
    */
-  *metadataForKeptValue(
+  metadataForKeptValue(
     before: MergeResult,
     value: Uint8Array | null,
     isStable: (stamp: Stamp) => boolean,
-  ): Steps<Uint8Array> {
+  ): Uint8Array {
     return encodeReplaced(
       before.heads.map(({ stamp }) => stamp),
-      value === null ? null : yield* this.metadataForWriteOverMerge(before, value, isStable),
+      value === null ? null : this.metadataForWriteOverMerge(before, value, isStable),
     );
   }
 
@@ -193,22 +177,18 @@ export class Merger {
   }
 
   decode(head: EncodedHead): DecodedHead {
-    return runAtOnce(this.decodeInSteps(head));
-  }
-
-  decodeInSteps(head: EncodedHead): Steps<DecodedHead> {
     return this.#decodeWith(head, this.tables.get(decodeTable(head.mergeMetadata)));
   }
 
   /** @param table null: the value stays opaque */
-  *#decodeWith(head: EncodedHead, table: MergeTable | null): Steps<DecodedHead> {
+  #decodeWith(head: EncodedHead, table: MergeTable | null): DecodedHead {
     const { stamp, value } = head;
     const knownDeletions = decodeDeletions(head.mergeMetadata, stamp);
     const replaced = decodeReplaced(head.mergeMetadata, stamp);
     if (value === null)
       return { stamp, context: head.context(), object: null, dots: null, knownDeletions, replaced };
     const dots = table === null ? null : decodeMetadata(head.mergeMetadata!, stamp, table.id);
-    const object = dots === null ? null : yield* decodeInSteps(value);
+    const object = dots === null ? null : decode(value);
     const common = { stamp, context: head.context(), knownDeletions, replaced };
     return object === null
       ? { ...common, object: 'opaque', dots: null, keyCreated: creationOfHead(head) }
@@ -221,10 +201,6 @@ export class Merger {
    * @param values of the heads, in the same order
    */
   resolve(heads: readonly DecodedHead[], values: readonly (Uint8Array | null)[]): MergeResult {
-    return runAtOnce(this.resolveInSteps(heads, values));
-  }
-
-  *resolveInSteps(heads: readonly DecodedHead[], values: readonly (Uint8Array | null)[]): Steps<MergeResult> {
     const named = heads.flatMap((head) => (isOverwritten(head, heads) ? [] : (head.table ?? [])));
     const [table = this.tables.own, ...others] = new Set(named);
     const compared: readonly DecodedHead[] =
@@ -233,13 +209,12 @@ export class Merger {
         : heads;
     // Members that do not merge treat a merge record like any other write.
     const resolve = this.lastWriterWins ? resolveWrites : resolveHeads;
-    const resolution = yield* resolve(compared, table.policy);
-    if (resolution.from === MERGED) yield;
+    const resolution = resolve(compared, table.policy);
     const value =
       resolution.from === DELETED
         ? null
         : resolution.from === MERGED
-          ? yield* encodeInSteps(resolution.object!)
+          ? encode(resolution.object!)
           : values[resolution.from]!;
     // With different tables, the next write continues under that of the sibling that has won.
     return { ...resolution, value, table: heads[resolution.from]?.table ?? table, heads, values };
@@ -252,7 +227,7 @@ export class Merger {
    */
   resolveAfterFailure(heads: readonly EncodedHead[]): MergeResult {
     const result = this.resolve(
-      heads.map((head) => runAtOnce(this.#decodeWith(head, null))),
+      heads.map((head) => this.#decodeWith(head, null)),
       heads.map(({ value }) => value),
     );
     return { ...result, decisions: result.decisions.map((decision) => ({ ...decision, rule: 'failed' })) };

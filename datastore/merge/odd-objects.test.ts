@@ -1,7 +1,6 @@
 /** Objects that kube-apiserver would not write. Any client can. */
 import { describe, expect, test } from '@jest/globals';
 import { logId } from '../base/stamp.ts';
-import { runAtOnce } from '../host/time-slices.ts';
 import { growth } from '../testing/growth.ts';
 import { quote } from './codec/json.ts';
 import { childPath } from './dots.ts';
@@ -91,11 +90,10 @@ describe('JSON that would exceed the limit of values if it were escaped', () => 
     expect(result.decisions).toMatchObject([{ rule: 'last-writer' }]);
   });
 
-  test('gets no merge metadata in steps or over siblings either', () => {
+  test('gets no merge metadata over siblings either', () => {
     const value = Buffer.from(labeled('b', long));
     const siblings = merge(secret({}), labeled('a', 'a'), labeled('b', 'b'));
-    expect(runAtOnce(merger.metadataForWriteInSteps(null, value, () => false))).toBeNull();
-    expect(runAtOnce(merger.metadataForWriteOverMerge(siblings, value, () => false))).toBeNull();
+    expect(merger.metadataForWriteOverMerge(siblings, value, () => false)).toBeNull();
   });
 
   test('merges as before if an earlier version has written it', () => {

@@ -88,31 +88,12 @@ export interface RecordSink {
    */
   addMergeMetadata?(writes: readonly Write[], isKnownToAll: (stamp: Stamp) => boolean): readonly Write[];
   /**
-   * Computes the merge metadata of large objects in steps, so that `addMergeMetadata` need not. The steps
-   * return what the metadata adds to the size of the store.
-   * @returns null if the writes are small
-   */
-  prepareMergeMetadata?(
-    writes: readonly Write[],
-    isKnownToAll: (stamp: Stamp) => boolean,
-  ): Iterator<undefined, number> | null;
-  /**
    * How many bytes are compared if a write is diffed or merged; 0 if that takes hardly any time.
    * @param valueLength -1 for a deletion
    */
   mergeBytes?(write: Pick<Write, 'space' | 'key'>, valueLength: number): number;
   /** As how many writes this one counts towards the limit of a record, which is applied in one step. */
   countsAs?(write: Write): number;
-  /** The work of merging, in bytes, if a record of a peer is applied now; 0 without a conflict. */
-  conflictBytes?(record: LogRecord): number;
-  /** Computes these merges in steps, so that `applyRecord` need not. It changes nothing else. */
-  prepareMerges?(record: LogRecord): Iterable<void>;
-  /** `applyRecord` leaves the conflicts of prepared merges to this, which must follow it. */
-  reportPreparedConflicts?(): Iterable<void>;
-  /** Like `conflictBytes`, if a record is dropped now. Only deletions cause such work. */
-  dropBytes?(record: LogRecord): number;
-  /** Does that work in steps, so that `dropped` need not. */
-  prepareDrop?(record: LogRecord): Iterable<void>;
   /**
    * Precedes the records of a batch that also removes deletions (keyspace/collected-deletions.ts).
    * @param isLeaving whether the batch removes a write from its place, and no log has a copy

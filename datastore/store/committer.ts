@@ -47,7 +47,6 @@ export function committer(
       if (acknowledged === undefined || writes.length === 0) return durable;
       return durable.then(() => acknowledged(durableClock(replica)));
     },
-    prepare: (writes) => replica.writer.prepare(writes),
     syncInProgress: () => replica.sync.pendingBatch(),
     runExclusively: (steps, completed) => replica.change.prepare(steps, completed),
     flushed: () => replica.flushed(),

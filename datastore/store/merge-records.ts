@@ -15,7 +15,6 @@ import type { Service } from '../base/service.ts';
 import { whenComplete } from '../base/when-complete.ts';
 import { afterAbout } from '../host/timer-grid.ts';
 import type { Clock, Timer } from '../host/host.ts';
-import { runAtOnce } from '../host/time-slices.ts';
 import type { TimeSlices } from '../host/time-slices.ts';
 import type { KeyEntry } from '../keyspace/key-entry.ts';
 import type { Keyspace } from '../keyspace/keyspace.ts';
@@ -23,11 +22,9 @@ import { hasPrefix } from '../keyspace/prefixes.ts';
 import type { SiblingIndex } from '../keyspace/sibling-index.ts';
 import { Siblings } from '../keyspace/siblings.ts';
 import { differs } from '../keyspace/visible-value.ts';
-import { conflictBytesOf } from '../keyspace/write-metadata.ts';
 import { clockBetweenChanges } from '../lease/between-changes.ts';
 import type { Membership } from '../membership/membership.ts';
 import type { MergeResult } from '../merge/heads.ts';
-import type { Steps } from '../merge/steps.ts';
 import type { Replica } from '../replica/replica.ts';
 import type { Key, LogId, Stamp, Write } from '../replica/types.ts';
 import { Space } from '../replica/types.ts';
@@ -42,8 +39,6 @@ export interface MergeRecordsPort {
   /** Resolves when the sync batch that is being applied is complete; null: there is none. */
   readonly pendingBatch: () => Promise<void> | null;
   commit(write: Write): void;
-  /** Runs steps in time slices, while no key changes. An error in a step ends the process. */
-  prepare(steps: Iterator<undefined, unknown>): void;
   /** Whether this replica may write now. */
   ready(): boolean;
   readonly stable: (stamp: Stamp) => boolean;
@@ -59,8 +54,6 @@ export class MergeRecords implements Service {
   #timer: Timer | null = null;
   /** Where the next turn continues: not all siblings can be looked at in one. */
   #position: Iterator<[Key, Siblings]> | null = null;
-  /** Siblings that have been merged in steps since the last turn. The next turn begins with them. */
-  #merged: Siblings | null = null;
   /** Since when another member could have written the merge record. */
   readonly #dueSinceMs = new WeakMap<Siblings, number>();
   #stopped = false;
@@ -85,20 +78,18 @@ export class MergeRecords implements Service {
     const { siblings: index, slices, pendingBatch } = this.#port;
     // A member that does not merge would let such a record win over a write of its clients.
     if (index === null || index.merger.lastWriterWins) return;
-    for (const [key, siblings] of [...index.entries()]) {
-      const heads = [...siblings.heads];
-      // A copy, because peers may change the heads between the steps, and decoded objects take much memory.
-      const copy = new Siblings(
-        key,
-        heads.map((head) => ({ ...head, decoded: null })),
-      );
-      const result = await slices.run(copy.mergedInSteps(index.merger));
-      const write = await slices.run(this.#recordOfShown(index, copy, result));
-      if (write === null) continue;
+    for (const [key] of [...index.entries()]) {
+      await slices.later(() => {});
       await whenComplete(pendingBatch, () => {
-        const now = index.get(key)?.heads ?? [];
-        const isCurrent = now.length === heads.length && now.every((head, i) => head === heads[i]);
-        if (isCurrent && !this.#stopped) this.#port.commit(write);
+        const heads = index.get(key)?.heads;
+        if (heads === undefined || this.#stopped) return;
+        // A copy, because decoded objects take much memory.
+        const copy = new Siblings(
+          key,
+          heads.map((head) => ({ ...head, decoded: null })),
+        );
+        const write = this.#recordOfShown(index, copy, copy.merged(index.merger));
+        if (write !== null) this.#port.commit(write);
       });
     }
   }
@@ -131,33 +122,25 @@ export class MergeRecords implements Service {
       // A member that does not merge would let the record win over a write of its clients.
       if (!isOwn && (index.merger.lastWriterWins || !this.#isOverdue(siblings, members.indexOf(self))))
         continue;
-      // Siblings from a snapshot have not been merged yet. Large ones are merged in steps first.
-      if (siblings.result === null && conflictBytesOf(siblings.heads) > limits.merge_at_once_bytes) {
-        this.#merged = siblings;
-        return this.#port.prepare(index.finalResultInSteps(siblings));
-      }
       const result = index.finalResult(siblings);
-      const shown = runAtOnce(this.#recordOfShown(index, siblings, result));
+      const shown = this.#recordOfShown(index, siblings, result);
       this.#port.commit(shown ?? recordOf(index, siblings, result));
       written++;
     }
   }
 
   /** @returns null if the key shows what its siblings merge to, as it nearly always does */
-  *#recordOfShown(index: SiblingIndex, siblings: Siblings, result: MergeResult): Steps<Write | null> {
+  #recordOfShown(index: SiblingIndex, siblings: Siblings, result: MergeResult): Write | null {
     const { key } = siblings;
     const entry = this.#port.shown(key);
     if (entry === null || !differs(entry, siblings.leaseOf(result), result)) return null;
     const { value = null, lease = 0n } = entry.live ?? {};
-    const mergeMetadata = yield* index.merger.metadataForKeptValue(result, value, this.#port.stable);
+    const mergeMetadata = index.merger.metadataForKeptValue(result, value, this.#port.stable);
     return { space: Space.client, key, value, lease, merged: true, mergeMetadata };
   }
 
   /** @returns null after the last siblings; the next call begins with the first again */
   #next(index: SiblingIndex): Siblings | null {
-    const merged = this.#merged;
-    this.#merged = null;
-    if (merged !== null && index.get(merged.key) === merged) return merged;
     const next = (this.#position ??= index.entries()).next();
     if (next.done !== true) return next.value[1];
     return (this.#position = null);
@@ -208,7 +191,6 @@ export function mergeRecordsOf(
     },
     pendingBatch,
     commit: (write) => void replica.commit([write]).durable.catch(() => {}),
-    prepare: (steps) => replica.change.prepare(steps, () => {}),
     ready: () => replica.writable && !replica.writesSuspended,
     stable: (stamp) => replica.isKnownToAll(stamp),
     self: () => replica.log,

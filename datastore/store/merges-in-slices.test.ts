@@ -1,13 +1,9 @@
-/** Large objects are compared and merged in steps, and those of one transaction not all in the same turn. */
+/** The large objects of one transaction are not all compared and merged in the same turn. */
 import { expect, jest, test } from '@jest/globals';
 import type { ConflictListener } from '../keyspace/conflict.ts';
-import { removing } from '../membership/configuration.ts';
-import { limits } from '../merge/codec/limits.ts';
-import type { Steps } from '../merge/steps.ts';
 import { decodeFrame } from '../replica/log/frame.ts';
 import type { Frame } from '../replica/log/frame.ts';
 import { Space } from '../replica/types.ts';
-import { SalvageCluster } from '../testing/salvage-cluster.ts';
 import { twoStores } from '../testing/two-stores.ts';
 import type { Store } from './store.ts';
 
@@ -20,9 +16,22 @@ const updates = (prefix: string, count: number, spec: object, uid = '1') =>
 const prefix = '/registry/foos/';
 const text = 'x'.repeat(40_000);
 
+/** A transaction that compares many keys before it updates two large objects. */
+function slowUpdate({ kv }: Store, client: number): Promise<unknown> {
+  const range = { start: '/many/', end: '/many0' };
+  return kv.txn({
+    compare: [{ range, target: 'version', result: 'equal', number: 1, lease: 0n, value: Buffer.alloc(0) }],
+    success: updates(prefix, 2, { text, client }).map(({ key, value }) => ({
+      type: 'put',
+      request: { ...put({}), key, value },
+    })),
+    failure: [],
+  });
+}
+
 async function slowStores(onConflict?: ConflictListener) {
   const { a, b, wait, pull, simulated, work } = await twoStores(onConflict);
-  const slowDown = (store: Store, method: 'metadataForWrite' | 'decodeInSteps' | 'resolveInSteps'): void => {
+  const slowDown = (store: Store, method: 'metadataForWrite' | 'resolve'): void => {
     const { merger } = store.keyspace.siblings!;
     const original = merger[method].bind(merger) as (...args: unknown[]) => never;
     jest.spyOn(merger, method).mockImplementation((...args: unknown[]) => {
@@ -31,34 +40,20 @@ async function slowStores(onConflict?: ConflictListener) {
       return original(...args);
     });
   };
-  /** Each step of a comparison takes a whole slice. */
-  const slowDownSteps = (
-    store: Store,
-    method: 'metadataForWriteInSteps' | 'metadataForWriteOverMerge',
-  ): void => {
-    const { merger } = store.keyspace.siblings!;
-    const original = merger[method].bind(merger) as (...args: unknown[]) => Steps<Uint8Array | null>;
-    jest.spyOn(merger, method).mockImplementation(function* (...args: unknown[]) {
-      for (const steps = original(...args); ; yield) {
-        work.ms += 10;
-        work.inTurnMax = Math.max(work.inTurnMax, ++work.inTurn);
-        const next = steps.next();
-        if (next.done === true) return next.value;
-      }
-    });
-  };
-  /** Three clients update a large object without a pause. @returns what `look` sees while they still do */
-  const duringUpdates = async <T>(
-    store: Store,
-    ms: number,
-    look: () => T,
-    update = (client: number): Promise<unknown> => store.kv.put(put({ text, client })),
-  ): Promise<T> => {
-    slowDownSteps(store, 'metadataForWriteInSteps');
+  /** Three clients update large objects without a pause. @returns what `look` sees while they still do */
+  const duringUpdates = async <T>(store: Store, ms: number, look: () => T): Promise<T> => {
+    await wait(
+      store.replica.commit([...updates(prefix, 2, { text }), ...updates('/many/', 3_000, {})]).durable,
+    );
+    // Every step takes a whole slice: of the evaluation, and of the commit.
+    const { index } = store.keyspace.state;
+    const walk = index.walk.bind(index);
+    jest.spyOn(index, 'walk').mockImplementation((...args) => ((work.ms += 10), walk(...args)));
+    slowDown(store, 'metadataForWrite');
     work.turnMs = 50;
     let isOver = false;
     const clients = [1, 2, 3].map(async (client) => {
-      while (!isOver) await update(client);
+      while (!isOver) await slowUpdate(store, client);
     });
     await simulated.run(ms);
     const seen = look();
@@ -66,7 +61,7 @@ async function slowStores(onConflict?: ConflictListener) {
     await wait(Promise.all(clients));
     return seen;
   };
-  return { a, b, wait, pull, slowDown, slowDownSteps, duringUpdates, work };
+  return { a, b, wait, pull, slowDown, duringUpdates, work };
 }
 
 test.each(['author', 'peer'])(
@@ -77,7 +72,7 @@ test.each(['author', 'peer'])(
     await pull(b, a);
     await wait(b.replica.commit(updates(prefix, 4, { text, b: 1 })).durable);
     if (where === 'author') slowDown(a, 'metadataForWrite');
-    else slowDown(b, 'resolveInSteps');
+    else slowDown(b, 'resolve');
     // The old values count, too: the request itself is small.
     const { revision, durable } = a.replica.commit(updates(prefix, 4, { a: 1 }));
     await wait(durable);
@@ -93,58 +88,24 @@ test.each(['author', 'peer'])(
 );
 
 test.each([
-  ['deletes', updates(prefix, 4, {}).map((write) => ({ ...write, value: null })), 12],
-  ['creates', updates(`${prefix}new`, 4, {}, '2'), 12],
-  ['updates while they are small', updates(prefix, 4, { a: 1 }), 12],
-  ['updates, one only,', updates(prefix, 1, { a: 1, text }), 3],
-])(
-  'objects that one record %s are decoded and merged in steps where they are large',
-  async (_, writes, steps) => {
-    const { a, b, wait, pull, slowDown, work } = await slowStores();
-    await wait(a.replica.commit(updates(prefix, 4, {})).durable);
-    await pull(b, a);
-    await wait(
-      b.replica.commit(writes.map(({ key }) => ({ ...updates(prefix, 1, { text })[0]!, key }))).durable,
-    );
-    const frames: Frame[] = [];
-    a.replica.outbox.onFrame(({ bytes }) => frames.push(decodeFrame(bytes)));
-    expect(a.replica.writer.isLarge(writes)).toBe(false);
-    await wait(a.replica.commit(writes).durable);
-    slowDown(b, 'decodeInSteps');
-    slowDown(b, 'resolveInSteps');
-    // The peer asks for a sync batch instead.
-    expect(frames.map((frame) => b.replica.sync.applyFrame(frame))).toEqual(['gap']);
-    await pull(b, a);
-    expect(work).toMatchObject({ ms: 10 * steps, inTurnMax: 1 });
-    await pull(a, b);
-    for (const { key } of writes) expect(b.keyspace.get(key)?.value).toEqual(a.keyspace.get(key)?.value);
-  },
-);
-
-test('a frame with large objects is applied at once if nothing is concurrent with them', async () => {
+  ['deletes', updates(prefix, 4, {}).map((write) => ({ ...write, value: null }))],
+  ['creates', updates(`${prefix}new`, 4, {}, '2')],
+  ['updates while they are small', updates(prefix, 4, { a: 1 })],
+  ['updates, one only,', updates(prefix, 1, { a: 1, text })],
+])('objects that one record %s are merged with large ones', async (_, writes) => {
   const { a, b, wait, pull } = await slowStores();
-  await wait(b.replica.commit(updates(prefix, 1, { text })).durable);
-  await pull(a, b);
+  await wait(a.replica.commit(updates(prefix, 4, {})).durable);
   await pull(b, a);
+  await wait(
+    b.replica.commit(writes.map(({ key }) => ({ ...updates(prefix, 1, { text })[0]!, key }))).durable,
+  );
   const frames: Frame[] = [];
   a.replica.outbox.onFrame(({ bytes }) => frames.push(decodeFrame(bytes)));
-  await wait(a.replica.commit(updates(prefix, 1, { text, a: 1 })).durable);
+  expect(a.replica.writer.isLarge(writes)).toBe(false);
+  await wait(a.replica.commit(writes).durable);
   expect(frames.map((frame) => b.replica.sync.applyFrame(frame))).toEqual(['applied']);
-});
-
-test('an update of a large object from a retired log is not taken for a conflict', async () => {
-  const cluster = new SalvageCluster();
-  await cluster.start();
-  const [a, b] = cluster.stores as [Store, Store];
-  await cluster.write(2, ...updates(prefix, 1, { text }));
-  await cluster.exchange(1, 0, 1, 2);
-  await cluster.decide(removing(3n), 0, 1);
-  await cluster.exchange(8, 0, 1);
-  expect(b.replica.logs.retired.size).toBe(1);
-  const frames: Frame[] = [];
-  a.replica.outbox.onFrame(({ bytes }) => frames.push(decodeFrame(bytes)));
-  await cluster.write(0, ...updates(prefix, 1, { text, a: 1 }));
-  expect(b.replica.sync.applyFrame(frames[0]!)).toBe('applied');
+  await pull(a, b);
+  for (const { key } of writes) expect(b.keyspace.get(key)?.value).toEqual(a.keyspace.get(key)?.value);
 });
 
 test('new objects, values that do not merge, and a single large object stay in one record', async () => {
@@ -162,54 +123,36 @@ const put = (spec: object) => {
 const specAt = (store: Store): unknown =>
   (JSON.parse(Buffer.from(store.keyspace.get(`${prefix}0`)!.value).toString()) as { spec: unknown }).spec;
 
-test.each(['put', 'txn'])('a %s compares a large object in steps, while later writes wait', async (how) => {
-  const { a, b, wait, pull, slowDownSteps, work } = await slowStores();
+test.each(['put', 'txn'])('each %s of a large object is merged', async (how) => {
+  const { a, b, wait, pull } = await slowStores();
   await wait(a.kv.put(put({ text, x: 1 })));
   await pull(b, a);
   await wait(b.kv.put(put({ text, x: 1, z: 1 })));
-  slowDownSteps(a, 'metadataForWriteInSteps');
-  const atOnce = jest.spyOn(a.keyspace.siblings!.merger, 'metadataForWrite');
   const write = (spec: object): Promise<{ revision: number }> =>
     how === 'put'
       ? a.kv.put(put(spec))
       : a.kv.txn({ compare: [], success: [{ type: 'put', request: put(spec) }], failure: [] });
   const [first, second] = await wait(Promise.all([write({ text, x: 2 }), write({ text, x: 2, y: 1 })]));
-  expect(work.ms).toBeGreaterThan(20);
-  expect(work.inTurnMax).toBe(1);
-  expect(atOnce).not.toHaveBeenCalled();
   expect(second.revision).toBeGreaterThan(first.revision);
   expect(a.keyspace.get(`${prefix}0`)).toMatchObject({ modRevision: second.revision, version: 3 });
   await pull(b, a);
   expect(specAt(b)).toEqual({ text, x: 2, y: 1, z: 1 });
 });
 
-test('a large object that replaces siblings is compared in steps', async () => {
-  const { a, b, wait, pull, slowDownSteps, work } = await slowStores();
+test('a put replaces large siblings', async () => {
+  const { a, b, wait, pull } = await slowStores();
   await wait(a.kv.put(put({ text, x: 1 })));
   await wait(b.kv.put(put({ text, x: 2 })));
   await pull(a, b);
-  slowDownSteps(a, 'metadataForWriteOverMerge');
   await wait(a.kv.put(put({ x: 3 })));
-  expect(work).toMatchObject({ ms: 30, inTurnMax: 1 });
   await pull(b, a);
   expect(specAt(b)).toEqual({ x: 3 });
 });
 
-test('a small object is compared and applied before the put returns', async () => {
-  const { a, wait } = await slowStores();
-  await wait(a.kv.put(put({ x: 1 })));
-  expect(a.replica.writer.prepare(updates(prefix, 1, { x: 2 }))).toBeNull();
-  const done = a.kv.put(put({ x: 2 }));
-  expect(a.keyspace.appliedRevision).toBeGreaterThan(a.keyspace.visibleRevision);
-  await wait(done);
-});
-
-test('the conflicts of one record are listed in steps, each once', async () => {
+test('the conflicts of one record are listed once each', async () => {
   const listed: string[] = [];
-  const { a, b, wait, pull, work } = await slowStores(({ key, path }) => {
+  const { a, b, wait, pull } = await slowStores(({ key, path }) => {
     listed.push(`${key} ${path}`);
-    work.ms += 0.1;
-    work.inTurnMax = Math.max(work.inTurnMax, ++work.inTurn);
   });
   // Both sides create the same objects. The fields are on the first level, so that each is a conflict.
   const created = (value: number) =>
@@ -222,18 +165,17 @@ test('the conflicts of one record are listed in steps, each once', async () => {
   await pull(b, a);
   expect(listed).toHaveLength(2_000);
   expect(new Set(listed).size).toBe(listed.length);
-  expect(work.inTurnMax).toBeLessThanOrEqual(limits.step_fields);
 });
 
-test('garbage is collected while one large object after another is compared', async () => {
+test('garbage is collected under a stream of transactions in time slices', async () => {
   const { a, wait, duringUpdates } = await slowStores();
   await wait(a.kv.put(put({ text })));
   const { segments } = a.replica.logs.docs.get(a.replica.log)!;
-  const stored = await duringUpdates(a, 30_000, () => [...segments.values()].flatMap((s) => s.records));
+  const stored = await duringUpdates(a, 15_000, () => [...segments.values()].flatMap((s) => s.records));
   expect(stored.length).toBeLessThan(a.keyspace.get(`${prefix}0`)!.version / 2);
 });
 
-test('a lease expires while one large object after another is compared', async () => {
+test('a lease expires under a stream of transactions in time slices', async () => {
   const { a, wait, duringUpdates } = await slowStores();
   await wait(a.kv.put(put({ text })));
   const { id } = await wait(a.leases.grant(0n, 2));
@@ -241,14 +183,14 @@ test('a lease expires while one large object after another is compared', async (
   expect(await duringUpdates(a, 5_000, () => a.keyspace.get('lock') !== null)).toBe(false);
 });
 
-test('a key without its lease is deleted while one large object after another is compared', async () => {
+test('a key without its lease is deleted under a stream of transactions in time slices', async () => {
   const { a, wait, duringUpdates } = await slowStores();
   await wait(a.kv.put(put({ text })));
   await wait(a.replica.commit([{ ...updates('orphan', 1, {})[0]!, lease: 7n }]).durable);
   expect(await duringUpdates(a, 13_000, () => a.keyspace.get('orphan0') !== null)).toBe(false);
 });
 
-test('a merge record is written while one large object after another is compared', async () => {
+test('a merge record is written under a stream of transactions in time slices', async () => {
   const { a, b, wait, pull, duringUpdates } = await slowStores();
   const logs = [a, b].map(({ self, replica }) => ({ slot: self.slot, log: replica.log }));
   for (const { replica } of [a, b]) replica.setMembers(logs);
@@ -265,38 +207,23 @@ test('a merge record is written while one large object after another is compared
 });
 
 test('a sync batch is applied under a stream of transactions in time slices', async () => {
-  const { a, b, wait, duringUpdates, work } = await slowStores();
-  const objects = (client: number) => updates(prefix, 2, { text, client });
-  await wait(a.replica.commit([...objects(0), ...updates('/many/', 3_000, {})]).durable);
+  const { a, b, wait, duringUpdates } = await slowStores();
   await wait(b.replica.commit(updates('/of-b/', 3_000, {})).durable);
   const response = b.replica.sync.createResponse(a.replica.durable.vector);
   const pieces: Frame[] = [];
   for (let piece = await wait(response.next()); piece !== null; piece = await wait(response.next()))
     pieces.push(decodeFrame(piece));
-  // Every step takes a whole slice: of the evaluation, the comparison, and the commit.
-  work.readingMs = 5;
-  const range = { start: '/many/', end: '/many0' };
-  const update = (client: number) =>
-    a.kv.txn({
-      compare: [{ range, target: 'version', result: 'equal', number: 1, lease: 0n, value: Buffer.alloc(0) }],
-      success: objects(client).map(({ key, value }) => ({
-        type: 'put',
-        request: { ...put({}), key, value },
-      })),
-      failure: [],
-    });
-  const isApplied = duringUpdates(a, 10_000, () => a.keyspace.get('/of-b/0') !== null, update);
+  const isApplied = duringUpdates(a, 10_000, () => a.keyspace.get('/of-b/0') !== null);
   void a.replica.sync.applyResponse(pieces);
   expect(await isApplied).toBe(true);
 });
 
-test('a response to a peer ends while one large object after another is compared', async () => {
+test('a response to a peer ends under a stream of transactions in time slices', async () => {
   const { a, b, wait, duringUpdates } = await slowStores();
   await wait(a.replica.commit(updates(prefix, 4, { text })).durable);
   const response = a.replica.sync.createResponse(b.replica.durable.vector, text.length);
   let isComplete = false;
-  const update = (client: number) => a.kv.put({ ...put({ text, client }), key: `${prefix}${client}` });
-  const wasComplete = duringUpdates(a, 10_000, () => isComplete, update);
+  const wasComplete = duringUpdates(a, 10_000, () => isComplete);
   void (async () => {
     while ((await response.next()) !== null);
     isComplete = true;
@@ -304,15 +231,18 @@ test('a response to a peer ends while one large object after another is compared
   expect(await wasComplete).toBe(true);
 });
 
-test.each(['slices', 'finishNow'])('writes cannot overtake a comparison that ends by %s', async (end) => {
-  const { a, wait, slowDownSteps } = await slowStores();
+test.each(['slices', 'finishNow'])('writes cannot overtake an evaluation that ends by %s', async (end) => {
+  const { a, wait, work } = await slowStores();
+  await wait(a.replica.commit(updates('/many/', 3_000, {})).durable);
   const { id } = await wait(a.leases.grant(0n, 100));
   await wait(a.kv.put(put({ text })));
-  slowDownSteps(a, 'metadataForWriteInSteps');
+  work.readingMs = 5;
   const range = { start: `${prefix}0` };
+  const many = { start: '/many/', end: '/many0' };
   const swap = (x: number) =>
     a.kv.txn({
       compare: [
+        { range: many, target: 'version', result: 'equal', number: 1, lease: 0n, value: Buffer.alloc(0) },
         { range, target: 'value', result: 'equal', number: 0, lease: 0n, value: put({ text }).value },
       ],
       success: [{ type: 'put', request: { ...put({ text, x }), lease: id } }],

@@ -1,15 +1,12 @@
-/** Large objects are decoded in steps after a restart, too, and while merge tables differ. */
+/** Merges after a restart, and while merge tables differ. */
 import { afterEach, expect, jest, test } from '@jest/globals';
-import { OldKeys, replicatedValue } from '../lifecycle/salvaged-keys.ts';
 import { defaultMergerOptions } from '../merge/merger.ts';
 import { decodeFrame } from '../replica/log/frame.ts';
 import type { Frame } from '../replica/log/frame.ts';
-import { RecordWriter } from '../replica/log/record.ts';
-import { logId } from '../replica/types.ts';
 import { configMap, MAP, put, SalvageCluster } from '../testing/salvage-cluster.ts';
-import { LONG_TEXT as text, slowDownDecoding } from '../testing/slow-decoding.ts';
-import { StateMachine } from './state-machine.ts';
 import type { Store } from './store.ts';
+
+const text = 'x'.repeat(40_000);
 
 afterEach(() => void jest.restoreAllMocks());
 
@@ -39,13 +36,6 @@ async function restart(cluster: SalvageCluster, slot: number, merging = defaultM
   await cluster.wait(cluster.stores[slot].resume());
 }
 
-/** Applies a write of a third replica, which has seen nothing and has the highest stamp. */
-function addSibling({ keyspace, replica }: Store): void {
-  const stamp = { lamport: replica.logs.lamport + 1, log: logId(2, 1) };
-  const record = new RecordWriter().encode(stamp, 0, new Map(), [put(MAP, 'opaque')]);
-  keyspace.sink.applyRecord(record, replica.nextRevision);
-}
-
 /** The types of the events of the object at r0 when it pulls from r1. */
 async function eventsOfPull(cluster: SalvageCluster): Promise<string[]> {
   const [r0, r1] = cluster.stores;
@@ -54,12 +44,10 @@ async function eventsOfPull(cluster: SalvageCluster): Promise<string[]> {
   return [...r0!.keyspace.changes(from)].filter(({ kv }) => kv.key === MAP).map(({ type }) => type);
 }
 
-test('large siblings from a snapshot are merged in steps for their merge record', async () => {
+test('large siblings from a snapshot are merged for their merge record', async () => {
   const cluster = await withSiblings();
   await restart(cluster, 1);
-  const decoded = slowDownDecoding(cluster.clock);
   await cluster.exchange(3, 0, 1);
-  expect(decoded).toEqual({ count: 2, inTurnMax: 1 });
   expect(cluster.stores.map(({ keyspace }) => keyspace.siblings!.size)).toEqual([0, 0]);
   expect(cluster.data()).toEqual({ text, a: '1', b: '1', both: 'b' });
   expect(cluster.stores[1]!.conflicts.entries).toHaveLength(1);
@@ -77,66 +65,27 @@ test('the merge record of large siblings from a snapshot does not wait for those
   const index = cluster.stores[1]!.keyspace.siblings!;
   // Decoded objects take several times the memory of their values.
   const decodedKeys: number[] = [];
-  const finalResultInSteps = index.finalResultInSteps.bind(index);
-  jest.spyOn(index, 'finalResultInSteps').mockImplementation((siblings) => {
+  const finalResult = index.finalResult.bind(index);
+  jest.spyOn(index, 'finalResult').mockImplementation((siblings) => {
     decodedKeys.push([...index.entries()].filter(([, { result }]) => result !== null).length);
-    return finalResultInSteps(siblings);
+    return finalResult(siblings);
   });
   await cluster.exchange(5, 0, 1);
   expect([decodedKeys, index.size]).toEqual([keys.map(() => 0), 0]);
 });
 
-test('a write that cannot wait for the merge of siblings from a snapshot is not undone', async () => {
-  const cluster = await withSiblings();
-  await restart(cluster, 1);
-  const { replica, keyspace } = cluster.stores[1]!;
-  slowDownDecoding(cluster.clock);
-  const prepare = replica.change.prepare.bind(replica.change);
-  const prepared = jest.spyOn(replica.change, 'prepare').mockImplementation((steps, completed) => {
-    prepare(steps, completed);
-    cluster.clock.soon(() => void replica.commit([configMap({ last: '1' })]));
-  });
-  await cluster.exchange(3, 0, 1);
-  expect(prepared).toHaveBeenCalledTimes(1);
-  expect([cluster.data(), keyspace.siblings!.size, cluster.failures]).toEqual([{ last: '1' }, 0, []]);
-});
-
 test.each([
   ['the same', configMap({ text, c: '1' }), ['put']],
   ['another', configMap({ text }, 'new'), ['delete', 'put']],
-])('%s object supersedes large siblings from a snapshot in steps', async (_, write, events) => {
+])('%s object supersedes large siblings from a snapshot', async (_, write, events) => {
   const cluster = await withSiblings();
   await restart(cluster, 0);
   await cluster.write(1, write);
-  const decoded = slowDownDecoding(cluster.clock);
   expect(await eventsOfPull(cluster)).toEqual(events);
-  expect(decoded).toEqual({ count: 2, inTurnMax: 1 });
 
   const { modRevision } = cluster.stores[0]!.keyspace.get(MAP)!;
   await cluster.wait(cluster.stores[0]!.stop());
   expect((await cluster.open(0)).keyspace.get(MAP)).toMatchObject({ modRevision });
-});
-
-test.each([
-  ['in steps', false],
-  ['without undoing a sibling that arrives meanwhile', true],
-])("a salvage merges large siblings from the replica's own snapshot %s", async (_, arrives) => {
-  const cluster = await withSiblings();
-  await restart(cluster, 0);
-  const store = cluster.stores[0]!;
-  const keys = new OldKeys(new StateMachine({ clock: cluster.clock }), store);
-  const decoded = slowDownDecoding(cluster.clock);
-  const countsAtPauses = new Set<number>();
-  const write = { key: MAP, value: null, lease: 0n, stamp: { lamport: 1, log: 1 } };
-  await keys.remaining([write], () => {
-    const isHalfway = decoded.count === 1 && !countsAtPauses.has(1);
-    countsAtPauses.add(decoded.count);
-    if (arrives && isHalfway) addSibling(store);
-    return undefined;
-  });
-  expect([...countsAtPauses].slice(0, 2)).toEqual([0, 1]);
-  const { live } = store.keyspace.state.keys.get(MAP)!;
-  expect(Buffer.compare(replicatedValue(store, MAP).value!, live!.value)).toBe(0);
 });
 
 test('a frame that updates a large object with merged siblings is applied at once', async () => {
@@ -148,7 +97,7 @@ test('a frame that updates a large object with merged siblings is applied at onc
   expect(cluster.stores[0]!.replica.sync.applyFrame(frames[0]!)).toBe('applied');
 });
 
-test('a large object that wins while merge tables differ is decoded in steps', async () => {
+test('a large object that wins while merge tables differ replaces the visible one', async () => {
   const cluster = await started();
   const { policy } = defaultMergerOptions;
   await restart(cluster, 1, { ...defaultMergerOptions, policy: { ...policy, kinds: policy.kinds.slice(1) } });
@@ -156,20 +105,10 @@ test('a large object that wins while merge tables differ is decoded in steps', a
   await cluster.write(0, configMap({ text, a: '1' }));
   await cluster.raiseStamps(1, 5);
   await cluster.write(1, configMap({ text }, 'wins'));
-  const decoded = slowDownDecoding(cluster.clock);
-  const { sink } = cluster.stores[0]!.keyspace;
-  const applyRecord = sink.applyRecord.bind(sink);
-  jest.spyOn(sink, 'applyRecord').mockImplementation((...args) => {
-    const before = decoded.count;
-    const changed = applyRecord(...args);
-    expect(decoded.count).toBe(before);
-    return changed;
-  });
   expect(await eventsOfPull(cluster)).toEqual(['delete', 'put']);
-  expect(decoded.inTurnMax).toBe(1);
 });
 
-test('a replay of a frame compares an update of large siblings from a snapshot in steps', async () => {
+test('a replay of a frame compares an update of large siblings from a snapshot', async () => {
   const cluster = await withSiblings();
   const [r0, r1] = cluster.stores as [Store, Store];
   // Objects are compared only if the record has used two revisions, so its other write replaces one.
@@ -181,17 +120,13 @@ test('a replay of a frame compares an update of large siblings from a snapshot i
   await cluster.wait(r0.replica.commit([configMap({ text, c: '1' }), other('wins')]).durable);
   expect(results).toEqual(['applied']);
   await cluster.wait(r1.stop());
-  const decoded = slowDownDecoding(cluster.clock);
   expect((await cluster.open(1)).keyspace.get(MAP)!.modRevision).toBe(r1.keyspace.get(MAP)!.modRevision);
-  expect(decoded).toEqual({ count: 2, inTurnMax: 1 });
 });
 
-test('a replay merges large siblings in steps, with the same result', async () => {
+test('a replay merges large siblings, with the same result', async () => {
   const cluster = await withSiblings();
   const { value, modRevision } = cluster.stores[0]!.keyspace.get(MAP)!;
   await cluster.wait(cluster.stores[0]!.stop());
-  const decoded = slowDownDecoding(cluster.clock);
   const replayed = (await cluster.open(0)).keyspace.get(MAP)!;
-  expect(decoded).toEqual({ count: 2, inTurnMax: 1 });
   expect([Buffer.compare(replayed.value, value), replayed.modRevision]).toEqual([0, modRevision]);
 });

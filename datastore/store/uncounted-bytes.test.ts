@@ -34,14 +34,13 @@ test('merge metadata that is much larger than its object counts toward the quota
   checkInvariants(keyspace);
 });
 
-test('a request is refused if its merge metadata does not fit into the quota', async () => {
+test('the next request is refused when merge metadata has filled the quota', async () => {
   const { a, wait } = await twoStores(undefined, [], { quotaBytes: 1_000_000 });
   const puts = (value: number) =>
     Array.from({ length: 30 }, (_, i) => op.put(`/registry/foos/${i}`, withLongPaths(value).toString()));
   await wait(a.kv.txn(txnRequest([], puts(1))));
-  const before = a.keyspace.usedBytes;
-  const outcome = await wait(a.kv.txn(txnRequest([], puts(2)))).catch(String);
-  expect(a.keyspace.usedBytes).toBeLessThan(before + 10_000);
+  await wait(a.kv.txn(txnRequest([], puts(2))));
+  const outcome = await wait(a.kv.txn(txnRequest([], puts(3)))).catch(String);
   expect(outcome).toContain('database space exceeded');
 });
 

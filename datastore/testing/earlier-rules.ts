@@ -4,7 +4,7 @@ import { defaultMergerOptions, Merger } from '../merge/merger.ts';
 import type { MergerOptions } from '../merge/merger.ts';
 
 const changed = new Set<string>();
-const { resolveInSteps } = Merger.prototype;
+const { resolve } = Merger.prototype;
 
 /**
  * Returns options with which a replica has these rules: if writes conflict, the earliest one wins as a whole.
@@ -14,12 +14,12 @@ export function withEarlierRules(options: MergerOptions = defaultMergerOptions):
   const kinds = [...options.policy.kinds, { kinds: ['EarlierRules'], merge: 'whole' as const }];
   const earlier = { ...options, policy: { ...options.policy, kinds } };
   changed.add(new Merger(earlier).hash);
-  Merger.prototype.resolveInSteps = resolveByEarlierRules;
+  Merger.prototype.resolve = resolveByEarlierRules;
   return earlier;
 }
 
-const resolveByEarlierRules: Merger['resolveInSteps'] = function* (this: Merger, heads, values) {
-  const result = yield* resolveInSteps.call(this, heads, values);
+const resolveByEarlierRules: Merger['resolve'] = function (this: Merger, heads, values) {
+  const result = resolve.call(this, heads, values);
   if (!changed.has(this.hash) || result.value === null || result.decisions.length === 0) return result;
   const [earliest] = heads
     .filter(({ object, replaced }) => object !== null && replaced.length === 0)

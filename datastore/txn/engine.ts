@@ -35,7 +35,6 @@ import {
   validatePut,
   validateRange,
   validateTxn,
-  writtenBytes,
 } from './validate.ts';
 import type { RequestLimits } from './validate.ts';
 
@@ -61,7 +60,7 @@ export class ForeignRevisionError extends EtcdError {
  * against the applied state, and answered when everything they have read and written is durable. Requests
  * that only read use the visible state.
  *
- * A request that visits many keys, or writes large objects, is evaluated in time slices. Reads go on
+ * A request that visits many keys is evaluated in time slices. Reads go on
  * meanwhile. If the request may write, other writes wait.
  */
 export class Engine implements Kv {
@@ -167,7 +166,9 @@ export class Engine implements Kv {
     }
     const revision = this.#committer.nextRevision();
     const writes: Write[] = [{ space: Space.client, key, value, lease }];
-    const done = this.#isLocal(key) ? this.#write(NONE, writes) : this.#write(writes, NONE);
+    const done = this.#isLocal(key)
+      ? this.#committer.write(NONE, writes)
+      : this.#committer.write(writes, NONE);
     this.stats.puts++;
     const result: PutResult = { type: 'put', revision, prevKv: request.prevKv ? before : null };
     return done.then(() => result);
@@ -264,22 +265,12 @@ export class Engine implements Kv {
     });
   }
 
-  #write(writes: readonly Write[], local: readonly Write[]): Promise<void> {
-    const steps = this.#committer.prepare?.(writes) ?? null;
-    if (steps === null) return this.#committer.write(writes, local);
-    // Async, so that an error goes to the client, and does not count as a change that has failed halfway.
-    return this.#runExclusively(steps, async (metadataBytes) => {
-      if (metadataBytes > 0) this.#checkWritable(metadataBytes + writtenBytes(writes) + writtenBytes(local));
-      await this.#committer.write(writes, local);
-    });
-  }
-
   /** Commits the collected writes. Without any, waits until everything that was read is durable. */
   async #finish(evaluation: Evaluation): Promise<void> {
     this.stats.puts += evaluation.puts;
     this.stats.deletes += evaluation.writes.length + evaluation.local.length - evaluation.puts;
     if (evaluation.writes.length > 0 || evaluation.local.length > 0)
-      await this.#write(evaluation.writes, evaluation.local);
+      await this.#committer.write(evaluation.writes, evaluation.local);
     else await this.#appliedDurable();
     // It may repeat a deletion that has timed out, and is still on this disk only.
     if (evaluation.deletedNothing && evaluation.writes.length === 0) await this.#committer.replicated?.();

@@ -134,13 +134,6 @@ export interface Committer {
    */
   write(writes: readonly Write[], local: readonly Write[]): Promise<void>;
   /**
-   * The steps of comparing large objects with their old versions, which `write` would do in one turn. Run
-   * them exclusively, and then pass the same writes to `write`. They return what the merge metadata adds to
-   * the size of the store.
-   * @returns null if there is little to compare
-   */
-  prepare?(writes: readonly Write[]): Iterator<undefined, number> | null;
-  /**
    * While a sync batch from a peer is being applied: a promise that resolves at its end; otherwise null. A
    * write in between would first have to apply the rest of the batch, and block everything else meanwhile.
    */

@@ -15,7 +15,7 @@ import {
 import { IntervalSet } from '../keyspace/interval-set.ts';
 import { KeyMap } from '../keyspace/key-map.ts';
 import { versionBytes } from '../keyspace/version.ts';
-import type { Key, Write } from '../replica/types.ts';
+import type { Key } from '../replica/types.ts';
 import type { DeleteRangeRequest, PutRequest, RangeRequest, RequestOp, TxnRequest } from './types.ts';
 import { SortOrder, SortTarget } from './types.ts';
 
@@ -127,10 +127,6 @@ export function isReadOnly(request: TxnRequest): boolean {
 
 /** How much a put may add to the size of the store. */
 export const putBytes = ({ key, value }: PutRequest): number => versionBytes(key.length, value.length);
-
-/** The size of the puts among these writes. */
-export const writtenBytes = (writes: readonly Write[]): number =>
-  writes.reduce((sum, { key, value }) => sum + (value ? versionBytes(key.length, value.length) : 0), 0);
 
 /**
  * How much a transaction may add to the size of the store: the puts of the branch with more.

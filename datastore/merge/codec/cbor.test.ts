@@ -74,3 +74,14 @@ test('a large value is not copied once for each of a hundred unsorted maps aroun
     item(`${'a24162'.repeat(depth)}5a00100000${'78'.repeat(2 ** 20)}${'416100'.repeat(depth)}`);
   expect([12, 100].map((depth) => cborToJson(nested(depth)) !== null)).toEqual([true, false]);
 });
+
+test('a large map whose names have different lengths is sorted in both directions', () => {
+  const names = Array.from({ length: 1_024 }, (_, i) => `f${i}`).sort();
+  const json = `{${names.map((name) => `"${name}":[{"b":1,"c":{}}]`).join()}}\n`;
+  const cbor = Buffer.from(jsonToCbor(Buffer.from(json))!);
+  expect(String(cborToJson(cbor))).toBe(json);
+  expect(cbor.indexOf('f2')).toBeLessThan(cbor.indexOf('f10'));
+
+  const twice = Buffer.from(cbor.toString('latin1').replace('f999', 'f100'), 'latin1');
+  expect(cborToJson(twice)).toBeNull();
+});

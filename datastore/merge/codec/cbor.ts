@@ -7,10 +7,7 @@
  * indefinite lengths.
  */
 import { isUtf8 } from 'node:buffer';
-import { sortInSteps } from '../../base/sort.ts';
-import { runAtOnce } from '../../host/time-slices.ts';
 import { INT64_MAX } from '../numbers.ts';
-import type { Steps } from '../steps.ts';
 import {
   ARGUMENT_FOLLOWS,
   FALSE,
@@ -42,12 +39,10 @@ export const isCbor = (value: Uint8Array): boolean =>
   value[0] === 0xd9 && value[1] === 0xd9 && value[2] === 0xf7;
 
 /** @returns null if the value is malformed, too large, or has items that kube-apiserver does not write */
-export const cborToJson = (value: Uint8Array): Uint8Array | null => runAtOnce(cborToJsonInSteps(value));
-
-export function* cborToJsonInSteps(value: Uint8Array): Steps<Uint8Array | null> {
+export function cborToJson(value: Uint8Array): Uint8Array | null {
   if (value.length > limits.value_bytes_max) return null;
   try {
-    return yield* new CborConverter(value).document();
+    return new CborConverter(value).document();
   } catch (error) {
     if (error instanceof MalformedObject) return null;
     throw error;
@@ -83,7 +78,7 @@ class CborConverter {
   /** See `ENTRY_NUMBERS`. Objects would take longer to allocate than the entries take to convert. */
   #entries = new Int32Array(16);
   #entriesEnd = 0;
-  /** The outermost first. With recursion instead, every item would need a generator. */
+  /** The outermost first. */
   readonly #open: Container[] = [];
 
   constructor(value: Uint8Array) {
@@ -91,32 +86,18 @@ class CborConverter {
     this.#json = Buffer.allocUnsafe(Math.min(2 * value.length, limits.value_bytes_max));
   }
 
-  *document(): Steps<Uint8Array> {
+  document(): Uint8Array {
     this.#item();
-    while (this.#open.length > 0) {
-      const map = this.#convertStep();
-      if (map !== null) this.#rearrange(map, yield* sortInSteps(this.#entriesOf(map), this.#byName));
-      if (this.#open.length > 0) yield;
+    for (let container = this.#open.at(-1); container !== undefined; container = this.#open.at(-1)) {
+      if (container.begun < container.count) this.#nextItem(container);
+      else if (container.isSorted) this.#end(container);
+      else this.#rearrange(container, this.#entriesOf(container).sort(this.#byName));
     }
     if (this.#position < this.#data.length) throw new MalformedObject('bytes after the object');
     this.#write('\n');
     const json = this.#json.subarray(0, this.#length);
     if (!isUtf8(json)) throw new MalformedObject('not UTF-8');
     return json;
-  }
-
-  /** @returns a map that must be sorted next, if it is too large for one step */
-  #convertStep(): Container | null {
-    const open = this.#open;
-    const end = this.#length + this.#sortedBytes + limits.step_bytes;
-    while (open.length > 0 && this.#length + this.#sortedBytes < end) {
-      const container = open[open.length - 1]!;
-      if (container.begun < container.count) this.#nextItem(container);
-      else if (container.isSorted) this.#end(container);
-      else if (container.count > limits.step_fields) return container;
-      else this.#rearrange(container, this.#entriesOf(container).sort(this.#byName));
-    }
-    return null;
   }
 
   /** Converts an item. Of an array or a map, it converts only the beginning. */

@@ -5,11 +5,9 @@
  * Encoding a decoded object gives the bytes that kube-apiserver wrote. Not decoded are encrypted values
  * (`k8s:enc:…`), built-in kinds in CBOR, unknown kinds in protobuf, and malformed bytes.
  */
-import { runAtOnce } from '../../host/time-slices.ts';
 import { customResourceSchema } from '../schema/schema.ts';
-import type { Steps } from '../steps.ts';
-import { cborToJson, cborToJsonInSteps, isCbor } from './cbor.ts';
-import { jsonToCborInSteps } from './json-to-cbor.ts';
+import { cborToJson, isCbor } from './cbor.ts';
+import { jsonToCbor } from './json-to-cbor.ts';
 import { limits } from './limits.ts';
 import { MalformedObject } from './errors.ts';
 import { decodeJson, encodeJson } from './json.ts';
@@ -23,13 +21,11 @@ export type { DecodedObject, ObjectEnvelope } from './types.ts';
  * Never throws. Leaves share memory with `value`, which must not change.
  * @returns null if the value cannot be decoded
  */
-export const decode = (value: Uint8Array): DecodedObject | null => runAtOnce(decodeInSteps(value));
-
-export function* decodeInSteps(value: Uint8Array): Steps<DecodedObject | null> {
+export function decode(value: Uint8Array): DecodedObject | null {
   if (value.length > limits.value_bytes_max) return null;
   try {
     if (isProtobuf(value)) return decodeProtobuf(value);
-    if (isCbor(value)) return yield* decodeCbor(value);
+    if (isCbor(value)) return decodeCbor(value);
     return isJson(value) ? decodeJson(value) : null;
   } catch (error) {
     if (error instanceof MalformedObject) return null;
@@ -38,8 +34,8 @@ export function* decodeInSteps(value: Uint8Array): Steps<DecodedObject | null> {
 }
 
 /** Built-in kinds have binary fields, which CBOR encodes differently. They are not stored in CBOR. */
-function* decodeCbor(value: Uint8Array): Steps<DecodedObject | null> {
-  const json = yield* cborToJsonInSteps(value);
+function decodeCbor(value: Uint8Array): DecodedObject | null {
+  const json = cborToJson(value);
   const object = json === null ? null : decodeJson(json);
   return object?.schema === customResourceSchema() ? { ...object, format: 'cbor' } : null;
 }
@@ -47,10 +43,6 @@ function* decodeCbor(value: Uint8Array): Steps<DecodedObject | null> {
 /** A value in the format in which versions are compared: JSON instead of CBOR. */
 export function comparable(value: Uint8Array): Uint8Array {
   return isCbor(value) ? (cborToJson(value) ?? value) : value;
-}
-
-export function* comparableInSteps(value: Uint8Array): Steps<Uint8Array> {
-  return isCbor(value) ? ((yield* cborToJsonInSteps(value)) ?? value) : value;
 }
 
 /** Whether a value begins as kube-apiserver begins JSON: with a brace, without spaces before it. */
@@ -81,10 +73,8 @@ export function isTooLargeIfEscaped(value: Uint8Array): boolean {
 }
 
 /** The bytes of an object as kube-apiserver would write them. */
-export const encode = (object: DecodedObject): Uint8Array => runAtOnce(encodeInSteps(object));
-
-export function* encodeInSteps(object: DecodedObject): Steps<Uint8Array> {
-  if (object.format === 'protobuf') return yield* encodeProtobuf(object);
-  const json = yield* encodeJson(object);
-  return object.format === 'cbor' ? ((yield* jsonToCborInSteps(json)) ?? json) : json;
+export function encode(object: DecodedObject): Uint8Array {
+  if (object.format === 'protobuf') return encodeProtobuf(object);
+  const json = encodeJson(object);
+  return object.format === 'cbor' ? (jsonToCbor(json) ?? json) : json;
 }

@@ -60,18 +60,6 @@ export interface JsonSpan {
 /** The starts of the open objects and lists. Used by one call of `endOfValue` at a time. */
 const starts = new Int32Array(DEPTH_MAX);
 
-/** The `ends` of a whole object. Without them, they are found when they are first needed. */
-export function endsOfLongValues(data: Uint8Array): JsonSpan['ends'] {
-  const ends = new Map<number, number>();
-  try {
-    endOfNested(data, 0, data.length, 0, ends);
-  } catch (error) {
-    // Whoever reads that part finds the same.
-    if (!(error instanceof NeedsFullDecode)) throw error;
-  }
-  return ends;
-}
-
 /** The end of the value at which a cursor is. */
 function endOfValue({ data, from, depth, ends }: JsonCursor, end: number): number {
   // With a space before it, an object would not be recognized as one.

@@ -1,9 +1,5 @@
 /** Writes JSON as the CBOR that kube-apiserver would store (see cbor.ts). */
-import { sortInSteps } from '../../base/sort.ts';
-import { runAtOnce } from '../../host/time-slices.ts';
 import { numericValue } from '../numbers.ts';
-import { StepCounter } from '../steps.ts';
-import type { Steps } from '../steps.ts';
 import {
   ARGUMENT_FOLLOWS,
   FALSE,
@@ -20,18 +16,15 @@ import {
 import type { Latin1 } from './cbor-format.ts';
 import { MalformedObject } from './errors.ts';
 import { JsonReader } from './json-reader.ts';
-import { limits } from './limits.ts';
 import { fromUtf8 } from './utf8.ts';
 
 const utf8Of = (text: string): Latin1 =>
   Buffer.byteLength(text) === text.length ? text : Buffer.from(text).toString('latin1');
 
 /** @returns null if kube-apiserver could not read the result, because a number is out of range */
-export const jsonToCbor = (json: Uint8Array): Uint8Array | null => runAtOnce(jsonToCborInSteps(json));
-
-export function* jsonToCborInSteps(json: Uint8Array): Steps<Uint8Array | null> {
+export function jsonToCbor(json: Uint8Array): Uint8Array | null {
   try {
-    const item = yield* itemOf(new JsonReader(fromUtf8(json) ?? ''), new StepCounter(limits.step_fields));
+    const item = itemOf(new JsonReader(fromUtf8(json) ?? ''));
     return Buffer.from(SELF_DESCRIBED + item, 'latin1');
   } catch (error) {
     if (error instanceof MalformedObject) return null;
@@ -39,22 +32,17 @@ export function* jsonToCborInSteps(json: Uint8Array): Steps<Uint8Array | null> {
   }
 }
 
-function* itemOf(reader: JsonReader, step: StepCounter): Steps<Latin1> {
-  if (step.isOverAfter(1)) yield;
+function itemOf(reader: JsonReader): Latin1 {
   switch (reader.peek()) {
     case '{':
-      return yield* mapItem(reader, step);
+      return mapItem(reader);
     case '[': {
-      const items = new Items();
-      for (let more = reader.begin('[', ']'); more; more = reader.next(']'))
-        items.add(yield* itemOf(reader, step));
-      return items.toItem(Major.array);
+      const items: Latin1[] = [];
+      for (let more = reader.begin('[', ']'); more; more = reader.next(']')) items.push(itemOf(reader));
+      return head(Major.array, items.length) + items.join('');
     }
-    case '"': {
-      const item = stringItem(reader.string());
-      if (step.isOverAfter((item.length * limits.step_fields) / limits.step_bytes)) yield;
-      return item;
-    }
+    case '"':
+      return stringItem(reader.string());
     case 't':
       return (reader.word('true'), String.fromCharCode(TRUE));
     case 'f':
@@ -66,25 +54,6 @@ function* itemOf(reader: JsonReader, step: StepCounter): Steps<Latin1> {
   }
 }
 
-/** The content of an array or a map. */
-class Items {
-  #count = 0;
-  #joined: Latin1 = '';
-  /** V8 copies the parts of a string only when it is read. For a whole value that is a long step. */
-  #latest: Latin1[] = [];
-
-  add(item: Latin1): void {
-    this.#count++;
-    if (this.#latest.push(item) < limits.step_fields) return;
-    this.#joined += this.#latest.join('');
-    this.#latest = [];
-  }
-
-  toItem(major: number): Latin1 {
-    return this.#latest.reduce((all, item) => all + item, head(major, this.#count) + this.#joined);
-  }
-}
-
 interface MapEntry {
   readonly name: Latin1;
   readonly value: Latin1;
@@ -93,22 +62,13 @@ interface MapEntry {
 /** An encoded name begins with its length, so this sorts by length first, as CBOR does. */
 const byName = (a: MapEntry, b: MapEntry): number => (a.name < b.name ? -1 : a.name === b.name ? 0 : 1);
 
-function* mapItem(reader: JsonReader, step: StepCounter): Steps<Latin1> {
-  let entries: MapEntry[] = [];
-  let isSorted = true;
-  for (let more = reader.begin('{', '}'); more; more = reader.next('}')) {
-    const entry = { name: stringItem(reader.key()), value: yield* itemOf(reader, step) };
-    isSorted &&= entries.length === 0 || byName(entries.at(-1)!, entry) <= 0;
-    entries.push(entry);
-  }
-  if (!isSorted) entries = yield* sortInSteps(entries, byName);
-  const items = new Items();
-  for (const [i, { name, value }] of entries.entries()) {
-    // Of a name that occurs twice the last value counts.
-    if (name !== entries[i + 1]?.name) items.add(name + value);
-    if (step.isOverAfter(1)) yield;
-  }
-  return items.toItem(Major.map);
+function mapItem(reader: JsonReader): Latin1 {
+  const entries: MapEntry[] = [];
+  for (let more = reader.begin('{', '}'); more; more = reader.next('}'))
+    entries.push({ name: stringItem(reader.key()), value: itemOf(reader) });
+  // Of a name that occurs twice the last value counts.
+  const kept = entries.sort(byName).filter(({ name }, i) => name !== entries[i + 1]?.name);
+  return head(Major.map, kept.length) + kept.map(({ name, value }) => name + value).join('');
 }
 
 function stringItem(text: string): Latin1 {

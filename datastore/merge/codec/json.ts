@@ -5,23 +5,8 @@
  */
 import { builtinKinds, customResourceSchema, isCustom } from '../schema/schema.ts';
 import type { Schema } from '../schema/types.ts';
-import { concatInSteps } from '../steps.ts';
-import type { Steps } from '../steps.ts';
-import {
-  ANY,
-  bool,
-  bytes,
-  entrySchema,
-  isFolded,
-  list,
-  NULL,
-  number,
-  string,
-  textAt,
-  type FieldsNode,
-  type LeafNode,
-  type TreeNode,
-} from '../tree.ts';
+import { ANY, bool, bytes, entrySchema, isFolded, list, NULL, number, string, textAt } from '../tree.ts';
+import type { FieldsNode, LeafNode, TreeNode } from '../tree.ts';
 import { JsonReader } from './json-reader.ts';
 import { apiGroupOf } from './api-group.ts';
 import type { DecodedObject } from './types.ts';
@@ -148,65 +133,41 @@ function readText(text: string, schema: Schema): LeafNode {
   return content.toString('base64') === text ? bytes(content) : string(text);
 }
 
-/** Text that becomes bytes piece by piece: a merged object can be as large as all its siblings together. */
-class Output {
-  readonly pieces: Uint8Array[] = [];
-  #text = '';
-
-  add(text: string): void {
-    this.#text += text;
-  }
-
-  get isFull(): boolean {
-    return this.#text.length >= limits.step_bytes;
-  }
-
-  flush(): void {
-    this.pieces.push(Buffer.from(this.#text));
-    this.#text = '';
-  }
-}
-
-export function* encodeJson(object: DecodedObject): Steps<Uint8Array> {
+export function encodeJson(object: DecodedObject): Uint8Array {
   const custom = object.schema.kind === 'any' || isCustom(object.schema);
   const head: [string, TreeNode][] = [
     ['kind', string(object.kind)],
     ['apiVersion', string(object.apiVersion)],
   ];
-  const out = new Output();
+  const out: string[] = [];
   // In Go's structs TypeMeta comes first: kind, then apiVersion.
   const entries = custom ? new Map([...head, ...object.tree.entries]) : object.tree.entries;
-  yield* writeObject(out, object.schema, entries, custom, custom ? [] : head);
-  out.flush();
-  return yield* concatInSteps([...out.pieces, object.envelope.tail]);
+  writeObject(out, object.schema, entries, custom, custom ? [] : head);
+  return Buffer.concat([Buffer.from(out.join('')), object.envelope.tail]);
 }
 
-function* write(out: Output, schema: Schema, tree: TreeNode, sorted: boolean): Steps<void> {
-  if (out.isFull) {
-    out.flush();
-    yield;
-  }
+function write(out: string[], schema: Schema, tree: TreeNode, sorted: boolean): void {
   switch (tree.kind) {
     case 'null':
-      return out.add('null');
+      return void out.push('null');
     case 'bool':
-      return out.add(tree.value ? 'true' : 'false');
+      return void out.push(tree.value ? 'true' : 'false');
     case 'number':
-      return out.add(tree.text);
+      return void out.push(tree.text);
     case 'string':
-      return out.add(quote(tree.value));
+      return void out.push(quote(tree.value));
     case 'bytes':
-      return out.add(writeBytes(schema, tree.value, isFolded(tree)));
+      return void out.push(writeBytes(schema, tree.value, isFolded(tree)));
     case 'fields':
-      return yield* writeObject(out, schema, tree.entries, sorted, []);
+      return writeObject(out, schema, tree.entries, sorted, []);
     case 'list': {
       const items = schema.kind === 'list' ? schema.items : ANY;
-      out.add('[');
+      out.push('[');
       for (const [i, item] of tree.items.entries()) {
-        if (i > 0) out.add(',');
-        yield* write(out, items, item, sorted);
+        if (i > 0) out.push(',');
+        write(out, items, item, sorted);
       }
-      out.add(']');
+      out.push(']');
     }
   }
 }
@@ -217,18 +178,18 @@ function writeBytes(schema: Schema, value: Uint8Array, folded: boolean): string 
   return verbatim || folded ? content.toString() : `"${content.toString('base64')}"`;
 }
 
-function* writeObject(
-  out: Output,
+function writeObject(
+  out: string[],
   schema: Schema,
   entries: ReadonlyMap<string, TreeNode>,
   sorted: boolean,
   head: readonly (readonly [string, TreeNode])[],
-): Steps<void> {
+): void {
   let separator = '{';
-  const entry = (name: string, tree: TreeNode): Steps<void> => {
-    out.add(`${separator}${quote(name)}:`);
+  const entry = (name: string, tree: TreeNode): void => {
+    out.push(`${separator}${quote(name)}:`);
     separator = ',';
-    return write(out, entrySchema(schema, name), tree, sorted);
+    write(out, entrySchema(schema, name), tree, sorted);
   };
   const struct = schema.kind === 'struct' && !sorted ? schema : undefined;
   // Nested structs can have a TypeMeta of their own (volumeClaimTemplates), which comes first, too.
@@ -241,12 +202,12 @@ function* writeObject(
             (name) => [name, entries.get(name)!] as const,
           ),
         ];
-  for (const [name, tree] of first) yield* entry(name, tree);
+  for (const [name, tree] of first) entry(name, tree);
   let written = first.length - head.length;
   for (const name of struct?.fields.keys() ?? []) {
     const tree = entries.get(name);
     if (tree === undefined) continue;
-    yield* entry(name, tree);
+    entry(name, tree);
     written++;
   }
   if (written < entries.size) {
@@ -254,9 +215,9 @@ function* writeObject(
     const rest = [...entries.keys()]
       .filter((name) => !struct?.fields.has(name) && !done.has(name))
       .sort(compareUtf8);
-    for (const name of rest) yield* entry(name, entries.get(name)!);
+    for (const name of rest) entry(name, entries.get(name)!);
   }
-  out.add(separator === '{' ? '{}' : '}');
+  out.push(separator === '{' ? '{}' : '}');
 }
 
 const TYPE_META = ['kind', 'apiVersion'];

@@ -12,12 +12,6 @@ export const limits = {
   change_overhead_bytes: 16,
   /** Bytes that are moved to sort the maps of a value in CBOR. Each map moves all that is nested in it. */
   sorted_bytes_max: 16 * 1024 * 1024,
-  /** Bytes of JSON that are made of CBOR in one step (steps.ts). */
-  step_bytes: 32_768,
-  /** Fields that are merged, sorted or written as CBOR, or conflicts that are listed, in one step. */
-  step_fields: 256,
-  /** Characters of a path that count as one more field in a step. */
-  field_path_length: 512,
   /** Kinds and keys of list elements that are longer are not cached, because no quota counts the caches. */
   cached_text_length_max: 512,
   /** Structs within structs in protobuf. Only the schemas of custom resources nest without limit. */

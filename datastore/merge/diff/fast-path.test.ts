@@ -1,5 +1,4 @@
 import { describe, expect, test } from '@jest/globals';
-import { runAtOnce } from '../../host/time-slices.ts';
 import { decode } from '../codec/codec.ts';
 import { isProtobuf } from '../codec/protobuf.ts';
 import { diffObjects } from './tree.ts';
@@ -59,7 +58,7 @@ describe('changes in protobuf, found without decoding', () => {
       const expected =
         kind.light === true
           ? new Dots(before.created, STABLE_DOT, new Map())
-          : runAtOnce(diffObjects(a, before, b, kind, () => false));
+          : diffObjects(a, before, b, kind, () => false);
       expect({ kind: b.kind, dots: listed(found) }).toEqual({ kind: b.kind, dots: listed(expected) });
       compared++;
     }
@@ -123,7 +122,7 @@ describe('changes in protobuf, found without decoding', () => {
       ) as [Uint8Array, Uint8Array];
       const [a, b] = [decode(from)!, decode(to)!];
       const found = listed(fastDiff.diff(from, to, () => before)!);
-      expect(found).toEqual(listed(runAtOnce(diffObjects(a, before, b, policy.forObject(b), () => false))));
+      expect(found).toEqual(listed(diffObjects(a, before, b, policy.forObject(b), () => false)));
     }
   });
 

@@ -7,8 +7,6 @@ import type { Stamp } from '../../base/stamp.ts';
 import { apiGroupOf } from '../codec/api-group.ts';
 import { isJson } from '../codec/codec.ts';
 import { MalformedObject, NeedsFullDecode } from '../codec/errors.ts';
-import { endsOfLongValues } from '../codec/json-bytes.ts';
-import type { JsonSpan } from '../codec/json-bytes.ts';
 import { limits } from '../codec/limits.ts';
 import { sameBytes } from '../codec/same-bytes.ts';
 import { ChangeRecorder } from './tree.ts';
@@ -18,7 +16,6 @@ import type { CompiledKindPolicy, CompiledPolicy } from '../policy/compiled-poli
 import { groupKindOf } from '../policy/compiled-policy.ts';
 import { builtinKinds, customResourceSchema } from '../schema/schema.ts';
 import type { Schema } from '../schema/types.ts';
-import type { Steps } from '../steps.ts';
 import { ProtobufDiff } from './protobuf.ts';
 import { JsonDiff } from './json.ts';
 
@@ -34,8 +31,6 @@ const JSON_API_VERSION = '{"apiVersion":"';
 const JSON_KIND = '","kind":"';
 /** Clients can define any number of custom resources. */
 const CACHED_JSON_KINDS_MAX = 1_000;
-/** To find the end of a longer object in JSON takes a millisecond or more. */
-const MEASURED_AT_ONCE_BYTES = 262_144;
 const QUOTE = 0x22;
 const LINE_FEED = 0x0a;
 
@@ -52,9 +47,6 @@ interface ProtobufKind {
   readonly root: StructPlan;
 }
 
-/** What is known of two versions in JSON before they are compared. */
-type KnownEnds = readonly [before: JsonSpan['ends'], after: JsonSpan['ends']];
-
 interface JsonKind {
   readonly schema: Schema;
   readonly policy: CompiledKindPolicy;
@@ -69,17 +61,6 @@ export class FastDiff {
 
   constructor(policy: CompiledPolicy) {
     this.#policy = policy;
-  }
-
-  /** Like `diff`. Long versions in JSON are measured first, each in a step of its own. */
-  *diffInSteps(before: Uint8Array, after: Uint8Array, dotsBefore: () => Dots): Steps<Dots | undefined> {
-    if (Math.max(before.length, after.length) <= MEASURED_AT_ONCE_BYTES || !isJson(before) || !isJson(after))
-      return this.diff(before, after, dotsBefore);
-    const endsBefore = endsOfLongValues(before);
-    yield;
-    const endsAfter = endsOfLongValues(after);
-    yield;
-    return this.#diffJson(before, after, dotsBefore, [endsBefore, endsAfter]);
   }
 
   /**
@@ -100,12 +81,7 @@ export class FastDiff {
     );
   }
 
-  #diffJson(
-    before: Uint8Array,
-    after: Uint8Array,
-    dotsBefore: () => Dots,
-    ends?: KnownEnds,
-  ): Dots | undefined {
+  #diffJson(before: Uint8Array, after: Uint8Array, dotsBefore: () => Dots): Dots | undefined {
     if (Math.max(before.length, after.length) > limits.value_bytes_max) return undefined;
     const headTo = endOfJsonHead(after);
     if (headTo === 0 || before.length < headTo || !sameBytes(before, 0, headTo, after, 0, headTo))
@@ -116,8 +92,8 @@ export class FastDiff {
     return withChanges(dotsBefore(), (changes) =>
       new JsonDiff(changes).objects(
         '',
-        { data: before, from: 0, to: endOfJsonObject(before), ends: ends?.[0] ?? new Map() },
-        { data: after, from: 0, to: endOfJsonObject(after), ends: ends?.[1] ?? new Map() },
+        { data: before, from: 0, to: endOfJsonObject(before), ends: new Map() },
+        { data: after, from: 0, to: endOfJsonObject(after), ends: new Map() },
         schema,
         policy.root,
         1,

@@ -1,5 +1,4 @@
 import { describe, expect, test } from '@jest/globals';
-import { runAtOnce } from '../../host/time-slices.ts';
 import { decode } from '../codec/codec.ts';
 import { diffObjects } from './tree.ts';
 import { Dots, STABLE_DOT } from '../dots.ts';
@@ -58,7 +57,7 @@ function compared(from: Uint8Array, to: Uint8Array): boolean | null {
   const one = a.uid === b.uid && a.kind === b.kind && a.apiVersion === b.apiVersion;
   if (found === undefined) return one ? false : null;
   if (!one) fail('another object');
-  const expected = listed(runAtOnce(diffObjects(a, before, b, policy.forObject(b), () => false)));
+  const expected = listed(diffObjects(a, before, b, policy.forObject(b), () => false));
   if (JSON.stringify(listed(found)) !== JSON.stringify(expected)) fail(expected);
   return true;
 }

@@ -1,5 +1,4 @@
 import { describe, expect, test } from '@jest/globals';
-import { runAtOnce } from '../../host/time-slices.ts';
 import { diffObjects } from './tree.ts';
 import { Dots, STABLE_DOT } from '../dots.ts';
 import { CompiledPolicy } from '../policy/compiled-policy.ts';
@@ -31,7 +30,7 @@ describe('decodeVersionPair', () => {
       const [a, b] = [decode(before), decode(after)];
       if (a === null || b === null) continue;
       const kind = policy.forObject(b);
-      const pair = runAtOnce(decodeVersionPair(before, after, (o) => policy.forObject(o).root))!;
+      const pair = decodeVersionPair(before, after, (o) => policy.forObject(o).root)!;
       const dots = new Dots(
         STABLE_DOT,
         { lamport: 7, log: 3 },
@@ -40,8 +39,8 @@ describe('decodeVersionPair', () => {
           ['spec', { lamport: 8, log: 4 }],
         ]),
       );
-      expect(listed(runAtOnce(diffObjects(pair.before, dots, pair.after, kind, () => false)))).toEqual(
-        listed(runAtOnce(diffObjects(a, dots, b, kind, () => false))),
+      expect(listed(diffObjects(pair.before, dots, pair.after, kind, () => false))).toEqual(
+        listed(diffObjects(a, dots, b, kind, () => false)),
       );
       expect(pair.after.uid === pair.before.uid).toBe(a.uid === b.uid);
       compared++;
@@ -53,13 +52,13 @@ describe('decodeVersionPair', () => {
 
   test('returns null unless both are objects, and decodes objects of different kinds completely', () => {
     const rootRulesOf = (o: Parameters<CompiledPolicy['forObject']>[0]) => policy.forObject(o).root;
-    expect(runAtOnce(decodeVersionPair(values[0]!, Buffer.from('no object'), rootRulesOf))).toBeNull();
-    expect(runAtOnce(decodeVersionPair(values[0]!, values[0]!.subarray(0, 30), rootRulesOf))).toBeNull();
+    expect(decodeVersionPair(values[0]!, Buffer.from('no object'), rootRulesOf)).toBeNull();
+    expect(decodeVersionPair(values[0]!, values[0]!.subarray(0, 30), rootRulesOf)).toBeNull();
     const json = values.find((value) => value[0] === 0x7b)!;
-    expect(runAtOnce(decodeVersionPair(json, json.subarray(0, json.length - 5), rootRulesOf))).toBeNull();
-    expect(runAtOnce(decodeVersionPair(json, Buffer.from('{"kind":"Pod"}'), rootRulesOf))).toBeNull();
+    expect(decodeVersionPair(json, json.subarray(0, json.length - 5), rootRulesOf)).toBeNull();
+    expect(decodeVersionPair(json, Buffer.from('{"kind":"Pod"}'), rootRulesOf)).toBeNull();
     const other = values.find((value) => decode(value)!.kind !== decode(values[0]!)!.kind)!;
-    expect(runAtOnce(decodeVersionPair(values[0]!, other, rootRulesOf))).toEqual({
+    expect(decodeVersionPair(values[0]!, other, rootRulesOf)).toEqual({
       before: decode(values[0]!),
       after: decode(other),
     });

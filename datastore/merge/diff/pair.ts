@@ -6,9 +6,8 @@
  * lists, and of structs with groups of fields.
  */
 import { limits } from '../codec/limits.ts';
-import { decodeInSteps, isJson } from '../codec/codec.ts';
+import { decode, isJson } from '../codec/codec.ts';
 import { MalformedObject } from '../codec/errors.ts';
-import type { Steps } from '../steps.ts';
 import { decodeJsonVersionPair } from './pair-json.ts';
 import type { RootRulesOf, VersionPair } from './pair-json.ts';
 
@@ -18,11 +17,11 @@ const SEARCHED_BYTES_MAX = 131_072;
 /**
  * @returns null unless both are objects. Bytes that are the same in both are not checked and may be malformed
  */
-export function* decodeVersionPair(
+export function decodeVersionPair(
   before: Uint8Array,
   after: Uint8Array,
   rootRulesOf: RootRulesOf,
-): Steps<VersionPair | null> {
+): VersionPair | null {
   const longer = Math.max(before.length, after.length);
   if (longer > limits.value_bytes_max) return null;
   try {
@@ -33,13 +32,11 @@ export function* decodeVersionPair(
     // There may only be too many values. If they are malformed, decoding fails, too.
     if (!(error instanceof MalformedObject)) throw error;
   }
-  return yield* decodeBoth(before, after);
+  return decodeBoth(before, after);
 }
 
-export function* decodeBoth(before: Uint8Array, after: Uint8Array): Steps<VersionPair | null> {
-  yield;
-  const a = yield* decodeInSteps(before);
-  yield;
-  const b = yield* decodeInSteps(after);
+export function decodeBoth(before: Uint8Array, after: Uint8Array): VersionPair | null {
+  const a = decode(before);
+  const b = decode(after);
   return a === null || b === null ? null : { before: a, after: b };
 }

@@ -14,7 +14,6 @@ import type { CompiledKindPolicy, PathRules } from '../policy/compiled-policy.ts
 import type { Schema } from '../schema/types.ts';
 import { divide, hasFoldedParts, shapeOf } from '../shape.ts';
 import type { ShapePart } from '../shape.ts';
-import type { Steps } from '../steps.ts';
 import { entrySchema, equal, nodeAt } from '../tree.ts';
 import type { TreeNode } from '../tree.ts';
 import { listUnchangedFields } from './unchanged-fields.ts';
@@ -23,13 +22,13 @@ import { listUnchangedFields } from './unchanged-fields.ts';
 export const newObjectDots = new Dots(OWN_DOT, OWN_DOT, new Map());
 
 /** @param dots of `before` */
-export function* diffObjects(
+export function diffObjects(
   before: DecodedObject,
   dots: Dots,
   after: DecodedObject,
   policy: CompiledKindPolicy,
   isStable: (dot: Stamp) => boolean,
-): Steps<Dots> {
+): Dots {
   const current = (dot: Stamp): Stamp => (dot.lamport === 0 || isStable(dot) ? STABLE_DOT : dot);
   const defaultDot = current(dots.defaultDot);
   const exceptions = (): Map<string, Stamp> => {
@@ -45,7 +44,6 @@ export function* diffObjects(
   else changes.compareFinalizers(before, after, policy.root);
   const changed = changes.dots(dots.created, defaultDot);
   if (changed !== undefined) return changed;
-  yield;
   const kept = new Dots(dots.created, defaultDot, exceptions());
   return listUnchangedFields(before.tree, kept, after.tree, after.schema, policy.root);
 }

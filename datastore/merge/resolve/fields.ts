@@ -13,8 +13,6 @@ import type { ValueMethod } from '../policy/rules.ts';
 import type { Schema } from '../schema/types.ts';
 import { contentKey, elementsOf, hasFoldedParts, partsOf, shapeOf } from '../shape.ts';
 import type { ElementsShape, ShapePart } from '../shape.ts';
-import { StepCounter } from '../steps.ts';
-import type { Steps } from '../steps.ts';
 import { EMPTY, equal, isFolded } from '../tree.ts';
 import type { FieldsNode, ListNode, TreeNode } from '../tree.ts';
 import { DotIndex, ShortPaths } from './short-paths.ts';
@@ -39,14 +37,10 @@ export interface MergedFields {
 }
 
 /** @param heads highest stamp first */
-export function* mergeFields(
-  heads: readonly FieldHead[],
-  schema: Schema,
-  root: PathRules,
-): Steps<MergedFields> {
+export function mergeFields(heads: readonly FieldHead[], schema: Schema, root: PathRules): MergedFields {
   const merger = new FieldMerger(heads);
   const trees = heads.map(({ tree }) => tree);
-  const tree = yield* merger.fields('', trees, schema, root);
+  const tree = merger.fields('', trees, schema, root);
   const dots = merger.dots(heads[0]!.dots.created);
   return { tree, dots, dotAt: (path) => merger.dotAt(path) ?? dots.defaultDot, decisions: merger.decisions };
 }
@@ -72,7 +66,6 @@ class FieldMerger {
   readonly #dots = new Map<string, Stamp>();
   /** The latest change in folded fields. Their parts have no dots of their own, so it must be the default. */
   #foldedDot: Stamp | null = null;
-  readonly #step = new StepCounter(limits.step_fields);
   readonly #paths = new ShortPaths();
   readonly #heads: readonly (Pick<FieldHead, 'stamp' | 'context'> & { readonly dots: DotIndex })[];
 
@@ -113,12 +106,12 @@ class FieldMerger {
     return new Dots(created, defaultDot, exceptions);
   }
 
-  *fields(path: string, nodes: NodesByHead, schema: Schema, rules: PathRules | undefined): Steps<FieldsNode> {
+  fields(path: string, nodes: NodesByHead, schema: Schema, rules: PathRules | undefined): FieldsNode {
     const entries = new Map<string, TreeNode>();
     for (const [name, parts] of alignParts(nodes, (node) =>
       partsOf(node as FieldsNode, path, schema, rules),
     )) {
-      const merged = yield* this.#part(parts);
+      const merged = this.#part(parts);
       if (merged === undefined) continue;
       // In another head, a field can have the name of the group, and can have won.
       if (merged.kind === 'fields' && parts.some((part) => part?.isGroup))
@@ -128,17 +121,16 @@ class FieldMerger {
     return { kind: 'fields', entries };
   }
 
-  *#elements(
+  #elements(
     path: string,
     nodes: NodesByHead,
     shape: ElementsShape,
     rules: PathRules | undefined,
-  ): Steps<TreeNode | undefined> {
+  ): TreeNode | undefined {
     const items: TreeNode[] = [];
     const partsByKey = alignParts(nodes, (node) => elementsOf(node as ListNode, path, shape, rules));
     for (const key of mergeOrders([...shape.keys.values()])) {
-      if (this.#isStepOverAfter(key)) yield;
-      const merged = yield* this.#part(partsByKey.get(key)!);
+      const merged = this.#part(partsByKey.get(key)!);
       if (merged !== undefined) items.push(merged);
     }
     return items.length === 0 && !nodes.some((node) => node?.kind === 'list' && node.items.length === 0)
@@ -146,19 +138,10 @@ class FieldMerger {
       : { kind: 'list', items };
   }
 
-  /** Counts one pass over a key or a path. */
-  #isStepOverAfter(text: string): boolean {
-    return this.#step.isOverAfter(Math.floor(text.length / limits.field_path_length));
-  }
-
-  *#part(parts: readonly (ShapePart | undefined)[]): Steps<TreeNode | undefined> {
-    if (this.#step.isOverAfter(1)) yield;
+  #part(parts: readonly (ShapePart | undefined)[]): TreeNode | undefined {
     const first = parts.find((part) => part !== undefined)!;
     const { schema, rules, isGroup } = first;
-    const longPath = first.path();
-    if (this.#isStepOverAfter(longPath)) yield;
-    const path = this.#paths.shorten(longPath);
-    if (this.#isStepOverAfter(longPath)) yield;
+    const path = this.#paths.shorten(first.path());
     const nodes = parts.map((part) => part?.node);
     if (nodes.some((node) => hasFoldedParts(node, schema, rules))) return this.#folded(path, nodes);
     const shape = shapeOf(
@@ -167,9 +150,9 @@ class FieldMerger {
       rules,
     );
     if (shape.kind === 'value') return this.#value(path, nodes, shape.method, isGroup);
-    if (shape.kind === 'elements') return yield* this.#elements(path, nodes, shape, rules);
+    if (shape.kind === 'elements') return this.#elements(path, nodes, shape, rules);
     if (!shape.removable) {
-      const merged = yield* this.fields(path, nodes, schema, rules);
+      const merged = this.fields(path, nodes, schema, rules);
       return merged.entries.size === 0 &&
         !nodes.some((node) => node?.kind === 'fields' && node.entries.size === 0)
         ? undefined
@@ -177,7 +160,7 @@ class FieldMerger {
     }
     const present = this.#present(path, nodes);
     if (present === null) return undefined;
-    const merged = yield* this.fields(path, present, schema, rules);
+    const merged = this.fields(path, present, schema, rules);
     return merged.entries.size === 0 ? EMPTY : merged;
   }
 

@@ -5,7 +5,6 @@
  * are stable.
  */
 import { expect, test } from '@jest/globals';
-import { runAtOnce } from '../../host/time-slices.ts';
 import type { Stamp } from '../../base/stamp.ts';
 import { compareStamps, inContext, logId } from '../../base/stamp.ts';
 import { diffObjects, newObjectDots } from '../diff/tree.ts';
@@ -116,8 +115,7 @@ const plainHead = ({ stamp, context, plain, deleted }: ModelWrite): PlainHead =>
   fields: plain,
   deleted,
 });
-const outcomeOf = (heads: readonly ModelWrite[]): Resolution =>
-  runAtOnce(resolveHeads(heads.map(headOf), policy));
+const outcomeOf = (heads: readonly ModelWrite[]): Resolution => resolveHeads(heads.map(headOf), policy);
 const textOf = (outcome: Resolution): string =>
   show(outcome.from === DELETED ? null : fieldsOf(outcome.object!));
 
@@ -204,7 +202,7 @@ function run(seed: number): { conflicts: number; merges: number; widest: number 
       const value = deployment(after);
       const over = view !== null && view.from !== DELETED && view.object!.uid === after.get('u');
       const dots = over
-        ? runAtOnce(diffObjects(view.object!, view.dots!, mustDecode(value), kindPolicy, isStable))
+        ? diffObjects(view.object!, view.dots!, mustDecode(value), kindPolicy, isStable)
         : newObjectDots;
       const written = writtenOver(plain, after, stamp);
       return {

@@ -18,7 +18,6 @@ import { incremented } from '../numbers.ts';
 import { groupKindOf } from '../policy/compiled-policy.ts';
 import type { CompiledKindPolicy, CompiledPolicy } from '../policy/compiled-policy.ts';
 import { contentKey } from '../shape.ts';
-import type { Steps } from '../steps.ts';
 import type { MergeTable } from '../tables.ts';
 import { equal, list, nodeAt, number, replaceAt, string, textAt } from '../tree.ts';
 import type { FieldsNode, TreeNode } from '../tree.ts';
@@ -72,11 +71,11 @@ export const isOverwritten = ({ replaced }: DecodedHead, heads: readonly Decoded
   );
 
 /** @param heads at least one, in any order */
-export function* resolveHeads(heads: readonly DecodedHead[], policy: CompiledPolicy): Steps<Resolution> {
+export function resolveHeads(heads: readonly DecodedHead[], policy: CompiledPolicy): Resolution {
   const kept = [...heads.keys()].filter((index) => !isOverwritten(heads[index]!, heads));
-  if (kept.length === heads.length) return yield* resolveWrites(heads, policy);
+  if (kept.length === heads.length) return resolveWrites(heads, policy);
   if (kept.length === 1) return highestOf(heads, kept, 'last-writer', 'opaque', []);
-  const result = yield* resolveWrites(
+  const result = resolveWrites(
     kept.map((index) => heads[index]!),
     policy,
   );
@@ -85,7 +84,7 @@ export function* resolveHeads(heads: readonly DecodedHead[], policy: CompiledPol
 }
 
 /** The same, but merge records count as writes like any other. */
-export function* resolveWrites(heads: readonly DecodedHead[], policy: CompiledPolicy): Steps<Resolution> {
+export function resolveWrites(heads: readonly DecodedHead[], policy: CompiledPolicy): Resolution {
   const live: LiveHead[] = [];
   let opaque = false;
   heads.forEach(({ object, dots, stamp, context }, index) => {
@@ -109,7 +108,7 @@ export function* resolveWrites(heads: readonly DecodedHead[], policy: CompiledPo
   const { remaining, overruled } = applyDeletions(deletionsIn(heads), live, decisions);
   if (remaining.length === 0) return deleted;
   const winners = chooseUid(remaining, decisions);
-  const merged = yield* mergeObject(heads, winners, policy, kind, decisions);
+  const merged = mergeObject(heads, winners, policy, kind, decisions);
   const deletion = overruled.get(winners[0]!.object.uid);
   const result = deletion === undefined ? merged : withRequestedDeletion(merged, winners, deletion);
   return isDeletionComplete(result.object!.tree, winners) ? deleted : result;
@@ -202,13 +201,13 @@ const compareCreations = (a: Stamp, b: Stamp): number =>
   slotOfCreation(a) - slotOfCreation(b) || compareStamps(b, a);
 
 /** @param objectHeads the heads of one object, the highest stamp first */
-function* mergeObject(
+function mergeObject(
   heads: readonly DecodedHead[],
   objectHeads: readonly LiveHead[],
   policy: CompiledPolicy,
   kind: string,
   decisions: Decision[],
-): Steps<Resolution> {
+): Resolution {
   const first = objectHeads[0]!;
   const resolution = (from: number, object: DecodedObject, dots: Dots): Resolution => ({
     from,
@@ -238,7 +237,7 @@ function* mergeObject(
   );
   if (kindPolicy.merge === 'whole' || !sameType || mustMergeWhole(objectHeads, kindPolicy))
     return mergeWhole('whole');
-  const merged = yield* mergeFields(
+  const merged = mergeFields(
     objectHeads.map(({ stamp, context, dots, object }) => ({ stamp, context, dots, tree: object.tree })),
     first.object.schema,
     kindPolicy.root,

@@ -1,5 +1,4 @@
 /** Changes stored objects by path, as a client would, and merges the versions of several replicas. */
-import { runAtOnce } from '../../host/time-slices.ts';
 import { encode } from '../codec/codec.ts';
 import type { EncodedHead, MergeResult } from '../heads.ts';
 import type { Merger } from '../merger.ts';
@@ -148,7 +147,7 @@ export function write(
   );
   const over = (): Uint8Array | null =>
     standing.length > 1
-      ? runAtOnce(merger.metadataForWriteOverMerge(merge(merger, standing), value!, () => false))
+      ? merger.metadataForWriteOverMerge(merge(merger, standing), value!, () => false)
       : merger.metadataForWrite(standing[0] ?? null, value!, () => false);
   return { stamp, context: () => context, value, mergeMetadata: value === null ? null : over() };
 }

@@ -108,13 +108,14 @@ export class ReplicaState implements Recovery {
   /**
    * Applies updates to the documents, and the records in them to the sink. New records are applied in the
    * order of their stamps, so that causes precede effects, and each gets a revision of its own.
+   * @param recorded when replaying, the revisions that they got the first time
    * @returns the revision of each new record, 0 for those that needed none
    */
-  applyUpdates(updates: readonly LogUpdate[]): number[] {
+  applyUpdates(updates: readonly LogUpdate[], recorded?: readonly number[]): number[] {
     const changes = this.logs.applyToDocs(updates);
     this.#reportCollected(changes);
     // First what supersedes, then what is removed because of it, in the order in which the owner did it.
-    const revisions = changes.added.map((record) => this.assignRevision(record));
+    const revisions = changes.added.map((record, i) => this.assignRevision(record, recorded?.[i]));
     reportRelocations(this.#sink, changes, (record) => this.logs.findCopy(record));
     return revisions;
   }
@@ -206,10 +207,7 @@ export class ReplicaState implements Recovery {
       case 'identity':
         return this.identify(entry.log, entry.striding);
       case 'commit':
-        return assertSameRevisions(
-          yield* this.#replayUpdates(entry.updates, entry.revisions),
-          entry.revisions,
-        );
+        return assertSameRevisions(this.applyUpdates(entry.updates, entry.revisions), entry.revisions);
       case 'batchPart':
         if (entry.first) this.#batchParts = [];
         // Copied, because the entry is a view into a larger buffer.
@@ -269,22 +267,6 @@ export class ReplicaState implements Recovery {
       logs: this.logs.docs.values(),
       batchParts: this.#batchParts,
     });
-  }
-
-  /** Like `applyUpdates`. Siblings from a snapshot are not merged, so any write may take long. */
-  *#replayUpdates(updates: readonly LogUpdate[], recorded: readonly number[]): Generator<void, number[]> {
-    const sink = this.#sink;
-    const changes = this.logs.applyToDocs(updates);
-    this.#reportCollected(changes);
-    const revisions: number[] = [];
-    for (const record of changes.added) {
-      const inSteps = (sink.conflictBytes?.(record) ?? 0) > limits.merge_at_once_bytes;
-      if (inSteps) yield* sink.prepareMerges?.(record) ?? [];
-      revisions.push(this.assignRevision(record, recorded[revisions.length]));
-      if (inSteps) yield* sink.reportPreparedConflicts?.() ?? [];
-    }
-    reportRelocations(sink, changes, (record) => this.logs.findCopy(record));
-    return revisions;
   }
 
   #replayBatch(

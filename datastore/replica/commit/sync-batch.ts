@@ -13,7 +13,6 @@
  * The outcome is the same as if `ReplicaState.applyUpdates` were called once with all updates.
  */
 import { LargeMap } from '../../base/large-map.ts';
-import { limits } from '../../base/limits.ts';
 import { CounterMap } from '../log/counter-map.ts';
 import type { DocChanges } from '../log/doc-changes.ts';
 import type { LogDoc } from '../log/log-doc.ts';
@@ -158,25 +157,15 @@ export function* applySyncBatch(
   };
   const revisions: number[] = [];
   const moved: Move[] = [];
-  /** Of the records in the step at hand. */
-  let conflictBytes = 0;
   for (const { record, from } of changes.arrivals()) {
     // A record that was missing in a replaced log looks like a copy, because its stamp is below the known
     // ones.
     const wasMissing = from === 'copy' && replacements.has(record.container!.log) && !isInSink(sink, record);
-    if (from === 'new' || wasMissing) {
-      conflictBytes += sink.conflictBytes?.(record) ?? 0;
-      const inSteps = conflictBytes > limits.merge_at_once_bytes;
-      if (inSteps) yield* sink.prepareMerges?.(record) ?? [];
-      revisions.push(assignRevision(record));
-      if (inSteps) yield* sink.reportPreparedConflicts?.() ?? [];
-    } else if (from === 'copy') reportCopy(sink, record);
+    if (from === 'new' || wasMissing) revisions.push(assignRevision(record));
+    else if (from === 'copy') reportCopy(sink, record);
     else moved.push([from, record]);
     // A merge can take longer than a whole slice.
-    if (isStepOver(record) || record.writes.some((write) => write.hasMergeMetadata === true)) {
-      conflictBytes = 0;
-      yield;
-    }
+    if (isStepOver(record) || record.writes.some((write) => write.hasMergeMetadata === true)) yield;
   }
 
   const dropped = new StampOrder<DroppedWrites>(({ record }) => record);
@@ -200,10 +189,8 @@ export function* applySyncBatch(
   for (let next = dropped.next(); next !== undefined; next = dropped.next()) {
     const { record, writes: gone } = next;
     replaceCurrentCopy(sink, record, (one) => logs.findCopy(one, batch.retired));
-    const bytes = sink.dropBytes?.(record) ?? 0;
-    if (bytes > limits.merge_at_once_bytes) yield* sink.prepareDrop?.(record) ?? [];
     sink.dropped(record, gone);
-    if (isStepOver(record) || bytes > 0) yield;
+    if (isStepOver(record)) yield;
   }
   for (const [log, retirement] of batch.retired) {
     logs.retire(log, retirement);

@@ -77,12 +77,6 @@ export class TransactionWriter {
     return { revision: state.revisions.current, durable: groupCommit.request() };
   }
 
-  /** Steps that compare large objects ahead of `commit`; null if the writes are small. */
-  prepare(writes: readonly Write[]): Iterator<undefined, number> | null {
-    if (this.#isAlone) return null;
-    return this.#parts.sink.prepareMergeMetadata?.(writes, (stamp) => this.isKnownToAll(stamp)) ?? null;
-  }
-
   /** Whether a transaction is so large that it is applied in time slices. */
   isLarge(writes: readonly Write[]): boolean {
     return isLarge(writes, this.#largeCommitPorts.partLimits);

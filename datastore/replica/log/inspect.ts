@@ -11,19 +11,12 @@ import { decodeRecord } from './record.ts';
 import type { StoredRecord } from './record.ts';
 import type { Retirements } from './retirements.ts';
 import { incarnationOf, logName } from '../types.ts';
-import type { LogId } from '../types.ts';
 
 /** Decodes records as views into the update. Yjs would allocate a buffer for each, only to be inspected. */
 class ViewDecoder extends Y.UpdateDecoderV1 {
   override readBuf(): Uint8Array {
     return readVarUint8Array(this.restDecoder);
   }
-}
-
-/** Gets what is in an update, so that nobody has to decode it again to look at it. */
-export interface UpdateListener {
-  record(record: StoredRecord): void;
-  deletions(log: LogId, ranges: readonly ClockRange[]): void;
 }
 
 /** Finds a struct by its clock; undefined: it is not here yet. */
@@ -102,7 +95,6 @@ function writesKeyTwice({ writes }: StoredRecord): boolean {
 export function inspectUpdate(
   { log, fromClock, toClock, lamport, update }: LogUpdate,
   doc?: LogDoc,
-  listener?: UpdateListener,
   retired?: Retirements,
 ): number {
   const fail = (what: string): never => {
@@ -135,7 +127,6 @@ export function inspectUpdate(
       fail('contains a record above the stated Lamport counter');
     // Copies of other logs' records may have higher counters than this log.
     highest = Math.max(highest, record.lamport);
-    listener?.record(record);
   }
   if (at !== toClock) fail('ends at another clock than stated');
   for (const [deleted, ranges] of decoded.ds.clients) {
@@ -144,7 +135,6 @@ export function inspectUpdate(
     // Yjs sorts and joins them. Otherwise a few bytes could make this replica walk the whole log once more.
     if (ranges.some(({ clock }, i) => i > 0 && clock < ranges[i - 1]!.clock + ranges[i - 1]!.len))
       fail('has deletions that overlap or are not sorted');
-    listener?.deletions(log, ranges);
   }
   return highest;
 }

@@ -31,7 +31,7 @@ import type { ClockRange, Struct } from './items.ts';
 import { LogContents } from './log-contents.ts';
 import type { LogUpdate } from './log-update.ts';
 import { encodeUpdate, LogWalk } from './log-walk.ts';
-import { countWrites, hasCurrentDeletion } from './record.ts';
+import { countWrites } from './record.ts';
 import type { StoredRecord } from './record.ts';
 import { Retirements } from './retirements.ts';
 import { defaultLayout } from './segment.ts';
@@ -283,20 +283,6 @@ export class LogDoc {
       if (count >= max) break;
     }
     return count;
-  }
-
-  /** The records in these ranges that contain a current deletion. */
-  currentDeletionsIn(ranges: readonly ClockRange[]): StoredRecord[] {
-    const segments = new Set<Segment>();
-    const contents = new Set<Uint8Array | null>();
-    for (const struct of existingStructs(this.#structs, ranges)) {
-      const segment = this.#contents.segmentOf((struct as Y.Item).parent);
-      if (segment === undefined || segment.tombstones === 0) continue;
-      segments.add(segment);
-      contents.add(contentOf(struct));
-    }
-    const isFound = (record: StoredRecord) => contents.has(record.bytes) && hasCurrentDeletion(record);
-    return [...segments].flatMap(({ records }) => records.filter(isFound));
   }
 
   // ---- encoding

@@ -167,7 +167,7 @@ export function* cutDeletions(
 }
 
 /** Sorts ranges and joins those that touch or overlap. */
-export function mergeRanges(ranges: readonly ClockRange[]): ClockRange[] {
+function mergeRanges(ranges: readonly ClockRange[]): ClockRange[] {
   const out: { clock: number; len: number }[] = [];
   for (const { clock, len } of [...ranges].sort((a, b) => a.clock - b.clock)) {
     const last = out.at(-1);

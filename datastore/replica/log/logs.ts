@@ -2,11 +2,8 @@
 import type { Frame } from './frame.ts';
 import { FrameKind } from './frame.ts';
 import { inspectUpdate } from './inspect.ts';
-import type { UpdateListener } from './inspect.ts';
-import type { ClockRange } from './items.ts';
 import { LogDoc } from './log-doc.ts';
 import type { LogUpdate } from './log-update.ts';
-import { mergeRanges } from './log-walk.ts';
 import type { StoredRecord } from './record.ts';
 import { Retirements } from './retirements.ts';
 import type { Retirement } from './retirements.ts';
@@ -14,8 +11,6 @@ import type { LogLayout } from './segment.ts';
 import { compareStamps, logName, slotOf } from '../types.ts';
 import type { LogId } from '../types.ts';
 import type { LogPosition, Vector } from './vector.ts';
-
-type RecordListener = (record: StoredRecord, isRemoved: boolean) => void;
 
 /**
  * A peer holds more of a log that this disk wrote than the disk itself. So the disk is an old copy, and its
@@ -153,17 +148,11 @@ export class Logs implements ReadonlyLogs {
   /**
    * Decides whether a frame can be applied now (protocol rule 5). Applies nothing.
    * @param inspected the updates have been validated already
-   * @param onRecord otherwise gets each new record, and each removed one that has a current deletion
    * @returns the updates that contain something new; or `gap` if an update starts above what is held; or
    *   `waiting` if the frame depends on something that is neither held nor part of it
    * @throws MalformedError, StaleDiskError, CounterAheadError
    */
-  admit(
-    frame: Frame,
-    own: LogDoc,
-    inspected = false,
-    onRecord: RecordListener = () => {},
-  ): LogUpdate[] | 'gap' | 'waiting' {
+  admit(frame: Frame, own: LogDoc, inspected = false): LogUpdate[] | 'gap' | 'waiting' {
     this.#checkOwnLogs(frame, own);
     const clocks = new Map<LogId, number>();
     const clockOf = (log: LogId): number => clocks.get(log) ?? this.clock(log);
@@ -183,24 +172,8 @@ export class Logs implements ReadonlyLogs {
     for (const [log, { clock }] of frame.dependencies)
       if (!this.retired.has(log) && !frame.retired.has(log) && clockOf(log) < clock) return 'waiting';
     for (const [log, { at }] of frame.retired) if (!this.acceptsLamport(at)) throw new CounterAheadError(log);
-    if (!inspected) this.#inspectAll(updates, onRecord);
+    if (!inspected) for (const update of updates) this.inspect(update);
     return updates;
-  }
-
-  /** Walks each log at most once, although the updates of a faulty peer may all delete the same. */
-  #inspectAll(updates: readonly LogUpdate[], onRecord: RecordListener): void {
-    const deleted = new Map<LogId, (readonly ClockRange[])[]>();
-    const listener: UpdateListener = {
-      record: (record) => onRecord(record, false),
-      deletions(log, ranges) {
-        if (!deleted.has(log)) deleted.set(log, []);
-        deleted.get(log)!.push(ranges);
-      },
-    };
-    for (const update of updates) this.inspect(update, false, listener);
-    for (const [log, ranges] of deleted)
-      for (const record of this.docs.get(log)?.currentDeletionsIn(mergeRanges(ranges.flat())) ?? [])
-        onRecord(record, true);
   }
 
   /**
@@ -208,9 +181,9 @@ export class Logs implements ReadonlyLogs {
    * @param isRepair the copy of the log here may be damaged, so the update is not compared with it
    * @throws MalformedError, CounterAheadError
    */
-  inspect(update: LogUpdate, isRepair = false, listener?: UpdateListener): void {
+  inspect(update: LogUpdate, isRepair = false): void {
     const doc = isRepair ? undefined : this.docs.get(update.log);
-    if (!this.acceptsLamport(inspectUpdate(update, doc, listener, this.retired)))
+    if (!this.acceptsLamport(inspectUpdate(update, doc, this.retired)))
       throw new CounterAheadError(update.log);
   }
 

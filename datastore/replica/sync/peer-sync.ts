@@ -64,14 +64,9 @@ export class PeerSync {
     if (batches.pending !== null || this.#repairs > 0 || this.#extendsRemovedLog(frame)) return 'waiting';
     // The sender knows of retired logs that are unknown here. Anti-entropy transfers that knowledge.
     if (frame.newestRetirement > logs.retired.newest) return 'gap';
-    let conflictBytes = 0;
-    const updates = logs.admit(frame, state.ownLog, false, (record, isRemoved) => {
-      conflictBytes += batches.conflictBytes(record, isRemoved);
-    });
+    const updates = logs.admit(frame, state.ownLog);
     if (!Array.isArray(updates)) return updates;
     if (updates.length === 0) return 'known';
-    // A frame is applied in one turn. Anti-entropy brings the same records as a sync batch, which is not.
-    if (conflictBytes > limits.merge_at_once_bytes) return 'gap';
     let revisions: number[];
     try {
       revisions = state.applyUpdates(updates);

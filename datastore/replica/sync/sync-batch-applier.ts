@@ -29,7 +29,7 @@ import { deletedRanges, recordsIn } from '../log/inspect.ts';
 import type { LogUpdate } from '../log/log-update.ts';
 import type { Retirement } from '../log/retirements.ts';
 import type { LogLayout } from '../log/segment.ts';
-import type { LogId, LogRecord, RecordSink } from '../types.ts';
+import type { LogId, RecordSink } from '../types.ts';
 import { applySyncBatch } from '../commit/sync-batch.ts';
 import type { SyncBatch } from '../commit/sync-batch.ts';
 
@@ -48,8 +48,7 @@ const QUIET_ROUNDS = 3;
 /**
  * - applied: it contained something new.
  * - known: it contained nothing new, or it is a single frame of a removed member.
- * - gap: an update starts above what is held, and the missing part must be requested. Also a frame whose
- *   merges would take too long for one turn.
+ * - gap: an update starts above what is held, and the missing part must be requested.
  * - waiting: it must be applied later. Something that it depends on is missing, which anti-entropy will
  *   bring, or a sync batch or a repair is in progress. A batch of a removed member must come from another.
  */
@@ -144,12 +143,6 @@ export class SyncBatchApplier {
         this.#resumeWrites();
       }
     });
-  }
-
-  /** The work of merging if a record is added or removed now; see `RecordSink`. */
-  conflictBytes(record: LogRecord, isRemoved = false): number {
-    const { sink } = this.#ports;
-    return (isRemoved ? sink.dropBytes?.(record) : sink.conflictBytes?.(record)) ?? 0;
   }
 
   /** Completes what is partly applied synchronously, for a caller that cannot wait. */
@@ -266,26 +259,20 @@ export class SyncBatchApplier {
     for (const { update } of updates) bytes += update.length;
     if (bytes > segmentBytes * SMALL_SHARE) return false;
     let deleted = 0;
-    let dropBytes = 0;
     for (const update of updates) {
       const doc = this.#state.logs.docs.get(update.log);
       if (doc === undefined) continue;
-      const ranges = deletedRanges(update);
-      deleted += doc.countDeletions(ranges, segmentRecords);
+      deleted += doc.countDeletions(deletedRanges(update), segmentRecords);
       if (deleted >= segmentRecords) return false;
-      for (const record of doc.currentDeletionsIn(ranges)) dropBytes += this.conflictBytes(record, true);
     }
-    return dropBytes <= limits.merge_at_once_bytes && !this.#mayMergeMuch(updates);
+    return !this.#updatesLargeObjects(updates);
   }
 
-  /** Short values and deletions can meet large objects here. */
-  #mayMergeMuch(updates: readonly LogUpdate[]): boolean {
+  /** Short values can meet large objects here. Their merges add up, so each record needs a step of its own. */
+  #updatesLargeObjects(updates: readonly LogUpdate[]): boolean {
     let bytes = 0;
-    let conflictBytes = 0;
     for (const { update } of updates)
       for (const record of recordsIn(update, this.#state.logs.retired)) {
-        conflictBytes += this.conflictBytes(record);
-        if (conflictBytes > limits.merge_at_once_bytes) return true;
         const before = bytes;
         for (const write of record.writes)
           bytes += this.#ports.sink.mergeBytes?.(write, write.valueLength) ?? 0;

@@ -1,5 +1,4 @@
 /** The values that clients write under /registry/: they are decoded in order to merge them. */
-import { runAtOnce } from '../../../host/time-slices.ts';
 import { jsonToCbor } from '../../../merge/codec/json-to-cbor.ts';
 import { comparable, decode } from '../../../merge/codec/codec.ts';
 import { Merger } from '../../../merge/merger.ts';
@@ -48,7 +47,7 @@ export const objects: Parser = {
           heads.map((head) => merger.decode(head)),
           heads.map((head) => head.value),
         );
-        if (random.chance(0.3)) runAtOnce(merger.metadataForWriteOverMerge(result, value, isStable));
+        if (random.chance(0.3)) merger.metadataForWriteOverMerge(result, value, isStable);
         merger.isDifferentObject(heads[0]!, heads[1]!);
         return result.value === null ? 'deleted' : result.object === null ? 'opaque' : 'merged';
       },

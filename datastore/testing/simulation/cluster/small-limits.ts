@@ -17,7 +17,6 @@ const SMALL: readonly LimitValues[] = [
   { watch_fan_out_ms: 0 },
   { watch_crowd: 0 },
   { lease_expire_batch: 1, merge_batch: 1 },
-  { merge_at_once_bytes: 0 },
   { peer_buffer_bytes: 6_000, frame_wait_bytes: 1_000, push_batch_bytes: 500 },
   { answer_chunk_bytes: 700, answer_buffer_bytes: 1_500 },
   { small_cluster_members: 2 },

@@ -1,16 +1,14 @@
-/** The salvage of large objects does not block the replica. */
-import { afterEach, expect, jest, test } from '@jest/globals';
+/** The salvage of large objects. */
+import { expect, test } from '@jest/globals';
 import { removing } from '../membership/configuration.ts';
-import { Merger } from '../merge/merger.ts';
 import { configMap, SalvageCluster } from '../testing/salvage-cluster.ts';
-import { LONG_TEXT as text, slowDownDecoding } from '../testing/slow-decoding.ts';
 
-afterEach(() => void jest.restoreAllMocks());
+const text = 'x'.repeat(40_000);
 
 test.each([
   ['when they meet', false],
   ['in the snapshot of the directory', true],
-])('large siblings %s are merged in steps', async (_, inSnapshot) => {
+])('large siblings %s are merged', async (_, inSnapshot) => {
   const cluster = new SalvageCluster();
   await cluster.start();
   await cluster.write(0, configMap({ text }));
@@ -23,9 +21,7 @@ test.each([
   }
   await cluster.evict();
   await cluster.joinAgain();
-  const decoded = slowDownDecoding(cluster.clock);
   await cluster.salvage();
-  expect(decoded.inTurnMax).toBe(1);
   await cluster.serve();
   expect(cluster.data()).toEqual({ text, a: '1', b: '1' });
 });
@@ -42,20 +38,8 @@ async function withRetiredLog(): Promise<SalvageCluster> {
   return cluster;
 }
 
-test('the metadata of a large object that is created again is computed in steps', async () => {
+test('a large object of a retired log is created again', async () => {
   const cluster = await withRetiredLog();
-  const atOnce = jest.spyOn(Merger.prototype, 'metadataForWrite');
   await cluster.returnWithOldDisk();
-  expect(atOnce.mock.calls.length).toBe(0);
   expect(cluster.data()).toEqual({ text, more: text });
-});
-
-test('an error while the metadata of a salvaged object is computed does not end the replica', async () => {
-  const cluster = await withRetiredLog();
-  const inSteps = jest.spyOn(Merger.prototype, 'metadataForWriteInSteps').mockImplementation(() => {
-    throw new RangeError('Array buffer allocation failed');
-  });
-  await cluster.returnWithOldDisk();
-  expect(inSteps).toHaveBeenCalled();
-  expect([cluster.failures, cluster.data()]).toEqual([[], { text, more: text }]);
 });
