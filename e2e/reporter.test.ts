@@ -5,13 +5,15 @@ import { CRASH_EXIT_CODE, REPORTER_FLAGS, readResults } from './results.ts';
 import { run } from './support/process.ts';
 import { TempDir } from './support/temp.ts';
 
+const STEPS = import.meta.resolve('./support/steps.ts');
+
 /** Runs a suite as the runner does. Its timer stands for connections that are still open. */
 async function runSuite(body: string): Promise<{ code: number; stderr: string; results: string[] }> {
   await using dir = TempDir.create('reporter');
   writeFileSync(
     dir.join('suite.mjs'),
     `import assert from 'node:assert/strict';
-     import { concurrently, hasFailed, runOnly, skip, step } from '${import.meta.resolve('./support/steps.ts')}';
+     import { Skipped, check, concurrently, hasFailed, runOnly, skip, step } from '${STEPS}';
      setInterval(() => {}, 1000);
      ${body}
      process.exit();`,
@@ -33,19 +35,26 @@ test('a suite whose steps pass, are skipped or are left out ends with 0', async 
   const { code, results } = await runSuite(`
     runOnly('a|b');
     await skip('a', 'no root');
+    await step('aa', () => Promise.reject(new Skipped('no mounts')));
     await step('c', () => assert.fail());
     assert.equal(await step('b', () => 'remark'), true);
     assert.equal(hasFailed(), false);`);
-  assert.deepEqual({ code, results }, { code: 0, results: ['a skipped no root', 'b passed'] });
+  assert.deepEqual(
+    { code, results },
+    { code: 0, results: ['a skipped no root', 'aa skipped no mounts', 'b passed'] },
+  );
 });
 
 test('a failed step has a stack trace, the next one runs, and the last one is reported', async () => {
   const { code, stderr, results } = await runSuite(`
-    assert.equal(await step('a', function culprit() { assert.equal(1, 2, 'wrong'); }), false);
+    assert.equal(await step('a', function culprit() { assert.ok(false, 'wrong'); }), false);
     assert.equal(hasFailed(), true);
-    await step('b', () => {});
-    await step('c', () => Promise.reject(new Error('last')));`);
-  assert.deepEqual({ code, results }, { code: 1, results: ['a failed wrong', 'b passed', 'c failed last'] });
+    await check('b', () => []);
+    await check('c', async () => ['one', 'two']);`);
+  assert.deepEqual(
+    { code, results },
+    { code: 1, results: ['a failed wrong', 'b passed', 'c failed one two'] },
+  );
   assert.match(stderr, /at culprit .*suite\.mjs:\d+/);
 });
 

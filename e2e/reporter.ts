@@ -4,10 +4,13 @@
  */
 import { Transform } from 'node:stream';
 import type { TestEvent } from 'node:test/reporters';
-import { firstLine, writeResults } from './results.ts';
+import { writeResults } from './results.ts';
 import type { Result } from './results.ts';
 
 type Completion = Extract<TestEvent, { type: 'test:complete' }>['data'];
+
+/** The summary has a line for each failure, and the output of the suite has the rest. */
+const REASON_CHARACTERS = 500;
 
 const results: Result[] = [];
 /** The steps that are running, with the place of each in `results`. */
@@ -26,7 +29,8 @@ function outcomeOf({ name, skip, details }: Completion): Result {
   const seconds = details.duration_ms / 1000;
   if (details.error !== undefined) {
     const { cause = details.error } = details.error;
-    const reason = firstLine(cause instanceof Error ? cause.message : String(cause));
+    const message = cause instanceof Error ? cause.message : String(cause);
+    const reason = message.replace(/\s+/g, ' ').slice(0, REASON_CHARACTERS);
     return { suite: '', name, status: 'failed', reason, seconds };
   }
   if (skip !== undefined) return { suite: '', name, status: 'skipped', reason: String(skip), seconds };

@@ -84,7 +84,7 @@ export function fromJest(text: string, suite: string, root: string): Result[] {
   });
 }
 
-export const firstLine = (text: string): string => text.trim().split('\n')[0] ?? '';
+const firstLine = (text: string): string => text.trim().split('\n')[0] ?? '';
 
 const ERROR_CHARACTERS = 1_500;
 

@@ -5,6 +5,7 @@ import { planReplicas } from '../../datastore/admin/dev.ts';
 import { ControlPlane } from '../kubernetes/control-plane.ts';
 import { deployment } from '../robustness/merge-tables/shared.ts';
 import { ROOT } from '../support/edgestore.ts';
+import { fetch } from '../support/fetch.ts';
 import { Cluster } from '../support/member.ts';
 import { freePort } from '../support/ports.ts';
 import { Program, run } from '../support/process.ts';

@@ -3,6 +3,7 @@
  * cut. The nodes and controllers of a cell use the apiserver of that cell.
  */
 import { edgestoreCluster } from '../support/edgestore.ts';
+import { fetch } from '../support/fetch.ts';
 import type { Cluster, EtcdLike } from '../support/member.ts';
 import type { TempDir } from '../support/temp.ts';
 import { secondsUntil } from '../support/until.ts';

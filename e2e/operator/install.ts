@@ -1,5 +1,6 @@
 /** Installs EdgeStore on a cluster as a user would. */
 import { setTimeout as sleep } from 'node:timers/promises';
+import { fetch } from '../support/fetch.ts';
 import type { RealCluster } from './real-cluster.ts';
 import { DeployedStore } from './store.ts';
 import type { Pod } from './store.ts';

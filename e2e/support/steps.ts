@@ -9,6 +9,7 @@
  * A failed step sets the exit code, and the next step runs. A suite that leaves connections open ends with
  * `process.exit()`. Under `npm run e2e`, e2e/reporter.ts collects the results.
  */
+import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { TestContext, TestOptions } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
@@ -21,6 +22,11 @@ for (const event of ['uncaughtException', 'unhandledRejection'] as const) {
     process.exit(CRASH_EXIT_CODE);
   });
 }
+
+const PROBLEMS_SHOWN = 50;
+
+/** Thrown by a step that finds that it cannot run on this machine, with the reason. */
+export class Skipped extends Error {}
 
 let only: RegExp | undefined;
 /** The test that `concurrently` has opened. */
@@ -43,6 +49,7 @@ async function run(
       await work(context);
       hasPassed = true;
     } catch (error) {
+      if (error instanceof Skipped) return context.skip(error.message);
       // `node:test` does both only at a natural end, which a suite that exits or is killed never reaches.
       console.error(error);
       process.exitCode = 1;
@@ -71,9 +78,20 @@ export async function step(
   });
 }
 
+/** A step for checks that go on after a problem and list them all. It passes if the list is empty. */
+export function check(
+  name: string,
+  findProblems: () => Promise<readonly string[]> | readonly string[],
+): Promise<boolean> {
+  return step(name, async () => {
+    const problems = await findProblems();
+    if (problems.length > 0) assert.fail(problems.slice(0, PROBLEMS_SHOWN).join('\n'));
+  });
+}
+
 /** Reports a step that cannot run on this machine. */
 export async function skip(name: string, reason: string): Promise<void> {
-  await run(name, { skip: reason }, () => Promise.resolve());
+  await run(name, { skip: reason || true }, () => Promise.resolve());
 }
 
 /** Lets the steps that `work` starts run at the same time. `work` must await them all. */

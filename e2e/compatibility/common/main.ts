@@ -10,9 +10,8 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { parseArgs } from 'node:util';
-import { writeResults } from '../../results.ts';
-import type { Result } from '../../results.ts';
 import { ROOT } from '../../support/edgestore.ts';
+import { check, skip } from '../../support/steps.ts';
 import { TempDir } from '../../support/temp.ts';
 import { compare, readExpected, updateExpected } from './expected.ts';
 import type { Expectations } from './expected.ts';
@@ -61,25 +60,15 @@ function printResult(test: string, results: readonly TestResult[]): void {
   }
 }
 
-/** Converts the results for e2e/main.ts. Tests that are expected to fail count as skipped. */
-function toResults(results: readonly TestResult[], expected: Expectations): Result[] {
-  return results
-    .filter((result) => !result.name.includes('/'))
-    .map((top) => {
-      const own = results.filter(
-        (result) => result.name === top.name || result.name.startsWith(`${top.name}/`),
-      );
-      const { regressions } = compare(expected, own);
-      const known = own.find((result) => result.status === 'fail') ?? top;
-      const skipped = { status: 'skipped', reason: expected[known.name]?.reason ?? top.reason } as const;
-      const outcome =
-        regressions.length > 0
-          ? ({ status: 'failed', reason: regressions.join('; ') } as const)
-          : top.status === 'pass'
-            ? ({ status: 'passed', reason: '' } as const)
-            : skipped;
-      return { suite: 'etcd-suite', name: top.name, seconds: top.seconds, ...outcome };
-    });
+/** Makes a step of each top-level test. Those that are expected to fail count as skipped. */
+async function reportSteps(results: readonly TestResult[], expected: Expectations): Promise<void> {
+  for (const top of results.filter((result) => !result.name.includes('/'))) {
+    const own = results.filter(({ name }) => name === top.name || name.startsWith(`${top.name}/`));
+    const { regressions } = compare(expected, own);
+    const known = own.find((result) => result.status === 'fail') ?? top;
+    if (regressions.length > 0 || top.status === 'pass') await check(top.name, () => regressions);
+    else await skip(top.name, expected[known.name]?.reason ?? top.reason);
+  }
 }
 
 async function main(): Promise<number> {
@@ -107,7 +96,7 @@ async function main(): Promise<number> {
   });
   const expected = readExpected(tests)[target] ?? {};
   const comparison = compare(expected, results);
-  writeResults(toResults(results, expected));
+  await reportSteps(results, expected);
   for (const name of comparison.improvements) console.log(`IMPROVED (passes now; use --update): ${name}`);
   for (const line of comparison.regressions) console.log(`REGRESSION ${line}`);
   for (const name of comparison.unexplained) console.log(`UNEXPLAINED expected failure: ${name}`);

@@ -1,4 +1,5 @@
 /** Compares the JSON gateway's responses on all its routes, field by field, with fixed requests. */
+import { fetch } from '../../support/fetch.ts';
 import type { Plain } from './plain.ts';
 import { difference } from './plain.ts';
 

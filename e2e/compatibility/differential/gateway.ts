@@ -1,4 +1,5 @@
 /** Sends the same requests to the JSON gateway. */
+import { fetch } from '../../support/fetch.ts';
 import type { Call } from './client.ts';
 import type { Plain } from './plain.ts';
 import { plain } from './plain.ts';

@@ -8,12 +8,12 @@
  * Each of the K seeds from N on runs with two new servers. If there is a difference, it prints the seed and a
  * minimal sequence of operations that shows it, and exits with 1.
  */
+import assert from 'node:assert/strict';
 import { parseArgs } from 'node:util';
-import { writeResults } from '../../results.ts';
-import type { Result } from '../../results.ts';
 import { edgestoreCluster } from '../../support/edgestore.ts';
 import { etcdCluster } from '../../support/etcd.ts';
 import type { Cluster, ClusterOptions, EtcdLike } from '../../support/member.ts';
+import { step } from '../../support/steps.ts';
 import { TempDir } from '../../support/temp.ts';
 import { compareRoutes } from './gateway-routes.ts';
 import { describe } from './operations.ts';
@@ -92,49 +92,28 @@ async function report(seed: number, finding: Finding): Promise<void> {
   console.log(`  subject:   ${JSON.stringify(least.answers[1])}`);
 }
 
-const results: Result[] = [];
-const routesStarted = performance.now();
-const routesDifference = await onFreshServers((reference, subject) =>
-  compareRoutes(reference.endpoint, subject.endpoint),
-);
-results.push({
-  suite: 'compatibility/differential',
-  name: 'all routes of the JSON gateway',
-  status: routesDifference === undefined ? 'passed' : 'failed',
-  reason: routesDifference ?? '',
-  seconds: (performance.now() - routesStarted) / 1000,
-});
-writeResults(results);
-console.log(`JSON gateway: ${routesDifference ?? 'no difference'}`);
-for (let seed = firstSeed; seed < firstSeed + Number(values.seeds); seed++) {
-  const started = performance.now();
-  const counts = new Map<string, number>();
-  const name = `seed ${seed}, ${values.ops} operations`;
-  const finding = await onFreshServers((reference, subject) =>
-    compareRandom(reference, subject, seed, Number(values.ops), (operation) => {
-      counts.set(operation.call, (counts.get(operation.call) ?? 0) + 1);
-      if (values.verbose) console.log(describe(operation));
-    }),
+await step('all routes of the JSON gateway', async () => {
+  const difference = await onFreshServers((reference, subject) =>
+    compareRoutes(reference.endpoint, subject.endpoint),
   );
-  const seconds = (performance.now() - started) / 1000;
-  results.push({
-    suite: 'compatibility/differential',
-    name,
-    status: finding === undefined ? 'passed' : 'failed',
-    reason: finding?.difference ?? '',
-    seconds,
-  });
-  writeResults(results);
-  if (finding === undefined) {
-    const kinds = [...counts].sort((a, b) => b[1] - a[1]).map(([call, count]) => `${count} ${call}`);
-    console.log(
-      `seed ${seed}: no difference, ${values.ops} operations in ${seconds.toFixed(0)} s ` +
-        `(${kinds.join(', ')})`,
+  if (difference !== undefined) assert.fail(difference);
+});
+for (let seed = firstSeed; seed < firstSeed + Number(values.seeds); seed++) {
+  await step(`seed ${seed}, ${values.ops} operations`, async () => {
+    const counts = new Map<string, number>();
+    const finding = await onFreshServers((reference, subject) =>
+      compareRandom(reference, subject, seed, Number(values.ops), (operation) => {
+        counts.set(operation.call, (counts.get(operation.call) ?? 0) + 1);
+        if (values.verbose) console.log(describe(operation));
+      }),
     );
-  } else {
-    await report(seed, finding);
-  }
+    if (finding !== undefined) {
+      await report(seed, finding);
+      assert.fail(finding.difference);
+    }
+    return [...counts]
+      .sort((a, b) => b[1] - a[1])
+      .map(([call, count]) => `${count} ${call}`)
+      .join(', ');
+  });
 }
-const failed = results.filter((result) => result.status === 'failed').length;
-console.log(failed === 0 ? 'no difference' : `${failed} of ${results.length} runs have a difference`);
-process.exitCode = failed === 0 ? 0 : 1;

@@ -6,12 +6,13 @@
  * accepted.json lists tests that may fail, with the reasons. If one of them passes, the run fails, so that
  * the list stays correct.
  */
+import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import { countLine, writeResults } from '../../results.ts';
-import type { Result } from '../../results.ts';
 import { edgestoreCluster } from '../../support/edgestore.ts';
+import { fetch } from '../../support/fetch.ts';
 import { run } from '../../support/process.ts';
+import { check, step } from '../../support/steps.ts';
 import { TempDir } from '../../support/temp.ts';
 import { tool } from '../../tools/tools.ts';
 import { parseReport } from './report.ts';
@@ -49,38 +50,16 @@ const { stdout, stderr } = await run(
 
 const tests = parseReport(readFileSync(report, 'utf8'));
 if (tests.length < 100) throw new Error(`h2spec ran only ${tests.length} tests:\n${stdout}${stderr}`);
-const results = tests.map(({ name, failure, seconds }): Result => {
-  const reason = accepted[name];
-  const result = { suite: 'compatibility/http2', name, seconds };
-  if (reason === undefined)
-    return { ...result, status: failure === '' ? 'passed' : 'failed', reason: failure };
-  return {
-    ...result,
-    status: failure === '' ? 'failed' : 'passed',
-    reason: failure === '' ? 'the test passes, so it must be removed from accepted.json' : '',
-  };
-});
-for (const name of Object.keys(accepted)) {
-  if (!tests.some((test) => test.name === name))
-    results.push({
-      suite: 'compatibility/http2',
-      name,
-      status: 'failed',
-      reason: 'accepted.json lists this test, but it does not exist',
-      seconds: 0,
-    });
+for (const { name, failure } of tests) {
+  await step(name, () => {
+    if (accepted[name] === undefined) assert.equal(failure, '');
+    else assert.notEqual(failure, '', 'the test passes, so it must be removed from accepted.json');
+  });
 }
-// The process must not have been restarted.
-const alive = (await fetch(`${member.endpoint}/health`)).ok && member.pid === pid;
-results.push({
-  suite: 'compatibility/http2',
-  name: 'the server is still running and healthy',
-  status: alive ? 'passed' : 'failed',
-  reason: alive ? '' : 'it is not',
-  seconds: 0,
+await check('all tests of accepted.json exist', () =>
+  Object.keys(accepted).filter((name) => !tests.some((test) => test.name === name)),
+);
+await step('the server is still running and healthy', async () => {
+  assert.equal((await fetch(`${member.endpoint}/health`)).status, 200);
+  assert.equal(member.pid, pid);
 });
-for (const { name, status, reason } of results)
-  if (status === 'failed') console.log(`failed: ${name}: ${reason}`);
-console.log(`h2spec: ${countLine(results)}, including ${Object.keys(accepted).length} accepted failures`);
-writeResults(results);
-process.exitCode = results.some(({ status }) => status === 'failed') ? 1 : 0;

@@ -5,6 +5,7 @@ import { once } from 'node:events';
 import * as pb from '../../../datastore/api/generated/etcdserverpb/rpc.ts';
 import { Rpc } from '../../robustness/shared/rpc.ts';
 import { edgestoreCluster } from '../../support/edgestore.ts';
+import { fetch } from '../../support/fetch.ts';
 import type { EtcdLike } from '../../support/member.ts';
 import { TempDir } from '../../support/temp.ts';
 import { until } from '../../support/until.ts';

@@ -8,6 +8,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { edgestoreCluster, edgestoreMain } from '../../support/edgestore.ts';
 import { etcdCluster } from '../../support/etcd.ts';
+import { fetch } from '../../support/fetch.ts';
 import type { Cluster, EtcdLike } from '../../support/member.ts';
 import { run } from '../../support/process.ts';
 import { runOnly, step } from '../../support/steps.ts';

@@ -4,6 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { parseExposition } from '../../../datastore/admin/exposition.ts';
 import { decode } from '../../../datastore/merge/codec/codec.ts';
 import { nodeAt } from '../../../datastore/merge/tree.ts';
+import { fetch } from '../../support/fetch.ts';
 import { until } from '../../support/until.ts';
 import type { Cell, Cells } from '../cells.ts';
 import { definition } from '../merge/custom.ts';

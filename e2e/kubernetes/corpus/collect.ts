@@ -1,5 +1,6 @@
 /** Has a real apiserver store an object of every kind, and reads the stored values. */
 import { edgestoreCluster } from '../../support/edgestore.ts';
+import { fetch } from '../../support/fetch.ts';
 import { TempDir } from '../../support/temp.ts';
 import { ControlPlane } from '../control-plane.ts';
 import { createAll, Discovery, objects } from './objects.ts';

@@ -12,64 +12,46 @@ import { decode, encode } from '../../../datastore/merge/codec/codec.ts';
 import { corpusPath, writeCorpus } from '../../../datastore/merge/testing/corpus.ts';
 import { kubernetes } from '../../../hack/generate/kubernetes/generator.ts';
 import { stale } from '../../../hack/generate/main.ts';
-import { writeResults, type Result } from '../../results.ts';
-import { collect, formats, type Format, type Stored } from './collect.ts';
+import { check } from '../../support/steps.ts';
+import { collect, formats, type Stored } from './collect.ts';
 
 const { values: flags } = parseArgs({ options: { write: { type: 'boolean', default: false } } });
 
 /** The apiserver always stores these as JSON: custom resources, definitions and API services. */
 const alwaysJson = /^\/registry\/(apiextensions\.k8s\.io|apiregistration\.k8s\.io|example\.test)\//;
 
-const results: Result[] = [];
 const kept = new Map<string, Buffer>();
 for (const format of formats) {
-  const from = Date.now();
-  const { stored, missing } = await collect(format);
-  const problems = missing.map((kind) => `no object of ${kind}`);
-  const kinds = new Map<string, Stored>();
-  for (const { key, value } of stored) {
-    const object = decode(value);
-    if (object === null)
-      problems.push(`${key} cannot be decoded: ${value.subarray(0, 40).toString('latin1')}`);
-    else if (!value.equals(encode(object))) problems.push(`${key} is encoded to other bytes`);
-    else {
-      if (object.format !== (alwaysJson.test(key) ? 'json' : format))
-        problems.push(`${key} is stored as ${object.format}`);
-      const kind = `${object.format} ${object.apiVersion} ${object.kind}`;
-      if (value.length > (kinds.get(kind)?.value.length ?? 0)) kinds.set(kind, { key, value });
-    }
-  }
-  for (const [kind, { value }] of kinds) kept.set(kind, value);
-  console.log(`${format}: ${stored.length} values of ${kinds.size} kinds, ${problems.length} problems`);
-  for (const problem of problems) console.log(`PROBLEM: ${problem}`);
-  results.push({
-    suite: 'kubernetes/corpus',
-    name: nameOf(format),
-    status: problems.length === 0 ? 'passed' : 'failed',
-    reason: problems.slice(0, 5).join('; '),
-    seconds: (Date.now() - from) / 1000,
-  });
+  await check(
+    `every value that kube-apiserver stores as ${format} is encoded to the same bytes`,
+    async () => {
+      const { stored, missing } = await collect(format);
+      const problems = missing.map((kind) => `no object of ${kind}`);
+      const kinds = new Map<string, Stored>();
+      for (const { key, value } of stored) {
+        const object = decode(value);
+        if (object === null)
+          problems.push(`${key} cannot be decoded: ${value.subarray(0, 40).toString('latin1')}`);
+        else if (!value.equals(encode(object))) problems.push(`${key} is encoded to other bytes`);
+        else {
+          if (object.format !== (alwaysJson.test(key) ? 'json' : format))
+            problems.push(`${key} is stored as ${object.format}`);
+          const kind = `${object.format} ${object.apiVersion} ${object.kind}`;
+          if (value.length > (kinds.get(kind)?.value.length ?? 0)) kinds.set(kind, { key, value });
+        }
+      }
+      for (const [kind, { value }] of kinds) kept.set(kind, value);
+      console.log(`${format}: ${stored.length} values of ${kinds.size} kinds, ${problems.length} problems`);
+      return problems;
+    },
+  );
 }
 
-function nameOf(format: Format): string {
-  return `every value that kube-apiserver stores as ${format} is encoded to the same bytes`;
-}
-
-const from = Date.now();
-const differing = stale(kubernetes());
-if (differing.length > 0)
-  console.log(`PROBLEM: out of date, run "npm run generate": ${differing.join(', ')}`);
-results.push({
-  suite: 'kubernetes/corpus',
-  name: 'the generated table of kinds is up to date',
-  status: differing.length === 0 ? 'passed' : 'failed',
-  reason: differing.join(', '),
-  seconds: (Date.now() - from) / 1000,
-});
+await check('the generated table of kinds is up to date', () =>
+  stale(kubernetes()).map((path) => `${path} is out of date; run "npm run generate"`),
+);
 
 if (flags.write) {
   writeCorpus(kept);
   console.log(`${kept.size} values written to ${corpusPath}`);
 }
-writeResults(results);
-process.exitCode = results.every((result) => result.status === 'passed') ? 0 : 1;

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { load } from 'js-yaml';
-import { secondsUntil } from '../../support/until.ts';
+import { until } from '../../support/until.ts';
 import { KubeError, type KubeApi, type KubeObject } from '../kube-api.ts';
 
 /** In an order in which they can be created. */
@@ -74,7 +74,7 @@ export async function createAll(api: KubeApi, discovery: Discovery): Promise<voi
   // repeated.
   let waiting = objects();
   const failures = new Map<KubeObject, string>();
-  await secondsUntil('all objects are created', 20, async () => {
+  await until('all objects are created', 20, async () => {
     failures.clear();
     for (const object of waiting)
       await create(api, discovery, object).catch((error: unknown) => failures.set(object, String(error)));

@@ -9,10 +9,9 @@
  */
 import { parseArgs } from 'node:util';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { writeResults } from '../../results.ts';
 import { edgestoreCluster } from '../../support/edgestore.ts';
+import { check } from '../../support/steps.ts';
 import { TempDir } from '../../support/temp.ts';
-import { secondsUntil } from '../../support/until.ts';
 import { ControlPlane } from '../control-plane.ts';
 import { Informer, listableResources } from '../informer.ts';
 import { createDeployment, createNodes, rolledOut, setImage } from '../scenario.ts';
@@ -27,8 +26,6 @@ const { values } = parseArgs({
 });
 const pods = Number(values.pods);
 const pauseMs = Number(values.interval) * Number(values.intervals) * 1000;
-const problems: string[] = [];
-const started = Date.now();
 
 await using dir = TempDir.create('failover');
 await using store = await edgestoreCluster({ dir, members: 3 });
@@ -51,49 +48,27 @@ for (const informer of informers) informer.run();
 console.log(`${informers.length} informers`);
 
 /** Rolls out new images while compactions happen, then checks every informer. */
-async function workAndCompare(where: string, round: number): Promise<void> {
+async function workAndCompare(round: number): Promise<string[]> {
   const end = Date.now() + pauseMs;
   for (let change = 0; Date.now() < end || change === 0; change++) {
     await setImage(plane.api, 'failover', 'web', `example.test/app:${round}-${change}`);
     await rolledOut(plane.api, 'failover', 'web', pods, 120);
     await sleep(1_000);
   }
-  // Some objects, such as leases, change all the time. So an informer only has to equal a list once.
-  for (const informer of informers) {
-    let differences: string[] = [];
-    await secondsUntil(
-      `the informer of ${informer.path} equals a new list`,
-      60,
-      async () => (differences = await informer.compare()).length === 0,
-    ).catch(() => problems.push(...differences.slice(0, 5)));
-    problems.push(...informer.anomalies.splice(0));
-  }
-  problems.push(...plane.ended().map((text) => `${where}: ${text}`));
-  console.log(`${where}: compared all informers, ${problems.length} problems`);
+  return [...(await Informer.compareAll(informers, 60)), ...plane.ended()];
 }
 
-await workAndCompare('on the first replica', 1);
-await first.kill();
-console.log(
-  `killed the first replica; apiserver ready on the second after ${await plane.moveTo(second.endpoint)} s`,
-);
-await workAndCompare('on the second replica', 2);
-await first.start();
-await second.kill();
-console.log(
-  `killed the second replica; apiserver ready on the third after ${await plane.moveTo(third.endpoint)} s`,
-);
-await workAndCompare('on the third replica', 3);
+await check('on the first replica, every informer equals a new list', () => workAndCompare(1));
+await check('after the first replica is killed, the same holds on the second', async () => {
+  await first.kill();
+  console.log(`apiserver ready after ${await plane.moveTo(second.endpoint)} s`);
+  return workAndCompare(2);
+});
+await check('after the second replica is killed, the same holds on the third', async () => {
+  await first.start();
+  await second.kill();
+  console.log(`apiserver ready after ${await plane.moveTo(third.endpoint)} s`);
+  return workAndCompare(3);
+});
 
 for (const informer of informers) await informer.stop();
-for (const problem of problems) console.log(`PROBLEM: ${problem}`);
-writeResults([
-  {
-    suite: 'kubernetes/failover',
-    name: 'after an apiserver moves to another replica, every informer equals a new list',
-    status: problems.length === 0 ? 'passed' : 'failed',
-    reason: problems.slice(0, 5).join('; '),
-    seconds: (Date.now() - started) / 1000,
-  },
-]);
-process.exitCode = problems.length === 0 ? 0 : 1;

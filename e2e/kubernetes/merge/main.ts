@@ -10,8 +10,8 @@
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
-import { writeResults, type Result } from '../../results.ts';
 import { run } from '../../support/process.ts';
+import { check, step } from '../../support/steps.ts';
 import { TempDir } from '../../support/temp.ts';
 import { until } from '../../support/until.ts';
 import { tool } from '../../tools/tools.ts';
@@ -30,23 +30,6 @@ const { values: flags } = parseArgs({
 });
 const page = new URL('../../../docs/merging-pairs.md', import.meta.url);
 const subjects: readonly Subject[] = [deployments, recipes];
-const results: Result[] = [];
-
-/** Runs a check and records the problems that it returns. */
-async function step(name: string, work: () => Promise<string[]>): Promise<void> {
-  const from = Date.now();
-  const problems = await work().catch((error: unknown) => [String(error)]);
-  for (const problem of problems) console.log(`PROBLEM: ${name}: ${problem}`);
-  const seconds = (Date.now() - from) / 1000;
-  console.log(`${problems.length === 0 ? 'ok' : 'FAILED'}: ${name} (${seconds.toFixed(1)} s)`);
-  results.push({
-    suite: 'kubernetes/merge',
-    name,
-    status: problems.length === 0 ? 'passed' : 'failed',
-    reason: problems.slice(0, 5).join('; '),
-    seconds,
-  });
-}
 
 /** The results of each kind. */
 type Outcomes = ReadonlyMap<Subject, readonly PairResult[]>;
@@ -75,7 +58,7 @@ async function merging(): Promise<Outcomes> {
   cells.heal();
   const found = new Map<Subject, readonly PairResult[]>();
   await forEach((subject) =>
-    step(`both apiservers serve the same ${subject.resource}, with the edits of both sides`, async () => {
+    check(`both apiservers serve the same ${subject.resource}, with the edits of both sides`, async () => {
       const those = await waitForOutcomes(cells, subject);
       found.set(subject, those);
       return unexpectedOutcomes(subject, those);
@@ -84,25 +67,24 @@ async function merging(): Promise<Outcomes> {
   await step('the replicas hold the same bytes', async () => {
     for (const prefix of ['/registry/deployments/', '/registry/pairs.example.test/'])
       await cells.converged(prefix, 60);
-    return [];
   });
-  await step('objects created with the same names on both sides all come from one side', () =>
+  await check('objects created with the same names on both sides all come from one side', () =>
     checkCreations(cells),
   );
-  await step('kubectl replace --dry-run=server accepts every merged object', async () =>
+  await check('kubectl replace --dry-run=server accepts every merged object', async () =>
     (
       await Promise.all(cells.cells.flatMap((cell) => subjects.map((subject) => replace(dir, cell, subject))))
     ).flat(),
   );
-  await step('every informer equals a new list', () => Informer.compareAll(informers, 60));
+  await check('every informer equals a new list', () => Informer.compareAll(informers, 60));
   cells.a.plane.startControllers();
-  await step('controllers settle: status equals specification, and nothing changes any more', () =>
+  await check('controllers settle: status equals specification, and nothing changes any more', () =>
     waitUntilSettled(cells, deployments.namespace),
   );
-  await step('the garbage collector deletes only the dependents of objects that lost their names', () =>
+  await check('the garbage collector deletes only the dependents of objects that lost their names', () =>
     checkGarbageCollection(cells),
   );
-  await step('after that, every informer equals a new list', () => Informer.compareAll(informers, 60));
+  await check('after that, every informer equals a new list', () => Informer.compareAll(informers, 60));
   await Promise.all(informers.map((informer) => informer.stop()));
   return found;
 }
@@ -143,7 +125,7 @@ async function whole(): Promise<Outcomes> {
 const byField: Outcomes = flags.only === 'whole' ? new Map() : await merging();
 let byObject: Outcomes = new Map();
 if (flags.only !== 'merge') {
-  await step('without merging, more edits are lost', async () => {
+  await check('without merging, more edits are lost', async () => {
     byObject = await whole();
     if (flags.only === 'whole') return [];
     return subjects
@@ -163,11 +145,9 @@ for (const { subject, ...of } of found)
   );
 if (flags.write) writeFileSync(page, markdown(found));
 else if (flags.only === undefined) {
-  await step('docs/merging-pairs.md is up to date', () =>
+  await check('docs/merging-pairs.md is up to date', () =>
     Promise.resolve(
       readFileSync(page, 'utf8') === markdown(found) ? [] : ['it is not; run this test with --write'],
     ),
   );
 }
-writeResults(results);
-process.exitCode = results.every((result) => result.status === 'passed') ? 0 : 1;

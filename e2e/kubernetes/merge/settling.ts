@@ -3,7 +3,7 @@
  * written any more.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { secondsUntil } from '../../support/until.ts';
+import { until } from '../../support/until.ts';
 import type { Cells } from '../cells.ts';
 import type { KubeApi, KubeObject } from '../kube-api.ts';
 
@@ -92,7 +92,7 @@ const differing = (before: ReadonlyMap<string, string>, after: ReadonlyMap<strin
  */
 export async function waitUntilSettled(cells: Cells, namespace: string): Promise<string[]> {
   let problems: string[] = [];
-  await secondsUntil('all workloads are settled', 120, async () => {
+  await until('all workloads are settled', 120, async () => {
     problems = (
       await Promise.all(
         cells.cells.map(async ({ name, api }) =>

@@ -8,8 +8,9 @@
  *
  * The controllers are real and run with short timeouts. KWOK simulates nodes and pods.
  */
+import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { writeResults, type Result } from '../../results.ts';
+import { check, step } from '../../support/steps.ts';
 import { TempDir } from '../../support/temp.ts';
 import { secondsUntil, until } from '../../support/until.ts';
 import { Audit } from '../audit.ts';
@@ -40,24 +41,6 @@ const elections = [
   '--leader-elect-renew-deadline=4s',
   '--leader-elect-retry-period=1s',
 ];
-const results: Result[] = [];
-
-/** Runs a check and records the problems that it returns. */
-async function step(name: string, work: () => Promise<string[]>): Promise<void> {
-  const from = Date.now();
-  const problems = await work().catch((error: unknown) => [String(error)]);
-  for (const problem of problems) console.log(`PROBLEM: ${name}: ${problem}`);
-  const seconds = (Date.now() - from) / 1000;
-  console.log(`${problems.length === 0 ? 'ok' : 'FAILED'}: ${name} (${seconds.toFixed(1)} s)`);
-  results.push({
-    suite: 'kubernetes/partition',
-    name,
-    status: problems.length === 0 ? 'passed' : 'failed',
-    reason: problems.slice(0, 5).join('; '),
-    seconds,
-  });
-  writeResults(results);
-}
 
 await using dir = TempDir.create('partition');
 const audits = new Map(['a', 'b'].map((cell) => [cell, new Audit(dir.join(`audit-${cell}.log`))]));
@@ -116,7 +99,6 @@ await step('each side replaces the pods that were deleted there', async () => {
   await until('each side has three running pods', 90, () =>
     both(async (cell) => (await podsOf(cell.api, 'web')).filter(isLive).length >= 3),
   );
-  return [];
 });
 
 /**
@@ -148,7 +130,7 @@ const tooFew = (fewest: ReadonlyMap<Cell, number>): string[] =>
 
 const fewestWeb = watchFewest('web');
 const other = (cell: Cell): string => (cell === cells.a ? 'b' : 'a');
-await step('each side evicts pods from the unreachable nodes, except those that tolerate it', async () => {
+await check('each side evicts pods from the unreachable nodes, except those that tolerate it', async () => {
   await until('the nodes of the other side are not ready', 90, () =>
     both(async (cell) => {
       const list = await nodes(cell);
@@ -161,21 +143,18 @@ await step('each side evicts pods from the unreachable nodes, except those that 
   const ending = (await podsOf(cells.a.api, 'edge')).filter((pod) => !isLive(pod));
   return ending.map((pod) => `${pod.metadata.name} was evicted in spite of its toleration`);
 });
-await step('while the link is cut, each side always has enough pods', async () => tooFew(await fewestWeb()));
+await check('while the link is cut, each side always has enough pods', async () => tooFew(await fewestWeb()));
 const editing = editWorkloads(cells.a.api, cells.b.api);
 await step('while the link is cut, each side can edit, roll out and replace workloads', () =>
-  editing.then(() => []),
+  editing.then(() => undefined),
 );
 // If that has failed, the suite ends here: the other checks depend on it.
 const [{ set: setA, setPods: podsA, statefulPod: idA }, { set: setB, setPods: podsB, statefulPod: idB }] =
   await editing;
-await step('while the link is cut, each side has its own pod of a StatefulSet', () =>
-  Promise.resolve(
-    idA.metadata.name === idB.metadata.name && idA.metadata.uid !== idB.metadata.uid
-      ? []
-      : ['both sides have the same pod'],
-  ),
-);
+await step('while the link is cut, each side has its own pod of a StatefulSet', () => {
+  assert.equal(idA.metadata.name, idB.metadata.name);
+  assert.notEqual(idA.metadata.uid, idB.metadata.uid);
+});
 const fewestRolled = watchFewest('rolled');
 const seen = await Promise.all(
   cells.cells.map(async (cell) => (await podsOf(cell.api, 'web')).filter(isLive).length),
@@ -200,10 +179,9 @@ await step('after healing, both sides have the same pods, exactly as many as spe
       return Date.now() - since > RESTS_MS;
     },
   );
-  console.log(`settled after ${(seconds - RESTS_MS / 1_000).toFixed(1)} s`);
-  return [];
+  return `settled after ${(seconds - RESTS_MS / 1_000).toFixed(1)} s`;
 });
-await step(
+await check(
   'a Deployment has the new image of one side, and the replicas and label of the other',
   async () => {
     const { metadata, spec } = (await cells.b.api.get(`${deployments}/edited`)) as KubeObject & {
@@ -223,7 +201,7 @@ await step(
     return found === '4,example.test/c:2,b,example.test/c:2' ? [] : [`found ${found}`];
   },
 );
-await step(
+await check(
   'one of two ReplicaSets with the same name remains with its pods, the pods of the other are deleted',
   async () => {
     const fewest = await fewestRolled();
@@ -269,28 +247,28 @@ await step(
     return problems;
   },
 );
-await step('one of two pods with the same name remains, the same on both sides', async () => {
+await check('one of two pods with the same name remains, the same on both sides', async () => {
   const found = await Promise.all(cells.cells.map(async (cell) => uids(await podsOf(cell.api, 'ids'))));
   return found[0] === idA.metadata.uid && found[1] === found[0]
     ? []
     : [`the sides have ${found.join(' and ')}; expected: ${idA.metadata.uid}`];
 });
-await step('pods that tolerate unreachable nodes have survived', async () => {
+await check('pods that tolerate unreachable nodes have survived', async () => {
   const now = await podsOf(cells.b.api, 'edge');
   return uids(now) === uids(edgePods)
     ? []
     : [`${names(edgePods).join(' ')} were replaced by ${names(now).join(' ')}`];
 });
-await step('all nodes are ready and have no taints', () =>
-  secondsUntil('all nodes are ready and have no taints', 60, () =>
+await step('all nodes are ready and have no taints', async () => {
+  await until('all nodes are ready and have no taints', 60, () =>
     both(async (cell) =>
       (await nodes(cell)).every(
         (node) => isReady(node) && ((node['spec'] as { taints?: unknown[] }).taints ?? []).length === 0,
       ),
     ),
-  ).then(() => []),
-);
-await step('there is one leading controller manager and one leading scheduler', async () => {
+  );
+});
+await check('there is one leading controller manager and one leading scheduler', async () => {
   const holders = new Map<string, string[]>();
   for (const lease of ['kube-controller-manager', 'kube-scheduler']) {
     await until(`both sides see the same holder of the lease ${lease}`, 60, async () => {
@@ -314,6 +292,5 @@ await step('there is one leading controller manager and one leading scheduler', 
   console.log(`restarts after lost elections: ${restarts.join(' in a, ')} in b`);
   return cells.cells.flatMap((cell) => cell.plane.ended());
 });
-await step('every informer equals a new list', () => Informer.compareAll(informers, 60));
+await check('every informer equals a new list', () => Informer.compareAll(informers, 60));
 await Promise.all(informers.map((informer) => informer.stop()));
-process.exitCode = results.every((result) => result.status === 'passed') ? 0 : 1;

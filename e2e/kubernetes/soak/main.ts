@@ -17,10 +17,9 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { writeResults } from '../../results.ts';
-import type { Result } from '../../results.ts';
 import { edgestoreCluster } from '../../support/edgestore.ts';
 import { etcdCluster } from '../../support/etcd.ts';
+import { check } from '../../support/steps.ts';
 import { TempDir } from '../../support/temp.ts';
 import { ControlPlane } from '../control-plane.ts';
 import { errorLines } from '../error-lines.ts';
@@ -72,11 +71,15 @@ async function soak(kind: 'etcd' | 'edgestore'): Promise<Outcome> {
     if (problems.length === 0) await sleep(pauseSeconds * 1_000);
   } while (problems.length === 0 && Date.now() < end - 60_000);
   while (problems.length === 0 && Date.now() < end) await sleep(1_000);
-  const check = (status: string): Promise<number> =>
+  const checks = (status: string): Promise<number> =>
     plane.metric('apiserver_storage_consistency_checks_total', (labels) =>
       labels.includes(`status="${status}"`),
     );
-  const [success, failure, error] = await Promise.all([check('success'), check('failure'), check('error')]);
+  const [success, failure, error] = await Promise.all([
+    checks('success'),
+    checks('failure'),
+    checks('error'),
+  ]);
   console.log(`${kind}: consistency checks: ${success} success, ${failure} failure, ${error} error`);
   if (success === 0 && minutes >= 15) problems.push('the consistency checker has not succeeded once');
   if (failure > 0) problems.push(`the consistency checker failed ${failure} times`);
@@ -85,26 +88,17 @@ async function soak(kind: 'etcd' | 'edgestore'): Promise<Outcome> {
 }
 
 const known = new Set(JSON.parse(readFileSync(KNOWN, 'utf8')) as string[]);
-const results: Result[] = [];
 for (const kind of ['etcd', 'edgestore'] as const) {
   if (values.only !== undefined && values.only !== kind) continue;
-  const started = Date.now();
-  const { errors, problems } = await soak(kind);
-  console.log(`${kind}: ${errors.size} different errors in the logs`);
-  for (const [line, count] of errors) console.log(`  ${count} × ${line}`);
-  if (kind === 'etcd') for (const line of errors.keys()) known.add(line);
-  else
-    for (const line of errors.keys())
-      if (!known.has(line)) problems.push(`this error has never been logged on etcd: ${line}`);
-  for (const problem of problems) console.log(`${kind}: PROBLEM: ${problem}`);
-  results.push({
-    suite: 'kubernetes/soak',
-    name: `${pods} pods, ${minutes} min on ${kind} × ${replicas}`,
-    status: problems.length === 0 ? 'passed' : 'failed',
-    reason: problems.join('; '),
-    seconds: (Date.now() - started) / 1000,
+  await check(`${pods} pods, ${minutes} min on ${kind} × ${replicas}`, async () => {
+    const { errors, problems } = await soak(kind);
+    console.log(`${kind}: ${errors.size} different errors in the logs`);
+    for (const [line, count] of errors) console.log(`  ${count} × ${line}`);
+    if (kind === 'etcd') for (const line of errors.keys()) known.add(line);
+    else
+      for (const line of errors.keys())
+        if (!known.has(line)) problems.push(`this error has never been logged on etcd: ${line}`);
+    return problems;
   });
 }
 if (values.record) writeFileSync(KNOWN, `${JSON.stringify([...known].sort(), null, 2)}\n`);
-writeResults(results);
-process.exitCode = results.every(({ status }) => status === 'passed') ? 0 : 1;

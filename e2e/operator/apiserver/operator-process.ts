@@ -2,6 +2,7 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { ownNamespaceRules, resourceRules } from '../../../operator/rbac.ts';
 import type { KubeApi } from '../../kubernetes/kube-api.ts';
+import { fetch } from '../../support/fetch.ts';
 import { freePort } from '../../support/ports.ts';
 import { Program } from '../../support/process.ts';
 import type { TempDir } from '../../support/temp.ts';

@@ -3,6 +3,7 @@
  */
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { fetch } from '../../support/fetch.ts';
 import { until } from '../../support/until.ts';
 import { SYSTEM } from '../install.ts';
 import { isReady } from '../store.ts';

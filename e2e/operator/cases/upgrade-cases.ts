@@ -1,5 +1,6 @@
 /** Upgrades and rollbacks of the chart, the operator and the replicas. */
 import assert from 'node:assert/strict';
+import { fetch } from '../../support/fetch.ts';
 import { until } from '../../support/until.ts';
 import type { CaseContext } from './case.ts';
 import { NEW_FIELD } from './older.ts';

@@ -10,6 +10,7 @@ import { request } from 'node:https';
 import { parseArgs } from 'node:util';
 import { issue, makeCa } from '../../../operator/certificates/issue.ts';
 import { Rpc } from '../../robustness/shared/rpc.ts';
+import { fetch } from '../../support/fetch.ts';
 import { hasFailed, step } from '../../support/steps.ts';
 import { until } from '../../support/until.ts';
 import { createStore, install, restrictedNamespace } from '../install.ts';

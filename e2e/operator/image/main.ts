@@ -10,6 +10,7 @@ import { join } from 'node:path';
 import { buildProgram } from '../../../hack/build/program.ts';
 import { programTree } from '../../../hack/image/program.ts';
 import { ROOT } from '../../support/edgestore.ts';
+import { fetch } from '../../support/fetch.ts';
 import { freePort } from '../../support/ports.ts';
 import { Program } from '../../support/process.ts';
 import { step } from '../../support/steps.ts';

@@ -2,6 +2,7 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import { fetch } from '../../support/fetch.ts';
 
 /** @returns the address of its /metrics */
 export async function startImpostor(metricsUrl: string): Promise<string> {

@@ -14,11 +14,11 @@ import { metricsOf, withVariables } from '../../../charts/monitoring/expressions
 import { dashboards } from '../../../charts/monitoring/files.ts';
 import { ownSeries } from '../../../charts/monitoring/own-series.ts';
 import { ControlPlane } from '../../kubernetes/control-plane.ts';
-import { writeResults } from '../../results.ts';
-import type { Result } from '../../results.ts';
 import { ROOT, edgestoreCluster } from '../../support/edgestore.ts';
+import { fetch } from '../../support/fetch.ts';
 import { freePort } from '../../support/ports.ts';
 import { Program, run } from '../../support/process.ts';
+import { step } from '../../support/steps.ts';
 import { TempDir } from '../../support/temp.ts';
 import { until } from '../../support/until.ts';
 import { tool } from '../../tools/tools.ts';
@@ -34,23 +34,6 @@ const FOREIGN_NAMES = new RegExp(
     'non-counter metrics should not have "_total" suffix$',
 );
 const VARIABLES = { namespace: '.*', job: '.*', instance: 'example-1', __rate_interval: '10s' };
-
-const results: Result[] = [];
-async function check(name: string, test: () => Promise<void>): Promise<void> {
-  const started = Date.now();
-  const reason = await test().then(
-    () => '',
-    (error: unknown) => (error instanceof Error ? error.message : String(error)),
-  );
-  console.log(`${reason === '' ? 'ok    ' : 'FAILED'} ${name}${reason === '' ? '' : `\n${reason}`}`);
-  results.push({
-    suite: 'operator/monitoring',
-    name,
-    status: reason === '' ? 'passed' : 'failed',
-    reason: reason.split('\n')[0] ?? '',
-    seconds: (Date.now() - started) / 1000,
-  });
-}
 
 await using dir = TempDir.create('monitoring');
 await using store = await edgestoreCluster({ dir, members: 3, flags: ['--metrics', 'extensive'] });
@@ -164,7 +147,7 @@ for (const [name, definition] of Object.entries(dashboards)) {
   const strangers = definition.source === 'operator' ? ['impostor'] : ['impostor', 'operator'];
   // What Grafana substitutes for "All".
   const job = templating.list.find((variable) => variable.name === 'job')?.allValue ?? 'example';
-  await check(`dashboard ${name}: every expression returns a value, and all its metrics exist`, async () => {
+  await step(`dashboard ${name}: every expression returns a value, and all its metrics exist`, async () => {
     const problems: string[] = [];
     for (const { title, targets = [] } of panels) {
       for (const { expr } of targets) {
@@ -180,7 +163,7 @@ for (const [name, definition] of Object.entries(dashboards)) {
     }
     assert.deepEqual(problems, []);
   });
-  await check(`dashboard ${name}: every variable has values`, async () => {
+  await step(`dashboard ${name}: every variable has values`, async () => {
     for (const { name: variable, definition: query = '' } of templating.list.filter(
       ({ type }) => type === 'query',
     )) {
@@ -196,7 +179,7 @@ for (const [name, definition] of Object.entries(dashboards)) {
   });
 }
 
-await check('all metrics of every alert exist, and its value can be computed', async () => {
+await step('all metrics of every alert exist, and its value can be computed', async () => {
   const problems: string[] = [];
   for (const alert of alerts) {
     const absent = await missing(expressionOf(alert));
@@ -216,7 +199,7 @@ async function shown(title: string, at?: number): Promise<number[]> {
   const answers = targets.map(({ expr }) => prometheus.query(withVariables(expr, VARIABLES), at));
   return (await Promise.all(answers)).flat().map(({ value }) => value);
 }
-await check('no panel and no alert uses a metric of another program', async () => {
+await step('no panel and no alert uses a metric of another program', async () => {
   const queries = panels.flatMap(({ targets = [] }) => targets.map(({ expr }) => expr));
   const values = alerts.map((alert) => ownSeries(alert.value, alert.source));
   const found: string[] = [];
@@ -232,7 +215,7 @@ await check('no panel and no alert uses a metric of another program', async () =
   assert.deepEqual(await shown('Leaders', moment), [1]);
   assert.deepEqual(await shown('Replicas and target', moment), [3, 2]);
 });
-await check('Prometheus evaluates all rules without errors', async () => {
+await step('Prometheus evaluates all rules without errors', async () => {
   const rules = await prometheus.rules();
   assert.equal(rules.length, alerts.length);
   assert.deepEqual(
@@ -240,7 +223,7 @@ await check('Prometheus evaluates all rules without errors', async () => {
     [],
   );
 });
-await check('promtool test rules: each alert fires when it should', async () => {
+await step('promtool test rules: each alert fires when it should', async () => {
   const file = `${ROOT}/charts/monitoring/alerts.promtool.yaml`;
   const { code, stdout, stderr } = await run(tool('promtool'), ['test', 'rules', file]);
   assert.equal(code, 0, stdout + stderr);
@@ -258,7 +241,7 @@ for (const [name, url] of [
   ['a replica', `${store.endpoints[0]}/metrics`],
   ['the operator', `http://127.0.0.1:${operatorPort}/metrics`],
 ] as const) {
-  await check(`promtool check metrics: ${name}`, async () => {
+  await step(`promtool check metrics: ${name}`, async () => {
     const { code, stdout, stderr } = await run(tool('promtool'), ['check', 'metrics'], {
       input: await (await fetch(url)).text(),
     });
@@ -270,7 +253,7 @@ for (const [name, url] of [
     assert.ok(code === 0 || lines.length > 0);
   });
 }
-await check('"Leaders" falls to 0 when the operator is gone', async () => {
+await step('"Leaders" falls to 0 when the operator is gone', async () => {
   await operator.stop();
   await prometheus.until('no leader is shown', 30, async () => (await shown('Leaders')).join() === '0');
 });
@@ -278,5 +261,3 @@ console.log(
   `monitoring: ${load.done.join(' + ')} requests, ` +
     `${(await prometheus.query('count({__name__=~".+"})'))[0]?.value} series`,
 );
-writeResults(results);
-process.exitCode = results.some(({ status }) => status === 'failed') ? 1 : 0;

@@ -1,10 +1,11 @@
 /** A real Prometheus with the rules of the chart. */
 import { writeFileSync } from 'node:fs';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { ROOT } from '../../support/edgestore.ts';
+import { fetch } from '../../support/fetch.ts';
 import { freePort } from '../../support/ports.ts';
 import { Program } from '../../support/process.ts';
 import type { TempDir } from '../../support/temp.ts';
+import { until } from '../../support/until.ts';
 
 export interface ScrapeTarget {
   /** The host and port of /metrics. */
@@ -94,12 +95,10 @@ export class Prometheus implements AsyncDisposable {
   }
 
   async until(what: string, timeoutSeconds: number, done: () => Promise<boolean>): Promise<void> {
-    const deadline = Date.now() + timeoutSeconds * 1_000;
-    while (!(await done().catch(() => false))) {
-      if (!this.program.running || Date.now() > deadline)
-        throw new Error(`expected within ${timeoutSeconds} s: ${what}\n${this.program.tail()}`);
-      await sleep(200);
-    }
+    await until(what, timeoutSeconds, done).catch((error: unknown) => {
+      console.error(this.program.tail());
+      throw error;
+    });
   }
 
   private async get<T>(path: string): Promise<PrometheusResponse<T>> {

@@ -12,6 +12,7 @@ import { parseArgs } from 'node:util';
 import { defaultName, versionOf } from '../../../hack/image/main.ts';
 import { librariesOf } from '../../../hack/image/runtime.ts';
 import { ROOT } from '../../support/edgestore.ts';
+import { fetch } from '../../support/fetch.ts';
 import { NotifySocket } from '../../support/notify-socket.ts';
 import { freePort } from '../../support/ports.ts';
 import { Program } from '../../support/process.ts';

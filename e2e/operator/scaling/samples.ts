@@ -1,4 +1,5 @@
 /** Samples the metrics of each replica, the number of replicas, and the write latency. */
+import { fetch } from '../../support/fetch.ts';
 import type { Pod, DeployedStore } from '../store.ts';
 import type { Meter, MeterReading } from '../traffic/meter.ts';
 

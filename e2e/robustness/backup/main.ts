@@ -10,12 +10,13 @@ import { readFileSync, readdirSync, writeFileSync } from 'node:fs';
 import { connect, createServer } from 'node:net';
 import type { AddressInfo } from 'node:net';
 import { edgestoreCluster, edgestoreMain } from '../../support/edgestore.ts';
+import { fetch } from '../../support/fetch.ts';
 import { LOOPBACK } from '../../support/ports.ts';
 import { Program, run } from '../../support/process.ts';
 import { BUCKET, S3_CREDENTIALS, startS3 } from '../../support/s3.ts';
 import { step } from '../../support/steps.ts';
 import { TempDir } from '../../support/temp.ts';
-import { secondsUntil, until } from '../../support/until.ts';
+import { until } from '../../support/until.ts';
 import { Rpc } from '../shared/rpc.ts';
 import { otherServerSteps } from './other-servers.ts';
 
@@ -128,7 +129,7 @@ await step('an upload that is killed leaves no backup, and the next one removes 
     logFile: dir.join('upload.log'),
   });
   upload.start();
-  await secondsUntil('a part has arrived', 120, () => Promise.resolve(s3.parts() === 1)).finally(() =>
+  await until('a part has arrived', 120, () => Promise.resolve(s3.parts() === 1)).finally(() =>
     upload.kill(),
   );
   await upload.wait();

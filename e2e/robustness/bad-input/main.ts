@@ -9,43 +9,21 @@ import { chmodSync, readFileSync, readdirSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { crc32 } from 'node:zlib';
-import { countLine, writeResults } from '../../results.ts';
-import type { Result } from '../../results.ts';
 import { edgestoreCluster, edgestoreMain } from '../../support/edgestore.ts';
+import { fetch } from '../../support/fetch.ts';
 import { freePort } from '../../support/ports.ts';
 import { run } from '../../support/process.ts';
+import { Skipped, step } from '../../support/steps.ts';
 import { TempDir } from '../../support/temp.ts';
 import { until } from '../../support/until.ts';
 import { Rpc } from '../shared/rpc.ts';
 
-const results: Result[] = [];
-
-/** Thrown by a case that cannot run on this machine, with the reason. */
-class Skip extends Error {}
-
-/** Runs a case in its own directory. It fails if `body` rejects. */
-async function check(name: string, body: (dir: TempDir) => Promise<void>): Promise<void> {
-  const started = Date.now();
-  let reason = '';
-  let skipped = false;
-  const dir = TempDir.create('bad-input');
-  try {
+/** Runs a step in its own directory. */
+const inDirectory = (name: string, body: (dir: TempDir) => Promise<void>): Promise<boolean> =>
+  step(name, async () => {
+    await using dir = TempDir.create('bad-input');
     await body(dir);
-  } catch (error) {
-    skipped = error instanceof Skip;
-    reason = (error instanceof Error ? error.message : String(error)).slice(0, 500);
-  }
-  dir.remove();
-  const status = reason === '' ? 'passed' : skipped ? 'skipped' : 'failed';
-  results.push({
-    suite: 'robustness/bad-input',
-    name,
-    status,
-    reason,
-    seconds: (Date.now() - started) / 1000,
   });
-  console.log(`${status}: ${name}${reason === '' ? '' : `: ${reason}`}`);
-}
 
 function expectText(text: string, ...parts: (string | RegExp)[]): void {
   for (const part of parts) {
@@ -110,7 +88,7 @@ async function flagsFor(dataDir: string): Promise<string[]> {
   ];
 }
 
-await check('a replica refuses invalid requests and bytes, and keeps running', async (dir) => {
+await inDirectory('a replica refuses invalid requests and bytes, and keeps running', async (dir) => {
   await using cluster = await edgestoreCluster({ dir });
   await cluster.start();
   const member = cluster.members[0]!;
@@ -172,7 +150,7 @@ function peerPort(log: string): number {
   return Number(/"initialCluster":\["n0=http:\/\/127\.0\.0\.1:(\d+)"/.exec(log)?.[1] ?? 0);
 }
 
-await check('invalid flags are refused by name', async (dir) => {
+await inDirectory('invalid flags are refused by name', async (dir) => {
   await expectStartRefused(['--no-such-flag'], 'no-such-flag');
   await expectStartRefused(['--data-dir', dir.join('d'), '--max-request-bytes', 'many'], 'max-request-bytes');
   await expectStartRefused(['--data-dir', dir.join('d'), '--slot', '9999'], '--slot');
@@ -232,7 +210,7 @@ async function withChangedJournal(
   return flagsFor(member.dataDir);
 }
 
-await check('a journal with a newer format is refused', async (dir) => {
+await inDirectory('a journal with a newer format is refused', async (dir) => {
   const flags = await withChangedJournal(dir, (file) => {
     file.writeUInt32LE(99, 8);
     file.writeUInt32LE(crc32(file.subarray(0, 60)), 60);
@@ -241,7 +219,7 @@ await check('a journal with a newer format is refused', async (dir) => {
   await expectStartRefused(flags, '.journal', 'newer version of EdgeStore', 'format 99');
 });
 
-await check('a journal that is damaged in the middle is refused', async (dir) => {
+await inDirectory('a journal that is damaged in the middle is refused', async (dir) => {
   let offset = 0;
   const flags = await withChangedJournal(dir, (file, records) => {
     offset = records[Math.floor(records.length / 2)]!;
@@ -251,7 +229,7 @@ await check('a journal that is damaged in the middle is refused', async (dir) =>
   await expectStartRefused(flags, `.journal is damaged at offset ${offset}`);
 });
 
-await check('an incomplete write at the end of the journal is dropped', async (dir) => {
+await inDirectory('an incomplete write at the end of the journal is dropped', async (dir) => {
   let offset = 0;
   await withChangedJournal(dir, (file, records) => {
     const last = records.at(-1)!;
@@ -275,14 +253,14 @@ await check('an incomplete write at the end of the journal is dropped', async (d
   }
 });
 
-await check(
+await inDirectory(
   'with a full disk writes are refused and reads continue; with free space writes succeed again',
   async (dir) => {
-    if (process.getuid?.() !== 0) throw new Skip('needs root to mount a small file system');
+    if (process.getuid?.() !== 0) throw new Skipped('needs root to mount a small file system');
     const mount = dir.mkdir('edgestore-n0.data');
     const mounted = await run('mount', ['-t', 'tmpfs', '-o', 'size=24m', 'tmpfs', mount]);
     if (mounted.code !== 0) {
-      throw new Skip(`cannot mount a small file system: ${mounted.stderr.trim()}`);
+      throw new Skipped(`cannot mount a small file system: ${mounted.stderr.trim()}`);
     }
     try {
       await using cluster = await edgestoreCluster({ dir });
@@ -306,19 +284,7 @@ await check(
         if ((await rpc.range(key, '')).kvs.length !== 1) throw new Error(`${key} is missing`);
       await rpc.delete(held[0]!);
       await run('mount', ['-o', 'remount,size=96m', mount]);
-      const deadline = Date.now() + 15_000;
-      for (;;) {
-        if (
-          await rpc.put('again', 'value').then(
-            () => true,
-            () => false,
-          )
-        )
-          break;
-        if (Date.now() > deadline)
-          throw new Error('writes are still refused although the disk has free space');
-        await sleep(250);
-      }
+      await until('writes are accepted again', 15, () => rpc.put('again', 'value'));
       await until('the replica is ready again', 60, async () => {
         expectText(await probe(member.endpoint, 'readyz'), /^200 /, '[+]disk_space ok');
         return true;
@@ -337,13 +303,9 @@ await check(
   },
 );
 
-await check('a data directory without write permission is refused', async (dir) => {
+await inDirectory('a data directory without write permission is refused', async (dir) => {
   if (process.getuid?.() === 0)
-    throw new Skip('root may write to any directory; another case uses a directory in /proc');
+    throw new Skipped('root may write to any directory; another case uses a directory in /proc');
   chmodSync(dir.mkdir('read-only'), 0o500);
   await expectStartRefused(await flagsFor(dir.join('read-only', 'data')), 'permission denied');
 });
-
-console.log(`bad-input: ${countLine(results)}`);
-writeResults(results);
-process.exitCode = results.some(({ status }) => status === 'failed') ? 1 : 0;

@@ -16,11 +16,11 @@ import { readFile, rm } from 'node:fs/promises';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { writeResults } from '../../results.ts';
 import { edgestoreLauncher } from '../../support/edgestore.ts';
 import { READY_LINE } from '../../support/member.ts';
 import { freePorts, LOOPBACK } from '../../support/ports.ts';
 import { Program, run } from '../../support/process.ts';
+import { check } from '../../support/steps.ts';
 import { TempDir } from '../../support/temp.ts';
 import { tool } from '../../tools/tools.ts';
 import { Callers } from './callers.ts';
@@ -53,7 +53,6 @@ const idle = (): Promise<number> =>
   });
 const launcher = edgestoreLauncher();
 const founder = `n0=http://${LOOPBACK}:${p0}`;
-const started = Date.now();
 const problems: string[] = [];
 /** The rows of the report's table. */
 const rows: string[] = [];
@@ -362,7 +361,6 @@ try {
   control.disconnect();
 }
 
-for (const problem of problems) console.log(`PROBLEM: ${problem}`);
 if (values.report !== undefined) {
   const commit = execFileSync('git', ['rev-parse', '--short', 'HEAD'], { encoding: 'utf8' }).trim();
   writeFileSync(
@@ -382,13 +380,4 @@ if (values.report !== undefined) {
     ].join('\n'),
   );
 }
-writeResults([
-  {
-    suite: 'robustness/catchup',
-    name: `${values.keys} keys of ${values.bytes} bytes`,
-    status: problems.length === 0 ? 'passed' : 'failed',
-    reason: problems.join('; '),
-    seconds: (Date.now() - started) / 1000,
-  },
-]);
-process.exitCode = problems.length === 0 ? 0 : 1;
+await check(`${values.keys} keys of ${values.bytes} bytes`, () => problems);

@@ -7,10 +7,11 @@
  *
  * With `--linearizable-reads local` it fails, and says how many reads miss a write without the waiting.
  */
+import assert from 'node:assert/strict';
 import { parseArgs } from 'node:util';
-import { writeResults } from '../../results.ts';
-import type { Result } from '../../results.ts';
 import { edgestoreCluster } from '../../support/edgestore.ts';
+import { fetch } from '../../support/fetch.ts';
+import { step } from '../../support/steps.ts';
 import { TempDir } from '../../support/temp.ts';
 import { until } from '../../support/until.ts';
 
@@ -47,24 +48,11 @@ async function missedReads(endpoints: readonly string[]): Promise<number> {
   return missed;
 }
 
-const results: Result[] = [];
-async function expectNoneMissed(name: string, endpoints: readonly string[]): Promise<void> {
-  const started = performance.now();
-  const reason = await missedReads(endpoints).then(
-    (missed) => (missed === 0 ? '' : `${missed} of ${writes} reads missed the write before them`),
-    (error: Error) => error.message,
-  );
-  const seconds = (performance.now() - started) / 1000;
-  results.push({
-    suite: 'robustness/endpoints',
-    name,
-    status: reason === '' ? 'passed' : 'failed',
-    reason,
-    seconds,
+const expectNoneMissed = (name: string, endpoints: readonly string[]): Promise<boolean> =>
+  step(name, async () => {
+    const missed = await missedReads(endpoints);
+    assert.equal(missed, 0, `${missed} of ${writes} reads missed the write before them`);
   });
-  writeResults(results);
-  console.log(`${name}: ${reason || 'passed'} (${seconds.toFixed(1)} s)`);
-}
 
 await using dir = TempDir.create('endpoints');
 const reads = values['linearizable-reads'];
@@ -88,4 +76,3 @@ try {
 } finally {
   process.kill(frozen, 'SIGCONT');
 }
-process.exitCode = results.every(({ status }) => status === 'passed') ? 0 : 1;

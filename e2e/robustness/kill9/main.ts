@@ -10,9 +10,9 @@
  */
 import { parseArgs } from 'node:util';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { writeResults } from '../../results.ts';
 import { edgestoreCluster } from '../../support/edgestore.ts';
 import { etcdCluster } from '../../support/etcd.ts';
+import { check } from '../../support/steps.ts';
 import { TempDir } from '../../support/temp.ts';
 import { Random } from '../../compatibility/differential/random.ts';
 import { Ledger } from './ledger.ts';
@@ -178,13 +178,7 @@ console.log(
     `${ledger.problems.length} violations`,
   ].join(', '),
 );
-writeResults([
-  {
-    suite: 'robustness/kill9',
-    name: `after ${kills} kills, no acknowledged write is lost, and watchers have no gaps`,
-    status: ledger.problems.length === 0 ? 'passed' : 'failed',
-    reason: ledger.problems.slice(0, 5).join('; '),
-    seconds,
-  },
-]);
-process.exitCode = ledger.problems.length === 0 ? 0 : 1;
+await check(
+  `after ${kills} kills, no acknowledged write is lost, and watchers have no gaps`,
+  () => ledger.problems,
+);

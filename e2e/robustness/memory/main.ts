@@ -9,9 +9,10 @@
  */
 import { parseArgs } from 'node:util';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { writeResults } from '../../results.ts';
 import { edgestoreCluster } from '../../support/edgestore.ts';
+import { fetch } from '../../support/fetch.ts';
 import { run } from '../../support/process.ts';
+import { check } from '../../support/steps.ts';
 import { TempDir } from '../../support/temp.ts';
 import { tool } from '../../tools/tools.ts';
 
@@ -29,7 +30,6 @@ await using dir = TempDir.create('memory');
 await using store = await edgestoreCluster({ dir });
 await store.start();
 const endpoint = store.endpoints[0] ?? '';
-const started = Date.now();
 const problems: string[] = [];
 
 interface Figures {
@@ -155,14 +155,7 @@ if (Number(values.churn) > 0) {
   compare(`${values.churn} keys created and deleted`, before, await during(overwrite(100_000)));
 }
 
-for (const problem of problems) console.log(`PROBLEM: ${problem}`);
-writeResults([
-  {
-    suite: 'robustness/memory',
-    name: `${values.overwrites} overwrites and ${values.churn} temporary keys do not increase memory usage`,
-    status: problems.length === 0 ? 'passed' : 'failed',
-    reason: problems.join('; '),
-    seconds: (Date.now() - started) / 1000,
-  },
-]);
-process.exitCode = problems.length === 0 ? 0 : 1;
+await check(
+  `${values.overwrites} overwrites and ${values.churn} temporary keys do not increase memory usage`,
+  () => problems,
+);

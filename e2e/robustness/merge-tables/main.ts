@@ -8,26 +8,14 @@
  */
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
-import { writeResults } from '../../results.ts';
 import { edgestoreCluster } from '../../support/edgestore.ts';
 import type { EtcdLike } from '../../support/member.ts';
+import { step } from '../../support/steps.ts';
 import { TempDir } from '../../support/temp.ts';
 import { until } from '../../support/until.ts';
 import { Rpc } from '../shared/rpc.ts';
 import { besideOff } from './off.ts';
-import {
-  alarmed,
-  ALIKE,
-  all,
-  check,
-  cli,
-  conflictsOf,
-  deployment,
-  DIFFER,
-  expectEqual,
-  lines,
-  results,
-} from './shared.ts';
+import { alarmed, ALIKE, all, cli, conflictsOf, deployment, DIFFER, lines } from './shared.ts';
 import type { Edit } from './shared.ts';
 
 const prefix = '/objects/';
@@ -102,21 +90,21 @@ async function restart(member: EtcdLike, change: () => void): Promise<void> {
   rpcs = [new Rpc(a.endpoint), new Rpc(b.endpoint)] as const;
 }
 
-await check('a custom table and prefix take effect on both replicas', async () => {
+await step('a custom table and prefix take effect on both replicas', async () => {
   await writeApart(['/objects/one', '/registry/one'], here, there);
-  expectEqual(
-    'with the custom table, replicas are the smallest, and labels merge',
+  assert.deepEqual(
     await shown('/objects/one'),
     {
       replicas: 4,
       labels: { here: 'yes', there: 'yes' },
     },
+    'with the custom table, replicas are the smallest, and labels merge',
   );
-  expectEqual('outside the prefix, the later write wins', await shown('/registry/one'), there);
-  expectEqual(
-    'conflicts listed by n0',
+  assert.deepEqual(await shown('/registry/one'), there, 'outside the prefix, the later write wins');
+  assert.deepEqual(
     (await conflictsOf(a, '/objects/one')).map(({ rule }) => rule),
     ['smallest'],
+    'conflicts listed by n0',
   );
   if ((await alarmed(a)) || (await alarmed(b)))
     throw new Error('a replica raises the alarm although the tables are equal');
@@ -137,25 +125,25 @@ async function checkDifferentTables(key: string): Promise<void> {
   for (const member of [a, b])
     if (lines(member, DIFFER) === 0) throw new Error(`${member.name} has not logged "${DIFFER}"`);
   await writeApart([key], here, there);
-  expectEqual('the object keeps its table', await shown(key), { replicas: 4, labels: both });
+  assert.deepEqual(await shown(key), { replicas: 4, labels: both }, 'the object keeps its table');
   for (const member of [a, b])
-    expectEqual(
-      `conflicts listed by ${member.name}`,
+    assert.deepEqual(
       (await conflictsOf(member, key)).map(({ rule }) => rule),
       ['smallest'],
+      `conflicts listed by ${member.name}`,
     );
 }
 
-await check('if one replica has another table, both report it, and merge alike', async () => {
+await step('if one replica has another table, both report it, and merge alike', async () => {
   const before = await rpcs[1].range('/objects/one', '');
   await restart(b, () => writeFileSync(policies[1]!, plain));
   const after = await rpcs[1].range('/objects/one', '', Number(before.header!.revision));
   assert.deepEqual(after.kvs, before.kvs);
   await checkDifferentTables('/objects/two');
-  expectEqual('earlier merge results stay', await shown('/objects/one'), { replicas: 4, labels: both });
+  assert.deepEqual(await shown('/objects/one'), { replicas: 4, labels: both }, 'earlier merge results stay');
 });
 
-await check('when both have the new table, the alarm ends, and all objects merge by it', async () => {
+await step('when both have the new table, the alarm ends, and all objects merge by it', async () => {
   const before = [a, b].map((member) => lines(member, ALIKE));
   await restart(a, () => writeFileSync(policies[0]!, plain));
   await until(
@@ -168,10 +156,8 @@ await check('when both have the new table, the alarm ends, and all objects merge
   });
   await writeApart(['/objects/two', '/objects/three'], here, there);
   for (const key of ['/objects/two', '/objects/three'])
-    expectEqual(key, await shown(key), { replicas: 5, labels: both });
+    assert.deepEqual(await shown(key), { replicas: 5, labels: both }, key);
 });
 
 for (const rpc of rpcs) rpc.close();
 await besideOff();
-writeResults(results);
-process.exitCode = results.every((result) => result.status === 'passed') ? 0 : 1;

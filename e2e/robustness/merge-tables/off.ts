@@ -2,12 +2,14 @@
  * A replica with `--merge off` beside two replicas that merge. All three must report the difference and
  * converge, and every replica must list each write that lost.
  */
+import assert from 'node:assert/strict';
 import { edgestoreCluster } from '../../support/edgestore.ts';
 import type { EtcdLike } from '../../support/member.ts';
+import { step } from '../../support/steps.ts';
 import { TempDir } from '../../support/temp.ts';
 import { until } from '../../support/until.ts';
 import { Rpc } from '../shared/rpc.ts';
-import { alarmed, all, check, cli, conflictsOf, deployment, DIFFER, expectEqual, lines } from './shared.ts';
+import { alarmed, all, cli, conflictsOf, deployment, DIFFER, lines } from './shared.ts';
 import type { Edit } from './shared.ts';
 
 const NOT_MERGING = 2;
@@ -30,7 +32,7 @@ export async function besideOff(): Promise<void> {
   const equal = async (): Promise<boolean> =>
     new Set((await Promise.all(rpcs.map(all))).map((held) => JSON.stringify([...held]))).size === 1;
 
-  await check('if one replica of three does not merge, all of them report it', async () => {
+  await step('if one replica of three does not merge, all of them report it', async () => {
     await until('all replicas raise the alarm', 60, async () =>
       (await Promise.all(members.map(alarmed))).every(Boolean),
     );
@@ -39,10 +41,10 @@ export async function besideOff(): Promise<void> {
       '--endpoints',
       members.map(({ endpoint }) => new URL(endpoint).host).join(),
     );
-    expectEqual(
-      'alarms in edgestore status',
+    assert.deepEqual(
       status.split('\n').filter((line) => line.includes('alarm MERGE-TABLES')).length,
       3,
+      'alarms in edgestore status',
     );
     for (const member of members)
       if (lines(member, DIFFER) === 0) throw new Error(`${member.name} has not logged "${DIFFER}"`);
@@ -54,7 +56,7 @@ export async function besideOff(): Promise<void> {
     labels: { [`from-${i}`]: 'yes' },
   }));
 
-  await check(
+  await step(
     'after a partition one write wins on all replicas, and the others are listed as conflicts',
     async () => {
       for (const name of NAMES) await rpcs[0]!.put(key(name), deployment(name, {}));
@@ -95,7 +97,7 @@ export async function besideOff(): Promise<void> {
     },
   );
 
-  await check('a restart of all replicas changes nothing', async () => {
+  await step('a restart of all replicas changes nothing', async () => {
     const before = JSON.stringify([...(await all(rpcs[0]!))]);
     await Promise.all(members.map((member) => member.restart()));
     await until(

@@ -1,34 +1,10 @@
 /** Helpers for the checks of this suite. */
 import { readFileSync } from 'node:fs';
-import type { Result } from '../../results.ts';
 import { edgestoreMain } from '../../support/edgestore.ts';
+import { fetch } from '../../support/fetch.ts';
 import type { EtcdLike } from '../../support/member.ts';
 import { run } from '../../support/process.ts';
 import { EVERYTHING, type Rpc } from '../shared/rpc.ts';
-
-export const results: Result[] = [];
-
-/** Runs a check, which fails if `work` rejects. */
-export async function check(name: string, work: () => Promise<void>): Promise<void> {
-  const started = Date.now();
-  const reason = await work().then(
-    () => '',
-    (error: unknown) => (error instanceof Error ? error.message : String(error)).slice(0, 800),
-  );
-  results.push({
-    suite: 'robustness/merge-tables',
-    name,
-    status: reason === '' ? 'passed' : 'failed',
-    reason,
-    seconds: (Date.now() - started) / 1000,
-  });
-  console.log(`${reason === '' ? 'ok' : 'FAILED'}: ${name}${reason === '' ? '' : `: ${reason}`}`);
-}
-
-export function expectEqual(what: string, found: unknown, wanted: unknown): void {
-  if (JSON.stringify(found) !== JSON.stringify(wanted))
-    throw new Error(`${what}: found ${JSON.stringify(found)}; expected: ${JSON.stringify(wanted)}`);
-}
 
 export interface Edit {
   readonly replicas?: number;

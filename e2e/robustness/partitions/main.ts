@@ -20,10 +20,9 @@ import { parseArgs } from 'node:util';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { RangeResponse } from '../../../datastore/api/generated/etcdserverpb/rpc.ts';
 import { Random } from '../../compatibility/differential/random.ts';
-import { writeResults } from '../../results.ts';
-import type { Result } from '../../results.ts';
 import { PeerLinks } from '../../support/peer-links.ts';
 import { freePorts } from '../../support/ports.ts';
+import { check } from '../../support/steps.ts';
 import { TempDir } from '../../support/temp.ts';
 import { EVERYTHING } from '../shared/rpc.ts';
 import type { Rpc } from '../shared/rpc.ts';
@@ -284,25 +283,13 @@ if (values.report !== undefined)
     ),
   );
 
-const result = (name: string, wrong: readonly string[]): Result => ({
-  suite: 'robustness/partitions',
-  name,
-  status: wrong.length === 0 ? 'passed' : 'failed',
-  reason: wrong.slice(0, 5).join('; '),
-  seconds: 0,
-});
 const problemsWith = (pattern: RegExp): string[] => ledger.problems.filter((text) => pattern.test(text));
 const watch = /^watcher/;
 const failed = /request failed while|answered no request/;
 const memory = /a replica used/;
-const results = [
-  result(
-    'after healing, all replicas are equal, and the write with the highest stamp has won',
-    ledger.problems.filter((text) => !watch.test(text) && !failed.test(text) && !memory.test(text)),
-  ),
-  result('watchers at every replica receive each event once', problemsWith(watch)),
-  result('no request is refused while a replica is cut off', problemsWith(failed)),
-  result('memory stays bounded', problemsWith(memory)),
-];
-writeResults(results.map((each, i) => ({ ...each, seconds: i === 0 ? seconds() : 0 })));
-process.exitCode = ledger.problems.length === 0 ? 0 : 1;
+await check('after healing, all replicas are equal, and the write with the highest stamp has won', () =>
+  ledger.problems.filter((text) => !watch.test(text) && !failed.test(text) && !memory.test(text)),
+);
+await check('watchers at every replica receive each event once', () => problemsWith(watch));
+await check('no request is refused while a replica is cut off', () => problemsWith(failed));
+await check('memory stays bounded', () => problemsWith(memory));

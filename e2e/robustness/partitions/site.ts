@@ -5,6 +5,7 @@
 import { readFileSync } from 'node:fs';
 import { DnsServer } from '../../../datastore/testing/dns-server.ts';
 import { edgestoreLauncher } from '../../support/edgestore.ts';
+import { fetch } from '../../support/fetch.ts';
 import { READY_LINE } from '../../support/member.ts';
 import type { PeerLinks } from '../../support/peer-links.ts';
 import { hostOf } from '../../support/peer-links.ts';

@@ -6,8 +6,9 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ROOT } from '../../support/edgestore.ts';
+import { secondsUntil, until } from '../../support/until.ts';
 import type { Shape } from './line.ts';
-import { LOAD_VALUE_BYTES, within } from './sites.ts';
+import { LOAD_VALUE_BYTES } from './sites.ts';
 import type { Replica, Sites } from './sites.ts';
 
 export interface Scenario {
@@ -44,11 +45,16 @@ function expectNoLeaseExpired({ replicas }: Sites): void {
 
 /** Waits until repeated data have arrived too: the line is not full for 10 s. */
 async function drained({ network }: Sites, { bytesPerSecond }: Shape): Promise<void> {
-  await within(120, 'the line has room again', async () => {
-    const carried = network.meter();
-    await sleep(10_000);
-    return carried() < 0.8 * 10 * bytesPerSecond;
-  });
+  await until(
+    'the line has room again',
+    120,
+    async () => {
+      const carried = network.meter();
+      await sleep(10_000);
+      return carried() < 0.8 * 10 * bytesPerSecond;
+    },
+    1_000,
+  );
 }
 
 /** The far replica misses `bytes`, and starts again behind a slow line. */
@@ -151,10 +157,15 @@ export const scenarios: readonly Scenario[] = [
       };
       // A request that has timed out may still take effect, so the lists decide.
       const change = (at: Replica, path: string, request: object, isListed: boolean): Promise<number> =>
-        within(150, `${path} takes effect everywhere`, async () => {
-          if (((await added(at)) !== undefined) !== isListed) await at.call(path, request);
-          return (await Promise.all(replicas.map(added))).every((id) => (id !== undefined) === isListed);
-        });
+        secondsUntil(
+          `${path} takes effect everywhere`,
+          150,
+          async () => {
+            if (((await added(at)) !== undefined) !== isListed) await at.call(path, request);
+            return (await Promise.all(replicas.map(added))).every((id) => (id !== undefined) === isListed);
+          },
+          1_000,
+        );
       sites.network.shape(line(8));
       const carried = sites.network.meter();
       await sites.write(near, 200_000);

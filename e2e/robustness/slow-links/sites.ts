@@ -7,22 +7,11 @@ import { edgestoreLauncher } from '../../support/edgestore.ts';
 import { READY_LINE } from '../../support/member.ts';
 import { Program } from '../../support/process.ts';
 import type { TempDir } from '../../support/temp.ts';
+import { secondsUntil, until } from '../../support/until.ts';
 import { Network } from './network.ts';
 
 const START_MS = 180_000;
 export const LOAD_VALUE_BYTES = 4_000;
-
-/** Waits until `isDone`. An error counts as "not yet". @returns the seconds that it took */
-export async function within(seconds: number, what: string, isDone: () => Promise<boolean>): Promise<number> {
-  const startMs = performance.now();
-  let lastError = '';
-  while (!(await isDone().catch((error: unknown) => ((lastError = `; ${String(error)}`), false)))) {
-    if (performance.now() - startMs > seconds * 1_000)
-      throw new Error(`expected within ${seconds} s: ${what}${lastError}`);
-    await sleep(1_000);
-  }
-  return Math.round((performance.now() - startMs) / 1_000);
-}
 
 export class Replica {
   readonly program: Program;
@@ -124,9 +113,14 @@ export class Sites implements AsyncDisposable {
     for (const replica of this.replicas) await this.write(replica, 1);
     await this.converged(60);
     for (const replica of this.replicas)
-      await within(60, 'all replicas are linked', async () => {
-        return (await replica.metric('edgestore_peer_connected')) === this.replicas.length - 1;
-      });
+      await until(
+        'all replicas are linked',
+        60,
+        async () => {
+          return (await replica.metric('edgestore_peer_connected')) === this.replicas.length - 1;
+        },
+        1_000,
+      );
   }
 
   /** Writes new keys with this many bytes in all. */
@@ -156,11 +150,16 @@ export class Sites implements AsyncDisposable {
 
   /** Waits until every replica has every key. @returns the seconds that it took */
   converged(seconds: number): Promise<number> {
-    return within(seconds, 'every replica has every key', async () => {
-      const missing = await this.missingKeys();
-      if (missing > 0) throw new Error(`${missing} of ${this.#keys} are missing`);
-      return true;
-    });
+    return secondsUntil(
+      'every replica has every key',
+      seconds,
+      async () => {
+        const missing = await this.missingKeys();
+        if (missing > 0) throw new Error(`${missing} of ${this.#keys} are missing`);
+        return true;
+      },
+      1_000,
+    );
   }
 
   /** Grants a lease with a key, and renews it until the end of the scenario. */

@@ -5,22 +5,22 @@
  *
  *   node e2e/robustness/srv/main.ts
  */
+import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { Resolver } from 'node:dns/promises';
-import { setTimeout as sleep } from 'node:timers/promises';
-import { writeResults } from '../../results.ts';
 import { edgestoreLauncher } from '../../support/edgestore.ts';
+import { fetch } from '../../support/fetch.ts';
 import { READY_LINE } from '../../support/member.ts';
 import { freePorts, LOOPBACK } from '../../support/ports.ts';
 import { Program } from '../../support/process.ts';
+import { step } from '../../support/steps.ts';
 import { TempDir } from '../../support/temp.ts';
+import { until } from '../../support/until.ts';
 import { tool } from '../../tools/tools.ts';
 
 const ZONE = 'edge.test';
 const START_MS = 90_000;
 const RELOAD_S = 1;
-const started = Date.now();
-const problems: string[] = [];
 
 await using dir = TempDir.create('srv');
 const [dnsPort = 0, ...ports] = await freePorts(9);
@@ -57,11 +57,11 @@ const dns = new Program({
 async function waitForRecords(count: number): Promise<void> {
   const resolver = new Resolver({ timeout: 1_000, tries: 1 });
   resolver.setServers([dnsServer]);
-  const deadline = Date.now() + START_MS;
-  while ((await resolver.resolveSrv(`_etcd-server._tcp.${ZONE}`).catch(() => [])).length !== count) {
-    if (Date.now() > deadline) throw new Error(`the DNS server does not return ${count} SRV records`);
-    await sleep(100);
-  }
+  await until(
+    `the DNS server returns ${count} SRV records`,
+    START_MS / 1_000,
+    async () => (await resolver.resolveSrv(`_etcd-server._tcp.${ZONE}`)).length === count,
+  );
 }
 
 const launcher = edgestoreLauncher();
@@ -106,20 +106,16 @@ const call = async (i: number, path: string, body: object): Promise<{ kvs?: { va
 /** Writes a key at one replica, and waits until others have it. */
 async function replicate(key: string, from: number, to: readonly number[]): Promise<void> {
   await call(from, 'put', { key: btoa(key), value: btoa('x') });
-  const deadline = Date.now() + START_MS;
-  for (const i of to) {
-    while ((await call(i, 'range', { key: btoa(key) }).catch(() => ({ kvs: [] }))).kvs?.length !== 1) {
-      if (Date.now() > deadline) {
-        problems.push(`n${i} has not received the key "${key}", which was written at n${from}`);
-        break;
-      }
-      await sleep(50);
-    }
-  }
+  for (const i of to)
+    await until(
+      `n${i} has the key "${key}", which was written at n${from}`,
+      START_MS / 1_000,
+      async () => (await call(i, 'range', { key: btoa(key) })).kvs?.length === 1,
+    );
 }
 
 const [n0, n1, n2, n3] = replicas as [Program, Program, Program, Program];
-try {
+await step('replicas find each other with SRV records, and restart without DNS', async () => {
   dns.start();
   await waitForRecords(2);
   n2.start();
@@ -140,25 +136,10 @@ try {
   await n1.stop();
   n1.start();
   await n1.waitForLine(READY_LINE, START_MS);
-  if ((await call(1, 'range', { key: btoa('four') })).kvs?.length !== 1)
-    problems.push('n1 has lost a key after a restart without DNS');
+  assert.equal((await call(1, 'range', { key: btoa('four') })).kvs?.length, 1);
   await replicate('alone', 1, [1]);
   dns.start();
   await replicate('together', 1, [0, 2, 3]);
   await replicate('again', 0, [1]);
-} finally {
-  await Promise.all([...replicas, dns].map((program) => program.stop()));
-}
-
-console.log(`srv: ${problems.length} problems, ${((Date.now() - started) / 1_000).toFixed(1)} s`);
-for (const problem of problems) console.log(`PROBLEM: ${problem}`);
-writeResults([
-  {
-    suite: 'robustness/srv',
-    name: 'replicas find each other with SRV records, and restart without DNS',
-    status: problems.length === 0 ? 'passed' : 'failed',
-    reason: problems.join('; '),
-    seconds: (Date.now() - started) / 1_000,
-  },
-]);
-process.exitCode = problems.length === 0 ? 0 : 1;
+});
+await Promise.all([...replicas, dns].map((program) => program.stop()));

@@ -12,10 +12,12 @@ import { execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { writeResults } from '../../results.ts';
 import { edgestoreCluster } from '../../support/edgestore.ts';
+import { fetch } from '../../support/fetch.ts';
 import { run } from '../../support/process.ts';
+import { check } from '../../support/steps.ts';
 import { TempDir } from '../../support/temp.ts';
+import { until } from '../../support/until.ts';
 import { tool } from '../../tools/tools.ts';
 
 const { values } = parseArgs({
@@ -148,17 +150,13 @@ const text = async (endpoint: string): Promise<string> => {
       .map(({ key, value }) => [key, value]),
   );
 };
-const deadline = Date.now() + 120_000;
-while (new Set(await Promise.all(cluster.endpoints.map(text))).size > 1) {
-  if (Date.now() > deadline) {
-    problems.push('the replicas still differ 120 s after the last write');
-    break;
-  }
-  await sleep(500);
-}
+await until(
+  'the replicas are equal',
+  120,
+  async () => new Set(await Promise.all(cluster.endpoints.map(text))).size === 1,
+);
 
 const seconds = (Date.now() - started) / 1_000;
-for (const problem of problems) console.log(`PROBLEM: ${problem}`);
 if (values.report !== undefined) {
   const row = (when: string, { heap, external, resident, disk }: Figures): string =>
     `| ${[when, ...[heap, external, resident, disk].map(mib)].join(' | ')} |`;
@@ -184,13 +182,7 @@ if (values.report !== undefined) {
     ].join('\n'),
   );
 }
-writeResults([
-  {
-    suite: 'robustness/unattached',
-    name: `${overwrites} overwrites at other replicas do not increase memory and disk usage`,
-    status: problems.length === 0 ? 'passed' : 'failed',
-    reason: problems.join('; '),
-    seconds,
-  },
-]);
-process.exitCode = problems.length === 0 ? 0 : 1;
+await check(
+  `${overwrites} overwrites at other replicas do not increase memory and disk usage`,
+  () => problems,
+);

@@ -7,6 +7,7 @@
 import assert from 'node:assert/strict';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { fetch } from '../../support/fetch.ts';
 import { Cluster } from '../../support/member.ts';
 import type { EtcdLike } from '../../support/member.ts';
 import { hasFailed, step } from '../../support/steps.ts';

@@ -8,6 +8,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import { isShallowClone, LAST_RELEASE } from '../../operator/release/last-release.ts';
+import { fetch } from '../../support/fetch.ts';
 import { Cluster } from '../../support/member.ts';
 import type { EtcdLike } from '../../support/member.ts';
 import { runOnly, skip, step } from '../../support/steps.ts';

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { status } from '@grpc/grpc-js';
 import type { ServiceError } from '@grpc/grpc-js';
 import type { RangeResponse } from '../../../datastore/api/generated/etcdserverpb/rpc.ts';
+import { fetch } from '../../support/fetch.ts';
 import type { EtcdLike } from '../../support/member.ts';
 import { EVERYTHING } from '../shared/rpc.ts';
 import type { Rpc } from '../shared/rpc.ts';
