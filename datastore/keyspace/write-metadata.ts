@@ -9,6 +9,7 @@ import { Space } from '../replica/types.ts';
 import type { Stamp, Write } from '../replica/types.ts';
 import { markConditional } from './conditional-writes.ts';
 import type { KeyHead } from './head.ts';
+import { marksOfObject } from './custom-resources.ts';
 import { encodedHead } from './siblings.ts';
 import type { SiblingIndex } from './sibling-index.ts';
 import type { Siblings } from './siblings.ts';
@@ -31,7 +32,7 @@ export function withMergeMetadata(
     if (write.space !== Space.client || write.merged === true) continue;
     const head = keys.get(key);
     const merges = siblings !== null && siblings.merger.appliesTo(key);
-    let mergeMetadata = merges ? metadataOfObject(siblings, key, value, head, isKnownToAll) : null;
+    let mergeMetadata = merges ? metadataOfObject(siblings, write, keys, isKnownToAll) : null;
     if (value !== null && head !== undefined)
       mergeMetadata ??= creationOfKey(key, head, siblings, isKnownToAll);
     // Every write of kube-apiserver is conditional, and its objects are merged.
@@ -57,17 +58,19 @@ const onlyHead = (head: KeyHead | undefined): EncodedHead | null =>
 
 function metadataOfObject(
   siblings: SiblingIndex,
-  key: string,
-  value: Uint8Array | null,
-  head: KeyHead | undefined,
+  { key, value }: Write,
+  keys: KeyspaceState['keys'],
   isKnownToAll: IsKnownToAll,
 ): Uint8Array | null {
   const { merger } = siblings;
   const current = siblings.get(key);
-  if (value !== null && current !== undefined)
-    return merger.metadataForWriteOverMerge(current.merged(merger), value, isKnownToAll);
-  const only = onlyHead(head);
-  if (value !== null) return merger.metadataForWrite(only, value, isKnownToAll);
+  const only = onlyHead(keys.get(key));
+  if (value !== null) {
+    const marks = only === null ? [] : marksOfObject(key, value, keys);
+    return current === undefined
+      ? merger.metadataForWrite(only, value, isKnownToAll, marks)
+      : merger.metadataForWriteOverMerge(current.merged(merger), value, isKnownToAll, marks);
+  }
   const heads: readonly EncodedHead[] =
     current?.heads.map(({ record, write }) => encodedHead(record, write)) ?? (only === null ? [] : [only]);
   return merger.metadataForDeletion(heads, isKnownToAll);

@@ -1,6 +1,7 @@
 /** Merging as the keyspace uses it: bytes in, bytes out. */
 import { inContext } from '../base/stamp.ts';
 import type { Context, Stamp } from '../base/stamp.ts';
+import { withMarks } from './checks/ties.ts';
 import { decode, encode, isTooLargeIfEscaped } from './codec/codec.ts';
 import { Dots, sameStamp, STABLE_DOT } from './dots.ts';
 import { DELETED, isOverwritten, MERGED, resolveHeads, resolveWrites } from './resolve/resolve.ts';
@@ -82,6 +83,7 @@ export class Merger {
    * The merge metadata of a write.
    * @param before the only head of the key; null if the key does not exist
    * @param isStable whether all members know a write
+   * @param marks of the ties in a custom resource (checks/ties.ts)
    * @returns null if the value is not a Kubernetes object, or if merging would inflate it. The author decides
    *   that, because replicas of all versions treat a write without metadata as opaque
    */
@@ -89,10 +91,11 @@ export class Merger {
     before: EncodedHead | null,
     value: Uint8Array,
     isStable: (stamp: Stamp) => boolean,
+    marks: readonly string[] = [],
   ): Uint8Array | null {
     if (isTooLargeIfEscaped(value)) return null;
     const table = this.#tableAfter(before);
-    return metadataOf(table, dotsOfWrite(table, before, value, isStable), before, isStable);
+    return metadataOf(table, withMarks(dotsOfWrite(table, before, value, isStable), marks), before, isStable);
   }
 
   /**
@@ -118,10 +121,11 @@ export class Merger {
     before: MergeResult,
     value: Uint8Array,
     isStable: (stamp: Stamp) => boolean,
+    marks: readonly string[] = [],
   ): Uint8Array | null {
     if (isTooLargeIfEscaped(value)) return null;
     const table = this.keepsTables ? before.table : this.tables.own;
-    const dots = dotsOfWriteOverMerge(table, before, value, isStable);
+    const dots = withMarks(dotsOfWriteOverMerge(table, before, value, isStable), marks);
     return dots === null ? null : withDeletions(before.heads, encodeMetadata(dots, table.id), isStable);
   }
 

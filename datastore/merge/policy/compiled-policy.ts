@@ -51,6 +51,7 @@ const isCustomResource = ({ schema }: Pick<DecodedObject, 'schema'>): boolean =>
 export class CompiledPolicy {
   /** Of the whole policy. Replicas with different policies compute different bytes. */
   readonly hash: string;
+  readonly validates: boolean;
   readonly #kinds = new Map<string, CompiledKindPolicy>();
   /** For kinds that the policy does not cover. */
   readonly #default: CompiledKindPolicy;
@@ -58,6 +59,7 @@ export class CompiledPolicy {
   /** Throws if a path has a rule that does not exist. */
   constructor(policy: Policy) {
     this.hash = createHash('sha256').update(JSON.stringify(policy)).digest('hex').slice(0, 16);
+    this.validates = policy.validate === true;
     const compile = (kind: KindPolicy): CompiledKindPolicy => {
       const root: MutablePathRules = { method: undefined, children: new Map() };
       for (const [path, rule] of Object.entries({ ...policy.common, ...kind.fields }))

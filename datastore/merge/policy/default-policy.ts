@@ -2,6 +2,7 @@ import type { Policy } from './types.ts';
 
 /** The default policy. rules.ts explains the rules; testing/examples.ts has examples for each row. */
 export const defaultPolicy: Policy = {
+  validate: true,
   common: {
     'metadata.generation': 'generation',
     'metadata.deletionTimestamp': 'earliest',
@@ -39,19 +40,19 @@ export const defaultPolicy: Policy = {
         'spec.template.spec.containers[].env[]': 'leaf',
         'spec.template.spec.initContainers[].env[]': 'leaf',
       },
-      checks: ['one-controller', 'pod-template'],
+      checks: ['one-controller'],
     },
     {
       kinds: ['batch/CronJob'],
       merge: 'field',
       fields: { 'spec.jobTemplate.spec.parallelism': 'largest', 'spec.jobTemplate.spec.selector': 'leaf' },
-      checks: ['one-controller', 'pod-template'],
+      checks: ['one-controller'],
     },
     {
       kinds: ['autoscaling/HorizontalPodAutoscaler'],
       merge: 'field',
       fields: { 'spec.minReplicas': 'largest', 'spec.maxReplicas': 'largest', 'spec.scaleTargetRef': 'leaf' },
-      checks: ['one-controller', 'scale-bounds'],
+      checks: ['one-controller'],
     },
     { kinds: ['networking.k8s.io/Ingress'], merge: 'field', checks: ['one-controller'] },
     // If both sides bound the pod to a node, it runs on both. One side's pod is taken as a whole, so that the
@@ -102,7 +103,7 @@ export const defaultPolicy: Policy = {
       kinds: ['ConfigMap'],
       merge: 'field',
       wholeIfTrue: ['immutable'],
-      checks: ['one-controller', 'disjoint-data'],
+      checks: ['one-controller'],
     },
     // If these merged whole, a later change could undo a revocation on the other side.
     {

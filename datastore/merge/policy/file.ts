@@ -51,14 +51,23 @@ export function parsePolicy(text: string): Policy {
     throw new PolicyError(`neither JSON nor YAML: ${(error as Error).message}`);
   }
   if (!isObject(read)) throw new PolicyError('not an object with "kinds"');
-  refuseUnknown(read, ['extends', 'common', 'kinds'], '');
+  refuseUnknown(read, ['extends', 'validate', 'common', 'kinds'], '');
   if (read['extends'] !== undefined && read['extends'] !== 'default')
     throw new PolicyError('"extends" can only be "default"');
   if (!Array.isArray(read['kinds'])) throw new PolicyError('"kinds" must be a list of rows');
   const kinds = read['kinds'].map((row, i) => parseRow(row, `row ${i + 1} of kinds`));
   const common = read['common'] === undefined ? {} : parseRules(read['common'], 'common');
-  if (read['extends'] === undefined) return { common, kinds };
-  return { common: { ...defaultPolicy.common, ...common }, kinds: [...defaultPolicy.kinds, ...kinds] };
+  const { validate } = read;
+  if (validate !== undefined && typeof validate !== 'boolean')
+    throw new PolicyError('"validate" must be true or false');
+  const own = validate === undefined ? {} : { validate };
+  if (read['extends'] === undefined) return { ...own, common, kinds };
+  return {
+    ...defaultPolicy,
+    ...own,
+    common: { ...defaultPolicy.common, ...common },
+    kinds: [...defaultPolicy.kinds, ...kinds],
+  };
 }
 
 function refuseUnknown(object: JsonObject, known: readonly string[], where: string): void {

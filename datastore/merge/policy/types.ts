@@ -32,6 +32,8 @@ export interface KindPolicy {
 }
 
 export interface Policy {
+  /** Whether siblings are combined only where kube-apiserver is known to accept it (checks/validity.ts). */
+  readonly validate?: boolean;
   /** Rules for all kinds that merge by field. The rules of a kind take precedence. */
   readonly common: Readonly<Record<string, FieldRule>>;
   readonly kinds: readonly KindPolicy[];

@@ -14,6 +14,7 @@ import { finalizerDot, finalizersOf, isDeletionComplete, withMergedTermination }
 import type { ObjectHead } from './deletion.ts';
 import { mergeFields } from './fields.ts';
 import type { MergedFields } from './fields.ts';
+import { validated, withOneCascade } from './repairs.ts';
 import { incremented } from '../numbers.ts';
 import { groupKindOf } from '../policy/compiled-policy.ts';
 import type { CompiledKindPolicy, CompiledPolicy } from '../policy/compiled-policy.ts';
@@ -223,7 +224,8 @@ function mergeObject(
     const indexes = objectHeads.map(({ index }) => index);
     const highest = highestOf(heads, indexes, rule, kind, decisions);
     if (kindPolicy.light === true) return highest;
-    const { tree, dots } = withMergedTermination(first, objectHeads);
+    const { tree: terminating, dots } = withMergedTermination(first, objectHeads);
+    const tree = policy.validates ? withOneCascade(terminating, objectHeads, decisions) : terminating;
     return equal(tree, first.object.tree)
       ? { ...highest, dots }
       : { ...highest, from: MERGED, object: { ...first.object, tree }, dots };
@@ -242,7 +244,10 @@ function mergeObject(
     first.object.schema,
     kindPolicy.root,
   );
-  const tree = withNewGeneration(withOneController(merged, objectHeads), objectHeads);
+  const combined = withOneController(merged, objectHeads);
+  const valid = policy.validates ? validated(combined, objectHeads, merged.decisions) : combined;
+  if (valid === null) return mergeWhole('invalid');
+  const tree = withNewGeneration(valid, objectHeads);
   if ((kindPolicy.checks ?? []).some((name) => checks[name]?.(tree) !== undefined))
     return mergeWhole('invalid');
   for (const decision of merged.decisions) decisions.push(decision);
