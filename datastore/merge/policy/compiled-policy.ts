@@ -27,6 +27,7 @@ export const rulesBelow = (rules: PathRules | undefined, name: string): PathRule
 /** The policy of a kind, with the common rules. */
 export interface CompiledKindPolicy extends KindPolicy {
   readonly root: PathRules;
+  readonly hasRisingGeneration: boolean;
 }
 
 function insert(root: MutablePathRules, path: string, rule: unknown): void {
@@ -62,9 +63,9 @@ export class CompiledPolicy {
     this.validates = policy.validate === true;
     const compile = (kind: KindPolicy): CompiledKindPolicy => {
       const root: MutablePathRules = { method: undefined, children: new Map() };
-      for (const [path, rule] of Object.entries({ ...policy.common, ...kind.fields }))
-        insert(root, path, rule);
-      return { ...kind, root };
+      const rules = { ...policy.common, ...kind.fields };
+      for (const [path, rule] of Object.entries(rules)) insert(root, path, rule);
+      return { ...kind, root, hasRisingGeneration: rules['metadata.generation'] === 'rising' };
     };
     for (const kind of policy.kinds) {
       const compiled = compile(kind);

@@ -5,6 +5,8 @@
  */
 import { load } from 'js-yaml';
 import { checks } from '../checks/checks.ts';
+import { guarantees } from '../kinds/guarantees.ts';
+import { preferences } from '../kinds/preferences.ts';
 import { allRules, methodOf } from './rules.ts';
 import type { FieldRule } from './rules.ts';
 import { defaultPolicy } from './default-policy.ts';
@@ -39,8 +41,16 @@ const rowFields: Readonly<Record<keyof KindPolicy, FieldExpectation>> = {
   fields: { is: isOptional(isObject), mustBe: 'rules by path' },
   wholeIfDifferent: optionalTexts,
   wholeIfTrue: optionalTexts,
+  prefer: { is: isOptional((value) => typeof value === 'string'), mustBe: 'a name' },
+  keeps: optionalTexts,
   checks: optionalTexts,
 };
+
+const namedInRows = [
+  ['prefer', 'preference', preferences],
+  ['keeps', 'guarantee', guarantees],
+  ['checks', 'check', checks],
+] as const;
 
 /** @throws PolicyError */
 export function parsePolicy(text: string): Policy {
@@ -81,11 +91,12 @@ function parseRow(row: unknown, where: string): KindPolicy {
   refuseUnknown(row, Object.keys(rowFields), `${where}: `);
   for (const [name, { is, mustBe }] of Object.entries(rowFields))
     if (!is(row[name])) throw new PolicyError(`${where}: "${name}" must be ${mustBe}`);
-  for (const name of (row['checks'] as string[] | undefined) ?? [])
-    if (!Object.hasOwn(checks, name))
-      throw new PolicyError(
-        `${where}: unknown check "${name}"; the checks are ${Object.keys(checks).join(', ')}`,
-      );
+  for (const [field, what, known] of namedInRows)
+    for (const name of [row[field] ?? []].flat() as string[])
+      if (!Object.hasOwn(known, name))
+        throw new PolicyError(
+          `${where}: unknown ${what} "${name}"; the ${what}s are ${Object.keys(known).join(', ')}`,
+        );
   return {
     ...(row as unknown as KindPolicy),
     ...(row['fields'] === undefined ? {} : { fields: parseRules(row['fields'], `${where}, fields`) }),

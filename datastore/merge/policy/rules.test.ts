@@ -46,6 +46,13 @@ const examples: Readonly<Record<SimpleRule | keyof typeof parameterRules, RuleEx
     later: '2026-01-02T00:00:09Z',
     merged: '2026-01-02T00:00:01Z',
   },
+  latest: {
+    rules: { 'spec.x': 'latest' },
+    earlier: '2026-01-02T00:00:09Z',
+    later: '2026-01-02T00:00:01Z',
+    merged: '2026-01-02T00:00:09Z',
+  },
+  rising: { rules: { 'spec.x': 'rising' }, base: 1, earlier: 5, later: 3, merged: 5 },
   true: { rules: { 'spec.x': 'true' }, earlier: true, later: false, merged: true },
   set: { rules: { 'spec.x': 'set' }, base: [1, 2], earlier: [2], later: [1, 2, 3], merged: [2, 3] },
   generation: { rules: { 'spec.x': 'generation' }, base: 1, earlier: 5, later: 3, merged: 5 },

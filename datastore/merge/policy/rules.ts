@@ -65,6 +65,10 @@ export const simpleRules = {
     meaning: 'The earlier time wins.',
     method: { kind: 'value', prefers: isEarlier, reportedAs: 'earliest' },
   },
+  latest: {
+    meaning: 'The later time wins.',
+    method: { kind: 'value', prefers: (a, b) => isEarlier(b, a), reportedAs: null },
+  },
   true: {
     meaning: '`true` wins.',
     method: { kind: 'value', prefers: isTrueOverFalse, reportedAs: 'true' },
@@ -72,6 +76,10 @@ export const simpleRules = {
   set: {
     meaning: 'A list that merges element by element. Elements are equal if their whole content is.',
     method: { kind: 'elements', keys: null },
+  },
+  rising: {
+    meaning: 'For `metadata.generation`: no lower than on any side, and higher where the spec changes.',
+    method: { kind: 'value', prefers: isLarger, reportedAs: null },
   },
   generation: {
     meaning: 'For `metadata.generation`: the larger number, plus one if no head has the merged `spec`.',

@@ -27,6 +27,10 @@ export interface KindPolicy {
   readonly wholeIfDifferent?: readonly string[];
   /** Paths. If a head has `true` at one of them, the object merges whole. */
   readonly wholeIfTrue?: readonly string[];
+  /** Which of two objects with one name wins, and which version if it merges whole (kinds/preferences.ts). */
+  readonly prefer?: string;
+  /** What the merged object keeps of all sides (kinds/guarantees.ts). */
+  readonly keeps?: readonly string[];
   /** Names of the checks that a merged object must pass (checks/checks.ts). */
   readonly checks?: readonly string[];
 }

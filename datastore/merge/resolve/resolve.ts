@@ -3,8 +3,8 @@
  * the order in which they arrived, not on the replica that computes it, and not on whether a merge record was
  * written in between.
  */
-import type { Context, LogId, Stamp } from '../../base/stamp.ts';
-import { compareStamps, inContext, slotOf } from '../../base/stamp.ts';
+import type { Context, Stamp } from '../../base/stamp.ts';
+import { compareStamps, inContext } from '../../base/stamp.ts';
 import { checks } from '../checks/checks.ts';
 import type { DecodedObject } from '../codec/types.ts';
 import type { Decision } from './decision.ts';
@@ -14,10 +14,17 @@ import { finalizerDot, finalizersOf, isDeletionComplete, withMergedTermination }
 import type { ObjectHead } from './deletion.ts';
 import { mergeFields } from './fields.ts';
 import type { MergedFields } from './fields.ts';
+<<<<<<< Updated upstream
 import { validated, withOneCascade } from './repairs.ts';
 import { incremented } from '../numbers.ts';
+=======
+import { withNewGeneration, withRisingGeneration } from './generation.ts';
+import { chooseUid, preferenceOf, wholeWinner } from './winners.ts';
+import { guarantees } from '../kinds/guarantees.ts';
+import type { Merged } from '../kinds/guarantees.ts';
+>>>>>>> Stashed changes
 import { groupKindOf } from '../policy/compiled-policy.ts';
-import type { CompiledKindPolicy, CompiledPolicy } from '../policy/compiled-policy.ts';
+import type { CompiledPolicy } from '../policy/compiled-policy.ts';
 import { contentKey } from '../shape.ts';
 import type { MergeTable } from '../tables.ts';
 import { equal, list, nodeAt, number, replaceAt, string, textAt } from '../tree.ts';
@@ -75,7 +82,7 @@ export const isOverwritten = ({ replaced }: DecodedHead, heads: readonly Decoded
 export function resolveHeads(heads: readonly DecodedHead[], policy: CompiledPolicy): Resolution {
   const kept = [...heads.keys()].filter((index) => !isOverwritten(heads[index]!, heads));
   if (kept.length === heads.length) return resolveWrites(heads, policy);
-  if (kept.length === 1) return highestOf(heads, kept, 'last-writer', 'opaque', []);
+  if (kept.length === 1) return highestOf(heads, kept);
   const result = resolveWrites(
     kept.map((index) => heads[index]!),
     policy,
@@ -93,7 +100,7 @@ export function resolveWrites(heads: readonly DecodedHead[], policy: CompiledPol
     if (object === 'opaque' || dots === null) opaque = true;
     else live.push({ index, stamp, context, object, dots });
   });
-  if (opaque) return highestOf(heads, [...heads.keys()], 'last-writer', 'opaque', []);
+  if (opaque) return highestOf(heads, [...heads.keys()]);
   live.sort((a, b) => compareStamps(b.stamp, a.stamp));
   const decisions: Decision[] = [];
   const kind = live[0] === undefined ? 'opaque' : groupKindOf(live[0].object);
@@ -106,14 +113,70 @@ export function resolveWrites(heads: readonly DecodedHead[], policy: CompiledPol
     decisions,
   };
 
-  const { remaining, overruled } = applyDeletions(deletionsIn(heads), live, decisions);
+  const needed = withoutSpent(heads, live, policy, decisions);
+  const { remaining, overruled } = applyDeletions(deletionsIn(heads), needed, decisions);
   if (remaining.length === 0) return deleted;
-  const winners = chooseUid(remaining, decisions);
-  const merged = mergeObject(heads, winners, policy, kind, decisions);
+  const winners = chooseUid(remaining, policy, decisions);
+  const merged = mergeObject(winners, policy, kind, decisions);
   const deletion = overruled.get(winners[0]!.object.uid);
   const result = deletion === undefined ? merged : withRequestedDeletion(merged, winners, deletion);
-  return isDeletionComplete(result.object!.tree, winners) ? deleted : result;
+  return isDeletionComplete(result.object!.tree, winners) ? deleted : withGuarantees(result, winners, policy);
 }
+
+/** Leaves out the objects that yield to any deletion of their name, even if its author had not seen them. */
+function withoutSpent(
+  heads: readonly DecodedHead[],
+  live: readonly LiveHead[],
+  policy: CompiledPolicy,
+  decisions: Decision[],
+): readonly LiveHead[] {
+  const [deletion] = heads
+    .filter(({ object }) => object === null)
+    .sort((a, b) => compareStamps(b.stamp, a.stamp));
+  if (deletion === undefined) return live;
+  const yields = ({ object, dots }: LiveHead): boolean =>
+    !inContext(deletion.context, dots.created) &&
+    preferenceOf(policy.forObject(object))?.yieldsToDeletion?.(object.tree) === true;
+  const needed = new Set(live.filter((head) => !yields(head)).map(({ object }) => object.uid));
+  for (const { object, stamp } of live)
+    if (!needed.has(object.uid))
+      decisions.push({ rule: 'delete', path: '', winner: deletion.stamp, loser: stamp });
+  return live.filter(({ object }) => needed.has(object.uid));
+}
+
+/** JSON and CBOR give the same tree. That of protobuf also has the fields with zero values. */
+const isSameType = (a: DecodedObject, b: DecodedObject): boolean =>
+  (a.format === 'protobuf') === (b.format === 'protobuf') &&
+  a.apiVersion === b.apiVersion &&
+  a.kind === b.kind;
+
+/** What holds however the versions of an object were merged: the policy's `keeps`, and the generation. */
+function withGuarantees(
+  resolution: Resolution,
+  objectHeads: readonly LiveHead[],
+  policy: CompiledPolicy,
+): Resolution {
+  const object = resolution.object!;
+  const { keeps = [], hasRisingGeneration } = policy.forObject(object);
+  const comparable = objectHeads.filter((head) => isSameType(head.object, object));
+  const sides = comparable.map(({ stamp, dots, object: { tree } }) => ({ stamp, dots, tree }));
+  const kept = keeps.reduce<Merged>((merged, name) => guarantees[name]!(merged, sides), {
+    tree: object.tree,
+    decisions: resolution.decisions,
+  });
+  const tree = hasRisingGeneration ? withRisingGeneration(kept.tree, treesOf(objectHeads)) : kept.tree;
+  const { decisions } = kept;
+  if (equal(tree, object.tree)) return { ...resolution, decisions };
+  const same = comparable.find((head) => equal(head.object.tree, tree));
+  return {
+    ...resolution,
+    decisions,
+    from: same?.index ?? MERGED,
+    object: same?.object ?? { ...object, tree },
+  };
+}
+
+const treesOf = (heads: readonly LiveHead[]): FieldsNode[] => heads.map(({ object }) => object.tree);
 
 interface Deletion {
   readonly stamp: Stamp;
@@ -168,42 +231,8 @@ function applyDeletions(
   return { remaining: live.filter((head) => !removed.has(head)), overruled };
 }
 
-/**
- * (c) Of objects with different uids one wins, chosen by when and where it was created, never by its latest
- * change. An object that another head's author had seen and replaced by a new one was deleted. Of the rest,
- * the one created at the lowest slot wins, and within a slot the newest, so that a pod and its volume claim
- * come from the same side.
- * @returns the heads of that object
- */
-function chooseUid(heads: readonly LiveHead[], decisions: Decision[]): LiveHead[] {
-  if (heads.every(({ object }) => object.uid === heads[0]!.object.uid)) return [...heads];
-  const notDeleted = heads.filter(
-    (head) =>
-      !heads.some(
-        (other) =>
-          other.object.uid !== head.object.uid &&
-          inContext(other.context, head.dots.created) &&
-          !inContext(head.context, other.dots.created),
-      ),
-  );
-  const candidates = notDeleted.length > 0 ? notDeleted : heads;
-  const best = candidates.reduce((a, b) => (compareCreations(a.dots.created, b.dots.created) <= 0 ? a : b));
-  const winners = heads.filter(({ object }) => object.uid === best.object.uid);
-  for (const head of heads)
-    if (head.object.uid !== best.object.uid)
-      decisions.push({ rule: 'uid', path: '', winner: winners[0]!.stamp, loser: head.stamp });
-  return winners;
-}
-
-/** A stable creation no longer has a slot. It is older than all others, and comes first. */
-const slotOfCreation = (created: Stamp): number =>
-  created.lamport === 0 ? -1 : slotOf(created.log as LogId);
-const compareCreations = (a: Stamp, b: Stamp): number =>
-  slotOfCreation(a) - slotOfCreation(b) || compareStamps(b, a);
-
 /** @param objectHeads the heads of one object, the highest stamp first */
 function mergeObject(
-  heads: readonly DecodedHead[],
   objectHeads: readonly LiveHead[],
   policy: CompiledPolicy,
   kind: string,
@@ -220,6 +249,7 @@ function mergeObject(
   });
   if (objectHeads.length === 1) return resolution(first.index, first.object, first.dots);
   const kindPolicy = policy.forObject(first.object);
+<<<<<<< Updated upstream
   const mergeWhole = (rule: 'whole' | 'invalid'): Resolution => {
     const indexes = objectHeads.map(({ index }) => index);
     const highest = highestOf(heads, indexes, rule, kind, decisions);
@@ -229,47 +259,41 @@ function mergeObject(
     return equal(tree, first.object.tree)
       ? { ...highest, dots }
       : { ...highest, from: MERGED, object: { ...first.object, tree }, dots };
+=======
+  const mergeWhole = (rule: 'whole' | 'invalid', winner: LiveHead): Resolution => {
+    for (const { stamp } of objectHeads)
+      if (stamp !== winner.stamp) decisions.push({ rule, path: '', winner: winner.stamp, loser: stamp });
+    if (kindPolicy.light === true) return resolution(winner.index, winner.object, winner.dots);
+    const { tree, dots } = withMergedTermination(winner, objectHeads);
+    return equal(tree, winner.object.tree)
+      ? resolution(winner.index, winner.object, dots)
+      : resolution(MERGED, { ...winner.object, tree }, dots);
+>>>>>>> Stashed changes
   };
-  // JSON and CBOR give the same tree. That of protobuf also has the fields with zero values.
-  const sameType = objectHeads.every(
-    ({ object }) =>
-      (object.format === 'protobuf') === (first.object.format === 'protobuf') &&
-      object.apiVersion === first.object.apiVersion &&
-      object.kind === first.object.kind,
-  );
-  if (kindPolicy.merge === 'whole' || !sameType || mustMergeWhole(objectHeads, kindPolicy))
-    return mergeWhole('whole');
+  const whole = wholeWinner(objectHeads, policy);
+  if (whole !== undefined) return mergeWhole('whole', whole);
+  if (!objectHeads.every(({ object }) => isSameType(object, first.object))) return mergeWhole('whole', first);
   const merged = mergeFields(
     objectHeads.map(({ stamp, context, dots, object }) => ({ stamp, context, dots, tree: object.tree })),
     first.object.schema,
     kindPolicy.root,
   );
+<<<<<<< Updated upstream
   const combined = withOneController(merged, objectHeads);
   const valid = policy.validates ? validated(combined, objectHeads, merged.decisions) : combined;
   if (valid === null) return mergeWhole('invalid');
   const tree = withNewGeneration(valid, objectHeads);
+=======
+  const owned = withOneController(merged, objectHeads);
+  const tree = kindPolicy.hasRisingGeneration ? owned : withNewGeneration(owned, treesOf(objectHeads));
+>>>>>>> Stashed changes
   if ((kindPolicy.checks ?? []).some((name) => checks[name]?.(tree) !== undefined))
-    return mergeWhole('invalid');
+    return mergeWhole('invalid', first);
   for (const decision of merged.decisions) decisions.push(decision);
   const unchanged = objectHeads.find(({ object }) => equal(object.tree, tree));
   return unchanged === undefined
     ? resolution(MERGED, { ...first.object, tree }, merged.dots)
     : resolution(unchanged.index, unchanged.object, merged.dots);
-}
-
-/** Whether the fields of the heads cannot be combined: a pod was bound to two nodes, for example. */
-function mustMergeWhole(
-  objectHeads: readonly LiveHead[],
-  { wholeIfDifferent = [], wholeIfTrue = [] }: CompiledKindPolicy,
-): boolean {
-  const valuesAt = (path: string): TreeNode[] =>
-    objectHeads
-      .map(({ object }) => nodeAt(object.tree, ...path.split('.')))
-      .filter((node) => node !== undefined && !(node.kind === 'string' && node.value === '')) as TreeNode[];
-  return (
-    wholeIfDifferent.some((path) => valuesAt(path).some((node, _, all) => !equal(node, all[0]!))) ||
-    wholeIfTrue.some((path) => valuesAt(path).some((node) => node.kind === 'bool' && node.value))
-  );
 }
 
 /** If two controllers claimed the object on two sides, keeps the later claim. */
@@ -306,21 +330,6 @@ function withOneController(
 const headStampOf = (objectHeads: readonly LiveHead[], dot: Stamp): Stamp =>
   (objectHeads.find(({ stamp }) => compareStamps(stamp, dot) === 0) ?? objectHeads[0]!).stamp;
 
-/**
- * Controllers compare `metadata.generation` with the generation that they last acted on. So a merged spec
- * that no head has needs a new one.
- */
-function withNewGeneration(tree: FieldsNode, objectHeads: readonly LiveHead[]): FieldsNode {
-  const generation = nodeAt(tree, 'metadata', 'generation');
-  const spec = nodeAt(tree, 'spec');
-  if (generation?.kind !== 'number' || spec === undefined) return tree;
-  const isKnown = objectHeads.some(({ object }) => {
-    const other = nodeAt(object.tree, 'spec');
-    return other !== undefined && equal(other, spec);
-  });
-  return isKnown ? tree : replaceAt(tree, ['metadata', 'generation'], number(incremented(generation.text)));
-}
-
 /** A finalizer overruled the deletion: the object exists, and is terminating. */
 function withRequestedDeletion(
   resolution: Resolution,
@@ -352,25 +361,18 @@ function withRequestedDeletion(
 }
 
 /** (f) The head with the highest stamp wins as a whole. */
-function highestOf(
-  heads: readonly DecodedHead[],
-  among: readonly number[],
-  rule: 'last-writer' | 'whole' | 'invalid',
-  kind: string,
-  decisions: Decision[],
-): Resolution {
+function highestOf(heads: readonly DecodedHead[], among: readonly number[]): Resolution {
   const highest = among.reduce((a, b) => (compareStamps(heads[a]!.stamp, heads[b]!.stamp) > 0 ? a : b));
   const winner = heads[highest]!;
-  for (const index of among)
-    if (index !== highest)
-      decisions.push({ rule, path: '', winner: winner.stamp, loser: heads[index]!.stamp });
   const object = winner.object === 'opaque' ? null : winner.object;
   return {
     from: winner.object === null ? DELETED : highest,
     object,
     dots: object === null ? null : winner.dots,
     leaseFrom: winner.object === null ? -1 : highest,
-    kind,
-    decisions,
+    kind: 'opaque',
+    decisions: among
+      .filter((index) => index !== highest)
+      .map((index) => ({ rule: 'last-writer', path: '', winner: winner.stamp, loser: heads[index]!.stamp })),
   };
 }
