@@ -14,15 +14,11 @@ import { finalizerDot, finalizersOf, isDeletionComplete, withMergedTermination }
 import type { ObjectHead } from './deletion.ts';
 import { mergeFields } from './fields.ts';
 import type { MergedFields } from './fields.ts';
-<<<<<<< Updated upstream
-import { validated, withOneCascade } from './repairs.ts';
-import { incremented } from '../numbers.ts';
-=======
 import { withNewGeneration, withRisingGeneration } from './generation.ts';
+import { validated, withOneCascade } from './repairs.ts';
 import { chooseUid, preferenceOf, wholeWinner } from './winners.ts';
 import { guarantees } from '../kinds/guarantees.ts';
 import type { Merged } from '../kinds/guarantees.ts';
->>>>>>> Stashed changes
 import { groupKindOf } from '../policy/compiled-policy.ts';
 import type { CompiledPolicy } from '../policy/compiled-policy.ts';
 import { contentKey } from '../shape.ts';
@@ -249,26 +245,15 @@ function mergeObject(
   });
   if (objectHeads.length === 1) return resolution(first.index, first.object, first.dots);
   const kindPolicy = policy.forObject(first.object);
-<<<<<<< Updated upstream
-  const mergeWhole = (rule: 'whole' | 'invalid'): Resolution => {
-    const indexes = objectHeads.map(({ index }) => index);
-    const highest = highestOf(heads, indexes, rule, kind, decisions);
-    if (kindPolicy.light === true) return highest;
-    const { tree: terminating, dots } = withMergedTermination(first, objectHeads);
-    const tree = policy.validates ? withOneCascade(terminating, objectHeads, decisions) : terminating;
-    return equal(tree, first.object.tree)
-      ? { ...highest, dots }
-      : { ...highest, from: MERGED, object: { ...first.object, tree }, dots };
-=======
   const mergeWhole = (rule: 'whole' | 'invalid', winner: LiveHead): Resolution => {
     for (const { stamp } of objectHeads)
       if (stamp !== winner.stamp) decisions.push({ rule, path: '', winner: winner.stamp, loser: stamp });
     if (kindPolicy.light === true) return resolution(winner.index, winner.object, winner.dots);
-    const { tree, dots } = withMergedTermination(winner, objectHeads);
+    const { tree: terminating, dots } = withMergedTermination(winner, objectHeads);
+    const tree = policy.validates ? withOneCascade(terminating, objectHeads, decisions) : terminating;
     return equal(tree, winner.object.tree)
       ? resolution(winner.index, winner.object, dots)
       : resolution(MERGED, { ...winner.object, tree }, dots);
->>>>>>> Stashed changes
   };
   const whole = wholeWinner(objectHeads, policy);
   if (whole !== undefined) return mergeWhole('whole', whole);
@@ -278,15 +263,10 @@ function mergeObject(
     first.object.schema,
     kindPolicy.root,
   );
-<<<<<<< Updated upstream
   const combined = withOneController(merged, objectHeads);
   const valid = policy.validates ? validated(combined, objectHeads, merged.decisions) : combined;
-  if (valid === null) return mergeWhole('invalid');
-  const tree = withNewGeneration(valid, objectHeads);
-=======
-  const owned = withOneController(merged, objectHeads);
-  const tree = kindPolicy.hasRisingGeneration ? owned : withNewGeneration(owned, treesOf(objectHeads));
->>>>>>> Stashed changes
+  if (valid === null) return mergeWhole('invalid', first);
+  const tree = kindPolicy.hasRisingGeneration ? valid : withNewGeneration(valid, treesOf(objectHeads));
   if ((kindPolicy.checks ?? []).some((name) => checks[name]?.(tree) !== undefined))
     return mergeWhole('invalid', first);
   for (const decision of merged.decisions) decisions.push(decision);
