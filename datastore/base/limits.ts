@@ -187,18 +187,17 @@ export const limits = {
   watch_buffer_bytes: 1_048_576,
   /** A larger watch message is split between two revisions. */
   watch_message_bytes: 1_048_576,
-  /** Changes that are read from history in one time slice. */
+  /** Changes that are read from history in one step, and the watchers that get them, as in etcd. */
   watch_slice_changes: 1_024,
+  watch_slice_watchers: 512,
   /** A batch with more changes is not sent to the watchers directly; they read it from history. */
   watch_batch_changes: 8_192,
-  /** The same for a batch or a short history with more bytes, previous values included. */
+  /** The same for a batch with more bytes, previous values included. */
   watch_batch_bytes: 4 * 1_048_576,
-  /** Time to send one batch to all watchers at once. The rest is sent in slices. */
+  /** Time to send one batch to the watchers. Those that are left read it from history. */
   watch_fan_out_ms: 10,
-  /** A stream with more watchers is served separately, so that they do not wait for it. */
-  watch_crowd: 1_024,
-  /** A new watcher that is at most this many changes behind catches up at once. */
-  watch_short_history: 256,
+  /** Pairs of a change and a watched range in one step. With more, watchers read history one by one. */
+  watch_pairs: 1_048_576,
 
   // ---- leases
 

@@ -1,106 +1,97 @@
-import { LargeSet } from '../base/large-set.ts';
-import { Pass } from './pass.ts';
-import type { PassHub } from './pass.ts';
-import type { Watcher, WatcherState } from './watcher.ts';
+/**
+ * Brings the watchers that are behind up to the present, in time slices. The streams take turns. A step reads
+ * one portion of history for the watcher that has waited longest, and sends it also to others that need it.
+ */
+import { limits } from '../base/limits.ts';
+import type { Clock } from '../host/host.ts';
+import type { TimeSlices } from '../host/time-slices.ts';
+import type { KeyChange } from '../keyspace/types.ts';
+import { deliver, encodedBytes } from './delivery.ts';
+import type { Recipients } from './delivery.ts';
+import type { WatchSource } from './source.ts';
+import { WatcherIndex } from './watcher-index.ts';
+import type { HubStream, Watcher } from './watcher.ts';
 
 /** What `CatchUp` needs from the hub. */
-export interface CatchUpHub extends PassHub {
-  setState(watcher: Watcher, state: WatcherState): void;
+export interface CatchUpHub extends Recipients {
   place(watcher: Watcher): void;
 }
 
-const WATCHERS_PER_STEP = 64;
-const WATCHERS_COMPARED_PER_STEP = 4_096;
-
-/**
- * Brings watchers that are behind up to the present, by passes over history in slices between other work.
- *
- * One pass serves many watchers: it starts at the position of the one furthest behind, and the others receive
- * events from their own positions on. A watcher that is further behind than the current pass waits for the
- * next one, so that the watchers in the pass are not held up.
- *
- * Watchers of closed streams are dropped when it is their turn.
- */
 export class CatchUp {
   readonly #hub: CatchUpHub;
-  /** Watchers in state `waiting`. */
-  readonly #waiting = new LargeSet<Watcher>();
-  /** Has the watchers in state `catching`. */
-  #pass: Pass | null = null;
-  #running = false;
+  readonly #source: WatchSource;
+  readonly #clock: Clock;
+  readonly #slices: TimeSlices;
+  /** Streams that may have watchers behind, in the order of their turns. */
+  readonly #streams = new Set<HubStream>();
 
-  constructor(hub: CatchUpHub) {
+  constructor(hub: CatchUpHub, source: WatchSource, clock: Clock, slices: TimeSlices) {
     this.#hub = hub;
+    this.#source = source;
+    this.#clock = clock;
+    this.#slices = slices;
   }
 
-  add(watcher: Watcher): void {
-    if (this.#pass?.accepts(watcher.next) === true) this.#join(this.#pass, watcher);
-    else {
-      this.#waiting.add(watcher);
-      this.#hub.setState(watcher, 'waiting');
+  /** A watcher of this stream has fallen behind, or its output has drained. */
+  add(stream: HubStream): void {
+    this.#streams.add(stream);
+    this.#slices.add(this.#step);
+  }
+
+  readonly #step = (): boolean => {
+    const [stream] = this.#streams;
+    if (stream === undefined) return false;
+    this.#streams.delete(stream);
+    const [first] = stream.behind;
+    if (first === undefined || this.#hub.isFull(stream)) return true;
+    this.#streams.add(stream);
+    if (first.next < this.#source.compactedRevision) this.#hub.place(first);
+    else this.#sendPortion(first);
+    return true;
+  };
+
+  #sendPortion(first: Watcher): void {
+    const { changes, end } = this.#read(first.next);
+    let watchers = this.#withOthers(first, end);
+    let groups = new WatcherIndex(watchers).group(changes);
+    if (groups === null) {
+      watchers = [first];
+      groups = new WatcherIndex(watchers).group(changes)!;
     }
-    if (this.#running) return;
-    this.#running = true;
-    const steps = this.#run();
-    this.#hub.slices.add(() => steps.next().done !== true);
+    const missed = new Set(deliver(groups, end, this.#hub, this.#clock));
+    for (const watcher of watchers) {
+      if (watcher.state !== 'behind' || missed.has(watcher)) continue;
+      watcher.next = end + 1;
+      this.#hub.place(watcher);
+    }
   }
 
-  /** Removes a watcher and updates its `next`. */
-  remove(watcher: Watcher): void {
-    if (!this.#waiting.delete(watcher)) this.#pass!.delete(watcher);
+  /** Reads whole revisions from history. `end` is the last revision that they cover. */
+  #read(from: number): { changes: KeyChange[]; end: number } {
+    const { visibleRevision } = this.#source;
+    const changes: KeyChange[] = [];
+    let bytes = 0;
+    let last = 0;
+    for (const change of this.#source.changes(from, visibleRevision)) {
+      const isFull = changes.length >= limits.watch_slice_changes || bytes >= limits.watch_buffer_bytes;
+      if (isFull && change.revision !== last) return { changes, end: last };
+      last = change.revision;
+      changes.push(change);
+      bytes += encodedBytes(change, true);
+    }
+    return { changes, end: visibleRevision };
   }
 
-  #join(pass: Pass, watcher: Watcher): void {
-    pass.add(watcher);
-    this.#hub.setState(watcher, 'catching');
-  }
-
-  *#run(): Generator<undefined, void> {
-    while (this.#waiting.size > 0) {
-      const lowest = yield* this.#lowestWaiting();
-      const pass = (this.#pass = new Pass(this.#hub, lowest));
-      yield* this.#joinWaiting(pass);
-      while (pass.index.size > 0) {
-        yield* pass.toPresent();
-        // All at once would take long, and between two steps there may be new changes.
-        this.#returnSome(pass);
-        yield;
+  /** A watcher, and others that continue between its next revision and `end`. */
+  #withOthers(first: Watcher, end: number): Watcher[] {
+    const watchers = [first];
+    for (const stream of this.#streams) {
+      if (stream.blockedAtChange !== null) continue;
+      for (const watcher of stream.behind) {
+        if (watchers.length >= limits.watch_slice_watchers) return watchers;
+        if (watcher !== first && watcher.next >= first.next && watcher.next <= end) watchers.push(watcher);
       }
-      this.#pass = null;
     }
-    this.#running = false;
-  }
-
-  /** The position of the waiting watcher that is furthest behind. */
-  *#lowestWaiting(): Generator<undefined, number> {
-    let lowest = Infinity;
-    let visited = 0;
-    for (const { next } of this.#waiting) {
-      lowest = Math.min(lowest, next);
-      if (++visited % WATCHERS_COMPARED_PER_STEP === 0) yield;
-    }
-    return lowest;
-  }
-
-  *#joinWaiting(pass: Pass): Generator<undefined, void> {
-    let visited = 0;
-    for (const watcher of this.#waiting) {
-      if (watcher.stream.closed) this.#waiting.delete(watcher);
-      else if (pass.accepts(watcher.next)) {
-        this.#waiting.delete(watcher);
-        this.#join(pass, watcher);
-      }
-      if (++visited % WATCHERS_PER_STEP === 0) yield;
-    }
-  }
-
-  /** Returns watchers to the hub that have received everything visible. */
-  #returnSome(pass: Pass): void {
-    let left = WATCHERS_PER_STEP;
-    for (const watcher of pass.index.watchers()) {
-      pass.delete(watcher);
-      if (!watcher.stream.closed) this.#hub.place(watcher);
-      if (--left === 0) return;
-    }
+    return watchers;
   }
 }

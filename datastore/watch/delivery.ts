@@ -1,106 +1,80 @@
+/** Turns changes into the messages of their watchers. */
+import { limits } from '../base/limits.ts';
+import type { Clock } from '../host/host.ts';
 import type { KeyChange } from '../keyspace/types.ts';
 import { valueLengthOf } from '../keyspace/version.ts';
-import { wants } from './watcher.ts';
-import type { EventBatch, WatchedRange, Watcher } from './watcher.ts';
+import type { ChangesByRange } from './watcher-index.ts';
+import type { EventBatch, HubStream, Watcher } from './watcher.ts';
 
 /** How `deliver` reaches the watchers. */
 export interface Recipients {
-  /** Whether the watcher can be sent to now. If not, it gets the changes later, from history. */
-  admit(watcher: Watcher): boolean;
+  isFull(stream: HubStream): boolean;
   send(watcher: Watcher, batches: readonly EventBatch[]): void;
 }
 
-/** A step sends small messages to this many watchers, … */
-const WATCHERS_PER_STEP = 16;
-/** … of at most this many changes and bytes. A larger message is a step by itself. */
-const SMALL_CHANGES = 16;
-const SMALL_BYTES = 65_536;
-/** One revision may have millions of changes. */
-const CHANGES_MEASURED_PER_STEP = 4_096;
+const WATCHERS_PER_CLOCK_READING = 16;
 
 /**
- * Sends the changes of a range to its watchers, in steps. Watchers may come and go between them. Those with
- * the same filters get the same arrays, so that the api can encode an event once for all of them.
+ * Sends the changes of each range to its watchers. Those with the same filters get the same arrays, so that
+ * the api can encode an event once for all of them.
  * @param revision the last revision that the changes cover
- * @param messageBytes maximum size of a message, as `eventBatches` has it
- * @param visited counts the watchers of all ranges that contain these changes
+ * @returns the watchers that have not got theirs, because their output is full or the time is over
  */
-export function* deliver(
-  range: WatchedRange,
-  changes: readonly KeyChange[],
+export function deliver(
+  groups: ChangesByRange,
   revision: number,
-  messageBytes: number,
   recipients: Recipients,
-  visited: { watchers: number },
-): Generator<undefined, void> {
-  const byFilters: (readonly EventBatch[] | undefined)[] = [];
-  const first = changes[0];
-  if (first === undefined) throw new Error('watched range has an empty list of changes');
-  const isSmall = changes.length <= SMALL_CHANGES && bytesOfAll(changes) <= SMALL_BYTES;
-  for (const watcher of range.watchers) {
-    // It has joined since the changes were read.
-    if (watcher.next > revision) continue;
-    const startsWithin = watcher.next > first.revision;
-    let batches = startsWithin ? undefined : byFilters[filtersOf(watcher)];
-    if (batches === undefined) {
-      batches = yield* eventBatches(changes, watcher, revision, messageBytes);
-      if (!startsWithin) byFilters[filtersOf(watcher)] = batches;
-      // It may have left meanwhile, and may even be back with these changes.
-      if (!range.watchers.has(watcher) || watcher.next > revision) continue;
+  clock: Pick<Clock, 'monotonicMs'>,
+): Watcher[] {
+  const missed: Watcher[] = [];
+  const endMs = clock.monotonicMs() + limits.watch_fan_out_ms;
+  let served = 0;
+  let isOver = false;
+  for (const [{ watchers }, changes] of groups) {
+    const byFilters: (readonly EventBatch[] | undefined)[] = [];
+    for (const watcher of watchers) {
+      if (watcher.next > revision || watcher.stream.closed) continue;
+      if (isOver || recipients.isFull(watcher.stream)) {
+        missed.push(watcher);
+        continue;
+      }
+      const batches =
+        watcher.next > changes[0]!.revision
+          ? eventBatches(changes, watcher, revision)
+          : (byFilters[filtersOf(watcher)] ??= eventBatches(changes, watcher, revision));
+      if (batches.length > 0) recipients.send(watcher, batches);
+      isOver = ++served % WATCHERS_PER_CLOCK_READING === 0 && clock.monotonicMs() > endMs;
     }
-    const receives = batches.length > 0 && recipients.admit(watcher);
-    if (receives) {
-      watcher.next = revision + 1;
-      recipients.send(watcher, batches);
-    }
-    // Watchers that receive nothing count too: their changes may have been filtered one by one.
-    if (++visited.watchers % WATCHERS_PER_STEP === 0 || (!isSmall && (receives || startsWithin))) yield;
   }
+  return missed;
 }
 
 const filtersOf = (watcher: Watcher): number =>
   (watcher.noPut ? 1 : 0) + (watcher.noDelete ? 2 : 0) + (watcher.prevKv ? 4 : 0);
 
 /**
- * The changes that a watcher wants, in messages of about `messageBytes` at most. The changes of one revision
- * are always in one message, however large it gets. Empty: the watcher wants none.
+ * The changes that a watcher wants, in messages of about `watch_message_bytes` at most. The changes of one
+ * revision are always in one message, however large it gets. Empty: the watcher wants none.
  */
-export function* eventBatches(
-  changes: readonly KeyChange[],
-  watcher: Watcher,
-  revision: number,
-  messageBytes: number,
-): Generator<undefined, readonly EventBatch[]> {
-  const { next } = watcher;
-  let wanted = changes;
-  if (watcher.noPut || watcher.noDelete || next > (changes[0]?.revision ?? 0)) {
-    const passed: KeyChange[] = [];
-    for (let at = 0; at < changes.length; at += CHANGES_MEASURED_PER_STEP) {
-      if (at > 0) yield;
-      const part = changes.slice(at, at + CHANGES_MEASURED_PER_STEP);
-      passed.push(...part.filter((change) => change.revision >= next && wants(watcher, change)));
-    }
-    wanted = passed;
-  }
-  if (wanted.length === 0) return [];
-
+function eventBatches(changes: readonly KeyChange[], watcher: Watcher, revision: number): EventBatch[] {
   const batches: EventBatch[] = [];
-  let from = 0;
+  let wanted: KeyChange[] = [];
   let bytes = 0;
   let previous = 0;
-  for (let i = 0; i < wanted.length; i++) {
-    const change = wanted[i] as KeyChange;
+  for (const change of changes) {
+    if (change.revision < watcher.next || (change.type === 'put' ? watcher.noPut : watcher.noDelete))
+      continue;
     const size = encodedBytes(change, watcher.prevKv);
-    if (bytes + size > messageBytes && i > from && change.revision !== previous) {
-      batches.push({ changes: wanted.slice(from, i), revision: previous, bytes });
-      from = i;
+    if (bytes + size > limits.watch_message_bytes && wanted.length > 0 && change.revision !== previous) {
+      batches.push({ changes: wanted, revision: previous, bytes });
+      wanted = [];
       bytes = 0;
     }
+    wanted.push(change);
     bytes += size;
     previous = change.revision;
-    if ((i + 1) % CHANGES_MEASURED_PER_STEP === 0) yield;
   }
-  batches.push({ changes: from === 0 ? wanted : wanted.slice(from), revision, bytes });
+  if (wanted.length > 0) batches.push({ changes: wanted, revision, bytes });
   return batches;
 }
 

@@ -1,12 +1,10 @@
 import { describe, expect, jest, test } from '@jest/globals';
 import { limits } from '../base/limits.ts';
-import { runAtOnce } from '../host/time-slices.ts';
 import type { KeyChange, KeyRange } from '../keyspace/types.ts';
 import { SimRandom } from '../testing/sim-random.ts';
 import { createWatchHub } from './hub.ts';
 import type { CheckRevision } from './source.ts';
 import type { ServerWatchStream } from './stream.ts';
-import { WatcherIndex } from './watcher-index.ts';
 import { FakeHistory, FakeOutput, StepClock, watchOf } from './testing.ts';
 import type { WatchMessage } from './types.ts';
 
@@ -108,8 +106,7 @@ test('watches that are no longer permitted are canceled, and the others continue
   stream.create(watchOf('a'));
   stream.create(watchOf('b', { range: { start: 'b', end: '\0' } }));
   const asked: KeyRange[] = [];
-  const cancel = stream.cancelWhere((range) => (asked.push(range), range.start === 'a' ? 'denied' : null));
-  runAtOnce(cancel);
+  stream.cancelWhere((range) => (asked.push(range), range.start === 'a' ? 'denied' : null));
   expect(asked).toEqual([{ start: 'a' }, { start: 'b', end: '\0' }]);
   expect(output.take().at(-1)).toMatchObject({ type: 'canceled', watchId: 0n, reason: 'denied' });
   put('a');
@@ -119,25 +116,27 @@ test('watches that are no longer permitted are canceled, and the others continue
 
 describe('start revision', () => {
   test('a watch starts now, in the past or in the future, and `created` comes first', () => {
-    const { stream, output, put } = setUp();
+    const { stream, output, clock, put } = setUp();
     put('a');
     put('a');
     stream.create(watchOf('a'));
     stream.create(watchOf('a', { startRevision: 2 }));
     stream.create(watchOf('a', { startRevision: 5 }));
-    expect(brief(output.take())).toEqual(['0 created', '1 created', '1 put a@2, put a@3', '2 created']);
+    clock.settle();
+    expect(brief(output.take())).toEqual(['0 created', '1 created', '2 created', '1 put a@2, put a@3']);
     put('a');
     expect(brief(output.take())).toEqual(['0 put a@4', '1 put a@4']);
     put('a');
-    expect(brief(output.take())).toEqual(['0 put a@5', '1 put a@5', '2 put a@5']);
+    expect(brief(output.take()).sort()).toEqual(['0 put a@5', '1 put a@5', '2 put a@5']);
   });
 
   test('a watch below the compacted revision is canceled, but its id stays in use', () => {
-    const { stream, output, history, put } = setUp();
+    const { stream, output, clock, history, put } = setUp();
     for (let i = 0; i < 5; i++) put('a');
     history.compact(4);
     stream.create(watchOf('a', { startRevision: 3, watchId: 9n }));
     stream.create(watchOf('a', { startRevision: 4 }));
+    clock.settle();
     expect(brief(output.take())).toEqual([
       '9 created',
       '9 canceled 4 0',
@@ -317,21 +316,17 @@ describe('slow streams', () => {
   });
 });
 
-test('the work for a change grows with the number of watchers, not with its square', () => {
-  const { stream, output, clock, hub, put } = setUp();
+test('watchers that are behind share the reading of history', () => {
+  const { stream, output, clock, history, hub, put } = setUp();
   for (let i = 0; i < 5_000; i++) stream.create(watchOf('a', { end: `b${i}` }));
   output.take();
-  const add = jest.spyOn(WatcherIndex.prototype, 'add');
-  // A slice is long enough for 64 watchers.
-  clock.tick = () => 20;
+  const reads = jest.spyOn(history, 'changes');
+  clock.tick = () => 1;
   put('a');
   clock.settle();
-  const moves = add.mock.calls.length;
-  add.mockRestore();
   expect(output.take()).toHaveLength(5_000);
   expect(hub.stats.slowWatchers).toBe(0);
-  // Into the index of those that catch up, and back.
-  expect(moves).toBeLessThanOrEqual(2 * 5_000);
+  expect(reads.mock.calls.length).toBeLessThan(5_000 / 100);
 });
 
 test('repeated progress requests do not visit all watchers each time', () => {

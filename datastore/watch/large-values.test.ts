@@ -56,9 +56,6 @@ test('past deletions of large values are sent as the client reads them', () => {
   const store = withLargeValues();
   const from = store.history.visibleRevision + 1;
   deleteOneByOne(store);
-  // So that the history is not a short one.
-  for (let i = 0; i < limits.watch_short_history; i++) store.history.write([{ key: 'other' }]);
-  store.history.show();
   store.watch(from);
   expectOneEventAtATime(store);
 });

@@ -140,7 +140,6 @@ function play(seed: number): { events: number; progress: number; compacted: numb
   clock.tick = () => (random.chance(0.3) ? random.below(8) : 0);
   const hub = createWatchHub({ clock, random: random.fork('hub') }, history, () => 'ok', {
     progressIntervalMs: 1_000,
-    crowd: random.pick([3, 10, 1_000]),
   });
   const clients: CheckingClient[] = [];
   let slow = 0;

@@ -1,28 +1,16 @@
 import { IdMap } from '../base/id-map.ts';
 import { errCompacted } from '../base/errors.ts';
-import { LargeSet } from '../base/large-set.ts';
-import type { Random } from '../host/host.ts';
-import type { TimeSlices } from '../host/time-slices.ts';
 import type { KeyRange } from '../keyspace/types.ts';
 import type { CheckRevision } from './source.ts';
 import type { WatchCreate, WatchOutput, WatchStream } from './types.ts';
-import { rangeBytes, releaseKeys } from './watcher.ts';
-import type { EventBatch, HubStream, Watcher } from './watcher.ts';
-
-/** After this many watch IDs that are in use, the search for a free one continues somewhere else. */
-const IDS_TRIED_IN_ORDER = 1_024;
+import { rangeBytes } from './watcher.ts';
+import type { HubStream, Watcher } from './watcher.ts';
 
 /** What a stream needs from the hub. */
 export interface StreamHub {
   readonly checkRevision: CheckRevision;
   readonly visibleRevision: number;
-  readonly slices: TimeSlices;
-  readonly random: Random;
-  /** Whether the synced watchers of a stream have received everything visible. */
-  isPresent(stream: HubStream): boolean;
-  /** Whether all watchers of a stream have received everything visible. If not, `caughtUp` follows. */
-  isUpToDate(stream: HubStream): boolean;
-  start(watcher: Watcher): void;
+  place(watcher: Watcher): void;
   drop(watcher: Watcher): void;
   cancelCompacted(watcher: Watcher, compactRevision: number): void;
   afterProgressInterval(fn: () => void): { cancel(): void };
@@ -33,20 +21,16 @@ export interface StreamHub {
 const EMPTY_RANGE = 'mvcc: watcher range is empty';
 const DUPLICATE_ID = 'mvcc: duplicate watch ID provided on the WatchStream';
 
-const WATCHERS_PER_STEP = 256;
-
 /** The watch id of messages that concern the whole stream (etcd: clientv3.InvalidWatchID). */
 const WHOLE_STREAM = -1n;
 
 /** One Watch RPC: its watchers by id, and the output that they share. */
 export class ServerWatchStream implements WatchStream, HubStream {
   readonly output: WatchOutput;
-  readonly watchers = IdMap.large<Watcher>();
+  readonly watchers = new IdMap<Watcher>();
   active = 0;
-  lagging = 0;
-  blocked = false;
-  readonly held = new LargeSet<Watcher>();
-  blockedAtChange = 0;
+  readonly behind = new Set<Watcher>();
+  blockedAtChange: number | null = null;
   closed = false;
   readonly #hub: StreamHub;
   #nextId = 0n;
@@ -55,10 +39,8 @@ export class ServerWatchStream implements WatchStream, HubStream {
    * Watchers that could not start when they were created. A progress request visits only these, and removes
    * those that have started since.
    */
-  readonly #unstarted = new LargeSet<Watcher>();
+  readonly #unstarted = new Set<Watcher>();
   #progressTimer: { cancel(): void } | null = null;
-  /** Whether periodic progress needs another round. New watchers set it, because a round may miss them. */
-  #needsNextRound = false;
 
   constructor(hub: StreamHub, output: WatchOutput) {
     this.#hub = hub;
@@ -90,7 +72,6 @@ export class ServerWatchStream implements WatchStream, HubStream {
       startRevision: request.startRevision,
       next,
       state: 'inactive',
-      watchedRange: null,
       hadEvents: false,
     };
     this.watchers.set(id, watcher);
@@ -102,7 +83,7 @@ export class ServerWatchStream implements WatchStream, HubStream {
   }
 
   #startOrCancel(watcher: Watcher, check: ReturnType<CheckRevision>): void {
-    if (check === 'ok') this.#hub.start(watcher);
+    if (check === 'ok') this.#hub.place(watcher);
     else if ('refused' in check) this.#end(watcher, check.refused);
     else if ('checkAfter' in check)
       this.#later(watcher, check.checkAfter, () =>
@@ -117,13 +98,11 @@ export class ServerWatchStream implements WatchStream, HubStream {
     if (!this.closed && watcher !== undefined) this.#end(watcher, '');
   }
 
-  *cancelWhere(reasonFor: (range: KeyRange) => string | null): Generator<undefined, void> {
-    let checked = 0;
+  cancelWhere(reasonFor: (range: KeyRange) => string | null): void {
     for (const watcher of this.watchers.values()) {
       const { start, end } = watcher;
       const reason = reasonFor({ start, end: end === null ? '\0' : end });
       if (reason !== null) this.#end(watcher, reason);
-      if (++checked % WATCHERS_PER_STEP === 0) yield;
     }
   }
 
@@ -134,48 +113,19 @@ export class ServerWatchStream implements WatchStream, HubStream {
    * progressIfSync).
    */
   requestProgress(): void {
-    if (this.closed) return;
     this.#progressWanted = true;
-    this.#answerProgress();
+    this.answerProgress();
   }
 
-  caughtUp(): void {
-    this.#answerProgress();
-  }
-
-  #answerProgress(): void {
-    if (this.#answerStep()) this.#hub.slices.add(this.#answerStep);
-  }
-
-  /** Answers a progress request if all watchers have started. @returns whether another step is needed */
-  readonly #answerStep = (): boolean => {
-    if (!this.#progressWanted || this.closed || !this.#hub.isUpToDate(this)) return false;
+  answerProgress(): void {
+    if (!this.#progressWanted || this.closed || this.behind.size > 0) return;
+    this.#progressWanted = false;
     const revision = this.#hub.visibleRevision;
-    let left = WATCHERS_PER_STEP;
     for (const watcher of this.#unstarted) {
-      if (!hasStarted(watcher, revision)) break;
-      if (left-- === 0) return true;
+      if (!hasStarted(watcher, revision)) return;
       this.#unstarted.delete(watcher);
     }
-    this.#progressWanted = false;
-    if (this.#unstarted.size === 0 && this.active > 0)
-      this.output.send({ type: 'progress', watchId: WHOLE_STREAM, revision });
-    return false;
-  };
-
-  sendEvents(watcher: Watcher, batches: readonly EventBatch[]): void {
-    watcher.hadEvents = true;
-    for (const { changes, revision, bytes } of batches) {
-      this.output.send({
-        type: 'events',
-        watchId: watcher.id,
-        revision,
-        changes,
-        bytes,
-        prevKv: watcher.prevKv,
-        fragment: watcher.fragment,
-      });
-    }
+    if (this.active > 0) this.output.send({ type: 'progress', watchId: WHOLE_STREAM, revision });
   }
 
   close(): void {
@@ -198,7 +148,6 @@ export class ServerWatchStream implements WatchStream, HubStream {
       revision: this.#hub.visibleRevision,
     });
     this.#hub.drop(watcher);
-    releaseKeys(watcher);
   }
 
   /** Continues with a watcher that has not started, unless it is canceled in the meantime. */
@@ -219,39 +168,26 @@ export class ServerWatchStream implements WatchStream, HubStream {
   /** The id for a new watcher; null: the requested one is in use. */
   #claimId(wanted: bigint): bigint | null {
     if (wanted !== 0n) return this.watchers.has(wanted) ? null : wanted;
-    for (let tried = 1; this.watchers.has(this.#nextId); tried++)
-      this.#nextId += tried % IDS_TRIED_IN_ORDER === 0 ? BigInt(this.#hub.random.uint32()) : 1n;
+    while (this.watchers.has(this.#nextId)) this.#nextId++;
     return this.#nextId++;
   }
 
   #startProgressTimer(): void {
-    this.#needsNextRound = true;
-    this.#progressTimer ??= this.#hub.afterProgressInterval(() => {
-      const steps = this.#periodicProgress();
-      this.#hub.slices.add(() => steps.next().done !== true);
-    });
+    if (!this.closed) this.#progressTimer ??= this.#hub.afterProgressInterval(() => this.#periodicProgress());
   }
 
   /** As in etcd, skips a watcher that has received events since the last time (v3rpc/watch.go sendLoop). */
-  *#periodicProgress(): Generator<undefined, void> {
-    this.#needsNextRound = false;
-    let visited = 0;
-    for (const watcher of this.watchers.values()) {
-      if (watcher.progressNotify) {
-        this.#needsNextRound = true;
-        if (!watcher.hadEvents) this.#sendProgress(watcher);
-        watcher.hadEvents = false;
-      }
-      if (++visited % 64 === 0) yield;
-    }
+  #periodicProgress(): void {
     this.#progressTimer = null;
-    if (this.#needsNextRound && !this.closed) this.#startProgressTimer();
-  }
-
-  #sendProgress({ id, state, startRevision }: Watcher): void {
     const revision = this.#hub.visibleRevision;
-    if (state === 'synced' && this.#hub.isPresent(this) && startRevision <= revision)
-      this.output.send({ type: 'progress', watchId: id, revision });
+    for (const watcher of this.watchers.values()) {
+      if (!watcher.progressNotify) continue;
+      const isIdle = watcher.state === 'synced' && !watcher.hadEvents && watcher.startRevision <= revision;
+      if (isIdle && this.blockedAtChange === null)
+        this.output.send({ type: 'progress', watchId: watcher.id, revision });
+      watcher.hadEvents = false;
+      this.#startProgressTimer();
+    }
   }
 }
 

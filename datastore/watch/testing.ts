@@ -88,15 +88,11 @@ export class FakeHistory implements WatchSource {
     return low;
   }
 
-  *changes(from: number, to: number): Iterable<KeyChange> {
+  changes(from: number, to: number): Iterable<KeyChange> {
     if (from < this.compactedRevision)
       throw new Error(`history below ${this.compactedRevision} is compacted, but ${from} was read`);
     if (to > this.visibleRevision) throw new Error('a revision was read that is not visible yet');
-    for (let i = this.#search(from); i < this.all.length; i++) {
-      const change = this.all[i] as KeyChange;
-      if (change.revision > to) return;
-      yield change;
-    }
+    return this.all.slice(this.#search(from), this.#search(to + 1));
   }
 
   onVisible(listener: (changes: readonly KeyChange[], revision: number) => void): void {

@@ -46,10 +46,6 @@ export interface WatchOutput {
   readonly bufferedBytes: number;
   /** Calls `fn` once when the output has drained, in a later turn of the event loop. */
   onDrain(fn: () => void): void;
-  /** How many changes are in memory for this stream alone, and have not been passed to `send` yet. */
-  holdChanges?(count: number): void;
-  /** Whether changes keep their encoded events for further watchers from now on. At first they do. */
-  keepEvents?(keep: boolean): void;
   /** Counts the keys of a new watcher. `bytes` is negative when the watcher is removed. */
   holdRange?(bytes: number): void;
   /**
@@ -64,8 +60,8 @@ export interface WatchStream {
   create(request: WatchCreate): void;
   cancel(watchId: bigint): void;
   requestProgress(): void;
-  /** Cancels the watches for whose range `reasonFor` returns a reason, in steps. */
-  cancelWhere(reasonFor: (range: KeyRange) => string | null): Generator<undefined, void>;
+  /** Cancels the watches for whose range `reasonFor` returns a reason. */
+  cancelWhere(reasonFor: (range: KeyRange) => string | null): void;
   /** The client has closed the stream or disconnected. */
   close(): void;
 }

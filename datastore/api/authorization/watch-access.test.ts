@@ -13,9 +13,12 @@ test('a refused watch does not let the others of its stream outlast a new passwo
   await enableAuth(auth);
   const metadata = { token: await auth.authenticate('root', 'secret') };
   const call = { metadata, client: { commonName: null }, onEnded() {} } as unknown as RpcCall;
-  const access = new WatchAccess({ auth, slices: { run() {} } } as unknown as ServiceContext, call);
+  const access = new WatchAccess(
+    { auth, slices: { later: (job: () => void) => job() } } as unknown as ServiceContext,
+    call,
+  );
   const range = { start: 'a' };
-  // Running watches are checked in slices, so the client's next request can come first.
+  // Running watches are checked in a later turn, so the client's next request can come first.
   let recheck!: (range: KeyRange) => string | null;
   access.follow({ cancelWhere: (check: typeof recheck) => (recheck = check) } as unknown as WatchStream);
   expect(access.refusal(range)).toBeNull();

@@ -43,7 +43,7 @@ export class WatchAccess {
   follow(stream: WatchStream): void {
     const { auth, slices } = this.#context;
     recheckAfterChanges(auth, this.#call, () =>
-      slices.run(stream.cancelWhere((range) => this.#refusal(range, this.#identify))),
+      slices.later(() => stream.cancelWhere((range) => this.#refusal(range, this.#identify))),
     );
   }
 

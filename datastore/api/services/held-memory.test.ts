@@ -115,49 +115,6 @@ test.each([
   expect(most).toBeLessThan(CALLS / 4);
 });
 
-test('a large revision counts for a stream that reads it on its own', async () => {
-  const { store, wait, simulated, memory, open } = await start(KEYS);
-  const call = open('Watch');
-  if (call.method.type !== 'bidi_stream') throw new Error('not a stream');
-  const receiver = call.method.handle(call);
-  const create = pb.WatchRequest.fromPartial({ request_union: { $case: 'create_request', value: ONE } });
-  for (let i = 0; i <= limits.watch_crowd; i++)
-    receiver.message(Buffer.from(pb.WatchRequest.encode(create).finish()));
-  const idleBytes = memory.bytes;
-  let most = 0;
-  const add = memory.add.bind(memory);
-  memory.add = (bytes) => (add(bytes), void (most = Math.max(most, memory.bytes)));
-  await wait(store.kv.deleteRange({ range: { start: 'k/', end: 'k0' }, prevKv: false }));
-  await simulated.run(1_000);
-  expect(most - idleBytes).toBeGreaterThan(KEYS * 50);
-  expect(memory.bytes).toBe(idleBytes);
-});
-
-test('a stalled stream does not keep the events that it has sent', async () => {
-  const { store, wait, simulated, open } = await start(0);
-  const keys = ['large/1', 'large/2', 'large/3'];
-  for (const key of keys) await wait(store.kv.put(putRequest(key, Buffer.alloc(600_000), 0n)));
-  const call = open('Watch');
-  if (call.method.type !== 'bidi_stream') throw new Error('not a stream');
-  const receiver = call.method.handle(call);
-  for (const key of [...Array<string>(limits.watch_crowd).fill('other'), ...keys]) {
-    const value = { key: Buffer.from(key), prev_kv: true };
-    const create = pb.WatchRequest.fromPartial({ request_union: { $case: 'create_request', value } });
-    receiver.message(Buffer.from(pb.WatchRequest.encode(create).finish()));
-  }
-  const read: object[] = [];
-  const changes = store.keyspace.changes.bind(store.keyspace);
-  jest.spyOn(store.keyspace, 'changes').mockImplementation(function* (from, to) {
-    for (const change of changes(from, to)) yield (read.push(change), change);
-  });
-  call.stalled = true;
-  await wait(store.kv.deleteRange({ range: { start: 'large/', end: 'large0' }, prevKv: false }));
-  await simulated.run(100);
-  expect([read.length, Math.round(call.bufferedBytes / 600_000)]).toEqual([3, 2]);
-  // The codec keeps events under symbols.
-  expect(read.flatMap((change) => Object.getOwnPropertySymbols(change))).toEqual([]);
-});
-
 test.each([2_000, 20_000])('the keys of watchers count until they are canceled: %i bytes', async (bytes) => {
   const { memory, open } = await start(0);
   const call = open('Watch');

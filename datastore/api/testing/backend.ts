@@ -329,12 +329,10 @@ export class FakeWatchStream {
     if (this.watchers.has(watchId)) this.#end(watchId, '');
   }
 
-  *cancelWhere(reasonFor: (range: KeyRange) => string | null): Generator<undefined, void> {
+  cancelWhere(reasonFor: (range: KeyRange) => string | null): void {
     for (const [watchId, { range }] of this.watchers) {
       const reason = reasonFor(range);
-      if (reason === null) continue;
-      this.#end(watchId, reason);
-      yield;
+      if (reason !== null) this.#end(watchId, reason);
     }
   }
 
