@@ -98,6 +98,10 @@ export const errLockMemory = error(
   'too many calls wait for a lock or an election, try again later',
 );
 export const errTooManyRequests = error(Code.RESOURCE_EXHAUSTED, 'too many requests');
+export const errTooManyLeases = error(
+  Code.RESOURCE_EXHAUSTED,
+  `too many leases: at most ${limits.leases_max} are allowed`,
+);
 export const errLeaseNotFound = error(Code.NOT_FOUND, 'requested lease not found');
 export const errLeaseExist = error(Code.FAILED_PRECONDITION, 'lease already exists');
 export const errLeaseTTLTooLarge = error(Code.OUT_OF_RANGE, 'too large lease TTL');

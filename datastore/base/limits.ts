@@ -201,6 +201,8 @@ export const limits = {
 
   // ---- leases
 
+  /** A replica grants no more. Those of peers are never refused. */
+  leases_max: 1_000_000,
   /** Leases that expire together, and the pause before the next ones: 1,000 a second, as in etcd. */
   lease_expire_batch: 100,
   lease_expire_pause_ms: 100,

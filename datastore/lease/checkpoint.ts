@@ -20,13 +20,10 @@ export interface Checkpoint {
   readonly deadlines: IdMap<number>;
 }
 
-const LEASES_PER_STEP = 1_024;
-
-/** Encodes a checkpoint, in steps if there are many leases. */
-export function* encodeCheckpoint(
+export function encodeCheckpoint(
   clockMs: number,
   leases: readonly { readonly id: bigint; readonly deadline: number }[],
-): Generator<undefined, Uint8Array> {
+): Uint8Array {
   const bytes = new Uint8Array(HEADER_BYTES + leases.length * LEASE_BYTES);
   const view = new DataView(bytes.buffer);
   view.setUint8(0, VERSION);
@@ -37,7 +34,6 @@ export function* encodeCheckpoint(
     view.setBigInt64(at, lease.id, true);
     view.setFloat64(at + 8, lease.deadline, true);
     at += LEASE_BYTES;
-    if ((at - HEADER_BYTES) % (LEASES_PER_STEP * LEASE_BYTES) === 0) yield;
   }
   return bytes;
 }

@@ -1,7 +1,5 @@
 import { IdMap } from '../base/id-map.ts';
 import { limits } from '../base/limits.ts';
-import { runAtOnce } from '../host/time-slices.ts';
-import type { TimeSlices } from '../host/time-slices.ts';
 import type { Clock, Timer } from '../host/host.ts';
 import { encodeCheckpoint } from './checkpoint.ts';
 import type { LeaseClock } from './lease-clock.ts';
@@ -11,7 +9,6 @@ export interface CheckpointsOptions {
   readonly clock: Clock;
   readonly leaseClock: LeaseClock;
   readonly leases: LeaseTable;
-  readonly slices: TimeSlices;
   readonly slot: () => number;
   /** Resolves when the checkpoint is durable. */
   readonly save: (body: Uint8Array) => Promise<void>;
@@ -19,8 +16,6 @@ export interface CheckpointsOptions {
 
 /** The IDs of the leases in a checkpoint. */
 type LeaseIds = Pick<ReadonlySet<bigint>, 'has'>;
-
-const LEASES_PER_STEP = 1_024;
 
 /** Saves the remaining times of the leases that this replica keeps, regularly and when they must be known. */
 export class Checkpoints {
@@ -31,9 +26,8 @@ export class Checkpoints {
   #savedAt = 0;
   /** Of the leases that this replica keeps, in seconds. Out of date while `#dirty` is set. */
   #shortestTtl = Infinity;
-  /** The leases in the last checkpoint, and in the one that is being made. */
+  /** The leases in the last checkpoint. */
   #saved: LeaseIds = new Set();
-  #collected: LeaseIds = new Set();
   #saving: Promise<void> | null = null;
   #next: Promise<void> | null = null;
   #timer: Timer | null = null;
@@ -58,7 +52,7 @@ export class Checkpoints {
     this.#stopped = true;
     this.#timer?.cancel();
     const { leases, save } = this.#options;
-    if (leases.size > 0) await save(runAtOnce(this.#encode())).catch(() => {});
+    if (leases.size > 0) await save(this.#encode()).catch(() => {});
   }
 
   /** A deadline has changed. */
@@ -66,9 +60,9 @@ export class Checkpoints {
     this.#dirty = true;
   }
 
-  /** Whether a checkpoint may have a lease with this id. After a crash, that deadline would count. */
+  /** Whether the last checkpoint has a lease with this id. After a crash, that deadline would count. */
   has(id: bigint): boolean {
-    return this.#saved.has(id) || this.#collected.has(id);
+    return this.#saved.has(id);
   }
 
   /**
@@ -104,19 +98,16 @@ export class Checkpoints {
 
   async #save(): Promise<void> {
     if (this.#stopped) return;
-    const { slices, save } = this.#options;
-    const encoded = slices.begin(this.#encode());
-    const body = encoded instanceof Promise ? await encoded : encoded;
-    if (this.#stopped) return;
+    const body = this.#encode();
     try {
-      await save(body);
+      await this.#options.save(body);
     } catch {
       // The journal reports the error. The next checkpoint tries again.
       this.#dirty = true;
     }
   }
 
-  *#encode(): Generator<undefined, Uint8Array> {
+  #encode(): Uint8Array {
     const { leaseClock, leases, slot } = this.#options;
     const now = leaseClock.nowMs();
     const own = slot();
@@ -124,19 +115,15 @@ export class Checkpoints {
     this.#savedAt = now;
     this.#shortestTtl = Infinity;
     const kept: Lease[] = [];
-    const ids = IdMap.large<true>();
-    this.#collected = ids;
-    let visited = 0;
+    const ids = new IdMap<true>();
     for (const lease of leases.all()) {
       if (lease.keeper === own) {
         kept.push(lease);
         ids.set(lease.id, true);
         this.#shortestTtl = Math.min(this.#shortestTtl, lease.ttl);
       }
-      if (++visited % LEASES_PER_STEP === 0) yield;
     }
-    const body = yield* encodeCheckpoint(now, kept);
     this.#saved = ids;
-    return body;
+    return encodeCheckpoint(now, kept);
   }
 }

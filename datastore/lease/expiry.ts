@@ -15,8 +15,7 @@ export interface ExpiryOptions {
   readonly awayMs: (slot: number) => number;
   readonly catchUpMs: () => number;
   /**
-   * Ends a lease. @returns false if the replica cannot write now. If that turns out later, it calls
-   * `tryAgain`
+   * Ends a lease. @returns false if the replica cannot write now
    * @param takenOver another replica is the keeper
    */
   readonly expire: (lease: Lease, takenOver: boolean) => boolean;
@@ -69,12 +68,6 @@ export class Expiry {
   /** Must be called for a lease that has ended. */
   forget(lease: Lease): void {
     this.#deadlines.remove(lease);
-  }
-
-  /** The lease could not be ended after all. */
-  tryAgain(lease: Lease): void {
-    this.#deadlines.schedule(lease, this.#options.leaseClock.nowMs() + limits.lease_retry_ms);
-    this.#setTimer();
   }
 
   /** The remaining time in milliseconds, as far as this replica knows. */

@@ -30,7 +30,7 @@ export interface Lease {
 
 /** All leases of the applied state, and how many each replica keeps. */
 export class LeaseTable {
-  readonly #leases = IdMap.large<Lease>();
+  readonly #leases = new IdMap<Lease>();
   /** Number of leases by the slot of their keeper. */
   readonly #kept = new Map<number, number>();
 

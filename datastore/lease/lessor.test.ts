@@ -116,40 +116,31 @@ test.each<[string, (lessor: Lessor) => Promise<unknown>]>([
   await done;
 });
 
-describe('a lease with very many keys', () => {
-  const COUNT = 5_000;
-  async function withKeys() {
-    const { cluster, replica } = one();
-    await replica.lessor.grant(1n, 10);
-    for (let i = COUNT; i > 0; i--) replica.put(`k${i}`, 1n);
-    replica.exclusiveSteps = 0;
-    return { cluster, replica };
+test('a lease with very many keys is revoked in one transaction, with its keys in order', async () => {
+  const { replica } = one();
+  await replica.lessor.grant(1n, 10);
+  const keys = Array.from({ length: 5_000 }, (_, i) => `k${5_000 - i}`);
+  for (const key of keys) replica.put(key, 1n);
+  await replica.lessor.revoke(1n);
+  expect(replica.keys()).toEqual([]);
+  const [, ...deletions] = replica.records.at(-1)!.writes;
+  expect(deletions.map(({ key }) => key)).toEqual(keys.sort());
+});
+
+test('no lease is granted beyond the limit, but those of peers are taken', async () => {
+  const { leases_max } = limits;
+  Object.assign(limits, { leases_max: 1 });
+  try {
+    const cluster = new FakeCluster(2);
+    const { lessor } = cluster.at(0);
+    await lessor.grant(1n, 10);
+    await expect(lessor.grant(2n, 10)).rejects.toThrow('too many leases');
+    await cluster.at(1).lessor.grant(3n, 10);
+    cluster.exchange();
+    expect(lessor.list().sort()).toEqual([1n, 3n]);
+  } finally {
+    Object.assign(limits, { leases_max });
   }
-
-  test('is revoked in steps, with its keys in order', async () => {
-    const { replica } = await withKeys();
-    await replica.lessor.revoke(1n);
-    expect(replica.exclusiveSteps).toBeGreaterThan(10);
-    expect(replica.keys()).toEqual([]);
-    const deleted = replica.records
-      .at(-1)!
-      .writes.slice(1)
-      .map(({ key }) => key);
-    expect(deleted).toHaveLength(COUNT);
-    expect(deleted).toEqual([...deleted].sort());
-  });
-
-  test('does not expire if it is renewed while its keys are collected', async () => {
-    const { cluster, replica } = await withKeys();
-    replica.meanwhile = () => void replica.lessor.keepAlive(1n);
-    await cluster.time.run(11_000);
-    expect(replica.exclusiveSteps).toBeGreaterThan(10);
-    expect(replica.keys()).toHaveLength(COUNT);
-    replica.meanwhile = () => {};
-    await cluster.time.run(11_000);
-    expect(replica.keys()).toEqual([]);
-    expect(replica.lessor.stats).toMatchObject({ leases: 0, expired: 1 });
-  });
 });
 
 describe('restart', () => {
@@ -307,7 +298,7 @@ describe('several replicas', () => {
     for (const replica of cluster.replicas) expect(replica.keys()).toEqual([]);
   });
 
-  test('the keys of a large lease are written again in steps', async () => {
+  test('the keys of a large lease are written again', async () => {
     const cluster = new FakeCluster(2);
     const [old, renewer] = [cluster.at(0), cluster.at(1)];
     await old.lessor.grant(1n, 10);
@@ -317,16 +308,9 @@ describe('several replicas', () => {
     await cluster.time.run(9_500);
     await renewer.lessor.keepAlive(1n);
     await cluster.time.run(1_000);
-    // A real replica gets the expiry as several records, and applies them in steps.
+    // A real replica gets the expiry as several records.
     cluster.deliver(0, 1);
-    const readsByStep: number[] = [];
-    const get = renewer.get.bind(renewer);
-    renewer.get = (key) => {
-      readsByStep[renewer.exclusiveSteps] = (readsByStep[renewer.exclusiveSteps] ?? 0) + 1;
-      return get(key);
-    };
     await cluster.run(2_000);
-    expect(Math.max(...readsByStep.flat())).toBeLessThanOrEqual(1_024);
     expect(old.keys()).toEqual(keys.sort());
   });
 

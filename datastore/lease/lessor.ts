@@ -1,37 +1,33 @@
-import { mapInSteps } from '../base/map-in-steps.ts';
-import { sortInSteps } from '../base/sort.ts';
 import { whenComplete } from '../base/when-complete.ts';
 import type { Host } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
-import { runAtOnce, TimeSlices } from '../host/time-slices.ts';
 import { systemKeyBytes } from '../keyspace/system.ts';
 import {
   errLeaseExist,
   errLeaseNotFound,
   errLeaseTTLTooLarge,
+  errTooManyLeases,
   EtcdError,
   errUnavailable,
 } from '../base/errors.ts';
 import { limits } from '../base/limits.ts';
-import type { Key } from '../replica/types.ts';
+import type { Key, Write } from '../replica/types.ts';
 import { LeaseTable } from './lease-table.ts';
 import type { Lease } from './lease-table.ts';
-import { attachedKeys, withKeyDeletions } from './attached-keys.ts';
 import { clockBetweenChanges } from './between-changes.ts';
 import { decodeCheckpoint } from './checkpoint.ts';
 import { Checkpoints } from './checkpoints.ts';
+import { commitWithKeys } from './commit.ts';
 import { Expiry } from './expiry.ts';
 import { chooseId } from './id.ts';
 import { LeaseClock } from './lease-clock.ts';
 import { OrphanedKeys } from './orphans.ts';
 import type { LeasePorts } from './ports.ts';
-import { decodeRecord, deleteRecord, markExpired, parseKey, putRecord } from './record.ts';
+import { decodeRecord, deleteKey, deleteRecord, markExpired, parseKey, putRecord } from './record.ts';
 import type { LeaseRecord } from './record.ts';
 import { Rescue } from './rescue.ts';
-import { LeaseTransaction } from './transaction.ts';
 import type { Granted, Leases } from './types.ts';
 
-const ITEMS_PER_STEP = 1_024;
 /** What a lease adds to the size of the store. */
 const LEASE_BYTES = systemKeyBytes(22, 16);
 
@@ -65,7 +61,6 @@ export class Lessor implements Leases {
   readonly #expiry: Expiry;
   readonly #orphanedKeys: OrphanedKeys;
   readonly #rescue: Rescue;
-  readonly #slices: TimeSlices;
   readonly #checkpoints: Checkpoints;
   readonly #counts = { granted: 0, revoked: 0, renewed: 0, expired: 0, takenOver: 0 };
   /** This replica is committing the record of an expiry. */
@@ -96,7 +91,7 @@ export class Lessor implements Leases {
       commit: (writes) => {
         // The rest of a sync batch may put these keys again. The sweep tries again later.
         if (ports.changeInProgress?.() != null) throw errUnavailable('a sync batch is being applied');
-        new LeaseTransaction(ports, writes).commit().catch(() => {});
+        commitWithKeys(ports, writes).catch(() => {});
       },
     });
     this.#rescue = new Rescue({
@@ -107,12 +102,10 @@ export class Lessor implements Leases {
       log,
       ended: (id) => this.#remove(id),
     });
-    this.#slices = new TimeSlices(host.clock);
     this.#checkpoints = new Checkpoints({
       clock: host.clock,
       leaseClock: this.clock,
       leases: this.#leases,
-      slices: this.#slices,
       slot,
       save: (body) => ports.saveCheckpoint(body),
     });
@@ -143,13 +136,13 @@ export class Lessor implements Leases {
         ),
       );
     }
-    runAtOnce(this.#findOrphans());
+    this.#findOrphans();
     this.#ports.beforeRecord((record) => {
       if (!this.#expiring) this.#rescue.beforeRecord(record);
     });
     this.#ports.onSystem((key, value) => this.#onSystem(key, value));
     this.#ports.onVisible((changes) => {
-      if (changes.length > limits.watch_batch_changes) void this.#slices.run(this.#findOrphans());
+      if (changes.length > limits.watch_batch_changes) this.#findOrphans();
       else
         for (const { type, kv } of changes)
           if (kv.lease !== 0n && type === 'put' && !this.#leases.has(kv.lease))
@@ -160,12 +153,9 @@ export class Lessor implements Leases {
   }
 
   /** Schedules a check for every lease that has keys and does not exist. */
-  *#findOrphans(): Generator<undefined, void> {
-    let visited = 0;
-    for (const id of this.#ports.leasesWithKeys()) {
+  #findOrphans(): void {
+    for (const id of this.#ports.leasesWithKeys())
       if (!this.#leases.has(id)) this.#orphanedKeys.scheduleCheck(id);
-      if (++visited % ITEMS_PER_STEP === 0) yield;
-    }
   }
 
   /** Ends no more leases, and saves a last checkpoint. */
@@ -190,6 +180,7 @@ export class Lessor implements Leases {
 
   async #grant(id: bigint, ttl: number): Promise<Granted> {
     if (ttl > limits.lease_ttl_max_s) throw errLeaseTTLTooLarge();
+    if (this.#leases.size >= limits.leases_max) throw errTooManyLeases();
     this.#ports.checkQuota(LEASE_BYTES);
     while (id === 0n) {
       const chosen = chooseId(this.#host.random, this.#ports.slot());
@@ -214,17 +205,18 @@ export class Lessor implements Leases {
   #revoke(id: bigint): Promise<number> {
     if (!this.#leases.has(id)) throw errLeaseNotFound();
     this.#rescue.cancel(id);
-    return new Promise<number>((resolve, reject) =>
-      withKeyDeletions(this.#ports, id, [deleteRecord(id)], (transaction) => {
-        try {
-          const durable = transaction.commit();
-          this.#counts.revoked++;
-          durable.then(resolve, reject);
-        } catch (error) {
-          reject(error as Error);
-        }
-      }),
-    );
+    const durable = this.#commitWithKeyDeletions(id, [deleteRecord(id)]);
+    this.#counts.revoked++;
+    return durable;
+  }
+
+  /** @throws EtcdError if the replica cannot write */
+  #commitWithKeyDeletions(id: bigint, writes: readonly Write[]): Promise<number> {
+    return commitWithKeys(this.#ports, [...writes, ...this.#keysOf(id).map((key) => deleteKey(key))]);
+  }
+
+  #keysOf(id: bigint): Key[] {
+    return [...this.#ports.keysOfLease(id)].sort();
   }
 
   keepAlive(id: bigint): Promise<{ id: bigint; ttl: number }> {
@@ -254,27 +246,16 @@ export class Lessor implements Leases {
     const lease = this.#leases.get(id);
     if (lease === undefined) return { id, ttl: -1, grantedTTL: 0, keys: [] };
     const remaining = Math.max(0, Math.floor(this.#expiry.remainingMs(lease) / 1000));
-    return { id, ttl: remaining, grantedTTL: lease.ttl, keys: keys ? runAtOnce(this.keysInSteps(id)) : [] };
-  }
-
-  keysInSteps(id: bigint): Generator<undefined, Key[]> {
-    return attachedKeys(this.#ports, id);
-  }
-
-  *listInSteps(): Generator<undefined, bigint[]> {
-    let leases: { readonly id: bigint; readonly left: number }[] = [];
-    for (const lease of this.#leases.all()) {
-      leases.push({ id: lease.id, left: this.#expiry.remainingMs(lease) });
-      if (leases.length % ITEMS_PER_STEP === 0) yield;
-    }
-    const sooner = (a: { left: number }, b: { left: number }): number => a.left - b.left;
-    if (leases.length < ITEMS_PER_STEP) leases.sort(sooner);
-    else leases = yield* sortInSteps(leases, sooner);
-    return yield* mapInSteps(leases, ({ id }) => id);
+    return { id, ttl: remaining, grantedTTL: lease.ttl, keys: keys ? this.#keysOf(id) : [] };
   }
 
   list(): bigint[] {
-    return runAtOnce(this.listInSteps());
+    return Array.from(this.#leases.all(), (lease) => ({
+      id: lease.id,
+      left: this.#expiry.remainingMs(lease),
+    }))
+      .sort((a, b) => a.left - b.left)
+      .map(({ id }) => id);
   }
 
   /**
@@ -283,7 +264,7 @@ export class Lessor implements Leases {
    */
   async handOver(keeper: number): Promise<number> {
     const slot = this.#ports.slot();
-    const kept = await this.#whenComplete(() => this.#slices.begin(this.#withdrawPromises(slot)));
+    const kept = await this.#whenComplete(() => this.#withdrawPromises(slot));
     let durable = Promise.resolve();
     for (let at = 0; at < kept.length; at += limits.lease_expire_batch) {
       if (at > 0) await new Promise<void>((resolve) => this.#host.clock.soon(resolve));
@@ -304,15 +285,10 @@ export class Lessor implements Leases {
    * A replica that is leaving must not become the keeper of a lease by a rescue, whoever keeps it now.
    * @returns the leases that it keeps
    */
-  *#withdrawPromises(slot: number): Generator<undefined, Lease[]> {
-    const kept: Lease[] = [];
-    let seen = 0;
-    for (const lease of this.#leases.all()) {
-      lease.promisedUntil = 0;
-      if (lease.keeper === slot) kept.push(lease);
-      if (++seen % ITEMS_PER_STEP === 0) yield;
-    }
-    return kept;
+  #withdrawPromises(slot: number): Lease[] {
+    const leases = [...this.#leases.all()];
+    for (const lease of leases) lease.promisedUntil = 0;
+    return leases.filter(({ keeper }) => keeper === slot);
   }
 
   /** Requests that commit run in this. What they have read is still true when they commit. */
@@ -363,27 +339,14 @@ export class Lessor implements Leases {
     this.#expiry.track(lease);
   }
 
-  #expire(lease: Lease, takenOver: boolean): boolean {
-    if (this.#ports.changeInProgress?.() != null) return false;
-    let ended: boolean | null = null;
-    const writes = [markExpired(lease.id), deleteRecord(lease.id)];
-    withKeyDeletions(this.#ports, lease.id, writes, (transaction) => {
-      // Clients may have renewed the lease while its keys were collected.
-      const isDue = takenOver || lease.deadline <= this.clock.nowMs();
-      const isEnded = isDue && this.#commitExpiry(lease, takenOver, transaction);
-      if (ended === null) ended = isEnded;
-      else if (!isEnded) this.#expiry.tryAgain(lease);
-    });
-    return (ended ??= true);
-  }
-
   /** @returns false if the replica cannot write now */
-  #commitExpiry({ id, keeper }: Lease, takenOver: boolean, transaction: LeaseTransaction): boolean {
+  #expire({ id, keeper }: Lease, takenOver: boolean): boolean {
+    if (this.#ports.changeInProgress?.() != null) return false;
     // A rescue that still waits would bring the lease back, and nothing would end it again.
     this.#rescue.cancel(id);
     this.#expiring = true;
     try {
-      transaction.commit().catch(() => {});
+      this.#commitWithKeyDeletions(id, [markExpired(id), deleteRecord(id)]).catch(() => {});
     } catch (error) {
       if (!(error instanceof EtcdError)) throw error;
       return false;

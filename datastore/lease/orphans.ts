@@ -15,12 +15,6 @@ export interface OrphanedKeysOptions {
   readonly commit: (writes: readonly Write[]) => void;
 }
 
-interface Check {
-  readonly id: bigint;
-  readonly dueMs: number;
-  next: Check | null;
-}
-
 /**
  * Deletes keys whose lease no longer exists. They appear when one replica puts a key while another one,
  * without knowing it, ends the lease. All replicas notice them, but each waits for another time, so that
@@ -29,11 +23,8 @@ interface Check {
  */
 export class OrphanedKeys {
   readonly #options: OrphanedKeysOptions;
-  /** The leases that have a check scheduled. All leases may end at the same time, so there may be many. */
-  readonly #checks = IdMap.large<true>();
-  /** The checks as a linked list, the earliest first, because a large table keeps no order. */
-  #first: Check | null = null;
-  #last: Check | null = null;
+  /** The scheduled checks by lease, the earliest first. */
+  readonly #checks = new IdMap<{ readonly id: bigint; readonly dueMs: number }>();
   #timer: Timer | null = null;
   #stopped = false;
 
@@ -45,11 +36,7 @@ export class OrphanedKeys {
   scheduleCheck(id: bigint): void {
     if (this.#stopped || this.#checks.has(id)) return;
     const delayMs = limits.lease_orphan_ms + (this.#options.slot() & 7) * limits.lease_takeover_step_ms;
-    const check: Check = { id, dueMs: this.#options.clock.monotonicMs() + delayMs, next: null };
-    this.#checks.set(id, true);
-    if (this.#first === null) this.#first = check;
-    else this.#last!.next = check;
-    this.#last = check;
+    this.#checks.set(id, { id, dueMs: this.#options.clock.monotonicMs() + delayMs });
     if (this.#timer === null) this.#sweepAfter(delayMs);
   }
 
@@ -68,8 +55,7 @@ export class OrphanedKeys {
   #sweep(): void {
     const { clock, random, exists, keysOfLease, commit } = this.#options;
     const now = clock.monotonicMs();
-    for (; this.#first !== null; this.#first = this.#first.next) {
-      const { id, dueMs } = this.#first;
+    for (const { id, dueMs } of this.#checks.values()) {
       if (dueMs > now) return this.#sweepAfter(dueMs - now);
       if (clock.monotonicMs() > now + limits.slice_ms) break;
       if (!exists(id)) {

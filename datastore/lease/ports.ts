@@ -19,7 +19,7 @@ export interface LeasePorts {
   /**
    * Commits a transaction. When it returns, the writes are applied and the `onSystem` listeners have been
    * called.
-   * @param writes are replicated, whatever their keys. Use `LeaseTransaction` to write the keys of clients
+   * @param writes are replicated, whatever their keys. Use `commitWithKeys` to write the keys of clients
    * @param local the writes of keys that are `isLocal`
    * @throws EtcdError if the replica cannot write
    */
@@ -34,11 +34,6 @@ export interface LeasePorts {
    * none. A commit in between would first have to complete it, and block everything else meanwhile.
    */
   changeInProgress?(): Promise<void> | null;
-  /**
-   * Runs `steps`, which only read, in time slices. No key changes before they are done and `completed` has
-   * been called. Neither may throw.
-   */
-  runExclusively(steps: Iterator<undefined, void>, completed: () => void): void;
   /** @throws EtcdError (errNoSpace) if clients may not add this much data now */
   checkQuota(bytes: number): void;
   /**

@@ -43,7 +43,6 @@ class LeaseMember {
         slot: () => slot,
         commit: (writes) => replica.commit(writes),
         isLocal: () => false,
-        runExclusively: (steps, completed) => replica.change.prepare(steps, completed),
         checkQuota: () => {},
         saveCheckpoint: (body) => replica.note('lease', body),
         keysOfLease: (id) => keyspace.leases.keysOf(id),

@@ -1,24 +1,19 @@
 import { IdMap } from '../base/id-map.ts';
-import { limits } from '../base/limits.ts';
-import { sortInSteps } from '../base/sort.ts';
 import type { Clock } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
 import { KeyMap } from '../keyspace/key-map.ts';
 import type { KeyValue } from '../keyspace/types.ts';
 import { Revisions } from '../replica/commit/revisions.ts';
-import type { Key, LogId } from '../replica/types.ts';
+import type { Key, LogId, Write } from '../replica/types.ts';
 import { inContext, slotOf, Space } from '../replica/types.ts';
+import { commitWithKeys } from './commit.ts';
 import type { LeaseClock } from './lease-clock.ts';
 import type { Lease, LeaseTable } from './lease-table.ts';
 import type { IncomingRecord, LeasePorts } from './ports.ts';
 import { parseKey, parseSweptKey, putRecord } from './record.ts';
-import { LeaseTransaction } from './transaction.ts';
 
 export interface RescueOptions {
-  readonly ports: Pick<
-    LeasePorts,
-    'commit' | 'isLocal' | 'changeInProgress' | 'runExclusively' | 'get' | 'stampOf' | 'slot'
-  >;
+  readonly ports: Pick<LeasePorts, 'commit' | 'isLocal' | 'changeInProgress' | 'get' | 'stampOf' | 'slot'>;
   readonly clock: Clock;
   readonly leaseClock: LeaseClock;
   readonly leases: LeaseTable;
@@ -169,39 +164,34 @@ export class Rescue {
     }
     if (this.#pending.get(rescue.lease.id) !== rescue) return;
     const { id, epoch, ttl } = rescue.lease;
-    const writes = new LeaseTransaction(ports);
+    const writes = this.#keysToRestore(rescue.keys);
     // A record that has won over the expiry here wins everywhere.
-    if (rescue.isRecordDeleted) writes.add(putRecord(id, { keeper: ports.slot(), epoch: epoch + 1, ttl }));
-    const steps = this.#collectWrites(rescue.keys, writes);
-    if (steps.next().done === true) this.#commit(rescue, writes);
-    else ports.runExclusively(steps, () => this.#commit(rescue, writes));
+    if (rescue.isRecordDeleted)
+      writes.unshift(putRecord(id, { keeper: ports.slot(), epoch: epoch + 1, ttl }));
+    this.#commit(rescue, writes);
   }
 
-  /** Adds the keys that are to be restored to `writes`, in their order. */
-  *#collectWrites(keys: DeletedKey[], writes: LeaseTransaction): Generator<undefined, void> {
+  /** In their order, and without those that were put in the meantime. */
+  #keysToRestore(keys: readonly DeletedKey[]): Write[] {
     const { ports, leases } = this.#options;
-    const byKey = ({ kv: a }: DeletedKey, { kv: b }: DeletedKey): number =>
-      a.key < b.key ? -1 : a.key > b.key ? 1 : 0;
-    const sorted = keys.length < limits.step_keys ? keys.sort(byKey) : yield* sortInSteps(keys, byKey);
-    for (const [i, { kv, isWanted }] of sorted.entries()) {
-      // Keep keys that were put in the meantime.
-      if (isWanted && ports.get(kv.key) === null && (kv.lease === 0n || leases.has(kv.lease)))
-        writes.add({ space: Space.client, key: kv.key, value: kv.value, lease: kv.lease });
-      if ((i + 1) % limits.step_keys === 0) yield;
-    }
+    return keys
+      .filter(({ kv, isWanted }) => isWanted && ports.get(kv.key) === null)
+      .filter(({ kv }) => kv.lease === 0n || leases.has(kv.lease))
+      .map(({ kv: { key, value, lease } }) => ({ space: Space.client, key, value, lease }))
+      .sort((a, b) => (a.key < b.key ? -1 : a.key > b.key ? 1 : 0));
   }
 
-  #commit(rescue: PendingRescue, writes: LeaseTransaction): void {
-    const { log } = this.#options;
+  #commit(rescue: PendingRescue, writes: readonly Write[]): void {
+    const { log, ports } = this.#options;
     const { id } = rescue.lease;
-    if (writes.size === 0) return this.cancel(id);
+    if (writes.length === 0) return this.cancel(id);
     log.warn('another replica expired a lease that was renewed here; granting it again', {
       lease: id.toString(16),
     });
     try {
       this.count++;
       this.isWriting = true;
-      writes.commit().catch(() => {});
+      commitWithKeys(ports, writes).catch(() => {});
       this.cancel(id);
     } catch {
       this.#giveUp(rescue);

@@ -43,8 +43,6 @@ export class FakeLeaseReplica implements LeasePorts {
   failingCommits = 0;
   /** What `changeInProgress` returns. */
   change: Promise<void> | null = null;
-  exclusiveSteps = 0;
-  meanwhile: () => void = () => {};
   lessor: Lessor;
 
   constructor(time: SimClock, slot: number) {
@@ -95,19 +93,14 @@ export class FakeLeaseReplica implements LeasePorts {
   changeInProgress(): Promise<void> | null {
     return this.change;
   }
-  /** Runs all steps at once, and then `meanwhile`. */
-  runExclusively(steps: Iterator<undefined, void>, completed: () => void): void {
-    while (steps.next().done !== true) this.exclusiveSteps++;
-    this.meanwhile();
-    completed();
-  }
   saveCheckpoint(body: Uint8Array): Promise<void> {
     this.checkpoints.push(body);
     return Promise.resolve();
   }
-  *keysOfLease(id: bigint): Iterable<Key> {
-    for (const [key, { write }] of this.#current[Space.client])
-      if (write.value !== null && write.lease === id) yield key;
+  keysOfLease(id: bigint): Iterable<Key> {
+    return [...this.#current[Space.client]]
+      .filter(([, { write }]) => write.value !== null && write.lease === id)
+      .map(([key]) => key);
   }
   stampOf(key: Key): Stamp | null {
     const record = this.#current[Space.client].get(key)?.record;
@@ -129,9 +122,10 @@ export class FakeLeaseReplica implements LeasePorts {
       ? null
       : asKv(current.write, current.revision);
   }
-  *systemEntries(): Iterable<[Key, Uint8Array]> {
-    for (const [key, { write }] of this.#current[Space.system])
-      if (write.value !== null) yield [key, write.value];
+  systemEntries(): Iterable<[Key, Uint8Array]> {
+    return [...this.#current[Space.system]].flatMap(([key, { write }]): [Key, Uint8Array][] =>
+      write.value === null ? [] : [[key, write.value]],
+    );
   }
   onSystem(listener: (key: Key, value: Uint8Array | null) => void): void {
     this.#systemListeners.push(listener);

@@ -20,13 +20,10 @@ export interface Leases {
   keepAlive(id: bigint): Promise<{ id: bigint; ttl: number }>;
   /**
    * The TTL is -1 if there is no such lease.
-   * @param keys return the lease's keys, too. `keysInSteps` does not block if there are very many
+   * @param keys return the lease's keys, too, in order
    */
   timeToLive(id: bigint, keys: boolean): { id: bigint; ttl: number; grantedTTL: number; keys: Key[] };
   /** The ids of all leases, in the order in which they end, as in etcd. */
   list(): bigint[];
-  listInSteps(): Generator<undefined, bigint[]>;
-  /** The keys of a lease, in order. */
-  keysInSteps(id: bigint): Generator<undefined, Key[]>;
   exists(id: bigint): boolean;
 }

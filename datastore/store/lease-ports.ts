@@ -32,7 +32,6 @@ export function leasePorts(
     },
     isLocal,
     changeInProgress: () => replica.sync.pendingBatch(),
-    runExclusively: (steps, completed) => replica.change.prepare(steps, completed),
     checkQuota(bytes) {
       quota.check(bytes);
       const refusal = deletions.refusal();

@@ -36,28 +36,6 @@ const timeToLive = {
   response: pb.LeaseTimeToLiveResponse,
 };
 
-test('long lists of leases and of their keys are collected one at a time', async () => {
-  h = await Harness.start();
-  let arrived = 0;
-  let [collecting, most] = [0, 0];
-  h.backend.barrier = () => (arrived++, null);
-  h.backend.leases.listInSteps = h.backend.leases.keysInSteps = function* () {
-    yield;
-    most = Math.max(most, ++collecting);
-    do yield;
-    while (arrived < responses.length);
-    collecting--;
-    return [];
-  };
-  const client = h.client();
-  const responses = Array.from({ length: 5 }, () => [
-    call(client, leaseLeases, {}),
-    call(client, timeToLive, { ID: 1n, keys: true }),
-  ]).flat();
-  await Promise.all(responses);
-  expect(most).toBe(1);
-});
-
 test('the end of a lease is reported when it is durable', async () => {
   h = await Harness.start();
   h.backend.flush = async () => void h.backend.revision++;

@@ -16,7 +16,6 @@ import { checkCaller, checkRequest } from '../authorization/guard.ts';
 import type { Method, RpcCall, StreamCall } from '../grpc/types.ts';
 import { encodeLargeList, keyItems, leaseItems } from '../codec/large-lists.ts';
 import { WaitingMessages } from '../memory-budget.ts';
-import { LongLists } from './long-lists.ts';
 import { readWithHeader } from './read-with-header.ts';
 import { bidiStream, decodeRequest, encodeFrame, toSafeInteger, unary } from './rpc.ts';
 
@@ -24,20 +23,13 @@ const service = 'etcdserverpb.Lease';
 
 export function leaseService(context: ServiceContext): Method[] {
   const { leases, slices, readBarrier } = context;
-  const lists = new LongLists(context);
 
   /** Checks the permissions again, and reads in the same moment unless the check takes several steps. */
   const readPermitted = <T>(call: RpcCall, bytes: Buffer, read: () => Promise<T>) =>
     readWithHeader(context, () => checkRequest(context, call, bytes)?.then(read) ?? read());
 
   async function timeToLive(call: RpcCall, bytes: Buffer, ID: bigint, withKeys: boolean) {
-    const attached = () => lists.collect(call, bytes, () => leases.keysInSteps(ID));
-    const { header, result } = await readPermitted(call, bytes, async () => {
-      if (!withKeys) return leases.timeToLive(ID, false);
-      const keys = await attached();
-      // Read last: the lease may have been revoked meanwhile.
-      return { ...leases.timeToLive(ID, false), keys };
-    });
+    const { header, result } = await readPermitted(call, bytes, async () => leases.timeToLive(ID, withKeys));
     const { keys, ttl, grantedTTL } = result;
     const response = { header, ID, TTL: ttl, grantedTTL };
     const frame = encodeFrame(LeaseTimeToLiveResponse, LeaseTimeToLiveResponse.fromPartial(response));
@@ -45,9 +37,7 @@ export function leaseService(context: ServiceContext): Method[] {
   }
 
   async function allLeases(call: RpcCall, bytes: Buffer) {
-    const { header, result: ids } = await readPermitted(call, bytes, () =>
-      lists.collect(call, bytes, () => leases.listInSteps()),
-    );
+    const { header, result: ids } = await readPermitted(call, bytes, async () => leases.list());
     const response = LeaseLeasesResponse.fromPartial({ header });
     return slices.begin(encodeLargeList(encodeFrame(LeaseLeasesResponse, response), ids, leaseItems));
   }

@@ -122,12 +122,6 @@ export class FakeBackend implements Backend {
         : { id, ttl: lease.ttl, grantedTTL: lease.ttl, keys: keys ? [...lease.keys] : [] };
     },
     list: () => [...this.leaseTable.keys()],
-    *listInSteps() {
-      return this.list();
-    },
-    *keysInSteps(id) {
-      return this.timeToLive(id, true).keys;
-    },
     exists: (id) => this.leaseTable.has(id),
   };
 
