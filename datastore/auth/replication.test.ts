@@ -2,10 +2,8 @@
 import { buffer } from 'node:stream/consumers';
 import { expect, jest, test } from '@jest/globals';
 import type { Backup } from '../backup/backup.ts';
-import { collectContents } from '../backup/contents.ts';
 import { accountsOf } from '../backup/users.ts';
 import { limits } from '../base/limits.ts';
-import { runAtOnce } from '../host/time-slices.ts';
 import { put, SalvageCluster } from '../testing/salvage-cluster.ts';
 import type { Auth } from './auth.ts';
 import { Facts } from './facts.ts';
@@ -66,7 +64,7 @@ test('a backup that is asked for during such a catch-up has authentication enabl
   const { keyspace, maintenance } = cluster.stores[1]!;
   let begun: Promise<Backup> | undefined;
   await duringCatchUp(cluster, () => {
-    if (!runAtOnce(accountsOf(keyspace.system)).enabled) begun ??= maintenance.snapshot();
+    if (!accountsOf(keyspace.system).enabled) begun ??= maintenance.snapshot();
   });
   const backup = await cluster.wait(begun!);
   const file = await cluster.wait(buffer(backup.chunks));
@@ -74,24 +72,16 @@ test('a backup that is asked for during such a catch-up has authentication enabl
   expect(file.includes('authEnabled\x01')).toBe(true);
 });
 
-test('a backup reads users in steps, and has them as they were when it began', async () => {
+test('a backup has the users as they were when it began', async () => {
   const { cluster, auths } = await withAuthEnabled();
   const { administration } = auths[0]!;
-  for (let i = 0; i < 20; i++) await cluster.wait(administration.addUser(`u${i}`, 'old'));
-  const { keyspace } = cluster.stores[0]!;
-  const before = runAtOnce(accountsOf(keyspace.system));
-
-  const get = jest.spyOn(keyspace.system, 'get');
-  collectContents(keyspace, keyspace.compactor.openView()).next();
-  expect(get.mock.calls.length).toBeLessThan(5);
-
-  const steps = accountsOf(keyspace.system);
-  steps.next();
-  await cluster.wait(administration.changePassword('u18', 'new', ''));
-  await cluster.wait(administration.deleteUser('u19'));
-  await cluster.wait(administration.addUser('late', 'new'));
-  await cluster.wait(administration.disable());
-  expect(runAtOnce(steps)).toEqual(before);
+  await cluster.wait(administration.addUser('early', 'old'));
+  const backup = await cluster.wait(cluster.stores[0]!.maintenance.snapshot());
+  await cluster.wait(administration.deleteUser('early'));
+  await cluster.wait(administration.addUser('latecomer', 'new'));
+  const file = await cluster.wait(buffer(backup.chunks));
+  backup.release();
+  expect([file.includes('early'), file.includes('latecomer')]).toEqual([true, false]);
 });
 
 test('a password that has lost a conflict is not valid during a catch-up that replaces it', async () => {

@@ -11,7 +11,6 @@ import { Keyspace } from '../keyspace/keyspace.ts';
 import { del, put, TestClock, TestRecord } from '../keyspace/testing/records.ts';
 import type { KeyValue } from '../keyspace/types.ts';
 import type { KeyspaceView } from '../keyspace/view.ts';
-import { putRecord } from '../lease/record.ts';
 import { Backups } from './backup.ts';
 import { Bucket } from './buckets.ts';
 import { collectContents } from './contents.ts';
@@ -70,23 +69,12 @@ test('a key whose lease has expired meanwhile is in the backup with a lease', ()
   keyspace.sink.durable(2);
   const view = keyspace.compactor.openView();
   keyspace.sink.applyRecord(new TestRecord(2, 1, [del('k')]), 3);
-  const buckets = runAtOnce(collectContents(keyspace, view));
+  const buckets = collectContents(keyspace, view);
   const leases = buckets.find(({ name }) => name === Bucket.leases)!;
   const plan = runAtOnce(planDatabase(buckets));
   expect([...leases.entries()].map((entry) => entry?.key.at(-1))).toEqual([5]);
   const bytes = Buffer.concat([...plan.chunks()].filter((chunk) => chunk !== undefined));
   expect(bytes.length).toBe(plan.sizeBytes);
-});
-
-test('the first step of a backup does not read all leases', () => {
-  const keyspace = new Keyspace({ clock: new StillClock() });
-  const leases = Array.from({ length: 5_000 }, (_, i) =>
-    putRecord(BigInt(i + 1), { keeper: 0, epoch: 1, ttl: 60 }),
-  );
-  keyspace.sink.applyRecord(new TestRecord(1, 1, leases), 1);
-  const get = jest.spyOn(keyspace.system, 'get');
-  collectContents(keyspace, keyspace.compactor.openView()).next();
-  expect(get.mock.calls.length).toBeLessThan(1_000);
 });
 
 test('only a few backups are made at the same time', async () => {
@@ -114,7 +102,7 @@ test('a backup does not sort in tiny batches because its keys are deleted while 
   keyspace.sink.durable(3);
   keyspace.sink.compacted(3);
   clock.run();
-  const entries = [...runAtOnce(collectContents(keyspace, view))[0]!.entries()];
+  const entries = [...collectContents(keyspace, view)[0]!.entries()];
   expect(entries.filter((entry) => entry !== undefined)).toHaveLength(keys.length);
   expect(entries.filter((entry) => entry === undefined).length).toBeLessThan(10);
 });

@@ -65,7 +65,7 @@ export class Backups {
     const place = { host, slowFromMs: this.#clock.monotonicMs() + limits.backup_grace_ms, end };
     this.#places.add(place);
     try {
-      const buckets = await this.#slices.begin(this.#workFor(place, collectContents(this.#keyspace, view)));
+      const buckets = collectContents(this.#keyspace, view);
       const plan = await this.#slices.run(this.#workFor(place, planDatabase(withEmptyBuckets(buckets))));
       return { revision, sizeBytes: plan.sizeBytes, chunks: this.#chunksOf(plan, place, onEnded), release };
     } catch (error) {

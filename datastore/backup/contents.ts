@@ -8,8 +8,6 @@
 import { Buffer } from 'node:buffer';
 import { IdMap } from '../base/id-map.ts';
 import { limits } from '../base/limits.ts';
-import { mapInSteps } from '../base/map-in-steps.ts';
-import { sortInSteps } from '../base/sort.ts';
 import type { BucketContents, BucketEntry } from '../bbolt/writer.ts';
 import { ETCD_API_LEVEL } from '../config/version.ts';
 import type { Keyspace } from '../keyspace/keyspace.ts';
@@ -23,20 +21,15 @@ import { revisionKey } from './revision-key.ts';
 import { RevisionOrder } from './revision-order.ts';
 import { accountsOf, userBuckets } from './users.ts';
 
-const ENTRIES_PER_STEP = 512;
-
 /**
- * Collects the contents of a backup. The keyspace may change meanwhile. Leases, users and roles have no
- * history, so they are copied now; the keys are read from the view when they are written.
+ * Collects the contents of a backup. Leases, users and roles have no history, so they are copied now; the
+ * keys are read from the view when they are written.
  * @returns the buckets that are not empty
  */
-export function* collectContents(
-  keyspace: Keyspace,
-  view: KeyspaceView,
-): Generator<undefined, readonly BucketContents[]> {
+export function collectContents(keyspace: Keyspace, view: KeyspaceView): readonly BucketContents[] {
   const { revision } = view;
-  const users = yield* userBuckets(yield* accountsOf(keyspace.system));
-  const leases = yield* collectLeases(keyspace);
+  const users = userBuckets(accountsOf(keyspace.system));
+  const leases = collectLeases(keyspace);
   // A batch that is not full is known to be the last one.
   const order = new RevisionOrder(view, Math.min(limits.backup_batch_keys, view.keysMax + 1));
   return [
@@ -56,14 +49,12 @@ export function withEmptyBuckets(filled: readonly BucketContents[]): BucketConte
 
 type Leases = IdMap<BackupLease>;
 
-function* collectLeases({ system }: Keyspace): Generator<undefined, Leases> {
-  const leases = IdMap.large<BackupLease>();
-  let count = 0;
+function collectLeases({ system }: Keyspace): Leases {
+  const leases = new IdMap<BackupLease>();
   for (const [key, value] of system.entries()) {
     const named = parseKey(key);
     if (named !== null && !named.expired)
       leases.set(named.id, { id: named.id, ttl: Math.ceil(decodeRecord(value).ttl) });
-    if (++count % ENTRIES_PER_STEP === 0) yield;
   }
   return leases;
 }
@@ -97,10 +88,9 @@ function* keyEntries(
   if (last < revision) yield { key: revisionKey(revision, 0, true), valueBytes: 0, writeValue: () => {} };
 }
 
-function* leaseEntries(leases: Leases): Generator<BucketEntry | undefined, void> {
+function* leaseEntries(leases: Leases): Generator<BucketEntry, void> {
   const unsigned = (lease: BackupLease): bigint => BigInt.asUintN(64, lease.id);
-  const all = yield* mapInSteps(leases.values(), (lease) => lease);
-  const sorted = yield* sortInSteps(all, (a, b) => (unsigned(a) < unsigned(b) ? -1 : 1));
+  const sorted = [...leases.values()].sort((a, b) => (unsigned(a) < unsigned(b) ? -1 : 1));
   for (const lease of sorted) {
     const key = Buffer.alloc(8);
     key.writeBigInt64BE(lease.id);

@@ -31,7 +31,7 @@ const saved: SavedAccounts = {
 };
 
 test('users and roles are the same after a backup and its restore', async () => {
-  const plan = runAtOnce(planDatabase(runAtOnce(userBuckets(saved))));
+  const plan = runAtOnce(planDatabase(userBuckets(saved)));
   const bytes = Buffer.concat([...plan.chunks()].filter((chunk) => chunk !== undefined));
   const file = {
     size: () => Promise.resolve(bytes.length),

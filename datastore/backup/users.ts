@@ -8,10 +8,10 @@ import { Facts } from '../auth/facts.ts';
 import { saveAccounts } from '../auth/saved-accounts.ts';
 import type { SavedAccounts, SavedRole, SavedUser } from '../auth/saved-accounts.ts';
 import type { FactSpace, Permission, PermissionType } from '../auth/types.ts';
-import { sortInSteps } from '../base/sort.ts';
 import type { DatabaseReader } from '../bbolt/reader.ts';
 import type { BucketContents, BucketEntry } from '../bbolt/writer.ts';
 import type { Random } from '../host/host.ts';
+import { runAtOnce } from '../host/time-slices.ts';
 import type { SystemSpace } from '../keyspace/system.ts';
 import { Bucket } from './buckets.ts';
 import { ProtobufReader } from './messages.ts';
@@ -21,24 +21,16 @@ const REVISION = 'authRevision';
 /** In the order of their numbers. */
 const types: readonly PermissionType[] = ['READ', 'WRITE', 'READWRITE'];
 
-type Steps<T> = Generator<undefined, T>;
-
-/** The users and roles of a store, as they are at the first step. */
-export function* accountsOf(system: SystemSpace): Steps<SavedAccounts> {
-  const copy = yield* system.copyAuthEntries();
-  let learn: Parameters<FactSpace['onChange']>[0] = () => {};
+/** The users and roles of a store. */
+export function accountsOf(system: SystemSpace): SavedAccounts {
   const facts = detachedFacts(undefined, {
-    onChange: (listener) => void (learn = listener),
-    stampOf: (key) => copy.get(key)?.stamp ?? null,
+    entries: () => system.entries(),
+    stampOf: (key) => system.heads.get(key)?.record ?? null,
   });
-  for (const [key, entry] of copy) {
-    if (entry !== null) learn(key, entry.value);
-    yield;
-  }
-  return yield* saveAccounts(new Accounts(facts));
+  return runAtOnce(saveAccounts(new Accounts(facts)));
 }
 
-/** Facts that are empty at first, and belong to no replica. */
+/** Facts that follow no replica. They are empty unless `space` has entries. */
 export function detachedFacts(random?: Random, space?: Partial<FactSpace>): Facts {
   return new Facts({
     space: {
@@ -55,7 +47,7 @@ export function detachedFacts(random?: Random, space?: Partial<FactSpace>): Fact
   });
 }
 
-export function* userBuckets({ enabled, users, roles }: SavedAccounts): Steps<BucketContents[]> {
+export function userBuckets({ enabled, users, roles }: SavedAccounts): BucketContents[] {
   const revision = Buffer.alloc(8);
   revision.writeBigUInt64BE(BigInt(1 + users.length + roles.length));
   const settings = [
@@ -63,9 +55,9 @@ export function* userBuckets({ enabled, users, roles }: SavedAccounts): Steps<Bu
     { name: REVISION, value: revision },
   ];
   return [
-    yield* bucket(Bucket.auth, settings, ({ value }) => value),
-    yield* bucket(Bucket.users, users, encodeUser),
-    yield* bucket(Bucket.roles, roles, encodeRole),
+    bucket(Bucket.auth, settings, ({ value }) => value),
+    bucket(Bucket.users, users, encodeUser),
+    bucket(Bucket.roles, roles, encodeRole),
   ];
 }
 
@@ -81,20 +73,21 @@ export async function readAccounts(database: DatabaseReader): Promise<SavedAccou
   return { enabled: enabled?.[0] === 1, users, roles };
 }
 
-function* bucket<T extends { readonly name: string }>(
+function bucket<T extends { readonly name: string }>(
   name: string,
   items: readonly T[],
   encode: (item: T) => Buffer,
-): Steps<BucketContents> {
-  const entries: BucketEntry[] = [];
-  for (const item of items) {
+): BucketContents {
+  const entries = items.map((item): BucketEntry => {
     const value = encode(item);
-    const writeValue = (into: Buffer, at: number): void => into.set(value, at);
-    entries.push({ key: Buffer.from(item.name), valueBytes: value.length, writeValue });
-    yield;
-  }
-  const sorted = yield* sortInSteps(entries, (a, b) => Buffer.compare(a.key, b.key));
-  return { name, entries: () => sorted };
+    return {
+      key: Buffer.from(item.name),
+      valueBytes: value.length,
+      writeValue: (into, at) => into.set(value, at),
+    };
+  });
+  entries.sort((a, b) => Buffer.compare(a.key, b.key));
+  return { name, entries: () => entries };
 }
 
 /** A field with its length. */
@@ -166,16 +159,22 @@ function decodePermission(bytes: Buffer): Permission {
   return { type, key, end };
 }
 
-function* fields(
-  bytes: Buffer,
-): Generator<{ readonly number: number; readonly value: Buffer; readonly integer: number }, void> {
+interface Field {
+  readonly number: number;
+  readonly value: Buffer;
+  readonly integer: number;
+}
+
+function fields(bytes: Buffer): Field[] {
+  const found: Field[] = [];
   const reader = new ProtobufReader(bytes, 0);
   const empty = Buffer.alloc(0);
   while (!reader.atEnd) {
     const tag = reader.number();
     const number = tag >>> 3;
-    if ((tag & 7) === 2) yield { number, value: reader.text(), integer: 0 };
-    else if ((tag & 7) === 0) yield { number, value: empty, integer: reader.number() };
+    if ((tag & 7) === 2) found.push({ number, value: reader.text(), integer: 0 });
+    else if ((tag & 7) === 0) found.push({ number, value: empty, integer: reader.number() });
     else reader.skip(tag);
   }
+  return found;
 }

@@ -140,14 +140,16 @@ class WrittenPages implements PageOutput {
     return id;
   }
 
-  *takeFull(): Generator<Buffer, void> {
+  takeFull(): Buffer[] {
+    const parts: Buffer[] = [];
     for (const chunk of this.#full.splice(0))
-      for (let at = 0; at < chunk.length; at += CHUNK_BYTES) yield chunk.subarray(at, at + CHUNK_BYTES);
+      for (let at = 0; at < chunk.length; at += CHUNK_BYTES) parts.push(chunk.subarray(at, at + CHUNK_BYTES));
+    return parts;
   }
 
-  *takeAll(): Generator<Buffer, void> {
+  takeAll(): Buffer[] {
     this.#full.push(this.#chunk.subarray(0, this.#used));
-    yield* this.takeFull();
+    return this.takeFull();
   }
 }
 

@@ -50,9 +50,9 @@ interface PendingRescue {
  */
 export class Rescue {
   readonly #options: RescueOptions;
-  readonly #pending = IdMap.large<PendingRescue>();
+  readonly #pending = new IdMap<PendingRescue>();
   /** The keys of all pending rescues. */
-  #deleted = KeyMap.large<DeletedKey>();
+  #deleted = new KeyMap<DeletedKey>();
   /** The last expiry in each log. If it has several records, they share its revision. */
   readonly #expiries = new Map<LogId, { readonly revision: number; readonly id: bigint }>();
   count = 0;
@@ -76,7 +76,7 @@ export class Rescue {
   /** For a lease that this replica ends in the meantime. */
   cancel(id: bigint): void {
     if (!this.#pending.delete(id) || this.#pending.size > 0) return;
-    this.#deleted = KeyMap.large();
+    this.#deleted = new KeyMap();
     this.#expiries.clear();
   }
 

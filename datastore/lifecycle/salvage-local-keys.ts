@@ -3,7 +3,6 @@
  * peer nor the rest of the salvage brings them back.
  */
 import { Reader, Writer } from '../base/bytes.ts';
-import { sortInSteps } from '../base/sort.ts';
 import { whenComplete } from '../base/when-complete.ts';
 import type { KeyEntry } from '../keyspace/key-entry.ts';
 import { showsLocalWrite } from '../keyspace/visible-value.ts';
@@ -109,11 +108,7 @@ async function writtenLocally(old: StateMachine, { localKeys }: Store, pause: Pa
     if (isLocal && key !== COMPACT_KEY) entries.push(entry);
     await pause();
   }
-  const steps = sortInSteps(entries, (a, b) => (a.live?.createRevision ?? 0) - (b.live?.createRevision ?? 0));
-  for (let step = steps.next(); ; step = steps.next()) {
-    if (step.done === true) return step.value;
-    await pause();
-  }
+  return entries.sort((a, b) => (a.live?.createRevision ?? 0) - (b.live?.createRevision ?? 0));
 }
 
 /** The value is copied, so that it does not keep the buffers of the old directory in memory. */

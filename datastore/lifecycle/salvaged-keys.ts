@@ -129,7 +129,7 @@ export class OldKeys {
    * would take effect where the winner has been deleted and the deletion forgotten.
    */
   async #compareOtherPuts({ deleted, deletedSystem, lost }: Comparison, pause: Pause): Promise<void> {
-    const [clientKeys, systemKeys] = [KeyMap.large<Head>(), KeyMap.large<Head>()];
+    const [clientKeys, systemKeys] = [new KeyMap<Head>(), new KeyMap<Head>()];
     for (const doc of this.#old.replica.logs.docs.values())
       for (const { records } of doc.segments.values()) {
         for (const put of this.#unseenPuts(records)) {

@@ -26,11 +26,10 @@ const DEPTH_MAX = 5;
 const SET_SHARE = 0.4;
 
 /** The fields of a message to set, each with the number of its values. */
-function* chosen(random: SimRandom, schema: DescMessage, depth: number): Generator<[JsonField, number]> {
-  for (const field of fieldsOf(schema).byNumber.values()) {
-    if (!random.chance(SET_SHARE) || (field.type === 'message' && depth >= DEPTH_MAX)) continue;
-    yield [field, field.isList ? random.below(4) : 1];
-  }
+function chosen(random: SimRandom, schema: DescMessage, depth: number): [JsonField, number][] {
+  return [...fieldsOf(schema).byNumber.values()]
+    .filter((field) => random.chance(SET_SHARE) && (field.type !== 'message' || depth < DEPTH_MAX))
+    .map((field) => [field, field.isList ? random.below(4) : 1]);
 }
 
 export function randomProtobuf(random: SimRandom, schema: DescMessage, depth = 0): Buffer {

@@ -66,14 +66,16 @@ function change(random: SimRandom, bytes: Buffer, others: readonly Uint8Array[])
 }
 
 /** The input as a connection may deliver it: at once, in some parts, or byte by byte. */
-export function* chunks(random: SimRandom, bytes: Buffer): Generator<Buffer> {
+export function chunks(random: SimRandom, bytes: Buffer): Buffer[] {
+  const parts: Buffer[] = [];
   const way = random.below(10);
   const most = way < 6 ? bytes.length : way < 9 ? 1 + random.below(100) : 1;
   // A long input in very small parts would take too much time.
   const length = Math.max(most, Math.floor(bytes.length / 200));
   for (let at = 0; at < bytes.length;) {
     const end = at + (length > 1 && way >= 6 ? 1 + random.below(length) : Math.max(1, length));
-    yield bytes.subarray(at, end);
+    parts.push(bytes.subarray(at, end));
     at = end;
   }
+  return parts;
 }

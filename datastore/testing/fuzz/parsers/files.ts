@@ -1,4 +1,5 @@
 /** The files of the data directory: journal and snapshot. */
+import { Readable } from 'node:stream';
 import { crc32 } from 'node:zlib';
 import { MalformedError } from '../../../base/bytes.ts';
 import { DamagedError, NewerVersionError } from '../../../journal/errors.ts';
@@ -164,12 +165,8 @@ async function loadChanged(random: SimRandom, chunks: readonly Uint8Array[]): Pr
   const machine = new StateMachine({ clock: nodeClock, merging: null });
   const changed = random.below(chunks.length);
   try {
-    await machine.loadSnapshot(
-      (async function* () {
-        for (const [i, chunk] of chunks.entries())
-          yield i === changed ? new Uint8Array(mutate(random, chunk, chunks)) : chunk;
-      })(),
-    );
+    const all = chunks.with(changed, new Uint8Array(mutate(random, chunks[changed]!, chunks)));
+    await machine.loadSnapshot(Readable.from(all));
     return 'loaded';
   } catch {
     return 'not loaded';
