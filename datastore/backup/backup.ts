@@ -9,7 +9,8 @@ import { limits } from '../base/limits.ts';
 import { planDatabase } from '../bbolt/writer.ts';
 import type { PlannedDatabase } from '../bbolt/writer.ts';
 import type { Clock } from '../host/host.ts';
-import { TimeSlices } from '../host/time-slices.ts';
+import { slicesOf } from '../host/time-slices.ts';
+import type { TimeSlices } from '../host/time-slices.ts';
 import type { Keyspace } from '../keyspace/keyspace.ts';
 import { collectContents, withEmptyBuckets } from './contents.ts';
 
@@ -39,7 +40,7 @@ export class Backups {
 
   constructor(clock: Clock, keyspace: Keyspace) {
     this.#clock = clock;
-    this.#slices = new TimeSlices(clock);
+    this.#slices = slicesOf(clock);
     this.#keyspace = keyspace;
   }
 

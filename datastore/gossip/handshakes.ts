@@ -3,7 +3,8 @@
  * dialled a peer's URL (`peer.ts`), or it found an address where a member may be (`seeds.ts`).
  */
 import type { Link } from '../host/host.ts';
-import { TimeSlices } from '../host/time-slices.ts';
+import { slicesOf } from '../host/time-slices.ts';
+import type { TimeSlices } from '../host/time-slices.ts';
 import { limits } from '../base/limits.ts';
 import { Admission } from './admission.ts';
 import { closeReasons } from './close-codes.ts';
@@ -40,7 +41,7 @@ export class Handshakes {
 
   constructor(options: GossipOptions, peers: ReadonlyMap<string, Peer>, events: HandshakeEvents) {
     this.#options = options;
-    this.#slices = new TimeSlices(options.clock);
+    this.#slices = slicesOf(options.clock);
     this.#peers = peers;
     this.#events = events;
     const { clock, random, net, log, seeds: find, membership } = options;

@@ -15,7 +15,7 @@ import { closeReason, closeReasons } from './close-codes.ts';
 import type { CloseReason } from './close-codes.ts';
 import type { Hello } from './hello.ts';
 import { MalformedError } from '../base/bytes.ts';
-import { TimeSlices } from '../host/time-slices.ts';
+import { slicesOf } from '../host/time-slices.ts';
 import { afterAbout } from '../host/timer-grid.ts';
 import { InvariantError } from '../replica/assert.ts';
 import { BundleCodec, mayBeBundled } from './metered/bundles.ts';
@@ -103,7 +103,7 @@ export class Session {
     clock: Clock,
     incomplete: IncompleteMessages,
     events: SessionEvents,
-    slices = new TimeSlices(clock),
+    slices = slicesOf(clock),
   ) {
     this.remote = link.remote;
     this.dialled = dialled;

@@ -1,10 +1,10 @@
 import { expect, test } from '@jest/globals';
-import { TimeSlices } from './time-slices.ts';
+import { slicesOf } from './time-slices.ts';
 
 test('jobs take turns, and all together end each slice in time', async () => {
   let nowMs = 0;
   const later: (() => void)[] = [];
-  const slices = new TimeSlices({ monotonicMs: () => nowMs, soon: (fn) => void later.push(fn) });
+  const slices = slicesOf({ monotonicMs: () => nowMs, soon: (fn) => void later.push(fn) });
   const steps: string[] = [];
   function* job(name: string, count: number): Generator<undefined, string> {
     for (let i = 0; i < count; i++) {
@@ -24,7 +24,7 @@ test('jobs take turns, and all together end each slice in time', async () => {
 });
 
 test('a job that fails does not stop the others', async () => {
-  const slices = new TimeSlices({ monotonicMs: () => 0, soon: (fn) => setImmediate(fn) });
+  const slices = slicesOf({ monotonicMs: () => 0, soon: (fn) => setImmediate(fn) });
   function* failing(): Generator<undefined, never> {
     throw new Error('no');
   }
@@ -37,7 +37,7 @@ test('a job that fails does not stop the others', async () => {
 });
 
 test('a job that ends with its first step is done at once', async () => {
-  const slices = new TimeSlices({ monotonicMs: () => 0, soon: (fn) => setImmediate(fn) });
+  const slices = slicesOf({ monotonicMs: () => 0, soon: (fn) => setImmediate(fn) });
   function* job(steps: number): Generator<undefined, number> {
     for (let i = 1; i < steps; i++) yield;
     return steps;
@@ -46,4 +46,34 @@ test('a job that ends with its first step is done at once', async () => {
   const long = slices.begin(job(2));
   expect(long).toBeInstanceOf(Promise);
   expect(await long).toBe(2);
+});
+
+test('all long work of a host shares one slice a turn, in the order of asking', async () => {
+  let nowMs = 0;
+  const later: (() => void)[] = [];
+  const clock = { monotonicMs: () => nowMs, soon: (fn: () => void) => void later.push(fn) };
+  const turns: string[] = [''];
+  const work = (name: string): void => {
+    turns[turns.length - 1] += name;
+    nowMs += 3;
+  };
+  const pausing = async (name: string): Promise<void> => {
+    const pause = slicesOf(clock).pauses();
+    for (let i = 0; i < 4; i++) {
+      work(name);
+      const turn = pause();
+      if (turn !== undefined) await turn;
+    }
+  };
+  void pausing('a');
+  let steps = 4;
+  slicesOf(clock).add(() => (work('s'), --steps > 0));
+  void pausing('b');
+  while (later.length > 0) {
+    expect(later).toHaveLength(1);
+    turns.push('');
+    later.pop()!();
+    await new Promise(setImmediate);
+  }
+  expect(turns.filter((turn) => turn !== '')).toEqual(['aabb', 'aa', 'ss', 'bb', 'ss']);
 });

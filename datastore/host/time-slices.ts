@@ -1,9 +1,17 @@
 /**
- * Runs long jobs in steps between other work. All jobs of one `TimeSlices` together take at most
- * `limits.slice_ms` of each turn of the event loop. They take turns, so that a short job ends soon.
+ * The one scheduler for long work. Each turn of the event loop has one slice of `limits.slice_ms`, and those
+ * who wait get it in the order in which they asked.
  */
 import { limits } from '../base/limits.ts';
 import type { Clock } from './host.ts';
+
+type SliceClock = Pick<Clock, 'soon' | 'monotonicMs'>;
+
+/** Whether the slice has time left. */
+export type HasTime = () => boolean;
+
+/** Called between the steps of an async job. It returns a promise when the job must wait for its next slice. */
+export type Pause = () => Promise<void> | undefined;
 
 /**
  * One step of a job, of less than a millisecond. It must not throw.
@@ -11,19 +19,57 @@ import type { Clock } from './host.ts';
  */
 export type Step = () => boolean;
 
-export class TimeSlices {
-  readonly #clock: Pick<Clock, 'soon' | 'monotonicMs'>;
-  readonly #jobs = new Set<Step>();
-  #scheduled = false;
+const schedulers = new WeakMap<SliceClock, TimeSlices>();
 
-  constructor(clock: Pick<Clock, 'soon' | 'monotonicMs'>) {
+/** The scheduler of a host. It goes with the clock, which stands for the event loop, so there is no second. */
+export function slicesOf(clock: SliceClock): TimeSlices {
+  let slices = schedulers.get(clock);
+  if (slices === undefined) schedulers.set(clock, (slices = new TimeSlices(clock)));
+  return slices;
+}
+
+export class TimeSlices {
+  readonly #clock: SliceClock;
+  readonly #waiting: ((hasTime: HasTime) => void)[] = [];
+  #isTurnScheduled = false;
+  /** Jobs in steps share a slice and alternate, so that a short one ends soon, however many there are. */
+  readonly #jobs = new Set<Step>();
+  #areJobsQueued = false;
+
+  constructor(clock: SliceClock) {
     this.#clock = clock;
   }
 
-  /** Starts a job in a later turn. */
+  /** Begins a slice in this turn, for work that a request or a timer has just caused. */
+  now(): HasTime {
+    const endMs = this.#clock.monotonicMs() + limits.slice_ms;
+    return () => this.#clock.monotonicMs() < endMs;
+  }
+
+  /** Gives `work` the slice of a later turn. */
+  next(work: (hasTime: HasTime) => void): void {
+    this.#waiting.push(work);
+    this.#scheduleTurn();
+  }
+
+  /** For an async job, whose first slice begins now. */
+  pauses(): Pause {
+    let hasTime = this.now();
+    return () => {
+      if (hasTime()) return undefined;
+      return new Promise((resolve) =>
+        this.next((slice) => {
+          hasTime = slice;
+          resolve();
+        }),
+      );
+    };
+  }
+
+  /** Starts a job in steps, in a later turn. */
   add(step: Step): void {
     this.#jobs.add(step);
-    this.#schedule();
+    this.#queueJobs();
   }
 
   /** Runs a generator to its end. Each `yield` ends a step. */
@@ -53,24 +99,33 @@ export class TimeSlices {
     return first.done === true ? first.value : this.run(steps);
   }
 
-  #schedule(): void {
-    if (this.#scheduled) return;
-    this.#scheduled = true;
+  #scheduleTurn(): void {
+    if (this.#isTurnScheduled || this.#waiting.length === 0) return;
+    this.#isTurnScheduled = true;
     this.#clock.soon(() => {
-      this.#scheduled = false;
-      this.#slice();
-      if (this.#jobs.size > 0) this.#schedule();
+      const work = this.#waiting.shift()!;
+      this.#isTurnScheduled = false;
+      try {
+        work(this.now());
+      } finally {
+        this.#scheduleTurn();
+      }
     });
   }
 
-  #slice(): void {
-    const endMs = this.#clock.monotonicMs() + limits.slice_ms;
-    // A job that continues is added at the end of the set, and the loop comes to it again.
-    for (const step of this.#jobs) {
-      this.#jobs.delete(step);
-      if (step()) this.#jobs.add(step);
-      if (this.#clock.monotonicMs() >= endMs) return;
-    }
+  #queueJobs(): void {
+    if (this.#areJobsQueued || this.#jobs.size === 0) return;
+    this.#areJobsQueued = true;
+    this.next((hasTime) => {
+      // A job that continues is added at the end of the set, and the loop comes to it again.
+      for (const step of this.#jobs) {
+        this.#jobs.delete(step);
+        if (step()) this.#jobs.add(step);
+        if (!hasTime()) break;
+      }
+      this.#areJobsQueued = false;
+      this.#queueJobs();
+    });
   }
 }
 

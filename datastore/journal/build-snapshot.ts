@@ -1,7 +1,7 @@
 import type { Clock, Disk } from '../host/host.ts';
+import { slicesOf } from '../host/time-slices.ts';
 import { journalPath, snapshotPath, temporaryPath } from './folder.ts';
 import { replay } from './replay.ts';
-import { Slicer } from './slicer.ts';
 import { openSnapshot, writeSnapshot } from './snapshot-file.ts';
 import type { JournaledState } from './types.ts';
 
@@ -33,11 +33,11 @@ export async function buildSnapshot(
   const last = files.at(-1);
   if (last?.number !== upToFile)
     throw new Error(`cannot make a snapshot: ${journalPath(dir, upToFile)} does not exist`);
-  const slicer = new Slicer(host.clock);
+  const pause = slicesOf(host.clock).pauses();
   const header = { salt: last.header.salt, number: upToFile, sequence };
   const bytes = await writeSnapshot(disk, dir, header, machine.encodeSnapshot(), async () => {
     signal?.throwIfAborted();
-    if (slicer.due) await slicer.pause();
+    await pause();
   });
   // The files that it replaces will be removed, so read it once as a recovery would.
   const written = await openSnapshot(disk, temporaryPath(path), upToFile);

@@ -10,7 +10,6 @@ import {
   drawSalt,
   encodeFileHeader,
   encodeRecord,
-  encodeRecordInSteps,
   readSequence,
   recordBytes,
 } from './format.ts';
@@ -124,25 +123,14 @@ test('a payload with wrong lengths is rejected', () => {
   expect(decodeEntries(Buffer.from([1, 0, 0, 0, 65]), 1)).toHaveLength(1);
 });
 
-test('a large record is encoded in steps, with the same bytes', () => {
+test('a large record has its entries and its CRC', () => {
   const entries = Array.from({ length: 40 }, (_, i) => new Uint8Array(100_000 + i).fill(i));
   const whole = Buffer.alloc(recordBytes(entries));
-  const steps = [...encodeRecordInSteps(whole, entries, 5, 77)];
-  expect(steps.length).toBeGreaterThan(10);
+  encodeRecord(whole, entries, 5, 77);
   const header = decodeRecordHeader(whole, 0, 77)!;
   const payload = whole.subarray(32, 32 + header.payloadBytes);
   expect(crc32(payload, 77)).toBe(header.payloadCrc);
   expect(
     decodeEntries(payload, header.entries)!.every((entry, i) => asBuffer(entry).equals(entries[i]!)),
   ).toBe(true);
-});
-
-test('a large entry is copied in steps', () => {
-  const entry = Buffer.alloc(2_000_000, 'abcdefg');
-  const whole = Buffer.alloc(recordBytes([entry]));
-  const steps = encodeRecordInSteps(whole, [entry], 5, 77);
-  steps.next();
-  expect(whole.lastIndexOf('a')).toBeLessThan(entry.length / 2);
-  for (const _ of steps);
-  expect(entry.equals(decodeEntries(whole.subarray(32, 36 + entry.length), 1)![0]!)).toBe(true);
 });

@@ -35,7 +35,6 @@
  */
 import { crc32 } from 'node:zlib';
 import type { Random } from '../host/host.ts';
-import { runAtOnce } from '../host/time-slices.ts';
 
 export const VERSION = 1;
 export const FILE_HEADER_BYTES = 64;
@@ -109,45 +108,22 @@ export function decodeFileHeader(magic: Magic, data: Uint8Array): FileHeader | n
   };
 }
 
-/** Bytes that one step of `encodeRecordInSteps` copies or sums. */
-const STEP_BYTES = 524_288;
-
 /**
  * Writes a record with these entries to the beginning of `into`. @returns its length, equal to `recordBytes`
  */
-export const encodeRecord = (
+export function encodeRecord(
   into: Buffer,
   entries: readonly Uint8Array[],
   sequence: number,
   salt: number,
-): number => runAtOnce(encodeRecordInSteps(into, entries, sequence, salt));
-
-/** As `encodeRecord`, in steps if the record is large. */
-export function* encodeRecordInSteps(
-  into: Buffer,
-  entries: readonly Uint8Array[],
-  sequence: number,
-  salt: number,
-): Generator<undefined, number> {
+): number {
   let end = RECORD_HEADER_BYTES;
-  let stepEnd = end + STEP_BYTES;
   for (const entry of entries) {
     into.writeUInt32LE(entry.length, end);
-    end += 4;
-    for (let at = 0; at < entry.length; at += STEP_BYTES) {
-      const piece = entry.length <= STEP_BYTES ? entry : entry.subarray(at, at + STEP_BYTES);
-      into.set(piece, end);
-      end += piece.length;
-      if (end < stepEnd) continue;
-      stepEnd = end + STEP_BYTES;
-      yield;
-    }
+    into.set(entry, end + 4);
+    end += 4 + entry.length;
   }
-  let payloadCrc = salt;
-  for (let at = RECORD_HEADER_BYTES; at < end; at += STEP_BYTES) {
-    if (at > RECORD_HEADER_BYTES) yield;
-    payloadCrc = crc32(into.subarray(at, Math.min(end, at + STEP_BYTES)), payloadCrc);
-  }
+  const payloadCrc = crc32(into.subarray(RECORD_HEADER_BYTES, end), salt);
   const payloadBytes = end - RECORD_HEADER_BYTES;
   const padded = RECORD_HEADER_BYTES + alignUp(payloadBytes);
   into.fill(0, end, padded);

@@ -1,5 +1,4 @@
 import { describe, expect, test } from '@jest/globals';
-import { Slicer } from './slicer.ts';
 import { buildSnapshot } from './build-snapshot.ts';
 import { journalContract } from './journal.contract.ts';
 import { ListMachine, entry, makeWorld, settle } from './testing.ts';
@@ -140,19 +139,6 @@ describe('recovery', () => {
     } finally {
       ListMachine.prototype.applyEntryInSteps = applyEntryInSteps;
     }
-  });
-
-  test('a long replay yields to the event loop', async () => {
-    let now = 0;
-    let turns = 0;
-    const slicer = new Slicer({
-      wallMs: () => 0,
-      monotonicMs: () => (now += 1),
-      after: () => ({ cancel() {} }),
-      soon: (fn) => void (turns++, fn()),
-    });
-    for (let i = 0; i < 100; i++) if (slicer.due) await slicer.pause();
-    expect(turns).toBeGreaterThan(15);
   });
 });
 

@@ -1,13 +1,12 @@
 import type { Host } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
-import { TimeSlices } from '../host/time-slices.ts';
 import { limits } from '../base/limits.ts';
 import { AppendQueue } from './append-queue.ts';
 import type { PendingAppend } from './append-queue.ts';
 import type { SnapshotJob } from './build-snapshot.ts';
 import { DiskSpace } from './disk-space.ts';
 import { journalPath, snapshotPath, temporaryPath } from './folder.ts';
-import { drawSalt, encodeRecordInSteps, recordBytes } from './format.ts';
+import { drawSalt, encodeRecord, recordBytes } from './format.ts';
 import { JournalFile, prepareFile } from './journal-file.ts';
 import type { FileContext, PreparedFile } from './journal-file.ts';
 import { replay } from './replay.ts';
@@ -82,7 +81,6 @@ class DiskJournal implements Journal {
   readonly #abort = new AbortController();
   readonly #files: RetainedFiles;
   readonly #space: DiskSpace;
-  readonly #slices: TimeSlices;
   #file!: JournalFile;
   /** The sequence number of the next record. */
   #sequence: number;
@@ -120,7 +118,6 @@ class DiskJournal implements Journal {
     this.#sequence = recovered.sequence;
     this.#files = new RetainedFiles(host.disk, dir, recovered);
     this.#scratch = Buffer.allocUnsafe(65_536);
-    this.#slices = new TimeSlices(host.clock);
     this.#space = new DiskSpace({
       disk: host.disk,
       clock: host.clock,
@@ -247,10 +244,7 @@ class DiskJournal implements Journal {
     try {
       if (!this.#file.hasRoom(length)) await this.#file.makeRoom(length);
       const record = this.#buffer(length).subarray(0, length);
-      const encoding = this.#slices.begin(
-        encodeRecordInSteps(record, entries, this.#sequence, this.#file.salt),
-      );
-      if (encoding instanceof Promise) await encoding;
+      encodeRecord(record, entries, this.#sequence, this.#file.salt);
       const begunMs = clock.monotonicMs();
       await this.#file.append(record);
       this.#options.observer?.fsync((clock.monotonicMs() - begunMs) / 1_000, length);

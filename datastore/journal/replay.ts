@@ -1,4 +1,6 @@
 import type { Clock, Disk } from '../host/host.ts';
+import { slicesOf } from '../host/time-slices.ts';
+import type { Pause } from '../host/time-slices.ts';
 import { journalPath, planRecovery, readFolder, snapshotPath } from './folder.ts';
 import type { DataDirFiles } from './folder.ts';
 import { DamagedError } from './errors.ts';
@@ -7,7 +9,6 @@ import type { FileHeader } from './format.ts';
 import { WindowedReader } from './windowed-reader.ts';
 import { readFileHeader, scanFile } from './scan.ts';
 import type { ScanResult } from './scan.ts';
-import { Slicer } from './slicer.ts';
 import { openSnapshot } from './snapshot-file.ts';
 import type { JournaledState } from './types.ts';
 
@@ -42,7 +43,7 @@ export async function replay(
   upToFile?: number,
 ): Promise<Replay> {
   const { disk } = host;
-  const slicer = new Slicer(host.clock);
+  const pause = slicesOf(host.clock).pauses();
   const folder = await readFolder(disk, dir);
   const plan = planRecovery(dir, folder);
   let sequence: number | undefined;
@@ -56,15 +57,7 @@ export async function replay(
   for (const number of plan.journals) {
     if (upToFile !== undefined && number > upToFile) break;
     const isNewest = upToFile === undefined && number === plan.journals.at(-1);
-    const file = await replayFile(
-      disk,
-      journalPath(dir, number),
-      number,
-      sequence,
-      isNewest,
-      slicer,
-      machine,
-    );
+    const file = await replayFile(disk, journalPath(dir, number), number, sequence, isNewest, pause, machine);
     sequence = file.sequence;
     files.push(file);
   }
@@ -102,7 +95,7 @@ async function replayFile(
   number: number,
   sequence: number | undefined,
   isNewest: boolean,
-  slicer: Slicer,
+  pause: Pause,
   machine: JournaledState,
 ): Promise<ReplayedFile> {
   const file = await disk.open(path, 'read');
@@ -116,16 +109,9 @@ async function replayFile(
         `the file begins with record ${header.sequence}, but record ${sequence ?? 1} should come next`,
       );
     }
-    const result = await scanFile(reader, path, header, isNewest, slicer, function* (entry, offset) {
-      try {
-        yield* machine.applyEntryInSteps(entry);
-      } catch (error) {
-        throw new Error(
-          `${path}: the entry at offset ${offset} cannot be applied: ${(error as Error).message}`,
-          { cause: error },
-        );
-      }
-    });
+    const result = await scanFile(reader, path, header, isNewest, pause, (entry) =>
+      machine.applyEntryInSteps(entry),
+    );
     return { ...result, number, header, sizeBytes: reader.size };
   } finally {
     await file.close();

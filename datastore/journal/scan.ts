@@ -3,6 +3,7 @@
  * damage.
  */
 import { crc32 } from 'node:zlib';
+import type { Pause } from '../host/time-slices.ts';
 import { DamagedError, NewerVersionError } from './errors.ts';
 import {
   ALIGN,
@@ -17,7 +18,6 @@ import {
 } from './format.ts';
 import type { FileHeader, Magic } from './format.ts';
 import type { WindowedReader } from './windowed-reader.ts';
-import type { Slicer } from './slicer.ts';
 
 export interface ScanResult {
   /** The offset of the next record. */
@@ -55,8 +55,8 @@ export async function scanFile(
   path: string,
   header: FileHeader,
   isNewest: boolean,
-  slicer: Slicer,
-  apply: (entry: Uint8Array, offset: number) => Iterable<void>,
+  pause: Pause,
+  apply: (entry: Uint8Array) => Iterable<void>,
 ): Promise<ScanResult> {
   let at = FILE_HEADER_BYTES;
   let sequence = header.sequence;
@@ -82,14 +82,19 @@ export async function scanFile(
     const entries = decodeEntries(payload, record.entries);
     if (entries === null) throw new DamagedError(path, at, 'the lengths of the entries are wrong');
     for (const entry of entries) {
-      for (const _ of apply(entry, at)) if (slicer.due) await slicer.pause();
-      if (slicer.due) await slicer.pause();
+      try {
+        for (const _ of apply(entry)) await pause();
+      } catch (error) {
+        const message = `${path}: the entry at offset ${at} cannot be applied: ${(error as Error).message}`;
+        throw new Error(message, { cause: error });
+      }
+      await pause();
     }
     entryCount += entries.length;
     sequence++;
     at = from + alignUp(record.payloadBytes);
   }
-  const rest = await inspectRest(reader, at, header.salt, sequence, slicer);
+  const rest = await inspectRest(reader, at, header.salt, sequence, pause);
   if (rest === 'zeros') return { end: at, sequence, entries: entryCount, torn: undefined };
   if (typeof rest === 'number')
     throw new DamagedError(path, at, `${fault}, but a later record follows at offset ${rest}`);
@@ -118,7 +123,7 @@ async function inspectRest(
   at: number,
   salt: number,
   sequence: number,
-  slicer: Slicer,
+  pause: Pause,
 ): Promise<'zeros' | 'torn' | number> {
   const step = 65_536;
   const zeros = Buffer.alloc(step + RECORD_HEADER_BYTES);
@@ -133,7 +138,7 @@ async function inspectRest(
       const record = decodeRecordHeader(bytes, i, salt);
       if (record !== null && record.sequence > sequence) return from + i;
     }
-    if (slicer.due) await slicer.pause();
+    await pause();
   }
   return found;
 }

@@ -1,6 +1,4 @@
-import { limits } from '../base/limits.ts';
-import type { Clock } from '../host/host.ts';
-import type { TimeSlices } from '../host/time-slices.ts';
+import type { HasTime, TimeSlices } from '../host/time-slices.ts';
 import { HeldResults } from './held-results.ts';
 import { isLongKey } from './key-map.ts';
 import type { KeyspaceState } from './state.ts';
@@ -28,7 +26,7 @@ const VERSIONS_PER_STEP = 16_384;
 export class Compactor {
   /** Results that may keep freed versions in memory. */
   readonly results: HeldResults;
-  readonly #clock: Pick<Clock, 'soon' | 'monotonicMs'>;
+  readonly #slices: TimeSlices;
   readonly #state: KeyspaceState;
   /** The revision of the latest compaction. */
   #target = -1;
@@ -43,8 +41,8 @@ export class Compactor {
   readonly #held = new Set<{ readonly revision: number }>();
   readonly #views = new Set<KeyspaceView>();
 
-  constructor(clock: Pick<Clock, 'soon' | 'monotonicMs'>, slices: TimeSlices, state: KeyspaceState) {
-    this.#clock = clock;
+  constructor(slices: TimeSlices, state: KeyspaceState) {
+    this.#slices = slices;
     this.#state = state;
     this.results = new HeldResults(slices, state);
   }
@@ -100,7 +98,7 @@ export class Compactor {
 
   /** Frees all that is left, now. It may block for long: only for snapshots, off the serving thread. */
   finish(): void {
-    while (this.#done < this.#target) this.#slice(Infinity);
+    while (this.#done < this.#target) this.#slice(() => true);
   }
 
   stop(): void {
@@ -110,15 +108,15 @@ export class Compactor {
 
   #schedule(): void {
     this.#running = true;
-    this.#clock.soon(() => {
+    this.#slices.next((hasTime) => {
       this.#running = false;
       if (this.#stopped || this.#done >= this.#reachable) return;
-      this.#slice(this.#clock.monotonicMs() + limits.slice_ms);
+      this.#slice(hasTime);
       if (this.#done < this.#reachable) this.#schedule();
     });
   }
 
-  #slice(untilMs: number): void {
+  #slice(hasTime: HasTime): void {
     const target = this.#reachable;
     const state = this.#state;
     const { history } = state;
@@ -138,7 +136,7 @@ export class Compactor {
         state.bytes -= entry.compact(upTo);
         if (entry.empty) state.removeEntry(entry);
       }
-      if (untilMs !== Infinity && this.#clock.monotonicMs() >= untilMs) break;
+      if (!hasTime()) break;
     }
     this.#position = position;
     // The changes at the target itself are kept; the next compaction visits them again.

@@ -1,7 +1,8 @@
 import { limits } from '../base/limits.ts';
 import { errCompacted, errFutureRev } from '../base/errors.ts';
 import type { Clock } from '../host/host.ts';
-import { TimeSlices } from '../host/time-slices.ts';
+import { slicesOf } from '../host/time-slices.ts';
+import type { TimeSlices } from '../host/time-slices.ts';
 import type { Merger } from '../merge/merger.ts';
 import type { Key } from '../replica/types.ts';
 import { ChangeFeed } from './change-feed.ts';
@@ -54,7 +55,7 @@ export class Keyspace {
   /** The keys attached to each lease in the applied state. */
   readonly leases: LeaseIndex;
   readonly compactor: Compactor;
-  /** For long jobs on these keys, including those of the store, so that they share one slice of a turn. */
+  /** For long jobs on these keys. */
   readonly slices: TimeSlices;
   /** For snapshots and for tests that check invariants. */
   readonly state: KeyspaceState;
@@ -67,8 +68,8 @@ export class Keyspace {
     this.leases = state.leases;
     this.siblings = merger === undefined ? null : new SiblingIndex(merger, onConflict);
     this.system = new SystemSpace(onConflict);
-    this.slices = new TimeSlices(clock);
-    this.compactor = new Compactor(clock, this.slices, state);
+    this.slices = slicesOf(clock);
+    this.compactor = new Compactor(this.slices, state);
     this.#feed = new ChangeFeed(state);
     this.sink = new KeyspaceSink({
       state,

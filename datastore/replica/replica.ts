@@ -84,7 +84,7 @@ export class Replica {
   #tick: Timer | null = null;
 
   constructor({ clock, sink, onFatal, layout = defaultLayout }: ReplicaOptions) {
-    const submit = (entry: JournalEntry | Uint8Array): Promise<void> => this.#submit(entry);
+    const submit = (entry: JournalEntry): Promise<void> => this.#submit(entry);
     const flushed = (): Promise<void> => this.flushed();
     this.unsent = new UnsentKeys(sink, () => this.stability.members.length > 1 && !this.#incomplete);
     const state = new ReplicaState(sink, layout, this.unsent);
@@ -380,8 +380,8 @@ export class Replica {
     return this.#writesSuspended || this.#incomplete;
   }
 
-  #submit(entry: JournalEntry | Uint8Array): Promise<void> {
-    this.#queue.addEntry(entry instanceof Uint8Array ? entry : encodeEntry(entry));
+  #submit(entry: JournalEntry): Promise<void> {
+    this.#queue.addEntry(encodeEntry(entry));
     return this.#groupCommit.request();
   }
 

@@ -78,8 +78,9 @@ export class MergeRecords implements Service {
     const { siblings: index, slices, pendingBatch } = this.#port;
     // A member that does not merge would let such a record win over a write of its clients.
     if (index === null || index.merger.lastWriterWins) return;
+    const pause = slices.pauses();
     for (const [key] of [...index.entries()]) {
-      await slices.later(() => {});
+      await pause();
       await whenComplete(pendingBatch, () => {
         const heads = index.get(key)?.heads;
         if (heads === undefined || this.#stopped) return;
@@ -108,9 +109,9 @@ export class MergeRecords implements Service {
     const members = this.#port.members();
     const self = this.#port.self();
     const lowest = members.reduce((a, b) => Math.min(a, b), Infinity);
-    const deadline = this.#clock.monotonicMs() + limits.slice_ms;
+    const hasTime = this.#port.slices.now();
     let written = 0;
-    while (written < limits.merge_batch && this.#clock.monotonicMs() <= deadline) {
+    while (written < limits.merge_batch && hasTime()) {
       const siblings = this.#next(index);
       if (siblings === null) return;
       const { log } = siblings.highest.record;

@@ -137,7 +137,7 @@ export class Store implements Service {
     const ports = leasePorts({ replica, keyspace, notes, quota, deletions, isLocal }, options);
     this.leases = new Lessor(host, ports, log);
     const { slices } = keyspace;
-    this.written = new WrittenBytes(slices, options.mergePrefix);
+    this.written = new WrittenBytes(options.mergePrefix);
     const commits = committer(replica, options.acknowledged, this.written);
     this.kv = new Engine(keyspace, commits, revisionPolicy(replica), {
       leaseExists: (id) => this.leases.exists(id),

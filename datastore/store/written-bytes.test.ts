@@ -1,6 +1,5 @@
 import { expect, test } from '@jest/globals';
 import { silent } from '../host/log.ts';
-import { TimeSlices } from '../host/time-slices.ts';
 import { Space } from '../replica/types.ts';
 import { MemoryDisk } from '../testing/memory-disk.ts';
 import { MemoryNames } from '../testing/memory-names.ts';
@@ -12,7 +11,7 @@ import { openStore } from './open-store.ts';
 import { WrittenBytes } from './written-bytes.ts';
 
 function count(keys: readonly string[]): Map<string, number> {
-  const written = new WrittenBytes(new TimeSlices(new SimClock()));
+  const written = new WrittenBytes();
   written.add(keys.map((key) => ({ space: Space.client, key, value: new Uint8Array(100), lease: 0n })));
   return written.byPrefix;
 }
@@ -24,25 +23,6 @@ test('writes are counted by resource, and other keys are not named', () => {
 
 test('the number of prefixes is bounded', () => {
   expect(count(Array.from({ length: 1_000 }, (_, n) => `/registry/kind${n}/x`)).size).toBe(101);
-});
-
-test('the deletions of a long range are counted in several turns', async () => {
-  const clock = new SimClock(undefined, true);
-  const written = new WrittenBytes(new TimeSlices(clock));
-  let read = 0;
-  const deletion = {
-    space: Space.client,
-    get key() {
-      read++;
-      return 'key';
-    },
-    value: null,
-    lease: 0n,
-  };
-  written.add(Array.from({ length: 20_000 }, () => deletion));
-  expect(read).toBeLessThan(20_000);
-  await clock.run(1_000);
-  expect(Object.fromEntries(written.byPrefix)).toEqual({ other: 60_000 });
 });
 
 test('--merge-prefix applies even if objects do not merge', async () => {

@@ -1,5 +1,4 @@
 /** Counts what clients write for other replicas, to show what the traffic on a link consists of. */
-import type { TimeSlices } from '../host/time-slices.ts';
 import { defaultMergerOptions } from '../merge/merger.ts';
 import type { Write } from '../replica/types.ts';
 
@@ -7,34 +6,18 @@ import type { Write } from '../replica/types.ts';
 const PREFIXES_MAX = 100;
 const OTHER = 'other';
 const RESOURCE = /^[a-z0-9.-]{1,100}\/$/;
-const WRITES_PER_STEP = 1_024;
 
 export class WrittenBytes {
   /** Bytes of keys and values, by prefixes like `/registry/leases/`. */
   readonly byPrefix = new Map<string, number>();
-  readonly #slices: TimeSlices;
   readonly #root: string;
 
   /** @param root --merge-prefix. Metrics are public, so they show nothing of other keys. */
-  constructor(slices: TimeSlices, root = defaultMergerOptions.prefix) {
-    this.#slices = slices;
+  constructor(root = defaultMergerOptions.prefix) {
     this.#root = root;
   }
 
-  /** Many writes, such as the deletions of a long range, are counted in later turns. */
   add(writes: readonly Write[]): void {
-    if (writes.length <= WRITES_PER_STEP) this.#count(writes);
-    else void this.#slices.run(this.#countInSteps(writes));
-  }
-
-  *#countInSteps(writes: readonly Write[]): Generator<undefined, void> {
-    for (let at = 0; at < writes.length; at += WRITES_PER_STEP) {
-      yield;
-      this.#count(writes.slice(at, at + WRITES_PER_STEP));
-    }
-  }
-
-  #count(writes: readonly Write[]): void {
     for (const { key, value } of writes) {
       const prefix = this.#prefixOf(key);
       this.byPrefix.set(prefix, (this.byPrefix.get(prefix) ?? 0) + key.length + (value?.length ?? 0));

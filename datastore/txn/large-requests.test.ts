@@ -1,7 +1,7 @@
 import { beforeAll, describe, expect, jest, test } from '@jest/globals';
 import { limits } from '../base/limits.ts';
 import { nodeClock } from '../host/node-clock.ts';
-import { TimeSlices } from '../host/time-slices.ts';
+import { slicesOf } from '../host/time-slices.ts';
 import { Keyspace } from '../keyspace/keyspace.ts';
 import { Engine } from './engine.ts';
 import { sequential, TestCommitter } from './testing/committer.ts';
@@ -13,7 +13,7 @@ const keyspace = new Keyspace({ clock: nodeClock });
 const committer = new TestCommitter(keyspace);
 const kv = new Engine(keyspace, committer, sequential, {
   leaseExists: () => false,
-  slices: new TimeSlices(nodeClock),
+  slices: slicesOf(nodeClock),
 });
 const keyOf = (i: number): string => `k${String(i).padStart(6, '0')}`;
 

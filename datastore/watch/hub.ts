@@ -10,7 +10,7 @@
  */
 import { limits } from '../base/limits.ts';
 import type { Host } from '../host/host.ts';
-import { TimeSlices } from '../host/time-slices.ts';
+import { slicesOf } from '../host/time-slices.ts';
 import type { VisibleChanges } from '../keyspace/change-feed.ts';
 import type { KeyChange } from '../keyspace/types.ts';
 import { CatchUp } from './catch-up.ts';
@@ -76,7 +76,7 @@ class Hub implements WatchHub, StreamHub, CatchUpHub {
     this.checkRevision = checkRevision;
     this.#options = options;
     this.#lastRevision = source.visibleRevision;
-    this.#catchUp = new CatchUp(this, source, host.clock, new TimeSlices(host.clock));
+    this.#catchUp = new CatchUp(this, source, host.clock, slicesOf(host.clock));
     source.onVisible((changes, revision) => this.#fanOut(changes, revision));
   }
 

@@ -24,7 +24,6 @@
  * The journal adds a length and a CRC to every entry. The records in an update have CRCs of their own, too.
  */
 import { MalformedError, Reader, Writer } from '../../base/bytes.ts';
-import { runAtOnce } from '../../host/time-slices.ts';
 import type { LogUpdate } from '../log/log-update.ts';
 import { readRetirements, writeRetirements } from '../log/retirements.ts';
 import type { Retirement } from '../log/retirements.ts';
@@ -46,7 +45,6 @@ const Kind = {
 } as const;
 const DELETE = 1;
 const SYSTEM = 2;
-const STEP_REVISIONS = 1_024;
 
 export type JournalEntry =
   | { readonly kind: 'identity'; readonly log: LogId; readonly striding: boolean }
@@ -67,7 +65,6 @@ interface BatchEnd {
 }
 
 export function encodeEntry(entry: JournalEntry): Uint8Array {
-  if (entry.kind === 'batchEnd') return runAtOnce(encodeBatchEnd(entry));
   const w = new Writer(capacityFor(entry));
   w.u8(ENTRY_VERSION).u8(Kind[entry.kind]);
   switch (entry.kind) {
@@ -100,21 +97,11 @@ export function encodeEntry(entry: JournalEntry): Uint8Array {
       return w.latin1(entry.name).bytes(entry.body).view();
     case 'batchPart':
       return writeUpdates(w.u8(entry.first ? 1 : 0), entry.updates).view();
+    case 'batchEnd':
+      writeRetirements(writeRevisions(w, entry.revisions), entry.retired).varuint(entry.replaced.size);
+      for (const log of entry.replaced) writeLog(w, log);
+      return w.view();
   }
-}
-
-/** In steps, because it has a revision for each record of a sync batch. */
-export function* encodeBatchEnd(entry: BatchEnd): Generator<undefined, Uint8Array> {
-  const { revisions, retired, replaced } = entry;
-  const w = new Writer(capacityFor(entry));
-  w.u8(ENTRY_VERSION).u8(Kind.batchEnd).varuint(revisions.length);
-  for (let at = 0; at < revisions.length; at += STEP_REVISIONS) {
-    if (at > 0) yield;
-    for (const revision of revisions.slice(at, at + STEP_REVISIONS)) w.varuint(revision);
-  }
-  writeRetirements(w, retired).varuint(replaced.size);
-  for (const log of replaced) writeLog(w, log);
-  return w.view();
 }
 
 function capacityFor(entry: JournalEntry): number {

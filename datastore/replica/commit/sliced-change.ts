@@ -4,7 +4,8 @@
  * completes the change at once.
  */
 import type { Clock } from '../../host/host.ts';
-import { limits } from '../../base/limits.ts';
+import { slicesOf } from '../../host/time-slices.ts';
+import type { HasTime, TimeSlices } from '../../host/time-slices.ts';
 import { assert } from '../assert.ts';
 
 interface ChangeInProgress {
@@ -15,13 +16,13 @@ interface ChangeInProgress {
 }
 
 export class SlicedChange {
-  readonly #clock: Clock;
+  readonly #slices: TimeSlices;
   readonly #failed: (error: unknown) => void;
   #current: ChangeInProgress | null = null;
 
   /** @param failed called if a step throws. The change cannot be rolled back, so the process must stop */
   constructor(clock: Clock, failed: (error: unknown) => void) {
-    this.#clock = clock;
+    this.#slices = slicesOf(clock);
     this.#failed = failed;
   }
 
@@ -60,13 +61,12 @@ export class SlicedChange {
     assert(this.#current === null, 'there is one change at a time');
     change.done.promise.catch(() => {}); // a rejection need not be handled
     this.#current = change;
-    const runSlice = (): void => {
+    const runSlice = (hasTime: HasTime): void => {
       if (this.#current !== change) return;
-      const until = this.#clock.monotonicMs() + limits.slice_ms;
-      this.#advance(() => this.#clock.monotonicMs() < until);
-      if (this.#current === change) this.#clock.soon(runSlice);
+      this.#advance(hasTime);
+      if (this.#current === change) this.#slices.next(runSlice);
     };
-    runSlice();
+    runSlice(this.#slices.now());
     return change.done.promise;
   }
 
@@ -75,7 +75,7 @@ export class SlicedChange {
     while (this.#current !== null) this.#advance(() => true);
   }
 
-  #advance(hasTime: () => boolean): void {
+  #advance(hasTime: HasTime): void {
     const { steps, completed, done } = this.#current!;
     try {
       do {

@@ -17,10 +17,10 @@
  * Batches are applied one after the other. Retiring logs (protocol rule 12) is a batch without updates.
  */
 import type { Clock } from '../../host/host.ts';
+import { slicesOf } from '../../host/time-slices.ts';
 import { limits } from '../../base/limits.ts';
 import { failureOfUpdate } from '../update-errors.ts';
 import type { ReplicaState } from '../commit/replica-state.ts';
-import { encodeBatchEnd } from '../commit/journal-entry.ts';
 import type { JournalEntry } from '../commit/journal-entry.ts';
 import type { SlicedChange } from '../commit/sliced-change.ts';
 import { FrameKind } from '../log/frame.ts';
@@ -64,8 +64,7 @@ export interface AdmittedBatch extends SyncBatch {
 export interface SyncBatchPorts {
   readonly clock: Clock;
   readonly sink: RecordSink;
-  /** @param entry may be encoded already */
-  submit(entry: JournalEntry | Uint8Array): Promise<void>;
+  submit(entry: JournalEntry): Promise<void>;
   flushed(): Promise<void>;
   /** True while new records wait to be written to the log, or anything waits for stable storage. */
   busy(): boolean;
@@ -166,7 +165,7 @@ export class SyncBatchApplier {
     admit: (frame: Frame) => AdmittedBatch | ApplyResult,
     prepareRepair: (frame: Frame) => AdmittedBatch | null,
   ): Promise<ApplyResult> {
-    const pause = timeSlices(this.#ports.clock);
+    const pause = slicesOf(this.#ports.clock).pauses();
     const updates: LogUpdate[] = [];
     let last: Frame | null = null;
     for (const piece of pieces) {
@@ -207,7 +206,7 @@ export class SyncBatchApplier {
 
   /** @returns whether the batch was applied */
   async #stageAndApply(batch: AdmittedBatch, sender: LogId): Promise<boolean> {
-    const pause = timeSlices(this.#ports.clock);
+    const pause = slicesOf(this.#ports.clock).pauses();
     for (const check of batch.checks) for (const _ of check) await pause();
     await this.#stage(batch.updates);
     try {
@@ -324,25 +323,7 @@ export class SyncBatchApplier {
       // The journal contains no end of the batch, so after recovery none of it has been applied.
       throw failureOfUpdate(error, sender);
     }
-    const end = yield* encodeBatchEnd({ kind: 'batchEnd', revisions, retired, replaced });
     this.#ports.batchEnded();
-    void this.#ports.submit(end);
+    void this.#ports.submit({ kind: 'batchEnd', revisions, retired, replaced });
   }
-}
-
-/**
- * Returns a function to call between steps. It returns undefined until the time slice is used up, then a
- * promise that resolves after other work had its turn.
- */
-function timeSlices(clock: Clock): () => Promise<void> | undefined {
-  let until = clock.monotonicMs() + limits.slice_ms;
-  return () => {
-    if (clock.monotonicMs() < until) return undefined;
-    return new Promise((resolve) =>
-      clock.soon(() => {
-        until = clock.monotonicMs() + limits.slice_ms;
-        resolve();
-      }),
-    );
-  };
 }

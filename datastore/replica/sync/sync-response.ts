@@ -7,7 +7,7 @@
  * vector and the deletions of all walked logs. It is handed out only when all of that is durable.
  */
 import type { Clock } from '../../host/host.ts';
-import { limits } from '../../base/limits.ts';
+import { slicesOf } from '../../host/time-slices.ts';
 import { whenComplete } from '../../base/when-complete.ts';
 import type { LogDoc } from '../log/log-doc.ts';
 import type { LogUpdate } from '../log/log-update.ts';
@@ -57,7 +57,7 @@ export class SyncResponse {
         () => this.#make(),
       );
       if (made === null) {
-        await new Promise<void>((resolve) => clock.soon(resolve));
+        await new Promise((resolve) => slicesOf(clock).next(resolve));
         continue;
       }
       if (made.mustBeDurable) await flushed();
@@ -98,7 +98,7 @@ export class SyncResponse {
 
   /** Collects the updates of one piece. @returns true if every log has been walked to its present end */
   #collect(docs: ReadonlyMap<LogId, LogDoc>, updates: LogUpdate[]): boolean {
-    const until = this.#ports.clock.monotonicMs() + limits.slice_ms;
+    const hasTime = slicesOf(this.#ports.clock).now();
     let room = this.#pieceBytes;
     for (const doc of docs.values()) {
       const { log, lamport } = doc;
@@ -108,7 +108,7 @@ export class SyncResponse {
         this.#walks.set(log, (walk = doc.walk(this.#clockOf(log))));
       }
       while (!walk.atEnd) {
-        if (room <= 0 || this.#ports.clock.monotonicMs() >= until) return false;
+        if (room <= 0 || !hasTime()) return false;
         const { fromClock, toClock, update } = walk.next(room);
         if (update === null) continue;
         updates.push({ log, fromClock, toClock, lamport, update });

@@ -1,7 +1,7 @@
 /** Merges after a restart, while merge tables differ, and of many siblings. */
 import { limits } from '../../base/limits.ts';
 import { nodeClock } from '../../host/node-clock.ts';
-import { Slicer } from '../../journal/slicer.ts';
+import { slicesOf } from '../../host/time-slices.ts';
 import { OldKeys } from '../../lifecycle/salvaged-keys.ts';
 import { jsonToCbor } from '../../merge/codec/json-to-cbor.ts';
 import { defaultMergerOptions } from '../../merge/merger.ts';
@@ -120,8 +120,8 @@ const readBySalvage = (format: string): Case => ({
       await cluster.restartFromSnapshot(0);
       const keys = new OldKeys(new StateMachine({ clock: nodeClock }), cluster.stores[0]!);
       const write = { key: KEY, value: null, lease: 0n, stamp: { lamport: 1, log: 1 } };
-      const slicer = new Slicer(nodeClock);
-      await measure(() => keys.remaining([write], () => (slicer.due ? slicer.pause() : undefined)));
+      const slicer = slicesOf(nodeClock).pauses();
+      await measure(() => keys.remaining([write], () => slicer()));
     }),
 });
 
