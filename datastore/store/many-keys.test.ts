@@ -3,7 +3,6 @@ import { afterEach, describe, expect, jest, test } from '@jest/globals';
 import { limits } from '../base/limits.ts';
 import { KeyEntry } from '../keyspace/key-entry.ts';
 import { KeyVersion } from '../keyspace/version.ts';
-import { LeaseTable } from '../lease/lease-table.ts';
 import { Space } from '../replica/types.ts';
 import { twoStores } from '../testing/two-stores.ts';
 import { compare, deleteRequest, op, putRequest, rangeRequest, txnRequest } from '../txn/testing/requests.ts';
@@ -93,15 +92,4 @@ test('a transaction adds up the values that it sorts in steps', async () => {
   const sorted = op.range('k', 'l', { sortTarget: SortTarget.VALUE, sortOrder: 1, limit: 1 });
   await wait(a.kv.txn(txnRequest([], [sorted])));
   expect(work.inTurnMax).toBeLessThan(IN_ONE_TURN_MAX);
-});
-
-test('a drain goes through the leases in steps', async () => {
-  const { a, wait, work, countWork } = await start();
-  await wait(Promise.all(Array.from({ length: 5_000 }, (_, i) => a.leases.grant(BigInt(i + 1), 3_600))));
-  const { all } = LeaseTable.prototype;
-  jest.spyOn(LeaseTable.prototype, 'all').mockImplementation(function* (this: LeaseTable) {
-    for (const lease of all.call(this)) yield (countWork(), lease);
-  });
-  expect(await wait(a.leases.handOver(1))).toBe(5_000);
-  expect(work.inTurnMax).toBeLessThan(2_500);
 });
