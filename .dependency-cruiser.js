@@ -44,6 +44,7 @@ export const layers = {
     ['policy'],
     ['dots\\.ts'],
     ['shape\\.ts'],
+    ['validity'],
     ['diff', 'resolve'],
     ['merger\\.ts'],
   ],

@@ -1,5 +1,5 @@
-/** Finds the definition of a custom resource that is being written (merge/checks/ties.ts). */
-import { definitionKeysOf, marksOfDefinition } from '../merge/checks/definitions.ts';
+/** Finds the definition of a custom resource that is being written (merge/validity/ties.ts). */
+import { definitionKeysOf, marksOfDefinition } from '../merge/validity/definitions.ts';
 import { isCbor } from '../merge/codec/cbor.ts';
 import { isJson } from '../merge/codec/codec.ts';
 import type { RecordWrite } from '../replica/types.ts';

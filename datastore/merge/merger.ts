@@ -1,7 +1,7 @@
 /** Merging as the keyspace uses it: bytes in, bytes out. */
 import { inContext } from '../base/stamp.ts';
 import type { Context, Stamp } from '../base/stamp.ts';
-import { withMarks } from './checks/ties.ts';
+import { withMarks } from './validity/ties.ts';
 import { decode, encode, isTooLargeIfEscaped } from './codec/codec.ts';
 import { Dots, sameStamp, STABLE_DOT } from './dots.ts';
 import { DELETED, isOverwritten, MERGED, resolveHeads, resolveWrites } from './resolve/resolve.ts';
@@ -83,7 +83,7 @@ export class Merger {
    * The merge metadata of a write.
    * @param before the only head of the key; null if the key does not exist
    * @param isStable whether all members know a write
-   * @param marks of the ties in a custom resource (checks/ties.ts)
+   * @param marks of the ties in a custom resource (validity/ties.ts)
    * @returns null if the value is not a Kubernetes object, or if merging would inflate it. The author decides
    *   that, because replicas of all versions treat a write without metadata as opaque
    */

@@ -3,6 +3,7 @@
  */
 import { Agent, request } from 'node:https';
 import type { IncomingMessage } from 'node:http';
+import { buffer } from 'node:stream/consumers';
 
 /** A Kubernetes object, with the fields that the tests use. */
 export interface KubeObject {
@@ -84,6 +85,21 @@ export class KubeApi {
     return body;
   }
 
+  /** Sends bytes of one media type, and returns the response in the type `accept`. */
+  async bytes(
+    method: string,
+    path: string,
+    accept: string,
+    type?: string,
+    body?: Uint8Array,
+  ): Promise<Buffer> {
+    const response = await this.send(method, path, body, type, undefined, accept);
+    const bytes = await buffer(response);
+    if ((response.statusCode ?? 0) >= 300)
+      throw new KubeError(response.statusCode ?? 0, `${method} ${path}`, bytes.toString());
+    return bytes;
+  }
+
   /**
    * Yields events until the server ends the watch or `signal` aborts. Throws if the server refuses the watch.
    */
@@ -125,14 +141,15 @@ export class KubeApi {
   private send(
     method: string,
     path: string,
-    body?: string,
+    body?: string | Uint8Array,
     type?: string,
     signal?: AbortSignal,
+    accept = 'application/json',
   ): Promise<IncomingMessage> {
     return new Promise((resolve, reject) => {
       const headers: Record<string, string> = {
         authorization: `Bearer ${this.token}`,
-        accept: 'application/json',
+        accept,
       };
       if (type !== undefined) headers['content-type'] = type;
       // Node sends a DELETE request with a body but without its length, and the server would take the body

@@ -36,7 +36,7 @@ export interface KindPolicy {
 }
 
 export interface Policy {
-  /** Whether siblings are combined only where kube-apiserver is known to accept it (checks/validity.ts). */
+  /** Whether siblings are combined only where kube-apiserver is known to accept it (validity/validity.ts). */
   readonly validate?: boolean;
   /** Rules for all kinds that merge by field. The rules of a kind take precedence. */
   readonly common: Readonly<Record<string, FieldRule>>;

@@ -1,9 +1,9 @@
 /** Makes merged objects valid where that takes less than the loss of a whole write. */
 import { compareStamps } from '../../base/stamp.ts';
 import type { Stamp } from '../../base/stamp.ts';
-import { tiesOf } from '../checks/ties.ts';
-import type { Tie } from '../checks/ties.ts';
-import { isKnownValid } from '../checks/validity.ts';
+import { tiesOf } from '../validity/ties.ts';
+import type { Tie } from '../validity/ties.ts';
+import { isKnownValid } from '../validity/validity.ts';
 import { childPath, STABLE_DOT } from '../dots.ts';
 import { contentKey } from '../shape.ts';
 import { equal, fields, isFolded, list, nodeAt, replaceAt, string } from '../tree.ts';
@@ -55,7 +55,7 @@ export function withOneCascade(
 }
 
 /**
- * Takes tied fields (checks/ties.ts) that combine several heads from the one with the latest change in them.
+ * Takes tied fields (validity/ties.ts) that combine several heads from the one with the latest change in them.
  * @param decisions those about such fields are replaced
  * @returns null if ties overlap and contradict each other, as those of different definitions can
  */

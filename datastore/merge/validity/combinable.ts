@@ -7,7 +7,7 @@
  */
 import { isFolded, nodeAt, textAt } from '../tree.ts';
 import type { TreeNode } from '../tree.ts';
-import { checks } from './checks.ts';
+import { checks } from '../checks/checks.ts';
 import { anyOf, either, needs, together, unchanged, valuesAt, when } from './conditions.ts';
 import type { Condition, Path } from './conditions.ts';
 import { inContainers, podStructs } from './pods.ts';
