@@ -27,9 +27,9 @@ export class Counter {
   private lastMs = performance.now();
   private stopped = false;
 
-  constructor(url: string, prefix: string, clients: number) {
+  constructor(url: string, prefix: string, clients: number, callMs = CALL_MS) {
     this.prefix = prefix;
-    this.loops = Array.from({ length: clients }, (_, client) => this.increment(url, client));
+    this.loops = Array.from({ length: clients }, (_, client) => this.increment(url, client, callMs));
   }
 
   async stop(): Promise<void> {
@@ -50,8 +50,8 @@ export class Counter {
     assert.equal(lost.length, 0, `acknowledged increments are lost: ${lost.join(', ')}`);
   }
 
-  private async increment(url: string, client: number): Promise<void> {
-    let rpc = new Rpc(url, {}, CALL_MS);
+  private async increment(url: string, client: number, callMs: number): Promise<void> {
+    let rpc = new Rpc(url, {}, callMs);
     const key = `${this.prefix}value`;
     for (let serial = 0; !this.stopped; serial++) {
       try {
@@ -68,11 +68,10 @@ export class Counter {
         await sleep(20);
       } catch (error) {
         this.lastError = String(error);
-        // Unlike Go's client, this one waits for minutes if an attempt to connect gets no answer.
-        if (this.lastError.includes('DEADLINE_EXCEEDED')) {
-          rpc.close();
-          rpc = new Rpc(url, {}, CALL_MS);
-        }
+        // While kube-proxy changes its rules, an attempt to connect can go astray and get no answer. Unlike
+        // Go's client, a channel of grpc-js then waits for minutes, and repeats its last error meanwhile.
+        rpc.close();
+        rpc = new Rpc(url, {}, callMs);
         await sleep(RETRY_MS);
       }
     }
