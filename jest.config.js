@@ -1,22 +1,38 @@
-/**
- * Jest runs the sources as they are: ES modules, types stripped by Node itself. The V8 flags of `npm test`
- * save processor time: fewer garbage collections (each worker takes up to 1 GB), and no cache of code that
- * is never used again.
- */
+/** Jest runs the sources as they are: ES modules, types stripped by Node itself. */
 import { availableParallelism } from 'node:os';
 
-/** These start many clusters of real processes, and take too long for `npm test`. `npm run e2e` runs them. */
-const CLUSTERS = '**/datastore/server/(cluster|damaged-journal).test.ts';
 const ALL = '<rootDir>/(datastore|operator|crds|hack|charts)/**/*.test.ts';
 
+/** The tests of `npm run test:slow`, which `npm test` leaves out. */
+const SLOW = [
+  // Seeded runs: simulated clusters, fuzzing, random schedules.
+  '**/datastore/testing/(simulation|fuzz)/**/*.test.ts',
+  '**/*.random.test.ts',
+  '**/datastore/replica/storm.test.ts',
+  // Real processes.
+  '**/datastore/main.test.ts',
+  '**/datastore/admin/(command-line|dev|environment).test.ts',
+  '**/datastore/host/(idle-memory|workers).test.ts',
+  '**/datastore/server/(cluster|damaged-journal|serve).test.ts',
+  '**/hack/lint.test.ts',
+  '**/hack/build/build.test.ts',
+  // Many RSA keys.
+  '**/datastore/admin/site/site.test.ts',
+];
+
+function testMatch() {
+  if (process.env.SLOW_TESTS === '1') return SLOW;
+  // `npm test -- PATH` runs all tests there, also slow ones.
+  const hasPath = process.argv.slice(2).some((arg) => !arg.startsWith('-'));
+  return hasPath ? [ALL] : [ALL, ...SLOW.map((pattern) => `!${pattern}`)];
+}
+
 export default {
-  testEnvironment: '<rootDir>/hack/jest-fast-globals.js',
-  testMatch: process.env.TEST_CLUSTERS === '1' ? [CLUSTERS] : [ALL, `!${CLUSTERS}`],
+  testMatch: testMatch(),
   extensionsToTreatAsEsm: ['.ts'],
   transform: { '\\.ts$': '<rootDir>/hack/jest-strip-types.js' },
   setupFilesAfterEnv: ['<rootDir>/hack/jest-equal-bytes.js'],
   globalSetup: '<rootDir>/hack/jest-run-directory.js',
-  testSequencer: '<rootDir>/hack/jest-order.js',
   testTimeout: 60_000,
   // Some tests mostly wait for processes, and would leave a processor idle. The upper limit is for memory.
   maxWorkers: Math.min(availableParallelism() + 1, 6),

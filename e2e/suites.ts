@@ -18,13 +18,6 @@ export const suites: readonly Suite[] = [
     { lane: 'second' },
   ),
   suite(
-    'robustness/replica-processes',
-    'Clusters of real processes: joins, removals, and lost, copied and damaged disks',
-    ['e2e/robustness/replica-processes.ts'],
-    8,
-    { lane: 'second' },
-  ),
-  suite(
     'compatibility/common',
     "etcd's own black-box tests, for the features that EdgeStore has",
     [

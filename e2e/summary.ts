@@ -17,7 +17,7 @@ function stepResults(file: string): Result[] {
   let found: Result[] | undefined;
   try {
     found =
-      step === 'test' && existsSync(report)
+      step.startsWith('test') && existsSync(report)
         ? fromJest(readFileSync(report, 'utf8'), step, resolve('.'))
         : readResults(report);
   } catch (error) {
