@@ -1,7 +1,7 @@
 /**
  * Runs the end-to-end suites, each in its own process.
  *
- *   npm run e2e -- [--only NAME[,NAME]] [--long] [--no-setup] [--list]
+ *   npm run e2e -- [--smoke | --long | --only NAME[,NAME]] [--no-setup] [--list]
  *
  * Suites run in two lanes at the same time, and after them those that need the machine for themselves (see
  * suite.ts). The output of the second lane is printed between two suites of the first. A failed suite does
@@ -17,7 +17,7 @@ import { parseArgs } from 'node:util';
 import { writeProgram } from '../hack/build/program.ts';
 import { REPORTER_FLAGS, countLine, lastError, readResults, summary, writeResults } from './results.ts';
 import type { Result } from './results.ts';
-import { suites } from './suites.ts';
+import { smokeSuites, suites } from './suites.ts';
 import type { Suite } from './suite.ts';
 import { TempDir } from './support/temp.ts';
 
@@ -183,8 +183,8 @@ class Outcomes {
 }
 
 /** The suites that the command line asks for. */
-function choose(only: string | undefined, long: boolean): readonly Suite[] {
-  const names = only?.split(',');
+function choose(only: string | undefined, smoke: boolean, long: boolean): readonly Suite[] {
+  const names = only?.split(',') ?? (smoke ? smokeSuites : undefined);
   const unknown = names?.find((name) => !suites.some((suite) => suite.name === name));
   if (unknown !== undefined)
     throw new Error(
@@ -210,17 +210,20 @@ async function main(): Promise<number> {
   const { values: options } = parseArgs({
     options: {
       only: { type: 'string' },
+      smoke: { type: 'boolean', default: false },
       long: { type: 'boolean', default: false },
       'no-setup': { type: 'boolean', default: false },
       list: { type: 'boolean', default: false },
     },
   });
   if (options.list) {
-    for (const { name, long, description } of suites)
-      console.log(`${name.padEnd(32)} ${long ? 'long ' : '     '} ${description}`);
+    for (const { name, long, description } of suites) {
+      const kind = long ? 'long' : smokeSuites.includes(name) ? 'smoke' : '';
+      console.log(`${name.padEnd(32)} ${kind.padEnd(5)} ${description}`);
+    }
     return 0;
   }
-  const chosen = choose(options.only, options.long);
+  const chosen = choose(options.only, options.smoke, options.long);
 
   await using dir = TempDir.create('results');
   const outcomes = new Outcomes(chosen);
@@ -231,9 +234,9 @@ async function main(): Promise<number> {
   /** Output of the second lane that has not been printed yet. */
   const pending: string[] = [];
   const printPending = (): void => pending.splice(0).forEach((text) => console.log(text));
-  const runLane = async (lane: readonly Suite[], quiet: boolean): Promise<string> => {
+  const runLane = async (next: () => Suite | undefined, quiet: boolean): Promise<string> => {
     const from = Date.now();
-    for (const suite of lane) {
+    for (let suite = next(); suite !== undefined; suite = next()) {
       const { name, description } = suite;
       const file = dir.join(`${name.replaceAll('/', '-')}.json`);
       const output = quiet ? file.replace(/json$/, 'log') : undefined;
@@ -251,11 +254,17 @@ async function main(): Promise<number> {
     return secondsSince(from);
   };
   const inLane = (wanted: Suite['lane']): Suite[] => chosen.filter(({ lane }) => lane === wanted);
-  const first = inLane('first');
+  const [first, second, alone] = [inLane('first'), inLane('second'), inLane('alone')];
+  // Long suites stay in their lane, because they measure or need much memory.
+  const takeOver = (): Suite | undefined => (first.at(-1)?.long === false ? first.pop() : undefined);
   // If there is only the second lane, its output is printed at once.
-  const laneSeconds = await Promise.all([runLane(first, false), runLane(inLane('second'), first.length > 0)]);
+  const isSecondQuiet = first.length > 0;
+  const laneSeconds = await Promise.all([
+    runLane(() => first.shift(), false),
+    runLane(() => second.shift() ?? takeOver(), isSecondQuiet),
+  ]);
   printPending();
-  const aloneSeconds = await runLane(inLane('alone'), false);
+  const aloneSeconds = await runLane(() => alone.shift(), false);
   console.log(`\n${summary(outcomes.results, outcomes.wallSeconds)}`);
   console.log(
     `total ${secondsSince(startedAt)} s: setup ${setupSeconds} s, then two lanes of ` +

@@ -12,8 +12,9 @@ export interface Suite {
   /** Whether it only runs with --long. */
   readonly long: boolean;
   /**
-   * The first and the second lane run at the same time; the second has suites that mostly wait. Suites that
-   * measure time or CPU usage, or that keep all processors busy, run alone after both.
+   * The first and the second lane run at the same time; the second has suites that mostly wait, and then
+   * takes over the last ones of the first. Suites that measure time or CPU usage, or that keep all processors
+   * busy, run alone after both.
    */
   readonly lane: 'first' | 'second' | 'alone';
   readonly limitMinutes: number;

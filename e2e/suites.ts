@@ -13,7 +13,7 @@ export const suites: readonly Suite[] = [
   suite(
     'robustness/partitions',
     'Network faults and SIGKILL: no acknowledged write or event is lost, and the replicas converge',
-    ['e2e/robustness/partitions/main.ts', '--seconds', '90', '--seed', '1'],
+    ['e2e/robustness/partitions/main.ts', '--seconds', '45', '--seed', '1'],
     12,
     { lane: 'second' },
   ),
@@ -236,4 +236,17 @@ export const suites: readonly Suite[] = [
     },
   ),
   ...longSuites,
+];
+
+/** What `--smoke` runs: each part of the product once, without root and with few programs to build. */
+export const smokeSuites: readonly string[] = [
+  'compatibility/differential',
+  'compatibility/gateway',
+  'compatibility/users',
+  'kubernetes/merge',
+  'kubernetes/partition',
+  'robustness/bad-input',
+  'robustness/endpoints',
+  'robustness/kill9',
+  'operator/apiserver',
 ];

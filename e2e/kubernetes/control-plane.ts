@@ -102,6 +102,8 @@ export class ControlPlane implements AsyncDisposable {
           '--service-cluster-ip-range=10.96.0.0/16',
           '--max-requests-inflight=2000',
           '--max-mutating-requests-inflight=1000',
+          // Otherwise open watches keep an apiserver from ending until it is killed.
+          '--shutdown-watch-termination-grace-period=1s',
           ...(options.apiserverFlags ?? []),
         ],
         { KUBE_WATCHCACHE_CONSISTENCY_CHECKER: 'true' },
