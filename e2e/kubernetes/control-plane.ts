@@ -25,8 +25,8 @@ export interface ControlPlaneOptions {
   readonly controllerFlags?: readonly string[];
   /** Additional flags for kube-scheduler. */
   readonly schedulerFlags?: readonly string[];
-  /** The configuration of KWOK, if not that of kwok.ts. */
-  readonly kwok?: string;
+  /** The configuration of KWOK, if not that of kwok.ts; false if the test has kubelets of its own. */
+  readonly kwok?: string | false;
   /**
    * Whether to restart controller manager and scheduler when they end, as a kubelet does. They end when they
    * lose an election.
@@ -77,7 +77,7 @@ export class ControlPlane implements AsyncDisposable {
     writeKeys(options.dir);
     writeFileSync(at('tokens.csv'), `${TOKEN},admin,admin,system:masters\n`);
     writeFileSync(at('kubeconfig'), kubeconfig(url));
-    writeFileSync(at('kwok.yaml'), options.kwok ?? kwokConfig());
+    writeFileSync(at('kwok.yaml'), options.kwok || kwokConfig());
     const rates = ['--kube-api-qps=1000', '--kube-api-burst=2000'];
     const command = (name: string): string =>
       tool(options.version !== undefined && name === 'kube-apiserver' ? `${name}-${options.version}` : name);
@@ -131,7 +131,9 @@ export class ControlPlane implements AsyncDisposable {
             ...rates,
             ...(options.schedulerFlags ?? []),
           ]),
-          program('kwok', [`--kubeconfig=${at('kubeconfig')}`, `--config=${at('kwok.yaml')}`]),
+          ...(options.kwok === false
+            ? []
+            : [program('kwok', [`--kubeconfig=${at('kubeconfig')}`, `--config=${at('kwok.yaml')}`])]),
         ];
     return new ControlPlane(
       new KubeApi(url, TOKEN),
@@ -146,6 +148,7 @@ export class ControlPlane implements AsyncDisposable {
   /** Starts the apiserver, waits until it is ready, then starts the rest. Returns the seconds until ready. */
   async start(timeoutSeconds = 120): Promise<number> {
     const from = Date.now();
+    this.stopping = false;
     this.apiserver.start();
     for (;;) {
       if (!this.apiserver.running) throw new Error(`kube-apiserver has ended:\n${this.apiserver.tail(40)}`);
@@ -205,6 +208,14 @@ export class ControlPlane implements AsyncDisposable {
       if (match?.[1] === name && select(match[2] ?? '')) sum += Number(match[3]);
     }
     return sum;
+  }
+
+  /** Ends all programs as a power failure does. `start` starts them again. */
+  async kill(): Promise<void> {
+    this.stopping = true;
+    const running = this.programs.filter((program) => program.running);
+    for (const program of running) program.kill();
+    await Promise.all(running.map((program) => program.wait()));
   }
 
   /** Stops everything. The clients stop first, so that they do not log connection errors. */

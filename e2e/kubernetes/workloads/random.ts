@@ -1,0 +1,125 @@
+/**
+ * A schedule from a seed. The seed decides what people do and what fails, but not the timing of Kubernetes.
+ *
+ * It leaves out what no store can make safe:
+ * - Until the sites have given up each other's nodes, each counts on the other's pods. So in that time only
+ *   one site changes workloads, and no change is under way when the link is cut.
+ * - Kubernetes itself goes below `maxUnavailable` if a Deployment is scaled during a rollout. So a workload
+ *   is either scaled or rolled out.
+ */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { SimRandom } from '../../../datastore/testing/sim-random.ts';
+import { NODES, SITES, otherSite, pathOf, type SiteName } from './objects.ts';
+import type { Scene, Schedule } from './scene.ts';
+import { Workload, createCronJob, createJob, deployIntoDoomed, useClaim } from './workloads.ts';
+
+const FAULTS = [
+  'a cut',
+  'a cut',
+  'a cut',
+  'a cut that comes twice',
+  'a cut that nobody has time to notice',
+  'a cut in which a node dies',
+  'a cut that ends with a power failure',
+  'a machine that dies',
+] as const;
+type Fault = (typeof FAULTS)[number];
+
+/** Something that a person does at a site. */
+type Action = (site: SiteName) => Promise<void>;
+
+const drawToleration = (random: SimRandom): number | undefined => (random.chance(0.35) ? 1 : undefined);
+
+/** Creates workloads, and returns for each the action that changes it. */
+async function createWorkloads(scene: Scene, random: SimRandom): Promise<Action[]> {
+  const kinds = ['Deployment', 'Deployment', 'Deployment', 'StatefulSet', 'DaemonSet'] as const;
+  const changes: Action[] = [];
+  for (const [i, kind] of kinds.entries()) {
+    if (i > 1 && random.chance(0.3)) continue;
+    const most = kind === 'Deployment' ? 6 : 3;
+    const options = {
+      replicas: 2 + random.below(most - 1),
+      pinned: random.chance(0.3) ? random.pick(SITES) : undefined,
+      tolerationSeconds: drawToleration(random),
+      maxUnavailable: kind === 'Deployment' ? random.below(2) : 1,
+    };
+    const name = `${kind.toLowerCase()}-${i}`;
+    scene.note(name, JSON.stringify(options));
+    const workload = await Workload.create(scene, kind, name, kind === 'DaemonSet' ? {} : options);
+    changes.push(
+      kind !== 'DaemonSet' && random.chance(0.5)
+        ? (site) => workload.scale(site, 1 + random.below(most))
+        : (site) => workload.rollOut(site, String(2 + random.below(3))),
+    );
+  }
+  return changes;
+}
+
+async function startJobs(scene: Scene, random: SimRandom): Promise<void> {
+  const common = (): { pinned: SiteName; tolerationSeconds: number | undefined } => ({
+    pinned: random.pick(SITES),
+    tolerationSeconds: drawToleration(random),
+  });
+  if (random.chance(0.7)) {
+    const size = {
+      seconds: 2 + random.below(6),
+      completions: 1 + random.below(6),
+      indexed: random.chance(0.5),
+    };
+    await createJob(scene, random.pick(SITES), 'batch', { ...common(), ...size });
+  }
+  if (random.chance(0.7)) {
+    const concurrencyPolicy = random.pick(['Allow', 'Forbid'] as const);
+    const timing = { seconds: 1 + random.below(4), inSeconds: 1 + random.below(12) };
+    await createCronJob(scene, 'cron', { ...common(), ...timing, concurrencyPolicy });
+  }
+}
+
+async function runRandom(scene: Scene, random: SimRandom, fault: Fault): Promise<void> {
+  const { sites } = scene;
+  const doomed = random.chance(0.3) ? await scene.scratch('doomed') : undefined;
+  const changes = await createWorkloads(scene, random);
+  const change = async (where: readonly SiteName[], probability: number): Promise<void> => {
+    for (const action of changes)
+      for (const site of where) if (random.chance(probability)) await action(site);
+  };
+  const first = random.pick(SITES);
+  const both = [first, otherSite(first)];
+  await scene.cut(() => startJobs(scene, random));
+  if (fault === 'a machine that dies') await sites.killMachine(otherSite(first));
+  await change([first], fault === 'a cut that nobody has time to notice' ? 0.7 : 0.2);
+  if (fault === 'a cut that nobody has time to notice') {
+    await sleep(random.below(4_000));
+    return scene.heal();
+  }
+  if (fault === 'a cut in which a node dies') sites.killNode(random.pick(NODES));
+  await sites.untilLost();
+  const living = fault === 'a machine that dies' ? [first] : both;
+  await change(living, 0.6);
+  // Pods are awaited below, and one that is bound to the dead node would not start.
+  if (fault !== 'a cut in which a node dies') {
+    const claimers = living.filter(() => random.chance(0.5));
+    await Promise.all(claimers.map((site) => useClaim(scene, site, 'data', true)));
+    if (doomed !== undefined && living === both) {
+      await sites.api(first).remove(pathOf('Namespace', '', doomed.namespace));
+      await deployIntoDoomed(scene, doomed, otherSite(first));
+    }
+  }
+  await sleep(1_000 + random.below(3_000));
+  if (fault === 'a cut that ends with a power failure') await sites.killMachine(random.pick(SITES));
+  if (fault === 'a cut that comes twice') {
+    await sites.restore();
+    await scene.reachGoals();
+    sites.cut();
+    await sites.untilLost();
+    await change(both, 0.4);
+    await sleep(random.below(2_000));
+  }
+  await scene.heal();
+}
+
+export function randomSchedule(seed: number): Schedule {
+  const random = new SimRandom(seed);
+  const fault = random.pick(FAULTS);
+  return { name: `seed-${seed}`, description: fault, run: (scene) => runRandom(scene, random, fault) };
+}
