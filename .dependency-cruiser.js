@@ -17,7 +17,7 @@ export const layers = {
     ['merge'],
     ['replica'],
     ['keyspace'],
-    ['membership', 'lease', 'watch', 'txn', 'auth'],
+    ['membership', 'lease', 'watch', 'txn', 'auth', 'heal'],
     ['backup'],
     ['store'],
     ['gossip', 'api'],

@@ -371,6 +371,18 @@ export const limits = {
   conflict_kinds: 256,
   conflict_kind_characters: 320,
 
+  // ---- the heal (heal/)
+
+  /** A member that has not been heard of for this long is out of reach; and how often that is looked at. */
+  heal_away_ms: 3_000,
+  heal_look_ms: 1_000,
+  /** How long the controllers of a member that has returned may still act on what they believed before. */
+  heal_settle_ms: 20_000,
+  /** Pods are kept from a controller manager that has lost its Lease for at most this long. */
+  heal_two_leaders_ms: 60_000,
+  /** Corrections that are written in one turn. */
+  heal_batch: 256,
+
   /** How long one slice of background work may block the event loop. */
   slice_ms: 5,
 } as const;

@@ -3,7 +3,7 @@
  * because the program that replays it may have other merge rules, and history must not depend on them.
  */
 import type { MergeResult } from '../merge/heads.ts';
-import type { LogRecord, RecordWrite, Stamp } from '../replica/types.ts';
+import type { Key, LogRecord, RecordWrite, Stamp } from '../replica/types.ts';
 import { compareStamps } from '../replica/types.ts';
 import type { KeyEntry } from './key-entry.ts';
 import type { Siblings } from './siblings.ts';
@@ -21,17 +21,26 @@ export interface MergedVersion {
 /** null: the key has not changed. */
 export type MergeOutcome = MergedVersion | null;
 
+/** What a key shows instead of a peer's change: a value, or null for a deletion. undefined: the change. */
+export type Amended = Uint8Array | null | undefined;
+
+/** @param value what the key would show after the record */
+export type Amend = (key: Key, record: LogRecord, value: Uint8Array | null) => Amended;
+
 export interface OutcomeJournal {
   /** True until the journal has been replayed. */
   readonly isReplaying: boolean;
   /** @param decide called unless the journal that is being replayed has the outcome */
   outcomeOf(record: LogRecord, write: RecordWrite, decide: () => MergeOutcome): MergeOutcome;
+  /** @param decide is not called during a replay, because it depends on who could be reached */
+  amendmentOf(record: LogRecord, write: RecordWrite, decide: () => Amended): Amended;
 }
 
 /** For a keyspace without a journal. */
 export const noOutcomeJournal: OutcomeJournal = {
   isReplaying: false,
   outcomeOf: (_record, _write, decide) => decide(),
+  amendmentOf: (_record, _write, decide) => decide(),
 };
 
 export function mergedVersion(siblings: Siblings, result: MergeResult, replaces: boolean): MergedVersion {

@@ -1,5 +1,6 @@
 import { limits } from '../base/limits.ts';
-import { hasDifferentUid, writesDifferentUid } from '../merge/heads.ts';
+import { hasDifferentUid, sameValue, writesDifferentUid } from '../merge/heads.ts';
+import { isRevived } from '../merge/terminating.ts';
 import { assert } from '../replica/assert.ts';
 import type { LogRecord, RecordSink, RecordWrite, Stamp, Write } from '../replica/types.ts';
 import { Space } from '../replica/types.ts';
@@ -20,7 +21,7 @@ import {
 import type { KeyHead } from './head.ts';
 import type { KeyEntry } from './key-entry.ts';
 import { addMergedVersion, mergedVersion } from './merge-outcome.ts';
-import type { MergedVersion, OutcomeJournal } from './merge-outcome.ts';
+import type { Amend, MergedVersion, OutcomeJournal } from './merge-outcome.ts';
 import { hasPrefix } from './prefixes.ts';
 import { encodedHead } from './siblings.ts';
 import type { SiblingIndex } from './sibling-index.ts';
@@ -28,7 +29,7 @@ import type { Siblings } from './siblings.ts';
 import type { KeyspaceState } from './state.ts';
 import { AUTH_PREFIX } from './system.ts';
 import type { SystemSpace } from './system.ts';
-import { localRecord } from './version.ts';
+import { localRecord, valueOf } from './version.ts';
 import { differs, sharesBytes, showsLocalWrite } from './visible-value.ts';
 import { mergeBytesOf, withMergeMetadata } from './write-metadata.ts';
 
@@ -48,6 +49,8 @@ export interface KeyspaceSinkParts {
  * that a replay of the journal gives every change the revision that it had before.
  */
 export class KeyspaceSink implements RecordSink {
+  /** Set by heal/healer.ts. */
+  amend: Amend | null = null;
   readonly #state: KeyspaceState;
   readonly #system: SystemSpace;
   readonly #siblings: SiblingIndex | null;
@@ -142,9 +145,18 @@ export class KeyspaceSink implements RecordSink {
     const { record: oldRecord, write: oldWrite } = entry;
     const placement = index.place(entry, record, write);
     if (placement === 'superseded') return false;
-    if (placement === 'sibling') {
-      const siblings = index.get(write.key)!;
-      const result = index.merge(siblings);
+    const siblings = index.get(write.key);
+    const result = siblings === undefined ? null : index.merge(siblings);
+    const amended = this.#outcomes.amendmentOf(record, write, () => {
+      const value = write.valueLength < 0 ? null : valueOf(record, write);
+      return this.amend?.(write.key, record, result === null ? value : result.value);
+    });
+    if (amended !== undefined) {
+      if (sameValue(amended, entry.live?.value ?? null)) return false;
+      state.addComputedVersion(entry, amended, amended === null ? 0n : write.lease, revision);
+      return true;
+    }
+    if (siblings !== undefined && result !== null) {
       const outcome = this.#outcomes.outcomeOf(record, write, () => {
         if (recorded === 0) return null;
         // Under the rules of an earlier release the write may have changed the key. It keeps that revision.
@@ -154,7 +166,7 @@ export class KeyspaceSink implements RecordSink {
           hasSecondRevision &&
           entry.live !== null &&
           result.value !== null &&
-          hasDifferentUid(entry.live.value, result, earlier);
+          (hasDifferentUid(entry.live.value, result, earlier) || isRevived(entry.live.value, result.value));
         return mergedVersion(siblings, result, replaces);
       });
       if (outcome === null) return false;
@@ -173,11 +185,12 @@ export class KeyspaceSink implements RecordSink {
       oldRecord !== null &&
       entry.live !== null &&
       write.valueLength >= 0 &&
-      (hadSiblings
+      ((hadSiblings
         ? writesDifferentUid(entry.live.value, encodedHead(record, write), earlier)
-        : merger.isDifferentObject(encodedHead(oldRecord, oldWrite!), encodedHead(record, write)));
+        : merger.isDifferentObject(encodedHead(oldRecord, oldWrite!), encodedHead(record, write))) ||
+        isRevived(entry.live.value, valueOf(record, write)));
     if (!replaced) return state.addVersion(entry, record, write, revision, 0);
-    // The object was deleted and created again elsewhere, and the deletion did not come here.
+    // The object was deleted and created again elsewhere without the deletion coming here, or was revived.
     state.addComputedVersion(entry, null, 0n, revision);
     this.#replacements.push((second) => state.addVersion(entry, record, write, second, 0));
     return true;

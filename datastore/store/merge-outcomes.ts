@@ -3,14 +3,15 @@
  * entry of its record:
  *
  *     varuint  log and Lamport counter of the record; index of the write
- *     u8       0 no change, 1 a sibling, 2 a value, 3 a deletion; plus 4 if it replaces another object
+ *     u8       0 no change, 1 a sibling, 2 a value, 3 a deletion; plus 4 if it replaces another object,
+ *              plus 8 if it is an amendment (heal/healer.ts)
  *              of a sibling: varuint log and Lamport counter; of a value: i64 lease, bytes
  *
  * The entry of a sync batch follows much later, or after a crash never. So a snapshot has the notes that
  * still wait for their record, and an empty note discards them.
  */
 import { Reader, Writer } from '../base/bytes.ts';
-import type { MergeOutcome, OutcomeJournal } from '../keyspace/merge-outcome.ts';
+import type { Amended, MergeOutcome, OutcomeJournal } from '../keyspace/merge-outcome.ts';
 import type { LogRecord, RecordWrite } from '../replica/types.ts';
 
 /** The name of the notes. */
@@ -18,6 +19,7 @@ export const MERGE_OUTCOME = 'merge-outcome';
 
 const Kind = { unchanged: 0, sibling: 1, value: 2, deletion: 3 } as const;
 const REPLACES = 4;
+const AMENDMENT = 8;
 
 export class MergeOutcomes implements OutcomeJournal {
   isReplaying = true;
@@ -25,6 +27,8 @@ export class MergeOutcomes implements OutcomeJournal {
   wereMissing = false;
   readonly #note: (body: Uint8Array) => Promise<void>;
   readonly #waiting = new Map<string, Uint8Array>();
+  /** The Lamport counters of the records that amendments wait for, so that others need no search. */
+  readonly #amended = new Set<number>();
 
   /** @param note appends a note to the journal */
   constructor(note: (body: Uint8Array) => Promise<void>) {
@@ -32,7 +36,7 @@ export class MergeOutcomes implements OutcomeJournal {
   }
 
   outcomeOf(record: LogRecord, write: RecordWrite, decide: () => MergeOutcome): MergeOutcome {
-    const id = [record.log, record.lamport, record.writes.indexOf(write)];
+    const id = idOf(record, write);
     if (!this.isReplaying) {
       const outcome = decide();
       this.#append(encodeOutcome(id, outcome));
@@ -44,11 +48,31 @@ export class MergeOutcomes implements OutcomeJournal {
     return decide();
   }
 
+  amendmentOf(record: LogRecord, write: RecordWrite, decide: () => Amended): Amended {
+    if (!this.isReplaying) {
+      const value = decide();
+      if (value !== undefined)
+        this.#append(
+          encodeOutcome(idOf(record, write), { source: { value, lease: 0n }, replaces: false }, AMENDMENT),
+        );
+      return value;
+    }
+    if (!this.#amended.has(record.lamport)) return undefined;
+    const id = idOf(record, write).join();
+    const body = this.#waiting.get(id);
+    if (body === undefined || !isAmendment(body)) return undefined;
+    this.#waiting.delete(id);
+    const { source } = decodeOutcome(body)!;
+    return 'value' in source ? source.value : undefined;
+  }
+
   /** Takes a note of the journal or of a snapshot. */
   load(body: Uint8Array): void {
     if (!this.isReplaying) return;
-    if (body.length === 0) this.#waiting.clear();
-    else this.#waiting.set(readId(new Reader(body)).join(), new Uint8Array(body));
+    if (body.length === 0) return this.#waiting.clear();
+    const id = readId(new Reader(body));
+    this.#waiting.set(id.join(), new Uint8Array(body));
+    if (isAmendment(body)) this.#amended.add(id[1]!);
   }
 
   /** The notes for a snapshot. */
@@ -61,6 +85,7 @@ export class MergeOutcomes implements OutcomeJournal {
     this.isReplaying = false;
     if (this.#waiting.size > 0) this.#append(new Uint8Array(0));
     this.#waiting.clear();
+    this.#amended.clear();
   }
 
   #append(body: Uint8Array): void {
@@ -69,14 +94,26 @@ export class MergeOutcomes implements OutcomeJournal {
   }
 }
 
+const idOf = (record: LogRecord, write: RecordWrite): number[] => [
+  record.log,
+  record.lamport,
+  record.writes.indexOf(write),
+];
+
+function isAmendment(body: Uint8Array): boolean {
+  const r = new Reader(body);
+  readId(r);
+  return (r.u8() & AMENDMENT) !== 0;
+}
+
 const readId = (r: Reader): number[] => [r.varuint(), r.varuint(), r.varuint()];
 
-function encodeOutcome(id: readonly number[], outcome: MergeOutcome): Uint8Array {
+function encodeOutcome(id: readonly number[], outcome: MergeOutcome, amendment = 0): Uint8Array {
   const w = new Writer();
   for (const part of id) w.varuint(part);
   if (outcome === null) return w.u8(Kind.unchanged).view();
   const { source } = outcome;
-  const flags = outcome.replaces ? REPLACES : 0;
+  const flags = (outcome.replaces ? REPLACES : 0) | amendment;
   if ('sibling' in source)
     w.u8(Kind.sibling | flags)
       .varuint(source.sibling.log)
@@ -94,7 +131,7 @@ function decodeOutcome(body: Uint8Array): MergeOutcome {
   readId(r);
   const flags = r.u8();
   const replaces = (flags & REPLACES) !== 0;
-  switch (flags & ~REPLACES) {
+  switch (flags & ~(REPLACES | AMENDMENT)) {
     case Kind.sibling:
       return { source: { sibling: { log: r.varuint(), lamport: r.varuint() } }, replaces };
     case Kind.value:

@@ -1,6 +1,7 @@
 /** The whole state of one replica, with the services that work on it. */
 import type { Service } from '../base/service.ts';
 import { whenComplete } from '../base/when-complete.ts';
+import { Healer } from '../heal/healer.ts';
 import type { Host } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
 import type { DiskShortage, Journal } from '../journal/types.ts';
@@ -20,6 +21,7 @@ import { committer, systemCommitter } from './committer.ts';
 import { compactKeyWrite, hasOwnCompactKey, localKeys } from './compact-key.ts';
 import type { Conflicts } from './conflicts.ts';
 import { CounterGuard } from './counter-guard.ts';
+import { healerPorts } from './healer-ports.ts';
 import { KeptDeletions } from './kept-deletions.ts';
 import { leasePorts } from './lease-ports.ts';
 import { LocalKeysSetting, notePrefixes } from './local-keys.ts';
@@ -82,6 +84,7 @@ export class Store implements Service {
   readonly #journal: Journal;
   readonly #compaction: AutoCompaction;
   readonly #mergeRecords: MergeRecords;
+  readonly #healer: Healer | null;
   readonly #incarnation: number;
   readonly #settings: SettingsPublisher;
   #started = false;
@@ -144,6 +147,7 @@ export class Store implements Service {
       isLocal,
       checkWritable: (bytes) => quota.check(bytes),
       refusalOfNewKey: () => deletions.refusal(),
+      refusalOfPut: (key, value) => this.#healer?.refusalOfPut(key, value) ?? null,
       txnOps: options.txnOps,
       requestBytes: options.requestBytes,
       keyBytes: options.keyBytes,
@@ -178,6 +182,8 @@ export class Store implements Service {
     const compactTo = (revision: number): Promise<void> => this.#compactTo(revision);
     this.floor = new RevisionFloor({ clock: host.clock, replica, keyspace, log, compactTo });
     this.#mergeRecords = mergeRecordsOf(host.clock, this);
+    const healing = healerPorts(this, options, host.clock, log);
+    this.#healer = healing && new Healer(healing);
     this.#compaction = this.#createCompaction();
   }
 
@@ -229,6 +235,7 @@ export class Store implements Service {
   async stop(): Promise<void> {
     this.#compaction.stop();
     this.#mergeRecords.stop();
+    this.#healer?.stop();
     this.floor.stop();
     this.counter.stop();
     this.membership.stop();
@@ -325,6 +332,7 @@ export class Store implements Service {
   async #startServices(): Promise<void> {
     if (!this.sequentialRevisions && !hasOwnCompactKey(this.keyspace))
       this.replica.commitLocal([compactKeyWrite(this.keyspace.compactedRevision)]);
+    this.#healer?.run();
     await this.cluster.publish();
     this.#forgetSettings();
     if (!this.sequentialRevisions) await this.#settings.publish();

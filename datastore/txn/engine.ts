@@ -73,6 +73,7 @@ export class Engine implements Kv {
   readonly #isLocal: (key: Key) => boolean;
   readonly #checkWritable: (bytes: number) => void;
   readonly #refusalOfNewKey: () => EtcdError | null;
+  readonly #refusalOfPut: (key: Key, value: Uint8Array) => EtcdError | null;
   readonly #requestLimits: RequestLimits;
   readonly #slices: TimeSlices | undefined;
   readonly #evaluationPorts: EvaluationPorts;
@@ -85,6 +86,7 @@ export class Engine implements Kv {
     this.#isLocal = options.isLocal ?? (() => false);
     this.#checkWritable = options.checkWritable ?? (() => {});
     this.#refusalOfNewKey = options.refusalOfNewKey ?? (() => null);
+    this.#refusalOfPut = options.refusalOfPut ?? (() => null);
     this.#requestLimits = {
       ops: options.txnOps ?? limits.txn_ops,
       keyBytes: options.keyBytes ?? limits.key_bytes,
@@ -299,7 +301,7 @@ export class Engine implements Kv {
     }
     // A deleted key that is still kept is not new: deleting it again replaces its deletion.
     const isNew = this.#keyspace.state.keys.get(request.key) === undefined && !this.#isLocal(request.key);
-    return isNew ? this.#refusalOfNewKey() : null;
+    return isNew ? this.#refusalOfNewKey() : this.#refusalOfPut(request.key, request.value);
   }
 
   #checkRevision(revision: number, current: number): void {

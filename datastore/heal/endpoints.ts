@@ -1,0 +1,124 @@
+/**
+ * The endpoints of this side's pods. A peer that was away may change them only in the way that the pods
+ * themselves, as this replica shows them, call for. The endpoints of other nodes are taken as they arrive.
+ */
+import type { DecodedObject } from '../merge/codec/codec.ts';
+import { EMPTY, equal, fields, itemsAt, list, nodeAt, number, replaceAt, textAt } from '../merge/tree.ts';
+import type { FieldsNode, TreeNode } from '../merge/tree.ts';
+import type { Absences } from './absences.ts';
+import { conditionOf, isSameObject, isTerminating, numberAt, withField, withItems } from './fields.ts';
+import { PODS } from './pods.ts';
+import type { Arrival, HealRule, Objects } from './rule.ts';
+
+/** An element of `endpoints` in an EndpointSlice, or an address in Endpoints. */
+interface Endpoint {
+  readonly node: TreeNode;
+  readonly isReady: boolean;
+}
+
+/** @returns '' if it is not the endpoint of a pod */
+const podOf = ({ node }: Endpoint): string =>
+  textAt(node, 'targetRef', 'kind') === 'Pod'
+    ? `${PODS}${textAt(node, 'targetRef', 'namespace')}/${textAt(node, 'targetRef', 'name')}`
+    : '';
+
+/** The pods whose endpoints must stay as they are shown, which includes that they have none. */
+type Misjudged = (arrival: Arrival, shown: readonly Endpoint[], arrived: readonly Endpoint[]) => Set<string>;
+
+const misjudged =
+  (absences: Absences, objects: Objects): Misjudged =>
+  ({ key, record }, shown, arrived) => {
+    const [before, after] = [shown, arrived].map((all) => new Set(all.filter((e) => e.isReady).map(podOf)));
+    const pods = new Set<string>();
+    for (const endpoint of [...shown, ...arrived]) {
+      const path = podOf(endpoint);
+      if (path === '' || before!.has(path) === after!.has(path)) continue;
+      if (absences.knowledge(record, textAt(endpoint.node, 'nodeName'), key) === 'informed') continue;
+      const pod = objects.get(path);
+      const serves = pod !== null && conditionOf(pod, 'Ready') === 'True' && !isTerminating(pod);
+      if (serves !== after!.has(path)) pods.add(path);
+    }
+    return pods;
+  };
+
+const combined = <T extends Endpoint>(pods: Set<string>, shown: readonly T[], arrived: readonly T[]): T[] => [
+  ...arrived.filter((endpoint) => !pods.has(podOf(endpoint))),
+  ...shown.filter((endpoint) => pods.has(podOf(endpoint))),
+];
+
+const endpointsOfSlice = (slice: DecodedObject | null): Endpoint[] =>
+  itemsAt(slice?.tree, 'endpoints').map((node) => {
+    const ready = nodeAt(node, 'conditions', 'ready');
+    // Kubernetes takes an endpoint without this condition as ready.
+    return { node, isReady: ready?.kind !== 'bool' || ready.value };
+  });
+
+export const endpointSliceRule = (absences: Absences, objects: Objects): HealRule => ({
+  resource: 'endpointslices/',
+  amend(arrival) {
+    const { shown, arrived } = arrival;
+    if (shown === null || (arrived !== null && !isSameObject(shown, arrived))) return null;
+    const [before, after] = [endpointsOfSlice(shown), endpointsOfSlice(arrived)];
+    const pods = misjudged(absences, objects)(arrival, before, after);
+    if (arrived === null) {
+      const { tree } = shown;
+      const service = textAt(tree, 'metadata', 'labels', 'kubernetes.io/service-name');
+      const path = `services/specs/${textAt(tree, 'metadata', 'namespace')}/${service}`;
+      // The peer has found it empty, and did not know of the pods that were added here.
+      const isBlind = before.some(
+        ({ node }) => absences.knowledge(arrival.record, textAt(node, 'nodeName'), arrival.key) === 'blind',
+      );
+      return pods.size > 0 && isBlind ? { object: shown, stillHolds: () => objects.has(path) } : null;
+    }
+    // The controller stops working on a Service whose slice has a lower generation than it has written.
+    const generations = [shown, arrived].map(({ tree }) => numberAt(tree, 'metadata', 'generation'));
+    if (pods.size === 0 && generations[1]! >= generations[0]!) return null;
+    const endpoints = combined(pods, before, after).map(({ node }) => node);
+    const generation = number(String(Math.max(...generations) + 1));
+    return {
+      object: withField(withItems(arrived, ['endpoints'], endpoints), ['metadata', 'generation'], generation),
+    };
+  },
+});
+
+interface Address extends Endpoint {
+  readonly ports: TreeNode | undefined;
+}
+
+const listOf = (isReady: boolean): string => (isReady ? 'addresses' : 'notReadyAddresses');
+
+const addressesOf = ({ tree }: DecodedObject): Address[] =>
+  itemsAt(tree, 'subsets').flatMap((subset) =>
+    [true, false].flatMap((isReady) =>
+      itemsAt(subset, listOf(isReady)).map((node) => ({ node, isReady, ports: nodeAt(subset, 'ports') })),
+    ),
+  );
+
+/** One subset for each list of ports. */
+function subsetsOf(addresses: readonly Address[]): FieldsNode[] {
+  const groups: Address[][] = [];
+  for (const address of addresses) {
+    const group = groups.find(([first]) => equal(first!.ports ?? EMPTY, address.ports ?? EMPTY));
+    if (group === undefined) groups.push([address]);
+    else group.push(address);
+  }
+  return groups.map((group) => {
+    const lists = [true, false].flatMap((isReady) => {
+      const nodes = group.filter((address) => address.isReady === isReady).map(({ node }) => node);
+      return nodes.length === 0 ? [] : [[listOf(isReady), list(nodes)] as const];
+    });
+    return replaceAt(fields(lists), ['ports'], group[0]!.ports);
+  });
+}
+
+export const endpointsRule = (absences: Absences, objects: Objects): HealRule => ({
+  resource: 'services/endpoints/',
+  amend(arrival) {
+    const { shown, arrived } = arrival;
+    if (shown === null || arrived === null || !isSameObject(shown, arrived)) return null;
+    const [before, after] = [addressesOf(shown), addressesOf(arrived)];
+    const pods = misjudged(absences, objects)(arrival, before, after);
+    if (pods.size === 0) return null;
+    return { object: withItems(arrived, ['subsets'], subsetsOf(combined(pods, before, after))) };
+  },
+});

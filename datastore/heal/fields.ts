@@ -1,0 +1,40 @@
+/** Reads and changes the fields of decoded objects that several rules of the heal need. */
+import type { DecodedObject } from '../merge/codec/codec.ts';
+import { itemsAt, list, nodeAt, replaceAt, textAt } from '../merge/tree.ts';
+import type { TreeNode } from '../merge/tree.ts';
+
+/** @param value undefined removes the field */
+export const withField = (
+  object: DecodedObject,
+  path: readonly string[],
+  value: TreeNode | undefined,
+): DecodedObject => ({ ...object, tree: replaceAt(object.tree, path, value) });
+
+/** Kubernetes stores an empty list as an absent one. */
+export const withItems = (
+  object: DecodedObject,
+  path: readonly string[],
+  items: readonly TreeNode[],
+): DecodedObject => withField(object, path, items.length === 0 ? undefined : list(items));
+
+export const withFieldOf = (source: DecodedObject, object: DecodedObject, ...path: string[]): DecodedObject =>
+  withField(object, path, nodeAt(source.tree, ...path));
+
+export const isTerminating = ({ tree }: DecodedObject): boolean =>
+  textAt(tree, 'metadata', 'deletionTimestamp') !== '';
+
+/** `True`, `False` or `Unknown`; '' if the object has no such condition. */
+export function conditionOf({ tree }: DecodedObject, type: string): string {
+  const condition = itemsAt(tree, 'status', 'conditions').find((one) => textAt(one, 'type') === type);
+  return textAt(condition, 'status');
+}
+
+/** 0 if there is no number at the path. */
+export function numberAt(tree: TreeNode | undefined, ...path: string[]): number {
+  const node = nodeAt(tree, ...path);
+  return node?.kind === 'number' ? Number(node.text) : 0;
+}
+
+/** Whether both are versions of one object, whose fields can be exchanged. */
+export const isSameObject = (a: DecodedObject, b: DecodedObject): boolean =>
+  a.uid === b.uid && a.apiVersion === b.apiVersion && a.kind === b.kind;

@@ -1,0 +1,272 @@
+import { describe, expect, test } from '@jest/globals';
+import { limits } from '../base/limits.ts';
+import { A, B, lease, Sites } from './testing.ts';
+
+const POD = 'pods/shop/web';
+const NODE = 'minions/b1';
+const SLICE = 'endpointslices/shop/web-x';
+const ENDPOINTS = 'services/endpoints/shop/web';
+const deleted = { deletionTimestamp: '2030-01-01T00:00:30Z', deletionGracePeriodSeconds: 30 };
+
+const pod = (ready = 'True', metadata = {}, node = 'b1', name = 'web') => ({
+  kind: 'Pod',
+  apiVersion: 'v1',
+  metadata: { name, namespace: 'shop', uid: `pod-${name}`, ...metadata },
+  spec: { nodeName: node },
+  status: { phase: 'Running', conditions: [{ type: 'Ready', status: ready }] },
+});
+const node = (ready, ...taints) => ({
+  kind: 'Node',
+  apiVersion: 'v1',
+  metadata: { name: 'b1', uid: 'b1' },
+  spec: taints.length === 0 ? {} : { taints: taints.map((key) => ({ key, effect: 'NoExecute' })) },
+  status: { conditions: [{ type: 'Ready', status: ready }] },
+});
+const target = (site) => ({
+  nodeName: `${site}1`,
+  targetRef: { kind: 'Pod', namespace: 'shop', name: `at-${site}` },
+});
+const slice = (generation, ready) => ({
+  kind: 'EndpointSlice',
+  apiVersion: 'discovery.k8s.io/v1',
+  metadata: {
+    name: 'web-x',
+    namespace: 'shop',
+    uid: 's',
+    generation,
+    labels: { 'kubernetes.io/service-name': 'web' },
+  },
+  endpoints: Object.entries(ready).map(([site, is]) => ({ conditions: { ready: is }, ...target(site) })),
+});
+const endpoints = (ready, notReady) => ({
+  kind: 'Endpoints',
+  apiVersion: 'v1',
+  metadata: { name: 'web', namespace: 'shop', uid: 'e' },
+  subsets: [{ addresses: ready.map(target), notReadyAddresses: notReady.map(target), ports: [{ port: 80 }] }],
+});
+
+/** A pod runs on the node b1, and the sites have been cut off from each other for a while. */
+async function cutSites(objects = {}, size = 2) {
+  const sites = await Sites.start(size);
+  await sites.renew(A, 'a1');
+  await sites.renew(B, 'b1');
+  for (const [path, object] of Object.entries({ [NODE]: node('True'), [POD]: pod(), ...objects }))
+    await sites.set(B, path, object);
+  await sites.heal();
+  await sites.cut();
+  await sites.renew(A, 'a1');
+  await sites.renew(B, 'b1');
+  return sites;
+}
+
+const everywhere = (sites, path) => [...sites.stores.keys()].map((slot) => sites.object(slot, path));
+const distinct = (values) =>
+  [...new Set(values.map((value) => JSON.stringify(value)))].map((text) => JSON.parse(text));
+
+describe('a pod that the other site has given up', () => {
+  test('never ends for its own kubelet, and is shown there as deleted and created', async () => {
+    const sites = await cutSites();
+    await sites.set(A, POD, pod('False'));
+    await sites.set(A, POD, pod('False', deleted));
+    await sites.heal();
+    expect(distinct(sites.history(B, POD))).toEqual([pod()]);
+    expect(sites.history(A, POD).slice(-3)).toEqual([pod('False', deleted), null, pod()]);
+    expect(sites.failures).toEqual([]);
+  });
+
+  test('keeps what else both sites have changed, and its finalizers', async () => {
+    const finalizers = ['batch.kubernetes.io/job-tracking'];
+    const sites = await cutSites({ [POD]: pod('True', { finalizers }) });
+    await sites.set(A, POD, pod('False', { ...deleted, labels: { a: '1' } }));
+    await sites.set(B, POD, pod('True', { finalizers, annotations: { b: '1' } }));
+    await sites.heal();
+    const merged = pod('True', { finalizers, labels: { a: '1' }, annotations: { b: '1' } });
+    expect(everywhere(sites, POD)).toEqual([merged, merged]);
+    expect(sites.history(B, POD).filter((one) => one.metadata.deletionTimestamp)).toEqual([]);
+  });
+
+  test('is also kept from the watchers at another replica of its site', async () => {
+    const sites = await cutSites({}, 3);
+    await sites.set(2, 'configmaps/shop/c', { kind: 'ConfigMap', apiVersion: 'v1', metadata: { uid: 'c' } });
+    await sites.exchange(1, B, 2);
+    await sites.set(A, POD, pod('False', deleted));
+    sites.connect();
+    await sites.pull(sites.stores[2], sites.stores[A]);
+    await sites.heal();
+    for (const slot of [B, 2]) expect(distinct(sites.history(slot, POD))).toEqual([pod()]);
+    expect(sites.object(A, POD)).toEqual(pod());
+  });
+
+  test.each(['journal', 'snapshot'])(
+    'is written back after a restart in between, from the %s',
+    async (from) => {
+      const sites = await cutSites();
+      await sites.set(A, POD, pod('False', deleted));
+      // A replica that has just started catches up before it may write.
+      await sites.restart(B);
+      sites.connect();
+      await sites.pull(sites.stores[B], sites.stores[A]);
+      if (from === 'snapshot') await sites.wait(sites.stores[B].maintenance.defragment());
+      await sites.restart(B);
+      await sites.wait(sites.stores[B].resume());
+      await sites.heal();
+      expect(distinct(sites.history(B, POD))).toEqual([pod()]);
+      expect(sites.object(A, POD)).toEqual(pod());
+    },
+  );
+
+  test('ends if that site deletes it again with full knowledge', async () => {
+    const sites = await cutSites();
+    await sites.set(A, POD, pod('False', deleted));
+    await sites.heal();
+    await sites.set(A, POD, pod('True', deleted));
+    await sites.heal();
+    expect(everywhere(sites, POD)).toEqual([pod('True', deleted), pod('True', deleted)]);
+  });
+
+  test('stays ready while the controllers of that site work from their caches, but not for longer', async () => {
+    const sites = await cutSites();
+    await sites.heal();
+    await sites.set(A, POD, pod('False'));
+    await sites.heal();
+    expect(distinct(sites.history(B, POD))).toEqual([pod()]);
+    await sites.clock.run(limits.heal_settle_ms);
+    await sites.set(A, POD, pod('False'));
+    await sites.heal();
+    expect(sites.object(B, POD)).toEqual(pod('False'));
+  });
+
+  const owner = { ownerReferences: [{ apiVersion: 'apps/v1', kind: 'ReplicaSet', name: 'rs', uid: 'rs' }] };
+  const replicaSet = { kind: 'ReplicaSet', apiVersion: 'apps/v1', metadata: { uid: 'rs' } };
+  const ending = { kind: 'Namespace', apiVersion: 'v1', metadata: { uid: 'n', ...deleted } };
+  test.each([
+    ['runs on while it has its owner', () => Promise.resolve(), false],
+    ['ends if its owner is gone', (sites) => sites.set(A, 'replicasets/shop/rs', null), true],
+    ['ends with its namespace', (sites) => sites.set(A, 'namespaces/shop', ending), true],
+    [
+      'ends if its node is out of service',
+      (sites) => sites.set(A, NODE, node('Unknown', 'node.kubernetes.io/out-of-service')),
+      true,
+    ],
+    ['ends if its kubelet has moved to that site', (sites) => sites.renew(A, 'b1'), true],
+  ])('%s', async (_, afterwards, ends) => {
+    const sites = await cutSites({ [POD]: pod('True', owner), 'replicasets/shop/rs': replicaSet });
+    await sites.set(A, POD, pod('False', { ...owner, ...deleted }));
+    await afterwards(sites);
+    await sites.heal();
+    const expected = ends ? pod('False', { ...owner, ...deleted }) : pod('True', owner);
+    expect(everywhere(sites, POD)).toEqual([expected, expected]);
+  });
+
+  test('is gone if it was deleted by force', async () => {
+    const sites = await cutSites();
+    await sites.set(A, POD, null);
+    await sites.heal();
+    expect(everywhere(sites, POD)).toEqual([null, null]);
+  });
+});
+
+test('the pods of a machine that has died end', async () => {
+  const sites = await cutSites();
+  await sites.heal();
+  await sites.clock.run(limits.heal_settle_ms);
+  await sites.cut();
+  await sites.set(B, 'configmaps/shop/c', { kind: 'ConfigMap', apiVersion: 'v1', metadata: { uid: 'c' } });
+  await sites.set(A, POD, pod('False', deleted));
+  await sites.heal();
+  expect(everywhere(sites, POD)).toEqual([pod('False', deleted), pod('False', deleted)]);
+});
+
+test('between connected sites a deletion holds, even if it crosses a renewal', async () => {
+  const sites = await Sites.start();
+  await sites.set(B, POD, pod());
+  await sites.heal();
+  await sites.renew(B, 'b1');
+  await sites.set(A, POD, pod('True', deleted));
+  await sites.heal();
+  expect(everywhere(sites, POD)).toEqual([pod('True', deleted), pod('True', deleted)]);
+});
+
+test('a node is never unreachable at its home, and keeps the taints that people have set', async () => {
+  const sites = await cutSites();
+  await sites.set(A, NODE, node('Unknown', 'node.kubernetes.io/unreachable', 'repair'));
+  await sites.heal();
+  expect(distinct(sites.history(B, NODE))).toEqual([node('True'), node('True', 'repair')]);
+  expect(sites.object(A, NODE)).toEqual(node('True', 'repair'));
+});
+
+describe('the endpoints of a site', () => {
+  const pods = {
+    'pods/shop/at-a': pod('True', {}, 'a1', 'at-a'),
+    'pods/shop/at-b': pod('True', {}, 'b1', 'at-b'),
+    'services/specs/shop/web': { kind: 'Service', apiVersion: 'v1', metadata: { uid: 'web' } },
+  };
+  const readyIn = (object) =>
+    (
+      object?.subsets?.flatMap(({ addresses = [] }) => addresses) ??
+      object?.endpoints.filter(({ conditions }) => conditions.ready) ??
+      []
+    )
+      .map(({ nodeName }) => nodeName)
+      .sort();
+
+  test.each([
+    [SLICE, slice(1, { a: true, b: true }), slice(2, { a: true, b: false }), slice(5, { a: false, b: true })],
+    [ENDPOINTS, endpoints(['a', 'b'], []), endpoints(['a'], ['b']), endpoints(['b'], ['a'])],
+  ])('stay ready there, and in the end all are: %s', async (path, before, atA, atB) => {
+    for (const later of [A, B]) {
+      const sites = await cutSites({ ...pods, [path]: before });
+      await sites.raiseStamps(later, 5);
+      await sites.set(A, path, atA);
+      await sites.set(B, path, atB);
+      await sites.heal();
+      for (const object of sites.history(A, path)) expect(readyIn(object)).toContain('a1');
+      for (const object of sites.history(B, path)) expect(readyIn(object)).toContain('b1');
+      expect(everywhere(sites, path).map(readyIn)).toEqual([
+        ['a1', 'b1'],
+        ['a1', 'b1'],
+      ]);
+      const generations = sites.history(B, path).map(({ metadata }) => metadata.generation ?? 0);
+      expect(generations).toEqual(generations.toSorted((x, y) => x - y));
+    }
+  });
+
+  test('do not get back a pod that has ended there', async () => {
+    const sites = await cutSites({ ...pods, [SLICE]: slice(1, { a: true, b: true }) });
+    await sites.set(B, 'pods/shop/at-b', null);
+    await sites.set(B, SLICE, slice(2, { a: true }));
+    await sites.raiseStamps(A, 5);
+    await sites.set(A, SLICE, slice(2, { a: false, b: true }));
+    await sites.heal();
+    expect(everywhere(sites, SLICE).map(readyIn)).toEqual([[], []]);
+  });
+
+  test.each([
+    ['stay if the other site has found their slice empty', false, ['b1']],
+    ['go with their Service', true, []],
+  ])('%s', async (_, isServiceDeleted, ready) => {
+    const sites = await cutSites({ ...pods, [SLICE]: slice(1, {}) });
+    await sites.set(B, SLICE, slice(2, { b: true }));
+    await sites.raiseStamps(A, 5);
+    await sites.set(A, SLICE, null);
+    if (isServiceDeleted) await sites.set(A, 'services/specs/shop/web', null);
+    await sites.heal();
+    expect(everywhere(sites, SLICE).map(readyIn)).toEqual([ready, ready]);
+  });
+});
+
+test('the site whose controller manager has lost deletes no pod until that has stopped', async () => {
+  const path = 'leases/kube-system/kube-controller-manager';
+  const heldBy = (holderIdentity) => lease('kcm', { holderIdentity, leaseDurationSeconds: 15 });
+  const other = (metadata) => pod('True', metadata, 'b1', 'other');
+  const sites = await cutSites({ [path]: heldBy('a'), 'pods/shop/other': other({}) });
+  await sites.set(B, path, heldBy('b'));
+  await sites.raiseStamps(A, 5);
+  await sites.set(A, path, heldBy('a'));
+  await sites.heal();
+  await expect(sites.set(B, POD, pod('True', deleted))).rejects.toThrow(/two controller managers.* in \d+ s/);
+  await sites.set(B, POD, pod('False'));
+  await sites.set(A, 'pods/shop/other', other(deleted));
+  await sites.clock.run(15_000);
+  await sites.set(B, POD, pod('True', deleted));
+});

@@ -1,0 +1,99 @@
+/** The Kubernetes objects in a keyspace, as the rules of the heal read and write them. */
+import type { KeyEntry } from '../keyspace/key-entry.ts';
+import type { Keyspace } from '../keyspace/keyspace.ts';
+import { hasPrefix } from '../keyspace/prefixes.ts';
+import { valueOf } from '../keyspace/version.ts';
+import { decode, encode } from '../merge/codec/codec.ts';
+import type { DecodedObject } from '../merge/codec/codec.ts';
+import { sameValue } from '../merge/heads.ts';
+import type { Key, Stamp } from '../replica/types.ts';
+import type { Objects } from './rule.ts';
+
+/** Commits a write of this replica. @param value null deletes the key */
+export type PutObject = (key: Key, value: Uint8Array | null, lease: bigint) => void;
+
+export class StoredObjects implements Objects {
+  readonly #keyspace: Keyspace;
+  readonly #prefix: string;
+  readonly #put: PutObject;
+
+  constructor(keyspace: Keyspace, prefix: string, put: PutObject) {
+    this.#keyspace = keyspace;
+    this.#prefix = prefix;
+    this.#put = put;
+  }
+
+  get(path: string): DecodedObject | null {
+    const value = this.#entry(this.#prefix + path)?.live?.value;
+    return value === undefined ? null : decode(value);
+  }
+
+  has(path: string): boolean {
+    return (this.#entry(this.#prefix + path)?.live ?? null) !== null;
+  }
+
+  list(prefix: string): string[] {
+    const entries = this.#entries(prefix, ({ live }) => live !== null);
+    return entries.map(({ key }) => key.slice(this.#prefix.length));
+  }
+
+  write(path: string, object: DecodedObject | null): void {
+    const key = this.#prefix + path;
+    if (object === null) this.#put(key, null, 0n);
+    else this.#put(key, encode(object), this.#entry(key)?.live?.lease ?? 0n);
+  }
+
+  /**
+   * The keys that show an amended object which no log has. Those with siblings are left out: finding them
+   * takes a merge, and their merge record will have what they show.
+   */
+  unwritten(): Key[] {
+    const { siblings, state } = this.#keyspace;
+    const isUnwritten = (entry: KeyEntry): boolean =>
+      entry.record !== null &&
+      entry.record !== entry.latest?.record &&
+      entry.latest?.isLocal !== true &&
+      siblings?.get(entry.key) === undefined &&
+      !hasPrefix(entry.key, state.localPrefixes) &&
+      !sameValue(entry.live?.value ?? null, this.#written(entry));
+    return this.#entries('', isUnwritten).map(({ key }) => key);
+  }
+
+  /**
+   * If a key shows something else than the logs have, writes one of the two.
+   * @returns the stamp of the key's newest write
+   */
+  settle(key: Key, winner: 'shown' | 'written'): Stamp | null {
+    const entry = this.#entry(key);
+    if (entry === undefined || entry.record === null) return null;
+    const [shown, written] = [entry.live?.value ?? null, this.#written(entry)];
+    if (!sameValue(shown, written)) {
+      const value = winner === 'shown' ? shown : written;
+      this.#put(key, value, value === null ? 0n : (entry.live?.lease ?? 0n));
+    }
+    return entry.record;
+  }
+
+  /** What the heads of a key merge to. */
+  #written({ key, record, write }: KeyEntry): Uint8Array | null {
+    const index = this.#keyspace.siblings!;
+    const merged = index.get(key)?.merged(index.merger);
+    if (merged !== undefined) return merged.value;
+    return write!.valueLength < 0 ? null : valueOf(record!, write!);
+  }
+
+  #entry(key: Key): KeyEntry | undefined {
+    return this.#keyspace.state.keys.get(key);
+  }
+
+  #entries(path: string, isWanted: (entry: KeyEntry) => boolean): KeyEntry[] {
+    const start = this.#prefix + path;
+    const entries: KeyEntry[] = [];
+    this.#keyspace.state.index.walk(start, undefined, (entry) => {
+      if (!entry.key.startsWith(start)) return true;
+      if (isWanted(entry)) entries.push(entry);
+      return false;
+    });
+    return entries;
+  }
+}

@@ -1,0 +1,18 @@
+import { expect, test } from '@jest/globals';
+import { decode, encode } from './codec/codec.ts';
+import { isRevived } from './terminating.ts';
+import { corpus } from './testing/corpus.ts';
+import { replaceAt, string } from './tree.ts';
+
+test.each(['json', 'protobuf'])('only an object that stops terminating is revived, in %s', (format) => {
+  const running = corpus().get(`${format} v1 Pod`);
+  const pod = decode(running);
+  const tree = replaceAt(pod.tree, ['metadata', 'deletionTimestamp'], string('2030-01-01T00:00:00Z'));
+  const ending = encode({ ...pod, tree });
+  expect(isRevived(ending, running)).toBe(true);
+  expect([isRevived(ending, ending), isRevived(running, ending), isRevived(running, running)]).not.toContain(
+    true,
+  );
+  for (let length = 0; length < 200; length++)
+    expect(isRevived(ending.subarray(0, length), running)).toBe(false);
+});

@@ -1,0 +1,44 @@
+/** Connects the rules of the heal to the rest of the store. */
+import { whenComplete } from '../base/when-complete.ts';
+import type { HealerPorts } from '../heal/healer.ts';
+import type { Clock } from '../host/host.ts';
+import type { Logger } from '../host/log.ts';
+import type { Keyspace } from '../keyspace/keyspace.ts';
+import type { Membership } from '../membership/membership.ts';
+import type { Replica } from '../replica/replica.ts';
+import { Space } from '../replica/types.ts';
+import type { MemberInfo } from './members.ts';
+import type { StoreOptions } from './types.ts';
+
+export interface HealerNeighbours {
+  readonly replica: Replica;
+  readonly keyspace: Keyspace;
+  readonly membership: Membership;
+  readonly self: MemberInfo;
+}
+
+/** @returns null if the store does not merge objects */
+export function healerPorts(
+  { replica, keyspace, membership, self }: HealerNeighbours,
+  { merging, awayMs = () => 0 }: StoreOptions,
+  clock: Clock,
+  log: Logger,
+): HealerPorts | null {
+  if (merging === undefined || merging === null) return null;
+  return {
+    clock,
+    log,
+    keyspace,
+    prefix: merging.prefix,
+    slot: self.slot,
+    peers: () => membership.configuration.members.flatMap(({ slot }) => (slot === self.slot ? [] : slot)),
+    awayMs,
+    // If a change or a commit fails, the process ends.
+    betweenChanges: (run) => void whenComplete(() => replica.sync.pendingBatch(), run).catch(() => {}),
+    mayWrite: () => replica.writable && !replica.writesSuspended,
+    put(key, value, lease) {
+      replica.commit([{ space: Space.client, key, value, lease }]).durable.catch(() => {});
+    },
+    takenBack: () => {},
+  };
+}
