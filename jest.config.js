@@ -9,15 +9,14 @@ const SLOW = [
   '**/datastore/testing/(simulation|fuzz)/**/*.test.ts',
   '**/*.random.test.ts',
   '**/datastore/replica/storm.test.ts',
-  // Real processes.
+  // Real processes, and whole installations.
+  '**/datastore/admin/site/site.test.ts',
   '**/datastore/main.test.ts',
   '**/datastore/admin/(command-line|dev|environment).test.ts',
   '**/datastore/host/(idle-memory|workers).test.ts',
   '**/datastore/server/(cluster|damaged-journal|serve).test.ts',
   '**/hack/lint.test.ts',
   '**/hack/build/build.test.ts',
-  // Many RSA keys.
-  '**/datastore/admin/site/site.test.ts',
 ];
 
 function testMatch() {

@@ -1,7 +1,8 @@
 /** Free TCP ports on the loopback interface. */
+import { once } from 'node:events';
 import { connect } from 'node:net';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { freePort } from '../../datastore/testing/replica-urls.ts';
+import { until } from './until.ts';
 
 export { freePort };
 
@@ -13,19 +14,11 @@ export const freePorts = (count: number): Promise<number[]> =>
 
 /** Waits until a connection to the port succeeds. Throws after `timeoutMs`. */
 export async function waitForPort(port: number, timeoutMs = 30_000): Promise<void> {
-  const deadline = Date.now() + timeoutMs;
-  for (;;) {
-    const open = await new Promise<boolean>((resolve) => {
-      const socket = connect(port, LOOPBACK);
-      socket.once('connect', () => {
-        socket.destroy();
-        resolve(true);
-      });
-      socket.once('error', () => resolve(false));
-    });
-    if (open) return;
-    if (Date.now() > deadline)
-      throw new Error(`no process listens on ${LOOPBACK}:${port} after ${timeoutMs} ms`);
-    await sleep(50);
-  }
+  const isOpen = async (): Promise<boolean> => {
+    const socket = connect(port, LOOPBACK);
+    await once(socket, 'connect');
+    socket.destroy();
+    return true;
+  };
+  await until(`a process listens on ${LOOPBACK}:${port}`, timeoutMs / 1000, isOpen, 50);
 }

@@ -11,6 +11,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { KubeApi } from '../../e2e/kubernetes/kube-api.ts';
 import type { KubeObject } from '../../e2e/kubernetes/kube-api.ts';
 import { fakeNode } from '../../e2e/kubernetes/kwok.ts';
+import { until } from '../../e2e/support/until.ts';
 import { tool } from '../../e2e/tools/tools.ts';
 import { makeCertificates } from './certificates.ts';
 import { apiserverCommand, controllerCommands, makeFolders, storeCommand } from './control-plane.ts';
@@ -24,7 +25,7 @@ import { Provisioner } from './provisioner.ts';
 import { apiserverUrl, readSettings } from './settings.ts';
 import type { Settings } from './settings.ts';
 
-const READY_TIMEOUT_MS = 240_000;
+const READY_TIMEOUT_SECONDS = 240;
 const RESTART_MS = 1_000;
 const STOP_GRACE_MS = 10_000;
 
@@ -88,24 +89,6 @@ class Supervisor {
   }
 }
 
-/** Waits until `check` returns true. Throws after four minutes. */
-async function until(what: string, check: () => Promise<boolean>): Promise<void> {
-  const deadline = Date.now() + READY_TIMEOUT_MS;
-  let last = '';
-  for (;;) {
-    if (
-      await check().catch((error: unknown) => {
-        last = String(error);
-        return false;
-      })
-    )
-      return;
-    if (Date.now() > deadline)
-      throw new Error(`${what} is not ready after ${READY_TIMEOUT_MS / 1000} s; last error: ${last}`);
-    await sleep(200);
-  }
-}
-
 const isTrue = (object: unknown, type: string): boolean =>
   (
     (object as { status?: { conditions?: { type: string; status: string }[] } }).status?.conditions ?? []
@@ -115,12 +98,16 @@ async function startNode(settings: Settings, supervisor: Supervisor, api: KubeAp
   const { net } = settings;
   if (net === undefined) return;
   const certificates = makeCertificates(settings);
-  await until('containerd', () => supervisor.run('ctr', ['version'], '').then(() => true));
+  await until('containerd is ready', READY_TIMEOUT_SECONDS, () =>
+    supervisor.run('ctr', ['version'], '').then(() => true),
+  );
   await supervisor.run('ctr', ['-n', 'k8s.io', 'image', 'import', '-'], pauseImage(PAUSE_IMAGE));
   supervisor.start(kubeletCommand(settings, certificates));
   supervisor.start(proxyCommand(settings, net));
   for (const command of addonCommands(settings, certificates)) supervisor.start(command);
-  await until('the node', async () => isTrue(await api.get(`/api/v1/nodes/${settings.name}`), 'Ready'));
+  await until('the node is ready', READY_TIMEOUT_SECONDS, async () =>
+    isTrue(await api.get(`/api/v1/nodes/${settings.name}`), 'Ready'),
+  );
 }
 
 async function run(settings: Settings, supervisor: Supervisor): Promise<void> {
@@ -133,7 +120,11 @@ async function run(settings: Settings, supervisor: Supervisor): Promise<void> {
   supervisor.start(storeCommand(settings));
   supervisor.start(apiserverCommand(settings, certificates));
   const api = new KubeApi(apiserverUrl(settings), adminToken(settings));
-  await until('kube-apiserver', async () => (await api.text('/readyz')) === 'ok');
+  await until(
+    'kube-apiserver is ready',
+    READY_TIMEOUT_SECONDS,
+    async () => (await api.text('/readyz')) === 'ok',
+  );
   for (const command of controllerCommands(settings, certificates)) supervisor.start(command);
   const list = { apiVersion: 'v1', kind: 'List', items: manifests(settings) };
   await supervisor.run(
@@ -144,13 +135,14 @@ async function run(settings: Settings, supervisor: Supervisor): Promise<void> {
   if (full) await startNode(settings, supervisor, api);
   else await api.create('/api/v1/nodes', fakeNode(0));
   await until(
-    'the default service account',
+    'the default service account is ready',
+    READY_TIMEOUT_SECONDS,
     async () =>
       ((await api.get('/api/v1/namespaces/default/serviceaccounts/default')) as KubeObject).metadata.name ===
       'default',
   );
   if (full)
-    await until('the metrics API', async () =>
+    await until('the metrics API is ready', READY_TIMEOUT_SECONDS, async () =>
       isTrue(
         await api.get('/apis/apiregistration.k8s.io/v1/apiservices/v1beta1.metrics.k8s.io'),
         'Available',

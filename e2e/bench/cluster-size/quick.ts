@@ -6,10 +6,10 @@
  * Ratios depend on the machine, even among machines with the same processor. So they are not compared with
  * recorded ones, but with those of an earlier commit, which takes turns with this checkout.
  */
+import assert from 'node:assert/strict';
 import { parseArgs } from 'node:util';
-import { writeResults } from '../../results.ts';
-import type { Result } from '../../results.ts';
 import { checkOutProgram } from '../../support/checkout.ts';
+import { step } from '../../support/steps.ts';
 import { TempDir } from '../../support/temp.ts';
 import { releaseLauncher } from '../release-launcher.ts';
 import type { System } from '../round.ts';
@@ -59,18 +59,12 @@ async function measure({ members, delayMs }: (typeof CLUSTERS)[number]): Promise
 
 const listed = (ratios: readonly number[]): string => ratios.map((ratio) => ratio.toFixed(2)).join(', ');
 
-const results: Result[] = [];
 for (const cluster of CLUSTERS) {
-  const startMs = performance.now();
-  const byFigure = await measure(cluster);
-  const seconds = (performance.now() - startMs) / 1_000 / byFigure.size;
-  for (const [figure, { baseline, present }] of byFigure) {
-    const name = `${cluster.name}: ${figure}`;
-    const status = hasFallen(baseline, present) ? 'failed' : 'passed';
-    const reason = `${listed(present)} times as fast as etcd; the baseline was ${listed(baseline)}`;
-    console.log(`${status}: ${name}: ${reason}`);
-    results.push({ suite: 'bench/cluster-size', name, status, reason, seconds });
+  for (const [figure, { baseline, present }] of await measure(cluster)) {
+    await step(`${cluster.name}: ${figure}`, () => {
+      const found = `${listed(present)} times as fast as etcd; the baseline was ${listed(baseline)}`;
+      assert.ok(!hasFallen(baseline, present), found);
+      return found;
+    });
   }
 }
-writeResults(results);
-process.exitCode = results.some(({ status }) => status === 'failed') ? 1 : 0;

@@ -12,9 +12,9 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ControlPlane } from '../../kubernetes/control-plane.ts';
-import { writeResults } from '../../results.ts';
 import { edgestoreCluster } from '../../support/edgestore.ts';
 import { run } from '../../support/process.ts';
+import { check } from '../../support/steps.ts';
 import { TempDir } from '../../support/temp.ts';
 import { Ledger } from '../partitions/ledger.ts';
 import { EVERYTHING, Rpc } from '../shared/rpc.ts';
@@ -215,18 +215,7 @@ note(
     `${slowestMs.toFixed(0)} ms; ` +
     `${kubeWriter.acked} through kube-apiserver, ${kubeWriter.failed} failed; ${lost.length} lost`,
 );
-const results = [
-  { name: 'no health check fails', reasons: health.failures },
-  { name: 'no acknowledged write is lost', reasons: lost },
-  { name: 'no attack succeeds, and memory returns to what it was', reasons: problems },
-].map(({ name, reasons }, i) => ({
-  suite: 'robustness/attacks',
-  name,
-  status: reasons.length === 0 ? ('passed' as const) : ('failed' as const),
-  reason: reasons.slice(0, 5).join('; '),
-  seconds: i === 0 ? seconds() : 0,
-}));
-for (const { name, status, reason } of results) note(`${status}: ${name}${reason && `: ${reason}`}`);
 if (values.report !== undefined) writeFileSync(values.report, reportOf(runs, findings));
-writeResults(results);
-process.exitCode = results.some(({ status }) => status === 'failed') ? 1 : 0;
+await check('no health check fails', () => health.failures);
+await check('no acknowledged write is lost', () => lost);
+await check('no attack succeeds, and memory returns to what it was', () => problems);
