@@ -493,6 +493,23 @@ tests:
               runbook_url: https://edgestore.dev/docs/runbooks/LostCompareAndSwap.md
       - { alertname: LostCompareAndSwap, eval_time: 75m, exp_alerts: [] }
 
+  - name: ConflictNeedsPerson, until the objects are put right
+    interval: 1m
+    input_series:
+      - series: 'edgestore_conflicts_needing_person{namespace="ns", job="j", instance="a-0"}'
+        values: '0x5 2x10 0x10'
+    alert_rule_test:
+      - { alertname: ConflictNeedsPerson, eval_time: 6m, exp_alerts: [] }
+      - alertname: ConflictNeedsPerson
+        eval_time: 8m
+        exp_alerts:
+          - exp_labels: { severity: warning, namespace: ns, job: j, instance: a-0 }
+            exp_annotations:
+              summary: A reconnection has left objects that a person must put right.
+              description: 'ns/a-0 knows of 2. "edgestore conflicts" names each, with its cure.'
+              runbook_url: https://edgestore.dev/docs/runbooks/ConflictNeedsPerson.md
+      - { alertname: ConflictNeedsPerson, eval_time: 18m, exp_alerts: [] }
+
   - name: WatchersSlow
     interval: 1m
     input_series:

@@ -151,6 +151,16 @@ export const alerts: readonly Alert[] = [
       'is lost. Clients that use compare-and-swap, locks or elections must all use one replica.',
   },
   {
+    name: 'ConflictNeedsPerson',
+    severity: 'warning',
+    source: 'replicas',
+    for: '1m',
+    value: 'edgestore_conflicts_needing_person',
+    condition: '> 0',
+    summary: 'A reconnection has left objects that a person must put right.',
+    description: `${REPLICA} knows of {{ $value }}. "edgestore conflicts" names each, with its cure.`,
+  },
+  {
     name: 'DatabaseQuotaLowSpace',
     severity: 'warning',
     source: 'replicas',

@@ -53,7 +53,8 @@ test('edgestore conflicts shows each key in one line, also one that is not text'
   await conflicts(['--endpoint', `127.0.0.1:${port}`], {}, (printed) => (text = printed)).finally(() =>
     server.close(),
   );
-  expect(text.split('\n').map((line) => line.split(/ +/)[2])).toEqual(['KEY', 'a\\nb\\u001b[2J', '\\xff']);
+  const keys = text.split('\n').map((line) => line.split(' ')[0]);
+  expect(keys.slice(1, 4)).toEqual(['KEY', '\\xff', 'a\\nb\\u001b[2J']);
   expect(text).toContain(' c\\rd ');
 });
 
@@ -79,8 +80,8 @@ test('edgestore conflicts lists the conflicts of each replica', async () => {
   try {
     const table = await run();
     expect(table.code).toBe(0);
-    expect(table.text).toMatch(/\/a\/1 +opaque +last-writer +9@1\.0000000a +8@0\.0000000b +3 B/);
-    expect(table.text).toMatch(/before the restart +b +opaque +last-writer +- +8@0\.0000000b +deletion/);
+    expect(table.text).toMatch(/\/a\/1 +3 B +last-writer +8@0\.0000000b +2026-01-02T03:04:05Z/);
+    expect(table.text).toMatch(/b +deletion +last-writer +8@0\.0000000b +before the restart/);
     expect(table.text).toContain('4 older conflicts have been discarded');
     const json = await run('-o', 'json', '--prefix', '/a/');
     expect(JSON.parse(json.text)).toEqual([{ endpoint, dropped: 4, conflicts: [listed('/a/1')] }]);

@@ -1,23 +1,30 @@
-/** `edgestore conflicts`: the conflict logs of replicas. */
+/** `edgestore conflicts`: what concurrent writes and reconnections have done. */
 import { parseArgs } from 'node:util';
 import { printable, printableKey } from '../base/printable.ts';
 import { ConfigError } from '../config/errors.ts';
+import { manifestOf } from './conflicts/lost-object.ts';
+import { keyBytes, keyText } from './conflicts/page.ts';
+import type { ConflictPage, EndpointConflicts, Keyed } from './conflicts/page.ts';
+import { conflictsText } from './conflicts/screen.ts';
 import { helpFlag, outputFlag, usage } from './flags.ts';
-import { textTable } from './table.ts';
 import {
   adminEndpointsFlags,
   adminTokenFlag,
-  credentialsFrom,
-  endpointsFrom,
-  parseSeconds,
   requestAdmin,
-  tokenFileFrom,
+  respondingTarget,
+  targetsFrom,
 } from './target.ts';
+import type { AdminTarget } from './target.ts';
 
 const flags = {
   ...adminEndpointsFlags,
   ...adminTokenFlag,
   prefix: { type: 'string', value: 'PREFIX', default: '', help: 'Only show keys with this prefix.' },
+  all: { type: 'boolean', default: false, help: 'Also show heartbeats, status and what controllers make.' },
+  show: { type: 'string', value: 'KEY', help: 'Print the lost value of a key, for "kubectl apply -f -".' },
+  write: { type: 'string', value: 'WRITE', help: 'With --show: this write, instead of the latest.' },
+  raw: { type: 'boolean', default: false, help: 'With --show: the stored bytes, for "etcdctl put KEY".' },
+  dismiss: { type: 'string', value: 'ID,…|all', help: 'End the alarm for these entries, at all sites.' },
   ...outputFlag,
   timeout: { type: 'string', value: 'SECONDS', default: '5', help: 'Time that each replica has to respond.' },
   ...helpFlag,
@@ -27,81 +34,80 @@ export const conflictsUsage = usage(
   'edgestore conflicts [flags]',
   [
     `
-      Lists writes that lost to a concurrent write, in whole or in part, the oldest first. Each replica
-      detects conflicts for itself and keeps the latest ones in memory.`,
-    `  TIME           when the replica detected the conflict; unknown for conflicts before its last restart
-  KEY            with escapes such as \\n and \\xff; -o json has the exact bytes as keyBase64
-  RULE           why the write lost; docs/merging.md explains the rules
-  FIELD          field of the Kubernetes object; empty for the whole value
-  WINNER, LOSER  the two writes, as COUNTER@SLOT.INCARNATION of the replica that wrote them
-  LOST           size of the lost value; -o json includes the value in base64 unless it is long`,
+      Shows what needs a person after a reconnection, the edits that lost to a concurrent write, and what was
+      taken back. -o json has all entries, the oldest first.`,
+    `  KEY    with escapes such as \\n and \\xff; -o json has the exact bytes as keyBase64
+  FIELD  of the Kubernetes object; empty for the whole value
+  LOST   the value of a short field, or the size
+  RULE   why the write lost; docs/merging.md explains the rules
+  WRITE  the write that lost, as COUNTER@REPLICA`,
     'The exit code is 1 if a replica cannot be reached.',
   ],
   flags,
 );
 
-interface WriteStamp {
-  readonly lamport: number;
-  readonly log: string;
+/** Where values go that are not text. */
+interface RawOutput {
+  readonly isTTY?: boolean;
+  write(bytes: Uint8Array): unknown;
 }
 
-/** As /admin/conflicts returns it. */
-interface ConflictEntry {
-  readonly time: string | null;
-  readonly key: string;
-  /** Missing from older replicas. */
-  readonly keyBase64?: string;
-  readonly space: string;
-  readonly kind: string;
-  readonly rule: string;
-  readonly compareAndSwap?: true;
-  readonly path?: string;
-  readonly winner: WriteStamp | null;
-  readonly loser: WriteStamp;
-  readonly size: number | null;
-  readonly value: string | null;
+interface LostBody {
+  readonly value: string;
+  readonly paths: readonly string[];
+  readonly current: string | null;
 }
 
-interface ConflictPage {
-  /** Entries that the replica has discarded. */
-  readonly dropped: number;
-  readonly conflicts: readonly ConflictEntry[];
-}
-
-/** As printed by -o json. */
-interface EndpointConflicts extends Partial<ConflictPage> {
-  readonly endpoint: string;
-  readonly error?: string;
-}
-
-const stampText = (stamp: WriteStamp | null): string =>
-  stamp === null ? '-' : `${stamp.lamport}@${stamp.log}`;
-
-const keyText = ({ key, keyBase64 }: ConflictEntry): string =>
-  printableKey(keyBase64 === undefined ? Buffer.from(key) : Buffer.from(keyBase64, 'base64'));
-
-function conflictsText(replicas: readonly EndpointConflicts[]): string {
-  const rows = replicas.flatMap(({ endpoint, conflicts: entries = [] }) =>
-    entries.map((entry) => [
+async function fetchConflicts(target: AdminTarget, prefix: string): Promise<EndpointConflicts> {
+  const endpoint = target.endpoint.address;
+  const isWanted = ({ key }: Keyed): boolean => key.startsWith(prefix);
+  try {
+    const page = await requestAdmin<ConflictPage>(target, 'GET', '/admin/conflicts');
+    return {
       endpoint,
-      entry.time ?? 'before the restart',
-      entry.space === 'system' ? `(system) ${keyText(entry)}` : keyText(entry),
-      entry.kind,
-      entry.compareAndSwap === true ? `${entry.rule} (compare-and-swap)` : entry.rule,
-      entry.path ?? '',
-      stampText(entry.winner),
-      stampText(entry.loser),
-      entry.size === null ? 'deletion' : `${entry.size} B`,
-    ]),
-  );
-  const notes = replicas.flatMap(({ endpoint, error, dropped = 0 }) => [
-    ...(error === undefined ? [] : [`${endpoint}: unreachable: ${printable(error)}`]),
-    ...(dropped > 0 ? [`${endpoint}: ${dropped} older conflicts have been discarded`] : []),
-  ]);
-  return [
-    textTable(['ENDPOINT', 'TIME', 'KEY', 'KIND', 'RULE', 'FIELD', 'WINNER', 'LOSER', 'LOST'], rows),
-    ...notes,
-  ].join('\n');
+      dropped: page.dropped,
+      conflicts: page.conflicts.filter(isWanted),
+      needsPerson: page.needsPerson?.filter(isWanted),
+      takenBack: page.takenBack?.filter(isWanted),
+    };
+  } catch (error) {
+    return { endpoint, error: error instanceof Error ? error.message : String(error) };
+  }
+}
+
+/** Asks one replica after another. @throws ConfigError */
+async function fetchLost(targets: readonly AdminTarget[], key: string, write?: string): Promise<LostBody> {
+  if (write !== undefined && !/^\d+(@.*)?$/.test(write))
+    throw new ConfigError(`--write must be as in the column WRITE, not ${printable(write)}`);
+  let problem = `no lost write of ${printable(key)} is listed`;
+  for (const target of targets) {
+    const { conflicts: entries = [], error } = await fetchConflicts(target, '');
+    const entry = entries.find((each) => keyText(each) === key) ?? entries.find((each) => each.key === key);
+    problem = error ?? problem;
+    if (entry === undefined) continue;
+    const query = new URLSearchParams({ key: keyBytes(entry).toString('base64url') });
+    if (write !== undefined) query.set('write', write.split('@')[0]!);
+    const lost = await requestAdmin<LostBody>(target, 'GET', `/admin/conflicts/lost?${query}`).catch(
+      (failure: Error) => void (problem = failure.message),
+    );
+    if (lost !== undefined) return lost;
+  }
+  throw new ConfigError(problem);
+}
+
+/** @throws ConfigError */
+function printLost(lost: LostBody, raw: boolean, print: (text: string) => void, output: RawOutput): void {
+  const value = Buffer.from(lost.value, 'base64');
+  const current = lost.current === null ? null : Buffer.from(lost.current, 'base64');
+  const manifest = raw ? null : manifestOf(value, lost.paths, current);
+  if (manifest !== null) return print(JSON.stringify(manifest, null, 2));
+  if (!raw && value.toString('latin1', 0, 8) === 'k8s:enc:')
+    throw new ConfigError(
+      'the value is encrypted, and only kube-apiserver has the key. To put it back in place of the present ' +
+        'one, add --raw and pipe it into "etcdctl put KEY"',
+    );
+  if (output.isTTY === true) print(printableKey(value));
+  else output.write(value);
 }
 
 /** @returns the exit code @throws ConfigError */
@@ -109,35 +115,41 @@ export async function conflicts(
   args: readonly string[],
   environment: Readonly<Record<string, string | undefined>>,
   print: (text: string) => void,
+  output: RawOutput = process.stdout,
 ): Promise<number> {
   const { values } = parseArgs({ args: [...args], options: flags });
+  const { show, write, raw, dismiss, prefix } = values;
   if (values.help) {
     print(conflictsUsage);
     return 0;
   }
   if (values.output !== 'table' && values.output !== 'json')
     throw new ConfigError(`-o must be table or json, not ${values.output}`);
-  const timeoutMs = parseSeconds('timeout', values.timeout);
-  const credentials = credentialsFrom(values, environment);
-  const tokenFile = tokenFileFrom(values, environment);
-  const replicas = await Promise.all(
-    endpointsFrom(values, environment, credentials).map(async (endpoint): Promise<EndpointConflicts> => {
-      try {
-        const target = { endpoint, credentials, tokenFile, timeoutMs };
-        const page = await requestAdmin<ConflictPage>(target, 'GET', '/admin/conflicts');
-        return {
-          endpoint: endpoint.address,
-          dropped: page.dropped,
-          conflicts: page.conflicts.filter(({ key }) => key.startsWith(values.prefix)),
-        };
-      } catch (error) {
-        return {
-          endpoint: endpoint.address,
-          error: error instanceof Error ? error.message : String(error),
-        };
-      }
-    }),
+  if (show === undefined && (write !== undefined || raw))
+    throw new ConfigError('--write and --raw need --show');
+  if (dismiss !== undefined && (show !== undefined || prefix !== ''))
+    throw new ConfigError('--dismiss cannot be combined with --show or --prefix');
+  const targets = targetsFrom(values, environment);
+  if (show !== undefined) {
+    printLost(await fetchLost(targets, show, write), raw, print, output);
+    return 0;
+  }
+  if (dismiss !== undefined) {
+    const query = new URLSearchParams(dismiss.split(',').map((id): [string, string] => ['id', id]));
+    const target = await respondingTarget(values, environment);
+    const body = await requestAdmin<{ dismissed: string[] }>(
+      target,
+      'POST',
+      `/admin/conflicts/dismiss?${query}`,
+    );
+    print(values.output === 'json' ? JSON.stringify(body) : `Dismissed: ${body.dismissed.length}.`);
+    return 0;
+  }
+  const replicas = await Promise.all(targets.map((target) => fetchConflicts(target, prefix)));
+  print(
+    values.output === 'json'
+      ? JSON.stringify(replicas, null, 2)
+      : conflictsText(replicas, values.all, prefix !== ''),
   );
-  print(values.output === 'json' ? JSON.stringify(replicas, null, 2) : conflictsText(replicas));
   return replicas.every(({ error }) => error === undefined) ? 0 : 1;
 }

@@ -150,7 +150,7 @@ interface TargetValues extends CredentialValues, TokenValues, EndpointValues {
 }
 
 /** @throws ConfigError */
-function targetsFrom(values: TargetValues, environment: Environment): AdminTarget[] {
+export function targetsFrom(values: TargetValues, environment: Environment): AdminTarget[] {
   const credentials = credentialsFrom(values, environment);
   return endpointsFrom(values, environment, credentials).map((endpoint) => ({
     endpoint,

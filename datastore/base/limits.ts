@@ -1,5 +1,6 @@
 /** Every limit of the store. Units come last in the names; limits.test.ts checks relations between limits. */
 import { gossipLimits } from './gossip-limits.ts';
+import { reportLimits } from './report-limits.ts';
 
 export const limits = {
   // ---- etcd's limits and defaults
@@ -363,13 +364,8 @@ export const limits = {
   merge_batch: 256,
   /** How long stable siblings wait for their merge record before another member writes it, at least. */
   merge_takeover_ms: 600_000,
-  /** The conflict log: entries, total size, and the longest value that is stored with its entry. */
-  conflict_entries: 1_024,
-  conflict_bytes: 2_097_152,
-  conflict_value_bytes: 8_192,
-  /** How many kinds of objects it tells apart, and the longest name of one. The rest counts as `other`. */
-  conflict_kinds: 256,
-  conflict_kind_characters: 320,
+
+  ...reportLimits,
 
   // ---- the heal (heal/)
 

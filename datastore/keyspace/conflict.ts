@@ -1,3 +1,4 @@
+import type { MergeResult } from '../merge/heads.ts';
 import type { DecisionRule } from '../merge/resolve/decision.ts';
 import type { Key, LogRecord, RecordWrite, Stamp } from '../replica/types.ts';
 import { Space } from '../replica/types.ts';
@@ -23,6 +24,8 @@ export interface Conflict {
    * bytes: copy what you keep.
    */
   readonly value: Uint8Array | null;
+  /** The merge that has decided; absent for keys that do not merge. Do not keep it. */
+  readonly merge?: MergeResult;
   /** Both writes were conditional, so two clients believe that they have won. */
   readonly compareAndSwap?: true;
 }

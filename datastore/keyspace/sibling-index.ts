@@ -134,7 +134,8 @@ export class SiblingIndex {
     return siblings.result ?? this.merge(siblings);
   }
 
-  #reportConflicts(siblings: Siblings, { kind, decisions, value, values }: MergeResult): void {
+  #reportConflicts(siblings: Siblings, merge: MergeResult): void {
+    const { kind, decisions, value, values } = merge;
     // Members that cannot reach each other may each have written the same merge record.
     if (siblings.heads.every(({ write }, i) => write.merged === true && sameValue(values[i]!, value))) return;
     let previous: Decision | undefined;
@@ -155,6 +156,7 @@ export class SiblingIndex {
         winner: { lamport: winner.lamport, log: winner.log },
         loser: { lamport: loser.lamport, log: loser.log },
         value: lost === undefined ? siblings.valueAt(loser) : Buffer.from(lost),
+        merge,
       });
     }
   }

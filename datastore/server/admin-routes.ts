@@ -16,7 +16,9 @@
  *     POST /admin/members/evict?id=HEX   removes the log of a member, which keeps its slot; needs a majority
  *     POST /admin/members/force-remove?id=HEX[&id=…]   removes members without a majority
  *     POST /admin/raise-revision         {revision}: raises it at all replicas, so that clients list again
- *     GET  /admin/conflicts              {dropped, conflicts}, the oldest first, values in base64
+ *     GET  /admin/conflicts              {dropped, conflicts, needsPerson, takenBack}; values in base64
+ *     GET  /admin/conflicts/lost?key=BASE64URL[&write=COUNTER]   {value, paths, current} of a lost write
+ *     POST /admin/conflicts/dismiss?id=ID|all[&id=…]   {dismissed}: ends the alarm for these at all sites
  *     GET  /admin/snapshot               a backup, as a file; only with the admin token
  *     GET  /admin/connections?address=HOST:PORT[&address=…]   {connections} of clients that dialed these
  *     POST /admin/connections/shed?count=N&address=…          {closed}: asks N of these clients to reconnect
@@ -31,6 +33,7 @@ import type { Clock } from '../host/host.ts';
 import { voters } from '../membership/configuration.ts';
 import { logName } from '../replica/types.ts';
 import type { AdminAccess, AdminListener } from './admin-access.ts';
+import { conflictRoutes } from './admin-conflicts.ts';
 import { snapshotHandler } from './admin-snapshot.ts';
 import { alarmsOf, problemsOf } from './replica-parts.ts';
 import { forceRemove } from '../lifecycle/force-remove.ts';
@@ -140,7 +143,7 @@ function restrictedRoutes(parts: ReplicaParts): Map<string, HttpHandler> {
         );
       },
     ],
-    ['GET /admin/conflicts', (_request, response) => sendJson(response, 200, conflictsBody(parts))],
+    ...conflictRoutes(parts),
     [
       'POST /admin/members/evict',
       (_request, response, url) =>
@@ -260,18 +263,6 @@ function statusBody(parts: ReplicaParts): object {
     })),
   };
 }
-
-const conflictsBody = ({ store }: ReplicaParts): object => ({
-  dropped: store.conflicts.dropped,
-  conflicts: store.conflicts.entries.map(({ timeMs, key, value, ...rest }) => ({
-    time: timeMs === null ? null : new Date(timeMs).toISOString(),
-    // Nearly all keys are text. The others are exact only in keyBase64.
-    key: Buffer.from(key, 'latin1').toString('utf8'),
-    keyBase64: Buffer.from(key, 'latin1').toString('base64'),
-    ...rest,
-    value: value === null ? null : Buffer.from(value).toString('base64'),
-  })),
-});
 
 function waitMs(url: URL): number {
   const seconds = Number(url.searchParams.get('wait') ?? '0');

@@ -55,6 +55,7 @@ export function storeFigures(parts: ReplicaParts, api: ApiServer): StoreFigures 
     writtenBytes: store.written.byPrefix,
     conflicts: store.conflicts.counts,
     lostSwaps: store.conflicts.lostSwaps,
+    needingPerson: store.report.attention.count,
     connections: api.stats.connections,
     calls: api.stats.calls,
     clientMemoryBytes: api.memoryBytes,

@@ -73,8 +73,8 @@ test('the list is bounded, drops the oldest first, and keeps only the size of lo
   for (let i = 0; i < limits.conflict_entries; i++)
     log.add(conflict(`v${i}`, new Uint8Array(limits.conflict_value_bytes)));
   const kept = log.entries.reduce((sum, entry) => sum + (entry.value?.length ?? 0), 0);
-  expect(kept).toBeLessThanOrEqual(limits.conflict_bytes);
-  expect(kept).toBeGreaterThan(limits.conflict_bytes / 2);
+  expect(kept).toBeLessThanOrEqual(limits.conflict_edit_values_bytes);
+  expect(kept).toBeGreaterThan(limits.conflict_edit_values_bytes / 2);
   expect([...log.counts]).toEqual([
     { kind: 'opaque', rule: 'last-writer', count: limits.conflict_entries * 4 + 1 },
   ]);
@@ -84,8 +84,8 @@ test('entries with long keys or paths are dropped, and their memory is freed', a
   const log = new Conflicts({ wallMs: () => 0 });
   const long = 'x'.repeat(limits.conflict_bytes / 2);
   const added = Array.from({ length: 20 }, (_, i) => {
-    log.add(i < 10 ? conflict(long, null) : { ...conflict('k', null), path: long });
-    return new WeakRef(log.entries.at(-1)!);
+    log.add(i < 10 ? conflict(long + i, null) : { ...conflict('k', null), path: long + i });
+    return new WeakRef(log.entries.at(-1)!.loser);
   });
   // What a WeakRef was made for is kept until the end of the turn.
   await new Promise((resolve) => setImmediate(resolve));

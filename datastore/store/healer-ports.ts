@@ -1,6 +1,7 @@
 /** Connects the rules of the heal to the rest of the store. */
 import { whenComplete } from '../base/when-complete.ts';
 import type { HealerPorts } from '../heal/healer.ts';
+import type { HealReport } from '../heal/report.ts';
 import type { Clock } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
 import type { Keyspace } from '../keyspace/keyspace.ts';
@@ -15,11 +16,12 @@ export interface HealerNeighbours {
   readonly keyspace: Keyspace;
   readonly membership: Membership;
   readonly self: MemberInfo;
+  readonly report: HealReport;
 }
 
 /** @returns null if the store does not merge objects */
 export function healerPorts(
-  { replica, keyspace, membership, self }: HealerNeighbours,
+  { replica, keyspace, membership, self, report }: HealerNeighbours,
   { merging, awayMs = () => 0 }: StoreOptions,
   clock: Clock,
   log: Logger,
@@ -39,6 +41,6 @@ export function healerPorts(
     put(key, value, lease) {
       replica.commit([{ space: Space.client, key, value, lease }]).durable.catch(() => {});
     },
-    takenBack: () => {},
+    takenBack: (key, what) => report.takenBack({ key, what }),
   };
 }

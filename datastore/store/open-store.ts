@@ -11,7 +11,9 @@ import { firstConfiguration } from '../membership/configuration.ts';
 import { decodeSaved } from '../membership/saved-membership.ts';
 import type { SavedMembership } from '../membership/saved-membership.ts';
 import { incarnationOf, Space } from '../replica/types.ts';
+import { ConflictFile } from './conflict-file.ts';
 import { Conflicts } from './conflicts.ts';
+import { isReportKey } from './heal-report.ts';
 import { snapshotsByWorker } from './snapshots.ts';
 import { StateMachine } from './state-machine.ts';
 import type { StateMachineOptions } from './state-machine.ts';
@@ -43,6 +45,8 @@ export async function openStore(
 ): Promise<Store> {
   const onFatal = (error: unknown): void => options.onFatal?.(error);
   const conflicts = new Conflicts(host.clock);
+  const conflictFile = new ConflictFile(host, options.dataDir, conflicts, log);
+  await conflictFile.load();
   const merging = options.merging ?? null;
   const { logLayout } = options;
   const shared: StateMachineOptions = {
@@ -56,7 +60,7 @@ export async function openStore(
     onConflict(conflict) {
       // auth/facts.ts reports what users and roles have lost.
       if (conflict.space === Space.system && conflict.key.startsWith(AUTH_PREFIX)) return;
-      conflicts.add(conflict);
+      if (conflict.space !== Space.system || !isReportKey(conflict.key)) conflicts.add(conflict);
       options.onConflict?.(conflict);
     },
   });
@@ -89,6 +93,7 @@ export async function openStore(
     );
     const store = new Store({ host, options, identified, log, machine, journal, conflicts });
     await store.run();
+    conflictFile.run();
     return store;
   } catch (error) {
     machine.close();

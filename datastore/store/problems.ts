@@ -1,4 +1,5 @@
 /** What is wrong with a replica: the alarms that it has raised, and sentences that say what to do. */
+import type { HealReport } from '../heal/report.ts';
 import type { ForcedRemovals } from '../membership/forced-removals.ts';
 import type { Membership } from '../membership/membership.ts';
 import { ALL_MEMBERS } from './alarms.ts';
@@ -23,6 +24,14 @@ const LOST_SWAP_PROBLEM =
   'within the last hour, a compare-and-swap of one key succeeded at two replicas, and one write is lost. ' +
   '"edgestore conflicts" lists the keys. Clients that compare and swap must all use the same replica';
 
+/** A reconnection has left objects that only a person can put right. The store itself is sound. */
+const NEEDS_PERSON = 'needsPerson';
+
+/** It names no object, because /admin/status needs no credentials. */
+const needsPersonProblem = (count: number): string =>
+  `after a reconnection, ${count === 1 ? '1 object needs' : `${count} objects need`} a person. ` +
+  '"edgestore conflicts" says why, and what to do';
+
 export interface ProblemSources {
   readonly self: MemberInfo;
   readonly maintenance: Maintenance;
@@ -33,6 +42,7 @@ export interface ProblemSources {
   readonly membership: Membership;
   readonly deletions: KeptDeletions;
   readonly conflicts: Conflicts;
+  readonly report: HealReport;
 }
 
 /** Names of the alarms that this replica has raised. `maintenance` has etcd's alarms of all replicas. */
@@ -49,6 +59,7 @@ export function raisedAlarms(sources: ProblemSources): string[] {
   if (membership.problem !== null) own.push(NO_MAJORITY);
   if (sources.deletions.problem !== null) own.push(KEPT_DELETIONS);
   if (sources.conflicts.hasRecentLostSwap) own.push(LOST_SWAP);
+  if (sources.report.attention.count > 0) own.push(NEEDS_PERSON);
   return own;
 }
 
@@ -62,5 +73,6 @@ export function problemsOf(sources: ProblemSources): string[] {
     sources.localKeys.problem,
     sources.counter.problem,
     sources.conflicts.hasRecentLostSwap ? LOST_SWAP_PROBLEM : null,
+    sources.report.attention.count > 0 ? needsPersonProblem(sources.report.attention.count) : null,
   ].filter((text) => text !== null);
 }

@@ -22,6 +22,7 @@ import { compactKeyWrite, hasOwnCompactKey, localKeys } from './compact-key.ts';
 import type { Conflicts } from './conflicts.ts';
 import { CounterGuard } from './counter-guard.ts';
 import { healerPorts } from './healer-ports.ts';
+import { healReportOf } from './heal-report.ts';
 import { KeptDeletions } from './kept-deletions.ts';
 import { leasePorts } from './lease-ports.ts';
 import { LocalKeysSetting, notePrefixes } from './local-keys.ts';
@@ -70,6 +71,7 @@ export class Store implements Service {
   readonly deletions: KeptDeletions;
   readonly maintenance: Maintenance;
   readonly conflicts: Conflicts;
+  readonly report: ReturnType<typeof healReportOf>;
   readonly mergeTables: MergeTables;
   readonly localKeys: LocalKeysSetting;
   readonly notes: StateMachine['notes'];
@@ -106,6 +108,7 @@ export class Store implements Service {
     this.notes = notes;
     this.counter = new CounterGuard(host.clock, replica, notes);
     this.self = self;
+    this.report = healReportOf(host.clock, log, this);
     this.membership = new Membership(identified.membership, {
       clock: host.clock,
       random: host.random,
@@ -198,7 +201,8 @@ export class Store implements Service {
       if (keyspace.appliedRevision < replica.currentRevision) keyspace.sink.advanced(replica.currentRevision);
     };
     if (replica.initialised) catchUp();
-    this.conflicts.recovered();
+    this.conflicts.recovered((conflict) => this.report.conflict(conflict));
+    this.report.run();
     // Before the first commit, which may collect garbage: that appends to the log, too (protocol rule 13).
     replica.writesSuspended = replica.initialised && !this.soleMember;
     replica.start(this.#journal);
@@ -236,6 +240,7 @@ export class Store implements Service {
     this.#compaction.stop();
     this.#mergeRecords.stop();
     this.#healer?.stop();
+    this.report.stop();
     this.floor.stop();
     this.counter.stop();
     this.membership.stop();
@@ -246,6 +251,7 @@ export class Store implements Service {
       await this.replica.stop();
     } finally {
       this.#machine.close();
+      await this.conflicts.file?.stop();
       await this.#journal.close();
     }
   }

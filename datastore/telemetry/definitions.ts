@@ -226,6 +226,10 @@ export const metricDefinitions = {
     ],
     etcd_network_peer_sent_bytes_total: ['counter', 'Bytes sent to the peer.', ['To']],
     etcd_network_peer_received_bytes_total: ['counter', 'Bytes received from the peer.', ['From']],
+    edgestore_conflicts_needing_person: [
+      'gauge',
+      'Objects that a person must put right after a reconnection.',
+    ],
     edgestore_lost_compare_and_swaps_total: [
       'counter',
       'Conditional writes of a plain key that lost to a concurrent one, although both had succeeded.',

@@ -24,6 +24,7 @@ export interface StoreFigures {
   /** Writes that lost to a concurrent write. */
   readonly conflicts: Iterable<{ readonly kind: string; readonly rule: string; readonly count: number }>;
   readonly lostSwaps: number;
+  readonly needingPerson: number;
   readonly connections: number;
   readonly calls: number;
   readonly clientMemoryBytes: number;
@@ -59,6 +60,7 @@ const storeMetricValues: Partial<Record<MetricName, (figures: StoreFigures) => n
   edgestore_drain_state: ({ drainState }) => drainState,
   edgestore_merge_pending_keys: ({ mergePending }) => mergePending,
   edgestore_lost_compare_and_swaps_total: ({ lostSwaps }) => lostSwaps,
+  edgestore_conflicts_needing_person: ({ needingPerson }) => needingPerson,
   edgestore_kept_deletions_ratio: ({ keptDeletionsRatio }) => keptDeletionsRatio,
   etcd_server_has_leader: ({ serving }) => (serving ? 1 : 0),
 };

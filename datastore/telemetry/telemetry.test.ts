@@ -43,6 +43,7 @@ const figures = {
   drainState: 0,
   mergePending: 0,
   lostSwaps: 0,
+  needingPerson: 0,
   keptDeletionsRatio: 0.25,
 };
 const peer = {

@@ -44,6 +44,7 @@ something was lost.
 | rule | what happened |
 |---|---|
 ${[...decisions, ...byValue].join('\n')}
+| \`namespace\` | The object was written into a namespace that another site had deleted. |
 | \`unseen\` | Only a quarantined data directory holds the write, and it was not salvaged. |
 | \`disconnected\` | Users or roles were changed at a replica that was not connected. Nothing was lost. |
 

@@ -83,6 +83,15 @@ groups:
           summary: Two clients have both won the same compare-and-swap.
           description: '{{ if $labels.namespace }}{{ $labels.namespace }}/{{ end }}{{ $labels.instance }} has seen two conditional writes on one version of a key that both succeeded. One of them is lost. Clients that use compare-and-swap, locks or elections must all use one replica.'
           runbook_url: https://edgestore.dev/docs/runbooks/LostCompareAndSwap.md
+      - alert: ConflictNeedsPerson
+        expr: edgestore_conflicts_needing_person > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: A reconnection has left objects that a person must put right.
+          description: '{{ if $labels.namespace }}{{ $labels.namespace }}/{{ end }}{{ $labels.instance }} knows of {{ $value }}. "edgestore conflicts" names each, with its cure.'
+          runbook_url: https://edgestore.dev/docs/runbooks/ConflictNeedsPerson.md
       - alert: DatabaseQuotaLowSpace
         expr: (etcd_mvcc_db_total_size_in_use_in_bytes and on (namespace, job, instance) edgestore_replica_info) / ((etcd_server_quota_backend_bytes and on (namespace, job, instance) edgestore_replica_info) > 0) > 0.8
         for: 10m

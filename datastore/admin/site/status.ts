@@ -202,6 +202,10 @@ async function survey(
   return { replica, planes: new Map(planes), problems };
 }
 
+/** The alarm `needsPerson` and its sentence. They do not change which machine may die. */
+const isAboutObjects = (problem: string): boolean =>
+  problem === 'Alarm: needsPerson' || problem.startsWith('after a reconnection, ');
+
 /** @returns whether exactly one machine runs the controller */
 function printStatefulSets(
   site: SiteSettings,
@@ -273,10 +277,11 @@ export async function siteStatus(
   });
   print(`\n${textTable(['NAME', 'ADDRESS', 'REPLICA', 'CONTROL PLANE', 'MAY DIE'], rows)}\n`);
   for (const problem of problems) print(printable(problem));
-  const isSafe = members.length > 1 && reasons.every((reason) => reason === null) && problems.length === 0;
+  const isSafe =
+    members.length > 1 && reasons.every((reason) => reason === null) && problems.every(isAboutObjects);
   print(isSafe ? 'Any one machine may die now.' : UNSAFE);
   if (isSafe)
     print('Not checked: your workloads, and warnings that other machines show only in their own status.');
   const hasOneController = site.layout === 'k3s' || printStatefulSets(site, planes, print);
-  return isSafe && hasOneController && !isLate ? 0 : 1;
+  return isSafe && problems.length === 0 && hasOneController && !isLate ? 0 : 1;
 }

@@ -62,6 +62,7 @@ export const admin: Parser = {
         self: { id: 1n },
         cluster: { evict: obey, forceRemove: obey, remove: obey },
         membership: { configuration },
+        report: { attention: { findings: [] } },
         get conflicts() {
           obeyed++;
           return { dropped: 0, entries: [] };

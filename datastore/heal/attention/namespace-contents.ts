@@ -1,0 +1,87 @@
+/** Finds the objects that the site which deleted a namespace did not know. */
+import { limits } from '../../base/limits.ts';
+import { isMadeByController } from '../../keyspace/conflict-category.ts';
+import type { KeyEntry } from '../../keyspace/key-entry.ts';
+import type { Keyspace } from '../../keyspace/keyspace.ts';
+import { encodedHead, supersedes } from '../../keyspace/siblings.ts';
+import { decode } from '../../merge/codec/codec.ts';
+import { creationOfHead } from '../../merge/heads.ts';
+import { inContext } from '../../replica/types.ts';
+import type { Key, LogRecord } from '../../replica/types.ts';
+import { isEncrypted, namespaceOf, walkFolder } from './objects.ts';
+
+export interface Content {
+  readonly key: Key;
+  /** See `identityOf`. */
+  readonly identity: string;
+  /** Objects that controllers have made are not worth an alarm. */
+  readonly isListed: boolean;
+}
+
+/** Tells an object from a later one of its name: the uid or, if it is encrypted, its latest write. */
+export function identityOf({ live, record }: KeyEntry): string | null {
+  if (live === null || record === null) return null;
+  return decode(live.value)?.uid ?? `${record.lamport}@${record.log}`;
+}
+
+/** Whether the author of a record knew the object that a key has now. */
+export const knewObject = (record: LogRecord, entry: KeyEntry): boolean =>
+  entry.record === null ||
+  inContext(record.context(), creationOfHead(encodedHead(entry.record, entry.write!)));
+
+/** The first level below a folder. */
+function subfolders({ state }: Keyspace, folder: Key): Key[] {
+  const found: Key[] = [];
+  for (let start = folder, count = -1; count < found.length;) {
+    count = found.length;
+    state.index.walk(start, `${folder.slice(0, -1)}0`, ({ key }) => {
+      const end = key.indexOf('/', folder.length);
+      if (end < 0) return false;
+      found.push(key.slice(0, end + 1));
+      start = `${key.slice(0, end)}0`;
+      return true;
+    });
+  }
+  return found;
+}
+
+/**
+ * The folders of the resources of one cluster: `pods/`, `services/specs/`, `example.com/widgets/`. Events
+ * expire by themselves.
+ */
+const resourceFolders = (keyspace: Keyspace, root: Key): Key[] =>
+  subfolders(keyspace, root).flatMap((folder) => {
+    const name = folder.slice(root.length, -1);
+    if (name === 'events') return [];
+    return name === 'services' || name.includes('.') ? subfolders(keyspace, folder) : [folder];
+  });
+
+/**
+ * @param isGone whether the record removes the namespace, and does not only request that. Then the objects
+ *   that its author knew have been deleted, and one that is still here was kept by a concurrent change
+ */
+export function unseenContents(
+  keyspace: Keyspace,
+  { root, namespace }: { readonly root: Key; readonly namespace: string },
+  deletion: LogRecord,
+  isGone: boolean,
+): Content[] {
+  const [listed, others]: [Content[], Content[]] = [[], []];
+  let left: number = limits.report_decoded_objects;
+  for (const resource of resourceFolders(keyspace, root)) {
+    const folder = `${resource}${namespace}/`;
+    walkFolder(keyspace, folder, (entry, value) => {
+      const { key, record } = entry;
+      // An object whose author knew the deletion is in a new namespace that has not arrived yet.
+      if (record === null || supersedes(deletion, record) || supersedes(record, deletion)) return false;
+      if (key.includes('/', folder.length) || (!isGone && knewObject(deletion, entry))) return false;
+      const object = decode(value);
+      if (object === null ? !isEncrypted(value) : namespaceOf(object) !== namespace) return false;
+      const isListed = !isMadeByController(key, object) || resource.endsWith('/persistentvolumeclaims/');
+      (isListed ? listed : others).push({ key, identity: object?.uid ?? identityOf(entry)!, isListed });
+      return --left <= 0;
+    });
+    left = Math.max(left, 1);
+  }
+  return [...listed, ...others].slice(0, limits.report_namespace_objects);
+}

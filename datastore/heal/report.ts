@@ -1,0 +1,52 @@
+/**
+ * What an administrator must know after a reconnection, besides the writes that lost: which changes were
+ * taken back, and what needs a person. Both are in the system space, so every site shows the same.
+ */
+import type { Service } from '../base/service.ts';
+import type { Conflict } from '../keyspace/conflict.ts';
+import type { Key } from '../replica/types.ts';
+import { Attention } from './attention/attention.ts';
+import type { ReportPorts } from './attention/types.ts';
+import { TakenBack } from './taken-back.ts';
+
+export class HealReport implements Service {
+  readonly attention: Attention;
+  readonly changes: TakenBack;
+
+  /** The journal must have been replayed: what it repeats has been reported before. */
+  constructor(ports: ReportPorts) {
+    this.attention = new Attention(ports);
+    this.changes = new TakenBack(ports);
+  }
+
+  run(): void {
+    this.attention.run();
+  }
+
+  stop(): void {
+    this.attention.stop();
+    this.changes.stop();
+  }
+
+  /**
+   * Notes that this replica has undone a change that another made while they were disconnected. Like the
+   * methods below it writes later, so it may be called while a record is applied.
+   * @param change `what` is a noun, such as "the request to delete". The list is grouped by it
+   */
+  takenBack(change: { readonly key: Key; readonly what: string }): void {
+    this.changes.add(change.key, change.what);
+  }
+
+  /**
+   * Raises the alarm until the key is deleted or a person dismisses it.
+   * @param matter `what` is a sentence. Lines of `cure` that begin with "$ " are commands
+   */
+  needsPerson(matter: { readonly key: Key; readonly what: string; readonly cure: readonly string[] }): void {
+    const { key, what, cure } = matter;
+    this.attention.raise({ type: 'stated', key, cause: what, details: { what, cure } });
+  }
+
+  conflict(conflict: Conflict): void {
+    this.attention.conflict(conflict);
+  }
+}

@@ -1,0 +1,69 @@
+/**
+ * The changes that replicas have taken back. Each replica keeps its latest ones as JSON in one system key,
+ * `taken-back/<slot>`, which it writes at most once a second: a reconnection can take back thousands.
+ */
+import { limits } from '../base/limits.ts';
+import type { Timer } from '../host/host.ts';
+import { Space } from '../replica/types.ts';
+import type { Key } from '../replica/types.ts';
+import type { ReportPorts } from './attention/types.ts';
+
+export interface TakenBackChange {
+  readonly key: Key;
+  readonly what: string;
+  /** In ms since the epoch. */
+  readonly timeMs: number;
+}
+
+export const TAKEN_BACK_PREFIX = 'taken-back/';
+
+export class TakenBack {
+  readonly #ports: ReportPorts;
+  readonly #unwritten = new Map<string, TakenBackChange>();
+  #timer: Timer | null = null;
+  #stopped = false;
+
+  constructor(ports: ReportPorts) {
+    this.#ports = ports;
+  }
+
+  add(key: Key, what: string): void {
+    if (this.#stopped) return;
+    keepLatest(this.#unwritten, { key, what, timeMs: this.#ports.clock.wallMs() });
+    this.#schedule();
+  }
+
+  /** What the replica in a slot has taken back, the oldest first. */
+  of(slot: number): TakenBackChange[] {
+    const value = this.#ports.keyspace.system.get(TAKEN_BACK_PREFIX + slot);
+    const written = value === null ? [] : (JSON.parse(Buffer.from(value).toString()) as TakenBackChange[]);
+    const sinceMs = this.#ports.clock.wallMs() - limits.conflict_age_ms;
+    const latest = new Map<string, TakenBackChange>();
+    for (const change of written) if (change.timeMs > sinceMs) keepLatest(latest, change);
+    if (slot === this.#ports.slot) for (const change of this.#unwritten.values()) keepLatest(latest, change);
+    return [...latest.values()];
+  }
+
+  stop(): void {
+    this.#stopped = true;
+    this.#timer?.cancel();
+  }
+
+  #schedule(): void {
+    this.#timer ??= this.#ports.clock.after(limits.report_look_ms, () => {
+      this.#timer = null;
+      if (!this.#ports.mayWrite()) return this.#schedule();
+      const { slot } = this.#ports;
+      const value = Buffer.from(JSON.stringify(this.of(slot)));
+      this.#unwritten.clear();
+      this.#ports.commit([{ space: Space.system, key: TAKEN_BACK_PREFIX + slot, value, lease: 0n }]);
+    });
+  }
+}
+
+function keepLatest(changes: Map<string, TakenBackChange>, change: TakenBackChange): void {
+  const name = `${change.what}\0${change.key}`;
+  changes.delete(name);
+  changes.set(name, change);
+  if (changes.size > limits.report_taken_back) changes.delete(changes.keys().next().value!);
+}

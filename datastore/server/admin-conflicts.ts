@@ -1,0 +1,83 @@
+/** The part of the admin API behind `edgestore conflicts`. admin-routes.ts lists the requests. */
+import { sendJson } from '../api/http/types.ts';
+import type { HttpHandler } from '../api/http/types.ts';
+import type { Key } from '../replica/types.ts';
+import { systemCommitter } from '../store/committer.ts';
+import type { ReplicaParts } from './replica-parts.ts';
+
+const base64 = (value: Uint8Array | null | undefined): string | null =>
+  value == null ? null : Buffer.from(value).toString('base64');
+
+/** Nearly all keys are text. The others are exact only in keyBase64. */
+const keyAndTime = (key: Key, timeMs: number | null): object => ({
+  time: timeMs === null ? null : new Date(timeMs).toISOString(),
+  key: Buffer.from(key, 'latin1').toString('utf8'),
+  keyBase64: Buffer.from(key, 'latin1').toString('base64'),
+});
+
+function listBody({ store }: ReplicaParts): object {
+  const { conflicts, report, membership } = store;
+  const { members } = membership.configuration;
+  const names = new Map(members.map(({ slot, name }) => [slot, name]));
+  return {
+    dropped: conflicts.dropped,
+    conflicts: conflicts.entries.map(({ timeMs, key, value, ...rest }) => ({
+      ...keyAndTime(key, timeMs),
+      ...rest,
+      writtenAt: names.get(parseInt(rest.loser.log, 10)),
+      value: base64(value),
+    })),
+    needsPerson: report.attention.findings.map(({ timeMs, key, ...rest }) => ({
+      ...keyAndTime(key, timeMs),
+      ...rest,
+    })),
+    takenBack: members.flatMap(({ slot, name }) =>
+      report.changes
+        .of(slot)
+        .map(({ timeMs, key, what }) => ({ ...keyAndTime(key, timeMs), what, by: name })),
+    ),
+  };
+}
+
+const lostHandler =
+  ({ store }: ReplicaParts): HttpHandler =>
+  (_request, response, { searchParams }) => {
+    const key = Buffer.from(searchParams.get('key') ?? '', 'base64url').toString('latin1');
+    const write = searchParams.get('write');
+    const lost = store.conflicts.lostVersion(key, write === null ? undefined : Number(write));
+    if (lost === null) return sendJson(response, 404, { error: 'no such lost write is listed' });
+    if (lost.value === null)
+      return sendJson(response, 404, {
+        error: lost.isDeletion ? 'the lost write was a deletion' : 'the lost value is no longer kept',
+      });
+    const current = base64(store.keyspace.get(key)?.value);
+    sendJson(response, 200, { value: base64(lost.value), paths: lost.paths, current });
+  };
+
+const dismissHandler =
+  ({ store, serving }: ReplicaParts): HttpHandler =>
+  (_request, response, { searchParams }) => {
+    const asked = searchParams.getAll('id');
+    const { attention } = store.report;
+    const open = attention.findings.map(({ id }) => id);
+    const unknown = asked.find((id) => id !== 'all' && !open.includes(id));
+    if (asked.length === 0) return sendJson(response, 400, { error: 'id must be that of an entry, or all' });
+    if (unknown !== undefined)
+      return sendJson(response, 404, { error: `nothing with the id ${unknown} needs a person` });
+    // It is a write, which a replica must not make while it joins, is verified or is drained.
+    if (serving.reason !== null)
+      return sendJson(response, 409, { error: `the replica does not serve: ${serving.reason}` });
+    const dismissed = open.filter((id) => asked.includes('all') || asked.includes(id));
+    const commit = systemCommitter(store.replica);
+    Promise.all(attention.dismissal(dismissed).map((write) => commit([write]))).then(
+      () => sendJson(response, 200, { dismissed }),
+      (error: Error) => sendJson(response, 409, { error: error.message }),
+    );
+  };
+
+export const conflictRoutes = (parts: ReplicaParts): Map<string, HttpHandler> =>
+  new Map<string, HttpHandler>([
+    ['GET /admin/conflicts', (_request, response) => sendJson(response, 200, listBody(parts))],
+    ['GET /admin/conflicts/lost', lostHandler(parts)],
+    ['POST /admin/conflicts/dismiss', dismissHandler(parts)],
+  ]);

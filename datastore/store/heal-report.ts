@@ -1,0 +1,39 @@
+/** Connects the report on reconnections to a store. */
+import { ATTENTION_PREFIX } from '../heal/attention/attention.ts';
+import { HealReport } from '../heal/report.ts';
+import { TAKEN_BACK_PREFIX } from '../heal/taken-back.ts';
+import type { Clock } from '../host/host.ts';
+import type { Logger } from '../host/log.ts';
+import type { Keyspace } from '../keyspace/keyspace.ts';
+import { clockBetweenChanges } from '../lease/between-changes.ts';
+import type { Replica } from '../replica/replica.ts';
+import type { Key } from '../replica/types.ts';
+import type { Conflicts } from './conflicts.ts';
+import type { MemberInfo } from './members.ts';
+
+export interface HealReportParts {
+  readonly replica: Replica;
+  readonly keyspace: Keyspace;
+  readonly conflicts: Conflicts;
+  readonly self: MemberInfo;
+  readonly readiness: 'empty' | 'ready';
+}
+
+/** Whether a system key belongs to the report. Several sites may write the same, and nothing is lost. */
+export const isReportKey = (key: Key): boolean =>
+  key.startsWith(ATTENTION_PREFIX) || key.startsWith(TAKEN_BACK_PREFIX);
+
+export function healReportOf(clock: Clock, log: Logger, store: HealReportParts): HealReport {
+  const { replica, keyspace, conflicts, self } = store;
+  return new HealReport({
+    clock: clockBetweenChanges(clock, () => replica.sync.pendingBatch()),
+    log,
+    keyspace,
+    slot: self.slot,
+    ownLog: () => replica.log,
+    mayWrite: () => replica.writable && !replica.writesSuspended && store.readiness === 'ready',
+    commit: (writes) => void replica.commit(writes).durable.catch(() => {}),
+    isStable: (stamp) => replica.stability.isStable(stamp),
+    keepEnded: (key, value, written) => conflicts.addEnded(key, value, written),
+  });
+}
