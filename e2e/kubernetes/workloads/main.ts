@@ -5,6 +5,7 @@
  *   node e2e/kubernetes/workloads/main.ts     all fixed schedules
  *     --case scale-down,2,3                   only these; --list shows names and numbers
  *     --count 30 --seed 1                     random schedules instead, from this seed or a random one
+ *     --together                              those with the same fault share it, which is faster
  *     --checkout DIR                          the replicas are those of another checkout
  *     --real-kubelets                         as root, for the first three cases
  *
@@ -18,7 +19,7 @@ import { TempDir } from '../../support/temp.ts';
 import { CASES } from './cases/all.ts';
 import { clock } from './history.ts';
 import { pathOf } from './objects.ts';
-import { randomSchedule } from './random.ts';
+import { FAULTS, randomSchedule } from './random.ts';
 import { realKubelets } from './real-kubelets.ts';
 import { play, type Outcome, type Schedule } from './scene.ts';
 import { Sites, simulatedKubelets } from './sites.ts';
@@ -29,6 +30,7 @@ const { values: flags } = parseArgs({
     list: { type: 'boolean' },
     seed: { type: 'string' },
     count: { type: 'string' },
+    together: { type: 'boolean' },
     checkout: { type: 'string' },
     'real-kubelets': { type: 'boolean' },
   },
@@ -59,7 +61,9 @@ function randomRounds(): Schedule[][] {
   if (!/^\d{1,9}$/.test(seed)) throw new Error(`--seed must be a number of at most 9 digits, not '${seed}'`);
   if (!/^[1-9]\d*$/.test(count)) throw new Error(`--count must be a positive number, not '${count}'`);
   console.log(`--seed ${seed} --count ${count}`);
-  return Array.from({ length: Number(count) }, (_, i) => [randomSchedule(Number(seed) + i)]);
+  const seeds = Array.from({ length: Number(count) }, (_, i) => Number(seed) + i);
+  const rounds = Map.groupBy(seeds, (one) => (flags.together ? one % FAULTS.length : one));
+  return [...rounds.values()].map((round) => round.map(randomSchedule));
 }
 
 /** Otherwise each random schedule would be slower than the one before. */

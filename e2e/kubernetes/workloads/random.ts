@@ -9,21 +9,24 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { SimRandom } from '../../../datastore/testing/sim-random.ts';
-import { NODES, SITES, otherSite, pathOf, type SiteName } from './objects.ts';
+import { SITES, nodesOf, otherSite, pathOf, type SiteName } from './objects.ts';
 import type { Scene, Schedule } from './scene.ts';
 import { Workload, createCronJob, createJob, deployIntoDoomed, useClaim } from './workloads.ts';
 
-const FAULTS = [
-  'a cut',
-  'a cut',
-  'a cut',
-  'a cut that comes twice',
-  'a cut that nobody has time to notice',
-  'a cut in which a node dies',
-  'a cut that ends with a power failure',
-  'a machine that dies',
+/** The last digit of a seed chooses the fault, and the site that it hits. */
+export const FAULTS = [
+  ['a cut', 'a'],
+  ['a cut', 'b'],
+  ['a cut that comes twice', 'a'],
+  ['a cut that nobody has time to notice', 'a'],
+  ['a cut in which a node dies', 'a'],
+  ['a cut in which a node dies', 'b'],
+  ['a cut that ends with a power failure', 'a'],
+  ['a cut that ends with a power failure', 'b'],
+  ['a machine that dies', 'a'],
+  ['a machine that dies', 'b'],
 ] as const;
-type Fault = (typeof FAULTS)[number];
+type Fault = (typeof FAULTS)[number][0];
 
 /** Something that a person does at a site. */
 type Action = (site: SiteName) => Promise<void>;
@@ -75,7 +78,7 @@ async function startJobs(scene: Scene, random: SimRandom): Promise<void> {
   }
 }
 
-async function runRandom(scene: Scene, random: SimRandom, fault: Fault): Promise<void> {
+async function runRandom(scene: Scene, random: SimRandom, fault: Fault, hit: SiteName): Promise<void> {
   const { sites } = scene;
   const doomed = random.chance(0.3) ? await scene.scratch('doomed') : undefined;
   const changes = await createWorkloads(scene, random);
@@ -83,16 +86,17 @@ async function runRandom(scene: Scene, random: SimRandom, fault: Fault): Promise
     for (const action of changes)
       for (const site of where) if (random.chance(probability)) await action(site);
   };
-  const first = random.pick(SITES);
+  const first = fault === 'a machine that dies' ? otherSite(hit) : random.pick(SITES);
   const both = [first, otherSite(first)];
   await scene.cut(() => startJobs(scene, random));
-  if (fault === 'a machine that dies') await sites.killMachine(otherSite(first));
+  if (fault === 'a machine that dies') await scene.together('death', () => sites.killMachine(hit));
   await change([first], fault === 'a cut that nobody has time to notice' ? 0.7 : 0.2);
   if (fault === 'a cut that nobody has time to notice') {
     await sleep(random.below(4_000));
     return scene.heal();
   }
-  if (fault === 'a cut in which a node dies') sites.killNode(random.pick(NODES));
+  if (fault === 'a cut in which a node dies')
+    await scene.together('death', () => sites.killNode(nodesOf(hit)[0]!));
   await sites.untilLost();
   const living = fault === 'a machine that dies' ? [first] : both;
   await change(living, 0.6);
@@ -106,11 +110,15 @@ async function runRandom(scene: Scene, random: SimRandom, fault: Fault): Promise
     }
   }
   await sleep(1_000 + random.below(3_000));
-  if (fault === 'a cut that ends with a power failure') await sites.killMachine(random.pick(SITES));
+  if (fault === 'a cut that ends with a power failure')
+    await scene.together('death', () => sites.killMachine(hit));
   if (fault === 'a cut that comes twice') {
-    await sites.restore();
-    await scene.reachGoals();
-    sites.cut();
+    await scene.together('first heal', () => sites.restore());
+    await scene.settle();
+    await scene.together('second cut', async () => {
+      await sites.exchange();
+      sites.cut();
+    });
     await sites.untilLost();
     await change(both, 0.4);
     await sleep(random.below(2_000));
@@ -119,7 +127,10 @@ async function runRandom(scene: Scene, random: SimRandom, fault: Fault): Promise
 }
 
 export function randomSchedule(seed: number): Schedule {
-  const random = new SimRandom(seed);
-  const fault = random.pick(FAULTS);
-  return { name: `seed-${seed}`, description: fault, run: (scene) => runRandom(scene, random, fault) };
+  const [fault, hit] = FAULTS[seed % FAULTS.length]!;
+  return {
+    name: `seed-${seed}`,
+    description: fault.includes('die') || fault.includes('failure') ? `${fault} at ${hit}` : fault,
+    run: (scene) => runRandom(scene, new SimRandom(seed), fault, hit),
+  };
 }

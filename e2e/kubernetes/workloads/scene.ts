@@ -6,6 +6,7 @@ import { Checks, type Violation } from './checks.ts';
 import type { Container } from './containers.ts';
 import { clock } from './history.ts';
 import { SITES, pathOf, type Item, type Kind, type SiteName } from './objects.ts';
+import { Round } from './round.ts';
 import type { Sites } from './sites.ts';
 import type { Change } from './view.ts';
 
@@ -25,31 +26,6 @@ export interface Schedule {
 /** A state that the workloads must come to. It returns what is still wrong, or undefined. */
 export type Goal = () => string | undefined;
 
-/** Lets schedules wait for each other. One that has ended is not waited for. */
-class Barrier {
-  private readonly missing: Set<string>;
-  private readonly everybody = Promise.withResolvers<void>();
-  private done: Promise<void> | undefined;
-
-  constructor(names: readonly string[]) {
-    this.missing = new Set(names);
-  }
-
-  leave(name: string): void {
-    this.missing.delete(name);
-    if (this.missing.size === 0) this.everybody.resolve();
-  }
-
-  /** `action` runs once, when all have arrived. */
-  arrive(name: string, action: () => Promise<void>): Promise<void> {
-    this.done ??= this.everybody.promise.then(action);
-    this.leave(name);
-    return this.done;
-  }
-}
-
-type Barriers = Readonly<Record<'prepared' | 'cut' | 'heal', Barrier>>;
-
 export class Scene {
   readonly sites: Sites;
   readonly namespace: string;
@@ -58,14 +34,14 @@ export class Scene {
   readonly goals = new Map<string, Goal>();
   /** Measurements, which are printed with the result. */
   readonly remarks: string[] = [];
-  private readonly barriers: Barriers;
+  private readonly round: Round;
   private readonly listeners: ((change: Change) => void)[] = [];
   private lastEventMs = 0;
 
-  constructor(sites: Sites, namespace: string, barriers: Barriers) {
+  constructor(sites: Sites, namespace: string, round: Round) {
     this.sites = sites;
     this.namespace = namespace;
-    this.barriers = barriers;
+    this.round = round;
     this.checks = new Checks(namespace, sites);
   }
 
@@ -94,12 +70,17 @@ export class Scene {
     this.listeners.push(listener);
   }
 
+  /** Does something that affects all schedules of the round, once, when all have come to `point`. */
+  together(point: string, action: () => void | Promise<void>): Promise<void> {
+    return this.round.meet(this.namespace, point, action);
+  }
+
   /** Waits for the goals, and cuts the link when all schedules are ready. `lastly` runs just before that. */
   async cut(lastly?: () => Promise<void>): Promise<void> {
     await this.reachGoals();
-    await this.barriers.prepared.arrive(this.namespace, async () => undefined);
+    await this.together('prepared', () => undefined);
     await lastly?.();
-    await this.barriers.cut.arrive(this.namespace, async () => {
+    await this.together('cut', async () => {
       await this.sites.exchange();
       this.sites.cut();
     });
@@ -113,7 +94,7 @@ export class Scene {
 
   /** Mends the link when all schedules are ready, starts what has died, and lets the workloads settle. */
   async heal(): Promise<void> {
-    await this.barriers.heal.arrive(this.namespace, async () => {
+    await this.together('heal', async () => {
       await this.sites.restore();
       await this.sites.untilOneLeads();
     });
@@ -235,7 +216,7 @@ export class Scene {
 
   /** A scene for a further namespace, which is there to be deleted. No check applies to it. */
   async scratch(suffix: string): Promise<Scene> {
-    const scene = new Scene(this.sites, `${this.namespace}-${suffix}`, this.barriers);
+    const scene = new Scene(this.sites, `${this.namespace}-${suffix}`, this.round);
     await this.createNamespace(scene.namespace);
     return scene;
   }
@@ -250,12 +231,11 @@ export interface Outcome {
 
 /** Runs schedules side by side. They share the cut and the reconnection. */
 export async function play(sites: Sites, schedules: readonly Schedule[]): Promise<Outcome[]> {
-  const names = schedules.map(({ name }) => name);
-  const barriers = { prepared: new Barrier(names), cut: new Barrier(names), heal: new Barrier(names) };
+  const round = new Round(schedules.map(({ name }) => name));
   const fromMs = performance.now();
   return Promise.all(
     schedules.map(async (schedule) => {
-      const scene = new Scene(sites, schedule.name, barriers);
+      const scene = new Scene(sites, schedule.name, round);
       const stop = scene.observe();
       try {
         await scene.createNamespace(schedule.name);
@@ -264,7 +244,7 @@ export async function play(sites: Sites, schedules: readonly Schedule[]): Promis
         scene.checks.report('the schedule broke off', [''], String(error));
       }
       stop();
-      for (const barrier of Object.values(barriers)) barrier.leave(schedule.name);
+      round.leave(schedule.name);
       const explain = ({ check, text, names, atMs }: Violation): Outcome['problems'][number] => ({
         summary: `${check}: ${text} (at ${clock(atMs)})`,
         history: sites.history.around(atMs, fromMs, schedule.name, names),
