@@ -1,3 +1,5 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
 import { Checks, COMPLETIONS, Floor } from './checks.ts';
 import { Containers } from './containers.ts';
 import type { Item, Kind } from './objects.ts';
@@ -31,9 +33,9 @@ test('pods may end down to the lower wish of the two sites, less the strategy an
   floor.ask('a', 4);
   floor.unavailable = 1;
   for (const ending of ['lost', 'stopped', 'stopped'] as const) containers.end(running.pop()!, ending);
-  expect(found()).toEqual([]);
+  assert.deepEqual(found(), []);
   containers.end(running.pop()!, 'stopped');
-  expect(found()).toEqual(['too few pods']);
+  assert.deepEqual(found(), ['too few pods']);
 });
 
 test('a higher number of pods is demanded once both sites have reached it', () => {
@@ -41,24 +43,25 @@ test('a higher number of pods is demanded once both sites have reached it', () =
   for (const site of ['a', 'b'] as const) floor.ask(site, 6);
   floor.reached('a', 6);
   floor.reached('b', 2);
-  expect(floor.pods).toBe(2);
+  assert.deepEqual(floor.pods, 2);
   floor.reached('b', 6);
-  expect(floor.pods).toBe(6);
+  assert.deepEqual(floor.pods, 6);
 });
 
-test.each([
+for (const [when, version, expected] of [
   ['before', 3, []],
   ['after', 5, ['an endpoint vanishes']],
-])('a pod is deleted %s its endpoint goes, and its watch is the slower one', (_, version, expected) => {
-  const { containers, show, found } = setUp();
-  const container = containers.start(pod('web-1'));
-  const addresses = [{ nodeName: 'node-b-0', targetRef: { name: 'web-1', uid: 'web-1' } }];
-  show('Endpoints', item('web', 2, { subsets: [{ addresses }] }));
-  show('Endpoints', item('web', 4));
-  show('Pod', item('web-1', version, {}, { deletionTimestamp: 'now' }));
-  container.endedMs = performance.now() + 1_000;
-  expect(found()).toEqual(expected);
-});
+] as const)
+  test(`a pod is deleted ${when} its endpoint goes, and its watch is the slower one`, () => {
+    const { containers, show, found } = setUp();
+    const container = containers.start(pod('web-1'));
+    const addresses = [{ nodeName: 'node-b-0', targetRef: { name: 'web-1', uid: 'web-1' } }];
+    show('Endpoints', item('web', 2, { subsets: [{ addresses }] }));
+    show('Endpoints', item('web', 4));
+    show('Pod', item('web-1', version, {}, { deletionTimestamp: 'now' }));
+    container.endedMs = performance.now() + 1_000;
+    assert.deepEqual(found(), expected);
+  });
 
 test('a pinned Job may run again only what a dead node has lost', () => {
   const { containers, found } = setUp();
@@ -66,9 +69,9 @@ test('a pinned Job may run again only what a dead node has lost', () => {
   const start = (name: string) => containers.start(pod(name, { nodeSelector: { cell: 'b' } }, metadata));
   containers.end(start('first'), 'lost');
   containers.end(start('second'), 'completed');
-  expect(found()).toEqual([]);
+  assert.deepEqual(found(), []);
   start('third');
-  expect(found()).toEqual(['a Job runs twice']);
+  assert.deepEqual(found(), ['a Job runs twice']);
 });
 
 test('the pod of a StatefulSet may follow itself, but not run beside itself', () => {
@@ -76,9 +79,9 @@ test('the pod of a StatefulSet may follow itself, but not run beside itself', ()
   const metadata = { ownerReferences: [{ kind: 'StatefulSet', name: 'db' }] };
   containers.end(containers.start(pod('db-0', {}, metadata)), 'stopped');
   containers.start(pod('db-0', {}, metadata));
-  expect(found()).toEqual([]);
+  assert.deepEqual(found(), []);
   containers.start(pod('db-0', { nodeName: 'node-a-0' }, metadata));
-  expect(found()).toEqual(['a StatefulSet pod runs twice']);
+  assert.deepEqual(found(), ['a StatefulSet pod runs twice']);
 });
 
 test('a volume may be released if it has no data or is retained', () => {
@@ -92,7 +95,7 @@ test('a volume may be released if it has no data or is retained', () => {
   release('Delete');
   containers.start(pod('writer', { volumes: [{ persistentVolumeClaim: { claimName: 'data' } }] }));
   release('Retain');
-  expect(found()).toEqual([]);
+  assert.deepEqual(found(), []);
   release('Delete');
-  expect(found()).toEqual(['a volume with data is released']);
+  assert.deepEqual(found(), ['a volume with data is released']);
 });
