@@ -25,12 +25,19 @@ test('a policy file replaces the default policy or extends it', () => {
   expect(new Set([whole.hash, extended.hash, new CompiledPolicy(defaultPolicy).hash]).size).toBe(3);
 });
 
+test('a policy that extends the default validates, unless it says otherwise', () => {
+  const texts = ['extends: default', 'extends: default\nvalidate: false', 'validate: true', ''];
+  const policies = texts.map((text) => new CompiledPolicy(parsePolicy(`${text}\nkinds: []`)));
+  expect(policies.map(({ validates }) => validates)).toEqual([true, false, true, false]);
+});
+
 test.each([
   ['[1', 'neither JSON nor YAML'],
   ['7', 'not an object'],
   ['kinds: {}', '"kinds" must be a list'],
   ['kind: []', 'unknown field "kind"'],
   ['extends: mine\nkinds: []', '"extends" can only be'],
+  ['validate: 1\nkinds: []', '"validate" must be true or false'],
   ['kinds: [Pod]', 'row 1 of kinds: must be an object'],
   ['kinds: [{kinds: [Pod], merge: half}]', 'row 1 of kinds: "merge" must be field or whole'],
   ['kinds: [{kinds: [Pod], merge: whole, light: 1}]', 'row 1 of kinds: "light" must be true or false'],

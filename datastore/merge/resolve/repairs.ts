@@ -5,8 +5,9 @@ import { tiesOf } from '../validity/ties.ts';
 import type { Tie } from '../validity/ties.ts';
 import { isKnownValid } from '../validity/validity.ts';
 import { childPath, STABLE_DOT } from '../dots.ts';
+import { groupKindOf } from '../policy/compiled-policy.ts';
 import { contentKey } from '../shape.ts';
-import { equal, fields, isFolded, list, nodeAt, replaceAt, string } from '../tree.ts';
+import { equal, fields, isFolded, list, nodeAt, replaceAt, string, textAt } from '../tree.ts';
 import type { FieldsNode, TreeNode } from '../tree.ts';
 import type { Decision } from './decision.ts';
 import { finalizersOf } from './deletion.ts';
@@ -23,9 +24,18 @@ export function validated(
   heads: readonly ObjectHead[],
   decisions: Decision[],
 ): FieldsNode | null {
-  const tree = withTiesKept(withOneCascade(merged, heads, decisions), heads, decisions);
   const siblings = heads.map(({ object }) => object);
+  const current = groupKindOf(siblings[0]!) === 'Service' ? withoutStaleLoadBalancer(merged, heads) : merged;
+  const tree = withTiesKept(withOneCascade(current, heads, decisions), heads, decisions);
   return tree !== null && isKnownValid({ ...siblings[0]!, tree }, siblings) ? tree : null;
+}
+
+/** kube-apiserver, too, drops the addresses of the load balancer when a Service gets another type. */
+function withoutStaleLoadBalancer(service: FieldsNode, heads: readonly ObjectHead[]): FieldsNode {
+  const path = ['status', 'loadBalancer', 'ingress'];
+  const isLoadBalancer = (tree: FieldsNode): boolean => textAt(tree, 'spec', 'type') === 'LoadBalancer';
+  const hasChanged = !isLoadBalancer(service) && heads.some(({ object }) => isLoadBalancer(object.tree));
+  return hasChanged && nodeAt(service, ...path) !== undefined ? replaceAt(service, path, undefined) : service;
 }
 
 const [ORPHAN, FOREGROUND] = [string('orphan'), string('foregroundDeletion')];

@@ -107,7 +107,18 @@ export const podStructs: Readonly<Record<string, readonly Condition[]>> = {
       needs([[/Probe$/], 'lifecycle', 'resizePolicy', 'restartPolicyRules'], ['restartPolicy']),
     ),
   ],
-  SecurityContext: [needs(['allowPrivilegeEscalation'], ['privileged', 'capabilities.add'])],
+  SecurityContext: [
+    when(
+      'privileged',
+      (value) => contentKey(value) === 'true',
+      together('privileged', 'allowPrivilegeEscalation'),
+    ),
+    when(
+      'capabilities.add',
+      (names) => contentKey(names).includes('CAP_SYS_ADMIN'),
+      together('capabilities.add', 'allowPrivilegeEscalation'),
+    ),
+  ],
   ResourceRequirements: [
     requestsWithinLimits,
     together([AMOUNTS, EXTENDED_RESOURCES]),
