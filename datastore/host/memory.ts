@@ -7,10 +7,15 @@ export function memoryBytes(): number {
   return constrained > 0 ? Math.min(constrained, totalmem()) : totalmem();
 }
 
+/** V8's limit includes the young generation, in which nothing stays, and an empty replica needs some, too. */
+const UNUSABLE_HEAP_BYTES = 48 * 1_048_576;
+
 /**
- * The memory that kept deletions may take: a third of the heap. When the member returns, they may be copied
- * once, and the last third is for all else. Half of the memory is left for buffers, such as those of
+ * The memory that kept deletions may take: a third of the usable heap. When the member returns, they may be
+ * copied once, and the last third is for all else. Half of the memory is left for buffers, such as those of
  * snapshots.
  */
-export const deletionBytes = (): number =>
-  Math.min(memoryBytes() / 2, getHeapStatistics().heap_size_limit) / 3;
+export function deletionBytes(): number {
+  const heapBytes = getHeapStatistics().heap_size_limit;
+  return Math.min(memoryBytes() / 2, Math.max(heapBytes - UNUSABLE_HEAP_BYTES, heapBytes / 4)) / 3;
+}
