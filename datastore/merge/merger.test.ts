@@ -169,7 +169,8 @@ test('if kube-apiserver would reject the merged object, the later change wins as
   const without = write(B, 3, [base], deployment(pod([{ name: 'c', image: 'one' }], [])));
   const result = merge([mounts, without]);
   expect(rules(result)).toContain('invalid');
-  expect(result.value).toEqual(without.value);
+  const later = json(without.value)!;
+  expect(json(result.value)).toEqual({ ...later, metadata: { ...later['metadata'], generation: 2 } });
 });
 
 test('a deletion wins over a change, and of two objects with one name the one of the lowest slot', () => {
@@ -198,8 +199,8 @@ test('a pod bound to a node on both sides merges whole', () => {
     });
   const base = write(A, 1, [], pod({}));
   const result = merge([
-    write(A, 2, [base], pod({ nodeName: 'n1' }, { labels: { a: '1' } })),
-    write(B, 3, [base], pod({ nodeName: 'n2' })),
+    write(A, 2, [base], pod({ nodeName: 'n1' })),
+    write(B, 3, [base], pod({ nodeName: 'n2' }, { labels: { a: '1' } })),
   ]);
   expect([json(result.value)!['metadata'], rules(result)]).toEqual([{ name: 'p', uid: 'u' }, ['whole']]);
 });

@@ -28,18 +28,20 @@ const textOf = ({ value }: MergeResult): string => Buffer.from(value!).toString(
 
 const secret = (more: object): string =>
   JSON.stringify({ kind: 'Secret', apiVersion: 'v1', metadata: { name: 's', uid: 'u' }, ...more });
+const node = (spec: object): string =>
+  JSON.stringify({ kind: 'Node', apiVersion: 'v1', metadata: { name: 'n', uid: 'u' }, spec });
 
 test.each([[1], ['text'], [null], [[1]]])(
   'a field with the name of a group conflicts with it: %j',
   (value) => {
-    const [group, field] = [secret({ type: 'Opaque' }), secret({ '{data}': value })];
+    const [group, field] = [node({ podCIDR: '10.0.0.0/24' }), node({ '{network}': value })];
     for (const [earlier, later] of [
       [group, field],
       [field, group],
     ] as const) {
-      const result = merge(secret({}), earlier, later);
+      const result = merge(node({}), earlier, later);
       expect(textOf(result)).toBe(later);
-      expect(result.decisions).toMatchObject([{ path: '{data}' }]);
+      expect(result.decisions).toMatchObject([{ path: 'spec/{network}' }]);
     }
   },
 );

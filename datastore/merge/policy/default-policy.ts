@@ -1,10 +1,19 @@
-import type { Policy } from './types.ts';
+import type { KindPolicy, Policy } from './types.ts';
+
+const podTemplate: KindPolicy['fields'] = {
+  'spec.selector': 'leaf',
+  'spec.template.spec.containers[].livenessProbe': 'leaf',
+  'spec.template.spec.containers[].readinessProbe': 'leaf',
+  'spec.template.spec.containers[].startupProbe': 'leaf',
+  'spec.template.spec.containers[].env[]': 'leaf',
+  'spec.template.spec.initContainers[].env[]': 'leaf',
+};
 
 /** The default policy. rules.ts explains the rules; testing/examples.ts has examples for each row. */
 export const defaultPolicy: Policy = {
   validate: true,
   common: {
-    'metadata.generation': 'generation',
+    'metadata.generation': 'rising',
     'metadata.deletionTimestamp': 'earliest',
     'metadata.deletionGracePeriodSeconds': 'smallest',
     'metadata.finalizers': 'set',
@@ -23,29 +32,37 @@ export const defaultPolicy: Policy = {
         'apps/ReplicaSet',
         'apps/StatefulSet',
         'apps/DaemonSet',
-        'batch/Job',
         'ReplicationController',
       ],
       merge: 'field',
       fields: {
         'spec.replicas': 'largest',
-        'spec.parallelism': 'largest',
-        'spec.selector': 'leaf',
         'spec.strategy': 'leaf',
         'spec.updateStrategy': 'leaf',
         'spec.volumeClaimTemplates': 'leaf',
-        'spec.template.spec.containers[].livenessProbe': 'leaf',
-        'spec.template.spec.containers[].readinessProbe': 'leaf',
-        'spec.template.spec.containers[].startupProbe': 'leaf',
-        'spec.template.spec.containers[].env[]': 'leaf',
-        'spec.template.spec.initContainers[].env[]': 'leaf',
+        ...podTemplate,
       },
+      checks: ['one-controller'],
+    },
+    {
+      kinds: ['batch/Job'],
+      merge: 'field',
+      fields: { 'spec.parallelism': 'largest', ...podTemplate },
+      prefer: 'job-that-ran',
+      keeps: ['counted-pods'],
       checks: ['one-controller'],
     },
     {
       kinds: ['batch/CronJob'],
       merge: 'field',
-      fields: { 'spec.jobTemplate.spec.parallelism': 'largest', 'spec.jobTemplate.spec.selector': 'leaf' },
+      fields: {
+        'spec.jobTemplate.spec.parallelism': 'largest',
+        'spec.jobTemplate.spec.selector': 'leaf',
+        // With an earlier time the controller would repeat a tick.
+        'status.lastScheduleTime': 'latest',
+        'status.lastSuccessfulTime': 'latest',
+        'status.active': { keys: ['uid'] },
+      },
       checks: ['one-controller'],
     },
     {
@@ -55,13 +72,14 @@ export const defaultPolicy: Policy = {
       checks: ['one-controller'],
     },
     { kinds: ['networking.k8s.io/Ingress'], merge: 'field', checks: ['one-controller'] },
-    // If both sides bound the pod to a node, it runs on both. One side's pod is taken as a whole, so that the
-    // object describes one of them.
+    // If the sides bound the pod to different nodes, one side's is taken as a whole, and the other ends.
     {
       kinds: ['Pod'],
       merge: 'field',
       fields: { spec: 'leaf' },
       wholeIfDifferent: ['spec.nodeName'],
+      prefer: 'started-pod',
+      keeps: ['binding'],
       checks: ['one-controller'],
     },
     {
@@ -89,8 +107,8 @@ export const defaultPolicy: Policy = {
     {
       kinds: ['Secret'],
       merge: 'field',
-      fields: { data: { unit: 'data' }, type: { unit: 'data' } },
       wholeIfTrue: ['immutable'],
+      keeps: ['tied-keys'],
       checks: ['one-controller'],
     },
     {
@@ -135,12 +153,23 @@ export const defaultPolicy: Policy = {
     },
     { kinds: ['Namespace'], merge: 'field', fields: { 'spec.finalizers': 'set' } },
     {
+      kinds: ['PersistentVolume'],
+      merge: 'whole',
+      wholeIfDifferent: ['spec.claimRef.uid'],
+      prefer: 'bound-volume',
+      keeps: ['volume-data'],
+    },
+    {
+      kinds: ['PersistentVolumeClaim'],
+      merge: 'whole',
+      wholeIfDifferent: ['spec.volumeName'],
+      prefer: 'bound-claim',
+    },
+    {
       kinds: [
         'networking.k8s.io/IPAddress',
         'networking.k8s.io/ServiceCIDR',
         'RangeAllocation',
-        'PersistentVolume',
-        'PersistentVolumeClaim',
         'storage.k8s.io/VolumeAttachment',
         'storage.k8s.io/CSIDriver',
         'storage.k8s.io/CSINode',

@@ -263,6 +263,8 @@ test('every other rule of the default policy makes a difference to some example'
       without(check, kinds({ ...row, checks: row.checks!.filter((name) => name !== check) }), of);
     if (row.wholeIfDifferent !== undefined)
       without('wholeIfDifferent', kinds({ ...row, wholeIfDifferent: [] }), of);
+    for (const name of row.keeps ?? []) without(name, kinds({ ...row, keeps: [] }), of);
+    if (row.prefer !== undefined) without(row.prefer, kinds({ ...row, prefer: undefined }), of);
     if (row.wholeIfTrue !== undefined) without('wholeIfTrue', kinds({ ...row, wholeIfTrue: [] }), of);
   });
   expect([...new Set(withoutEffect)].sort()).toEqual([...redundant].sort());

@@ -21,6 +21,7 @@ import type { PlainHead, PlainObject } from '../testing/plain.ts';
 
 const policy = new CompiledPolicy({
   ...defaultPolicy,
+  validate: false,
   kinds: defaultPolicy.kinds.map((kind) => ({ ...kind, checks: [] })),
 });
 const kindPolicy = policy.forObject(mustDecode(deployment(new Map([['u', '1']]))));

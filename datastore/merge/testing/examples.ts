@@ -4,6 +4,7 @@
  */
 import type { DecisionRule } from '../resolve/decision.ts';
 import type { ObjectChanges } from './changes.ts';
+import { progress } from './progress-examples.ts';
 
 export interface Example {
   /** The kinds, as docs/merging.md names them. */
@@ -470,11 +471,11 @@ const pods: Example[] = [
   {
     row: 'Pod',
     kinds: ['Pod'],
-    what: 'a pod bound to different nodes merges whole',
+    what: 'a pod bound to different nodes merges whole, and the lowest slot wins',
     base: { 'spec/nodeName': undefined },
-    here: { 'spec/nodeName': 'here', 'metadata/labels/here': 'x' },
-    there: { 'spec/nodeName': 'there' },
-    shows: { 'spec/nodeName': 'there', 'metadata/labels/here': undefined },
+    here: { 'spec/nodeName': 'here' },
+    there: { 'spec/nodeName': 'there', 'metadata/labels/there': 'x' },
+    shows: { 'spec/nodeName': 'here', 'metadata/labels/there': undefined },
     rules: ['whole'],
   },
 ];
@@ -544,21 +545,11 @@ const data: Example[] = [
   {
     row: 'Secret, ServiceAccount',
     kinds: ['Secret'],
-    what: '`data` merges as one value: a user and a password from different sides would not match',
-    base: { data: { user: text('old'), password: text('old') } },
-    here: { data: { user: text('here'), password: text('old') } },
-    there: { data: { user: text('old'), password: text('there') } },
-    shows: { data: { user: 'old', password: 'there' } },
-    rules: ['unit'],
-  },
-  {
-    row: 'Secret, ServiceAccount',
-    kinds: ['Secret'],
-    what: 'the type merges together with `data`',
-    here: { type: 'here.test/t' },
-    there: { data: { password: text('there') } },
-    shows: { type: 'Opaque', data: { password: 'there' } },
-    rules: ['unit'],
+    what: '`data` merges by key',
+    base: { data: { token: text('old'), password: text('old'), gone: text('old') } },
+    here: { 'data/token': text('here'), 'data/gone': undefined },
+    there: { 'data/password': text('there') },
+    shows: { 'data/token': 'here', 'data/password': 'there', 'data/gone': undefined },
   },
   {
     row: 'Secret, ServiceAccount',
@@ -838,4 +829,5 @@ export const examples: readonly Example[] = [
   ...nodes,
   ...others,
   ...invalid,
+  ...progress,
 ];
