@@ -6,7 +6,7 @@
  */
 import type { Schema } from '../schema/types.ts';
 import { contentKey } from '../shape.ts';
-import { ANY, elementKey, entrySchema, isFolded } from '../tree.ts';
+import { elementKey, entrySchema, isFolded } from '../tree.ts';
 import type { FieldsNode, TreeNode } from '../tree.ts';
 
 /** A merged struct that no sibling has, and the versions that it was made of. */
@@ -31,6 +31,9 @@ interface Found {
   readonly node: TreeNode;
 }
 
+/** A key is repeated for each value in its element. The names of containers are much shorter. */
+const KEY_LENGTH_MAX = 512;
+
 const isZero = (node: TreeNode): boolean =>
   (node.kind === 'string' && node.value === '') ||
   (node.kind === 'number' && node.text === '0') ||
@@ -40,12 +43,11 @@ const isZero = (node: TreeNode): boolean =>
 function find(node: TreeNode, schema: Schema, path: Exclude<Path, string>, place: string): Found[] {
   const [step, ...rest] = path;
   if (step === undefined || isFolded(node)) return [{ place, node }];
-  if (node.kind === 'list')
-    return node.items.flatMap((item, i) =>
-      schema.kind === 'list'
-        ? find(item, schema.items, path, `${place}[${elementKey(schema, item) ?? i}]`)
-        : find(item, ANY, path, `${place}[${i}]`),
-    );
+  if (node.kind === 'list' && schema.kind === 'list')
+    return node.items.flatMap((item, i) => {
+      const key = elementKey(schema, item)?.slice(0, KEY_LENGTH_MAX) ?? i;
+      return find(item, schema.items, path, `${place}[${key}]`);
+    });
   if (node.kind !== 'fields') return [];
   const names = typeof step === 'string' ? [step] : [...node.entries.keys()].filter((key) => step.test(key));
   return names.sort().flatMap((name) => {

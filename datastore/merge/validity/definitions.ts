@@ -5,6 +5,10 @@ import type { Tie } from './ties.ts';
 /** Every update carries the marks. Beyond this, each field of the first level counts as one value. */
 const MARKS_LENGTH_MAX = 512;
 
+const WHOLE_SPEC: Tie = { parent: [], names: ['spec'] };
+/** Of the fields whose rules are looked at. A deeper struct is one value. */
+const DEPTH_MAX = 32;
+
 /** Keywords that restrict an object as a whole. `required` does not: a merge keeps what all siblings have. */
 const OBJECT_KEYWORDS = [
   'allOf',
@@ -23,6 +27,7 @@ interface JsonSchema extends Partial<Record<string, unknown>> {
   readonly properties?: Readonly<Record<string, JsonSchema>>;
   readonly additionalProperties?: JsonSchema | boolean;
   readonly required?: readonly string[];
+  readonly 'x-kubernetes-list-map-keys'?: readonly string[];
   readonly 'x-kubernetes-validations'?: readonly { readonly rule: string }[];
 }
 
@@ -47,19 +52,27 @@ export function definitionKeysOf(key: string): string[] {
 
 /** The marks of the ties in all versions. Of a definition that cannot be read, `spec` is one value. */
 export function marksOfDefinition(value: Uint8Array): string[] {
-  let ties: Tie[];
+  const ties = tiesOfDefinition(value);
+  const coarse = ties.map((tie) => (tie.parent.length === 0 ? tie : oneValue(tie.parent.slice(0, 1))));
+  return marksIfShort(ties) ?? marksIfShort(coarse) ?? [markOf(WHOLE_SPEC)];
+}
+
+function marksIfShort(ties: readonly Tie[]): string[] | undefined {
+  const marks = new Set<string>();
+  for (const tie of ties)
+    if ([...marks.add(markOf(tie))].join('').length > MARKS_LENGTH_MAX) return undefined;
+  return [...marks];
+}
+
+function tiesOfDefinition(value: Uint8Array): Tie[] {
   try {
     const { validation, versions = [] } = (JSON.parse(Buffer.from(value).toString()) as Definition).spec;
-    ties = [validation, ...versions.map(({ schema }) => schema)].flatMap((version) =>
+    return [validation, ...versions.map(({ schema }) => schema)].flatMap((version) =>
       tiesIn(version?.openAPIV3Schema ?? {}, []),
     );
   } catch {
-    ties = [{ parent: [], names: ['spec'] }];
+    return [WHOLE_SPEC];
   }
-  const marks = new Set(ties.map(markOf));
-  if ([...marks].join('').length <= MARKS_LENGTH_MAX) return [...marks];
-  const coarse = ties.map((tie) => (tie.parent.length === 0 ? tie : oneValue(tie.parent.slice(0, 1))));
-  return [...new Set(coarse.map(markOf))];
 }
 
 const oneValue = (path: readonly string[]): Tie => ({ parent: path.slice(0, -1), names: path.slice(-1) });
@@ -67,6 +80,7 @@ const oneValue = (path: readonly string[]): Tie => ({ parent: path.slice(0, -1),
 function tiesIn(schema: JsonSchema, path: readonly string[]): Tie[] {
   // Other values are not divided by a merge.
   if (schema.type !== 'object' && schema['x-kubernetes-preserve-unknown-fields'] !== true) return [];
+  if (path.length >= DEPTH_MAX) return [oneValue(path)];
   const isRoot = path.length === 0;
   // Of the metadata, rules can only read the name.
   const fields = Object.keys(schema.properties ?? {}).filter((name) => !isRoot || name !== 'metadata');
@@ -74,7 +88,7 @@ function tiesIn(schema: JsonSchema, path: readonly string[]): Tie[] {
   if (read === 'all' && !isRoot) return [oneValue(path)];
   const names = fields.filter((name) => read === 'all' || read.has(name));
   const below = fields
-    .filter((name) => !names.includes(name))
+    .filter((name) => read !== 'all' && !read.has(name))
     .flatMap((name) => tiesIn(schema.properties![name]!, [...path, name]));
   return names.length === 0 ? below : [{ parent: path, names }, ...below];
 }
@@ -102,6 +116,7 @@ function restrictsConditions({ properties, required = [] }: JsonSchema): boolean
   const conditions = properties?.['conditions'] ?? {};
   return (
     required.includes('conditions') ||
+    conditions['x-kubernetes-list-map-keys']?.includes('type') === false ||
     [...LIST_KEYWORDS, 'x-kubernetes-validations'].some((keyword) => keyword in conditions)
   );
 }
