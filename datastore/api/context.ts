@@ -1,9 +1,6 @@
 /** What all services share. */
-import type { TimeSlices } from '../host/time-slices.ts';
 import type { Backend } from './backend.ts';
 import { HeaderWriter } from './codec/response-header.ts';
-import type { MemoryBudget } from './memory-budget.ts';
-import { SerialJobs } from './serial-jobs.ts';
 
 /** The versions that clients are told. */
 export interface Versions {
@@ -27,11 +24,6 @@ export interface ServiceContext extends Backend {
    */
   readonly messageBytesMax: number;
   readonly header: HeaderWriter;
-  /** Runs what takes long. */
-  readonly slices: TimeSlices;
-  readonly memory: MemoryBudget;
-  /** Run checks of permissions that take many steps. Renewals of leases must not wait behind the others. */
-  readonly longChecks: { readonly ofRenewals: SerialJobs; readonly ofOthers: SerialJobs };
 }
 
 /** How much larger than --max-request-bytes a gRPC message may be (etcd: grpcOverheadBytes). */
@@ -44,14 +36,9 @@ export function serviceContext(
   backend: Backend,
   versions: Versions,
   requestBytesMax: number,
-  slices: TimeSlices,
-  memory: MemoryBudget,
 ): ServiceContext {
   return {
     ...backend,
-    slices,
-    memory,
-    longChecks: { ofRenewals: new SerialJobs(), ofOthers: new SerialJobs() },
     versions,
     requestBytesMax,
     messageBytesMax: requestBytesMax + grpcOverheadBytes,
@@ -60,7 +47,7 @@ export function serviceContext(
 }
 
 /** A ResponseHeader for the generated codecs. Revision 0 is omitted. */
-export function headerOf({ cluster }: ServiceContext, revision: number) {
+export function headerOf({ cluster }: Pick<Backend, 'cluster'>, revision: number) {
   return {
     cluster_id: cluster.clusterId,
     member_id: cluster.memberId,

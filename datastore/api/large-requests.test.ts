@@ -1,6 +1,5 @@
 /** Requests that are large in one way or another: others must hardly notice them, and memory is bounded. */
 import { afterEach, expect, jest, test } from '@jest/globals';
-import { once } from 'node:events';
 import { ServerResponse } from 'node:http';
 import http from 'node:http';
 import net from 'node:net';
@@ -17,7 +16,6 @@ import { encodeHeaders } from './http2/hpack.ts';
 import { putRequest } from './services/internal-requests.ts';
 import { Harness, call, until } from './testing/harness.ts';
 import { frameBytes, setting } from './testing/frames.ts';
-import { TurnBudget } from './turn-budget.ts';
 
 let h: Harness;
 const sockets: net.Socket[] = [];
@@ -67,7 +65,7 @@ test('a large response arrives whole, also as JSON', async () => {
   expect(kvs[2]!.lease).toBe(String(2n ** 60n));
 });
 
-test('a large JSON response is written in small parts', async () => {
+test('a large JSON response is written in parts', async () => {
   h = await Harness.start();
   await fill(600);
   const write = jest.spyOn(ServerResponse.prototype, 'write');
@@ -77,30 +75,8 @@ test('a large JSON response is written in small parts', async () => {
       await fetch(`http://127.0.0.1:${h.port}/v3/kv/range`, { method: 'POST', body })
     ).text();
     const sizes = write.mock.calls.map(([chunk]) => (chunk as string).length);
-    expect(sizes.length).toBeGreaterThan(10);
-    expect(Math.max(...sizes)).toBeLessThan(text.length / 10);
-  } finally {
-    write.mockRestore();
-  }
-});
-
-test('the part of a large JSON response that waits for its client counts', async () => {
-  h = await Harness.start();
-  for (const key of ['k1', 'k2']) await h.backend.kv.put(putRequest(key, Buffer.alloc(1_000_000), 0n));
-  // The socket takes nothing after the header of the response.
-  const write = jest
-    .spyOn(ServerResponse.prototype, 'write')
-    .mockImplementation((text) => (text as string).length < 1_000_000);
-  try {
-    const body = JSON.stringify({ key: 'aw==', range_end: 'bA==' });
-    const socket = connect();
-    socket.write(
-      `POST /v3/kv/range HTTP/1.1\r\nhost: localhost\r\ncontent-length: ${body.length}\r\n\r\n${body}`,
-    );
-    await until(() => write.mock.results.some(({ value }) => value === false));
-    expect(h.server.memoryBytes).toBeGreaterThan(2_000_000);
-    socket.resetAndDestroy();
-    await until(() => h.server.memoryBytes === 0);
+    expect(sizes.length).toBeGreaterThan(3);
+    expect(Math.max(...sizes)).toBeLessThan(text.length / 4);
   } finally {
     write.mockRestore();
   }
@@ -122,8 +98,8 @@ function connect(): net.Socket {
   return socket;
 }
 
-test('large responses that are not read take hardly any memory', async () => {
-  h = await Harness.start({ memoryBytes: 100_000_000 });
+test('long responses count in full, and only one may exceed the limit', async () => {
+  h = await Harness.start({ memoryBytes: 10_000_000 });
   await fill(200);
   const socket = connect();
   socket.write(Buffer.concat([preface, frameBytes(FrameType.SETTINGS, 0, 0, setting(4, 0))]));
@@ -132,19 +108,47 @@ test('large responses that are not read take hardly any memory', async () => {
     const request = frameOf(pb.RangeRequest.encode(everything).finish());
     socket.write(frameBytes(FrameType.DATA, Flag.END_STREAM, stream, request));
   }
-  await until(() => h.server.memoryBytes > 100_000);
-  await new Promise<void>((resolve) => nodeClock.after(50, resolve));
+  await allHandled(socket);
   // Each of the 100 responses has 2 MB.
-  expect(h.server.memoryBytes).toBeLessThan(20_000_000);
+  expect(h.server.memoryBytes).toBeGreaterThan(8_000_000);
+  expect(h.server.memoryBytes).toBeLessThan(14_000_000);
+  const other = h.client(unlimited);
+  await expect(call(other, range, everything)).rejects.toMatchObject({ code: Code.RESOURCE_EXHAUSTED });
+  expect((await call(other, range, { ...everything, limit: 20n })).kvs).toHaveLength(20);
   socket.destroy();
   await until(() => h.server.memoryBytes === 0);
 });
 
+test('a range or deletion that is larger than twice the limit is answered', async () => {
+  h = await Harness.start({ memoryBytes: 1_200_000 });
+  await fill(300);
+  const client = h.client(unlimited);
+  expect((await call(client, range, everything)).kvs).toHaveLength(300);
+  const remove = {
+    path: '/etcdserverpb.KV/DeleteRange',
+    request: pb.DeleteRangeRequest,
+    response: pb.DeleteRangeResponse,
+  };
+  const { deleted, prev_kvs } = await call(client, remove, { ...everything, prev_kv: true });
+  expect([deleted, prev_kvs.length]).toEqual([300n, 300]);
+});
+
+test('a connection lets others go first after some of its requests', async () => {
+  let started = 0;
+  const startedByTurn: number[] = [];
+  const count = (): void => void (started++ === 0 && nodeClock.soon(() => startedByTurn.push(started)));
+  h = await Harness.start({ observer: { ...unobserved, started: count } });
+  const frames = Array.from({ length: 1_000 }, (_, i) =>
+    frameBytes(FrameType.HEADERS, Flag.END_HEADERS, 2 * i + 1, headers(range.path)),
+  );
+  connect().write(Buffer.concat([preface, frameBytes(FrameType.SETTINGS, 0, 0, Buffer.alloc(0)), ...frames]));
+  await until(() => started === 1_000);
+  expect(startedByTurn[0]).toBeLessThanOrEqual(limits.frames_per_turn);
+});
+
 test('compressed requests of one stream are handled in several turns', async () => {
   let created = 0;
-  // Each takes a whole slice.
-  const turns = new TurnBudget({ soon: nodeClock.soon, monotonicMs: () => created * limits.slice_ms });
-  h = await Harness.start({ turns });
+  h = await Harness.start();
   const socket = connect();
   socket.write(Buffer.concat([preface, frameBytes(FrameType.SETTINGS, 0, 0, Buffer.alloc(0))]));
   const watch = headers('/etcdserverpb.Watch/Watch', [['grpc-encoding', 'gzip']]);
@@ -181,7 +185,7 @@ test('compressed requests of one stream are handled in several turns', async () 
   for (let at = 0; at < body.length; at += 16_000)
     socket.write(frameBytes(FrameType.DATA, 0, 1, body.subarray(at, at + 16_000)));
   await until(() => created === 60);
-  expect(perTurn.length).toBeGreaterThan(20);
+  expect(Math.max(...perTurn)).toBeLessThanOrEqual(2 * limits.messages_per_turn);
 });
 
 test('the next requests of a stream wait while the client does not read its responses', async () => {
@@ -221,37 +225,11 @@ test('the next requests of a stream wait while the client does not read its resp
   await until(() => responses === count);
 });
 
-test('above the memory budget, only clients that hold much of it are refused large requests', async () => {
-  h = await Harness.start({ memoryBytes: 300_000 });
-  await fill(40);
-  const greedy = h.client(unlimited);
-  const raw = (bytes: Buffer) => bytes;
-  const watch = greedy.makeBidiStreamRequest('/etcdserverpb.Watch/Watch', raw, raw).on('error', () => {});
-  const request_union = { $case: 'create_request', value: { key: Buffer.alloc(100_000, 'k') } } as const;
-  watch.write(Buffer.from(pb.WatchRequest.encode(pb.WatchRequest.fromPartial({ request_union })).finish()));
-  // The memory in use does not tell what has been handled: input that waits for its turn counts, too.
-  await once(watch, 'data');
-  const socket = await holdIncompleteRequests(4);
-  await allHandled(socket);
-  expect(h.server.memoryBytes).toBeGreaterThan(350_000);
-  await expect(call(greedy, range, everything)).rejects.toMatchObject({
-    code: Code.RESOURCE_EXHAUSTED,
-    details: expect.stringContaining('memory for client requests'),
-  });
-  const small = pb.RangeRequest.fromPartial({ key: Buffer.from('k000001') });
-  expect((await call(greedy, range, small)).count).toBe(1n);
-  expect((await fetch(`http://127.0.0.1:${h.port}/health`)).status).toBe(200);
-  const other = h.client({ ...unlimited, 'grpc.use_local_subchannel_pool': 1 });
-  expect((await call(other, range, everything)).count).toBe(40n);
-  socket.destroy();
-  watch.cancel();
-  await until(() => h.server.memoryBytes === 0);
-  expect((await call(greedy, range, everything)).count).toBe(40n);
-});
-
-test('a client that holds twice the memory budget with incomplete requests is disconnected', async () => {
+test('a client that holds twice the limit with incomplete messages is disconnected', async () => {
   h = await Harness.start({ memoryBytes: 300_000 });
   const socket = await holdIncompleteRequests(20);
+  const other = h.client();
+  await call(other, range, everything);
   await until(() => socket.destroyed);
   await until(() => h.server.memoryBytes === 0);
 });
@@ -297,7 +275,9 @@ async function holdIncompleteRequests(count: number): Promise<net.Socket> {
   start.writeUInt32BE(1_000_000, 1);
   const streams = Array.from({ length: count }, (_, i) => 2 * i + 1);
   for (const stream of streams)
-    socket.write(frameBytes(FrameType.HEADERS, Flag.END_HEADERS, stream, headers('/etcdserverpb.KV/Put')));
+    socket.write(
+      frameBytes(FrameType.HEADERS, Flag.END_HEADERS, stream, headers('/etcdserverpb.Watch/Watch')),
+    );
   // With the data waiting behind them, the calls themselves could be refused.
   await allHandled(socket);
   for (const stream of streams) {

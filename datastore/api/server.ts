@@ -1,33 +1,29 @@
 /** Serves the clients of a replica: gRPC, the JSON gateway, version, health and metrics. */
 import type { Duplex } from 'node:stream';
 import type { Address } from '../config/urls.ts';
-import { errClientMemory, errLockMemory, errStopped } from '../base/errors.ts';
+import { errStopped } from '../base/errors.ts';
 import type { EtcdError } from '../base/errors.ts';
 import { limits } from '../base/limits.ts';
-import type { Clock } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
-import { TimeSlices } from '../host/time-slices.ts';
 import type { Backend } from './backend.ts';
+import type { CallEnvironment } from './call.ts';
 import { type Versions, serviceContext } from './context.ts';
-import { gateway, jsonBytesMax } from './gateway/gateway.ts';
-import { type ClientMemory, MemoryBudget } from './memory-budget.ts';
+import { gateway } from './gateway/gateway.ts';
+import { jsonBytesMax } from './gateway/json-request.ts';
 import { healthHandler, probeHandlers } from './http/health.ts';
 import { router } from './http/router.ts';
 import { type WebAccess, unrestricted } from './http/web-access.ts';
 import { type WebSocketDoor, webSocketDoor } from './http/websocket.ts';
-import { type HttpHandler, asRequest, asResponse, sendJson } from './http/types.ts';
+import { type HttpHandler, sendJson } from './http/types.ts';
 import { allMethods, alwaysServed } from './services/all.ts';
 import { ApiListener, type ListenerProtocols } from './grpc/listener.ts';
-import type { ConnectionShedder } from './grpc/connection-shedder.ts';
-import { GrpcServer, waitsForTurn } from './grpc/server.ts';
+import { type ConnectionSettings, GrpcServer } from './grpc/server.ts';
 import type { CertificateReloader } from './grpc/certificate-reloader.ts';
-import { type CallObserver, type Method, unobserved } from './grpc/types.ts';
-import { TurnBudget } from './turn-budget.ts';
-import { WaitingRequests } from './waiting-requests.ts';
+import { type CallObserver, unobserved } from './grpc/types.ts';
+import { Overload } from './overload.ts';
 
-export interface ApiOptions {
+export interface ApiOptions extends ConnectionSettings {
   readonly backend: Backend;
-  readonly clock: Clock;
   readonly log: Logger;
   readonly versions: Versions;
   /** Observes every call, for metrics. */
@@ -48,32 +44,9 @@ export interface ApiOptions {
   readonly requestBytesMax: number;
   /** Memory for the requests and responses in progress; absent: `limits.client_memory_bytes`. */
   readonly memoryBytes?: number;
-  /** Time for the input of clients; absent: a budget on `clock`. */
-  readonly turns?: TurnBudget;
-  readonly concurrentStreamsMax: number;
-  readonly keepaliveIntervalMs: number;
-  readonly keepaliveTimeoutMs: number;
-  /** etcd: --grpc-keepalive-min-time; absent: 5 s, its default. */
-  readonly keepaliveMinMs?: number;
-  /** Age at which an HTTP/2 connection is closed, plus or minus a tenth; absent or 0: never. */
-  readonly connectionAgeMs?: number;
-  /** How long calls may continue on a connection that is too old. */
-  readonly connectionAgeGraceMs?: number;
-  /** Learns of each HTTP/2 connection, and may close it. */
-  readonly shedder?: ConnectionShedder;
-  /**
-   * How long a client may take to begin HTTP/2, or to send the headers of an HTTP/1.1 request; absent: 2 and
-   * 5 minutes.
-   */
-  readonly startMs?: number;
-  /** Uniform in [0, 1): varies the age at which connections are closed. */
-  readonly random?: () => number;
   /** Removes a stale socket file. Resolves even if there is none. */
   readonly removeFile: (path: string) => Promise<void>;
 }
-
-const keepaliveMinDefaultMs = 5_000;
-const connectionAgeGraceDefaultMs = 30_000;
 
 export interface ListenAddresses {
   /** etcd: --listen-client-urls. */
@@ -92,18 +65,9 @@ export interface ListenAddresses {
 const differOnlyInTls = (a: Address, b: Address): boolean =>
   a.tls !== b.tls && a.port !== 0 && a.port === b.port && a.host === b.host && a.path === b.path;
 
-/**
- * Calls that wait for their turn have a budget of their own, this part of the other one. In that of the other
- * waiting requests they could get all writes refused, even the Unlock that they wait for.
- */
-const LOCK_BUDGET = 0.25;
-
 export class ApiServer {
   readonly #options: ApiOptions;
-  readonly #memory: MemoryBudget;
-  readonly #waiting: WaitingRequests;
-  readonly #waitingLocks: WaitingRequests;
-  readonly #turns: TurnBudget;
+  readonly #overload: Overload;
   readonly #grpc: GrpcServer;
   readonly #http: ReturnType<typeof router>;
   readonly #webSockets: WebSocketDoor | undefined;
@@ -118,19 +82,20 @@ export class ApiServer {
   constructor(options: ApiOptions) {
     this.#options = options;
     const { backend, clock, log, versions, requestBytesMax, observer = unobserved } = options;
-    const slices = new TimeSlices(clock);
-    const turns = options.turns ?? new TurnBudget(clock);
-    this.#turns = turns;
-    const memory = new MemoryBudget(options.memoryBytes ?? limits.client_memory_bytes, log, clock);
-    this.#memory = memory;
-    const context = serviceContext(backend, versions, requestBytesMax, slices, memory);
-    const { messageBytesMax, txnOps } = context;
-    this.#waiting = new WaitingRequests(memory.limitBytes);
-    this.#waitingLocks = new WaitingRequests(LOCK_BUDGET * memory.limitBytes, errLockMemory);
-    const methods = allMethods(context).map((method) => {
-      if (alwaysServed.has(method.service)) return method;
-      return (waitsForTurn(method) ? this.#waitingLocks : this.#waiting).limit(method);
-    });
+    const overload = new Overload(options.memoryBytes ?? limits.client_memory_bytes, clock, log);
+    this.#overload = overload;
+    const context = serviceContext(backend, versions, requestBytesMax);
+    const { messageBytesMax } = context;
+    const env: CallEnvironment = {
+      clock,
+      log,
+      observer,
+      overload,
+      messageBytesMax,
+      methods: allMethods(context),
+      refusal: ({ service }) => (alwaysServed.has(service) ? null : backend.serving.refusal()),
+      pending: new Set(),
+    };
     const get = new Map<string, HttpHandler>([
       ['/health', healthHandler(context)],
       ...probeHandlers(context, () => this.#tlsProblem()),
@@ -148,13 +113,7 @@ export class ApiServer {
     );
     // etcd has the variables of the Go runtime and of Raft here. None of them exists in EdgeStore.
     get.set('/debug/vars', (_request, response) => sendJson(response, 200, {}));
-    const refusal = ({ service }: Method, client: ClientMemory) =>
-      alwaysServed.has(service)
-        ? null
-        : (backend.serving.refusal() ?? (client.exhausted ? errClientMemory() : null));
-    const json = options.gateway
-      ? gateway({ methods, clock, log, observer, refusal, messageBytesMax, txnOps, slices, turns, memory })
-      : null;
+    const json = options.gateway ? gateway(env, backend.txnOps) : null;
     this.#http = router(
       { get, gateway: json, ...(options.clientAdmin === undefined ? {} : { admin: options.clientAdmin }) },
       log,
@@ -166,27 +125,7 @@ export class ApiServer {
         access: options.webAccess ?? unrestricted,
         messageBytesMax: jsonBytesMax(messageBytesMax),
       });
-    this.#grpc = new GrpcServer({
-      clock,
-      log,
-      methods,
-      observer,
-      messageBytesMax,
-      slices,
-      turns,
-      memory,
-      concurrentStreamsMax: options.concurrentStreamsMax,
-      keepaliveIntervalMs: options.keepaliveIntervalMs,
-      keepaliveTimeoutMs: options.keepaliveTimeoutMs,
-      keepaliveMinMs: options.keepaliveMinMs ?? keepaliveMinDefaultMs,
-      ...(options.startMs === undefined ? {} : { connectionStartMs: options.startMs }),
-      connectionAgeMs: options.connectionAgeMs ?? 0,
-      connectionAgeGraceMs: options.connectionAgeGraceMs ?? connectionAgeGraceDefaultMs,
-      shedder: options.shedder,
-      random: options.random ?? (() => 0.5),
-      onRequest: (request, response) => this.#http(request, response),
-      refusal,
-    });
+    this.#grpc = new GrpcServer(env, options, this.#http);
   }
 
   #tlsProblem(): string | null {
@@ -201,7 +140,7 @@ export class ApiServer {
 
   /** Memory that incomplete requests, waiting requests and unread responses take. */
   get memoryBytes(): number {
-    return this.#memory.usedBytes + this.#waiting.usedBytes + this.#waitingLocks.usedBytes;
+    return this.#overload.usedBytes + this.#overload.oversizedBytes;
   }
 
   /**
@@ -223,14 +162,13 @@ export class ApiServer {
         protocols,
         clock,
         log,
-        turns: this.#turns,
-        memory: this.#memory,
+        overload: this.#overload,
         removeFile,
-        ...(this.#options.startMs === undefined ? {} : { headersMs: this.#options.startMs }),
+        headersMs: this.#options.startMs,
         tls: certificates,
         webSockets: handler === this.#http ? this.#webSockets : undefined,
         onHttp2: (socket) => this.#grpc.attach(socket),
-        onRequest: (request, response) => handler(asRequest(request), asResponse(response)),
+        onRequest: handler,
       });
       this.#listeners.push(listener);
       if (handler === this.#http) this.#clientListeners.push(listener);
@@ -273,12 +211,7 @@ export class ApiServer {
    */
   async drain(graceMs: number): Promise<void> {
     for (const listener of this.#listeners) listener.stopAccepting();
-    const { clock } = this.#options;
-    const endMs = clock.monotonicMs() + graceMs;
     await this.#grpc.drain(graceMs, errStopped());
-    // Calls of the gateway.
-    while (!this.#waiting.isEmpty && clock.monotonicMs() < endMs)
-      await new Promise<void>((resolve) => clock.after(limits.drain_look_ms, resolve));
     await this.#closeHttp1Clients();
   }
 

@@ -2,15 +2,15 @@
 import { afterEach, expect, jest, test } from '@jest/globals';
 import net from 'node:net';
 import { limits } from '../base/limits.ts';
+import { nodeClock } from '../host/node-clock.ts';
+import { ManualClock } from '../testing/manual-clock.ts';
 import { frameOf } from './codec/grpc-frame.ts';
 import * as pb from './generated/etcdserverpb/rpc.ts';
 import { LeaderRequest } from './generated/v3electionpb/v3election.ts';
-import { PacedSocket } from './http/paced-socket.ts';
 import { type HttpHandler, sendText } from './http/types.ts';
 import { FrameType, preface } from './http2/constants.ts';
 import { uint32 } from './http2/frame-payloads.ts';
-import { MemoryBudget } from './memory-budget.ts';
-import { OPEN_CALL_BYTES } from './open-calls.ts';
+import { CALL_BYTES } from './overload.ts';
 import { putRequest } from './services/internal-requests.ts';
 import { callBytes, frameBytes, setting } from './testing/frames.ts';
 import { Harness, until } from './testing/harness.ts';
@@ -41,7 +41,7 @@ function read(...streams: number[]): void {
 
 /** Starts a server with little memory, and opens streams that each watch the key `k`. */
 async function startWatching(streams: number): Promise<Harness> {
-  const { port, backend, server } = (h = await Harness.start({ memoryBytes: 300_000 }));
+  const { port, backend, server } = (h = await Harness.start({ memoryBytes: 1_100_000 }));
   const request_union = { $case: 'create_request', value: { key: Buffer.from('k') } } as const;
   const request = pb.WatchRequest.encode(pb.WatchRequest.fromPartial({ request_union })).finish();
   open(port, '/etcdserverpb.Watch/Watch', request, streams);
@@ -54,21 +54,21 @@ async function startWatching(streams: number): Promise<Harness> {
 const value = Buffer.alloc(100_000);
 
 test('the watchers of a client that does not read wait, and those of other clients do not', async () => {
-  const { backend, server } = await startWatching(4);
+  const { backend, server } = await startWatching(12);
   const idle = h!.client().makeBidiStreamRequest(
     '/etcdserverpb.Watch/Watch',
     (bytes: Buffer) => bytes,
     (bytes) => bytes,
   );
   idle.on('error', () => {});
-  await until(() => backend.streams.size === 5);
+  await until(() => backend.streams.size === 13);
   const outputs = [...backend.streams].map(({ output }) => output);
   await backend.kv.put(putRequest('k', value, 0n));
-  await until(() => server.memoryBytes > 300_000);
-  expect(outputs.map(({ bufferedBytes }) => bufferedBytes)).toEqual([...Array<number>(4).fill(Infinity), 0]);
+  await until(() => server.memoryBytes > 1_100_000);
+  expect(outputs.map(({ bufferedBytes }) => bufferedBytes)).toEqual([...Array<number>(12).fill(Infinity), 0]);
   let bufferedAtDrain = -1;
   outputs[0]!.onDrain(() => (bufferedAtDrain = outputs[0]!.bufferedBytes));
-  read(1, 3, 5, 7);
+  read(...Array.from({ length: 12 }, (_, i) => 2 * i + 1));
   await until(() => bufferedAtDrain >= 0);
   expect(bufferedAtDrain).toBe(0);
   idle.cancel();
@@ -101,28 +101,29 @@ const allKeys = pb.RangeRequest.encode(
 
 test('the keys that a RangeStream has yet to send count until it ends', async () => {
   const { port, backend, server } = (h = await Harness.start());
-  for (let i = 0; i < 1_000; i++) await backend.kv.put(putRequest(`k${i}`, Buffer.from('v'), 0n));
+  for (let i = 0; i < 30; i++) await backend.kv.put(putRequest(`k${i}`, value, 0n));
   open(port, '/etcdserverpb.KV/RangeStream', allKeys, 1);
   // The request itself counts first, with far less.
-  await until(() => server.memoryBytes > 8_000);
+  await until(() => server.memoryBytes > 3_000_000);
   socket.write(frameBytes(FrameType.RST_STREAM, 0, 1, uint32(8)));
   await until(() => server.memoryBytes === 0);
 });
 
-test('a call that is canceled while it waits for memory is not kept', async () => {
-  const { backend, server } = await startWatching(5);
-  const { output } = [...backend.streams][0]!;
+test('a client that reads nothing for a minute is disconnected, but not a slow one', async () => {
+  const time = new ManualClock();
+  const clock = { ...nodeClock, monotonicMs: () => time.monotonicMs(), after: time.after.bind(time) };
+  const { port, backend, server } = (h = await Harness.start({ clock }));
   await backend.kv.put(putRequest('k', value, 0n));
-  await until(() => server.memoryBytes > 500_000);
-  read(1);
-  const wait = jest.spyOn(MemoryBudget.prototype, 'wait');
-  const released = jest.fn();
-  output.onDrain(released);
-  await until(() => wait.mock.calls.length > 0);
-  wait.mockRestore();
-  socket.write(frameBytes(FrameType.RST_STREAM, 0, 1, uint32(8)));
-  await until(() => released.mock.calls.length > 0);
-  expect(server.memoryBytes).toBeGreaterThan(300_000);
+  open(port, '/etcdserverpb.KV/Range', allKeys, 1);
+  await until(() => server.memoryBytes > value.length);
+  socket.resume();
+  for (let step = 1; step <= 3; step++) {
+    time.advance(limits.unread_ms - 1);
+    socket.write(frameBytes(FrameType.WINDOW_UPDATE, 0, 1, uint32(1_000)));
+    await until(() => socket.bytesRead > step * 1_000);
+  }
+  time.advance(limits.unread_ms);
+  await until(() => socket.destroyed && server.memoryBytes === 0);
 });
 
 const httpGet = (path: string): string => `GET ${path} HTTP/1.1\r\nHost: localhost\r\n\r\n`;
@@ -146,24 +147,10 @@ test('HTTP/1.1 requests that wait behind another count until their connection is
   socket = net.connect(port, '127.0.0.1').on('error', () => {});
   socket.write(httpGet('/metrics').repeat(101));
   await until(() => metrics.mock.calls.length === 101);
-  expect(server.memoryBytes).toBeGreaterThan(100 * OPEN_CALL_BYTES);
+  expect(server.memoryBytes).toBeGreaterThan(100 * CALL_BYTES);
   socket.resetAndDestroy();
   await until(() => server.memoryBytes === 0);
   // A response that is ready too late counts for nobody.
   for (const [, response] of metrics.mock.calls) sendText(response, 200, 'text/plain', 'late');
   expect(server.memoryBytes).toBe(0);
-});
-
-test('an HTTP/1.1 body is not kept if nothing reads it, and trailers count', async () => {
-  const { port, server } = (h = await Harness.start({ metrics: () => {} }));
-  const opened = jest.spyOn(PacedSocket.prototype, 'closeWithConnection');
-  socket = net.connect(port, '127.0.0.1').on('error', () => {});
-  const chunked =
-    'OPTIONS / HTTP/1.1\r\nHost: localhost\r\nTransfer-Encoding: chunked\r\n\r\n4\r\nbody\r\n0\r\n';
-  socket.write(`${httpGet('/metrics')}${chunked}a: ${'x'.repeat(15_000)}\r\n\r\n${httpGet('/metrics')}`);
-  await until(() => opened.mock.calls.length === 3);
-  const { req: request } = opened.mock.calls[1]![0];
-  opened.mockRestore();
-  await until(() => request.readableEnded);
-  expect(server.memoryBytes).toBeGreaterThan(15_000);
 });

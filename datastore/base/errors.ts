@@ -93,9 +93,9 @@ export const errClientMemory = error(
   Code.RESOURCE_EXHAUSTED,
   'the memory for client requests is used up, try again later',
 );
-export const errLockMemory = error(
+export const errTooManyWatchers = error(
   Code.RESOURCE_EXHAUSTED,
-  'too many calls wait for a lock or an election, try again later',
+  `too many watchers on one stream: at most ${limits.stream_watchers} are allowed`,
 );
 export const errTooManyRequests = error(Code.RESOURCE_EXHAUSTED, 'too many requests');
 export const errTooManyLeases = error(

@@ -34,21 +34,15 @@ export const limits = {
    * counts once for every transaction that it is in.
    */
   txn_nested_ops: 16_384,
-  /** Protobuf fields in a request of KV or Watch, and in any other. Each occurrence takes time to decode. */
+  /** Protobuf fields in a request of KV, and in any other. Each occurrence takes time to decode. */
   request_fields: 131_072,
   other_request_fields: 4_096,
-  /** A larger response is encoded part by part, as the client takes it; */
-  response_bytes_at_once: 1_048_576,
-  /** … and this is the size when a quarter of `client_memory_bytes` is in use. */
-  response_bytes_when_short: 262_144,
-  /**
-   * Memory for the requests and responses in progress of all clients. Above it, clients that hold more than
-   * their share are refused, and above twice as much they are disconnected (api/memory-budget.ts).
-   * Complete requests that wait have a second budget of this size (api/waiting-requests.ts).
-   */
-  client_memory_bytes: 256 * 1_048_576,
-  /** A chunk of RangeStream ends before it exceeds these. */
-  range_chunk_keys: 4_096,
+  /** Values in a JSON request. */
+  json_values: 20_000,
+  /** A longer response is encoded in parts of about this size, as the client takes them. */
+  response_part_bytes: 1_048_576,
+  response_part_keys: 4_096,
+  /** A chunk of RangeStream ends before it exceeds this. */
   range_chunk_bytes: 4 * 1_048_576,
   /** Backups (Maintenance.Snapshot) that are sent at the same time. */
   backups: 4,
@@ -60,6 +54,28 @@ export const limits = {
   backup_slow_bytes_per_second: 131_072,
   /** … and has fallen behind by this much. */
   backup_grace_ms: 30_000,
+
+  // ---- overload (api/overload.ts)
+
+  /** Memory for the requests, watchers and unsent responses of all clients. */
+  client_memory_bytes: 256 * 1_048_576,
+  /** When that is used up, connections that hold more than this are refused. */
+  connection_bytes: 1_048_576,
+  /** A connection that reads none of its responses for this long is closed. */
+  unread_ms: 60_000,
+  /** Connections at one port. */
+  client_connections: 16_384,
+  /** Open streams of an HTTP/2 connection, whatever --max-concurrent-streams says. */
+  connection_streams: 100_000,
+  /** Unanswered requests of an HTTP/1.1 connection. */
+  pipelined_requests: 1_024,
+  /** Watchers on one stream. */
+  stream_watchers: 100_000,
+  /** An HTTP/2 connection lets others go first after so many frames, or so much work on them, */
+  frames_per_turn: 256,
+  frames_ms: 2,
+  /** … and a stream after so many messages in a row. */
+  messages_per_turn: 16,
 
   // ---- TLS handshakes
 
@@ -81,17 +97,10 @@ export const limits = {
   handshakes_pause_max_ms: 250,
   /** Hosts whose handshakes are preferred, because they have shown a valid certificate. */
   known_hosts: 16_384,
-  /** An established connection is closed after more of these. Key updates of both directions count. */
-  refused_renegotiations: 3,
-  key_updates_per_second: 8,
   /** Encrypted handshake records in TLS 1.2: a Finished message, and the hello of a renegotiation. */
   late_handshake_bytes: 1_024,
-  /** What OpenSSL gets of a client's input at a time: up to 186 records. */
+  /** What OpenSSL gets of a handshake at a time: up to 186 records. */
   tls_piece_bytes: 4_096,
-  /** The end of a client's input and the closing of its socket count as one each, and TLS adds one or two. */
-  socket_ends_per_turn: 32,
-  /** How long a connection stays open for the response to an invalid HTTP/1.1 request. */
-  error_response_ms: 1_000,
   /** How often a TLS connection is checked for a write that Node has lost (lost-writes.ts). */
   lost_write_check_ms: 15_000,
 

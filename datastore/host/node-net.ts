@@ -16,7 +16,6 @@ import {
   inspectClients,
   paceClients,
 } from './inspection/inspected-tls.ts';
-import { limitRekeying } from './inspection/rekeying.ts';
 import { listen } from './listen.ts';
 import { NodeLink } from './node-link.ts';
 import { nodeResolver } from './node-resolver.ts';
@@ -118,7 +117,7 @@ export function nodeNetwork(options: NodeNetworkOptions): NodeNetwork {
     async dial(url, address, onAnswer = () => {}) {
       const finishRequest = (request: ClientRequest): void => {
         request.end().once('socket', (socket: TLSSocket) => {
-          socket.once('connect', onAnswer).once('secureConnect', () => limitRekeying(socket, options.clock));
+          socket.once('connect', onAnswer);
         });
       };
       const { secure, host, port, socketPath, target } = parsePeerUrl(url);
@@ -199,7 +198,6 @@ export function nodeNetwork(options: NodeNetworkOptions): NodeNetwork {
           tls.onFailure?.(error, socket),
         );
         server.prependListener('secureConnection', (socket: TLSSocket) => {
-          limitRekeying(socket, options.clock);
           if (tls.requireClientCert === true && !socket.authorized) {
             const error = String(socket.authorizationError);
             errors.set(socket, error);

@@ -1,5 +1,4 @@
 import type { HasTime, TimeSlices } from '../host/time-slices.ts';
-import { HeldResults } from './held-results.ts';
 import { isLongKey } from './key-map.ts';
 import type { KeyspaceState } from './state.ts';
 import { KeyspaceView } from './view.ts';
@@ -25,7 +24,6 @@ const VERSIONS_PER_STEP = 16_384;
  */
 export class Compactor {
   /** Results that may keep freed versions in memory. */
-  readonly results: HeldResults;
   readonly #slices: TimeSlices;
   readonly #state: KeyspaceState;
   /** The revision of the latest compaction. */
@@ -44,12 +42,10 @@ export class Compactor {
   constructor(slices: TimeSlices, state: KeyspaceState) {
     this.#slices = slices;
     this.#state = state;
-    this.results = new HeldResults(slices, state);
   }
 
   freeUpTo(revision: number): void {
     this.#target = revision;
-    this.results.compacted();
     if (!this.#running) this.#schedule();
   }
 

@@ -274,7 +274,6 @@ export class KeyspaceSink implements RecordSink {
 
   dropped(record: LogRecord, writes: readonly RecordWrite[]): void {
     detachVersions(this.#state, record, writes);
-    this.#compactor.results.dropped(record);
     for (const write of writes) {
       if (write.space !== Space.client) {
         this.#system.dropWrite(record, write);

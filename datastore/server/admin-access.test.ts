@@ -6,9 +6,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { CertificateReloader } from '../api/grpc/certificate-reloader.ts';
 import { ApiListener } from '../api/grpc/listener.ts';
-import { asRequest, asResponse, sendJson } from '../api/http/types.ts';
-import { MemoryBudget } from '../api/memory-budget.ts';
-import { unlimitedTurns } from '../api/testing/turns.ts';
+import { sendJson } from '../api/http/types.ts';
+import { Overload } from '../api/overload.ts';
 import type { HttpHandler, HttpRequest, HttpResponse } from '../api/http/types.ts';
 import { tlsFiles } from '../api/testing/certificates.ts';
 import { parseAddress } from '../config/urls.ts';
@@ -152,12 +151,10 @@ test('a certificate of the client CA is recognized on a real connection', async 
       protocols: 'grpc+http',
       clock: nodeClock,
       log: silent,
-      turns: unlimitedTurns(),
-      memory: new MemoryBudget(Infinity, silent, nodeClock),
+      overload: new Overload(Infinity, nodeClock, silent),
       tls,
       onHttp2: (socket) => void socket.destroy(),
-      onRequest: (got, answer) =>
-        handler(asRequest(got), asResponse(answer), new URL('http://x/admin/drain')),
+      onRequest: (got, answer) => handler(got, answer, new URL('http://x/admin/drain')),
       removeFile: async () => undefined,
     });
     const port = await listener.open();

@@ -6,7 +6,6 @@ import { connect } from 'node:net';
 import type { AddressInfo } from 'node:net';
 import { PassThrough } from 'node:stream';
 import { setImmediate } from 'node:timers/promises';
-import { asRequest, asResponse } from '../api/http/types.ts';
 import { errTooManyRequests } from '../base/errors.ts';
 import { silent } from '../host/log.ts';
 import { snapshotHandler } from './admin-snapshot.ts';
@@ -34,7 +33,7 @@ test('a client that disconnects while its token is checked does not use up a bac
   client.destroy();
   await once(response, 'close');
   server.close();
-  handler(asRequest(request), asResponse(response), new URL('http://x'));
+  handler(request, response, new URL('http://x'));
   await setImmediate();
   expect(backups).toBe(0);
 });

@@ -2,7 +2,7 @@
 import { expect, test } from '@jest/globals';
 import { decodeFrame } from '../replica/log/frame.ts';
 import type { Frame } from '../replica/log/frame.ts';
-import { withShortFields } from '../testing/turns/short-fields.ts';
+import { withShortFields } from '../testing/short-fields.ts';
 import { twoStores } from '../testing/two-stores.ts';
 
 const key = '/registry/foos/x';

@@ -1,7 +1,6 @@
 import { EtcdError, errCompacted, errFutureRev, errKeyNotFound, errLeaseNotFound } from '../base/errors.ts';
 import { attemptSteps, runAtOnce } from '../host/time-slices.ts';
 import type { TimeSlices } from '../host/time-slices.ts';
-import type { OnHeld } from '../keyspace/held-results.ts';
 import type { Keyspace } from '../keyspace/keyspace.ts';
 import type { KeyValue, RangeRead } from '../keyspace/types.ts';
 import { limits } from '../base/limits.ts';
@@ -209,10 +208,6 @@ export class Engine implements Kv {
     await this.#committer.compact(revision);
     if (physical) await keyspace.compactor.whenFreed(revision);
     return { revision: keyspace.visibleRevision };
-  }
-
-  holdResult(kvs: Iterable<KeyValue>, onHeld: OnHeld, revision: number): () => void {
-    return this.#keyspace.compactor.results.add(kvs, onHeld, revision);
   }
 
   /**

@@ -1,5 +1,3 @@
-import type { OnHeld } from '../keyspace/held-results.ts';
-import type { KeyValue } from '../keyspace/types.ts';
 import type {
   DeleteRangeRequest,
   DeleteRangeResult,
@@ -78,10 +76,6 @@ export class LinearizableKv implements Kv {
 
   compact(revision: number, physical: boolean): Promise<{ revision: number }> {
     return this.#kv.compact(revision, physical);
-  }
-
-  holdResult(kvs: Iterable<KeyValue>, onHeld: OnHeld, revision: number): () => void {
-    return this.#kv.holdResult(kvs, onHeld, revision);
   }
 
   /** The client may have got the lease from another replica just before. */

@@ -6,7 +6,6 @@ import type { EtcdError } from '../base/errors.ts';
 import type { TimeSlices } from '../host/time-slices.ts';
 import type { RevisionKind } from '../replica/commit/revisions.ts';
 import type { Key, Write } from '../replica/types.ts';
-import type { OnHeld } from '../keyspace/held-results.ts';
 import type { KeyValue, KeyRange } from '../keyspace/types.ts';
 
 export const SortTarget = { KEY: 0, VERSION: 1, CREATE: 2, MOD: 3, VALUE: 4 } as const;
@@ -92,8 +91,8 @@ export interface TxnResult {
   readonly responses: readonly (RangeResult | PutResult | DeleteRangeResult | TxnResult)[];
 }
 
-/** Checks once more whether a client may do something, because it has waited. Throws or rejects if not. */
-export type Recheck = () => Promise<void> | null;
+/** Checks once more whether a client may do something, because it has waited. Throws if not. */
+export type Recheck = () => void;
 
 /** Told how many more keys a request has collected in memory. Throws to end the request. */
 export type OnCollected = (keys: number) => void;
@@ -113,12 +112,6 @@ export interface Kv {
   txn(request: TxnRequest, recheck?: Recheck, collected?: OnCollected): Promise<TxnResult>;
   /** @param physical wait until memory has been freed */
   compact(revision: number, physical: boolean): Promise<{ revision: number }>;
-  /**
-   * For a result that waits for its client: reports the size of its versions that get compacted.
-   * @param revision at which the result was read. If compaction has reached it, the result is measured now
-   * @returns a function to call when the result is no longer needed
-   */
-  holdResult(kvs: Iterable<KeyValue>, onHeld: OnHeld, revision: number): () => void;
 }
 
 /**

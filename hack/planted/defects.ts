@@ -21,14 +21,14 @@ const DASHBOARDS = 'charts/monitoring/monitoring.test.ts';
 export const plantedDefects: readonly PlantedDefect[] = [
   {
     name: 'a large JSON response is encoded at once',
-    file: 'datastore/api/services/kv.ts',
-    edit: ['!isLarge(result.kvs, result.keysOnly, memory.responseBytesAtOnce)', 'true'],
-    test: [LARGE_REQUESTS, 'a large JSON response is written in small parts'],
+    file: 'datastore/api/codec/long-responses.ts',
+    edit: ['endOfPart(kvs, 0, keysOnly) === kvs.length', 'true'],
+    test: [LARGE_REQUESTS, 'a large JSON response is written in parts'],
   },
   {
     name: 'a JSON request is copied for each chunk',
-    file: 'datastore/api/gateway/json-splitter.ts',
-    edit: ['Math.max(length, 2 * this.#buffer.length)', 'length'],
+    file: 'datastore/api/input-buffer.ts',
+    edit: ['2 * length', 'length'],
     test: ['datastore/api/gateway/gateway.test.ts', 'arrives byte by byte'],
   },
   {
@@ -39,15 +39,15 @@ export const plantedDefects: readonly PlantedDefect[] = [
   },
   {
     name: 'all compressed requests of a stream are decoded in one turn',
-    file: 'datastore/api/grpc/call.ts',
-    edit: ['else this.#postpone(message);', 'else this.#message(message);'],
+    file: 'datastore/api/call.ts',
+    edit: ['this.#messagesInRow++;', ''],
     test: [LARGE_REQUESTS, 'compressed requests of one stream'],
   },
   {
-    name: 'the input of all connections is handled in one turn',
-    file: 'datastore/api/turn-budget.ts',
-    edit: ['nowMs < this.#atOnceUntilMs && ', ''],
-    test: ['datastore/api/turn-budget.test.ts', 'a new client is served ahead'],
+    name: 'all input of a connection is handled in one turn',
+    file: 'datastore/api/http2/connection.ts',
+    edit: ['return this.#pause();', 'continue;'],
+    test: [LARGE_REQUESTS, 'lets others go first'],
   },
   {
     name: 'the response of a transaction has no limit',
@@ -63,8 +63,8 @@ export const plantedDefects: readonly PlantedDefect[] = [
   },
   {
     name: 'half an HTTP header is waited for without end',
-    file: 'datastore/api/grpc/listener.ts',
-    edit: ["this.#http.emit('listening');", ''],
+    file: 'datastore/api/http/http1.ts',
+    edit: ["this.#server.emit('listening');", ''],
     test: [LARGE_REQUESTS, 'half a header'],
   },
   {

@@ -4,7 +4,7 @@ import { ManualClock } from '../../testing/manual-clock.ts';
 import type { RpcCall } from '../grpc/types.ts';
 import { Caller, identityOf, longRunningIdentity } from './caller.ts';
 
-test('a transaction with many puts checks the keys of their lease once, in several turns', async () => {
+test('a transaction with many puts checks the keys of their lease once', async () => {
   let checked = 0;
   function* keysOf(): Generator<string, void> {
     for (let i = 0; i < 1_000; i++) {
@@ -22,10 +22,6 @@ test('a transaction with many puts checks the keys of their lease once, in sever
   const caller = new Caller(auth, () => ({ user: 'alice', revision: null }));
   for (let put = 0; put < 1_000; put++) caller.writesLease(5n);
   expect(checked).toBe(1_000);
-  expect(caller.rest()).toBeNull();
-  for (let lease = 6n; lease < 100n; lease++) caller.writesLease(lease);
-  expect(checked).toBeLessThan(2_000);
-  expect([...caller.rest()!].length).toBeGreaterThan(80);
 });
 
 test('a call that lasts ends with the password of its user, not with its token', async () => {

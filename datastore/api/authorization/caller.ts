@@ -5,8 +5,6 @@ import { IdMap } from '../../base/id-map.ts';
 import type { KeyRange } from '../../keyspace/types.ts';
 import type { RpcCall } from '../grpc/types.ts';
 
-const KEYS_PER_STEP = 1_024;
-
 /** Returns the user that sends a call; null: the call names none. @throws errInvalidAuthToken */
 export type Identify = () => Identity | null;
 
@@ -16,23 +14,12 @@ export class Caller {
   readonly #identify: Identify;
   /** undefined: not determined yet. */
   #known: Identity | null | undefined;
-  readonly #rest: Generator<undefined, void>[] = [];
   /** A transaction may put thousands of keys with the same lease. */
   #writtenLeases: IdMap<true> | null = null;
-  #checkedKeys = 0;
 
   constructor(auth: Auth, identify: Identify) {
     this.#auth = auth;
     this.#identify = identify;
-  }
-
-  /** The checks that take too long for one turn of the event loop; null: there are none. */
-  rest(): Generator<undefined, void> | null {
-    const all = this.#rest;
-    if (all.length === 0) return null;
-    return (function* () {
-      for (const steps of all) yield* steps;
-    })();
   }
 
   /** The call has no token, or a valid one. */
@@ -94,18 +81,7 @@ export class Caller {
 
   #accessKeys(leases: Iterable<bigint>, mode: 'read' | 'write'): void {
     if (this.#identity !== null && this.#auth.isRoot(this.#identity)) return;
-    const steps = this.#accessInSteps(leases, mode);
-    // Nearly all leases have few keys.
-    if (this.#rest.length > 0 || steps.next().done !== true) this.#rest.push(steps);
-  }
-
-  *#accessInSteps(leases: Iterable<bigint>, mode: 'read' | 'write'): Generator<undefined, void> {
-    for (const id of leases) {
-      for (const start of this.#auth.leases.keysOf(id)) {
-        this.#access({ start }, mode);
-        if (++this.#checkedKeys % KEYS_PER_STEP === 0) yield;
-      }
-    }
+    for (const id of leases) for (const start of this.#auth.leases.keysOf(id)) this.#access({ start }, mode);
   }
 }
 

@@ -2,8 +2,6 @@ import { expect, test } from '@jest/globals';
 import { jwtKey } from '../../auth/jwt-key.ts';
 import { enableAuth, memoryAuth } from '../../auth/testing/memory-auth.ts';
 import type { KeyRange } from '../../keyspace/types.ts';
-import type { WatchStream } from '../../watch/types.ts';
-import type { ServiceContext } from '../context.ts';
 import type { RpcCall } from '../grpc/types.ts';
 import { WatchAccess } from './watch-access.ts';
 
@@ -13,14 +11,10 @@ test('a refused watch does not let the others of its stream outlast a new passwo
   await enableAuth(auth);
   const metadata = { token: await auth.authenticate('root', 'secret') };
   const call = { metadata, client: { commonName: null }, onEnded() {} } as unknown as RpcCall;
-  const access = new WatchAccess(
-    { auth, slices: { later: (job: () => void) => job() } } as unknown as ServiceContext,
-    call,
-  );
   const range = { start: 'a' };
-  // Running watches are checked in a later turn, so the client's next request can come first.
+  // The client's next request can come before the running watches are checked.
   let recheck!: (range: KeyRange) => string | null;
-  access.follow({ cancelWhere: (check: typeof recheck) => (recheck = check) } as unknown as WatchStream);
+  const access = new WatchAccess(auth, call, { cancelWhere: (check) => void (recheck = check) });
   expect(access.refusal(range)).toBeNull();
 
   await auth.administration.addRole('unrelated');

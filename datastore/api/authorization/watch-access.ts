@@ -1,12 +1,11 @@
 /** Checks the watches of a stream: when they are created, and after each change of users and roles. */
+import type { Auth } from '../../auth/auth.ts';
 import { Code, EtcdError } from '../../base/errors.ts';
 import type { KeyRange } from '../../keyspace/types.ts';
 import type { WatchStream } from '../../watch/types.ts';
-import type { ServiceContext } from '../context.ts';
 import type { RpcCall } from '../grpc/types.ts';
 import { identityOf, longRunningIdentity } from './caller.ts';
 import type { Identify } from './caller.ts';
-import { recheckAfterChanges } from './recheck.ts';
 
 /** Go's names of the codes. etcd's client compares the whole text, and may then create the watch again. */
 const codeNames: Readonly<Partial<Record<Code, string>>> = {
@@ -16,19 +15,21 @@ const codeNames: Readonly<Partial<Record<Code, string>>> = {
 };
 
 export class WatchAccess {
-  readonly #context: ServiceContext;
+  readonly #auth: Auth;
   readonly #call: RpcCall;
   #identify: Identify;
 
-  constructor(context: ServiceContext, call: RpcCall) {
-    this.#context = context;
+  /** From now on, cancels the watches of the stream that are no longer permitted. */
+  constructor(auth: Auth, call: RpcCall, stream: Pick<WatchStream, 'cancelWhere'>) {
+    this.#auth = auth;
     this.#call = call;
-    this.#identify = () => identityOf(context.auth, call);
+    this.#identify = () => identityOf(auth, call);
+    call.onEnded(auth.onChange(() => stream.cancelWhere((range) => this.#refusal(range, this.#identify))));
   }
 
   /** Why the client may not create a watch, as a cancel reason; null: it may. */
   refusal(range: KeyRange): string | null {
-    const { auth } = this.#context;
+    const auth = this.#auth;
     let identify = this.#identify;
     const refusal = this.#refusal(range, () => {
       identify = longRunningIdentity(auth, this.#call);
@@ -39,16 +40,8 @@ export class WatchAccess {
     return refusal;
   }
 
-  /** From now on, cancels the watches of the stream that are no longer permitted. */
-  follow(stream: WatchStream): void {
-    const { auth, slices } = this.#context;
-    recheckAfterChanges(auth, this.#call, () =>
-      slices.later(() => stream.cancelWhere((range) => this.#refusal(range, this.#identify))),
-    );
-  }
-
   #refusal(range: KeyRange, identify: Identify): string | null {
-    const { auth } = this.#context;
+    const auth = this.#auth;
     if (!auth.enabled) return null;
     try {
       auth.requireAccess(identify(), range, 'read');

@@ -7,24 +7,17 @@ export const framePrefixBytes = 5;
 /** The length in the prefix has four bytes. */
 export const messageBytesMax = 0xffffffff;
 
-/** A large message with its prefix, which is encoded part by part as the client takes it. */
-export interface LargeFrame {
+/** A response whose keys are encoded part by part, as the client takes them. */
+export interface LongResponse {
   /** With the prefix. */
   readonly length: number;
-  /** Memory that the response takes until it is sent, apart from the data of the store. */
-  readonly heldBytes: number;
-  /**
-   * Reports data of the store that is compacted before the response is sent; absent: it refers to none.
-   * @returns a function to call at the end
-   */
-  readonly holdData?: (onHeld: (bytes: number) => void) => () => void;
-  /**
-   * The message without its prefix. Each item is one or more whole fields, which may be in several buffers.
-   */
-  fields(): Generator<readonly Buffer[]>;
+  /** The prefix, and all fields but the keys. */
+  readonly head: Buffer;
+  /** At least two. Each encodes some of the keys. */
+  readonly parts: readonly (() => Buffer)[];
 }
 
-export type GrpcResponse = GrpcFrame | LargeFrame;
+export type GrpcResponse = GrpcFrame | LongResponse;
 
 /** Takes what has been written, as a frame. */
 export function takeFrame(w: ProtobufWriter): GrpcFrame {
@@ -45,11 +38,4 @@ export function frameOf(message: Uint8Array): GrpcFrame {
   frame.writeUInt32BE(message.length, 1);
   frame.set(message, framePrefixBytes);
   return frame;
-}
-
-/** @param length of the frame, with the prefix */
-export function prefixOf(length: number): Buffer {
-  const prefix = Buffer.alloc(framePrefixBytes);
-  prefix.writeUInt32BE(length - framePrefixBytes, 1);
-  return prefix;
 }

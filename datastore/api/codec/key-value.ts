@@ -14,67 +14,42 @@ const otherFieldsBytesMax = 80;
 export function writeKeyValue(w: ProtobufWriter, tag: number, kv: KeyValue, keysOnly: boolean): void {
   w.reserve(otherFieldsBytesMax + kv.key.length + (keysOnly ? 0 : kv.value.length));
   const before = w.length;
-  if (!keysOnly) {
-    writeLease(w, kv);
-    if (kv.value.length > 0) {
-      w.bytes(kv.value);
-      w.varint(kv.value.length);
-      w.byte(0x2a);
-    }
+  if (!keysOnly && kv.lease !== 0n) {
+    w.varintBig(kv.lease);
+    w.byte(0x30);
   }
-  writeKeyAndRevisions(w, kv);
-  w.varint(w.length - before);
-  w.byte(tag);
-}
-
-function writeLease(w: ProtobufWriter, kv: KeyValue): void {
-  if (kv.lease === 0n) return;
-  w.varintBig(kv.lease);
-  w.byte(0x30);
-}
-
-function writeKeyAndRevisions(w: ProtobufWriter, kv: KeyValue): void {
-  if (kv.version !== 0) {
-    w.varint(kv.version);
-    w.byte(0x20);
+  if (!keysOnly && kv.value.length > 0) {
+    w.bytes(kv.value);
+    w.varint(kv.value.length);
+    w.byte(0x2a);
   }
-  if (kv.modRevision !== 0) {
-    w.varint(kv.modRevision);
-    w.byte(0x18);
-  }
-  if (kv.createRevision !== 0) {
-    w.varint(kv.createRevision);
-    w.byte(0x10);
-  }
+  writeInteger(w, 0x20, kv.version);
+  writeInteger(w, 0x18, kv.modRevision);
+  writeInteger(w, 0x10, kv.createRevision);
   if (kv.key.length > 0) {
     w.latin1(kv.key);
     w.varint(kv.key.length);
     w.byte(0x0a);
   }
+  w.varint(w.length - before);
+  w.byte(tag);
 }
 
-/** The same field in several buffers. The value, which must not be empty, is not copied. */
-export function keyValueBuffers(w: ProtobufWriter, tag: number, kv: KeyValue): Buffer[] {
-  const { value } = kv;
-  w.reset();
-  w.reserve(otherFieldsBytesMax);
-  writeLease(w, kv);
-  const lease = w.finish();
-  w.reserve(otherFieldsBytesMax + kv.key.length);
-  w.varint(value.length);
-  w.byte(0x2a);
-  writeKeyAndRevisions(w, kv);
-  w.varint(w.length + value.length + lease.length);
+/** Writes a field that is omitted if it is zero. The caller has reserved room. @param tag one byte */
+export function writeInteger(w: ProtobufWriter, tag: number, value: number): void {
+  if (value === 0) return;
+  w.varint(value);
   w.byte(tag);
-  const content = Buffer.from(value.buffer, value.byteOffset, value.length);
-  return lease.length === 0 ? [w.finish(), content] : [w.finish(), content, lease];
 }
 
 const integerBytes = (value: number): number => (value === 0 ? 0 : 1 + varuintLength(value));
 const textBytes = (length: number): number => (length === 0 ? 0 : 1 + varuintLength(length) + length);
 
-/** The length of the field that `writeKeyValue` writes. */
-export function keyValueLength(kv: KeyValue, keysOnly: boolean): number {
+/** The length of the fields that `writeKeyValue` writes for these keys. */
+export const keyValuesLength = (kvs: readonly KeyValue[], keysOnly: boolean): number =>
+  kvs.reduce((sum, kv) => sum + keyValueLength(kv, keysOnly), 0);
+
+function keyValueLength(kv: KeyValue, keysOnly: boolean): number {
   let length =
     integerBytes(kv.version) +
     integerBytes(kv.modRevision) +

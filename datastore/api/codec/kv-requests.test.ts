@@ -3,8 +3,10 @@ import { Code, EtcdError } from '../../base/errors.ts';
 import * as pb from '../generated/etcdserverpb/rpc.ts';
 import { comparable, encoded, endOf, latin1, list, testMany } from '../testing/messages.ts';
 import type { ApiRandom } from '../testing/random.ts';
+import { decodeRequest } from '../services/rpc.ts';
 import { decodeDeleteRange, decodePut, decodeRange, decodeTxn } from './kv-requests.ts';
-import { decodeWatchRequest } from './watch.ts';
+
+const decodeWatchRequest = (bytes: Buffer) => decodeRequest(pb.WatchRequest, 'Watch request', bytes);
 
 const range = (r: ApiRandom) =>
   pb.RangeRequest.fromPartial({

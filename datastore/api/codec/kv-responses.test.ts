@@ -12,14 +12,7 @@ import {
   testMany,
 } from '../testing/messages.ts';
 import type { ApiRandom } from '../testing/random.ts';
-import {
-  encodeDeleteRange,
-  encodeHeaderOnly,
-  encodePut,
-  encodeRange,
-  encodeRangeChunk,
-  encodeTxn,
-} from './kv-responses.ts';
+import { encodeHeaderOnly, encodeRangeChunk, encodeResult } from './kv-responses.ts';
 
 const rangeResult = (r: ApiRandom): RangeResult => ({
   type: 'range',
@@ -89,36 +82,37 @@ const pbTxn = (x: TxnResult, h: Header): pb.TxnResponse =>
 // Canonical protobuf: the bytes are equal, not only the meaning.
 testMany('RangeResponse', (r) => {
   const x = rangeResult(r);
-  expect(messageOf(encodeRange(header, x))).toEqual(
+  expect(messageOf(encodeResult(header, x))).toEqual(
     Buffer.from(pb.RangeResponse.encode(pbRange(x, pbHeader)).finish()),
   );
 });
 testMany('PutResponse', (r) => {
   const x = putResult(r);
-  expect(messageOf(encodePut(header, x))).toEqual(
+  expect(messageOf(encodeResult(header, x))).toEqual(
     Buffer.from(pb.PutResponse.encode(pbPut(x, pbHeader)).finish()),
   );
 });
 testMany('DeleteRangeResponse', (r) => {
   const x = deleteResult(r);
-  expect(messageOf(encodeDeleteRange(header, x))).toEqual(
+  expect(messageOf(encodeResult(header, x))).toEqual(
     Buffer.from(pb.DeleteRangeResponse.encode(pbDelete(x, pbHeader)).finish()),
   );
 });
 testMany('TxnResponse', (r) => {
   const x = txnResult(r, 2);
-  expect(messageOf(encodeTxn(header, x))).toEqual(
+  expect(messageOf(encodeResult(header, x))).toEqual(
     Buffer.from(pb.TxnResponse.encode(pbTxn(x, pbHeader)).finish()),
   );
 });
 testMany('RangeStreamResponse', (r) => {
-  const { kvs, keysOnly } = rangeResult(r);
+  const result = rangeResult(r);
+  const { kvs, keysOnly } = result;
   const last = r.bool() ? { revision: r.revision(), more: r.bool(), count: r.revision() } : null;
   const range_response = {
     kvs: kvs.map((kv) => pbKeyValue(kv, keysOnly)),
     ...(last === null ? {} : { header: pbHeader(last.revision), more: last.more, count: BigInt(last.count) }),
   };
-  expect(messageOf(encodeRangeChunk(header, kvs, keysOnly, last))).toEqual(
+  expect(messageOf(encodeRangeChunk(header, { ...result, ...last }, last !== null))).toEqual(
     Buffer.from(
       pb.RangeStreamResponse.encode(pb.RangeStreamResponse.fromPartial({ range_response })).finish(),
     ),
@@ -139,9 +133,9 @@ test('a header only, and a response larger than the writer’s buffer', () => {
     keysOnly: false,
   };
   expect(
-    messageOf(encodeRange(header, x)).equals(
+    messageOf(encodeResult(header, x)).equals(
       Buffer.from(pb.RangeResponse.encode(pbRange(x, pbHeader)).finish()),
     ),
   ).toBe(true);
-  expect(messageOf(encodePut(header, { type: 'put', revision: 1, prevKv: null })).length).toBeLessThan(40);
+  expect(messageOf(encodeResult(header, { type: 'put', revision: 1, prevKv: null })).length).toBeLessThan(40);
 });

@@ -1,69 +1,34 @@
 /** Encodes the responses of the KV service, directly from the results of txn/ to gRPC frames. */
 import { ProtobufWriter } from '../../base/protobuf-writer.ts';
 import type { DeleteRangeResult, PutResult, RangeResult, TxnResult } from '../../txn/types.ts';
-import { type HeaderWriter, writeNestedHeader } from './response-header.ts';
-import { writeKeyValue } from './key-value.ts';
+import type { HeaderWriter } from './response-header.ts';
+import { writeInteger, writeKeyValue } from './key-value.ts';
 import { type GrpcFrame, takeFrame } from './grpc-frame.ts';
 
-export type OpResult = RangeResult | PutResult | DeleteRangeResult | TxnResult;
+type OpResult = RangeResult | PutResult | DeleteRangeResult | TxnResult;
 
 const w = new ProtobufWriter();
 
 /** Tags of the results in a ResponseOp. */
 const opTags = { range: 0x0a, put: 0x12, delete: 0x1a, txn: 0x22 } as const;
 
-/** Room for the small fields of any response. */
-const smallFieldsBytes = 64;
+/** Room for a tag and an integer. */
+const fieldBytesMax = 16;
 
-/** @param header null: without a header */
-export function encodeRange(header: HeaderWriter | null, result: RangeResult): GrpcFrame {
+/** Encodes the response of Range, Put, DeleteRange or Txn. */
+export function encodeResult(header: HeaderWriter, result: OpResult): GrpcFrame {
   w.reset();
-  writeRangeBody(result);
-  header?.write(w, result.revision);
-  return takeFrame(w);
-}
-
-/** Encodes a chunk of a RangeStream. @param last what only the last chunk has; null for the others */
-export function encodeRangeChunk(
-  header: HeaderWriter,
-  kvs: RangeResult['kvs'],
-  keysOnly: boolean,
-  last: { revision: number; more: boolean; count: number } | null,
-): GrpcFrame {
-  w.reset();
-  writeRangeBody({
-    type: 'range',
-    revision: 0,
-    kvs,
-    keysOnly,
-    more: last?.more ?? false,
-    count: last?.count ?? 0,
-  });
-  if (last !== null) header.write(w, last.revision);
-  w.reserve(smallFieldsBytes);
-  w.varint(w.length);
-  w.byte(0x0a);
-  return takeFrame(w);
-}
-
-export function encodePut(header: HeaderWriter, result: PutResult): GrpcFrame {
-  w.reset();
-  if (result.prevKv !== null) writeKeyValue(w, 0x12, result.prevKv, false);
+  writeBody(result);
   header.write(w, result.revision);
   return takeFrame(w);
 }
 
-export function encodeDeleteRange(header: HeaderWriter, result: DeleteRangeResult): GrpcFrame {
+/** Encodes a chunk of a RangeStream. Only the last has header, more and count. */
+export function encodeRangeChunk(header: HeaderWriter, chunk: RangeResult, isLast: boolean): GrpcFrame {
   w.reset();
-  writeDeleteBody(result);
-  header.write(w, result.revision);
-  return takeFrame(w);
-}
-
-export function encodeTxn(header: HeaderWriter, result: TxnResult): GrpcFrame {
-  w.reset();
-  writeTxnBody(result);
-  header.write(w, result.revision);
+  writeBody(isLast ? chunk : { ...chunk, more: false, count: 0 });
+  if (isLast) header.write(w, chunk.revision);
+  writeStart(0x0a, w.length);
   return takeFrame(w);
 }
 
@@ -74,70 +39,43 @@ export function encodeHeaderOnly(header: HeaderWriter, revision: number): GrpcFr
   return takeFrame(w);
 }
 
-/** The fields after the keys. */
-export function writeRangeEnd(to: ProtobufWriter, { more, count }: RangeResult): void {
-  to.reserve(smallFieldsBytes);
-  if (count !== 0) {
-    to.varint(count);
-    to.byte(0x20);
+/** All fields but the header, from the last to the first. */
+function writeBody(result: OpResult): void {
+  if (result.type === 'range') {
+    const { kvs, keysOnly } = result;
+    writeField(0x20, result.count);
+    writeField(0x18, Number(result.more));
+    for (let i = kvs.length - 1; i >= 0; i--) writeKeyValue(w, 0x12, kvs[i]!, keysOnly);
+  } else if (result.type === 'put') {
+    if (result.prevKv !== null) writeKeyValue(w, 0x12, result.prevKv, false);
+  } else if (result.type === 'delete') {
+    for (let i = result.prevKvs.length - 1; i >= 0; i--) writeKeyValue(w, 0x1a, result.prevKvs[i]!, false);
+    writeField(0x10, result.deleted);
+  } else {
+    for (let i = result.responses.length - 1; i >= 0; i--) writeResponseOp(result.responses[i]!);
+    writeField(0x10, Number(result.succeeded));
   }
-  if (!more) return;
-  to.byte(1);
-  to.byte(0x18);
 }
 
-function writeRangeBody(result: RangeResult): void {
-  const { kvs, keysOnly } = result;
-  writeRangeEnd(w, result);
-  for (let i = kvs.length - 1; i >= 0; i--) writeKeyValue(w, 0x12, kvs[i]!, keysOnly);
-}
-
-function writeDeleteBody(result: DeleteRangeResult): void {
-  const { prevKvs } = result;
-  for (let i = prevKvs.length - 1; i >= 0; i--) writeKeyValue(w, 0x1a, prevKvs[i]!, false);
-  writeDeleted(w, result);
-}
-
-/** The field before the keys. */
-export function writeDeleted(to: ProtobufWriter, { deleted }: DeleteRangeResult): void {
-  if (deleted === 0) return;
-  to.reserve(smallFieldsBytes);
-  to.varint(deleted);
-  to.byte(0x10);
-}
-
-function writeTxnBody(result: TxnResult): void {
-  const { responses } = result;
-  for (let i = responses.length - 1; i >= 0; i--) writeResponseOp(responses[i]!);
-  writeSucceeded(w, result);
-}
-
-/** The field before the responses. */
-export function writeSucceeded(to: ProtobufWriter, { succeeded }: TxnResult): void {
-  if (!succeeded) return;
-  to.reserve(smallFieldsBytes);
-  to.byte(1);
-  to.byte(0x10);
-}
-
-/** `repeated ResponseOp responses = 3`. */
+/** `repeated ResponseOp responses = 3`. The header within it has only a revision. */
 function writeResponseOp(result: OpResult): void {
   const before = w.length;
-  if (result.type === 'range') writeRangeBody(result);
-  else if (result.type === 'put') {
-    if (result.prevKv !== null) writeKeyValue(w, 0x12, result.prevKv, false);
-  } else if (result.type === 'delete') writeDeleteBody(result);
-  else writeTxnBody(result);
-  writeNestedHeader(w, result.revision);
-  writeResponseOpStart(w, result.type, w.length - before);
+  writeBody(result);
+  const afterBody = w.length;
+  writeField(0x18, result.revision);
+  writeStart(0x0a, w.length - afterBody);
+  writeStart(opTags[result.type], w.length - before);
+  writeStart(0x1a, w.length - before);
 }
 
-/** Tags and lengths of a ResponseOp, as `repeated ResponseOp responses = 3`. @param length of the result */
-export function writeResponseOpStart(to: ProtobufWriter, type: OpResult['type'], length: number): void {
-  to.reserve(smallFieldsBytes);
-  const before = to.length;
-  to.varint(length);
-  to.byte(opTags[type]);
-  to.varint(length + to.length - before);
-  to.byte(0x1a);
+function writeField(tag: number, value: number): void {
+  w.reserve(fieldBytesMax);
+  writeInteger(w, tag, value);
+}
+
+/** Tag and length of a nested message. */
+function writeStart(tag: number, length: number): void {
+  w.reserve(fieldBytesMax);
+  w.varint(length);
+  w.byte(tag);
 }

@@ -1,9 +1,8 @@
 import { expect, test } from '@jest/globals';
-import { MemberAddRequest } from '../generated/etcdserverpb/rpc.ts';
+import { MemberAddRequest, WatchRequest } from '../generated/etcdserverpb/rpc.ts';
 import { ResignRequest } from '../generated/v3electionpb/v3election.ts';
 import { parseRequest } from '../services/rpc.ts';
 import { decodePut } from './kv-requests.ts';
-import { decodeWatchRequest } from './watch.ts';
 
 const repeated = (hex: string, count: number): Buffer => Buffer.alloc((count * hex.length) / 2, hex, 'hex');
 /** @param content has between 2^14 and 2^21 bytes */
@@ -14,7 +13,7 @@ function field(tag: number, content: Buffer): Buffer {
 
 test.each([
   ['a value again and again', () => decodePut(repeated('1200', 200_000))],
-  ['a packed list', () => decodeWatchRequest(field(0x0a, field(0x2a, repeated('01', 200_000))))],
+  ['a packed list', () => parseRequest(WatchRequest, field(0x0a, field(0x2a, repeated('01', 200_000))))],
   ['a list', () => parseRequest(MemberAddRequest, repeated('0a00', 10_000))],
   ['unknown fields', () => parseRequest(MemberAddRequest, repeated('7801', 10_000))],
   ['in a nested message', () => parseRequest(ResignRequest, field(0x0a, repeated('0a00', 10_000)))],

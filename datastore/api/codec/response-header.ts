@@ -1,4 +1,6 @@
+import { BinaryWriter } from '@bufbuild/protobuf/wire';
 import type { ProtobufWriter } from '../../base/protobuf-writer.ts';
+import { writeInteger } from './key-value.ts';
 
 /** Longest encoding of a ResponseHeader with its tag and length. */
 const headerBytesMax = 48;
@@ -18,35 +20,12 @@ export class HeaderWriter {
     w.reserve(headerBytesMax);
     const before = w.length;
     w.bytes(this.#term);
-    if (revision !== 0) writeRevision(w, revision);
+    writeInteger(w, 0x18, revision);
     w.bytes(this.#ids);
     w.varint(w.length - before);
     w.byte(0x0a);
   }
 }
 
-/** Writes the header of a response within a TxnResponse: it has only a revision. */
-export function writeNestedHeader(w: ProtobufWriter, revision: number): void {
-  w.reserve(headerBytesMax);
-  const before = w.length;
-  if (revision !== 0) writeRevision(w, revision);
-  w.varint(w.length - before);
-  w.byte(0x0a);
-}
-
-function writeRevision(w: ProtobufWriter, revision: number): void {
-  w.varint(revision);
-  w.byte(0x18);
-}
-
-function uint64Field(tag: number, value: bigint): Buffer {
-  if (value === 0n) return Buffer.alloc(0);
-  const bytes = [tag];
-  let rest = BigInt.asUintN(64, value);
-  while (rest >= 128n) {
-    bytes.push(Number(rest & 127n) | 128);
-    rest >>= 7n;
-  }
-  bytes.push(Number(rest));
-  return Buffer.from(bytes);
-}
+const uint64Field = (tag: number, value: bigint): Buffer =>
+  Buffer.from(value === 0n ? [] : new BinaryWriter().uint32(tag).uint64(BigInt.asUintN(64, value)).finish());

@@ -2,8 +2,9 @@ import { expect, test } from '@jest/globals';
 import type { KeyChange } from '../../keyspace/types.ts';
 import type { WatchMessage } from '../../watch/types.ts';
 import * as pb from '../generated/etcdserverpb/rpc.ts';
+import { responseOf, watchOf } from '../services/watch.ts';
+import { FakeBackend } from '../testing/backend.ts';
 import {
-  encoded,
   endOf,
   header,
   keyValue,
@@ -16,7 +17,7 @@ import {
   testMany,
 } from '../testing/messages.ts';
 import type { ApiRandom } from '../testing/random.ts';
-import { decodeWatchRequest, encodeWatchMessage, encodedEvent } from './watch.ts';
+import { encodeWatchEvents, encodedEvent } from './watch.ts';
 
 testMany('WatchRequest', (r) => {
   const create = pb.WatchCreateRequest.fromPartial({
@@ -29,31 +30,16 @@ testMany('WatchRequest', (r) => {
     watch_id: r.lease(),
     fragment: r.bool(),
   });
-  const m = pb.WatchRequest.fromPartial({ request_union: { $case: 'create_request', value: create } });
-  expect(decodeWatchRequest(encoded(pb.WatchRequest, m))).toEqual({
-    type: 'create',
-    request: {
-      range: { start: create.key.length === 0 ? '\0' : latin1(create.key), end: endOf(create.range_end) },
-      startRevision: Number(create.start_revision),
-      progressNotify: create.progress_notify,
-      noPut: create.filters.includes(0),
-      noDelete: create.filters.includes(1),
-      prevKv: create.prev_kv,
-      watchId: create.watch_id,
-      fragment: create.fragment,
-    },
+  expect(watchOf(create)).toEqual({
+    range: { start: create.key.length === 0 ? '\0' : latin1(create.key), end: endOf(create.range_end) },
+    startRevision: Number(create.start_revision),
+    progressNotify: create.progress_notify,
+    noPut: create.filters.includes(0),
+    noDelete: create.filters.includes(1),
+    prevKv: create.prev_kv,
+    watchId: create.watch_id,
+    fragment: create.fragment,
   });
-});
-test('cancel, progress and empty requests', () => {
-  const bytes = (m: pb.DeepPartial<pb.WatchRequest>) =>
-    encoded(pb.WatchRequest, pb.WatchRequest.fromPartial(m));
-  expect(
-    decodeWatchRequest(bytes({ request_union: { $case: 'cancel_request', value: { watch_id: 5n } } })),
-  ).toEqual({ type: 'cancel', watchId: 5n });
-  expect(decodeWatchRequest(bytes({ request_union: { $case: 'progress_request', value: {} } }))).toEqual({
-    type: 'progress',
-  });
-  expect(decodeWatchRequest(Buffer.alloc(0))).toEqual({ type: 'none' });
 });
 
 const change = (r: ApiRandom): KeyChange => {
@@ -65,11 +51,12 @@ const pbEvent = ({ type, kv, prev }: KeyChange, prevKv: boolean) => ({
   kv: pbKeyValue(kv),
   ...(prevKv && prev ? { prev_kv: pbKeyValue(prev) } : {}),
 });
-const frames = (m: WatchMessage, limit = 1e9): Buffer[] => {
-  const all: Buffer[] = [];
-  encodeWatchMessage(header, m, limit, (frame) => all.push(messageOf(frame)));
-  return all;
-};
+const { cluster_id: clusterId, member_id: memberId } = pbHeader(0);
+const cluster = { ...new FakeBackend().cluster, clusterId, memberId };
+const frames = (m: WatchMessage, limit = 1e9): Buffer[] =>
+  m.type === 'events'
+    ? encodeWatchEvents(header, m, limit).map(messageOf)
+    : [bytes(responseOf({ cluster }, m))];
 const bytes = (m: pb.DeepPartial<pb.WatchResponse>) =>
   Buffer.from(pb.WatchResponse.encode(pb.WatchResponse.fromPartial(m)).finish());
 

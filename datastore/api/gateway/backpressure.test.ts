@@ -3,15 +3,13 @@ import { EventEmitter } from 'node:events';
 import { expect, test } from '@jest/globals';
 import { silent } from '../../host/log.ts';
 import { nodeClock } from '../../host/node-clock.ts';
-import { TimeSlices } from '../../host/time-slices.ts';
 import { limits } from '../../base/limits.ts';
 import { frameOf } from '../codec/grpc-frame.ts';
 import { WatchResponse } from '../generated/etcdserverpb/rpc.ts';
 import { type Method, type StreamCall, unobserved } from '../grpc/types.ts';
 import type { HttpRequest, HttpResponse } from '../http/types.ts';
-import { MemoryBudget } from '../memory-budget.ts';
+import { Overload } from '../overload.ts';
 import { until } from '../testing/harness.ts';
-import { TurnBudget } from '../turn-budget.ts';
 import { gateway } from './gateway.ts';
 
 class FakeRequest extends EventEmitter {
@@ -39,7 +37,7 @@ class FakeResponse extends EventEmitter {
 }
 
 /** Serves a stream with a response of 100 KB to each request. */
-function serve(memoryBytes: number = limits.client_memory_bytes) {
+function serve() {
   const request = new FakeRequest();
   const response = new FakeResponse();
   const served = { requests: 0, ended: false, call: null as StreamCall | null };
@@ -60,7 +58,7 @@ function serve(memoryBytes: number = limits.client_memory_bytes) {
       };
     },
   };
-  const memory = new MemoryBudget(memoryBytes, silent, nodeClock);
+  const memory = new Overload(limits.client_memory_bytes, nodeClock, silent);
   gateway({
     methods: [method],
     clock: nodeClock,
@@ -68,10 +66,8 @@ function serve(memoryBytes: number = limits.client_memory_bytes) {
     observer: unobserved,
     refusal: () => null,
     messageBytesMax: 1_000_000,
-    slices: new TimeSlices(nodeClock),
-    // Each request takes a millisecond.
-    turns: new TurnBudget({ soon: nodeClock.soon, monotonicMs: () => served.requests }),
-    memory,
+    overload: memory,
+    pending: new Set(),
   })(
     request as unknown as HttpRequest,
     response as unknown as HttpResponse,
@@ -83,7 +79,7 @@ function serve(memoryBytes: number = limits.client_memory_bytes) {
 test('no more of the body is read while requests wait for their turn', async () => {
   const { request, served } = serve();
   request.emit('data', Buffer.from('{}'.repeat(100)));
-  expect(served.requests).toBe(1);
+  expect(served.requests).toBe(limits.messages_per_turn);
   expect(request.paused).toBe(true);
   // Part of what was on its way.
   request.emit('data', Buffer.from('{}{}'));
@@ -116,42 +112,13 @@ test('a client that has read everything is not waited for', () => {
   expect(served.call!.bufferedBytes).toBe(0);
 });
 
-test('unread messages and waiting requests count as memory until the client is gone', async () => {
+test('waiting requests count as memory until the client is gone', async () => {
   const { request, response, served, memory } = serve();
   response.full = true;
   request.emit('data', Buffer.from('{}'.repeat(11)));
-  await until(() => served.requests === 11 && !request.paused);
-  const unreadBytes = memory.usedBytes;
-  expect(unreadBytes).toBeGreaterThan(1_100_000);
+  await until(() => served.requests === 11);
   request.emit('data', Buffer.from(`{"unknown":"${'x'.repeat(500_000)}"}`));
-  expect(memory.usedBytes).toBeGreaterThan(unreadBytes + 500_000);
+  expect(memory.usedBytes).toBeGreaterThan(500_000);
   response.emit('close');
   expect(memory.usedBytes).toBe(0);
-});
-
-test('what arrives while the responses are not read does not keep the buffer that it came in', async () => {
-  const { request, response, served } = serve();
-  response.full = true;
-  request.emit('data', Buffer.from('{}'.repeat(12)));
-  await until(() => served.requests === 11);
-  await new Promise<void>(nodeClock.soon);
-  // On HTTP/2, each byte can be a frame in a chunk of 64 KiB.
-  const chunk = Buffer.alloc(65_536, '{}');
-  request.emit('data', chunk.subarray(0, 2));
-  chunk.fill(' ');
-  request.emit('end');
-  response.full = false;
-  response.emit('drain');
-  await until(() => served.ended);
-  expect(served.requests).toBe(13);
-});
-
-test('a call whose waiting requests use up the memory is ended', async () => {
-  const { request, response, served } = serve(2_000_000);
-  response.full = true;
-  request.emit('data', Buffer.from('{}'.repeat(12)));
-  await until(() => served.requests === 11);
-  await new Promise<void>(nodeClock.soon);
-  for (let frame = 0; frame < 60; frame++) request.emit('data', Buffer.alloc(16_384, '{}'));
-  expect(served.call!.ended).toBe(true);
 });

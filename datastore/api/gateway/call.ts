@@ -1,194 +1,114 @@
-/**
- * A call that arrives as JSON over HTTP. It reaches the same method, with the same bytes, as through gRPC.
- */
-import { answerWith, Code, EtcdError } from '../../base/errors.ts';
-import { type GrpcFrame, type GrpcResponse, type LargeFrame, framePrefixBytes } from '../codec/grpc-frame.ts';
-import { type GrpcStatus, cancelledStatus, okStatus, statusOf } from '../grpc/status.ts';
-import type { ClientInfo, Method, StreamCall } from '../grpc/types.ts';
-import type { ClientMemory } from '../memory-budget.ts';
-import type { Headers } from '../http2/hpack.ts';
-import { JsonLines, type JsonLinesOptions } from './json-lines.ts';
-import { MessageText, responseText } from './json-response.ts';
+/** A call that arrives as JSON over HTTP. It reaches the same method and bytes as through gRPC. */
+import type { DescMessage, JsonObject } from '@bufbuild/protobuf';
+import { Code } from '../../base/errors.ts';
+import { Call, type CallEnvironment, type CallHead, type MessageReader } from '../call.ts';
+import { type GrpcFrame, type LongResponse, framePrefixBytes } from '../codec/grpc-frame.ts';
+import type { GrpcStatus } from '../grpc/status.ts';
+import type { HttpRequest, HttpResponse } from '../http/types.ts';
+import { responseJson } from './json-response.ts';
 
-/** HTTP statuses of google.rpc.Code, as in grpc-gateway. */
-const httpStatus: Readonly<Record<Code, number>> = {
-  [Code.OK]: 200,
-  [Code.CANCELLED]: 499,
-  [Code.UNKNOWN]: 500,
-  [Code.INVALID_ARGUMENT]: 400,
-  [Code.DEADLINE_EXCEEDED]: 504,
-  [Code.NOT_FOUND]: 404,
-  [Code.ALREADY_EXISTS]: 409,
-  [Code.PERMISSION_DENIED]: 403,
-  [Code.RESOURCE_EXHAUSTED]: 429,
-  [Code.FAILED_PRECONDITION]: 400,
-  [Code.ABORTED]: 409,
-  [Code.OUT_OF_RANGE]: 400,
-  [Code.UNIMPLEMENTED]: 501,
-  [Code.INTERNAL]: 500,
-  [Code.UNAVAILABLE]: 503,
-  [Code.DATA_LOSS]: 500,
-  [Code.UNAUTHENTICATED]: 401,
-};
+/** HTTP statuses by google.rpc.Code, from OK to UNAUTHENTICATED, as in grpc-gateway. */
+const httpStatus = [200, 499, 500, 400, 504, 404, 409, 403, 429, 400, 409, 400, 501, 500, 503, 500, 401];
 
-/** A part that waits for the client is in memory as protobuf, in base64, as JSON, and for the socket. */
-const PART_COPIES = 4;
-
-export interface GatewayCallOptions extends JsonLinesOptions {
-  readonly method: Method;
-  readonly metadata: Headers;
-  readonly client: ClientInfo;
-  /** Called exactly once. */
-  readonly onEnded: (status: GrpcStatus) => void;
-  /** An error that is not an `EtcdError`: a bug. */
-  readonly onUnexpected: (error: unknown) => void;
+export interface GatewayExchange {
+  readonly request: HttpRequest;
+  readonly response: HttpResponse;
+  readonly reader: MessageReader;
+  /** Of the response. */
+  readonly schema: DescMessage;
 }
 
-export class GatewayCall implements StreamCall {
-  readonly method: Method;
-  readonly metadata: Headers;
-  readonly client: ClientInfo;
-  readonly memory: ClientMemory;
-  readonly #options: GatewayCallOptions;
-  readonly #lines: JsonLines;
-  #ended = false;
-  /** The client is gone, or has received everything. */
-  #closed = false;
+export class GatewayCall extends Call {
+  /** Characters written since the response's buffer was full, until it drains. */
+  protected unsentBytes = 0;
+  readonly #exchange: GatewayExchange;
+  readonly #onSent: (() => void)[] = [];
   #headersSent = false;
-  #isStream: boolean;
-  #onEnded: (() => void)[] = [];
 
-  constructor(options: GatewayCallOptions) {
-    this.#options = options;
-    this.method = options.method;
-    this.#isStream = options.method.type !== 'unary';
-    this.metadata = options.metadata;
-    this.client = options.client;
-    this.memory = options.memory;
-    this.#lines = new JsonLines(options);
-    options.response.once('close', () => {
-      this.memory.end();
-      this.#lines.close();
-      this.#closed = true;
-      this.#settle(cancelledStatus);
-    });
+  constructor(env: CallEnvironment, head: CallHead, exchange: GatewayExchange) {
+    super(env, head, exchange.reader);
+    this.#exchange = exchange;
   }
 
-  get ended(): boolean {
-    return this.#ended;
+  get hasRequest(): boolean {
+    return this.requests > 0;
   }
 
-  onEnded(fn: () => void): void {
-    if (this.#ended) fn();
-    else this.#onEnded.push(fn);
+  override closed(): void {
+    super.closed();
+    this.#drained();
   }
 
-  get bufferedBytes(): number {
-    return this.#lines.bufferedBytes;
+  protected onSent(fn: () => void): void {
+    if (this.unsentBytes === 0) queueMicrotask(fn);
+    else this.#onSent.push(fn);
   }
 
-  /** Sends the response of a unary call. */
-  respond(frame: GrpcResponse): void {
-    if (this.#ended) return;
+  protected pauseInput(isPaused: boolean): void {
+    if (isPaused) this.#exchange.request.pause();
+    else this.#exchange.request.resume();
+  }
+
+  /** Each message is one line and one chunk, because some clients parse each chunk by itself. */
+  protected writeMessage(frame: GrpcFrame): void {
+    try {
+      this.#write(`${JSON.stringify({ result: this.#jsonOf(frame) })}\n`);
+    } catch (error) {
+      // With a raised --max-request-bytes, the events of a revision can exceed the longest string.
+      this.end(error);
+    }
+  }
+
+  protected writeResponse(frame: GrpcFrame): void {
     this.#setHeaders();
-    this.#settle(okStatus);
-    if (Buffer.isBuffer(frame)) {
-      const text = responseText(this.#options.schema, frame.subarray(framePrefixBytes));
-      this.memory.addUnread(text.length);
-      this.#options.response.end(text);
-    } else {
-      this.memory.add(frame.heldBytes);
-      const releaseData = frame.holdData?.((bytes) => this.memory.add(bytes));
-      if (releaseData !== undefined) this.#options.response.once('close', releaseData);
-      this.#respondInParts(frame);
-    }
+    this.#exchange.response.end(JSON.stringify(this.#jsonOf(frame)));
   }
 
-  /** Converts each part when the client has taken the one before. */
-  #respondInParts(frame: LargeFrame): void {
-    const { response, schema, slices } = this.#options;
-    const texts = textsOf(new MessageText(schema), frame);
-    const step = (): boolean => {
-      if (this.#closed) return false;
-      const next = texts.next();
-      if (next.done === true) {
-        response.end();
-        return false;
-      }
-      if (response.write(next.value)) return true;
-      const bytes = PART_COPIES * next.value.length;
-      this.memory.addUnread(bytes);
-      response.once('drain', () => {
-        this.memory.addUnread(-bytes);
-        slices.add(step);
-      });
-      return false;
-    };
-    slices.add(step);
+  protected writePart({ head, parts }: LongResponse, index: number): void {
+    const [name, keys] = Object.entries(responseJson(this.#exchange.schema, parts[index]!()))[0]!;
+    const before = index === 0 ? `${JSON.stringify(this.#jsonOf(head)).slice(0, -1)},"${name}":[` : ',';
+    const text = before + JSON.stringify(keys).slice(1, -1);
+    if (index < parts.length - 1) this.#write(text);
+    else this.#exchange.response.end(`${text}]}`);
   }
 
-  send(frame: GrpcFrame): void {
-    if (this.#ended) return;
-    if (!this.#headersSent) this.#setHeaders();
-    this.#lines.send(frame);
-  }
-
-  onDrain(fn: () => void): void {
-    this.#lines.onDrain(fn);
-  }
-
-  end(error?: unknown): void {
-    if (this.#ended) return;
-    if (error === undefined) {
-      this.#settle(okStatus);
-      this.#lines.end();
-      return;
-    }
-    if (!(error instanceof EtcdError)) this.#options.onUnexpected(error);
-    answerWith(error, (answer) => this.#fail(statusOf(answer)));
-  }
-
-  /** Ends a call whose request cannot be read. As in etcd, that is not an error of its stream. */
-  refuse(error: unknown): void {
-    this.#isStream = false;
-    this.end(error);
-  }
-
-  #fail(status: GrpcStatus): void {
-    if (this.#ended) return;
-    const { response } = this.#options;
-    const body = { code: status.code, message: status.message };
-    this.#settle(status);
-    if (this.#headersSent) this.#lines.end(JSON.stringify({ error: body }));
-    else {
-      response.statusCode = httpStatus[status.code];
+  protected writeStatus({ code, message }: GrpcStatus): void {
+    const { request, response } = this.#exchange;
+    request.resume();
+    if (code === Code.OK) return void response.end();
+    if (!this.#headersSent) {
+      response.statusCode = httpStatus[code]!;
       response.setHeader('content-type', 'application/json');
-      if (status.code === Code.UNAUTHENTICATED)
-        response.setHeader('www-authenticate', status.message.replace(/[^ -~]/g, '?'));
-      response.end(this.#isStream ? `${JSON.stringify({ error: body })}\n` : JSON.stringify(body));
+      if (code === Code.UNAUTHENTICATED)
+        response.setHeader('www-authenticate', message.replace(/[^ -~]/g, '?'));
     }
+    // As in etcd, a first request that cannot be read is not an error of its stream.
+    const isUnreadable =
+      !this.hasRequest && (code === Code.INVALID_ARGUMENT || code === Code.RESOURCE_EXHAUSTED);
+    if (this.method.type === 'unary' || isUnreadable) response.end(JSON.stringify({ code, message }));
+    else response.end(`${JSON.stringify({ error: { code, message } })}\n`);
+  }
+
+  #jsonOf(frame: GrpcFrame): JsonObject {
+    return responseJson(this.#exchange.schema, frame.subarray(framePrefixBytes));
+  }
+
+  #write(text: string): void {
+    const { response } = this.#exchange;
+    if (!this.#headersSent) this.#setHeaders();
+    if (response.write(text)) return;
+    if (this.unsentBytes === 0) response.once('drain', () => this.#drained());
+    this.unsentBytes += text.length;
+  }
+
+  #drained(): void {
+    this.unsentBytes = 0;
+    for (const fn of this.#onSent.splice(0)) fn();
   }
 
   #setHeaders(): void {
     this.#headersSent = true;
-    this.#options.response.setHeader('content-type', 'application/json');
-    this.#options.response.setHeader('grpc-metadata-content-type', 'application/grpc');
+    this.#exchange.response.setHeader('content-type', 'application/json');
+    this.#exchange.response.setHeader('grpc-metadata-content-type', 'application/grpc');
   }
-
-  #settle(status: GrpcStatus): void {
-    if (this.#ended) return;
-    this.#ended = true;
-    this.#options.onEnded(status);
-    const callbacks = this.#onEnded;
-    this.#onEnded = [];
-    for (const fn of callbacks) fn();
-  }
-}
-
-function* textsOf(text: MessageText, frame: LargeFrame): Generator<string> {
-  for (const buffers of frame.fields()) {
-    const part = buffers.length === 1 ? buffers[0]! : Buffer.concat(buffers);
-    yield* text.pieces(part, 0, part.length);
-  }
-  yield text.end();
 }

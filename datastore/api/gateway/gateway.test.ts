@@ -3,11 +3,11 @@ import http from 'node:http';
 import net from 'node:net';
 import { text } from 'node:stream/consumers';
 import { errUnavailable } from '../../base/errors.ts';
+import { putRequest } from '../services/internal-requests.ts';
 import { Harness, until } from '../testing/harness.ts';
 import { LeaseGrantRequest, RangeRequest, TxnRequest } from '../generated/etcdserverpb/rpc.ts';
-import { methodDescriptor } from './json-fields.ts';
-import { requestBytes } from './json-request.ts';
-import { JsonSplitter } from './json-splitter.ts';
+import { methodDescriptor } from '../descriptors.ts';
+import { JsonReader, requestBytes } from './json-request.ts';
 
 let h: Harness;
 beforeEach(async () => {
@@ -142,6 +142,23 @@ describe('unary', () => {
 });
 
 describe('streams', () => {
+  test('a large message is one line and one chunk, and the stream goes on after it', async () => {
+    const chunks: string[] = [];
+    const request = http.request({ host: '127.0.0.1', port: h.port, method: 'POST', path: '/v3/watch' });
+    request.on('error', () => {}).write('{"create_request":{"key":"YQ==","prev_kv":true}}');
+    const write = jest.spyOn(http.ServerResponse.prototype, 'write');
+    request.on('response', (response) => response.on('data', (chunk) => chunks.push(String(chunk))));
+    await until(() => chunks.length > 0);
+    for (const bytes of [1_500_000, 1_500_000, 1])
+      await h.backend.kv.put(putRequest('a', Buffer.alloc(bytes), 0n));
+    await until(() => chunks.join('').split('\n').length === 5);
+    expect(write.mock.calls.map(([line]) => line as string).join('|')).toBe(
+      chunks.join('').replace(/\n(?!$)/g, '\n|'),
+    );
+    write.mockRestore();
+    request.destroy();
+  });
+
   function stream(path: string, body: string, finish: boolean) {
     const got: unknown[] = [];
     let rest = '';
@@ -238,67 +255,52 @@ describe('probes', () => {
   });
 });
 
-test('JsonSplitter: objects split anywhere, with brackets and quotes in strings', () => {
-  const texts = ['{"a":"}\\"{"}', '{"b":[1,{"c":2}]}', '{}'];
-  const wire = texts.join(' \n');
+const watchReader = (): JsonReader =>
+  new JsonReader(methodDescriptor('etcdserverpb.Watch/Watch').input, true, { messageBytesMax: 1_000_000 });
+
+function push(reader: JsonReader, text: string): Buffer[] {
+  const messages = [];
+  reader.append(Buffer.from(text));
+  for (let message; (message = reader.next(false)) !== null;) messages.push(message);
+  return messages;
+}
+
+test('objects may be split anywhere, with brackets and quotes in strings', () => {
+  const wire = ['{"a":"}\\"{"}', '{"b":[1,{"c":2}],"progress_request":{}}', '{}'].join(' \n');
   for (let at = 0; at <= wire.length; at++) {
-    const splitter = new JsonSplitter(1_000);
-    const got = [
-      ...splitter.push(Buffer.from(wire.slice(0, at))),
-      ...splitter.push(Buffer.from(wire.slice(at))),
-    ];
-    expect(got).toEqual(texts);
-    expect(splitter.incomplete).toBe(false);
+    const reader = watchReader();
+    const messages = [wire.slice(0, at), wire.slice(at)].flatMap((part) => push(reader, part));
+    expect(messages.map((message) => message.toString('hex'))).toEqual(['', '1a00', '']);
+    expect(reader.next(true)).toBeNull();
   }
 });
 
-test('JsonSplitter: an object that arrives byte by byte is not copied for each byte', () => {
-  const splitter = new JsonSplitter(2_000_000);
-  splitter.push(Buffer.from(`{"key":"${'A'.repeat(1_000_000)}`));
+test('an object that arrives byte by byte is not copied for each byte', () => {
+  const reader = watchReader();
+  push(reader, `{"key":"${'A'.repeat(100_000)}`);
   const copy = jest.spyOn(Buffer.prototype, 'copy');
   try {
-    const chunk = Buffer.from('A');
-    let objects = 0;
-    for (let i = 0; i < 10_000; i++) objects += splitter.push(chunk).length;
-    expect(objects).toBe(0);
-    const large = copy.mock.contexts.filter((buffer) => (buffer as Buffer).length > 1);
-    expect(large.length).toBeLessThanOrEqual(1);
+    for (let i = 0; i < 1_000; i++) push(reader, 'A');
+    expect(copy.mock.contexts.filter((buffer) => (buffer as Buffer).length > 1).length).toBe(1);
   } finally {
     copy.mockRestore();
   }
-  expect(splitter.push(Buffer.from('"}'))).toHaveLength(1);
+  expect(push(reader, '"}')).toHaveLength(1);
+});
+
+test('a request with too many values is refused before it is parsed, and each request counts alone', () => {
+  expect(() => push(watchReader(), `{"a":[${'{},'.repeat(100_000)}`)).toThrow('too many values');
+  expect(push(watchReader(), `{"a":[${'1,'.repeat(9_000)}1]}`.repeat(3))).toHaveLength(3);
 });
 
 test.each([
-  `{"compare":[${'{},'.repeat(100_000)}{}]}`,
-  `{"unknown":[1111111111111111111,${'1,'.repeat(100_000)}1]}`,
-])('JsonSplitter: a request with a hundred thousand values is refused before it is parsed: %.20s', (text) => {
-  expect(() => new JsonSplitter(1_000_000).push(Buffer.from(text))).toThrow('too many values');
-  expect(new JsonSplitter(1_000_000).push(Buffer.from('{"a":[1,2]}'.repeat(20_000)))).toHaveLength(20_000);
-});
-
-test.each([
-  ['strings', `{"unknown":[1111111111111111111,${'""'.repeat(300_000)}]}`],
-  ['numbers', `{"unknown":[${' 1111111111111111'.repeat(30_000)}]}`],
-  ['digits', `{"limit":${'9'.repeat(300_000)}}`],
-])('JsonSplitter: a request with %s without end or commas is refused before it is parsed', (_, text) => {
-  expect(() => new JsonSplitter(1_000_000).push(Buffer.from(text))).toThrow('outside of strings');
-});
-
-test('JsonSplitter: long integers are put in quotes, wherever the chunks end', () => {
-  const wire = ' {"a":1234567890123456789} {"\\"":[-1234567890123456789 ,1]}';
-  for (let at = 0; at <= wire.length; at++) {
-    const splitter = new JsonSplitter(1_000);
-    expect([wire.slice(0, at), wire.slice(at)].flatMap((part) => splitter.push(Buffer.from(part)))).toEqual([
-      '{"a":"1234567890123456789"}',
-      '{"\\"":["-1234567890123456789" ,1]}',
-    ]);
-  }
+  ['strings', `{"unknown":[${'""'.repeat(300_000)}]}`],
+  ['digits', `{"cancel_request":{"watch_id":${'9'.repeat(300_000)}}}`],
+])('a request with %s without end is refused', (_, text) => {
+  expect(() => push(watchReader(), text)).toThrow(/malformed|an integer/);
 });
 
 describe('requests from JSON', () => {
-  const convert = (schema: Parameters<typeof requestBytes>[0], text: string): Buffer =>
-    requestBytes(schema, new JsonSplitter(1_000).push(Buffer.from(text))[0]!);
   const grant = methodDescriptor('etcdserverpb.Lease/LeaseGrant').input;
 
   test.each([
@@ -306,22 +308,22 @@ describe('requests from JSON', () => {
     ['{"ID":"7587869134178284801","TTL":"60"}', 7587869134178284801n],
     ['{"ID":-9223372036854775808,"TTL":6e1}', -9223372036854775808n],
   ])('64-bit integers are exact: %s', (text, id) => {
-    expect(LeaseGrantRequest.decode(convert(grant, text))).toMatchObject({ ID: id, TTL: 60n });
+    expect(LeaseGrantRequest.decode(requestBytes(grant, text))).toMatchObject({ ID: id, TTL: 60n });
   });
 
   test('a 64-bit integer out of range is refused', () => {
-    expect(() => convert(grant, '{"ID":9223372036854775808}')).toThrow('ID');
+    expect(() => requestBytes(grant, '{"ID":9223372036854775808}')).toThrow('ID');
   });
 
   test('unknown fields are ignored, as in etcd', () => {
     const range = methodDescriptor('etcdserverpb.KV/Range').input;
-    const request = RangeRequest.decode(convert(range, '{"key":"YQ","bogus":{"x":[1]},"limit":null}'));
+    const request = RangeRequest.decode(requestBytes(range, '{"key":"YQ","bogus":{"x":[1]},"limit":null}'));
     expect(request.key.toString()).toBe('a');
   });
 
   test('unknown names of an enum are ignored, as in etcd', () => {
     const txn = methodDescriptor('etcdserverpb.KV/Txn').input;
-    const request = TxnRequest.decode(convert(txn, '{"compare":[{"result":"X","target":"MOD"}]}'));
+    const request = TxnRequest.decode(requestBytes(txn, '{"compare":[{"result":"X","target":"MOD"}]}'));
     expect(request.compare).toMatchObject([{ result: 0, target: 2 }]);
   });
 
@@ -330,19 +332,10 @@ describe('requests from JSON', () => {
     const long = '12345678901234567890';
     const unknown = `"a":"\\\\","b":"\\"${long}","c":[1.${long},1e-${long}]`;
     const text = `{${unknown},"key":"${long}","limit":9007199254740993}`;
-    const request = RangeRequest.decode(convert(range, text));
+    const request = RangeRequest.decode(requestBytes(range, text));
     expect(request.key).toEqual(Buffer.from(long, 'base64'));
     expect(request.limit).toBe(9007199254740993n);
   });
-});
-
-test.each([
-  ['escapes', (count: number) => `{"value":"${'\\/'.repeat(count)}"}`, 500_000],
-  ['bytes in field names', (count: number) => `{"a":"${'x'.repeat(9)}","${'x'.repeat(count)}" :1}`, 499_997],
-])('JsonSplitter: a request with too many %s is refused before it is parsed', (what, request, most) => {
-  const splitter = new JsonSplitter(4_000_000);
-  expect(splitter.push(Buffer.from(request(most).repeat(2)))).toHaveLength(2);
-  expect(() => splitter.push(Buffer.from(request(most + 1)))).toThrow(`too many ${what}`);
 });
 
 describe('a client that closes its side after its requests', () => {

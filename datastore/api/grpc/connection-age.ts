@@ -8,12 +8,12 @@ import type { Http2Connection } from '../http2/connection.ts';
 
 export interface ConnectionAgeOptions {
   readonly clock: Clock;
-  /** Uniform in [0, 1). */
-  readonly random: () => number;
-  /** Age at which a connection is closed; 0: never. */
-  readonly connectionAgeMs: number;
+  /** Uniform in [0, 1): varies the age. */
+  readonly random?: () => number;
+  /** Age at which a connection is closed; absent or 0: never. */
+  readonly connectionAgeMs?: number;
   /** How long calls may continue after that. */
-  readonly connectionAgeGraceMs: number;
+  readonly connectionAgeGraceMs?: number;
 }
 
 export interface AgingCallbacks {
@@ -29,7 +29,7 @@ const jitter = 0.1;
 
 /** Starts the age limit of a new connection. Cancel it when the connection is closed. */
 export function limitConnectionAge(
-  { clock, random, connectionAgeMs, connectionAgeGraceMs }: ConnectionAgeOptions,
+  { clock, random = () => 0.5, connectionAgeMs = 0, connectionAgeGraceMs = 30_000 }: ConnectionAgeOptions,
   connection: Http2Connection,
   { hasWatch, onRetired, onGraceOver }: AgingCallbacks,
 ): { cancel(): void } {

@@ -2,22 +2,25 @@ import { describe, expect, test } from '@jest/globals';
 import { gzipSync } from 'node:zlib';
 import { Code } from '../../base/errors.ts';
 import { frameOf } from '../codec/grpc-frame.ts';
-import { CompressedMessage, Deframer } from './deframer.ts';
+import { Deframer } from './deframer.ts';
 import { encodeMessage, parseTimeoutMs, statusOf } from './status.ts';
 
 const messages = [Buffer.from('first'), Buffer.alloc(0), Buffer.alloc(70_000, 3), Buffer.from('x')];
 const wire = Buffer.concat(messages.map((message) => frameOf(message)));
 
-const decompressed = (deframer: Deframer, chunk: Buffer): string[] =>
-  deframer
-    .push(chunk)
-    .map((message) => String(message instanceof CompressedMessage ? message.decompress() : message));
+function push(deframer: Deframer, chunk: Buffer): Buffer[] {
+  const complete = [];
+  deframer.append(chunk);
+  for (let message; (message = deframer.next(false)) !== null;) complete.push(message);
+  return complete;
+}
+const decompressed = (deframer: Deframer, chunk: Buffer): string[] => push(deframer, chunk).map(String);
 
 describe('Deframer', () => {
   test('all messages in one chunk', () => {
     const deframer = new Deframer(1e6, false);
-    expect(deframer.push(wire)).toEqual(messages);
-    expect(deframer.idle).toBe(true);
+    expect(push(deframer, wire)).toEqual(messages);
+    expect(deframer.next(true)).toBeNull();
   });
 
   test('two chunks, split at every byte', () => {
@@ -26,28 +29,28 @@ describe('Deframer', () => {
     );
     for (let at = 0; at <= small.length; at++) {
       const deframer = new Deframer(1e6, false);
-      const got = [...deframer.push(small.subarray(0, at)), ...deframer.push(small.subarray(at))];
+      const got = [...push(deframer, small.subarray(0, at)), ...push(deframer, small.subarray(at))];
       expect(got.map(String)).toEqual(['first', '', 'x']);
-      expect(deframer.idle).toBe(true);
+      expect(deframer.next(true)).toBeNull();
     }
   });
 
   test.each([1, 2, 3, 4, 5, 6, 7, 1_000, 16_384])('in chunks of %d bytes', (size) => {
     const deframer = new Deframer(1e6, false);
     const got: unknown[] = [];
-    for (let at = 0; at < wire.length; at += size) got.push(...deframer.push(wire.subarray(at, at + size)));
+    for (let at = 0; at < wire.length; at += size) got.push(...push(deframer, wire.subarray(at, at + size)));
     expect(got).toEqual(messages);
   });
 
-  test('a deframer with an incomplete message is not idle', () => {
+  test('a request must not end within a message', () => {
     const deframer = new Deframer(1e6, false);
-    expect(deframer.push(wire.subarray(0, 7))).toEqual([]);
-    expect(deframer.idle).toBe(false);
+    expect(push(deframer, wire.subarray(0, 7))).toEqual([]);
+    expect(() => deframer.next(true)).toThrow('unexpected EOF');
   });
 
   test('a message that is too large is refused when its prefix arrives', () => {
     const deframer = new Deframer(100, false);
-    expect(() => deframer.push(Buffer.from([0, 0, 0, 0, 101]))).toThrow(
+    expect(() => push(deframer, Buffer.from([0, 0, 0, 0, 101]))).toThrow(
       'grpc: received message larger than max (101 vs. 100)',
     );
   });
@@ -56,7 +59,7 @@ describe('Deframer', () => {
     const zipped = frameOf(gzipSync(Buffer.from('hello')));
     zipped[0] = 1;
     expect(decompressed(new Deframer(1e6, true), zipped)).toEqual(['hello']);
-    expect(() => new Deframer(1e6, false).push(zipped)).toThrow(/compressed flag set/);
+    expect(() => push(new Deframer(1e6, false), zipped)).toThrow(/compressed flag set/);
     const bomb = frameOf(gzipSync(Buffer.alloc(1_000_000)));
     bomb[0] = 1;
     expect(() => decompressed(new Deframer(10_000, true), bomb)).toThrow(/larger than max/);
@@ -66,7 +69,7 @@ describe('Deframer', () => {
   });
 
   test('an unknown flag', () => {
-    expect(() => new Deframer(1e6, false).push(Buffer.from([2, 0, 0, 0, 0]))).toThrow(
+    expect(() => push(new Deframer(1e6, false), Buffer.from([2, 0, 0, 0, 0]))).toThrow(
       /unexpected payload format 2/,
     );
   });

@@ -14,11 +14,9 @@ import { authority, member } from '../../testing/certificates.ts';
 import { sendClientHello } from '../../testing/client-hello.ts';
 import { SUITE, explicitCurvePem, record } from '../../testing/made-up-handshakes.ts';
 import { ManualClock } from '../../testing/manual-clock.ts';
-import { keyUpdatesOf } from '../../testing/rekeying.ts';
-import { MemoryBudget } from '../memory-budget.ts';
+import { Overload } from '../overload.ts';
 import { tlsFiles } from '../testing/certificates.ts';
 import { until } from '../testing/harness.ts';
-import { TurnBudget } from '../turn-budget.ts';
 import { CertificateReloader } from './certificate-reloader.ts';
 import { ApiListener } from './listener.ts';
 
@@ -31,12 +29,7 @@ const contextOf = (cert: string) => tls.createSecureContext({ ...member, cert, c
 const memberContext = contextOf(member.cert);
 
 /** A listener that echoes what its clients send. Its timers fire only when the test advances the clock. */
-async function listen({
-  clientCertAuth = false,
-  alsoPlaintext = false,
-  unix = false,
-  turns = new TurnBudget(nodeClock),
-} = {}) {
+async function listen({ clientCertAuth = false, alsoPlaintext = false, unix = false } = {}) {
   const clock = new ManualClock();
   clock.soon = (fn) => nodeClock.soon(fn);
   const files: Record<string, string> = { ...member, ca: authority };
@@ -52,8 +45,7 @@ async function listen({
     protocols: 'grpc',
     clock,
     log: { ...silent, warn: (_message, fields) => void warnings.push(fields) },
-    turns,
-    memory: new MemoryBudget(Infinity, silent, nodeClock),
+    overload: new Overload(Infinity, nodeClock, silent),
     tls: await CertificateReloader.open(paths, read, clock, silent),
     onHttp2: (socket) => socket.pipe(socket),
     onRequest: () => {},
@@ -162,42 +154,3 @@ test('a damaged TLS record closes the connection', async () => {
   raw.write(record(23, Buffer.alloc(32)));
   await until(() => raw.destroyed);
 });
-
-test('too many key updates close the connection', async () => {
-  const { target, keep } = await listen();
-  const raw = net.connect(target);
-  const client = keep(tls.connect({ ...target, socket: raw, ca: authority, ciphers: SUITE }));
-  const [updates] = await Promise.all([keyUpdatesOf(client), once(client, 'session')]);
-  raw.write(updates(limits.key_updates_per_second + 1));
-  await until(() => client.destroyed);
-});
-
-test('a record full of renegotiations closes the connection before OpenSSL sees it', async () => {
-  const { target, keep } = await listen();
-  const raw = net.connect(target);
-  const client = keep(tls.connect({ ...target, socket: raw, ca: authority, maxVersion: 'TLSv1.2' }));
-  await once(client, 'secureConnect');
-  // OpenSSL would wait for the last byte.
-  raw.write(record(22, Buffer.alloc(16_384)).subarray(0, -1));
-  await until(() => client.destroyed);
-});
-
-test.each([{}, { clientCertAuth: true }, { unix: true }])(
-  'TLS records are decrypted within the turn budget (%j)',
-  async (options) => {
-    const clock = new ManualClock();
-    const { connect } = await listen({ ...options, turns: new TurnBudget(clock) });
-    const client = await served(connect());
-    let echoed = 0;
-    client.on('data', (bytes: Buffer) => (echoed += bytes.length));
-    // The time of this turn is over.
-    clock.lookMs = limits.slice_ms;
-    client.end(Buffer.alloc(200_000));
-    // Handshakes have a budget of their own. One takes long enough for an echo to arrive.
-    await once(connect(), 'secureConnect');
-    expect(echoed).toBe(0);
-    clock.lookMs = 0.1;
-    await until(() => (clock.turn(), client.destroyed));
-    expect(echoed).toBe(200_000);
-  },
-);

@@ -16,7 +16,6 @@ import { freePort } from '../../testing/replica-urls.ts';
 import { certificate, tlsFiles } from '../testing/certificates.ts';
 import { Harness, call } from '../testing/harness.ts';
 import { getRequest, range } from '../testing/kv-client.ts';
-import { TurnBudget } from '../turn-budget.ts';
 import { CertificateReloader } from './certificate-reloader.ts';
 
 const request = getRequest('a');
@@ -317,7 +316,7 @@ describe.each(['/v3/kv/range', '/unknown'])('a chunked request for %s', (path) =
     return received.includes('etcdserver":');
   }
 
-  test('may have more small chunks than are parsed in one turn', async () => {
+  test('may have many small chunks', async () => {
     expect(await isConnectionKept(20_000)).toBe(true);
   });
 });
@@ -332,21 +331,12 @@ test('pipelined requests are all answered, even if the client closes its side an
   expect(text.match(/200 OK/g)).toHaveLength(500);
 });
 
-test('a request is answered even if the client closes its side while it waits for its turn', async () => {
-  let nowMs = 0;
-  let held: (() => void)[] | null = [];
-  const soon = (fn: () => void) => (held === null ? nodeClock.soon(fn) : void held.push(fn));
-  const turns = new TurnBudget({ soon, monotonicMs: () => (nowMs += 0.2) });
-  const h = await start({ turns });
-  // Another client uses up the turn.
-  turns.queueOf({}).run(() => (nowMs += 100) < 0);
+test('a request is answered even if the client closes its side right after it', async () => {
+  const h = await start();
   const body = `${' '.repeat(60_000)}{"key":"aw==","serializable":true}`;
   const socket = net.connect(h.port, '127.0.0.1');
   const request = `POST /v3/kv/range HTTP/1.1\r\nHost: x\r\nContent-Length: ${body.length}\r\n\r\n${body}`;
   await new Promise<void>((resolve) => socket.end(request, resolve));
-  for (let turn = 0; turn < 10; turn++) await new Promise<void>(nodeClock.soon);
-  held.forEach(nodeClock.soon);
-  held = null;
   let text = '';
   for await (const chunk of socket) text += String(chunk);
   expect(text).toContain('200 OK');

@@ -3,62 +3,53 @@
  */
 import type { Duplex } from 'node:stream';
 import { Code, type EtcdError, errUnavailable } from '../../base/errors.ts';
+import { limits } from '../../base/limits.ts';
 import type { Timer } from '../../host/host.ts';
-import type { Logger } from '../../host/log.ts';
-import { PacedEnds } from '../../host/paced-ends.ts';
-import type { TimeSlices } from '../../host/time-slices.ts';
+import type { Call, CallEnvironment } from '../call.ts';
 import { http2Request } from '../http/http2-request.ts';
 import type { HttpRequest, HttpResponse } from '../http/types.ts';
 import { Http2Connection } from '../http2/connection.ts';
 import type { Headers } from '../http2/hpack.ts';
 import type { Http2Stream, StreamHandler } from '../http2/stream.ts';
-import type { ClientMemory, MemoryBudget } from '../memory-budget.ts';
-import { holdStream } from '../open-calls.ts';
-import type { TurnBudget } from '../turn-budget.ts';
-import { type CallEnvironment, GrpcCall, trailersOnly } from './call.ts';
-import { clientInfoOf, hostOfClient } from './client-info.ts';
+import type { ClientMemory } from '../overload.ts';
+import { GrpcCall, trailersOnly } from './call.ts';
+import { clientInfoOf } from './client-info.ts';
 import { type ConnectionAgeOptions, limitConnectionAge } from './connection-age.ts';
 import type { ConnectionShedder } from './connection-shedder.ts';
-import { logUnexpected, parseTimeoutMs } from './status.ts';
-import type { CallObserver, ClientInfo, Method } from './types.ts';
+import { parseTimeoutMs } from './status.ts';
+import type { ClientInfo, Method } from './types.ts';
 
-export interface GrpcServerOptions extends ConnectionAgeOptions {
-  readonly log: Logger;
-  readonly methods: Iterable<Method>;
-  readonly observer: CallObserver;
-  /** Larger request messages are refused with RESOURCE_EXHAUSTED. */
-  readonly messageBytesMax: number;
-  readonly slices: TimeSlices;
-  readonly turns: TurnBudget;
-  readonly memory: MemoryBudget;
-  readonly shedder?: ConnectionShedder | undefined;
+/** The settings of HTTP/2 connections. */
+export interface ConnectionSettings extends ConnectionAgeOptions {
+  /** Learns of each connection, and may close it. */
+  readonly shedder?: ConnectionShedder;
   /** etcd: --max-concurrent-streams. */
   readonly concurrentStreamsMax: number;
   /** etcd: --grpc-keepalive-interval (2 h) and --grpc-keepalive-timeout (20 s). */
   readonly keepaliveIntervalMs: number;
   readonly keepaliveTimeoutMs: number;
   /** etcd: --grpc-keepalive-min-time (5 s). */
-  readonly keepaliveMinMs: number;
-  /** How long a client may take to begin HTTP/2; absent: 2 minutes. */
-  readonly connectionStartMs?: number;
-  /** Serves HTTP/2 requests that are not gRPC. */
-  readonly onRequest: (request: HttpRequest, response: HttpResponse) => void;
-  /** Why calls of this method are refused at the moment; null if they are served. */
-  readonly refusal: (method: Method, memory: ClientMemory) => EtcdError | null;
+  readonly keepaliveMinMs?: number;
+  /** How long a client may take to begin HTTP/2, or to send HTTP/1.1 headers; absent: 2 and 5 minutes. */
+  readonly startMs?: number;
+  /** Absent: `limits.frames_per_turn`. */
+  readonly framesPerTurn?: number;
 }
+
+type OnRequest = (request: HttpRequest, response: HttpResponse) => void;
 
 const errConnectionTooOld = () => errUnavailable('the connection is older than --max-connection-age');
 const errConnectionShed = () =>
   errUnavailable('the connection is closed to spread clients over the replicas');
 
 /** Streams of changes, which a client cannot continue at another replica. */
-const isWatch = ({ method }: GrpcCall): boolean => method.name === 'Watch' || method.name === 'Observe';
+const isWatch = ({ method }: Call): boolean => method.name === 'Watch' || method.name === 'Observe';
 /** @param name of a method, or a path of gRPC or of the gateway */
 const isRemoval = (name: string): boolean => name.endsWith('MemberRemove') || name.endsWith('/member/remove');
 /** Such as lease keepalives. They never end by themselves, and clients resume them on another connection. */
-const isResumable = (call: GrpcCall): boolean => call.method.type === 'bidi_stream' && !isWatch(call);
+const isResumable = (call: Call): boolean => call.method.type === 'bidi_stream' && !isWatch(call);
 /** These calls wait for other clients, possibly for ever. */
-export const waitsForTurn = ({ name }: Method): boolean => name === 'Lock' || name === 'Campaign';
+const waitsForTurn = ({ name }: Method): boolean => name === 'Lock' || name === 'Campaign';
 
 /** How long the last frames of a connection may take before its socket is destroyed. */
 const flushMs = 1_000;
@@ -70,70 +61,54 @@ const connectionStartMs = 120_000;
 const ignoreRequest: StreamHandler = { data() {}, halfClosed() {}, closed() {} };
 
 export class GrpcServer {
-  readonly #options: GrpcServerOptions;
+  readonly #env: CallEnvironment;
+  readonly #options: ConnectionSettings;
+  readonly #onRequest: OnRequest;
   readonly #methods = new Map<string, Method>();
-  readonly #services = new Set<string>();
   readonly #connections = new Set<Http2Connection>();
   /** Connections on which the removal of a member has been requested. */
   readonly #removers = new WeakSet<Http2Connection>();
-  readonly #pending = new Set<GrpcCall>();
-  readonly #environment: CallEnvironment;
 
-  constructor(options: GrpcServerOptions) {
+  /** @param onRequest serves HTTP/2 requests that are not gRPC */
+  constructor(env: CallEnvironment, options: ConnectionSettings, onRequest: OnRequest) {
+    this.#env = env;
     this.#options = options;
-    for (const method of options.methods) {
-      this.#methods.set(`/${method.service}/${method.name}`, method);
-      this.#services.add(method.service);
-    }
-    const { clock, observer, log } = options;
-    this.#environment = {
-      messageBytesMax: options.messageBytesMax,
-      slices: options.slices,
-      monotonicMs: () => clock.monotonicMs(),
-      after: (delayMs, fn) => clock.after(delayMs, fn),
-      pending: (call) => void this.#pending.add(call),
-      ended: (call, status, seconds) => {
-        this.#pending.delete(call);
-        observer.handled(call.method, status.code, seconds, call.client);
-      },
-      sent: (call, bytes) => observer.sent(call.method, bytes),
-      received: (call, bytes) => observer.received(call.method, bytes),
-      unexpected: (call, error) => logUnexpected(log, call.method, error),
-    };
+    this.#onRequest = onRequest;
+    for (const method of env.methods) this.#methods.set(`/${method.service}/${method.name}`, method);
   }
 
   /** Open connections and calls. */
   get stats(): { connections: number; calls: number } {
-    return { connections: this.#connections.size, calls: this.#pending.size };
+    return { connections: this.#connections.size, calls: this.#env.pending.size };
   }
 
   /** Serves HTTP/2 on an accepted socket, plaintext or TLS. */
   attach(socket: Duplex): void {
-    const { clock, log, concurrentStreamsMax, keepaliveMinMs } = this.#options;
+    const { clock, log, overload } = this.#env;
+    const { concurrentStreamsMax, keepaliveMinMs = 5_000, startMs = connectionStartMs } = this.#options;
     const client = clientInfoOf(socket);
     let watches = 0;
     const hasWatch = (): boolean => watches > 0;
     let sheddable: { cancel(): void } | undefined;
-    const memory = this.#options.memory.open(hostOfClient(client), () => connection.destroy());
+    const memory = overload.of(socket);
     const connection: Http2Connection = new Http2Connection(socket, {
       concurrentStreamsMax,
       pingMinMs: keepaliveMinMs,
       memory,
-      nowMs: () => clock.monotonicMs(),
-      after: (delayMs, fn) => clock.after(delayMs, fn),
-      queue: this.#options.turns.queueOf(socket),
+      clock,
+      framesPerTurn: this.#options.framesPerTurn ?? limits.frames_per_turn,
       onRequest: (stream, headers) => {
         sheddable ??= this.#options.shedder?.add(headers[':authority'] ?? '', shed, hasWatch);
         if (isRemoval(headers[':path'] ?? '')) this.#removers.add(connection);
-        const handler = this.#open(stream, headers, client, memory, socket);
+        const handler = this.#open(stream, headers, client, memory);
         if (handler instanceof GrpcCall && isWatch(handler)) {
           watches++;
           handler.onEnded(() => watches--);
         }
-        return holdStream(headers, connection.streams, handler, memory);
+        return handler;
       },
       onClose: (error) => {
-        memory.end();
+        memory.release();
         keepalive.cancel();
         age.cancel();
         sheddable?.cancel();
@@ -148,12 +123,12 @@ export class GrpcServer {
       },
     });
     this.#connections.add(connection);
-    const start = clock.after(this.#options.connectionStartMs ?? connectionStartMs, () => {
-      if (!connection.settled) this.#timedOut(connection);
+    const start = clock.after(startMs, () => {
+      if (!connection.settled) connection.destroy();
     });
     const keepalive = this.#keepAlive(connection);
-    const endCalls = (which: (call: GrpcCall) => boolean, error: () => EtcdError): void => {
-      for (const call of [...this.#pending]) if (call.client === client && which(call)) call.end(error());
+    const endCalls = (which: (call: Call) => boolean, error: () => EtcdError): void => {
+      for (const call of [...this.#env.pending]) if (call.client === client && which(call)) call.end(error());
     };
     // Other calls, such as the download of a snapshot, take as long as they need.
     const shed = (): void => {
@@ -176,7 +151,7 @@ export class GrpcServer {
    *   Its connection takes no new calls, and closes afterwards
    */
   async closeAll(error: EtcdError, sparesRemovals = true): Promise<void> {
-    for (const call of [...this.#pending])
+    for (const call of [...this.#env.pending])
       if (!sparesRemovals || !isRemoval(call.method.name)) call.end(error);
     const isSpared = (connection: Http2Connection): boolean =>
       sparesRemovals && this.#removers.has(connection);
@@ -191,9 +166,14 @@ export class GrpcServer {
    * `error`. Streams and waits for locks, which may never end by themselves, are ended at once.
    */
   async drain(graceMs: number, error: EtcdError): Promise<void> {
-    for (const call of [...this.#pending])
+    for (const call of [...this.#env.pending])
       if (call.method.type !== 'unary' || waitsForTurn(call.method)) call.end(error);
+    const { clock, pending } = this.#env;
+    const endMs = clock.monotonicMs() + graceMs;
     await this.#atMost(graceMs, this.#drainConnections([...this.#connections]));
+    // Calls of the gateway on HTTP/1.1.
+    while (pending.size > 0 && clock.monotonicMs() < endMs)
+      await new Promise<void>((resolve) => clock.after(limits.drain_look_ms, resolve));
     await this.closeAll(error, false);
   }
 
@@ -224,16 +204,10 @@ export class GrpcServer {
     timer?.cancel();
   }
 
-  #open(
-    stream: Http2Stream,
-    headers: Headers,
-    client: ClientInfo,
-    memory: ClientMemory,
-    socket: Duplex,
-  ): StreamHandler {
+  #open(stream: Http2Stream, headers: Headers, client: ClientInfo, memory: ClientMemory): StreamHandler {
     if (headers['content-type']?.startsWith('application/grpc') !== true) {
-      const { handler, request, response } = http2Request(stream, headers, socket);
-      this.#options.onRequest(request, response);
+      const { handler, request, response } = http2Request(stream, headers, memory);
+      this.#onRequest(request, response);
       return handler;
     }
     // The texts are grpc-go's.
@@ -260,11 +234,7 @@ export class GrpcServer {
     const timeoutMs = timeout === undefined ? null : parseTimeoutMs(timeout);
     if (timeout !== undefined && timeoutMs === null)
       return refuse(stream, 400, Code.INTERNAL, `malformed grpc-timeout: "${timeout}"`);
-    const refusal = this.#options.refusal(method, memory);
-    if (refusal !== null) return refuse(stream, 200, refusal.code, refusal.message);
-    this.#options.observer.started(method);
-    const queue = this.#options.turns.queueOf(socket);
-    const call = new GrpcCall(this.#environment, stream, method, headers, client, memory, queue);
+    const call = new GrpcCall(this.#env, { method, metadata: headers, client, memory }, stream);
     call.start(timeoutMs);
     return call;
   }
@@ -274,13 +244,9 @@ export class GrpcServer {
     if (slash <= 0) return `malformed method name: "${path}"`;
     const service = path.slice(1, slash);
     const name = path.slice(slash + 1);
-    return this.#services.has(service)
+    return this.#env.methods.some((method) => method.service === service)
       ? `unknown method ${name} for service ${service}`
       : `unknown service ${service}`;
-  }
-
-  #timedOut(connection: Http2Connection): void {
-    PacedEnds.of(this.#options.clock).run(() => connection.destroy());
   }
 
   /** Pings the client regularly, and closes the connection if it does not answer. */
@@ -290,7 +256,7 @@ export class GrpcServer {
     let timer: Timer;
     const next = () => {
       timer = clock.after(keepaliveIntervalMs, () => {
-        timer = clock.after(keepaliveTimeoutMs, () => this.#timedOut(connection));
+        timer = clock.after(keepaliveTimeoutMs, () => connection.destroy());
         connection.ping(() => {
           timer.cancel();
           if (!connection.ended) next();

@@ -1,7 +1,5 @@
 /** The status of a call. The only place where errors are mapped to gRPC. */
 import { Code, EtcdError } from '../../base/errors.ts';
-import type { Logger } from '../../host/log.ts';
-import type { MethodSignature } from './types.ts';
 
 export interface GrpcStatus {
   readonly code: Code;
@@ -11,7 +9,7 @@ export interface GrpcStatus {
 export const okStatus: GrpcStatus = { code: Code.OK, message: '' };
 /** The client cancelled the call or its connection was lost. */
 export const cancelledStatus: GrpcStatus = { code: Code.CANCELLED, message: 'context canceled' };
-export const deadlineExceededStatus: GrpcStatus = {
+export const deadlineStatus: GrpcStatus = {
   code: Code.DEADLINE_EXCEEDED,
   message: 'context deadline exceeded',
 };
@@ -20,11 +18,6 @@ export const deadlineExceededStatus: GrpcStatus = {
 export function statusOf(error: unknown): GrpcStatus {
   if (error instanceof EtcdError) return error;
   return { code: Code.UNKNOWN, message: error instanceof Error ? error.message : String(error) };
-}
-
-/** Logs an error that is a bug: anything thrown that is not an `EtcdError`. */
-export function logUnexpected(log: Logger, { service, name }: MethodSignature, error: unknown): void {
-  log.error('call failed unexpectedly', { service, method: name, error });
 }
 
 const plain = /^[\x20-\x24\x26-\x7e]*$/;

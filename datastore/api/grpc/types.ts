@@ -2,7 +2,7 @@
 import type { Code } from '../../base/errors.ts';
 import type { GrpcFrame, GrpcResponse } from '../codec/grpc-frame.ts';
 import type { Headers } from '../http2/hpack.ts';
-import type { ClientMemory } from '../memory-budget.ts';
+import type { ClientMemory } from '../overload.ts';
 
 export type MethodType = 'unary' | 'server_stream' | 'bidi_stream';
 
@@ -26,32 +26,35 @@ export interface RpcCall {
   /** Request metadata, names in lower case. */
   readonly metadata: Headers;
   readonly client: ClientInfo;
-  /** Counts what the call keeps in memory. */
+  /** Of its connection. */
   readonly memory: ClientMemory;
   /** The call was answered, or it was cancelled, exceeded its deadline or was ended by the server. */
   readonly ended: boolean;
   /** Calls `fn` once when the call ends, or at once if it has ended already. */
   onEnded(fn: () => void): void;
+  /** Counts memory until the call ends; negative: it is free before. */
+  hold(bytes: number): void;
+  /** Ends the call with OK, or with the status of the error. Idempotent. */
+  end(error?: unknown): void;
 }
 
 /** One streaming RPC. */
 export interface StreamCall extends RpcCall {
   /** Sends messages in order. Those of one turn of the event loop are written together. */
   send(frame: GrpcFrame): void;
-  /** Sent bytes that wait for the client's windows or for the socket. */
+  /** Sent bytes that wait for the client; Infinity while its connection is congested. */
   readonly bufferedBytes: number;
-  /** Calls `fn` once when nothing that was sent waits any more. */
+  /** Calls `fn` once in a later turn, when `bufferedBytes` is 0 or the client is gone. */
   onDrain(fn: () => void): void;
-  /** Ends the call with OK, or with the status of the error. Idempotent. */
-  end(error?: unknown): void;
 }
 
 /** Returns the response. The client receives an `EtcdError` that is thrown or rejected as it is. */
 export type UnaryHandler = (request: Buffer, call: RpcCall) => GrpcResponse | Promise<GrpcResponse>;
-export type ServerStreamHandler = (request: Buffer, call: StreamCall) => void;
+export type ServerStreamHandler = (request: Buffer, call: StreamCall) => void | Promise<void>;
 /** Receives the messages of a client. Both methods may throw, as a unary handler may. */
-export interface Receiver {
-  message(request: Buffer): void;
+export interface Receiver<Q = Buffer> {
+  /** If it returns a promise, the next message waits for it. */
+  message(request: Q): void | Promise<void>;
   /** The client sends no more messages. */
   end(): void;
 }

@@ -5,6 +5,7 @@ import { EventEmitter } from 'node:events';
 import type { Duplex } from 'node:stream';
 import { type Headers, encodeHeaders } from '../http2/hpack.ts';
 import type { Http2Stream, StreamHandler } from '../http2/stream.ts';
+import { type ClientMemory, callBytes } from '../overload.ts';
 import type { HttpRequest, HttpResponse } from './types.ts';
 
 class Http2Request extends EventEmitter implements HttpRequest {
@@ -75,9 +76,11 @@ class Http2Response extends EventEmitter implements HttpResponse {
 export function http2Request(
   stream: Http2Stream,
   headers: Headers,
-  socket: Duplex,
+  memory: ClientMemory,
 ): { handler: StreamHandler; request: HttpRequest; response: HttpResponse } {
-  const request = new Http2Request(stream, headers, socket);
+  const request = new Http2Request(stream, headers, memory.socket);
+  const bytes = callBytes(headers);
+  memory.add(bytes);
   const response = new Http2Response(stream);
   const handler: StreamHandler = {
     data: (chunk) => void request.emit('data', chunk),
@@ -85,7 +88,10 @@ export function http2Request(
       request.emit('end');
       response.finishIfComplete();
     },
-    closed: () => void response.emit('close'),
+    closed: () => {
+      memory.add(-bytes);
+      response.emit('close');
+    },
   };
   return { handler, request, response };
 }

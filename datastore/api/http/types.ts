@@ -1,7 +1,5 @@
 /** Requests and responses of HTTP handlers, the same for HTTP/1.1 and HTTP/2. */
-import { type IncomingMessage, ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
-import { PacedSocket } from './paced-socket.ts';
 
 export interface HttpRequest {
   readonly method?: string | undefined;
@@ -20,7 +18,7 @@ export interface HttpRequest {
   resume(): unknown;
 }
 
-/** Implemented by the responses of node:http and by http2-request.ts. */
+/** Implemented by http1.ts, http2-request.ts and websocket.ts. */
 export interface HttpResponse {
   statusCode: number;
   setHeader(name: string, value: string): unknown;
@@ -32,21 +30,6 @@ export interface HttpResponse {
 
 export type HttpHandler = (request: HttpRequest, response: HttpResponse, url: URL) => void;
 
-export const asRequest = (request: IncomingMessage): HttpRequest => ({
-  method: request.method,
-  url: request.url,
-  headers: request.headers,
-  // Only the real socket knows the client's address and certificate.
-  socket: request.socket instanceof PacedSocket ? request.socket.socket : request.socket,
-  on: request.on.bind(request),
-  pause: () => request.pause(),
-  resume: () => request.resume(),
-});
-export const asResponse = (response: ServerResponse): HttpResponse => response as unknown as HttpResponse;
-
-/** A text that waits for its client is in memory as a string, and as bytes for the socket. */
-const TEXT_COPIES = 2;
-
 export function sendText(
   response: HttpResponse,
   statusCode: number,
@@ -56,9 +39,6 @@ export function sendText(
   response.statusCode = statusCode;
   response.setHeader('content-type', contentType);
   response.setHeader('x-content-type-options', 'nosniff');
-  // HTTP/2 counts all that waits for its client by itself.
-  if (response instanceof ServerResponse && response.req.socket instanceof PacedSocket)
-    response.req.socket.hold(response, TEXT_COPIES * text.length);
   response.end(text);
 }
 

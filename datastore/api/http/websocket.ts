@@ -5,7 +5,7 @@
 import { EventEmitter } from 'node:events';
 import type { IncomingMessage } from 'node:http';
 import { type WebSocket, WebSocketServer } from 'ws';
-import type { PacedSocket } from './paced-socket.ts';
+import type { ClientMemory } from '../overload.ts';
 import { parseTarget } from './router.ts';
 import type { HttpRequest, HttpResponse } from './types.ts';
 import { type WebAccess, isWebSocket, mayOpenWebSocket, refusedHost, trustsCookies } from './web-access.ts';
@@ -14,7 +14,7 @@ import { type WebAccess, isWebSocket, mayOpenWebSocket, refusedHost, trustsCooki
 export interface WebSocketDoor {
   /** If not, it is answered as an ordinary request. */
   accepts(request: IncomingMessage): boolean;
-  open(request: IncomingMessage, socket: PacedSocket, head: Buffer): void;
+  open(request: IncomingMessage, memory: ClientMemory, head: Buffer): void;
 }
 
 export interface WebSocketOptions {
@@ -38,14 +38,15 @@ export function webSocketDoor({ handle, access, messageBytesMax }: WebSocketOpti
     handleProtocols: (protocols) => (protocols.has(BEARER) ? BEARER : false),
   });
   return {
-    accepts({ method, url = '', headers, socket }) {
-      const request = { headers, socket: (socket as unknown as PacedSocket).socket };
+    accepts(request) {
+      const { method, url = '' } = request;
       // As the router sees it: /v3/../admin/ must not turn a GET into the POST of an admin request.
       const path = parseTarget(url)?.pathname ?? '';
       const isGateway = method === 'GET' && /^\/v3(beta)?\//.test(path) && isWebSocket(request);
       return isGateway && refusedHost(request, access) === null && mayOpenWebSocket(request, access);
     },
-    open(upgrade, socket, head) {
+    open(upgrade, memory, head) {
+      const { socket } = memory;
       const token = tokenOf(upgrade, access);
       const headers = { ...upgrade.headers, ...(token === undefined ? {} : { authorization: token }) };
       server.handleUpgrade(upgrade, socket, head, (webSocket) => {
@@ -53,20 +54,20 @@ export function webSocketDoor({ handle, access, messageBytesMax }: WebSocketOpti
         webSocket.on('error', () => {});
         // A client that does not read must not fill the memory with the answers to its pings.
         webSocket.on('ping', (data) => void (socket.writableNeedDrain || webSocket.pong(data)));
-        countIncompleteMessages(webSocket, socket);
+        countIncompleteMessages(webSocket, memory);
         const body = new EventEmitter();
         webSocket.on('message', (data) => body.emit('data', data));
         const request: HttpRequest = {
           method: 'POST',
           url: upgrade.url,
           headers,
-          socket: socket.socket,
+          socket,
           isWebSocket: true,
           on: body.on.bind(body),
           pause: () => webSocket.pause(),
           resume: () => webSocket.resume(),
         };
-        handle(request, new WebSocketResponse(webSocket, socket));
+        handle(request, new WebSocketResponse(webSocket, memory));
       });
     },
   };
@@ -79,13 +80,13 @@ function tokenOf({ headers }: IncomingMessage, access: WebAccess): string | unde
 }
 
 /** ws holds them. What follows a message in the same chunk is not counted, which is at most one read. */
-function countIncompleteMessages(webSocket: WebSocket, socket: PacedSocket): void {
+function countIncompleteMessages(webSocket: WebSocket, memory: ClientMemory): void {
   let heldBytes = 0;
   const hold = (bytes: number): void => {
-    socket.countMemory(bytes - heldBytes);
+    memory.add(bytes - heldBytes);
     heldBytes = bytes;
   };
-  socket.prependListener('data', (chunk: Buffer) => hold(heldBytes + chunk.length));
+  memory.socket.prependListener('data', (chunk: Buffer) => hold(heldBytes + chunk.length));
   // The header and the mask of such a frame take 6 bytes.
   const forgetControl = (data: Buffer): void => hold(Math.max(0, heldBytes - data.length - 6));
   webSocket.on('ping', forgetControl).on('pong', forgetControl);
@@ -96,14 +97,14 @@ class WebSocketResponse extends EventEmitter implements HttpResponse {
   /** Neither the status nor the headers reach the client. */
   statusCode = 200;
   readonly #webSocket: WebSocket;
-  readonly #socket: PacedSocket;
+  readonly #memory: ClientMemory;
   #isInMessage = false;
 
-  constructor(webSocket: WebSocket, socket: PacedSocket) {
+  constructor(webSocket: WebSocket, memory: ClientMemory) {
     super();
     this.#webSocket = webSocket;
-    this.#socket = socket;
-    socket.on('drain', () => this.emit('drain'));
+    this.#memory = memory;
+    memory.socket.on('drain', () => this.emit('drain'));
     webSocket.once('close', () => this.emit('close'));
   }
 
@@ -113,19 +114,25 @@ class WebSocketResponse extends EventEmitter implements HttpResponse {
   write(chunk: string | Uint8Array): boolean {
     const bytes = typeof chunk === 'string' ? Buffer.from(chunk) : chunk;
     const fin = bytes.at(-1) === NEWLINE;
-    this.#webSocket.send(fin ? bytes.subarray(0, -1) : bytes, { binary: false, fin });
+    this.#send(fin ? bytes.subarray(0, -1) : bytes, fin);
     this.#isInMessage = !fin;
-    return !this.#socket.writableNeedDrain;
+    return !this.#memory.socket.writableNeedDrain;
   }
 
   end(chunk: string | Uint8Array = ''): void {
-    if (chunk.length > 0 || this.#isInMessage) this.#webSocket.send(chunk, { binary: false });
+    if (chunk.length > 0 || this.#isInMessage) this.#send(chunk, true);
     const close = (): void => {
       this.#webSocket.resume();
       this.#webSocket.close(NORMAL_CLOSURE);
     };
     // ws gives the client only 30 s after that.
-    if (this.#socket.writableNeedDrain) this.#socket.once('drain', close);
+    if (this.#memory.socket.writableNeedDrain) this.#memory.socket.once('drain', close);
     else close();
+  }
+
+  #send(data: string | Uint8Array, fin: boolean): void {
+    const { length } = data;
+    this.#memory.addUnsent(length);
+    this.#webSocket.send(data, { binary: false, fin }, () => this.#memory.addUnsent(-length));
   }
 }

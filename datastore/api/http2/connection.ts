@@ -3,9 +3,8 @@
  * streams is in streams.ts and sender.ts. It knows nothing of gRPC.
  */
 import type { Duplex } from 'node:stream';
-import type { Timer } from '../../host/host.ts';
-import type { ConnectionQueue } from '../turn-budget.ts';
-import { WaitingInput } from '../waiting-input.ts';
+import { limits } from '../../base/limits.ts';
+import type { Clock } from '../../host/host.ts';
 import {
   Flag,
   FrameType,
@@ -27,12 +26,9 @@ import { Streams, type StreamsOptions } from './streams.ts';
 
 export interface ConnectionOptions {
   readonly concurrentStreamsMax: number;
-  /** Monotonic. */
-  readonly nowMs: () => number;
-  /** Calls `fn` once, after `delayMs`. */
-  readonly after: (delayMs: number, fn: () => void) => Timer;
-  /** Decides when the client's frames are handled. */
-  readonly queue: ConnectionQueue;
+  readonly clock: Pick<Clock, 'monotonicMs' | 'after' | 'soon'>;
+  /** After so many frames, or `limits.frames_ms` of work on them, other connections have their turn. */
+  readonly framesPerTurn: number;
   readonly onRequest: StreamsOptions['onRequest'];
   /**
    * Called once. `error`: why the connection ended, if the client broke the protocol or the socket failed.
@@ -43,12 +39,10 @@ export interface ConnectionOptions {
    * EnforcementPolicy.MinTime.
    */
   readonly pingMinMs: number;
-  /** Counts the waiting input and the queued responses of all connections. */
-  readonly memory?: { add(bytes: number): void; addUnread(bytes: number): void };
+  /** Counts the queued responses of all connections. */
+  readonly memory?: { addUnsent(bytes: number): void };
 }
 
-/** Open streams of one connection, whatever the options say: each costs memory even when it is idle. */
-const concurrentStreamsLimit = 100_000;
 const empty = Buffer.alloc(0);
 
 export class Http2Connection {
@@ -64,8 +58,11 @@ export class Http2Connection {
   /** The client's first frame, SETTINGS, has arrived. */
   #settled = false;
   #draining = false;
-  readonly #input: WaitingInput;
   #ended = false;
+  /** Frames since the connection last let others go first, and the time that they took. */
+  #frames = 0;
+  #busyMs = 0;
+  #isPaused = false;
   /** What to call when a ping is answered, by its payload. */
   readonly #pings = new Map<string, () => void>();
   #pingCount = 0;
@@ -73,10 +70,10 @@ export class Http2Connection {
   constructor(socket: Duplex, options: ConnectionOptions) {
     this.socket = socket;
     this.#options = options;
-    const openMax = Math.min(options.concurrentStreamsMax, concurrentStreamsLimit);
-    this.#writer = new FrameWriter(socket, flushSoon, options.after);
-    this.#input = new WaitingInput(socket, (bytes) => options.memory?.add(bytes));
-    this.#guard = new Guard(options.nowMs, options.pingMinMs);
+    const { clock } = options;
+    const openMax = Math.min(options.concurrentStreamsMax, limits.connection_streams);
+    this.#writer = new FrameWriter(socket, flushSoon, (delayMs, fn) => clock.after(delayMs, fn));
+    this.#guard = new Guard(() => clock.monotonicMs(), options.pingMinMs);
     this.#sender = new Sender(this.#writer, this.#guard, options.memory);
     this.#streams = new Streams(this.#writer, this.#sender, this.#guard, {
       openMax,
@@ -155,40 +152,38 @@ export class Http2Connection {
 
   #data(chunk: Buffer): void {
     if (this.#ended) return;
-    this.#input.add(chunk, () => {
-      // Otherwise the job for the next frame is in the queue already.
-      if (this.#reader.done) this.#continue();
+    try {
+      this.#reader.append(this.#prefaceLeft.length > 0 ? this.#afterPreface(chunk) : chunk);
+    } catch (error) {
+      return this.#fail(error);
+    }
+    if (!this.#isPaused) this.#readFrames();
+  }
+
+  #readFrames(): void {
+    const { clock, framesPerTurn } = this.#options;
+    const startMs = clock.monotonicMs() - this.#busyMs;
+    try {
+      while (!this.#ended && !this.socket.destroyed && this.#reader.next()) {
+        this.#busyMs = clock.monotonicMs() - startMs;
+        if (++this.#frames >= framesPerTurn || this.#busyMs >= limits.frames_ms) return this.#pause();
+      }
+    } catch (error) {
+      this.#fail(error);
+    }
+  }
+
+  /** Continues in the next turn. Meanwhile further input stays with the operating system. */
+  #pause(): void {
+    this.#isPaused = true;
+    this.socket.pause();
+    this.#options.clock.soon(() => {
+      this.#isPaused = false;
+      this.#frames = this.#busyMs = 0;
+      this.#readFrames();
+      if (!this.#isPaused) this.socket.resume();
     });
   }
-
-  #continue(): void {
-    while (this.#reader.done) {
-      const chunk = this.#input.take();
-      if (chunk === undefined) return;
-      this.#begin(chunk);
-    }
-    this.#options.queue.run(this.#nextFrame);
-  }
-
-  #begin(chunk: Buffer): void {
-    try {
-      this.#reader.begin(this.#prefaceLeft.length > 0 ? this.#afterPreface(chunk) : chunk);
-    } catch (error) {
-      this.#fail(error);
-    }
-  }
-
-  /** Each frame is a job of its own, so that the jobs which it adds are done before the next is read. */
-  readonly #nextFrame = (): boolean => {
-    if (this.#ended) return false;
-    try {
-      this.#reader.next();
-    } catch (error) {
-      this.#fail(error);
-    }
-    this.#continue();
-    return false;
-  };
 
   #fail(error: unknown): void {
     if (!(error instanceof ConnectionError)) throw error;
@@ -273,9 +268,7 @@ export class Http2Connection {
   #end(error: Error | null): void {
     if (this.#ended) return;
     this.#ended = true;
-    this.#reader.begin(empty);
-    this.#input.clear();
-    this.#options.queue.run(this.#streams.closeAll());
+    this.#streams.closeAll();
     this.#options.onClose(error);
   }
 }

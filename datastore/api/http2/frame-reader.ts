@@ -1,75 +1,57 @@
 /**
  * Splits received bytes into HTTP/2 frames. Frames may span chunks; a frame within one chunk is not copied.
  */
+import { InputBuffer } from '../input-buffer.ts';
 import { defaultFrameBytes, frameHeaderBytes } from './constants.ts';
 import { frameSizeError } from './errors.ts';
 
 /** @param payload a view of the received chunk */
 export type OnFrame = (type: number, flags: number, stream: number, payload: Buffer) => void;
 
-const empty = Buffer.alloc(0);
-
 export class FrameReader {
   readonly #onFrame: OnFrame;
   /** The beginning of a frame, from earlier chunks. */
-  #rest: Buffer | null = null;
-  #chunk: Buffer = empty;
+  readonly #rest = new InputBuffer();
+  readonly #chunks: Buffer[] = [];
+  /** In the first chunk. */
   #pos = 0;
 
   constructor(onFrame: OnFrame) {
     this.#onFrame = onFrame;
   }
 
-  /** The last chunk has been read to its end. */
-  get done(): boolean {
-    return this.#chunk.length === 0;
+  append(chunk: Buffer): void {
+    if (chunk.length > 0) this.#chunks.push(chunk);
   }
 
   /** Reads all frames of a chunk. */
   push(chunk: Buffer): void {
-    this.begin(chunk);
-    while (!this.done) this.next();
+    this.append(chunk);
+    while (this.next());
   }
 
-  /** Takes a chunk for `next`, in place of the last one. */
-  begin(chunk: Buffer): void {
-    this.#chunk = chunk;
-    this.#pos = 0;
-  }
-
-  /** Reads one frame, or as much of it as the chunk has. */
-  next(): void {
-    if (this.#rest !== null) return this.#complete(this.#rest);
-    const chunk = this.#chunk;
+  /** Reads one frame, or as much of it as the first chunk has. @returns false if there is no chunk */
+  next(): boolean {
+    const chunk = this.#chunks[0];
+    if (chunk === undefined) return false;
     const pos = this.#pos;
-    const end = chunk.length - pos < frameHeaderBytes ? Infinity : pos + frameLength(chunk, pos);
-    this.#moveTo(end);
-    if (end <= chunk.length) this.#frame(chunk, pos, end);
-    else this.#rest = chunk.subarray(pos);
-  }
-
-  /** Adds to an incomplete frame the rest of its header or, if it has that, the rest of its payload. */
-  #complete(rest: Buffer): void {
-    const wanted = (bytes: Buffer) =>
-      bytes.length < frameHeaderBytes ? frameHeaderBytes : frameLength(bytes, 0);
-    const end = this.#pos + wanted(rest) - rest.length;
-    const frame = Buffer.concat([rest, this.#chunk.subarray(this.#pos, end)]);
-    this.#moveTo(end);
-    this.#rest = frame.length < wanted(frame) ? frame : null;
-    if (this.#rest === null) this.#frame(frame, 0, frame.length);
-  }
-
-  #moveTo(pos: number): void {
-    if (pos < this.#chunk.length) this.#pos = pos;
-    else this.begin(empty);
+    const rest = this.#rest;
+    const restBytes = rest.bytes.length;
+    const wanted = restBytes > 0 ? wantedBytes(rest.bytes, 0) : wantedBytes(chunk, pos);
+    const end = pos + wanted - restBytes;
+    this.#pos = end < chunk.length ? end : 0;
+    if (end >= chunk.length) this.#chunks.shift();
+    if (restBytes === 0 && end <= chunk.length) this.#frame(chunk, pos, end);
+    else {
+      rest.append(chunk.subarray(pos, end), wanted);
+      const { length } = rest.bytes;
+      if (length === wantedBytes(rest.bytes, 0)) this.#frame(rest.take(length), 0, length);
+    }
+    return true;
   }
 
   #frame(bytes: Buffer, start: number, end: number): void {
-    const stream =
-      (bytes[start + 5]! & 0x7f) * 0x1000000 +
-      (bytes[start + 6]! << 16) +
-      (bytes[start + 7]! << 8) +
-      bytes[start + 8]!;
+    const stream = bytes.readUInt32BE(start + 5) & 0x7fffffff;
     this.#onFrame(
       bytes[start + 3]!,
       bytes[start + 4]!,
@@ -79,8 +61,9 @@ export class FrameReader {
   }
 }
 
-/** Length of the frame at `pos`, including its header. */
-function frameLength(bytes: Buffer, pos: number): number {
+/** Length of the frame at `pos`, including its header; that of the header while it is incomplete. */
+function wantedBytes(bytes: Buffer, pos: number): number {
+  if (bytes.length - pos < frameHeaderBytes) return frameHeaderBytes;
   const length = (bytes[pos]! << 16) + (bytes[pos + 1]! << 8) + bytes[pos + 2]!;
   if (length > defaultFrameBytes) throw frameSizeError('frame too large');
   return frameHeaderBytes + length;

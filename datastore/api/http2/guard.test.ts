@@ -10,19 +10,6 @@ import { encodeHeaders } from './hpack.ts';
 
 afterEach(closeConnections);
 
-test('new requests are refused while too many responses are queued', async () => {
-  const body = Buffer.alloc(16 * 1_048_576);
-  const h = await ConnectionHarness.start((o) => (o.stream.headers(okHeaders, false), o.stream.data(body)));
-  for (let i = 0; i < 20; i++) h.request(2 * i + 1);
-  await until(() => h.framesOf(FrameType.RST_STREAM).length === 3);
-  expect(h.framesOf(FrameType.RST_STREAM)[0]).toMatchObject({
-    stream: 35,
-    payload: uint32(ErrorCode.REFUSED_STREAM),
-  });
-  for (const { stream } of h.requests) stream.reset(ErrorCode.CANCEL);
-  expect(h.connection.queuedBytes).toBe(0);
-});
-
 test('a client that does not read response headers is disconnected', async () => {
   const big = encodeHeaders([
     [':status', '200'],

@@ -28,7 +28,7 @@ test('many waiting messages are sent in order, without moving all the others for
 test('a message counts in full until its last byte is sent', () => {
   let unread = 0;
   const writer = { full: false, frame: () => {} } as unknown as FrameWriter;
-  const sender = new Sender(writer, {} as Guard, { addUnread: (bytes) => (unread += bytes) });
+  const sender = new Sender(writer, {} as Guard, { addUnsent: (bytes) => (unread += bytes) });
   const stream = new Http2Stream({} as StreamOwner, sender, 1);
   stream.windowBytes = 999;
   for (const bytes of [1_000, 500]) stream.data(Buffer.alloc(bytes));

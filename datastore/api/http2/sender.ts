@@ -21,10 +21,10 @@ export class Sender implements StreamSender, PeerSettings {
   streamWindowBytes = defaultWindowBytes;
   /** Bytes queued in all streams. */
   queuedBytes = 0;
-  readonly #memory: { addUnread(bytes: number): void } | undefined;
+  readonly #memory: { addUnsent(bytes: number): void } | undefined;
 
-  /** @param memory counts the queued bytes for the memory budget */
-  constructor(writer: FrameWriter, guard: Guard, memory?: { addUnread(bytes: number): void }) {
+  /** @param memory counts the queued bytes (overload.ts) */
+  constructor(writer: FrameWriter, guard: Guard, memory?: { addUnsent(bytes: number): void }) {
     this.#writer = writer;
     this.#guard = guard;
     this.#memory = memory;
@@ -32,7 +32,7 @@ export class Sender implements StreamSender, PeerSettings {
 
   queued(bytes: number): void {
     this.queuedBytes += bytes;
-    this.#memory?.addUnread(bytes);
+    this.#memory?.addUnsent(bytes);
   }
 
   sendHeaders(stream: Http2Stream, block: Buffer, end: boolean): void {

@@ -24,7 +24,7 @@ export interface StreamOwner {
 export interface StreamSender {
   /** Initial window of a stream: how much the client allows to send on it. */
   readonly streamWindowBytes: number;
-  /** Counts bytes that are queued in a stream; negative: they no longer are. */
+  /** Counts bytes that are queued in a stream; negative: they no longer are; 0: a part was sent. */
   queued(bytes: number): void;
   sendHeaders(stream: Http2Stream, block: Buffer, end: boolean): void;
   sendQueued(stream: Http2Stream): void;
@@ -73,6 +73,7 @@ export class Http2Stream {
 
   /** Continues to receive after `paused` was set. */
   resume(): void {
+    if (!this.paused) return;
     this.paused = false;
     if (!this.closed && !this.remoteEnded) this.#owner.widen(this);
   }
@@ -114,8 +115,8 @@ export class Http2Stream {
   dequeued(bytes: number, endsChunk: boolean): void {
     this.#queuedBytes -= bytes;
     this.#sentBytes += bytes;
+    this.#sender.queued(endsChunk ? -this.#sentBytes : 0);
     if (!endsChunk) return;
-    this.#sender.queued(-this.#sentBytes);
     this.#sentBytes = 0;
     if (this.#queuedBytes === 0 && this.#onDrain.length > 0) process.nextTick(callDrained, this);
   }
@@ -139,7 +140,7 @@ export class Http2Stream {
   close(): void {
     this.closed = true;
     this.queue.clear();
-    this.#sender.queued(-this.#queuedBytes - this.#sentBytes);
+    if (this.#queuedBytes > 0) this.#sender.queued(-this.#queuedBytes - this.#sentBytes);
     this.#queuedBytes = this.#sentBytes = 0;
     this.handler?.closed();
     this.drained();

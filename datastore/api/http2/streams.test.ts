@@ -5,7 +5,6 @@ import { nodeClock } from '../../host/node-clock.ts';
 import { ConnectionHarness, closeConnections, closers, okHeaders, respond } from '../testing/http2.ts';
 import { until } from '../testing/harness.ts';
 import { ApiRandom } from '../testing/random.ts';
-import { TurnBudget } from '../turn-budget.ts';
 import { Http2Connection } from './connection.ts';
 import { FrameType } from './constants.ts';
 import { ErrorCode } from './errors.ts';
@@ -84,9 +83,8 @@ test('Node’s HTTP/2 client: many streams of random sizes at once (seed 3)', as
     const connection = new Http2Connection(socket, {
       concurrentStreamsMax: 1_000,
       pingMinMs: 0,
-      nowMs: () => 0,
-      after: nodeClock.after,
-      queue: new TurnBudget(nodeClock).queueOf(socket),
+      clock: nodeClock,
+      framesPerTurn: 7,
       onClose: () => {},
       onRequest: (stream, headers) => {
         const body: Buffer[] = [];

@@ -1,5 +1,4 @@
 /** The streams of one connection, and what the client does on them (RFC 9113, sections 5 and 8). */
-import type { Step } from '../../host/time-slices.ts';
 import { ClosedStreams } from './closed-streams.ts';
 import {
   Flag,
@@ -18,9 +17,6 @@ import { type Headers, HpackDecoder } from './hpack.ts';
 import { PartialHeaderBlock } from './partial-header-block.ts';
 import type { Sender } from './sender.ts';
 import { Http2Stream, type StreamHandler, type StreamOwner } from './stream.ts';
-
-/** Queued responses of one connection. Above this, new requests are refused, and clients retry them. */
-const queuedBytesMax = 256 * 1_048_576;
 
 export interface StreamsOptions {
   readonly openMax: number;
@@ -65,17 +61,13 @@ export class Streams implements StreamOwner {
     return this.#acceptedUpTo;
   }
 
-  /** The connection has ended. @returns a job that tells the handlers, of which there may be very many */
-  closeAll(): Step {
+  /** The connection has ended. */
+  closeAll(): void {
     const streams = [...this.#open.values()];
     this.#open.clear();
     this.#sender.removeAll();
     for (const stream of streams) stream.closed = true;
-    let next = 0;
-    return () => {
-      streams[next++]?.close();
-      return next < streams.length;
-    };
+    for (const stream of streams) stream.close();
   }
 
   /** Ends a stream early. */
@@ -197,8 +189,7 @@ export class Streams implements StreamOwner {
     if (this.#writer.full) this.#writer.checkUnsent();
     const stream = new Http2Stream(this, this.#sender, id);
     stream.remoteEnded = endStream;
-    if (this.#open.size >= this.#options.openMax || this.#sender.queuedBytes > queuedBytesMax)
-      return this.#fault(stream, ErrorCode.REFUSED_STREAM);
+    if (this.#open.size >= this.#options.openMax) return this.#fault(stream, ErrorCode.REFUSED_STREAM);
     if (fault !== '' || !isRequest(headers)) return this.#fault(stream, ErrorCode.PROTOCOL_ERROR);
     const length = headers['content-length'];
     if (length !== undefined) {

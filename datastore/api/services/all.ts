@@ -1,5 +1,5 @@
 /** All services of the client port. */
-import { guardMethods } from '../authorization/guard.ts';
+import { guarded } from '../authorization/guard.ts';
 import type { ServiceContext } from '../context.ts';
 import type { Method } from '../grpc/types.ts';
 import { authService } from './auth.ts';
@@ -14,19 +14,16 @@ import { reflectionService } from './reflection.ts';
 import { watchService } from './watch.ts';
 
 export function allMethods(context: ServiceContext): Method[] {
-  const methods = guardMethods(
-    [
-      ...kvService(context),
-      ...watchService(context),
-      ...leaseService(context),
-      ...clusterService(context),
-      ...maintenanceService(context),
-      ...authService(context),
-      ...lockService(context),
-      ...electionService(context),
-    ],
-    context,
-  );
+  const methods = [
+    ...kvService(context),
+    ...watchService(context),
+    ...leaseService(context),
+    ...clusterService(context),
+    ...maintenanceService(context),
+    ...authService(context),
+    ...lockService(context),
+    ...electionService(context),
+  ].map((method) => guarded(method, context));
   const names = new Set(methods.map(({ service }) => service));
   const served = [...methods, ...healthService(context.serving, names)];
   return [

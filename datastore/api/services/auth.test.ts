@@ -1,5 +1,4 @@
-import { afterEach, expect, jest, test } from '@jest/globals';
-import { TimeSlices } from '../../host/time-slices.ts';
+import { afterEach, expect, test } from '@jest/globals';
 import * as pb from '../generated/etcdserverpb/rpc.ts';
 import { call, Harness } from '../testing/harness.ts';
 
@@ -17,7 +16,7 @@ const roleList = {
   response: pb.AuthRoleListResponse,
 };
 
-test('long lists of users and roles are sorted and encoded in time slices', async () => {
+test('long lists of users and roles are sorted', async () => {
   h = await Harness.start();
   const { administration } = h.backend.auth;
   const names = Array.from({ length: 1_100 }, (_, i) => `${(i * 7) % 1_100}${'ü'.repeat(i % 80)}`);
@@ -25,9 +24,7 @@ test('long lists of users and roles are sorted and encoded in time slices', asyn
     await administration.addUser(name, null);
     await administration.addRole(name);
   }
-  const inSlices = jest.spyOn(TimeSlices.prototype, 'run');
   const client = h.client();
   expect((await call(client, userList, {})).users).toEqual(names.toSorted());
   expect((await call(client, roleList, {})).roles).toEqual(names.toSorted());
-  expect(inSlices).toHaveBeenCalledTimes(4);
 });

@@ -2,18 +2,7 @@
 import { errMemberBadURLs, errTooLong } from '../../base/errors.ts';
 import { limits } from '../../base/limits.ts';
 import { type ServiceContext, headerOf } from '../context.ts';
-import {
-  MemberAddRequest,
-  MemberAddResponse,
-  MemberListRequest,
-  MemberListResponse,
-  MemberPromoteRequest,
-  MemberPromoteResponse,
-  MemberRemoveRequest,
-  MemberRemoveResponse,
-  MemberUpdateRequest,
-  MemberUpdateResponse,
-} from '../generated/etcdserverpb/rpc.ts';
+import * as pb from '../generated/etcdserverpb/rpc.ts';
 import type { Method, RpcCall } from '../grpc/types.ts';
 import type { ListedMember } from '../../store/members.ts';
 import { unary } from './rpc.ts';
@@ -22,43 +11,36 @@ const service = 'etcdserverpb.Cluster';
 
 export function clusterService(context: ServiceContext): Method[] {
   const { cluster } = context;
-  const header = () => headerOf(context, 0);
+  const list = (members: readonly ListedMember[]) => ({
+    header: headerOf(context, 0),
+    members: members.map(memberMessage),
+  });
   return [
     // kubeadm asks for a learner. Every new member is like one that promotes itself when it has caught up.
-    unary(service, 'MemberAdd', MemberAddRequest, MemberAddResponse, async ({ peerURLs }) => {
+    unary(service, 'MemberAdd', pb.MemberAddRequest, pb.MemberAddResponse, async ({ peerURLs }) => {
       checkUrls(peerURLs);
       const { member, members } = await cluster.add(peerURLs);
-      return MemberAddResponse.fromPartial({
-        header: header(),
-        member: memberMessage(member),
-        members: members.map(memberMessage),
-      });
+      return { ...list(members), member: memberMessage(member) };
     }),
-    unary(service, 'MemberRemove', MemberRemoveRequest, MemberRemoveResponse, async ({ ID }) =>
-      MemberRemoveResponse.fromPartial({
-        header: header(),
-        members: (await cluster.remove(ID)).map(memberMessage),
-      }),
+    unary(service, 'MemberRemove', pb.MemberRemoveRequest, pb.MemberRemoveResponse, async ({ ID }) =>
+      list(await cluster.remove(ID)),
     ),
-    unary(service, 'MemberUpdate', MemberUpdateRequest, MemberUpdateResponse, async ({ ID, peerURLs }) => {
-      checkUrls(peerURLs);
-      return MemberUpdateResponse.fromPartial({
-        header: header(),
-        members: (await cluster.update(ID, peerURLs)).map(memberMessage),
-      });
+    unary(
+      service,
+      'MemberUpdate',
+      pb.MemberUpdateRequest,
+      pb.MemberUpdateResponse,
+      async ({ ID, peerURLs }) => {
+        checkUrls(peerURLs);
+        return list(await cluster.update(ID, peerURLs));
+      },
+    ),
+    unary(service, 'MemberList', pb.MemberListRequest, pb.MemberListResponse, async (request, call) => {
+      const members = await cluster.members(request.linearizable);
+      return list(isGrpc(call) ? members : members.map(forGateway));
     }),
-    unary(service, 'MemberList', MemberListRequest, MemberListResponse, async ({ linearizable }, call) => {
-      const members = await cluster.members(linearizable);
-      return MemberListResponse.fromPartial({
-        header: header(),
-        members: (isGrpc(call) ? members : members.map(forGateway)).map(memberMessage),
-      });
-    }),
-    unary(service, 'MemberPromote', MemberPromoteRequest, MemberPromoteResponse, async ({ ID }) =>
-      MemberPromoteResponse.fromPartial({
-        header: header(),
-        members: (await cluster.promote(ID)).map(memberMessage),
-      }),
+    unary(service, 'MemberPromote', pb.MemberPromoteRequest, pb.MemberPromoteResponse, async ({ ID }) =>
+      list(await cluster.promote(ID)),
     ),
   ];
 }

@@ -5,8 +5,8 @@
 import { limits } from '../../base/limits.ts';
 import { errElectionNoLeader, errElectionNotLeader, errMissingLeaderKey } from '../../base/errors.ts';
 import type { KeyValue } from '../../keyspace/types.ts';
-import { longRunningIdentity } from '../authorization/caller.ts';
-import { checkCaller, checkRequest } from '../authorization/guard.ts';
+import { Caller, longRunningIdentity } from '../authorization/caller.ts';
+import { recheckOf } from '../authorization/guard.ts';
 import { type ServiceContext, headerOf } from '../context.ts';
 import {
   CampaignRequest,
@@ -20,7 +20,6 @@ import {
   ResignResponse,
 } from '../generated/v3electionpb/v3election.ts';
 import type { Method, RpcCall, StreamCall } from '../grpc/types.ts';
-import { onRoom } from './backpressure.ts';
 import { putRequest } from './internal-requests.ts';
 import {
   enqueue,
@@ -34,66 +33,35 @@ import {
   waitForTurn,
   watchUntil,
 } from './lease-queue.ts';
-import { ResponseEncoder } from './response-encoder.ts';
-import { decodeRequest, encodeFrame, serverStream, toSafeInteger, unary } from './rpc.ts';
+import { drained, encodeFrame, serverStream, toSafeInteger, unary } from './rpc.ts';
 
 const service = 'v3electionpb.Election';
 
 export function electionService(context: ServiceContext): Method[] {
-  const encoder = new ResponseEncoder(context.kv, context.slices);
+  const runFor = relayErrors((request: CampaignRequest, call) => campaign(context, request, call));
+  const announce = relayErrors(async ({ leader, value }: ProclaimRequest) => {
+    if (leader === undefined) throw errMissingLeaderKey();
+    await sessionLease(context, leader.lease);
+    return { header: headerOf(context, await proclaim(context, leader, value)) };
+  });
+  const stepDown = relayErrors(async ({ leader }: ResignRequest) => {
+    if (leader === undefined) throw errMissingLeaderKey();
+    return { header: headerOf(context, await resign(context, leader)) };
+  });
   return [
-    unary(
-      service,
-      'Campaign',
-      CampaignRequest,
-      CampaignResponse,
-      relayErrors((request, call) => campaign(context, request, call)),
+    unary(service, 'Campaign', CampaignRequest, CampaignResponse, runFor),
+    unary(service, 'Proclaim', ProclaimRequest, ProclaimResponse, announce),
+    unary(service, 'Leader', LeaderRequest, LeaderResponse, async ({ name }, call, bytes) => {
+      const request = oldestRequest(queuePrefix(name));
+      const { kvs, revision } = await readQueue(context, call, request, recheckOf(context, call, bytes));
+      if (kvs[0] === undefined) throw errElectionNoLeader();
+      call.memory.admit();
+      return leaderResponse(context, revision, kvs[0]);
+    }),
+    serverStream(service, 'Observe', LeaderRequest, ({ name }, call) =>
+      observe(context, queuePrefix(name), call),
     ),
-    unary(
-      service,
-      'Proclaim',
-      ProclaimRequest,
-      ProclaimResponse,
-      relayErrors(async ({ leader, value }) => {
-        if (leader === undefined) throw errMissingLeaderKey();
-        await sessionLease(context, leader.lease);
-        const revision = await proclaim(context, leader, value);
-        return ProclaimResponse.fromPartial({ header: headerOf(context, revision) });
-      }),
-    ),
-    {
-      service,
-      name: 'Leader',
-      type: 'unary',
-      handle: async (bytes, call) => {
-        const { name } = decodeRequest(LeaderRequest, 'Leader request', bytes);
-        const result = await readQueue(context, call, oldestRequest(queuePrefix(name)), () =>
-          checkRequest(context, call, bytes),
-        );
-        const [leader] = result.kvs;
-        if (leader === undefined) throw errElectionNoLeader();
-        return encoder.encode(call, result, () =>
-          encodeFrame(LeaderResponse, leaderResponse(context, result.revision, leader)),
-        );
-      },
-    },
-    serverStream(
-      service,
-      'Observe',
-      LeaderRequest,
-      ({ name }, call) =>
-        void observe(context, queuePrefix(name), call).catch((error: unknown) => call.end(error)),
-    ),
-    unary(
-      service,
-      'Resign',
-      ResignRequest,
-      ResignResponse,
-      relayErrors(async ({ leader }) => {
-        if (leader === undefined) throw errMissingLeaderKey();
-        return ResignResponse.fromPartial({ header: headerOf(context, await resign(context, leader)) });
-      }),
-    ),
+    unary(service, 'Resign', ResignRequest, ResignResponse, stepDown),
   ];
 }
 
@@ -158,15 +126,14 @@ async function observe(context: ServiceContext, prefix: string, call: StreamCall
   const identify = longRunningIdentity(context.auth, call);
   const send = (revision: number, kv: KeyValue): void => {
     try {
-      // The guard checks again only some turns after a change of permissions.
-      void checkCaller(context, call, (caller) => caller.reads(keysUnder(prefix)), identify);
+      // The guard learns of a change of permissions only when that is complete.
+      if (context.auth.enabled) new Caller(context.auth, identify).reads(keysUnder(prefix));
     } catch (error) {
       return call.end(error);
     }
     call.send(encodeFrame(LeaderResponse, leaderResponse(context, revision, kv)));
   };
-  const isFull = (): boolean => call.bufferedBytes > limits.watch_buffer_bytes || call.memory.congested;
-  const room = (): Promise<void> => new Promise((resolve) => onRoom(call, resolve));
+  const isFull = (): boolean => call.bufferedBytes > limits.watch_buffer_bytes;
   /**
    * In a function of its own, so that the leader's version is not kept in memory during later waits.
    * @returns null if nothing was sent
@@ -188,14 +155,14 @@ async function observe(context: ServiceContext, prefix: string, call: StreamCall
     return { key: leader.key, seen };
   };
   while (!call.ended) {
-    if (isFull()) await room();
+    if (isFull()) await drained(call);
     const sent = call.ended ? null : await sendLeader();
     if (sent === null) continue;
     const { key } = sent;
     let { seen } = sent;
     // A client that does not read gets the changes from history later, as a watcher does.
     for (let isLeader = true; isLeader && !call.ended;) {
-      if (isFull()) await room();
+      if (isFull()) await drained(call);
       await watchUntil(context, call, { start: key }, seen + 1, ({ type, kv, revision }) => {
         isLeader = type !== 'delete';
         if (!isLeader || isFull()) return true;

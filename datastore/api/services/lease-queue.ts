@@ -16,8 +16,8 @@ import {
 import type { WatchMessage, WatchStream } from '../../watch/types.ts';
 import type { Backend } from '../backend.ts';
 import type { RpcCall } from '../grpc/types.ts';
-import { countingKeys } from './held-memory.ts';
 import { putRequest, rangeRequest } from './internal-requests.ts';
+import { collecting } from './rpc.ts';
 
 /** etcd: defaultSessionTTL. */
 const sessionTtl = 60;
@@ -90,8 +90,19 @@ const firstOf = (result: TxnResult['responses'][number] | undefined): KeyValue |
   result?.type === 'range' ? result.kvs[0] : undefined;
 
 /** Reads from a queue. The result is a single entry, but all are collected and sorted to find it. */
-export const readQueue = ({ kv }: Backend, call: RpcCall, request: RangeRequest, recheck?: Recheck) =>
-  countingKeys(call, (collected) => kv.read(request, recheck, collected));
+export async function readQueue({ kv }: Backend, call: RpcCall, request: RangeRequest, recheck?: Recheck) {
+  // A call that waits reads any number of times, so the keys must not count until its end.
+  let heldBytes = 0;
+  const hold = (bytes: number): void => {
+    heldBytes += bytes;
+    call.hold(bytes);
+  };
+  try {
+    return await kv.read(request, recheck, collecting(call, hold));
+  } finally {
+    call.hold(-heldBytes);
+  }
+}
 
 /** Resolves with true once no entry is older than `created`, or with false if the call ends before. */
 export async function waitForTurn(

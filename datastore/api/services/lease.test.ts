@@ -1,13 +1,12 @@
 import { afterEach, expect, test } from '@jest/globals';
-import { Code } from '../../base/errors.ts';
 import * as pb from '../generated/etcdserverpb/rpc.ts';
 import { call, deserialize, Harness, serialize, until } from '../testing/harness.ts';
 
 let h: Harness;
 afterEach(() => h.close());
 
-test('a client cannot fill the memory with renewals that wait for other replicas', async () => {
-  h = await Harness.start({ memoryBytes: 100_000 });
+test('renewals that wait for other replicas count as memory, and are all answered', async () => {
+  h = await Harness.start();
   const barrier = Promise.withResolvers<void>();
   h.backend.barrier = () => barrier.promise;
   const stream = h
@@ -17,11 +16,13 @@ test('a client cannot fill the memory with renewals that wait for other replicas
       serialize(pb.LeaseKeepAliveRequest),
       deserialize(pb.LeaseKeepAliveResponse),
     );
-  stream.resume();
-  const failed = new Promise((resolve) => stream.once('error', resolve));
+  let answered = 0;
+  stream.on('data', () => answered++);
   for (let i = 0; i < 500; i++) stream.write(pb.LeaseKeepAliveRequest.fromPartial({ ID: 99n }));
-  expect(await failed).toMatchObject({ code: Code.RESOURCE_EXHAUSTED });
+  stream.end();
+  await until(() => h.server.memoryBytes > 5_000);
   barrier.resolve();
+  await until(() => answered === 500);
   await until(() => h.server.memoryBytes === 0);
 });
 

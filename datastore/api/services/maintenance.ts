@@ -8,108 +8,75 @@ import {
   errWrongDowngradeVersionFormat,
 } from '../../base/errors.ts';
 import { type ServiceContext, headerOf, raftTerm } from '../context.ts';
-import {
-  AlarmRequest,
-  AlarmRequest_AlarmAction,
-  AlarmResponse,
-  AlarmType,
-  DefragmentRequest,
-  DefragmentResponse,
-  DowngradeRequest,
-  DowngradeRequest_DowngradeAction,
-  DowngradeResponse,
-  HashKVRequest,
-  HashKVResponse,
-  HashRequest,
-  HashResponse,
-  MoveLeaderRequest,
-  MoveLeaderResponse,
-  SnapshotRequest,
-  SnapshotResponse,
-  StatusRequest,
-  StatusResponse,
-} from '../generated/etcdserverpb/rpc.ts';
+import * as pb from '../generated/etcdserverpb/rpc.ts';
+import { hostOfClient } from '../grpc/client-info.ts';
 import type { Method, StreamCall } from '../grpc/types.ts';
 import type { Alarm, AlarmType as AlarmName } from '../../store/alarms.ts';
 import { readWithHeader } from './read-with-header.ts';
 import { encodeFrame, serverStream, toSafeInteger, unary } from './rpc.ts';
-import { SerialJobs } from '../serial-jobs.ts';
 
 const service = 'etcdserverpb.Maintenance';
 
 export function maintenanceService(context: ServiceContext): Method[] {
   const { maintenance, cluster } = context;
-  const hashing = new SerialJobs();
   return [
-    unary(service, 'Alarm', AlarmRequest, AlarmResponse, async (request) => {
+    unary(service, 'Alarm', pb.AlarmRequest, pb.AlarmResponse, async (request) => {
       const { header, result } = await readWithHeader(context, () => alarm(context, request));
-      return AlarmResponse.fromPartial({ header, alarms: result.map(alarmMessage) });
+      return {
+        header,
+        alarms: result.map(({ memberId, type }) => ({ memberID: memberId, alarm: pb.AlarmType[type] })),
+      };
     }),
-    unary(service, 'Status', StatusRequest, StatusResponse, () => status(context)),
-    unary(service, 'Defragment', DefragmentRequest, DefragmentResponse, async () => {
+    unary(service, 'Status', pb.StatusRequest, pb.StatusResponse, () => status(context)),
+    unary(service, 'Defragment', pb.DefragmentRequest, pb.DefragmentResponse, async () => {
       await maintenance.defragment();
-      return DefragmentResponse.fromPartial({});
+      return {};
     }),
-    unary(service, 'Hash', HashRequest, HashResponse, async (_request, call) => {
-      const { hash, revision } = await hashing.run(call, () => maintenance.hash());
-      return HashResponse.fromPartial({ header: headerOf(context, revision), hash });
+    unary(service, 'Hash', pb.HashRequest, pb.HashResponse, async () => {
+      const { hash, revision } = await maintenance.hash();
+      return { header: headerOf(context, revision), hash };
     }),
-    unary(service, 'HashKV', HashKVRequest, HashKVResponse, async ({ revision }, call) => {
-      const { hash, compactRevision, hashRevision } = await hashing.run(call, () =>
-        maintenance.hashKv(toSafeInteger(revision)),
-      );
-      return HashKVResponse.fromPartial({
-        header: headerOf(context, maintenance.revision()),
-        hash,
-        compact_revision: compactRevision,
-        hash_revision: hashRevision,
-      });
+    unary(service, 'HashKV', pb.HashKVRequest, pb.HashKVResponse, async ({ revision }) => {
+      const { hash, compactRevision, hashRevision } = await maintenance.hashKv(toSafeInteger(revision));
+      const header = headerOf(context, maintenance.revision());
+      return { header, hash, compact_revision: compactRevision, hash_revision: hashRevision };
     }),
-    serverStream(
-      service,
-      'Snapshot',
-      SnapshotRequest,
-      (_request, call) => void snapshot(context, call).catch((error: unknown) => call.end(error)),
-    ),
-    unary(service, 'MoveLeader', MoveLeaderRequest, MoveLeaderResponse, ({ targetID }) => {
+    serverStream(service, 'Snapshot', pb.SnapshotRequest, (_request, call) => snapshot(context, call)),
+    unary(service, 'MoveLeader', pb.MoveLeaderRequest, pb.MoveLeaderResponse, ({ targetID }) => {
       // Each replica is its own leader, and that cannot change.
       if (targetID !== cluster.memberId) throw errBadLeaderTransferee();
-      return MoveLeaderResponse.fromPartial({});
+      return {};
     }),
-    unary(service, 'Downgrade', DowngradeRequest, DowngradeResponse, downgrade),
+    unary(service, 'Downgrade', pb.DowngradeRequest, pb.DowngradeResponse, downgrade),
   ];
 }
 
 const alarmNames: Readonly<Record<number, AlarmName>> = {
-  [AlarmType.NOSPACE]: 'NOSPACE',
-  [AlarmType.CORRUPT]: 'CORRUPT',
+  [pb.AlarmType.NOSPACE]: 'NOSPACE',
+  [pb.AlarmType.CORRUPT]: 'CORRUPT',
 };
 
-function alarmMessage({ memberId, type }: Alarm) {
-  return { memberID: memberId, alarm: AlarmType[type] };
-}
-
 /** As in etcd, type NONE selects all alarms when reading, and none when activating or deactivating. */
-async function alarm(context: ServiceContext, request: AlarmRequest): Promise<readonly Alarm[]> {
+async function alarm(context: ServiceContext, request: pb.AlarmRequest): Promise<readonly Alarm[]> {
   const { maintenance } = context;
   const type = alarmNames[request.alarm];
-  if (request.action === AlarmRequest_AlarmAction.GET)
+  if (request.action === pb.AlarmRequest_AlarmAction.GET)
     return maintenance.alarms().filter((each) => type === undefined || each.type === type);
   if (type === undefined) return [];
   const given: Alarm = { memberId: request.memberID, type };
   const changed =
-    request.action === AlarmRequest_AlarmAction.ACTIVATE
+    request.action === pb.AlarmRequest_AlarmAction.ACTIVATE
       ? await maintenance.activate(given)
       : await maintenance.deactivate(given);
   return changed === null ? [] : [changed];
 }
 
 /** There is no Raft: the revision serves as its index, and this replica as the leader. */
-function status(context: ServiceContext): StatusResponse {
+function status(context: ServiceContext): pb.StatusResponse {
   const { maintenance, cluster, versions } = context;
   const { dbSize, dbSizeInUse, dbSizeQuota } = maintenance.status();
   const revision = maintenance.revision();
-  return StatusResponse.fromPartial({
+  return pb.StatusResponse.fromPartial({
     header: headerOf(context, revision),
     version: versions.etcd,
     dbSize,
@@ -126,8 +93,8 @@ function status(context: ServiceContext): StatusResponse {
 }
 
 /** Downgrades are not possible. Returns etcd's errors for invalid targets. */
-function downgrade({ action, version }: DowngradeRequest): DowngradeResponse {
-  if (action === DowngradeRequest_DowngradeAction.CANCEL) throw errNoInflightDowngrade();
+function downgrade({ action, version }: pb.DowngradeRequest): pb.DowngradeResponse {
+  if (action === pb.DowngradeRequest_DowngradeAction.CANCEL) throw errNoInflightDowngrade();
   if (!/^\d+\.\d+(\.\d+)?$/.test(version)) throw errWrongDowngradeVersionFormat();
   throw errInvalidDowngradeTargetVersion();
 }
@@ -136,23 +103,21 @@ function downgrade({ action, version }: DowngradeRequest): DowngradeResponse {
 async function snapshot({ maintenance, versions }: ServiceContext, call: StreamCall): Promise<void> {
   const { sizeBytes, chunks, release } = await maintenance.snapshot(
     () => call.end(errTimeout()),
-    call.memory.host.name,
+    hostOfClient(call.client),
   );
   let wake = (): void => {};
   call.onEnded(() => wake());
   const digest = createHash('sha256');
   let remaining = sizeBytes;
-  const send = (blob: Uint8Array) =>
+  const send = ({ buffer, byteOffset, length }: Uint8Array): void => {
+    const fields = { remaining_bytes: remaining, blob: Buffer.from(buffer, byteOffset, length) };
     call.send(
       encodeFrame(
-        SnapshotResponse,
-        SnapshotResponse.fromPartial({
-          remaining_bytes: remaining,
-          blob: Buffer.from(blob.buffer, blob.byteOffset, blob.length),
-          version: versions.cluster,
-        }),
+        pb.SnapshotResponse,
+        pb.SnapshotResponse.fromPartial({ ...fields, version: versions.cluster }),
       ),
     );
+  };
   try {
     for await (const chunk of chunks) {
       if (call.ended) return;

@@ -1,16 +1,12 @@
 /** Calls that become durable together with later writes still name their own revision. */
 import { expect, test } from '@jest/globals';
 import { memoryAuth } from '../../auth/testing/memory-auth.ts';
-import { silent } from '../../host/log.ts';
 import { putRequest } from '../../testing/simulation/clients/requests.ts';
-import { FakeCall } from '../../testing/turns/lab.ts';
+import { FakeCall } from '../../testing/fake-call.ts';
 import { twoStores } from '../../testing/two-stores.ts';
-import { TimeSlices } from '../../host/time-slices.ts';
-import { ManualClock } from '../../testing/manual-clock.ts';
 import { framePrefixBytes } from '../codec/grpc-frame.ts';
 import { serviceContext } from '../context.ts';
 import * as pb from '../generated/etcdserverpb/rpc.ts';
-import { MemoryBudget } from '../memory-budget.ts';
 import { allMethods } from './all.ts';
 
 const requests = {
@@ -29,13 +25,10 @@ test.each(Object.entries(requests))('%s between two puts of one group commit', a
   const { auth } = memoryAuth({
     ports: { appliedRevision: () => a.keyspace.appliedRevision, commit: () => a.replica.flushed() },
   });
-  const clock = new ManualClock();
   const context = serviceContext(
     { ...a, auth, serving: { refusal: () => null, onChange: () => () => {} } },
     { etcd: '3.7.3', cluster: '3.7.0', edgestore: '0.0.0' },
     1_000,
-    new TimeSlices(clock),
-    new MemoryBudget(1_000_000, silent, clock),
   );
   const method = allMethods(context).find((each) => each.name === name)!;
   if (method.type !== 'unary') throw new Error(`${name} is a stream`);
@@ -51,9 +44,7 @@ test.each(Object.entries(requests))('%s between two puts of one group commit', a
   const deleted = a.keyspace.appliedRevision;
   const [before, frame, after] = await wait(Promise.all([first, response, put('last')]));
 
-  const bytes = Buffer.isBuffer(frame)
-    ? frame.subarray(framePrefixBytes)
-    : Buffer.concat([...frame.fields()].flat());
+  const bytes = (frame as Buffer).subarray(framePrefixBytes);
   const revision = Number(pb.LeaseRevokeResponse.decode(bytes).header!.revision);
   expect(revision).toBe(name === 'LeaseRevoke' ? deleted : before);
   expect(revision).toBeLessThan(after);

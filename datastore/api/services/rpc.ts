@@ -1,15 +1,22 @@
-/** Defines methods whose messages use the generated codecs: all except those of KV and Watch. */
+/** Defines methods whose messages use the generated codecs: all except those of KV. */
 import { BinaryReader } from '@bufbuild/protobuf/wire';
-import { EtcdError } from '../../base/errors.ts';
+import { EtcdError, errTimeout } from '../../base/errors.ts';
 import { limits } from '../../base/limits.ts';
+import type { OnCollected } from '../../txn/types.ts';
 import { errMalformed, errTooManyFields, errUnknownField } from '../codec/request-reader.ts';
 import { type GrpcFrame, frameOf } from '../codec/grpc-frame.ts';
+import type { DeepPartial } from '../generated/etcdserverpb/rpc.ts';
 import type { RpcCall, Method, Receiver, StreamCall } from '../grpc/types.ts';
 
 /** The part of a generated codec that is used. */
 export interface MessageCodec<T> {
   encode(message: T): { finish(): Uint8Array };
   decode(bytes: Uint8Array): T;
+}
+
+/** Handlers return only the fields that are not zero. */
+export interface ResponseCodec<T> extends MessageCodec<T> {
+  fromPartial(fields: DeepPartial<T>): T;
 }
 
 /** Generated codecs also take a reader. */
@@ -32,13 +39,15 @@ export function parseRequest<T>(codec: RequestCodec<T>, bytes: Uint8Array): T {
 
 function countingReader(bytes: Uint8Array): BinaryReader {
   const reader = new BinaryReader(bytes);
-  const uint32 = reader.uint32.bind(reader);
-  // It is called for the tag of each field, and for its length.
+  // They are called for the tag of each field, for its length, and for each item of a packed list of enums.
   let left = 2 * limits.other_request_fields;
-  reader.uint32 = () => {
-    if (--left < 0) throw errTooManyFields();
-    return uint32();
-  };
+  for (const name of ['uint32', 'int32'] as const) {
+    const read = reader[name].bind(reader);
+    reader[name] = () => {
+      if (--left < 0) throw errTooManyFields();
+      return read();
+    };
+  }
   return reader;
 }
 
@@ -67,18 +76,17 @@ export function unary<Q, A>(
   service: string,
   name: string,
   request: RequestCodec<Q>,
-  response: MessageCodec<A>,
-  handle: (request: Q, call: RpcCall) => A | Promise<A>,
+  response: ResponseCodec<A>,
+  handle: (request: Q, call: RpcCall, bytes: Buffer) => NoInfer<DeepPartial<A> | Promise<DeepPartial<A>>>,
 ): Method {
+  const encode = (fields: DeepPartial<A>): GrpcFrame => encodeFrame(response, response.fromPartial(fields));
   return {
     service,
     name,
     type: 'unary',
     handle: (bytes, call) => {
-      const result = handle(decodeRequest(request, `${name} request`, bytes), call);
-      return result instanceof Promise
-        ? result.then((message) => encodeFrame(response, message))
-        : encodeFrame(response, result);
+      const result = handle(decodeRequest(request, `${name} request`, bytes), call, bytes);
+      return result instanceof Promise ? result.then(encode) : encode(result);
     },
   };
 }
@@ -87,7 +95,7 @@ export function serverStream<Q>(
   service: string,
   name: string,
   request: RequestCodec<Q>,
-  handle: (request: Q, call: StreamCall) => void,
+  handle: (request: Q, call: StreamCall) => void | Promise<void>,
 ): Method {
   return {
     service,
@@ -101,7 +109,7 @@ export function bidiStream<Q>(
   service: string,
   name: string,
   request: RequestCodec<Q>,
-  open: (call: StreamCall) => { message(request: Q): void; end(): void },
+  open: (call: StreamCall) => Receiver<Q>,
 ): Method {
   return {
     service,
@@ -116,3 +124,18 @@ export function bidiStream<Q>(
     },
   };
 }
+
+/** Resolves when the client has taken what was sent, or is gone. */
+export const drained = (call: StreamCall): Promise<void> => new Promise((resolve) => call.onDrain(resolve));
+
+/** A key in a list that grows, and in the two copies of a sort. */
+const COLLECTED_KEY_BYTES = 24;
+
+/** For a read in time slices: counts its keys, and ends it if its client is gone or must be refused. */
+export const collecting =
+  (call: RpcCall, hold = (bytes: number) => call.hold(bytes)): OnCollected =>
+  (keys) => {
+    if (call.ended) throw errTimeout();
+    call.memory.admit();
+    hold(keys * COLLECTED_KEY_BYTES);
+  };

@@ -76,7 +76,7 @@ test('bufferedBytes counts what a slow client has not read, and onDrain tells wh
 });
 
 test('watchers count as memory, and there is an end to them', async () => {
-  h = await Harness.start({ memoryBytes: 100_000 });
+  h = await Harness.start({ memoryBytes: 1_500_000 });
   const { stream, got, create } = openWatch(h.client());
   for (let i = 0; i < 100; i++) create({ key: Buffer.from('a') });
   await until(() => got.length === 100);
@@ -88,32 +88,8 @@ test('watchers count as memory, and there is an end to them', async () => {
   await until(() => h.server.memoryBytes < used);
   let error: Error | null = null;
   stream.on('error', (reason: Error) => (error = reason));
-  for (let i = 0; i < 1_000; i++) create({ key: Buffer.from('a') });
+  for (let i = 0; i < 500; i++) create({ key: Buffer.alloc(4_000) });
   await until(() => error !== null);
   expect(error!).toMatchObject({ details: expect.stringContaining('memory for client requests') });
   await until(() => h.server.memoryBytes === 0);
-});
-
-test('few events with large values are encoded in slices, and count as memory meanwhile', async () => {
-  h = await Harness.start();
-  const { got, create } = openWatch(h.client({ 'grpc.max_receive_message_length': -1 }));
-  create({ key: Buffer.from('a') });
-  await until(() => got.length === 1);
-  const before = h.server.memoryBytes;
-  let encoded = 0;
-  const value = Buffer.alloc(1_048_576);
-  const kv = { key: 'a', createRevision: 2, modRevision: 2, version: 1, lease: 0n, value };
-  const changes = Array.from({ length: 8 }, () => ({
-    ...({ type: 'put', prev: null, revision: 2 } as const),
-    get kv() {
-      encoded++;
-      return kv;
-    },
-  }));
-  const bytes = changes.length * value.length;
-  const { output } = [...h.backend.streams][0]!;
-  output.send({ type: 'events', watchId: 0n, revision: 2, changes, bytes, prevKv: false, fragment: false });
-  expect([encoded, h.server.memoryBytes]).toEqual([0, before + bytes]);
-  await until(() => got.length === 2 && h.server.memoryBytes === before);
-  expect(got[1]!.events).toHaveLength(changes.length);
 });

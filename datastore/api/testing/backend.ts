@@ -97,7 +97,6 @@ export class FakeBackend implements Backend {
       this.compacted = revision;
       return { revision: this.revision };
     },
-    holdResult: () => () => {},
   };
 
   readonly leases: Leases = {

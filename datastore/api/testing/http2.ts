@@ -1,6 +1,7 @@
 /** An HTTP/2 connection for tests: the server's side, and a client that sends and records single frames. */
 import { EventEmitter } from 'node:events';
 import net from 'node:net';
+import { limits } from '../../base/limits.ts';
 import { nodeClock } from '../../host/node-clock.ts';
 import { Http2Connection } from '../http2/connection.ts';
 import { Flag, FrameType, preface } from '../http2/constants.ts';
@@ -9,7 +10,6 @@ import { type Headers, encodeHeaders } from '../http2/hpack.ts';
 import type { Http2Stream } from '../http2/stream.ts';
 import { frameBytes } from './frames.ts';
 import { until } from './harness.ts';
-import { unlimitedTurns } from './turns.ts';
 
 /** What `closeConnections` runs. */
 export const closers: (() => void)[] = [];
@@ -53,9 +53,8 @@ export class ConnectionHarness extends EventEmitter {
       h.connection = new Http2Connection(socket, {
         concurrentStreamsMax,
         pingMinMs,
-        nowMs: () => h.nowMs,
-        after: nodeClock.after,
-        queue: unlimitedTurns().queueOf(socket),
+        clock: { ...nodeClock, monotonicMs: () => h.nowMs },
+        framesPerTurn: limits.frames_per_turn,
         onClose: (error) => void (h.closeError = error),
         onRequest: (stream, headers) => {
           const request: ReceivedRequest = { stream, headers, body: [], ended: false, closed: false };

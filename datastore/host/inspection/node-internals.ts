@@ -3,7 +3,6 @@
  * stream below TLS, cannot be removed after the handshake, and slows every request down.
  */
 import type { Socket } from 'node:net';
-import type { Readable } from 'node:stream';
 import { TLSSocket } from 'node:tls';
 
 interface HttpParser {
@@ -23,9 +22,6 @@ interface SocketInternals {
     readonly _parent?: Readonly<Record<'bytesRead' | 'bytesWritten' | 'writeQueueSize', number>>;
     /** Whether the socket wants more bytes. */
     readonly reading: boolean;
-    onhandshakestart: () => void;
-    /** Gets no bytes at the end of the input, or after an error. */
-    onread: (bytes?: ArrayBuffer) => unknown;
     verifyError: () => Error | null;
     receive(bytes: Buffer): void;
     readStart(): void;
@@ -44,10 +40,6 @@ const internalsOf = (socket: Socket) => socket as unknown as SocketInternals;
 
 /** The socket itself, or the one below it if it is a TLS socket. */
 export const rawSocketOf = (socket: Socket): Socket => internalsOf(socket)._parent ?? socket;
-
-/** How many chunks wait to be read. */
-export const bufferedChunksOf = (stream: Readable): number =>
-  (stream as unknown as { readableBuffer: unknown[] }).readableBuffer.length;
 
 /** How much has arrived below TLS; 0 without TLS. `bytesRead` counts only complete records. */
 export const encryptedBytesRead = (socket: Socket): number =>
@@ -97,26 +89,6 @@ export function resumeReads(socket: TLSSocket): void {
   if (handle.reading) handle.readStart();
 }
 
-/**
- * Calls `listener` instead of Node's handler when the input ends or fails.
- * @param listener `report` runs Node's handler, and is valid only during the call
- */
-export function onEndOfInput(socket: Socket, listener: (report: () => void) => void): void {
-  if (socket.destroyed) return;
-  const handle = internalsOf(socket)._handle;
-  const { onread } = handle;
-  handle.onread = (bytes) =>
-    bytes === undefined ? listener(() => void onread.call(handle)) : onread.call(handle, bytes);
-}
-
-/** For a destroyed socket that is closed only later. Node would throw if bytes arrived in between. */
-export function dropReads(socket: Socket): void {
-  const handle = internalsOf(socket)._handle as SocketInternals['_handle'] | null;
-  if (handle === null) return;
-  handle.onread = () => {};
-  handle.readStop();
-}
-
 /** What TLS has passed to the connection, and how much of that the kernel has not taken yet. */
 export function outputBelow(socket: TLSSocket): { writtenBytes: number; queuedBytes: number } {
   const { bytesWritten, writeQueueSize } = internalsOf(socket)._handle._parent!;
@@ -126,14 +98,6 @@ export function outputBelow(socket: TLSSocket): { writtenBytes: number; queuedBy
 /** OpenSSL has handled the bytes when this returns. */
 export function passToOpenSsl(socket: TLSSocket, bytes: Buffer): void {
   if (!socket.destroyed) internalsOf(socket)._handle.receive(bytes);
-}
-
-/**
- * Replaces Node's own limit. That one exists only at servers, and creates an error for each further attempt,
- * of which a record can hold 4,096.
- */
-export function onRenegotiation(socket: TLSSocket, listener: () => void): void {
-  if (!socket.destroyed) internalsOf(socket)._handle.onhandshakestart = listener;
 }
 
 /**

@@ -7,10 +7,9 @@ import { limits } from '../../base/limits.ts';
 import { authority, member } from '../../testing/certificates.ts';
 import { record } from '../../testing/made-up-handshakes.ts';
 import { nodeClock } from '../node-clock.ts';
-import type { Step } from '../time-slices.ts';
 import { RecordType } from './handshake-inspector.ts';
 import { paceClients } from './inspected-tls.ts';
-import { paceRecords, passRecords } from './paced-records.ts';
+import { passRecords } from './paced-records.ts';
 
 const stops: (() => unknown)[] = [];
 afterEach(() => {
@@ -27,26 +26,6 @@ async function connection(options: ConnectionOptions = {}) {
   stops.push(() => (client.destroy(), socket.destroy(), server.close()));
   return { client, socket };
 }
-
-test.each(['TLSv1.2', 'TLSv1.3'] as const)(
-  'a slow reader gets all input before its end (%s)',
-  async (maxVersion) => {
-    const { client, socket } = await connection({ maxVersion });
-    const slowly = (job: Step): void => void setImmediate(() => job() && slowly(job));
-    paceRecords(socket, slowly);
-    // Its bytes look like the headers of handshake records.
-    const sent = Buffer.alloc(300_000, Buffer.of(22, 3, 3, 64, 0));
-    client.end(sent);
-    const received: Buffer[] = [];
-    socket.on('data', (bytes: Buffer) => {
-      received.push(bytes);
-      // As Node does when a full buffer has been emptied.
-      (socket as unknown as { _handle: { readStart(): void } })._handle.readStart();
-    });
-    await once(socket, 'end');
-    expect(Buffer.concat(received).equals(sent)).toBe(true);
-  },
-);
 
 test('a long second ClientHello of TLS 1.3 is not taken for a renegotiation', async () => {
   // The server asks for another curve than the first one.

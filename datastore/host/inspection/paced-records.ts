@@ -1,13 +1,9 @@
-/** How OpenSSL gets what a client sends. It cannot be interrupted, so it gets little at a time. */
+/** How OpenSSL gets the bytes of a handshake. It cannot be interrupted, so it gets little at a time. */
 import type { TLSSocket } from 'node:tls';
 import { limits } from '../../base/limits.ts';
-import type { Step } from '../time-slices.ts';
 import { RecordType } from './handshake-inspector.ts';
-import { divertReads, passToOpenSsl, resumeReads, stopReads } from './node-internals.ts';
+import { passToOpenSsl } from './node-internals.ts';
 import { RECORD_HEADER_BYTES } from './record-cipher.ts';
-
-/** An empty view of a read would keep all of it in memory. */
-const NOTHING: Buffer = Buffer.alloc(0);
 
 /**
  * Counts the bytes in the handshake records that follow a ChangeCipherSpec. In TLS 1.2, they are the Finished
@@ -52,31 +48,4 @@ export function passRecords(socket: TLSSocket, bytes: Buffer): void {
     if (counter.bytes > limits.late_handshake_bytes && socket.getProtocol() !== 'TLSv1.3') socket.destroy();
     else passToOpenSsl(socket, piece);
   }
-}
-
-/**
- * Has OpenSSL handle the input of an established connection in steps. Otherwise it would handle up to 2 MiB
- * of each connection in one turn, which can be 95,000 records with hardly any data.
- * @param socket of a server with `inspectClients` or `paceClients`
- * @param run may begin the job at once. Nothing more is read until the job has ended.
- */
-export function paceRecords(socket: TLSSocket, run: (job: Step) => void): void {
-  let rest = NOTHING;
-  let stopped = false;
-  const passPiece: Step = () => {
-    const isLast = rest.length <= limits.tls_piece_bytes;
-    const piece = isLast ? rest : rest.subarray(0, limits.tls_piece_bytes);
-    rest = isLast ? NOTHING : rest.subarray(piece.length);
-    passRecords(socket, piece);
-    if (!isLast && !socket.destroyed) return true;
-    if (stopped) resumeReads(socket);
-    stopped = false;
-    return false;
-  };
-  divertReads(socket, (bytes) => {
-    rest = bytes;
-    run(passPiece);
-    stopped = rest.length > 0;
-    if (stopped) stopReads(socket);
-  });
 }

@@ -1,7 +1,5 @@
 /** Random requests of the etcd API, made from the compiled .proto files: as protobuf and as JSON. */
-import type { DescMessage } from '@bufbuild/protobuf';
-import { fieldsOf } from '../../api/gateway/json-fields.ts';
-import type { JsonField } from '../../api/gateway/json-fields.ts';
+import { type DescField, type DescMessage, ScalarType } from '@bufbuild/protobuf';
 import type { SimRandom } from '../sim-random.ts';
 
 function varint(value: bigint): Buffer {
@@ -26,21 +24,21 @@ const DEPTH_MAX = 5;
 const SET_SHARE = 0.4;
 
 /** The fields of a message to set, each with the number of its values. */
-function chosen(random: SimRandom, schema: DescMessage, depth: number): [JsonField, number][] {
-  return [...fieldsOf(schema).byNumber.values()]
-    .filter((field) => random.chance(SET_SHARE) && (field.type !== 'message' || depth < DEPTH_MAX))
-    .map((field) => [field, field.isList ? random.below(4) : 1]);
+function chosen(random: SimRandom, schema: DescMessage, depth: number): [DescField, number][] {
+  return schema.fields
+    .filter((field) => random.chance(SET_SHARE) && (field.message === undefined || depth < DEPTH_MAX))
+    .map((field) => [field, field.fieldKind === 'list' ? random.below(4) : 1]);
 }
 
 export function randomProtobuf(random: SimRandom, schema: DescMessage, depth = 0): Buffer {
   const parts: Buffer[] = [];
   for (const [field, count] of chosen(random, schema, depth)) {
     for (let i = 0; i < count; i++) {
-      const isText = field.type === 'bytes' || field.type === 'string';
-      parts.push(varint(BigInt(field.number * 8 + (isText || field.type === 'message' ? 2 : 0))));
+      const isText = field.scalar === ScalarType.BYTES || field.scalar === ScalarType.STRING;
+      parts.push(varint(BigInt(field.number * 8 + (isText || field.message !== undefined ? 2 : 0))));
       if (isText) parts.push(random.pick(texts).bytes);
-      else if (field.type === 'message') {
-        const inner = randomProtobuf(random, field.message!, depth + 1);
+      else if (field.message !== undefined) {
+        const inner = randomProtobuf(random, field.message, depth + 1);
         parts.push(varint(BigInt(inner.length)), inner);
       } else parts.push(random.pick(integers).bytes);
     }
@@ -52,27 +50,25 @@ export function randomJson(random: SimRandom, schema: DescMessage, depth = 0): s
   const fields: string[] = [];
   for (const [field, count] of chosen(random, schema, depth)) {
     const values = Array.from({ length: count }, () => jsonValue(random, field, depth));
-    fields.push(`"${field.name}":${field.isList ? `[${values.join(',')}]` : values[0]}`);
+    fields.push(`"${field.name}":${field.fieldKind === 'list' ? `[${values.join(',')}]` : values[0]}`);
   }
   return `{${fields.join(',')}}`;
 }
 
-function jsonValue(random: SimRandom, field: JsonField, depth: number): string {
+function jsonValue(random: SimRandom, field: DescField, depth: number): string {
   if (random.chance(0.02)) return random.pick(['null', '[]', '{}', '1e400', '-0', '0.5', '"\\ud800"', '""']);
   const quote = random.chance(0.5) ? '"' : '';
-  switch (field.type) {
-    case 'message':
-      return randomJson(random, field.message!, depth + 1);
-    case 'bytes':
+  if (field.message !== undefined) return randomJson(random, field.message, depth + 1);
+  if (field.enum !== undefined) {
+    const { name, number } = random.pick(field.enum.values);
+    return quote === '' ? String(number) : `"${name}"`;
+  }
+  switch (field.scalar) {
+    case ScalarType.BYTES:
+    case ScalarType.STRING:
       return `"${random.pick(texts).base64}"`;
-    case 'string':
-      return JSON.stringify(random.pick(texts).base64);
-    case 'bool':
+    case ScalarType.BOOL:
       return random.pick(['true', 'false']);
-    case 'enum': {
-      const [name, number] = random.pick([...field.enumNumbers]);
-      return quote === '' ? String(number) : `"${name}"`;
-    }
     default:
       return `${quote}${random.pick(integers).text}${quote}`;
   }

@@ -2,10 +2,10 @@
 import { EventEmitter } from 'node:events';
 import { gzipSync } from 'node:zlib';
 import type { DescMessage } from '@bufbuild/protobuf';
+import type { CallEnvironment } from '../../../api/call.ts';
 import { serviceContext } from '../../../api/context.ts';
-import type { ServiceContext } from '../../../api/context.ts';
 import { frameOf } from '../../../api/codec/grpc-frame.ts';
-import { methodDescriptor } from '../../../api/gateway/json-fields.ts';
+import { methodDescriptor } from '../../../api/descriptors.ts';
 import { gateway } from '../../../api/gateway/gateway.ts';
 import { routes } from '../../../api/gateway/routes.ts';
 import { GrpcServer } from '../../../api/grpc/server.ts';
@@ -14,15 +14,13 @@ import { Flag, FrameType, preface } from '../../../api/http2/constants.ts';
 import { uint32 } from '../../../api/http2/frame-payloads.ts';
 import { encodeHeaders } from '../../../api/http2/hpack.ts';
 import type { HttpRequest, HttpResponse } from '../../../api/http/types.ts';
-import { MemoryBudget } from '../../../api/memory-budget.ts';
+import { Overload } from '../../../api/overload.ts';
 import { allMethods } from '../../../api/services/all.ts';
 import { frameBytes, setting } from '../../../api/testing/frames.ts';
-import { TurnBudget } from '../../../api/turn-budget.ts';
 import { memoryAuth } from '../../../auth/testing/memory-auth.ts';
 import { limits } from '../../../base/limits.ts';
 import { silent } from '../../../host/log.ts';
 import { nodeClock } from '../../../host/node-clock.ts';
-import { TimeSlices } from '../../../host/time-slices.ts';
 import { ServingState } from '../../../lifecycle/serving.ts';
 import { MemoryDisk } from '../../memory-disk.ts';
 import type { SimRandom } from '../../sim-random.ts';
@@ -41,7 +39,7 @@ const frequent = /^etcdserverpb\.(KV|Watch|Lease)/;
 const excluded = /Defragment|Snapshot|ServerReflection/;
 
 interface Api {
-  readonly context: ServiceContext;
+  readonly env: CallEnvironment;
   readonly log: ErrorLog;
   /** @throws if requests that have ended still take memory */
   close(): Promise<void>;
@@ -52,16 +50,24 @@ async function openApi(random: SimRandom): Promise<Api> {
   const host = { clock: nodeClock, random, disk: new MemoryDisk({ random }) };
   const store = await openFuzzStore(host, 0, 1, (error) => log.error('fatal', { error }));
   await store.becomeReady(false);
-  const memory = new MemoryBudget(limits.client_memory_bytes, silent, nodeClock);
+  const memory = new Overload(limits.client_memory_bytes, nodeClock, silent);
   const context = serviceContext(
     { ...store, auth: memoryAuth().auth, serving: new ServingState(null) },
     { etcd: '3.7.3', cluster: '3.7.0', edgestore: '0' },
     limits.request_bytes,
-    new TimeSlices(nodeClock),
-    memory,
   );
+  const env: CallEnvironment = {
+    clock: nodeClock,
+    log,
+    observer: unobserved,
+    overload: memory,
+    methods: allMethods(context),
+    messageBytesMax: context.messageBytesMax,
+    refusal: () => null,
+    pending: new Set(),
+  };
   return {
-    context,
+    env,
     log,
     async close() {
       for (let turn = 0; turn < 100 && memory.usedBytes !== 0; turn++) await nextTurn();
@@ -104,8 +110,8 @@ export const grpc: Parser = {
   name: 'grpc',
   description: 'gRPC frames and the messages of all services, carried out by a store',
   async open(state) {
-    const { context, log, close } = await openApi(state);
-    const methods = allMethods(context)
+    const { env, log, close } = await openApi(state);
+    const methods = env.methods
       .filter(({ name }) => !excluded.test(name))
       .map(({ service, name }) => {
         const path = `/${service}/${name}`;
@@ -114,25 +120,12 @@ export const grpc: Parser = {
         return { service, schema, path, headers: grpcHeaders(path), gzipped };
       });
     const common = methods.filter(({ service }) => frequent.test(service));
-    const server = new GrpcServer({
-      clock: nodeClock,
-      log,
-      methods: allMethods(context),
-      observer: unobserved,
-      messageBytesMax: context.messageBytesMax,
-      slices: context.slices,
-      turns: new TurnBudget(nodeClock),
-      memory: context.memory,
-      concurrentStreamsMax: 10_000,
-      keepaliveIntervalMs: 0,
-      keepaliveTimeoutMs: 0,
-      keepaliveMinMs: 0,
-      connectionAgeMs: 0,
-      connectionAgeGraceMs: 0,
-      random: () => 0.5,
-      onRequest: (_request, response) => void response.end(),
-      refusal: () => null,
-    });
+    const settings = { concurrentStreamsMax: 10_000, keepaliveIntervalMs: 0, keepaliveTimeoutMs: 0 };
+    const server = new GrpcServer(
+      env,
+      { ...settings, clock: nodeClock, framesPerTurn: Infinity },
+      (_request, response) => void response.end(),
+    );
     const socket = new FuzzSocket();
     server.attach(socket.asDuplex);
     const send = (type: number, flags: number, stream: number, payload: Buffer): void =>
@@ -189,10 +182,12 @@ class FuzzResponse extends EventEmitter implements HttpResponse {
   }
 }
 
+const socket = new EventEmitter();
+
 class FuzzRequest extends EventEmitter {
   readonly method = 'POST';
   readonly headers = {};
-  readonly socket = {};
+  readonly socket = socket;
   pause(): void {}
   resume(): void {}
 }
@@ -201,18 +196,8 @@ export const json: Parser = {
   name: 'gateway',
   description: 'requests in JSON, carried out by a store',
   async open(state) {
-    const { context, log, close } = await openApi(state);
-    const handler = gateway({
-      methods: allMethods(context),
-      clock: nodeClock,
-      log,
-      observer: unobserved,
-      refusal: () => null,
-      messageBytesMax: context.messageBytesMax,
-      slices: context.slices,
-      turns: new TurnBudget(nodeClock),
-      memory: context.memory,
-    });
+    const { env, log, close } = await openApi(state);
+    const handler = gateway(env);
     const paths = [...routes]
       .filter(([, name]) => !excluded.test(name))
       .map(([path, name]) => ({

@@ -7,7 +7,6 @@ import { ConnectionError } from '../../../api/http2/errors.ts';
 import { HpackDecoder, encodeHeaders } from '../../../api/http2/hpack.ts';
 import type { Http2Stream, StreamHandler } from '../../../api/http2/stream.ts';
 import { frameBytes, setting } from '../../../api/testing/frames.ts';
-import { unlimitedTurns } from '../../../api/testing/turns.ts';
 import type { SimRandom } from '../../sim-random.ts';
 import { chunks, mutate } from '../mutate.ts';
 import type { Parser } from '../runner.ts';
@@ -188,10 +187,9 @@ export const http2: Parser = {
       const connection = new Http2Connection(socket.asDuplex, {
         concurrentStreamsMax: 100,
         pingMinMs: 5_000,
-        nowMs: () => 0,
-        after: () => ({ cancel() {} }),
-        queue: unlimitedTurns().queueOf(socket),
-        memory: { add: count, addUnread: count },
+        clock: { monotonicMs: () => 0, after: () => ({ cancel() {} }), soon() {} },
+        framesPerTurn: Infinity,
+        memory: { addUnsent: count },
         onClose: (error) => {
           if (error !== null) outcome = 'refused';
         },

@@ -6,11 +6,9 @@ import tls from 'node:tls';
 import { limits } from '../../../base/limits.ts';
 import { RecordType } from '../../../host/inspection/handshake-inspector.ts';
 import { paceClients } from '../../../host/inspection/inspected-tls.ts';
-import { paceRecords, passRecords } from '../../../host/inspection/paced-records.ts';
+import { passRecords } from '../../../host/inspection/paced-records.ts';
 import { RECORD_HEADER_BYTES } from '../../../host/inspection/record-cipher.ts';
 import { nodeClock } from '../../../host/node-clock.ts';
-import { PacedEnds } from '../../../host/paced-ends.ts';
-import type { Step } from '../../../host/time-slices.ts';
 import { authority, member } from '../../certificates.ts';
 import { record } from '../../made-up-handshakes.ts';
 import type { SimRandom } from '../../sim-random.ts';
@@ -65,8 +63,6 @@ function feedMadeUp(random: SimRandom): string {
 
 const secureContext = tls.createSecureContext({ ca: authority });
 const nextTurn = (): Promise<void> => new Promise((resolve) => nodeClock.soon(resolve));
-const slowly = (job: Step): void => nodeClock.soon(() => job() && slowly(job));
-const atOnce = (job: Step): void => void (job() && atOnce(job));
 
 /** Changes what a real client has encrypted. The server may only get a beginning of the data. */
 async function feedReal(random: SimRandom, server: tls.Server): Promise<string> {
@@ -82,8 +78,6 @@ async function feedReal(random: SimRandom, server: tls.Server): Promise<string> 
     once(client, 'secureConnect'),
   ])) as [[tls.TLSSocket], unknown];
   const received: Buffer[] = [];
-  PacedEnds.of(nodeClock).add(socket);
-  paceRecords(socket, random.pick([slowly, atOnce]));
   socket.on('data', (bytes: Buffer) => received.push(bytes)).on('error', () => socket.destroy());
   const closed = new Promise((resolve) => socket.once('close', resolve));
 

@@ -129,7 +129,8 @@ export class ClientConnection {
     const { listener, deframer } = call;
     check(type !== FrameType.RST_STREAM, () => 'a replica has ended a call without a status');
     if (type === FrameType.DATA && payload.length > 0) {
-      for (const message of deframer.push(payload)) listener.message(message as Buffer);
+      deframer.append(payload);
+      for (let message; (message = deframer.next(false)) !== null;) listener.message(message);
       const more = (): void => {
         if (this.#calls.has(stream)) this.#send(FrameType.WINDOW_UPDATE, 0, stream, uint32(payload.length));
       };

@@ -8,7 +8,7 @@ import type { WatchOutput, WatchStream } from '../../../watch/types.ts';
 export type EndpointWatch = Pick<WatchStream, 'create' | 'requestProgress' | 'close'>;
 
 export interface ClientEndpoint {
-  readonly kv: Omit<Kv, 'range' | 'holdResult'>;
+  readonly kv: Omit<Kv, 'range'>;
   readonly leases: Pick<Leases, 'grant' | 'revoke' | 'keepAlive'>;
   watch(output: WatchOutput): EndpointWatch;
 }

@@ -1,6 +1,5 @@
 /** The API server of a simulated process. */
 import { ApiServer } from '../../../api/server.ts';
-import { unlimitedTurns } from '../../../api/testing/turns.ts';
 import { memoryAuth } from '../../../auth/testing/memory-auth.ts';
 import { limits } from '../../../base/limits.ts';
 import { silent } from '../../../host/log.ts';
@@ -20,7 +19,7 @@ export function createApiServer(
     versions: { etcd: '3.7.3', cluster: '3.7.0', edgestore: '0' },
     gateway: false,
     // The checks of the simulated clients assume that a request is handled when it is sent.
-    turns: unlimitedTurns(),
+    framesPerTurn: Infinity,
     requestBytesMax: limits.request_bytes,
     concurrentStreamsMax: 10_000,
     keepaliveIntervalMs: 0,

@@ -8,8 +8,14 @@ type LimitValues = Partial<Record<keyof typeof limits, number>>;
 const SMALL: readonly LimitValues[] = [
   { range_keys_at_once: 3, step_keys: 2 },
   { txn_keys: 12, txn_response_bytes: 2_500 },
-  { response_bytes_at_once: 200, response_bytes_when_short: 100 },
-  { client_memory_bytes: 4_096, watch_buffer_bytes: 256, watch_message_bytes: 200, watch_batch_bytes: 1_024 },
+  { response_part_bytes: 200, response_part_keys: 3 },
+  {
+    client_memory_bytes: 32_768,
+    connection_bytes: 4_096,
+    watch_buffer_bytes: 256,
+    watch_message_bytes: 200,
+    watch_batch_bytes: 1_024,
+  },
   { adoption_writes: 2, adoption_bytes: 400 },
   { journal_batch_bytes: 600 },
   { watch_buffer_bytes: 256, watch_message_bytes: 200, watch_batch_bytes: 1_024 },

@@ -1,0 +1,62 @@
+/**
+ * Responses with many or large keys. gRPC needs the length of a message before its first byte, so the keys
+ * are measured first. They are encoded part by part, as the client takes them.
+ */
+import { errResponseTooLarge } from '../../base/errors.ts';
+import { limits } from '../../base/limits.ts';
+import { ProtobufWriter } from '../../base/protobuf-writer.ts';
+import type { KeyValue } from '../../keyspace/types.ts';
+import { valueLengthOf } from '../../keyspace/version.ts';
+import type { DeleteRangeResult, RangeResult } from '../../txn/types.ts';
+import { type GrpcFrame, type GrpcResponse, framePrefixBytes, messageBytesMax } from './grpc-frame.ts';
+import { keyValuesLength, writeKeyValue } from './key-value.ts';
+import { encodeResult } from './kv-responses.ts';
+import type { HeaderWriter } from './response-header.ts';
+
+const w = new ProtobufWriter();
+
+export function rangeResponse(header: HeaderWriter, result: RangeResult): GrpcResponse {
+  const { kvs, keysOnly } = result;
+  if (endOfPart(kvs, 0, keysOnly) === kvs.length) return encodeResult(header, result);
+  return inParts(encodeResult(header, { ...result, kvs: [] }), 0x12, kvs, keysOnly);
+}
+
+export function deleteRangeResponse(header: HeaderWriter, result: DeleteRangeResult): GrpcResponse {
+  const { prevKvs } = result;
+  if (endOfPart(prevKvs, 0, false) === prevKvs.length) return encodeResult(header, result);
+  return inParts(encodeResult(header, { ...result, prevKvs: [] }), 0x1a, prevKvs, false);
+}
+
+/** Where a part ends that begins with the key at `from`: before `bytesMax` is exceeded, but not at once. */
+export function endOfPart(
+  kvs: readonly KeyValue[],
+  from: number,
+  keysOnly: boolean,
+  bytesMax: number = limits.response_part_bytes,
+): number {
+  const end = Math.min(kvs.length, from + limits.response_part_keys);
+  for (let to = from, bytes = 0; to < end; to++) {
+    bytes += kvs[to]!.key.length + (keysOnly ? 0 : valueLengthOf(kvs[to]!));
+    if (bytes > bytesMax && to > from) return to;
+  }
+  return end;
+}
+
+/** @param head the response without its keys @param tag of their field */
+function inParts(head: GrpcFrame, tag: number, kvs: readonly KeyValue[], keysOnly: boolean): GrpcResponse {
+  const length = head.length + keyValuesLength(kvs, keysOnly);
+  if (length > messageBytesMax) throw errResponseTooLarge();
+  head.writeUInt32BE(length - framePrefixBytes, 1);
+  const encode = (from: number, to: number) => (): Buffer => {
+    w.reset();
+    for (let i = to - 1; i >= from; i--) writeKeyValue(w, tag, kvs[i]!, keysOnly);
+    return w.finish();
+  };
+  const parts = [];
+  for (let from = 0; from < kvs.length;) {
+    const to = endOfPart(kvs, from, keysOnly);
+    parts.push(encode(from, to));
+    from = to;
+  }
+  return { length, head, parts };
+}
