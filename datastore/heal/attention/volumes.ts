@@ -40,7 +40,7 @@ export function volumeSuspicions(conflict: Conflict): NewSuspicion[] {
   if (kind === 'PersistentVolumeClaim')
     return lost.uid === won.uid && volumeNameOf(lost) === volumeNameOf(won)
       ? []
-      : [{ type: 'volume-without-claim', key, cause: lost.uid, details: null }];
+      : [{ type: 'volume-without-claim', key, cause: lost.uid, details: volumeNameOf(lost) }];
   if (handleOf(lost) !== handleOf(won)) return [createdTwice(key, lost)];
   const claim = claimOf(lost);
   return claim.uid === '' || claim.uid === claimOf(won).uid
@@ -57,15 +57,22 @@ function createdTwice(key: Key, lost: DecodedObject): NewSuspicion {
   return { type: 'stated', key, cause: handleOf(lost), details: { what, cure } };
 }
 
-/** The suspicion has the key of a claim, and the uid of the version that lost. */
-export function volumeWithoutClaim({ key, cause: uid }: Suspicion, keyspace: Keyspace): Advice | null {
+/** The suspicion has the key of a claim, and the uid and the volume of the version that lost. */
+export function volumeWithoutClaim(suspicion: Suspicion<string>, keyspace: Keyspace): Advice | null {
+  const { key, cause: uid, details: lostVolume } = suspicion;
   const root = rootOf(key, 3);
   const claim = objectAt(keyspace, key);
   const used = claim === null ? '' : volumeNameOf(claim);
   // An unbound claim is about to get one of its volumes.
   const isInUse = (volume: DecodedObject): boolean =>
     claim?.uid === uid && (used === '' || used === nameOf(volume));
-  const found = volumesOf(keyspace, root, uid).find(({ object }) => !isInUse(object));
+  // A volume that has been saved from deletion may be reserved for the name of the claim alone.
+  const isReserved = (volume: DecodedObject): boolean =>
+    nameOf(volume) === lostVolume && claimOf(volume).uid === '' && claimKey(root, claimOf(volume)) === key;
+  const found = [
+    ...volumesOf(keyspace, root, uid),
+    ...findObjects(keyspace, `${root}persistentvolumes/`, lostVolume || uid, isReserved),
+  ].find(({ object }) => !isInUse(object));
   if (found === undefined) return null;
   const volume = nameOf(found.object);
   const { namespace, name } = claimOf(found.object);
@@ -94,8 +101,8 @@ const patch = (volume: string, spec: object): string =>
 /** How to get at the data of a volume whose claim is gone. */
 export function recoveryOf(volume: DecodedObject): string[] {
   const { tree } = volume;
-  const { namespace, name: lost, uid } = claimOf(volume);
-  const name = `${lost}-recovered-${uid.slice(0, 4)}`;
+  const { namespace, name: lost } = claimOf(volume);
+  const name = `${lost}-recovered-${volume.uid.slice(0, 4)}`;
   const claim = {
     apiVersion: 'v1',
     kind: 'PersistentVolumeClaim',

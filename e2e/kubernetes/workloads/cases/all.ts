@@ -2,6 +2,7 @@
 import type { Schedule } from '../scene.ts';
 import { generation, secretKeys, validEdits } from './edits.ts';
 import { cronJob, job, statefulSet } from './jobs.ts';
+import { lostEdits } from './lost-edits.ts';
 import { deadMachine, deadNode } from './machines.ts';
 import { deletedNamespace, droppedVersion, helmUpgrades, sameAccount } from './needs-a-person.ts';
 import { daemonSet, rollouts, scaleDown, tolerations, untouched } from './pods.ts';
@@ -28,4 +29,5 @@ export const CASES: readonly Schedule[] = [
   deadMachine('a'),
   deadMachine('b'),
   deadNode,
+  lostEdits,
 ];

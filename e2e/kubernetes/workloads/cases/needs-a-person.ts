@@ -2,9 +2,10 @@
 import { writeFileSync } from 'node:fs';
 import { output } from '../../../support/output.ts';
 import { tool } from '../../../tools/tools.ts';
+import { alarmEnds, alarmFor, cure, shell } from '../cures.ts';
 import { SITES, pathOf, type SiteName } from '../objects.ts';
 import type { Schedule } from '../scene.ts';
-import { Workload, deployIntoDoomed } from '../workloads.ts';
+import { Workload, deployIntoDoomed, useClaim } from '../workloads.ts';
 
 export const deletedNamespace: Schedule = {
   name: 'deleted-namespace',
@@ -18,13 +19,25 @@ export const deletedNamespace: Schedule = {
     for (const doomed of [empty, busy]) {
       await scene.sites.api('a').remove(pathOf('Namespace', '', doomed.namespace));
       await deployIntoDoomed(scene, doomed, 'b');
+      await useClaim(doomed, 'b', 'data', true);
     }
     await scene.until(
       'a has removed the empty namespace',
       () => !scene.seen('a', 'Namespace', empty.namespace),
     );
     await scene.heal();
-    await scene.expectListed(empty.namespace, new RegExp(empty.namespace));
+    for (const { namespace } of [empty, busy]) {
+      const alarm = await alarmFor(scene, `namespaces/${namespace}`);
+      await scene.expectListed(namespace, new RegExp(`${namespace} while .*deployments/late.*secrets/late`));
+      const volume = () => scene.seen('a', 'PersistentVolume', `${namespace}-data-b`);
+      const policy = volume()?.spec?.persistentVolumeReclaimPolicy;
+      scene.expect(policy === 'Retain', namespace, 'the volume that a did not know is kept');
+      await cure(scene, alarm);
+      await scene.until('the volume has a claim again', () => volume()?.status?.phase === 'Bound');
+      const read = `kubectl -n ${namespace} get deploy/late secret/late -o 'jsonpath={..data.password}'`;
+      scene.expect(atob(await shell(scene, 'b', read)) === 'secret', namespace, 'the objects are back');
+      await alarmEnds(scene, alarm);
+    }
   },
 };
 
@@ -56,13 +69,20 @@ export const droppedVersion: Schedule = {
       metadata: { name: 'made-at-b' },
     });
     await scene.heal();
-    const lists = SITES.map((site) => scene.sites.api(site).list(`${widgets('v1')}?timeout=5s`));
-    const readable = await Promise.all(lists).then(
-      (all) => all.every(({ items }) => items.length === 1),
-      () => false,
-    );
-    scene.remarks.push(readable ? 'readable' : 'not readable');
-    if (!readable) await scene.expectListed('made-at-b', /made-at-b/, /v1alpha1/);
+    const alarm = await alarmFor(scene, name);
+    await scene.expectListed('made-at-b', /made-at-b/, /v1alpha1/);
+    const isReadable = async (): Promise<boolean> => {
+      const lists = await Promise.all([a, b].map((api) => api.list(`${widgets('v1')}?timeout=5s`)));
+      return lists.every(({ items }) => items.length === 1);
+    };
+    await cure(scene, alarm, /replace/);
+    await scene.until('the kind can be listed', isReadable);
+    await alarmEnds(scene, alarm);
+    await cure(scene, alarm, /patch/);
+    await a.patch(definition, { spec: { versions: [version('v1', true)] } });
+    await scene.sites.exchange();
+    await scene.until('the kind can be listed without the old version', isReadable);
+    await alarmEnds(scene, alarm);
   },
 };
 
@@ -73,7 +93,11 @@ export const sameAccount: Schedule = {
     await scene.separate();
     for (const site of SITES) await scene.create(site, 'ServiceAccount', 'robot');
     await scene.heal();
+    const alarm = await alarmFor(scene, 'same-account/robot');
     await scene.expectListed('robot', /same-account\/robot/, /token/i);
+    await cure(scene, alarm);
+    await shell(scene, 'a', `edgestore conflicts --dismiss ${alarm.id}`);
+    await alarmEnds(scene, alarm);
   },
 };
 
@@ -97,6 +121,15 @@ export const helmUpgrades: Schedule = {
     await scene.cut();
     for (const site of SITES) await upgrade(site, site);
     await scene.heal();
-    await scene.expectListed('shop', /shop/, /helm (upgrade|rollback)/);
+    const alarm = await alarmFor(scene, 'sh.helm.release.v1.shop.v2');
+    await scene.expectListed('shop', /shop/, /helm upgrade/, /delete .*configmap\/settings-b/);
+    await cure(scene, alarm, /jq/);
+    await alarmEnds(scene, alarm);
+    const left = await shell(scene, 'b', `kubectl -n ${scene.namespace} get configmaps -o name`);
+    scene.expect(
+      left.match(/settings-\w+/g)?.join() === 'settings-a',
+      'settings',
+      "only a's objects are left",
+    );
   },
 };
