@@ -3,6 +3,7 @@ import { sendJson } from '../api/http/types.ts';
 import type { HttpHandler } from '../api/http/types.ts';
 import type { Key } from '../replica/types.ts';
 import { systemCommitter } from '../store/committer.ts';
+import type { AdminAccess } from './admin-access.ts';
 import type { ReplicaParts } from './replica-parts.ts';
 
 const base64 = (value: Uint8Array | null | undefined): string | null =>
@@ -50,7 +51,7 @@ const lostHandler =
       return sendJson(response, 404, {
         error: lost.isDeletion ? 'the lost write was a deletion' : 'the lost value is no longer kept',
       });
-    const current = base64(store.keyspace.get(key)?.value);
+    const current = lost.paths.length === 0 ? null : base64(store.keyspace.get(key)?.value);
     sendJson(response, 200, { value: base64(lost.value), paths: lost.paths, current });
   };
 
@@ -75,9 +76,15 @@ const dismissHandler =
     );
   };
 
-export const conflictRoutes = (parts: ReplicaParts): Map<string, HttpHandler> =>
+/** It shows the present value of a key, too. So if there are users, it needs the token, as a backup does. */
+const guardedLostHandler =
+  (parts: ReplicaParts, access: AdminAccess): HttpHandler =>
+  (...request) =>
+    (parts.auth.enabled ? access.tokenOnly(lostHandler(parts)) : lostHandler(parts))(...request);
+
+export const conflictRoutes = (parts: ReplicaParts, access: AdminAccess): Map<string, HttpHandler> =>
   new Map<string, HttpHandler>([
     ['GET /admin/conflicts', (_request, response) => sendJson(response, 200, listBody(parts))],
-    ['GET /admin/conflicts/lost', lostHandler(parts)],
+    ['GET /admin/conflicts/lost', guardedLostHandler(parts, access)],
     ['POST /admin/conflicts/dismiss', dismissHandler(parts)],
   ]);

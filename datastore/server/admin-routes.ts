@@ -57,7 +57,7 @@ export function adminRoutes(
 ): Map<string, HttpHandler> {
   return new Map([
     ...[...openRoutes(parts)].map(([route, handler]) => [route, access.open(handler)] as const),
-    ...[...restrictedRoutes(parts), ...connectionRoutes(connections)].map(
+    ...[...restrictedRoutes(parts), ...conflictRoutes(parts, access), ...connectionRoutes(connections)].map(
       ([route, handler]) => [route, access.restricted(handler, listener)] as const,
     ),
     ...(listener === 'client-local'
@@ -143,7 +143,6 @@ function restrictedRoutes(parts: ReplicaParts): Map<string, HttpHandler> {
         );
       },
     ],
-    ...conflictRoutes(parts),
     [
       'POST /admin/members/evict',
       (_request, response, url) =>

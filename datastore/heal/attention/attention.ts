@@ -73,7 +73,9 @@ export class Attention {
 
   raise(suspicion: NewSuspicion): void {
     const id = idOf(suspicion);
-    if (this.#isKnown(id) || this.#suspicions.size + this.#unwritten.size >= limits.report_suspicions) return;
+    // ServiceAccounts can be very many, and must leave room for what is more urgent.
+    const room = limits.report_suspicions / (suspicion.type === 'account' ? 2 : 1);
+    if (this.#isKnown(id) || this.#suspicions.size + this.#unwritten.size >= room) return;
     // The id has the cause, which can be long, and only some checks read it.
     const cause = suspicion.cause.slice(0, 256);
     this.#unwritten.set(id, { ...suspicion, cause, timeMs: this.#ports.clock.wallMs() });

@@ -172,9 +172,9 @@ export function endedNamespace(suspicion: Suspicion<NamespaceDetails>, keyspace:
   }
   const create = command('kubectl', 'create', 'namespace', name);
   const byHand =
-    details.uid === '' && left.length > 0
+    left.length > 0 && valueAt(keyspace, key) === null
       ? [
-          'Namespaces are encrypted, so you must end it:',
+          'While a member is missing, or if namespaces are encrypted, you must end them:',
           `${create} && kubectl delete namespace ${shellWord(name)}`,
         ]
       : [];
