@@ -12,7 +12,7 @@ export const commands = {
   status: 'Show the state of replicas.',
   member: 'List, add, update, remove and evict members of the cluster.',
   drain: 'Take a replica out of service without losing data.',
-  conflicts: 'List writes that lost to concurrent writes.',
+  conflicts: 'Show lost writes, and what needs a person after a reconnection.',
   check: 'Test a cluster: write at each replica and read at all others.',
   import: 'Copy a running etcd or EdgeStore into a running EdgeStore.',
   snapshot: 'Create, check and restore backups, in the format of etcd.',

@@ -116,8 +116,9 @@ export function conflictsText(
     ...objectsText('Lost edits', edit, all),
     ...takenBackText(takenBack, all),
   ];
-  if (parts.length === 0 && replicas.some(({ error }) => error === undefined))
-    parts.push('No edit was lost, and nothing needs a person.');
+  const isQuiet = findings.length + edit.length === 0 && replicas.some(({ error }) => error === undefined);
+  if (isQuiet && !isFiltered) parts.unshift('No edit was lost, and nothing needs a person.');
+  if (isQuiet && isFiltered && entries.length + takenBack.length === 0) parts.push('No such key is listed.');
   const notes = [
     ...(edit.length > 0 ? ['--show KEY prints a lost edit, so that it can be applied again.'] : []),
     ...(showsRest ? [] : hiddenText(controller, routine)),

@@ -513,6 +513,13 @@ describe('status', () => {
     );
   });
 
+  test('fails while an object needs a person, although a machine may die', async () => {
+    const problems = ['after a reconnection, 1 object needs a person'];
+    expect(await statusAtA({}, async () => ({ ...replica, alarms: ['needsPerson'], problems }))).toMatch(
+      /Alarm: needsPerson\n.*needs a person\nAny one machine may die.*exit 1/s,
+    );
+  });
+
   test('fails if no machine runs the StatefulSet controller, or two do', async () => {
     const silent = { [CONTROLLER_AT.a]: { status: 503 } };
     expect(await statusAtA(silent, undefined, false)).toMatch(/No StatefulSet.*\nexit 1/);
