@@ -63,12 +63,12 @@ export class Absences {
     const nowMs = this.#ports.clock.monotonicMs();
     if (nowMs - this.#lookedAtMs < limits.heal_look_ms) return;
     this.#lookedAtMs = nowMs;
-    for (const slot of this.#away()) this.#missed(slot, stamp);
+    for (const slot of this.away()) this.#missed(slot, stamp);
   }
 
   /** @param renewTime is only read while somebody is away */
   renewedHere(node: string, stamp: Stamp, renewTime: () => string): void {
-    for (const slot of this.#away())
+    for (const slot of this.away())
       this.#missed(slot, stamp).renewals.set(node, { stamp: stampOf(stamp), renewTime: renewTime() });
   }
 
@@ -87,7 +87,7 @@ export class Absences {
       return;
     }
     // The author is of this side: a site may have several replicas.
-    for (const slot of this.#away())
+    for (const slot of this.away())
       this.#bySlot.get(slot)?.renewals.set(node, { stamp: stampOf(record), renewTime: renewTime() });
   }
 
@@ -125,7 +125,8 @@ export class Absences {
     return 'settling';
   }
 
-  #away(): number[] {
+  /** The slots of the members that are out of reach now. */
+  away(): number[] {
     return this.#ports.peers().filter((slot) => this.#ports.awayMs(slot) > limits.heal_away_ms);
   }
 

@@ -2,6 +2,7 @@
  * During a cut each side elects a kube-controller-manager. The one whose Lease loses at the heal works on
  * until its renew deadline. If both then reduce a workload, each may choose other pods, and too few remain.
  * So for the duration of that Lease, the losing side refuses to begin the deletion of a pod on a node.
+ * Nor does it start the work of a Job or CronJob, which would run twice.
  */
 import { errUnavailable } from '../base/errors.ts';
 import type { EtcdError } from '../base/errors.ts';
@@ -10,6 +11,7 @@ import type { Clock } from '../host/host.ts';
 import { decode } from '../merge/codec/codec.ts';
 import { textAt } from '../merge/tree.ts';
 import { isTerminating, numberAt } from './fields.ts';
+import { JOBS, startsWork } from './jobs.ts';
 import { nodeOf, PODS } from './pods.ts';
 import type { Arrival, HealRule, Objects } from './rule.ts';
 
@@ -40,8 +42,12 @@ export class DeposedLeader implements HealRule {
 
   /** For a put of a client while `mayBeWorking`. */
   refusalOf(path: string, value: Uint8Array): EtcdError | null {
-    if (!path.startsWith(PODS)) return null;
+    if (!path.startsWith(PODS) && !path.startsWith(JOBS)) return null;
     const [before, after] = [this.#objects.get(path), decode(value)];
+    if (before === null && after !== null && startsWork(after))
+      return errUnavailable(
+        'the sites have just reconnected, and the controller manager of another one leads',
+      );
     if (before === null || after === null || nodeOf(before) === '') return null;
     if (isTerminating(before) || !isTerminating(after)) return null;
     const seconds = Math.ceil((this.#stopsAtMs! - this.#clock.monotonicMs()) / 1_000);

@@ -38,3 +38,19 @@ export function numberAt(tree: TreeNode | undefined, ...path: string[]): number 
 /** Whether both are versions of one object, whose fields can be exchanged. */
 export const isSameObject = (a: DecodedObject, b: DecodedObject): boolean =>
   a.uid === b.uid && a.apiVersion === b.apiVersion && a.kind === b.kind;
+
+export const namespaceOf = ({ tree }: DecodedObject): string => textAt(tree, 'metadata', 'namespace');
+
+/** The owner that controls the object; undefined unless it has one of this kind. */
+export function controllerOf(
+  { tree }: DecodedObject,
+  apiVersion: string,
+  kind: string,
+): { readonly name: string; readonly uid: string } | undefined {
+  const owner = itemsAt(tree, 'metadata', 'ownerReferences').find((one) => {
+    const flag = nodeAt(one, 'controller');
+    return flag?.kind === 'bool' && flag.value;
+  });
+  const isOfKind = textAt(owner, 'apiVersion') === apiVersion && textAt(owner, 'kind') === kind;
+  return isOfKind ? { name: textAt(owner, 'name'), uid: textAt(owner, 'uid') } : undefined;
+}

@@ -3,6 +3,7 @@
  * change, this replica shows the amended object at once, so that its watchers never see the peer's version.
  * Then it puts what it shows. For all other replicas, of any release, that is an ordinary write.
  */
+import { errUnavailable } from '../base/errors.ts';
 import type { EtcdError } from '../base/errors.ts';
 import { limits } from '../base/limits.ts';
 import type { Service } from '../base/service.ts';
@@ -18,13 +19,19 @@ import type { Key, LogRecord } from '../replica/types.ts';
 import { Absences } from './absences.ts';
 import { DeposedLeader } from './deposed-leader.ts';
 import { endpointSliceRule, endpointsRule } from './endpoints.ts';
+import { generationRule } from './generations.ts';
+import { refusalOfBinding } from './identities.ts';
+import { jobRules } from './jobs.ts';
 import { nodeRule } from './nodes.ts';
-import { podRule } from './pods.ts';
+import { podRule, PODS } from './pods.ts';
 import type { Amendment, HealRule, Objects } from './rule.ts';
 import { StoredObjects } from './stored-objects.ts';
 import type { PutObject } from './stored-objects.ts';
+import { EndangeredVolumes } from './volumes.ts';
 
 const NODE_LEASES = 'leases/kube-node-lease/';
+/** No rule looks at their conflicts, and they have the most. */
+const HEARTBEATS = /^(leases|events)\//;
 
 export interface HealerPorts {
   readonly clock: Clock;
@@ -41,6 +48,7 @@ export interface HealerPorts {
   readonly mayWrite: () => boolean;
   readonly put: PutObject;
   readonly takenBack: (key: Key, what: string) => void;
+  readonly needsPerson: (key: Key, what: string, cure: readonly string[]) => void;
 }
 
 export class Healer implements Service {
@@ -48,11 +56,13 @@ export class Healer implements Service {
   readonly #objects: StoredObjects;
   readonly #absences: Absences;
   readonly #deposed: DeposedLeader;
+  readonly #volumes: EndangeredVolumes;
   readonly #rules: readonly HealRule[];
   readonly #nodeLeases: string;
   /** The keys that show an amended object which has not been written yet. */
   readonly #amended = new Map<Key, Omit<Amendment, 'object'>>();
-  readonly #unreviewed = new Set<string>();
+  /** Paths by rule. */
+  readonly #unreviewed = new Map<HealRule, Set<string>>();
   #isRunning = false;
   #isScheduled = false;
 
@@ -64,7 +74,10 @@ export class Healer implements Service {
     const objects = (this.#objects = new StoredObjects(keyspace, prefix, ports.put));
     const absences = (this.#absences = new Absences(ports));
     this.#deposed = new DeposedLeader(clock, objects);
-    this.#rules = [...rulesOf(absences, objects), this.#deposed];
+    this.#volumes = new EndangeredVolumes(objects, (path, what, cure) =>
+      ports.needsPerson(prefix + path, what, cure),
+    );
+    this.#rules = [...rulesOf(absences, objects, this.#volumes), this.#deposed];
     this.#recover();
     keyspace.sink.beforeRecord((record) => this.#observe(record));
     keyspace.sink.amend = (key, record, value) => this.#amend(key, record, value);
@@ -82,8 +95,15 @@ export class Healer implements Service {
   /** The error for a put of a client that must wait; null for nearly all. */
   refusalOfPut(key: Key, value: Uint8Array): EtcdError | null {
     const { prefix } = this.#ports;
-    if (!this.#deposed.mayBeWorking || !key.startsWith(prefix)) return null;
-    return this.#deposed.refusalOf(key.slice(prefix.length), value);
+    if (!key.startsWith(prefix)) return null;
+    const path = key.slice(prefix.length);
+    if (this.#volumes.holdsBack(path))
+      return errUnavailable('the claims of another site are being merged; try again');
+    const away = path.startsWith(PODS) ? this.#absences.away() : [];
+    return (
+      (away.length > 0 ? refusalOfBinding(this.#objects, away, path, value) : null) ??
+      (this.#deposed.mayBeWorking ? this.#deposed.refusalOf(path, value) : null)
+    );
   }
 
   /** The last process may have ended during a cut, or between showing an object and writing it. */
@@ -113,11 +133,21 @@ export class Healer implements Service {
   }
 
   #amend(key: Key, record: LogRecord, value: Uint8Array | null): Uint8Array | null | undefined {
-    if (!this.#absences.has(slotOf(record.log))) return undefined;
-    const path = key.slice(this.#ports.prefix.length);
-    const rules = this.#rules.filter(({ resource }) => path.startsWith(resource));
+    const { keyspace, prefix, slot } = this.#ports;
+    if (slotOf(record.log) === slot) return undefined;
+    const wasAway = this.#absences.has(slotOf(record.log));
+    const isMerged = keyspace.siblings!.get(key) !== undefined || this.#amended.has(key);
+    if (!wasAway && !isMerged) return undefined;
+    const path = key.slice(prefix.length);
+    const conflict = isMerged && !HEARTBEATS.test(path);
+    const applies = { absence: wasAway, conflict, either: wasAway || conflict };
+    const rules = this.#rules.filter(
+      ({ resource, when = 'absence' }) => applies[when] && path.startsWith(resource),
+    );
     if (rules.length === 0) return undefined;
-    if (rules.some((rule) => rule.review !== undefined)) this.#unreviewed.add(path);
+    for (const rule of rules)
+      if (rule.review !== undefined)
+        this.#unreviewed.set(rule, (this.#unreviewed.get(rule) ?? new Set<string>()).add(path));
     const amending = rules.filter((rule) => rule.amend !== undefined);
     const amended =
       amending.length === 0 ? undefined : this.#guarded(key, () => this.#apply(amending, key, record, value));
@@ -140,6 +170,7 @@ export class Healer implements Service {
     const author = version?.record.log ?? -1;
     const wasUnseen =
       author >= 0 && !this.#absences.has(slotOf(author)) && !inContext(record.context(), version!.record);
+    const versions = this.#objects.versions(key);
     let decided: Omit<Amendment, 'object'> | undefined;
     for (const rule of rules) {
       const amendment = rule.amend!({
@@ -149,6 +180,7 @@ export class Healer implements Service {
         shown,
         arrived,
         wasUnseen,
+        versions,
       });
       if (amendment === null) continue;
       const { object, ...rest } = amendment;
@@ -176,15 +208,20 @@ export class Healer implements Service {
       return void this.#ports.clock.after(limits.heal_look_ms, () => this.#schedule());
     const { prefix } = this.#ports;
     const rank = (key: Key): number =>
-      this.#rules.findIndex(({ resource }) => key.startsWith(prefix + resource));
+      this.#rules.findIndex(({ resource }) => resource !== '' && key.startsWith(prefix + resource));
     const keys = [...Map.groupBy(this.#amended.keys(), rank)]
       .sort(([a], [b]) => a - b)
       .flatMap(([, all]) => all);
     for (const key of keys.slice(0, limits.heal_batch)) this.#guarded(key, () => this.#write(key));
-    for (const path of [...this.#unreviewed].slice(0, Math.max(0, limits.heal_batch - keys.length))) {
-      this.#unreviewed.delete(path);
-      for (const rule of this.#rules)
-        if (path.startsWith(rule.resource)) this.#guarded(prefix + path, () => rule.review?.(path));
+    let left = limits.heal_batch - keys.length;
+    for (const rule of this.#rules) {
+      const paths = this.#unreviewed.get(rule) ?? new Set<string>();
+      for (const path of paths) {
+        if (left-- <= 0) break;
+        paths.delete(path);
+        this.#guarded(prefix + path, () => rule.review!(path));
+      }
+      if (paths.size === 0) this.#unreviewed.delete(rule);
     }
     this.#schedule();
   }
@@ -212,11 +249,14 @@ export class Healer implements Service {
 }
 
 /** The corrections are written in this order, which is the one in which controllers derive them. */
-const rulesOf = (absences: Absences, objects: Objects): HealRule[] => [
+const rulesOf = (absences: Absences, objects: Objects, volumes: EndangeredVolumes): HealRule[] => [
+  ...volumes.rules,
   nodeRule(absences),
   podRule(absences, objects),
   endpointSliceRule(absences, objects),
   endpointsRule(absences, objects),
+  ...jobRules(objects),
+  generationRule,
 ];
 
 const renewTimeOf = (lease: Uint8Array): string => textAt(decode(lease)?.tree, 'spec', 'renewTime');

@@ -2,7 +2,7 @@
 import type { DecodedObject } from '../merge/codec/codec.ts';
 import type { Key, LogRecord } from '../replica/types.ts';
 
-/** A change of a peer that was out of reach a moment ago, before any watcher has seen it. */
+/** A change of a peer, before any watcher has seen it. */
 export interface Arrival {
   readonly key: Key;
   /** The key without the merge prefix, for example `pods/default/web-0`. */
@@ -14,6 +14,8 @@ export interface Arrival {
   readonly arrived: DecodedObject | null;
   /** Whether `shown` was written on this side, and the peer did not know it. */
   readonly wasUnseen: boolean;
+  /** If the key has siblings: those that are objects, including the ones that lose. */
+  readonly versions: readonly DecodedObject[];
 }
 
 /** What this replica shows instead, and then writes for the others. */
@@ -31,9 +33,14 @@ export interface Amendment {
 export interface HealRule {
   /** The paths that it looks at begin with this, for example `pods/`. */
   readonly resource: string;
+  /**
+   * Which changes it is given. `absence`, the default: those of a peer that was out of reach a moment ago.
+   * `conflict`: those that are merged with a concurrent write, however short the cut or slow the link.
+   */
+  readonly when?: 'absence' | 'conflict' | 'either';
   /** Must not write. @returns null to let the change pass */
   amend?(arrival: Arrival): Amendment | null;
-  /** Called with each path that such a peer has changed, when all its changes are applied. It may write. */
+  /** Called with the path of each such change, when all that came with it are applied. It may write. */
   review?(path: string): void;
 }
 
@@ -42,8 +49,10 @@ export interface Objects {
   /** @returns null if the key does not exist or cannot be decoded */
   get(path: string): DecodedObject | null;
   has(path: string): boolean;
-  /** The paths that begin with a prefix. */
-  list(prefix: string): string[];
+  /** The paths that begin with a prefix. @param containing a text that their values must have somewhere */
+  list(prefix: string, containing?: string): string[];
+  /** The slot at which the object was created; null if that is not known. */
+  creatorOf(path: string): number | null;
   /** Only for `review`. @param object null deletes it */
   write(path: string, object: DecodedObject | null): void;
 }

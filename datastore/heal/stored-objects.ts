@@ -2,10 +2,13 @@
 import type { KeyEntry } from '../keyspace/key-entry.ts';
 import type { Keyspace } from '../keyspace/keyspace.ts';
 import { hasPrefix } from '../keyspace/prefixes.ts';
+import { encodedHead } from '../keyspace/siblings.ts';
 import { valueOf } from '../keyspace/version.ts';
 import { decode, encode } from '../merge/codec/codec.ts';
 import type { DecodedObject } from '../merge/codec/codec.ts';
-import { sameValue } from '../merge/heads.ts';
+import { creationOfHead, creationOfResult, sameValue } from '../merge/heads.ts';
+import type { MergeResult } from '../merge/heads.ts';
+import { slotOf } from '../replica/types.ts';
 import type { Key, Stamp } from '../replica/types.ts';
 import type { Objects } from './rule.ts';
 
@@ -32,9 +35,28 @@ export class StoredObjects implements Objects {
     return (this.#entry(this.#prefix + path)?.live ?? null) !== null;
   }
 
-  list(prefix: string): string[] {
-    const entries = this.#entries(prefix, ({ live }) => live !== null);
+  list(prefix: string, containing = ''): string[] {
+    const contains = ({ buffer, byteOffset, length }: Uint8Array): boolean =>
+      Buffer.from(buffer, byteOffset, length).includes(containing);
+    const entries = this.#entries(prefix, ({ live }) => live !== null && contains(live.value));
     return entries.map(({ key }) => key.slice(this.#prefix.length));
+  }
+
+  creatorOf(path: string): number | null {
+    const entry = this.#entry(this.#prefix + path);
+    if (entry === undefined || entry.record === null) return null;
+    const merged = this.#merged(entry.key);
+    const created =
+      merged === undefined
+        ? creationOfHead(encodedHead(entry.record, entry.write!))
+        : creationOfResult(merged);
+    return created === null || created.lamport === 0 ? null : slotOf(created.log);
+  }
+
+  /** The siblings of a key that are objects. */
+  versions(key: Key): DecodedObject[] {
+    const { heads = [], values = [] } = this.#merged(key) ?? {};
+    return heads.flatMap(({ object }, i) => (object === 'opaque' ? decode(values[i]!) : object) ?? []);
   }
 
   write(path: string, object: DecodedObject | null): void {
@@ -76,10 +98,14 @@ export class StoredObjects implements Objects {
 
   /** What the heads of a key merge to. */
   #written({ key, record, write }: KeyEntry): Uint8Array | null {
-    const index = this.#keyspace.siblings!;
-    const merged = index.get(key)?.merged(index.merger);
+    const merged = this.#merged(key);
     if (merged !== undefined) return merged.value;
     return write!.valueLength < 0 ? null : valueOf(record!, write!);
+  }
+
+  #merged(key: Key): MergeResult | undefined {
+    const index = this.#keyspace.siblings!;
+    return index.get(key)?.merged(index.merger);
   }
 
   #entry(key: Key): KeyEntry | undefined {

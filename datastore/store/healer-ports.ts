@@ -42,5 +42,6 @@ export function healerPorts(
       replica.commit([{ space: Space.client, key, value, lease }]).durable.catch(() => {});
     },
     takenBack: (key, what) => report.takenBack({ key, what }),
+    needsPerson: (key, what, cure) => report.needsPerson({ key, what, cure }),
   };
 }

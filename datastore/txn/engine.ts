@@ -296,7 +296,7 @@ export class Engine implements Kv {
     }
     // A deleted key that is still kept is not new: deleting it again replaces its deletion.
     const isNew = this.#keyspace.state.keys.get(request.key) === undefined && !this.#isLocal(request.key);
-    return isNew ? this.#refusalOfNewKey() : this.#refusalOfPut(request.key, request.value);
+    return (isNew ? this.#refusalOfNewKey() : null) ?? this.#refusalOfPut(request.key, request.value);
   }
 
   #checkRevision(revision: number, current: number): void {

@@ -28,7 +28,7 @@ function rankOfJob(job: FieldsNode): number {
 }
 
 /** The CronJob controller names a Job after its CronJob and the minute of the tick. */
-function isTick(job: FieldsNode): boolean {
+export function isTick(job: FieldsNode): boolean {
   const cronJob = /^(.+)-\d{8,}$/.exec(textAt(job, 'metadata', 'name'))?.[1];
   return itemsAt(job, 'metadata', 'ownerReferences').some(
     (owner) => textAt(owner, 'kind') === 'CronJob' && textAt(owner, 'name') === cronJob,
