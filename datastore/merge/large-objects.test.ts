@@ -2,13 +2,11 @@ import { describe, expect, jest, test } from '@jest/globals';
 import type { Stamp } from '../base/stamp.ts';
 import { logId } from '../base/stamp.ts';
 import { growth } from '../testing/growth.ts';
-import { MalformedObject } from './codec/errors.ts';
 import { jsonToCbor } from './codec/json-to-cbor.ts';
 import { decode, encode } from './codec/codec.ts';
 import { limits } from './codec/limits.ts';
 import { readStruct } from './codec/protobuf.ts';
 import { readWithinBudget, ValueBudget } from './codec/value-budget.ts';
-import { decodeJsonVersionPair } from './diff/pair-json.ts';
 import { Merger } from './merger.ts';
 import type { EncodedHead, MergeResult } from './heads.ts';
 import { builtinKinds } from './schema/schema.ts';
@@ -178,12 +176,6 @@ test('another uid is noticed even if there are too many changes before it', () =
 
 test('objects that are nested too deeply are refused before the stack is full', () => {
   const deep = (value: string) => `${'{"a":'.repeat(100_000)}${value}${'}'.repeat(100_000)}`;
-  expect(() =>
-    decodeJsonVersionPair(customResource(deep('1')), customResource(deep('2')), () => ({
-      method: undefined,
-      children: new Map(),
-    })),
-  ).toThrow(MalformedObject);
   const first = head(1, 1, customResource(deep('1')), null);
   expect(merger.decode(head(2, 1, customResource(deep('2')), first)).object).toBe('opaque');
 });

@@ -7,7 +7,6 @@ import type { Stamp } from '../base/stamp.ts';
 import { comparable, decode } from './codec/codec.ts';
 import type { DecodedObject } from './codec/codec.ts';
 import { detectKind } from './detect-kind.ts';
-import { decodeBoth, decodeVersionPair } from './diff/pair.ts';
 import { diffObjects, newObjectDots } from './diff/tree.ts';
 import { Dots, STABLE_DOT } from './dots.ts';
 import { decodeForOverwrite } from './foreign-metadata.ts';
@@ -28,7 +27,7 @@ export function dotsOfWrite(
 ): Dots | null {
   const after = comparable(value);
   if (before === null || before.value === null)
-    return detectKind(after) === '' ? dotsIfObject(after) : newObjectDots;
+    return detectKind(after) === '' && decode(after) === null ? null : newObjectDots;
   const old = comparable(before.value);
   let decoded: Dots | undefined;
   const oldDots = (): Dots => (decoded ??= dotsForOverwrite(table, before, isStable));
@@ -49,11 +48,6 @@ export function dotsOfWriteOverMerge(
   const stamps = before.heads.map(({ stamp }) => stamp);
   const old = before.table === table ? before.dots : dotsWithoutPaths(before.dots.created, stamps, isStable);
   return dotsOfChange(table, before.object, old, after, isStable);
-}
-
-/** The dots of a value that continues no object; null if it is none itself. */
-function dotsIfObject(value: Uint8Array, dots = newObjectDots): Dots | null {
-  return decode(value) === null ? null : dots;
 }
 
 /** The dots of a head that is about to be replaced. */
@@ -86,12 +80,12 @@ function dotsByFullDecode(
     const oldKind = detectKind(old);
     return oldKind === kind || oldKind === '' ? new Dots(dots.created, STABLE_DOT, new Map()) : newObjectDots;
   }
-  const pair = decodeVersionPair(old, value, (object) => table.policy.forObject(object).root);
-  if (pair === null) return dotsIfObject(value, replacedObjectDots(dots.created));
-  const changed = dotsOfChange(table, pair.before, dots, pair.after, isStable);
-  // The unchanged fields are listed instead of the changed ones, so none may be left out.
-  const whole = pair.isIncomplete && changed.defaultDot === OWN_DOT ? decodeBoth(old, value) : null;
-  return whole === null ? changed : dotsOfChange(table, whole.before, dots, whole.after, isStable);
+  const after = decode(value);
+  if (after === null) return null;
+  const before = decode(old);
+  return before === null
+    ? replacedObjectDots(dots.created)
+    : dotsOfChange(table, before, dots, after, isStable);
 }
 
 function dotsOfChange(

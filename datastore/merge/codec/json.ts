@@ -87,17 +87,11 @@ function read(reader: JsonReader, schema: Schema, budget: ValueBudget): TreeNode
   }
 }
 
-/** Decodes the value between two positions of a text. Throws MalformedObject if there is anything else. */
-export function readJson(
-  text: string,
-  from: number,
-  to: number,
-  schema: Schema,
-  budget: ValueBudget,
-): TreeNode {
-  const reader = new JsonReader(text, from);
+/** Decodes a text that is one value. Throws MalformedObject if there is anything else. */
+export function readJson(text: string, schema: Schema, budget: ValueBudget): TreeNode {
+  const reader = new JsonReader(text);
   const tree = read(reader, schema, budget);
-  if (reader.position !== to) throw new MalformedObject(`more than one value at position ${from}`);
+  if (reader.position !== text.length) throw new MalformedObject('more than one value');
   return tree;
 }
 

@@ -55,7 +55,7 @@ export class JsonDiff {
 
   #read({ data, from, to }: JsonSpan, schema: Schema): TreeNode {
     const text = textOf(data, from, to);
-    return readJson(text, 0, text.length, schema, this.#budget);
+    return readJson(text, schema, this.#budget);
   }
 
   /**

@@ -1,7 +1,7 @@
 /** What happens before, during and after each group commit. */
 import type { Collector } from '../gc/collector.ts';
 import type { LogAdoption } from '../gc/log-adoption.ts';
-import type { DurablePoint, DurableState } from './durable-state.ts';
+import type { DurableState } from './durable-state.ts';
 import type { CommitGroup } from './group-commit.ts';
 import type { Outbox } from './outbox.ts';
 import type { CommitQueue } from './queue.ts';
@@ -31,20 +31,15 @@ export class CommitCycle {
     const { state, durable, queue, adoption, mayCollect } = this.#parts;
     state.logs.invalidateIndex();
     const prepared = queue.drain(state.initialised ? state.ownLog : null, mayCollect());
+    const point = durable.capture();
     if (prepared === null) {
       // Nothing is being written, so everything applied is durable.
-      const point = durable.capture();
       if (point.configNumber !== durable.point.configNumber) durable.advance(point);
       adoption.copiesDurable(point.vector);
       return null;
     }
-    let point: DurablePoint;
     return {
       entries: prepared.entries,
-      writing: () => {
-        prepared.completeDoc();
-        point = durable.capture();
-      },
       durable: () => {
         durable.advance(point);
         adoption.copiesDurable(point.vector);

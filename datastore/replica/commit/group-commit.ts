@@ -10,8 +10,6 @@ import type { Journal } from '../../journal/types.ts';
 /** The content of one journal write. */
 export interface CommitGroup {
   readonly entries: readonly Uint8Array[];
-  /** Called when the write has started, for work that can be done while the disk is busy. */
-  writing(): void;
   /** Called when the entries are on stable storage, before the callers are told. */
   durable(): void;
   /** Called after the callers have been told. */
@@ -153,11 +151,6 @@ export class GroupCommit {
     if (group === null) return callers.resolve();
     this.#writing = callers;
     this.#write(group);
-    try {
-      group.writing();
-    } catch (error) {
-      this.fail(error);
-    }
   }
 
   #write(group: CommitGroup): void {

@@ -24,14 +24,7 @@ export interface PreparedEntries {
   readonly ownUpdates: OwnUpdates;
   /** True if garbage was collected. */
   readonly collected: boolean;
-  /**
-   * Completes this replica's log, which may lack an update that is already among `entries`. Must be called
-   * once, before anything else is done with the document.
-   */
-  readonly completeDoc: () => void;
 }
-
-const doNothing = (): void => {};
 
 /** The next group commit, as far as it is in this replica's log. */
 interface Group {
@@ -138,26 +131,12 @@ export class CommitQueue {
     if (collect) this.#uncollected = { writes: 0, bytes: 0 };
     const rewrite = own === null || !collect ? null : this.#collector.nextRewrite(own, added);
     const adopted = own === null || !collect ? [] : this.#adoption.nextCopies(own);
-    const hasMaintenance = rewrite !== null || adopted.length > 0;
-    const prepared = hasMaintenance
-      ? null
-      : own?.prepareAppend(
-          run.map((w) => w.record),
-          run.at(-1)?.record.lamport ?? 0,
-        );
-    if (prepared != null) addUpdate(group, prepared.update, run);
-    else if (run.length > 0 || hasMaintenance)
+    if (run.length > 0 || rewrite !== null || adopted.length > 0)
       addUpdate(group, this.#writeToDoc(own!, run, rewrite, adopted), run);
     if (entries.length === 0) return null;
     // Frames of the same group commit would not fit to what the peers hold.
-    if (large.length > 0)
-      ownUpdates.withheld = withhold(ownUpdates, large, prepared?.update.toClock ?? own!.clock);
-    return {
-      entries,
-      ownUpdates,
-      collected: rewrite !== null,
-      completeDoc: prepared?.applyToDoc ?? doNothing,
-    };
+    if (large.length > 0) ownUpdates.withheld = withhold(ownUpdates, large, own!.clock);
+    return { entries, ownUpdates, collected: rewrite !== null };
   }
 
   /** Moves the items to the group. @returns the records at the end, which are not written yet */

@@ -6,7 +6,7 @@ import { inspectUpdate } from './inspect.ts';
 import { LogDoc, ROOT } from './log-doc.ts';
 import type { LogUpdate } from './log-update.ts';
 import { encodeDeletions } from './log-walk.ts';
-import { decodeRecord, RecordWriter } from './record.ts';
+import { RecordWriter } from './record.ts';
 import type { SegmentPrefix, Segment } from './segment.ts';
 import { logId } from '../types.ts';
 
@@ -75,56 +75,6 @@ describe('a log document', () => {
       const some = round % 20 === 7 ? [record('k', 'v'.repeat(70_000))] : records(round % 5 < 2 ? 0 : 3);
       expect(Buffer.compare(doc.write(some, remove, lamport).update, expected)).toBe(0);
     }
-  });
-
-  test('can encode an append before it is applied, with the same result', () => {
-    const doc = owner();
-    const peer = new LogDoc(log);
-    const twin = owner();
-    expect(doc.prepareAppend([record()], lamport)).toBeNull(); // no head yet
-    const first = record();
-    peer.apply(doc.write([first], [], lamport));
-    twin.write([decodeRecord(first.bytes)], [], lamport);
-    const two = records(2);
-    const appended = doc.prepareAppend(two, lamport)!;
-    expect([appended.update.fromClock, appended.update.toClock, doc.clock]).toEqual([
-      doc.clock,
-      doc.clock + 2,
-      appended.update.fromClock,
-    ]);
-    appended.applyToDoc();
-    expect(
-      twin.write(
-        two.map((r) => decodeRecord(r.bytes)),
-        [],
-        lamport,
-      ),
-    ).toEqual(appended.update);
-    inspectUpdate(appended.update);
-    expect(peer.apply(appended.update).added.length).toBe(2);
-    expect([doc.clock, doc.lamport, doc.digest]).toEqual([peer.clock, peer.lamport, peer.digest]);
-    expect(doc.prepareAppend(records(2), lamport)).toBeNull(); // room for one only
-    const full = doc.prepareAppend([record()], lamport)!;
-    full.applyToDoc();
-    expect(doc.prepareAppend([record()], lamport)).toBeNull(); // the head is full
-    peer.apply(full.update);
-    expect(stamps(doc)).toEqual(stamps(peer));
-  });
-
-  test('prepares no append of a large record, which would be encoded twice', () => {
-    const doc = owner();
-    doc.write([record()], [], lamport);
-    const write = { space: 0, key: 'large', value: new Uint8Array(100_000), lease: 0n } as const;
-    const large = new RecordWriter().encode({ lamport: ++lamport, log }, 0, new Map(), [write]);
-    expect(doc.prepareAppend([large], lamport) === null).toBe(true);
-  });
-
-  test('rejects a prepared append after another change', () => {
-    const doc = owner();
-    doc.write([record()], [], lamport);
-    const appended = doc.prepareAppend([record()], lamport)!;
-    doc.write([record()], [], lamport);
-    expect(() => appended.applyToDoc()).toThrow(InvariantError);
   });
 
   test('deletes a rewritten segment in the same update as it appends copies, or at least a marker', () => {

@@ -18,10 +18,8 @@
  *
  * Only V1 updates are used: a V2 update of 21 bytes can block the event loop for 13 s.
  */
-import { Buffer } from 'node:buffer';
 import * as Y from 'yjs';
 import { assert } from '../assert.ts';
-import { encodeAppend } from './append.ts';
 import { MalformedError } from '../../base/bytes.ts';
 import { DocChanges, MARKER } from './doc-changes.ts';
 import type { SegmentGroup } from './doc-changes.ts';
@@ -42,17 +40,6 @@ import type { LogId } from '../types.ts';
 /** Name of the map that contains everything. */
 export const ROOT = 's';
 
-/** An update that is encoded but not in the document yet. */
-export interface PreparedAppend {
-  readonly update: LogUpdate;
-  /** Must be called exactly once, before anything else is written to the document. */
-  readonly applyToDoc: () => void;
-}
-
-/** For more records than this, or larger ones, `prepareAppend` takes longer than it saves. */
-const APPEND_RECORDS_MAX = 8;
-const APPEND_RECORD_BYTES_MAX = 65_536;
-
 const isWholeSegment = ({ segment, count }: SegmentPrefix): boolean => count === segment.records.length;
 
 export class LogDoc {
@@ -69,8 +56,6 @@ export class LogDoc {
   readonly #root: Y.Map<SegmentGroup>;
   /** The segment that new records go to. */
   #openSegment: Segment | null = null;
-  /** The Yjs clock of the last record in the open segment; -1 if unknown. */
-  #lastInOpenSegment = -1;
   #owned = false;
   /** The events of the last remote transaction. */
   #events: Y.YEvent<never>[] = [];
@@ -142,51 +127,6 @@ export class LogDoc {
   }
 
   /**
-   * A faster way to append a few records. The update is encoded at once, so it can go to the disk while Yjs,
-   * which takes longer, changes the document. Returns null if only `write` can do it.
-   */
-  prepareAppend(records: readonly StoredRecord[], lamport: number): PreparedAppend | null {
-    const openSegment = this.#openSegment;
-    if (
-      openSegment === null ||
-      this.#lastInOpenSegment < 0 ||
-      records.length === 0 ||
-      records.length > APPEND_RECORDS_MAX ||
-      records.some(({ bytes }) => bytes.length > APPEND_RECORD_BYTES_MAX) ||
-      !openSegment.hasRoomFor(records)
-    )
-      return null;
-    const fromClock = this.clock;
-    const toClock = fromClock + records.length;
-    const encoded = encodeAppend(
-      this.client,
-      fromClock,
-      this.#lastInOpenSegment,
-      records.map((record) => record.bytes),
-    );
-    const update: LogUpdate = {
-      log: this.log,
-      fromClock,
-      toClock,
-      lamport: Math.max(this.lamport, lamport),
-      update: encoded,
-    };
-    return {
-      update,
-      applyToDoc: () => {
-        const written = this.write(records, [], lamport);
-        assert(
-          written.fromClock === fromClock &&
-            written.toClock === toClock &&
-            written.lamport === update.lamport,
-          `${logName(this.log)} must not change between prepareAppend and applyToDoc`,
-        );
-        assert(Buffer.compare(written.update, encoded) === 0, 'encodeAppend must encode exactly like Yjs');
-      },
-    };
-  }
-
-  /**
    * Appends records and removes segments, or their first records, in one transaction. Afterwards the records'
    * `bytes` are the document's own.
    * @param lamport the highest Lamport counter that the owner has used
@@ -235,8 +175,6 @@ export class LogDoc {
     assert(this.clock > fromClock, 'every transaction moves the clock');
     const added = this.#structs.slice(Y.findIndexSS(this.#structs, fromClock));
     const update = encodeUpdate(this.client, fromClock, added, deleteSet.clients.get(this.client) ?? []);
-    // Deletions create no structs, so the last struct is the last record.
-    if (records.length > 0) this.#lastInOpenSegment = this.clock - 1;
     this.lamport = Math.max(this.lamport, lamport);
     return { log: this.log, fromClock, toClock: this.clock, lamport: this.lamport, update };
   }

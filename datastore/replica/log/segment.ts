@@ -87,17 +87,6 @@ export class Segment implements RecordContainer {
     return isFull(this.#layout, this.records.length, this.bytes);
   }
 
-  /** True if all of these records can be appended before the segment is full. */
-  hasRoomFor(records: readonly StoredRecord[]): boolean {
-    if (this.records.length + records.length > this.#layout.segmentRecords) return false;
-    let { bytes } = this;
-    for (const record of records) {
-      if (bytes >= this.#layout.segmentBytes) return false;
-      bytes += record.bytes.length;
-    }
-    return true;
-  }
-
   /** True if this replica owns the log and appends nothing more to the segment. */
   get sealed(): boolean {
     return this.rank >= 0;
