@@ -61,14 +61,13 @@ export class Accounts {
     return this.#facts.names('role', '');
   }
 
-  /** Visits the users to whom a role has been granted, one in each step. Nothing may change meanwhile. */
-  *visitHolders(role: string, visit: (user: string) => void): Generator<undefined, void> {
+  /** The users to whom a role has been granted. */
+  holdersOf(role: string): string[] {
     const roleId = this.roleId(role);
-    for (const user of this.#facts.grantees(role)) {
+    return [...this.#facts.grantees(role)].filter((user) => {
       const grant = this.#facts.get('grant', user, role)!;
-      if (grant.roleId === roleId && grant.userId === this.user(user)?.id) visit(user);
-      yield;
-    }
+      return grant.roleId === roleId && grant.userId === this.user(user)?.id;
+    });
   }
 
   hasRole(name: string): boolean {

@@ -8,6 +8,8 @@ import {
   errRoleNotGranted,
   errRootRoleNotExist,
   errRootUserNotExist,
+  errTooManyRoles,
+  errTooManyUsers,
   errUnavailable,
   errUserAlreadyExist,
   errUserEmpty,
@@ -17,7 +19,6 @@ import { limits } from '../base/limits.ts';
 import { whenComplete } from '../base/when-complete.ts';
 import type { Random } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
-import { attemptSteps } from '../host/time-slices.ts';
 import type { Key, Write } from '../replica/types.ts';
 import type { Accounts } from './accounts.ts';
 import { permissionName } from './fact-values.ts';
@@ -42,9 +43,8 @@ export interface AdministrationParts {
 /** The revision of the keys at which a change took effect; null: there was nothing to change. */
 export type Effect = number | null;
 
-type Steps<T> = Generator<undefined, T>;
-/** Checks a change and returns its writes; in steps if it visits all users who have a role. */
-type Plan = () => Write[] | Steps<Write[]>;
+/** Checks a change and returns its writes. */
+type Plan = () => Write[];
 
 export class Administration {
   readonly #parts: AdministrationParts;
@@ -87,6 +87,8 @@ export class Administration {
     const check = (): void => {
       if (name === '') throw errUserEmpty();
       if (accounts.user(name) !== undefined) throw errUserAlreadyExist();
+      // Without root, authentication could not be enabled.
+      if (name !== ROOT && facts.count('user', '') >= limits.users_max) throw errTooManyUsers();
     };
     checkNameLength('user', name);
     check();
@@ -168,6 +170,7 @@ export class Administration {
     const effect = await this.#change(true, () => {
       if (name === '') throw errRoleEmpty();
       if (accounts.hasRole(name)) throw errRoleAlreadyExist();
+      if (name !== ROOT && facts.count('role', '') >= limits.roles_max) throw errTooManyRoles();
       return [...facts.clearAll('permission', name), ...facts.set('role', '', name, { id: this.#newId() })];
     });
     log.info('role added', { role: name });
@@ -176,11 +179,10 @@ export class Administration {
 
   async deleteRole(name: string): Promise<Effect> {
     const { facts, accounts, log } = this.#parts;
-    const effect = await this.#change(true, function* () {
+    const effect = await this.#change(true, () => {
       if (name === ROOT && accounts.enabled !== undefined) throw errInvalidAuthMgmt();
       if (!accounts.hasRole(name)) throw errRoleNotFound();
-      const writes: Write[] = [];
-      yield* accounts.visitHolders(name, (user) => writes.push(...facts.remove('grant', user, name)));
+      const writes = accounts.holdersOf(name).flatMap((user) => facts.remove('grant', user, name));
       return writes.concat(facts.clearAll('permission', name), facts.remove('role', '', name));
     });
     log.info('role deleted', { role: name });
@@ -191,13 +193,13 @@ export class Administration {
     const { facts, accounts, log } = this.#parts;
     if (key === '' || !(end === '' || end === '\0' || key < end)) throw errInvalidAuthMgmt();
     checkPermissionLength(key, end);
-    const checkRoom = (): Steps<void> => this.#checkRoomFor(role, { type, key, end });
-    const effect = await this.#change(true, function* () {
+    const effect = await this.#change(true, () => {
       const roleId = accounts.roleId(role);
       if (roleId === undefined || !accounts.hasRole(role)) throw errRoleNotFound();
       const name = permissionName({ key, end });
       // The type of a permission can be changed even in a role that is above the limits.
-      if (facts.get('permission', role, name)?.roleId !== roleId) yield* checkRoom();
+      if (facts.get('permission', role, name)?.roleId !== roleId)
+        this.#checkRoomFor(role, { type, key, end });
       return facts.set('permission', role, name, { roleId, type, key, end });
     });
     log.info('permission granted', { role, type, key, end });
@@ -218,10 +220,10 @@ export class Administration {
   }
 
   /** @throws EtcdError if the role, or a user who has it, cannot take another permission */
-  *#checkRoomFor(role: string, permission: Permission): Steps<void> {
+  #checkRoomFor(role: string, permission: Permission): void {
     const { accounts } = this.#parts;
     checkRoleSize(role, [...accounts.unsortedPermissionsOf(role), permission]);
-    yield* accounts.visitHolders(role, (user) => this.#checkUser(user, accounts.rolesOf(user), 1));
+    for (const user of accounts.holdersOf(role)) this.#checkUser(user, accounts.rolesOf(user), 1);
   }
 
   /** @throws EtcdError if the user cannot have these roles and `added` more permissions */
@@ -240,37 +242,31 @@ export class Administration {
    */
   async #change(counts: boolean, plan: Plan): Promise<Effect> {
     const { ports } = this.#parts;
-    const { promise, resolve, reject } = Promise.withResolvers<Effect>();
-    let writes: readonly Write[] | undefined;
-    const steps = attemptSteps(this.#writesOf(counts, plan), (planned) => (writes = planned), reject);
-    // There is nothing to write if the request repeats one that has timed out.
-    const commit = async (): Promise<Effect> => {
-      if (!writes?.length) return null;
-      const revision = ports.appliedRevision();
-      await ports.commit(writes);
-      return revision;
-    };
-    const committed = (): Promise<Effect> => {
-      ports.runExclusively(steps, () => resolve(commit()));
-      return promise;
-    };
-    const effect = await whenComplete(() => ports.changeInProgress(), committed);
+    const effect = await whenComplete(
+      () => ports.changeInProgress(),
+      async () => {
+        const writes = this.#writesOf(counts, plan);
+        // There is nothing to write if the request repeats one that has timed out.
+        if (writes.length === 0) return null;
+        const revision = ports.appliedRevision();
+        await ports.commit(writes);
+        return revision;
+      },
+    );
     await ports.replicated();
     return effect;
   }
 
   /** The planned writes, the new auth revision, and the deletion of some garbage. */
-  *#writesOf(counts: boolean, plan: Plan): Steps<Write[]> {
+  #writesOf(counts: boolean, plan: Plan): Write[] {
     const { ports, facts, revision } = this.#parts;
-    const planned = plan();
-    const writes = Array.isArray(planned) ? planned : yield* planned;
+    const writes = plan();
     if (writes.length === 0) return writes;
     const garbage = new Map(facts.collect().map((write) => [write.key, write]));
     let added = 0;
-    for (const [i, write] of writes.entries()) {
+    for (const write of writes) {
       garbage.delete(write.key);
       if (setsFact(write)) added += write.key.length + write.value!.length;
-      if ((i + 1) % limits.step_keys === 0) yield;
     }
     // Even with a full quota, permissions can be revoked and authentication enabled.
     if (counts && added > 0) ports.checkQuota(added);

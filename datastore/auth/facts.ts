@@ -14,8 +14,6 @@
  *
  * The result depends only on the keys, so it is the same at all replicas, in whatever order changes arrive.
  */
-import { LargeMap } from '../base/large-map.ts';
-import { LargeSet } from '../base/large-set.ts';
 import { limits } from '../base/limits.ts';
 import { compareStamps } from '../base/stamp.ts';
 import type { Stamp } from '../base/stamp.ts';
@@ -67,17 +65,17 @@ export const setsFact = ({ key, value }: Write): boolean => value !== null && ke
 export class Facts implements Freezable {
   readonly #port: FactsPort;
   /** By `<kind>/<owner>`, then by name. */
-  readonly #groups = new LargeMap<LargeMap<Fact>>();
+  readonly #groups = new Map<string, Map<string, Fact>>();
   /** The names of the facts that exist, by `<kind>/<owner>`. */
-  readonly #names = new LargeMap<LargeSet<string>>();
+  readonly #names = new Map<string, Set<string>>();
   /** The users that have a grant, by its role. */
-  readonly #grantees = new LargeMap<LargeSet<string>>();
+  readonly #grantees = new Map<string, Set<string>>();
   /** The facts that have removals: those that `collect` looks at in its present round, and the others. */
-  #removedNow = new LargeSet<Fact>();
-  #removedLater = new LargeSet<Fact>();
+  #removedNow = new Set<Fact>();
+  #removedLater = new Set<Fact>();
   readonly #listeners: (() => void)[] = [];
   /** While frozen: what the facts were that have changed since, like `#groups`. null: one did not exist. */
-  #before: LargeMap<LargeMap<StoredFact | null>> | null = null;
+  #before: Map<string, Map<string, StoredFact | null>> | null = null;
 
   constructor(port: FactsPort) {
     this.#port = port;
@@ -89,7 +87,7 @@ export class Facts implements Freezable {
 
   /** Affects `get`, `list` and `names`. The other methods are for changes, which wait for `thaw`. */
   freeze(): void {
-    this.#before = new LargeMap();
+    this.#before = new Map();
   }
 
   thaw(): void {
@@ -135,7 +133,7 @@ export class Facts implements Freezable {
   /** The names in `list`, in no particular order. */
   names(kind: FactKind, owner: string): string[] {
     if (this.#before?.has(`${kind}/${owner}`) === true) return this.list(kind, owner).map(([name]) => name);
-    return this.#names.get(`${kind}/${owner}`)?.toArray() ?? [];
+    return [...(this.#names.get(`${kind}/${owner}`) ?? [])];
   }
 
   /** The owners of the existing grants with the name of a role. */
@@ -239,7 +237,7 @@ export class Facts implements Freezable {
     const [kind, owner, name] = parts;
     const groupKey = `${kind}/${owner}`;
     let group = this.#groups.get(groupKey);
-    if (group === undefined) this.#groups.set(groupKey, (group = new LargeMap<Fact>()));
+    if (group === undefined) this.#groups.set(groupKey, (group = new Map<string, Fact>()));
     let fact = group.get(name);
     if (fact === undefined) group.set(name, (fact = { versions: new Map(), removals: new Set() }));
     this.#keepIfFrozen(groupKey, name, fact);
@@ -258,7 +256,7 @@ export class Facts implements Freezable {
   #keepIfFrozen(groupKey: string, name: string, fact: Fact): void {
     if (this.#before === null) return;
     let group = this.#before.get(groupKey);
-    if (group === undefined) this.#before.set(groupKey, (group = new LargeMap()));
+    if (group === undefined) this.#before.set(groupKey, (group = new Map()));
     if (!group.has(name)) group.set(name, this.#current(fact) ?? null);
   }
 
@@ -309,10 +307,10 @@ export class Facts implements Freezable {
 }
 
 /** Adds to one of several sets, or removes from it. No set stays empty. */
-function setMember(sets: LargeMap<LargeSet<string>>, key: string, member: string, isMember: boolean): void {
+function setMember(sets: Map<string, Set<string>>, key: string, member: string, isMember: boolean): void {
   let set = sets.get(key);
   if (isMember) {
-    if (set === undefined) sets.set(key, (set = new LargeSet()));
+    if (set === undefined) sets.set(key, (set = new Set()));
     set.add(member);
   } else if (set?.delete(member) === true && set.size === 0) sets.delete(key);
 }

@@ -6,7 +6,6 @@ import { nodeRandom } from '../host/node-random.ts';
 import { KeyspaceSink } from '../keyspace/sink.ts';
 import { Space } from '../replica/types.ts';
 import { StateMachine } from '../store/state-machine.ts';
-import { largestTableDuring } from '../testing/largest-table.ts';
 import { ManualClock } from '../testing/manual-clock.ts';
 import { MemoryJournal } from '../testing/memory-journal.ts';
 import { Facts, isFactKey } from './facts.ts';
@@ -66,19 +65,20 @@ test('a record has few writes of users and roles, because it is applied in one s
   expect(replica.writer.isLarge(writes.map((write) => ({ ...write, space: Space.client })))).toBe(false);
 });
 
-test('no single table has all roles, all users who have one, or all removals', async () => {
-  const count = 17_000;
-  let learn: Parameters<FactSpace['onChange']>[0] = () => {};
-  const facts = detachedFacts(nodeRandom, { onChange: (fn) => void (learn = fn), stampOf: () => null });
-  const [grant] = facts.set('grant', 'NAME', 'all', { userId: 'u', roleId: 'r' });
-  const [role] = facts.set('role', '', 'NAME', { id: 'r' });
-  const [removal] = facts.remove('user', '', 'NAME');
-  const largest = await largestTableDuring(async () => {
-    for (let i = 0; i < count; i++)
-      for (const { key, value } of [grant!, role!, removal!]) learn(key.replace('NAME', `n${i}`), value);
-  });
-  expect(largest).toBeLessThanOrEqual(16_384);
-  expect([new Set(facts.names('role', '')).size, [...facts.grantees('all')].length]).toEqual([count, count]);
+test('users and roles beyond the limits are refused, except root, and existing ones can be changed', async () => {
+  const { accounts, change } = await withUsers(3);
+  await change.addRole('r');
+  const settable: { users_max: number; roles_max: number } = limits;
+  jest.replaceProperty(settable, 'users_max', 2);
+  jest.replaceProperty(settable, 'roles_max', 1);
+  await expect(change.addUser('new', null)).rejects.toThrow('too many users');
+  await expect(change.addRole('new')).rejects.toThrow('too many roles');
+  await change.addUser('root', null);
+  await change.addRole('root');
+  await change.grantRole('u2', 'r');
+  expect([accounts.unsortedUsers().length, accounts.rolesOf('u2')]).toEqual([4, ['r']]);
+  for (const name of ['u0', 'u1', 'u2']) await change.deleteUser(name);
+  await change.addUser('new', null);
 });
 
 test('one change collects no removal twice, because a record must not write a key twice', () => {
@@ -89,7 +89,7 @@ test('one change collects no removal twice, because a record must not write a ke
     isKnownToAll: () => true,
   });
   const { key, value } = facts.remove('user', '', 'NAME')[0]!;
-  const keys = Array.from({ length: 17_000 }, (_, i) => key.replace('NAME', `n${i}`));
+  const keys = Array.from({ length: 1_000 }, (_, i) => key.replace('NAME', `n${i}`));
   const firstRound = limits.auth_collected_facts + 1;
   for (const removal of keys.slice(0, firstRound)) learn(removal, value);
   facts.collect();

@@ -1,5 +1,4 @@
 /** All users and roles of a store, as they are saved in backups. */
-import { sortTextsInSteps } from '../base/sort.ts';
 import type { Random } from '../host/host.ts';
 import type { Write } from '../replica/types.ts';
 import type { Accounts } from './accounts.ts';
@@ -26,18 +25,15 @@ export interface SavedAccounts {
   readonly roles: readonly SavedRole[];
 }
 
-/** One user or role in each step. The accounts must not change meanwhile. */
-export function* saveAccounts(accounts: Accounts): Generator<undefined, SavedAccounts> {
-  const users: SavedUser[] = [];
-  const roles: SavedRole[] = [];
-  for (const name of yield* sortTextsInSteps(accounts.unsortedUsers())) {
-    users.push({ name, hash: accounts.user(name)?.hash ?? null, roles: accounts.rolesOf(name) });
-    yield;
-  }
-  for (const name of yield* sortTextsInSteps(accounts.unsortedRoles())) {
-    roles.push({ name, permissions: accounts.permissionsOf(name) });
-    yield;
-  }
+export function saveAccounts(accounts: Accounts): SavedAccounts {
+  const users = accounts
+    .unsortedUsers()
+    .sort()
+    .map((name) => ({ name, hash: accounts.user(name)?.hash ?? null, roles: accounts.rolesOf(name) }));
+  const roles = accounts
+    .unsortedRoles()
+    .sort()
+    .map((name) => ({ name, permissions: accounts.permissionsOf(name) }));
   return { enabled: accounts.enabled !== undefined, users, roles };
 }
 

@@ -68,8 +68,6 @@ export interface AuthPorts {
   commit(writes: readonly Write[]): Promise<void>;
   /** While writes must wait, as for a sync batch: resolves at the end of that. */
   changeInProgress(): Promise<void> | null;
-  /** Runs steps in time slices while nothing else is written, then `completed`. They must not throw. */
-  runExclusively(steps: Iterator<undefined, void>, completed: () => void): void;
   /** While a sync batch is applied in part: resolves at its end. */
   partlyApplied(): Promise<void> | null;
   /**

@@ -51,5 +51,5 @@ test('users and roles are the same after a backup and its restore', async () => 
   });
   const accounts = new Accounts(facts);
   space.commit(restoreAccounts(facts, nodeRandom, read));
-  expect(runAtOnce(saveAccounts(accounts))).toEqual(saved);
+  expect(saveAccounts(accounts)).toEqual(saved);
 });

@@ -11,7 +11,6 @@ import type { FactSpace, Permission, PermissionType } from '../auth/types.ts';
 import type { DatabaseReader } from '../bbolt/reader.ts';
 import type { BucketContents, BucketEntry } from '../bbolt/writer.ts';
 import type { Random } from '../host/host.ts';
-import { runAtOnce } from '../host/time-slices.ts';
 import type { SystemSpace } from '../keyspace/system.ts';
 import { Bucket } from './buckets.ts';
 import { ProtobufReader } from './messages.ts';
@@ -27,7 +26,7 @@ export function accountsOf(system: SystemSpace): SavedAccounts {
     entries: () => system.entries(),
     stampOf: (key) => system.heads.get(key)?.record ?? null,
   });
-  return runAtOnce(saveAccounts(new Accounts(facts)));
+  return saveAccounts(new Accounts(facts));
 }
 
 /** Facts that follow no replica. They are empty unless `space` has entries. */

@@ -98,6 +98,22 @@ export const errTooManyWatchers = error(
   `too many watchers on one stream: at most ${limits.stream_watchers} are allowed`,
 );
 export const errTooManyRequests = error(Code.RESOURCE_EXHAUSTED, 'too many requests');
+export const errTooManyKeys = error(
+  Code.RESOURCE_EXHAUSTED,
+  `too many keys: at most ${limits.keys_max} are allowed, with deleted ones that are not compacted`,
+);
+export const errTooManyUsers = error(
+  Code.RESOURCE_EXHAUSTED,
+  `too many users: at most ${limits.users_max} are allowed`,
+);
+export const errTooManyRoles = error(
+  Code.RESOURCE_EXHAUSTED,
+  `too many roles: at most ${limits.roles_max} are allowed`,
+);
+export const errSortTooLarge = error(
+  Code.RESOURCE_EXHAUSTED,
+  `too many values to sort: at most ${limits.value_sort_keys} with ${limits.value_sort_bytes} bytes are allowed`,
+);
 export const errTooManyLeases = error(
   Code.RESOURCE_EXHAUSTED,
   `too many leases: at most ${limits.leases_max} are allowed`,

@@ -1,7 +1,8 @@
 import { expect, test } from '@jest/globals';
 import { IdMap } from './id-map.ts';
 
-test.each([new IdMap<number>(), IdMap.large<number>()])('keeps IDs of either sign apart (%#)', (map) => {
+test('keeps IDs of either sign apart', () => {
+  const map = new IdMap<number>();
   const ids = [0n, 1n, -1n, 2n ** 63n - 1n, -(2n ** 63n)];
   ids.forEach((id, n) => map.set(id, n));
   expect([...map].map(String)).toEqual(ids.map((id, n) => `${id},${n}`));

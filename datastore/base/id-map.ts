@@ -1,5 +1,3 @@
-import { LargeMap } from './large-map.ts';
-
 /** With a sign, because V8 hashes a text of digits as a number. */
 const textOf = (id: bigint): string => (id < 0n ? `${id}` : `+${id}`);
 
@@ -8,16 +6,7 @@ const textOf = (id: bigint): string => (id < 0n ? `${id}` : `+${id}`);
  * secret, so a client could make all IDs collide, and each lookup visit them all. It hashes texts with one.
  */
 export class IdMap<V> {
-  readonly #map: Map<string, V> | LargeMap<V>;
-
-  /** For millions of IDs, in no particular order. */
-  static large<V>(): IdMap<V> {
-    return new IdMap(new LargeMap<V>());
-  }
-
-  constructor(map: Map<string, V> | LargeMap<V> = new Map()) {
-    this.#map = map;
-  }
+  readonly #map = new Map<string, V>();
 
   get size(): number {
     return this.#map.size;

@@ -21,6 +21,11 @@ export const limits = {
 
   /** The default of --max-key-bytes. Lookups of much longer keys are slow (see keyspace/key-map.ts). */
   key_bytes: 16_000,
+  /** New keys are refused from here on, well before a Map is full. Deleted ones count until they are freed. */
+  keys_max: 10_000_000,
+  /** Keys that a range may sort by their values, and the size of these. A sort takes one turn. */
+  value_sort_keys: 200_000,
+  value_sort_bytes: 256 * 1_048_576,
   /** A range that visits more keys than this is read in slices. */
   range_keys_at_once: 4_096,
   /** Keys that are read, deleted or encoded between two looks at the clock. */
@@ -330,6 +335,9 @@ export const limits = {
 
   // ---- users and roles
 
+  /** A replica adds no more. Those of peers are never refused. */
+  users_max: 100_000,
+  roles_max: 100_000,
   /** How far users and roles may exceed the quota. */
   auth_extra_bytes: 16 * 1_048_576,
   /**

@@ -99,7 +99,8 @@ export function checkInvariants(keyspace: Keyspace): void {
       assert(leases.has(live.lease, entry), 'a key with a lease is in the lease index');
     }
   }
-  for (const [key, siblings] of keyspace.siblings?.entries() ?? []) {
+  for (const siblings of keyspace.siblings?.values() ?? []) {
+    const { key } = siblings;
     const entry = keys.get(key);
     assert(
       siblings.heads.length > 1 && siblings.heads.every(({ record }) => record.currentWrites > 0),

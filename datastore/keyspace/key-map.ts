@@ -1,5 +1,4 @@
 import { createHash } from 'node:crypto';
-import { LargeMap } from '../base/large-map.ts';
 import type { Key } from '../replica/types.ts';
 
 /** V8 hashes a longer string by its length alone, so that a Map compares all long keys at each look-up. */
@@ -12,18 +11,9 @@ const digestOf = (key: Key): string => createHash('sha256').update(key, 'latin1'
 
 /** A Map by key that stays fast whatever keys a client chooses. */
 export class KeyMap<V> {
-  readonly #short: Map<Key, V> | LargeMap<V>;
+  readonly #short = new Map<Key, V>();
   /** By the digest of the key. */
   readonly #long = new Map<string, V>();
-
-  constructor(short: Map<Key, V> | LargeMap<V> = new Map()) {
-    this.#short = short;
-  }
-
-  /** For millions of keys. It does not keep the order in which they were added. */
-  static large<V>(): KeyMap<V> {
-    return new KeyMap(new LargeMap<V>());
-  }
 
   get size(): number {
     return this.#short.size + this.#long.size;

@@ -1,12 +1,15 @@
 import { IdMap } from '../base/id-map.ts';
 import type { Key } from '../replica/types.ts';
-import { LeasedKeys } from './leased-keys.ts';
-import type { LeasedKey } from './leased-keys.ts';
 import type { KeyValue } from './types.ts';
+
+/** The entry of a key in the keyspace. There is one for each key, and unlike a long key it hashes well. */
+interface LeasedKey {
+  readonly key: Key;
+}
 
 /** The keys attached to each lease, in the applied state. */
 export class LeaseIndex {
-  readonly #entries = IdMap.large<LeasedKeys>();
+  readonly #entries = new IdMap<Set<LeasedKey>>();
 
   /**
    * Moves a key from the lease of its previous version to another; 0n: no lease.
@@ -22,7 +25,7 @@ export class LeaseIndex {
     }
     if (to !== 0n) {
       let entries = this.#entries.get(to);
-      if (entries === undefined) this.#entries.set(to, (entries = new LeasedKeys()));
+      if (entries === undefined) this.#entries.set(to, (entries = new Set()));
       entries.add(entry);
     }
   }
@@ -33,7 +36,7 @@ export class LeaseIndex {
 
   /** Includes keys that are attached during the iteration. The check of permissions relies on that. */
   *keysOf(lease: bigint): IterableIterator<Key> {
-    yield* this.#entries.get(lease)?.keys() ?? [];
+    for (const { key } of this.#entries.get(lease) ?? []) yield key;
   }
 
   /** Every lease that has keys. */

@@ -118,7 +118,8 @@ class MergingReplica {
   /** A merge record for a key whose heads are all stable and whose highest head is this replica's. */
   merge(stable: (stamp: Stamp) => boolean): TestRecord | null {
     const index = this.keyspace.siblings!;
-    for (const [key, siblings] of index.entries()) {
+    for (const siblings of index.values()) {
+      const { key } = siblings;
       if (siblings.highest.record.log !== this.log || !siblings.heads.every(({ record }) => stable(record)))
         continue;
       const result = siblings.merged(index.merger);

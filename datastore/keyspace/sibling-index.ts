@@ -37,9 +37,9 @@ export class SiblingIndex {
     return this.#keys.size;
   }
 
-  /** Keys with siblings, the oldest conflict first. */
-  *entries(): IterableIterator<[Key, Siblings]> {
-    for (const siblings of this.#keys.values()) yield [siblings.key, siblings];
+  /** The oldest conflict first. */
+  values(): IterableIterator<Siblings> {
+    return this.#keys.values();
   }
 
   get(key: Key): Siblings | undefined {

@@ -13,7 +13,7 @@ import type { KeyVersion } from './version.ts';
  * history, and to the index of its lease; the methods below keep the three consistent.
  */
 export class KeyspaceState {
-  readonly keys = KeyMap.large<KeyEntry>();
+  readonly keys = new KeyMap<KeyEntry>();
   /** The entries of `keys` in key order. */
   readonly index = new KeyIndex<KeyEntry>();
   readonly history = new ChangeHistory();

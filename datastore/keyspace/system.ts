@@ -1,5 +1,3 @@
-import { LargeMap } from '../base/large-map.ts';
-import type { Stamp } from '../base/stamp.ts';
 import type { Key, LogRecord, RecordWrite } from '../replica/types.ts';
 import type { ConflictListener } from './conflict.ts';
 import type { KeyHead } from './head.ts';
@@ -30,21 +28,14 @@ export function headBytes(key: Key, { write }: KeyHead): number {
   return valueLength >= 0 || key.startsWith(AUTH_PREFIX) ? systemKeyBytes(key.length, valueLength) : 0;
 }
 
-/** null: the key had no value. */
-export type AuthCopy = LargeMap<{ readonly value: Uint8Array; readonly stamp: Stamp } | null>;
-
 /**
  * The cluster's own state (leases, users, alarms, settings). It is replicated in records like any other,
  * under keys that no client can reach. System keys have a current value only: no revisions and no history.
  */
 export class SystemSpace {
-  readonly heads = new LargeMap<KeyHead>();
+  readonly heads = new Map<string, KeyHead>();
   /** The sum of `headBytes`. */
   bytes = 0;
-  /** The keys of `heads` that hold users and roles. There may be a million others, those of leases. */
-  readonly #authKeys = new LargeMap<true>();
-  /** The copies that `copyAuthEntries` is making. */
-  readonly #copies = new Set<AuthCopy>();
   readonly #onConflict: ConflictListener;
   readonly #listeners: SystemListener[] = [];
 
@@ -64,7 +55,7 @@ export class SystemSpace {
       : valueOf(head.record!, head.write);
   }
 
-  /** All keys that have a value, in no particular order. */
+  /** All keys that have a value. */
   *entries(): IterableIterator<[Key, Uint8Array]> {
     for (const key of this.heads.keys()) {
       const value = this.get(key);
@@ -72,31 +63,7 @@ export class SystemSpace {
     }
   }
 
-  /** The keys of users and roles, in steps. The result is their state at the first step. */
-  *copyAuthEntries(): Generator<undefined, AuthCopy> {
-    const copy: AuthCopy = new LargeMap();
-    this.#copies.add(copy);
-    for (const key of this.#authKeys.keys()) {
-      this.#copyEntry(key, copy);
-      yield;
-    }
-    this.#copies.delete(copy);
-    return copy;
-  }
-
-  #beforeChange(key: Key): void {
-    if (this.#copies.size > 0 && key.startsWith(AUTH_PREFIX))
-      for (const copy of this.#copies) this.#copyEntry(key, copy);
-  }
-
-  #copyEntry(key: Key, copy: AuthCopy): void {
-    if (copy.has(key)) return;
-    const value = this.get(key);
-    copy.set(key, value === null ? null : { value, stamp: this.heads.get(key)!.record! });
-  }
-
   applyWrite(record: LogRecord, write: RecordWrite, revision: number): void {
-    this.#beforeChange(write.key);
     const head = this.#head(write.key);
     const before = headBytes(write.key, head);
     if (!applyLastWriter(head, record, write, this.#onConflict)) return;
@@ -107,7 +74,6 @@ export class SystemSpace {
   /** For the loader of snapshots. */
   restore(key: Key, head: KeyHead): void {
     this.heads.set(key, head);
-    if (key.startsWith(AUTH_PREFIX)) this.#authKeys.set(key, true);
     this.bytes += headBytes(key, head);
   }
 
@@ -129,11 +95,9 @@ export class SystemSpace {
   dropWrite(record: LogRecord, write: RecordWrite): void {
     const head = this.heads.get(write.key);
     if (head === undefined) return;
-    this.#beforeChange(write.key);
     dropFromHead(head, record, write);
     if (head.record !== null || head.storedWrites > 0) return;
     this.heads.delete(write.key);
-    this.#authKeys.delete(write.key);
     this.bytes -= headBytes(write.key, head);
   }
 

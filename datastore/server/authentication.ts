@@ -77,7 +77,6 @@ function authPorts(store: Store, replication: Replication, acks: WriteAcks): Aut
     appliedRevision: () => keyspace.appliedRevision,
     commit: (writes) => commitSystemNow(replica, writes),
     changeInProgress: () => replica.sync.pendingBatch(),
-    runExclusively: (steps, completed) => replica.change.prepare(steps, completed),
     partlyApplied: () => replica.change.partlyApplied,
     async replicated() {
       await acks.wait(durableClock(replica));

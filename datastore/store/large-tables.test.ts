@@ -5,15 +5,7 @@ import { largestTableDuring } from '../testing/largest-table.ts';
 import { twoStores } from '../testing/two-stores.ts';
 import { FakeOutput, watchOf } from '../watch/testing.ts';
 
-const COUNT = 6_000;
-
 const put = (key: string, lease: bigint) => ({ space: Space.client, key, value: new Uint8Array(), lease });
-
-test('no Map or Set holds all keys of users and roles', async () => {
-  const { a, wait } = await twoStores();
-  const writes = Array.from({ length: COUNT }, (_, i) => ({ ...put(`auth/${i}`, 0n), space: Space.system }));
-  expect(await largestTableDuring(() => wait(a.replica.commit(writes).durable))).toBeLessThan(5_000);
-});
 
 test('no table has the IDs of leases or watchers as bigints, which a client can make collide', async () => {
   const { a, wait } = await twoStores();

@@ -2,11 +2,9 @@
 import { afterEach, describe, expect, jest, test } from '@jest/globals';
 import { limits } from '../base/limits.ts';
 import { KeyEntry } from '../keyspace/key-entry.ts';
-import { KeyVersion } from '../keyspace/version.ts';
 import { Space } from '../replica/types.ts';
 import { twoStores } from '../testing/two-stores.ts';
 import { compare, deleteRequest, op, putRequest, rangeRequest, txnRequest } from '../txn/testing/requests.ts';
-import { SortTarget } from '../txn/types.ts';
 import { logicalDigest } from './hash.ts';
 
 const COUNT = 16_000;
@@ -38,7 +36,7 @@ async function start() {
       return at.call(this, asked);
     });
   };
-  return { a, wait, work, revision, countWork, countKeys };
+  return { a, wait, work, revision, countKeys };
 }
 
 describe('after the deletion of many keys', () => {
@@ -83,13 +81,5 @@ test('the failing compares of nested transactions are evaluated in steps', async
   const nested = Array.from({ length: 40 }, () => op.txn([failing], []));
   countKeys();
   await wait(a.kv.txn(txnRequest([], nested)));
-  expect(work.inTurnMax).toBeLessThan(IN_ONE_TURN_MAX);
-});
-
-test('a transaction adds up the values that it sorts in steps', async () => {
-  const { a, wait, work, countWork } = await start();
-  jest.spyOn(KeyVersion.prototype, 'valueLength', 'get').mockImplementation(() => (countWork(), 1));
-  const sorted = op.range('k', 'l', { sortTarget: SortTarget.VALUE, sortOrder: 1, limit: 1 });
-  await wait(a.kv.txn(txnRequest([], [sorted])));
   expect(work.inTurnMax).toBeLessThan(IN_ONE_TURN_MAX);
 });

@@ -53,7 +53,7 @@ export class MergeRecords implements Service {
   readonly #port: MergeRecordsPort;
   #timer: Timer | null = null;
   /** Where the next turn continues: not all siblings can be looked at in one. */
-  #position: Iterator<[Key, Siblings]> | null = null;
+  #position: Iterator<Siblings> | null = null;
   /** Since when another member could have written the merge record. */
   readonly #dueSinceMs = new WeakMap<Siblings, number>();
   #stopped = false;
@@ -79,7 +79,7 @@ export class MergeRecords implements Service {
     // A member that does not merge would let such a record win over a write of its clients.
     if (index === null || index.merger.lastWriterWins) return;
     const pause = slices.pauses();
-    for (const [key] of [...index.entries()]) {
+    for (const { key } of [...index.values()]) {
       await pause();
       await whenComplete(pendingBatch, () => {
         const heads = index.get(key)?.heads;
@@ -142,8 +142,8 @@ export class MergeRecords implements Service {
 
   /** @returns null after the last siblings; the next call begins with the first again */
   #next(index: SiblingIndex): Siblings | null {
-    const next = (this.#position ??= index.entries()).next();
-    if (next.done !== true) return next.value[1];
+    const next = (this.#position ??= index.values()).next();
+    if (next.done !== true) return next.value;
     return (this.#position = null);
   }
 

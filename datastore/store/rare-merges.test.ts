@@ -67,7 +67,7 @@ test('the merge record of large siblings from a snapshot does not wait for those
   const decodedKeys: number[] = [];
   const finalResult = index.finalResult.bind(index);
   jest.spyOn(index, 'finalResult').mockImplementation((siblings) => {
-    decodedKeys.push([...index.entries()].filter(([, { result }]) => result !== null).length);
+    decodedKeys.push([...index.values()].filter(({ result }) => result !== null).length);
     return finalResult(siblings);
   });
   await cluster.exchange(5, 0, 1);

@@ -1,4 +1,11 @@
-import { EtcdError, errCompacted, errFutureRev, errKeyNotFound, errLeaseNotFound } from '../base/errors.ts';
+import {
+  EtcdError,
+  errCompacted,
+  errFutureRev,
+  errKeyNotFound,
+  errLeaseNotFound,
+  errTooManyKeys,
+} from '../base/errors.ts';
 import { attemptSteps, runAtOnce } from '../host/time-slices.ts';
 import type { TimeSlices } from '../host/time-slices.ts';
 import type { Keyspace } from '../keyspace/keyspace.ts';
@@ -8,7 +15,7 @@ import type { Key, Write } from '../replica/types.ts';
 import { Space } from '../replica/types.ts';
 import { Evaluation } from './evaluation.ts';
 import type { EvaluationPorts } from './evaluation.ts';
-import { asksForPredecessor, assembleInSteps, assembleRange, cancellable, readLimit } from './range.ts';
+import { asksForPredecessor, assembleRange, readLimit } from './range.ts';
 import type {
   Committer,
   DeleteRangeRequest,
@@ -25,6 +32,7 @@ import type {
   TxnRequest,
   TxnResult,
 } from './types.ts';
+import { SortTarget } from './types.ts';
 import {
   addedBytes,
   isReadOnly,
@@ -120,20 +128,22 @@ export class Engine implements Kv {
     if (slices === undefined) return this.range(request);
     const current = this.#keyspace.visibleRevision;
     const read = this.#readWithin(request, current, limits.range_keys_at_once);
-    if (read !== null) {
-      const assembling = assembleInSteps(request, read.kvs, read.count, current);
-      const first = assembling.next();
-      if (first.done === true) return first.value;
-      collected?.(read.kvs.length);
-      return slices.run(cancellable(assembling, collected));
-    }
+    // Even few values can take long to sort.
+    if (read !== null && request.sortTarget !== SortTarget.VALUE)
+      return assembleRange(request, read.kvs, read.count, current);
+    const assembleLater = ({ kvs, count }: RangeRead, added = 0): Promise<RangeResult> =>
+      slices.later(() => {
+        collected?.(added);
+        return assembleRange(request, kvs, count, current);
+      });
+    if (read !== null) return assembleLater(read, read.kvs.length);
     const { range, revision, countOnly } = request;
     const steps = this.#keyspace.rangeInSteps(
       { range, limit: readLimit(request), countOnly },
       revision > 0 ? revision : current,
       (_visited, added) => collected?.(added),
     );
-    return slices.run(assembleAfter(steps, request, current, collected));
+    return slices.run(steps).then(assembleLater);
   }
 
   /** @returns null if more than `keysMax` keys would have to be visited */
@@ -296,6 +306,7 @@ export class Engine implements Kv {
     }
     // A deleted key that is still kept is not new: deleting it again replaces its deletion.
     const isNew = this.#keyspace.state.keys.get(request.key) === undefined && !this.#isLocal(request.key);
+    if (isNew && this.#keyspace.size >= limits.keys_max) return errTooManyKeys();
     return (isNew ? this.#refusalOfNewKey() : null) ?? this.#refusalOfPut(request.key, request.value);
   }
 
@@ -327,14 +338,4 @@ export class Engine implements Kv {
         throw new ForeignRevisionError(this.#committer.advanceAbove(revision));
     }
   }
-}
-
-function* assembleAfter(
-  reading: Generator<undefined, RangeRead>,
-  request: RangeRequest,
-  revision: number,
-  collected?: OnCollected,
-): Generator<undefined, RangeResult> {
-  const { kvs, count } = yield* reading;
-  return yield* cancellable(assembleInSteps(request, kvs, count, revision), collected);
 }

@@ -1,8 +1,7 @@
 import { errDuplicateKey, errTxnResponseTooLarge, errTxnTooLarge } from '../base/errors.ts';
 import type { EtcdError } from '../base/errors.ts';
 import { limits } from '../base/limits.ts';
-import { sortInSteps } from '../base/sort.ts';
-import { isLongKey, KeyMap } from '../keyspace/key-map.ts';
+import { KeyMap } from '../keyspace/key-map.ts';
 import type { Keyspace } from '../keyspace/keyspace.ts';
 import type { KeyRange, KeyValue, RangeOptions, RangeRead } from '../keyspace/types.ts';
 import { valueLengthOf } from '../keyspace/version.ts';
@@ -10,7 +9,7 @@ import { assert } from '../replica/assert.ts';
 import type { Key, Write } from '../replica/types.ts';
 import { Space } from '../replica/types.ts';
 import { succeeds } from './compare.ts';
-import { assembleInSteps, cancellable, comparingCost, readLimit, valueBytes } from './range.ts';
+import { assembleRange, comparingCost, readLimit, valueBytes } from './range.ts';
 import type {
   Compare,
   DeleteRangeRequest,
@@ -25,9 +24,6 @@ import type {
   TxnResult,
 } from './types.ts';
 import { SortTarget } from './types.ts';
-
-/** Values that are compared in one step. */
-const COMPARED_BYTES = 262_144;
 
 const covers = ({ start, end }: KeyRange, key: Key): boolean =>
   end === undefined ? key === start : key >= start && (end === '\0' || key < end);
@@ -68,7 +64,7 @@ export class Evaluation {
   /** Whether a deletion of replicated keys has found none. */
   deletedNothing = false;
   /** The keys written so far; null: deleted. */
-  readonly #written = KeyMap.large<KeyValue | null>();
+  readonly #written = new KeyMap<KeyValue | null>();
   /** The keys on which the choice of a branch has depended. */
   readonly #compared: KeyRange[] = [];
   /** Whether each transaction, the nested ones included, takes its success branch. */
@@ -96,10 +92,7 @@ export class Evaluation {
   /** A DeleteRange outside of a transaction. Nothing reads after it, so it need not track its writes. */
   *deleteRange(request: DeleteRangeRequest): Generator<undefined, DeleteRangeResult> {
     const kvs = yield* this.#read(request.range);
-    for (let i = 0; i < kvs.length; i++) {
-      this.#collect({ space: Space.client, key: kvs[i]!.key, value: null, lease: 0n });
-      if (i % limits.step_keys === limits.step_keys - 1) yield;
-    }
+    for (const { key } of kvs) this.#collect({ space: Space.client, key, value: null, lease: 0n });
     return this.#deleted(request, kvs);
   }
 
@@ -120,10 +113,12 @@ export class Evaluation {
     let success = true;
     for (const compare of request.compare) {
       this.#compared.push(compare.range);
-      success =
-        compare.range.end === undefined
-          ? succeeds(compare, keyspace.get(compare.range.start, this.#base), striding)
-          : yield* this.#succeedsForAll(compare);
+      if (compare.range.end === undefined)
+        success = succeeds(compare, keyspace.get(compare.range.start, this.#base), striding);
+      else {
+        if (this.#isStepOver()) yield;
+        success = this.#succeedsForAll(compare, yield* this.#read(compare.range));
+      }
       if (!success) break;
     }
     this.#choices.set(request, success);
@@ -135,19 +130,11 @@ export class Evaluation {
   }
 
   /** A compare over a range succeeds if it does for each key. */
-  *#succeedsForAll(compare: Compare): Generator<undefined, boolean> {
+  #succeedsForAll(compare: Compare, kvs: readonly KeyValue[]): boolean {
     const { striding } = this.#ports;
-    if (this.#keysLeftInStep <= 0) yield* this.#endStep();
-    const { kvs } = yield* this.#readAt({ range: compare.range, limit: 0, countOnly: false }, this.#base);
     if (kvs.length === 0) return succeeds(compare, null, striding);
-    const bytes = compare.target === 'value' ? compare.value.length : 0;
-    this.#visited(comparingCost(kvs.length * bytes));
-    const perStep = Math.max(1, Math.min(limits.step_keys, Math.floor(COMPARED_BYTES / Math.max(1, bytes))));
-    for (let i = 0; i < kvs.length; i++) {
-      if (!succeeds(compare, kvs[i]!, striding)) return false;
-      if (i % perStep === perStep - 1) yield;
-    }
-    return true;
+    if (compare.target === 'value') this.#visited(comparingCost(kvs.length * compare.value.length));
+    return kvs.every((kv) => succeeds(compare, kv, striding));
   }
 
   /** The checks that etcd does before it executes a transaction, in the chosen branches only. */
@@ -166,11 +153,11 @@ export class Evaluation {
   *#run(request: TxnRequest): Generator<undefined, TxnResult> {
     const responses: (RangeResult | PutResult | DeleteRangeResult | TxnResult)[] = [];
     for (const op of this.#branch(request)) {
-      if (this.#keysLeftInStep <= 0) yield* this.#endStep();
+      if (this.#isStepOver()) yield;
       switch (op.type) {
         case 'range': {
           const result = yield* this.#range(op.request);
-          yield* this.#addAllToResponse(result.kvs, result.keysOnly);
+          for (const kv of result.kvs) this.#addToResponse(kv, result.keysOnly);
           responses.push(result);
           break;
         }
@@ -181,8 +168,8 @@ export class Evaluation {
           break;
         }
         case 'delete': {
-          const result = yield* this.#deleteRange(op.request);
-          yield* this.#addAllToResponse(result.prevKvs, false);
+          const result = this.#delete(op.request, yield* this.#read(op.request.range));
+          for (const kv of result.prevKvs) this.#addToResponse(kv, false);
           responses.push(result);
           break;
         }
@@ -202,13 +189,6 @@ export class Evaluation {
     if (this.#responseBytes > this.#responseBytesMax) throw errTxnResponseTooLarge(this.#responseBytesMax);
   }
 
-  *#addAllToResponse(kvs: readonly KeyValue[], keysOnly: boolean): Generator<undefined, void> {
-    for (let i = 0; i < kvs.length; i++) {
-      if (i > 0 && i % limits.range_keys_at_once === 0) yield;
-      this.#addToResponse(kvs[i]!, keysOnly);
-    }
-  }
-
   *#range(request: RangeRequest): Generator<undefined, RangeResult> {
     const { range, revision, countOnly } = request;
     const limit = readLimit(request);
@@ -226,8 +206,8 @@ export class Evaluation {
     }
     // To sort large values takes much longer than to read their keys.
     if (request.sortTarget === SortTarget.VALUE)
-      this.#visited(comparingCost((yield* valueBytesInSteps(kvs)) * Math.log2(kvs.length + 1)));
-    return yield* cancellable(assembleInSteps(request, kvs, count, this.revision), this.#collected);
+      this.#visited(comparingCost(valueBytes(kvs) * Math.log2(kvs.length + 1)));
+    return assembleRange(request, kvs, count, this.revision);
   }
 
   #put(request: PutRequest): PutResult {
@@ -251,13 +231,10 @@ export class Evaluation {
     return { type: 'put', revision: this.#next, prevKv: request.prevKv ? before : null };
   }
 
-  *#deleteRange(request: DeleteRangeRequest): Generator<undefined, DeleteRangeResult> {
-    const kvs = yield* this.#read(request.range);
-    for (let i = 0; i < kvs.length; i++) {
-      const { key } = kvs[i]!;
+  #delete(request: DeleteRangeRequest, kvs: readonly KeyValue[]): DeleteRangeResult {
+    for (const { key } of kvs) {
       this.#write({ space: Space.client, key, value: null, lease: 0n });
       this.#written.set(key, null);
-      if (i % limits.step_keys === limits.step_keys - 1 || isLongKey(key)) yield;
     }
     return this.#deleted(request, kvs);
   }
@@ -284,9 +261,10 @@ export class Evaluation {
     return written === undefined ? this.#ports.keyspace.get(key, this.#base) : written;
   }
 
-  *#endStep(): Generator<undefined, void> {
-    yield;
+  #isStepOver(): boolean {
+    if (this.#keysLeftInStep > 0) return false;
     this.#keysLeftInStep = limits.range_keys_at_once;
+    return true;
   }
 
   #visited(keys: number): void {
@@ -315,41 +293,18 @@ export class Evaluation {
       return kv === null ? [] : [kv];
     }
     const { kvs } = yield* this.#readAt({ range, limit: 0, countOnly: false }, this.#base);
-    return this.#written.size === 0 ? kvs : yield* this.#withWrites(range, kvs);
+    return this.#written.size === 0 ? kvs : this.#withWrites(range, kvs);
   }
 
-  *#withWrites(range: KeyRange, kvs: readonly KeyValue[]): Generator<undefined, KeyValue[]> {
+  #withWrites(range: KeyRange, kvs: readonly KeyValue[]): KeyValue[] {
     const written = this.#written;
     this.#visited(written.size);
-    const merged: KeyValue[] = [];
-    for (let i = 0; i < kvs.length; i++) {
-      if (written.get(kvs[i]!.key) === undefined) merged.push(kvs[i]!);
-      if (i % limits.step_keys === limits.step_keys - 1 || isLongKey(kvs[i]!.key)) yield;
-    }
-    const unwritten = merged.length;
-    let i = 0;
-    for (const kv of written.values()) {
-      if (kv !== null && inRange(range, kv.key)) merged.push(kv);
-      if (i++ % limits.step_keys === limits.step_keys - 1) yield;
-    }
-    return merged.length === unwritten
-      ? merged
-      : yield* sortInSteps(merged, (a, b) => (a.key < b.key ? -1 : 1));
+    const merged = kvs.filter(({ key }) => written.get(key) === undefined);
+    for (const kv of written.values()) if (kv !== null && covers(range, kv.key)) merged.push(kv);
+    return merged.sort((a, b) => (a.key < b.key ? -1 : 1));
   }
-}
-
-function* valueBytesInSteps(kvs: readonly KeyValue[]): Generator<undefined, number> {
-  let bytes = 0;
-  for (let at = 0; at < kvs.length; at += limits.range_keys_at_once) {
-    if (at > 0) yield;
-    bytes += valueBytes(kvs.slice(at, at + limits.range_keys_at_once));
-  }
-  return bytes;
 }
 
 /** Approximately. */
 const responseBytes = (kv: KeyValue, keysOnly: boolean): number =>
   32 + kv.key.length + (keysOnly ? 0 : valueLengthOf(kv));
-
-const inRange = (range: KeyRange, key: Key): boolean =>
-  key >= range.start && (range.end === '\0' || key < range.end!);

@@ -1,4 +1,4 @@
-import { beforeAll, describe, expect, jest, test } from '@jest/globals';
+import { afterEach, beforeAll, describe, expect, jest, test } from '@jest/globals';
 import { limits } from '../base/limits.ts';
 import { nodeClock } from '../host/node-clock.ts';
 import { slicesOf } from '../host/time-slices.ts';
@@ -16,6 +16,8 @@ const kv = new Engine(keyspace, committer, sequential, {
   slices: slicesOf(nodeClock),
 });
 const keyOf = (i: number): string => `k${String(i).padStart(6, '0')}`;
+
+afterEach(() => void jest.restoreAllMocks());
 
 beforeAll(async () => {
   for (let i = 0; i < COUNT; i++)
@@ -150,21 +152,6 @@ describe('a transaction holds up other writes, so it must be short', () => {
     expect((await kv.txn(txnRequest([], small))).responses).toHaveLength(small.length);
   });
 
-  test('the size of a response with many keys is added up in steps', async () => {
-    const keysByStep = new Map<number, number>();
-    const kvs = Array.from({ length: COUNT }, () => ({
-      ...kv.range(rangeRequest(keyOf(1))).kvs[0]!,
-      key: keyOf(1),
-      get value() {
-        keysByStep.set(committer.steps, (keysByStep.get(committer.steps) ?? 0) + 1);
-        return new Uint8Array();
-      },
-    }));
-    jest.spyOn(keyspace, 'rangeWithin').mockReturnValueOnce({ kvs, count: COUNT });
-    await kv.txn(txnRequest([], [op.range('k', 'l'), op.put('y', '1')]));
-    expect(Math.max(...keysByStep.values())).toBe(limits.range_keys_at_once);
-  });
-
   test('one that reads many keys again and again is refused', async () => {
     const filtered = op.range('k', 'l', { minModRevision: 1_000_000 });
     await expect(
@@ -200,4 +187,28 @@ test('a transaction that sorts or compares large values again and again is refus
   });
   await expect(kv.txn(txnRequest(times(100, greater), []))).rejects.toThrow('reads too many keys');
   expect((await kv.txn(txnRequest([greater], []))).succeeded).toBe(true);
+});
+
+const settable: Record<'value_sort_keys' | 'value_sort_bytes' | 'keys_max', number> = limits;
+
+test.each(['value_sort_keys', 'value_sort_bytes'] as const)(
+  'a sort by value above %s is refused',
+  async (limit) => {
+    jest.replaceProperty(settable, limit, 5_000);
+    const byValue = { sortTarget: 4, sortOrder: 1, limit: 1 };
+    await expect(kv.read(rangeRequest('k', 'l', byValue))).rejects.toThrow('too many values to sort');
+    await expect(kv.txn(txnRequest([], [op.range('k', 'l', byValue)]))).rejects.toThrow(
+      'too many values to sort',
+    );
+    expect((await kv.read(rangeRequest('k', keyOf(100), byValue))).count).toBe(100);
+    expect((await kv.read(rangeRequest('k', 'l', { ...byValue, sortTarget: 3 }))).kvs).toHaveLength(1);
+  },
+);
+
+test('with too many keys a new one is refused, but the others can be changed and deleted', async () => {
+  jest.replaceProperty(settable, 'keys_max', 100);
+  await expect(kv.put(putRequest('new', 'v'))).rejects.toThrow('too many keys');
+  await expect(kv.txn(txnRequest([], [op.put('new', 'v')]))).rejects.toThrow('too many keys');
+  await kv.put(putRequest(keyOf(1), 'v'));
+  expect((await kv.deleteRange(deleteRequest(keyOf(1)))).deleted).toBe(1);
 });

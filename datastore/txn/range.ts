@@ -1,17 +1,14 @@
 /**
  * The options of a range request, as etcd applies them (server/etcdserver/txn/range.go): filter, sort, limit.
  */
+import { errSortTooLarge } from '../base/errors.ts';
 import { limits } from '../base/limits.ts';
-import { sortInSteps } from '../base/sort.ts';
-import { runAtOnce } from '../host/time-slices.ts';
 import type { KeyValue } from '../keyspace/types.ts';
 import { valueLengthOf } from '../keyspace/version.ts';
-import type { OnCollected, RangeRequest, RangeResult } from './types.ts';
+import type { RangeRequest, RangeResult } from './types.ts';
 import { SortOrder, SortTarget } from './types.ts';
 
 const EMPTY = new Uint8Array(0);
-/** Values of more than this in all are sorted in steps. */
-const COMPARED_BYTES = 262_144;
 
 const hasFilters = (request: RangeRequest): boolean =>
   request.minModRevision !== 0 ||
@@ -34,70 +31,37 @@ export function readLimit(request: RangeRequest): number {
 /** How many keys could be visited while this many bytes are compared. */
 export const comparingCost = (bytes: number): number => Math.floor(bytes / 1_024);
 
-/** Makes the response from the keys that were read. @param kvs in key order; may be sorted in place */
-export const assembleRange = (
+/**
+ * Makes the response from the keys that were read.
+ * @param kvs in key order; may be sorted in place
+ * @throws errSortTooLarge
+ */
+export function assembleRange(
   request: RangeRequest,
   kvs: KeyValue[],
   count: number,
   revision: number,
-): RangeResult => runAtOnce(assembleInSteps(request, kvs, count, revision));
-
-/** As `assembleRange`, in steps if there are many keys, or large values to compare. */
-export function* assembleInSteps(
-  request: RangeRequest,
-  kvs: KeyValue[],
-  count: number,
-  revision: number,
-): Generator<undefined, RangeResult> {
-  let left = kvs;
-  if (hasFilters(request)) {
-    const wanted = passes(request);
-    left = [];
-    for (let i = 0; i < kvs.length; i++) {
-      if (wanted(kvs[i]!)) left.push(kvs[i]!);
-      if (i % limits.step_keys === limits.step_keys - 1) yield;
-    }
+): RangeResult {
+  const byValue = request.sortTarget === SortTarget.VALUE;
+  let left = hasFilters(request) ? kvs.filter(passes(request)) : kvs;
+  if (byValue) {
+    if (left.length > limits.value_sort_keys || valueBytes(left) > limits.value_sort_bytes)
+      throw errSortTooLarge();
+    left = left.map(plain);
   }
   const order = orderOf(request);
-  if (order !== null) {
-    const byValue = request.sortTarget === SortTarget.VALUE;
-    if (left.length > limits.step_keys || (byValue && valueBytes(left) > COMPARED_BYTES))
-      left = yield* sortInSteps(left, order, byValue ? 8 : limits.step_keys);
-    else left.sort(order);
-  }
-  return yield* limitInSteps(request, left, count, revision);
+  if (order !== null) left.sort(order);
+  const more = request.limit > 0 && left.length > request.limit;
+  if (more) left = left.slice(0, request.limit);
+  // To sort by value etcd reads whole pairs, and then removes only the values: the lease stays.
+  if (byValue && request.keysOnly) left = left.map((kv) => ({ ...kv, value: EMPTY }));
+  return { type: 'range', revision, kvs: left, more, count, keysOnly: request.keysOnly && !byValue };
 }
 
 export function valueBytes(kvs: readonly KeyValue[]): number {
   let bytes = 0;
   for (const kv of kvs) bytes += valueLengthOf(kv);
   return bytes;
-}
-
-function* limitInSteps(
-  request: RangeRequest,
-  kvs: KeyValue[],
-  count: number,
-  revision: number,
-): Generator<undefined, RangeResult> {
-  let left = kvs;
-  let more = false;
-  if (request.limit > 0 && left.length > request.limit) {
-    left = left.slice(0, request.limit);
-    more = true;
-  }
-  let keysOnly = request.keysOnly;
-  if (keysOnly && request.sortTarget === SortTarget.VALUE) {
-    // To sort by value etcd reads whole pairs, and then removes only the values: the lease stays.
-    const whole = left;
-    left = [];
-    for (const kv of whole) {
-      left.push({ ...plain(kv), value: EMPTY });
-      if (left.length % limits.step_keys === 0) yield;
-    }
-    keysOnly = false;
-  }
-  return { type: 'range', revision, kvs: left, more, count, keysOnly };
 }
 
 function passes(request: RangeRequest): (kv: KeyValue) => boolean {
@@ -129,7 +93,7 @@ function orderOf(request: RangeRequest): KeyValueOrder | null {
   return request.sortOrder === SortOrder.DESCEND ? (a, b) => compare(b, a) : compare;
 }
 
-/** A plain copy: `kv` may be a `KeyVersion`, whose fields are accessors. */
+/** A plain copy: `kv` may be a `KeyVersion`, which makes a new view of its value for each comparison. */
 const plain = (kv: KeyValue): KeyValue => ({
   key: kv.key,
   createRevision: kv.createRevision,
@@ -138,19 +102,6 @@ const plain = (kv: KeyValue): KeyValue => ({
   lease: kv.lease,
   value: kv.value,
 });
-
-/** Lets the caller end the steps, which hold a list of keys but add nothing to it. */
-export function* cancellable<T>(
-  steps: Iterator<undefined, T>,
-  collected?: OnCollected,
-): Generator<undefined, T> {
-  for (;;) {
-    const next = steps.next();
-    if (next.done === true) return next.value;
-    yield;
-    collected?.(0);
-  }
-}
 
 /**
  * Whether this is how a client that waits for a lock or an election asks who is before it: for the last key

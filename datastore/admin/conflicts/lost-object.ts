@@ -22,7 +22,7 @@ function unfolded(node: FieldsNode, schema: Schema, format: DecodedObject['forma
       if (format === 'protobuf' && schema.kind === 'struct')
         return [name, readStruct(child.value, schema, budget).entries.get(name)!];
       const text = Buffer.from(child.value).toString();
-      return [name, readJson(text, 0, text.length, own, budget)];
+      return [name, readJson(text, own, budget)];
     }),
   );
 }

@@ -3,7 +3,6 @@ import type { PasswordHasher } from '../../host/bcrypt.ts';
 import { silent } from '../../host/log.ts';
 import { nodeClock } from '../../host/node-clock.ts';
 import { nodeRandom } from '../../host/node-random.ts';
-import { runAtOnce } from '../../host/time-slices.ts';
 import { Auth } from '../auth.ts';
 import type { AuthOptions } from '../auth.ts';
 import type { AuthConflict, AuthPorts } from '../types.ts';
@@ -41,7 +40,6 @@ export function memoryAuth(
       appliedRevision: () => 1,
       commit: async (writes) => space.commit(writes),
       changeInProgress: () => null,
-      runExclusively: (steps, completed) => (runAtOnce(steps), completed()),
       partlyApplied: () => null,
       replicated: () => Promise.resolve(),
       slot: () => space.slot,

@@ -1,5 +1,4 @@
 /** A system space in memory, whose records a test exchanges with other spaces. */
-import { LargeMap } from '../../base/large-map.ts';
 import { compareStamps } from '../../base/stamp.ts';
 import type { Stamp } from '../../base/stamp.ts';
 import type { Key, Write } from '../../replica/types.ts';
@@ -14,9 +13,9 @@ export class MemorySpace implements FactSpace {
   readonly records: MemoryRecord[] = [];
   /** Whether all members hold everything. */
   stable = false;
-  readonly #heads = new LargeMap<{ stamp: Stamp; value: Uint8Array | null }>();
+  readonly #heads = new Map<string, { stamp: Stamp; value: Uint8Array | null }>();
   readonly #listeners: ((key: Key, value: Uint8Array | null) => void)[] = [];
-  readonly #known = new LargeMap<true>();
+  readonly #known = new Set<string>();
   #lamport = 0;
 
   constructor(slot = 0) {
@@ -31,7 +30,7 @@ export class MemorySpace implements FactSpace {
   apply(record: MemoryRecord): void {
     const name = `${record.lamport}@${record.log}`;
     if (this.#known.has(name)) return;
-    this.#known.set(name, true);
+    this.#known.add(name);
     this.records.push(record);
     this.#lamport = Math.max(this.#lamport, record.lamport);
     for (const { key, value } of record.writes) {
@@ -42,8 +41,8 @@ export class MemorySpace implements FactSpace {
     }
   }
 
-  *entries(): IterableIterator<[Key, Uint8Array]> {
-    for (const [key, { value }] of this.#heads) if (value !== null) yield [key, value];
+  entries(): [Key, Uint8Array][] {
+    return [...this.#heads].flatMap(([key, { value }]) => (value === null ? [] : [[key, value]]));
   }
 
   onChange(listener: (key: Key, value: Uint8Array | null) => void): void {

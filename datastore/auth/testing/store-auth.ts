@@ -15,7 +15,6 @@ export function authOf({ replica, keyspace: { system }, self }: Store): Auth {
       },
       commit: (writes) => commitSystemNow(replica, writes),
       changeInProgress: () => replica.sync.pendingBatch(),
-      runExclusively: (steps, completed) => replica.change.prepare(steps, completed),
       partlyApplied: () => replica.change.partlyApplied,
       slot: () => self.slot,
     },

@@ -12,8 +12,6 @@
  *
  * The outcome is the same as if `ReplicaState.applyUpdates` were called once with all updates.
  */
-import { LargeMap } from '../../base/large-map.ts';
-import { CounterMap } from '../log/counter-map.ts';
 import type { DocChanges } from '../log/doc-changes.ts';
 import type { LogDoc } from '../log/log-doc.ts';
 import type { LogUpdate } from '../log/log-update.ts';
@@ -61,10 +59,10 @@ class BatchChanges {
   /** The highest Lamport counter of a log that was known before the batch. */
   readonly #knownBefore: (log: LogId) => number;
   /** Records that have been added, with the log whose document contains them. */
-  readonly #added = new CounterMap<StoredRecord, LogId>(({ lamport }) => lamport);
+  readonly #added = new Map<StoredRecord, LogId>();
   readonly #addedInOrder = new StampOrder<StoredRecord>((record) => record);
   /** Records from before the batch that have left their segment. */
-  readonly #left = new LargeMap<StoredRecord>();
+  readonly #left = new Map<string, StoredRecord>();
   readonly #leftInOrder = new StampOrder<{ readonly key: string; readonly record: StoredRecord }>(
     ({ record }) => record,
   );

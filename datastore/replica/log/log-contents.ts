@@ -3,7 +3,6 @@
  * the content, and the copies of other logs' records among them.
  */
 import type * as Y from 'yjs';
-import { CounterMap } from './counter-map.ts';
 import { Garbage } from './garbage.ts';
 import { LogDigest } from './log-digest.ts';
 import type { StoredRecord } from './record.ts';
@@ -20,7 +19,7 @@ export class LogContents {
    * Copies of other logs' records, which this log has adopted (protocol rule 12), by log and Lamport counter.
    * If a record was copied several times, the last copy counts.
    */
-  readonly copies = new Map<LogId, CounterMap<number, StoredRecord>>();
+  readonly copies = new Map<LogId, Map<number, StoredRecord>>();
   records = 0;
   bytes = 0;
   /** Number of the next segment. */
@@ -88,7 +87,7 @@ export class LogContents {
 
   #addCopy(record: StoredRecord): void {
     let copies = this.copies.get(record.log);
-    if (copies === undefined) this.copies.set(record.log, (copies = new CounterMap((lamport) => lamport)));
+    if (copies === undefined) this.copies.set(record.log, (copies = new Map()));
     copies.set(record.lamport, record);
   }
 

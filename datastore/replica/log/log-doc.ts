@@ -84,7 +84,7 @@ export class LogDoc {
   }
 
   /** Copies of other logs' records in this log, by log and Lamport counter. */
-  get copies(): ReadonlyMap<LogId, Pick<ReadonlyMap<number, StoredRecord>, 'get' | 'size'>> {
+  get copies(): ReadonlyMap<LogId, ReadonlyMap<number, StoredRecord>> {
     return this.#contents.copies;
   }
 
