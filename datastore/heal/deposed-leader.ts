@@ -9,11 +9,16 @@ import type { EtcdError } from '../base/errors.ts';
 import { limits } from '../base/limits.ts';
 import type { Clock } from '../host/host.ts';
 import { decode } from '../merge/codec/codec.ts';
+import type { DecodedObject } from '../merge/codec/codec.ts';
 import { textAt } from '../merge/tree.ts';
-import { isTerminating, numberAt } from './fields.ts';
-import { JOBS, startsWork } from './jobs.ts';
+import { tickOf } from './cron-jobs.ts';
+import { controllerOf, isTerminating, numberAt } from './fields.ts';
+import { JOBS } from './jobs.ts';
 import { nodeOf, PODS } from './pods.ts';
 import type { Arrival, HealRule, Objects } from './rule.ts';
+
+const startsWork = (object: DecodedObject): boolean =>
+  controllerOf(object, 'batch/v1', 'Job') !== undefined || tickOf(object) !== null;
 
 export class DeposedLeader implements HealRule {
   readonly resource = 'leases/kube-system/kube-controller-manager';

@@ -17,6 +17,7 @@ import { textAt } from '../merge/tree.ts';
 import { inContext, slotOf, Space } from '../replica/types.ts';
 import type { Key, LogRecord } from '../replica/types.ts';
 import { Absences } from './absences.ts';
+import { cronJobRules } from './cron-jobs.ts';
 import { DeposedLeader } from './deposed-leader.ts';
 import { endpointSliceRule, endpointsRule } from './endpoints.ts';
 import { generationRule } from './generations.ts';
@@ -255,6 +256,7 @@ const rulesOf = (absences: Absences, objects: Objects, volumes: EndangeredVolume
   podRule(absences, objects),
   endpointSliceRule(absences, objects),
   endpointsRule(absences, objects),
+  ...cronJobRules(objects),
   ...jobRules(objects),
   generationRule,
 ];

@@ -1,19 +1,18 @@
 /**
- * During a cut, the controllers of both sides make Jobs for the ticks of a CronJob, and pods for a Job. The
- * merge keeps the Job that ran, with its counts (merge/kinds/). These rules deal with the rest: the pods of
- * the other side would start before the controllers delete them, and those of a finished Job are never deleted.
+ * During a cut, the controllers of both sides make pods for a Job. The merge keeps the Job that ran, with its
+ * counts (merge/kinds/). These rules remove the pods that are left without work: they would start before a
+ * controller deletes them, and those of a finished Job are never deleted.
  */
 import type { DecodedObject } from '../merge/codec/codec.ts';
 import { hasIndex, parseIndexes } from '../merge/kinds/index-ranges.ts';
 import { hasEnded } from '../merge/kinds/job-status.ts';
-import { hasStarted, isTick } from '../merge/kinds/preferences.ts';
+import { hasStarted } from '../merge/kinds/preferences.ts';
 import { itemsAt, nodeAt, number, textAt } from '../merge/tree.ts';
-import { controllerOf, isTerminating, namespaceOf, numberAt, withField, withItems } from './fields.ts';
+import { controllerOf, isTerminating, namespaceOf, numberAt, withField } from './fields.ts';
 import { PODS } from './pods.ts';
 import type { HealRule, Objects } from './rule.ts';
 
 export const JOBS = 'jobs/';
-const CRON_JOBS = 'cronjobs/';
 const TRACKING = 'batch.kubernetes.io/job-tracking';
 
 const phaseOf = ({ tree }: DecodedObject): string => textAt(tree, 'status', 'phase');
@@ -21,10 +20,6 @@ const phaseOf = ({ tree }: DecodedObject): string => textAt(tree, 'status', 'pha
 const indexOf = ({ tree }: DecodedObject): string =>
   textAt(tree, 'metadata', 'annotations', 'batch.kubernetes.io/job-completion-index');
 const isWaiting = (pod: DecodedObject): boolean => !hasStarted(pod.tree) && !isTerminating(pod);
-
-/** Whether a controller has made the object to run something once. */
-export const startsWork = (object: DecodedObject): boolean =>
-  object.kind === 'Pod' ? controllerOf(object, 'batch/v1', 'Job') !== undefined : isTick(object.tree);
 
 /** Whether the work of a pod is done, or belongs to a Job that does not exist. */
 function hasNoWork(objects: Objects, pod: DecodedObject): boolean {
@@ -84,21 +79,6 @@ function reviewJob(objects: Objects, path: string, isNew: (path: string) => bool
   }
 }
 
-/**
- * The controller takes a Job off the active list if its name is gone, but not if a namesake has won. With
- * `concurrencyPolicy: Forbid` it would never start another.
- */
-function reviewCronJob(objects: Objects, path: string): void {
-  const cronJob = objects.get(path);
-  if (cronJob === null) return;
-  const listed = itemsAt(cronJob.tree, 'status', 'active');
-  const active = listed.filter((reference) => {
-    const job = objects.get(`${JOBS}${namespaceOf(cronJob)}/${textAt(reference, 'name')}`);
-    return job === null || job.uid === textAt(reference, 'uid');
-  });
-  if (active.length < listed.length) objects.write(path, withItems(cronJob, ['status', 'active'], active));
-}
-
 export function jobRules(objects: Objects): HealRule[] {
   /** Waiting pods that a peer has created, until the review of its changes. */
   const arrivals = new Set<string>();
@@ -121,18 +101,8 @@ export function jobRules(objects: Objects): HealRule[] {
   const jobs: HealRule = {
     resource: JOBS,
     when: 'either',
-    review(path) {
-      reviewJob(objects, path, (pod) => arrivals.has(pod));
-      const job = objects.get(path);
-      const owner = job === null ? undefined : controllerOf(job, 'batch/v1', 'CronJob');
-      if (owner !== undefined) cronJobs.review!(`${CRON_JOBS}${namespaceOf(job!)}/${owner.name}`);
-    },
-  };
-  const cronJobs: HealRule = {
-    resource: CRON_JOBS,
-    when: 'either',
-    review: (path) => reviewCronJob(objects, path),
+    review: (path) => reviewJob(objects, path, (pod) => arrivals.has(pod)),
   };
   // The review of a Job needs the arrivals, which that of its pods forgets.
-  return [jobs, cronJobs, pods];
+  return [jobs, pods];
 }

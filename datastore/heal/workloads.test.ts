@@ -52,7 +52,6 @@ describe('Jobs', () => {
   test.each([
     ['runs', job('ran', { active: 1, ready: 1 }), ['ran']],
     ['is complete', job('ran', complete), []],
-    ['was cleaned up', null, []],
   ])('the pod of an idle namesake never reaches the site where the Job %s', async (_, ran, active) => {
     const sites = await cutSites({ [CRON_JOB]: cronJob() });
     const idle = job('idle', { active: 1 });
@@ -71,9 +70,27 @@ describe('Jobs', () => {
     expect([agreed(sites, JOB), agreed(sites, 'pods/shop/waits')]).toEqual([ran, null]);
     expect(sites.history(B, 'pods/shop/waits')).toEqual([]);
     expect(agreed(sites, 'pods/shop/works').status.phase).toBe('Running');
-    // The controller itself takes a Job off the list if the name is gone.
-    if (ran !== null)
-      expect((agreed(sites, CRON_JOB).status.active ?? []).map(({ uid }) => uid)).toEqual(active);
+    expect((agreed(sites, CRON_JOB).status.active ?? []).map(({ uid }) => uid)).toEqual(active);
+  });
+
+  test.each([
+    ['has run it and cleaned up', 29450000, false],
+    ['has not come to it', 29449999, true],
+  ])('an idle Job for a tick, if the other site %s', async (_, minuteAtB, stays) => {
+    const scheduled = (minute) => ({
+      [CRON_JOB]: { ...cronJob(), status: { lastScheduleTime: new Date(minute * 60_000).toISOString() } },
+    });
+    const sites = await cutSites(scheduled(29449990));
+    const idle = job('idle', { active: 1 });
+    await setAll(sites, A, {
+      ...scheduled(29450000),
+      'pods/shop/waits': pod('waits', idle, 'Pending'),
+      [JOB]: idle,
+    });
+    await setAll(sites, B, scheduled(minuteAtB));
+    await sites.heal();
+    for (const path of [JOB, 'pods/shop/waits'])
+      expect([agreed(sites, path) !== null, sites.history(B, path).length > 0]).toEqual([stays, stays]);
   });
 
   test('a pod that waits for a Job which no site could run stays', async () => {

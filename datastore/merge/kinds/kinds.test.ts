@@ -25,19 +25,17 @@ function merged(heads: readonly EncodedHead[], by = merger): Uint8Array | null {
 }
 
 describe.each(['json', 'protobuf'] as const)('objects that several sites create (%s)', (format) => {
-  /** @param sides by slot; null: the site has created one, and deleted it again */
-  function winner(kind: string, base: ObjectChanges, sides: (ObjectChanges | null)[], by = merger): unknown {
+  /** @param sides by slot */
+  function winner(kind: string, base: ObjectChanges, sides: ObjectChanges[], by = merger): unknown {
     const heads = sides.map((changes, slot) => {
       const log = logId(slot, 1);
       const value = changeObject(sample(kind, format)!, { ...base, 'metadata/uid': `slot ${slot}` });
       const created = write(by, { log, lamport: 1 }, [], value);
-      return write(by, { log, lamport: 9 - slot }, [created], changes && changeObject(value, changes));
+      return write(by, { log, lamport: 9 - slot }, [created], changeObject(value, changes));
     });
     const value = merged(heads, by);
     return value && valueAt(value, 'metadata/uid');
   }
-  const owners = [{ apiVersion: 'batch/v1', kind: 'CronJob', name: 'report', uid: 'c', controller: true }];
-  const tick = { 'metadata/name': 'report-29450000', 'metadata/ownerReferences': owners, status: {} };
   const idle = { status: { active: 1, ready: 0 } };
   const ended = (type: string, reason: string) => ({ conditions: [{ type, status: 'True', reason }] });
   const timedOut = { status: { failed: 1, ...ended('Failed', 'DeadlineExceeded') } };
@@ -49,16 +47,7 @@ describe.each(['json', 'protobuf'] as const)('objects that several sites create 
     ['has failed', { failed: 7, ...ended('Failed', 'BackoffLimitExceeded') }],
     ['is complete', { succeeded: 1, ...ended('Complete', 'CompletionsReached') }],
   ])('a Job that %s wins over those that could not start', (_, status) => {
-    expect(winner('batch/Job', tick, [idle, timedOut, { status }])).toBe('slot 2');
-  });
-
-  test('a tick does not run again because its Job was cleaned up where it ran', () => {
-    expect(winner('batch/Job', tick, [idle, null, idle])).toBeNull();
-    expect(winner('batch/Job', tick, [null, idle, { status: { active: 1, ready: 1 } }])).toBe('slot 2');
-  });
-
-  test('a Job that somebody has asked for is not lost to the deletion of another', () => {
-    expect(winner('batch/Job', { ...tick, 'metadata/name': 'report-manual' }, [idle, null])).toBe('slot 0');
+    expect(winner('batch/Job', { status: {} }, [idle, timedOut, { status }])).toBe('slot 2');
   });
 
   test('the pod that runs wins, and the claim that has a volume; among equals the lowest slot', () => {
@@ -70,7 +59,9 @@ describe.each(['json', 'protobuf'] as const)('objects that several sites create 
   });
 
   test('writes under the released table merge as they did', () => {
-    expect(winner('batch/Job', tick, [idle, { status: { succeeded: 1 } }, null], released)).toBe('slot 0');
+    expect(winner('batch/Job', { status: {} }, [idle, { status: { succeeded: 1 } }], released)).toBe(
+      'slot 0',
+    );
   });
 });
 

@@ -7,14 +7,11 @@ import { itemsAt, nodeAt, textAt } from '../tree.ts';
 import type { FieldsNode } from '../tree.ts';
 import { countAt, trueCondition } from './job-status.ts';
 
-export interface Preference {
-  /** The object with the higher rank wins. */
-  readonly rank: (object: FieldsNode) => number;
-  /** Whether the object has lost its purpose if another of its name was deleted concurrently. */
-  readonly yieldsToDeletion?: (object: FieldsNode) => boolean;
-}
+/** The object with the higher rank wins. */
+type Preference = (object: FieldsNode) => number;
 
-function rankOfJob(job: FieldsNode): number {
+/** 0: as far as its status says, no pod has run. */
+export function rankOfJob(job: FieldsNode): number {
   const status = nodeAt(job, 'status');
   const ended = (how: string): number =>
     countAt(status, how) + itemsAt(status, 'uncountedTerminatedPods', how).length;
@@ -27,14 +24,6 @@ function rankOfJob(job: FieldsNode): number {
   return failure !== undefined || ended('failed') > 0 ? 1 : 0;
 }
 
-/** The CronJob controller names a Job after its CronJob and the minute of the tick. */
-export function isTick(job: FieldsNode): boolean {
-  const cronJob = /^(.+)-\d{8,}$/.exec(textAt(job, 'metadata', 'name'))?.[1];
-  return itemsAt(job, 'metadata', 'ownerReferences').some(
-    (owner) => textAt(owner, 'kind') === 'CronJob' && textAt(owner, 'name') === cronJob,
-  );
-}
-
 /** Whether a kubelet has reported on the pod. A binding alone may never have reached the node. */
 export const hasStarted = (pod: FieldsNode): boolean =>
   textAt(pod, 'status', 'startTime') !== '' || !['', 'Pending'].includes(textAt(pod, 'status', 'phase'));
@@ -43,20 +32,11 @@ export const hasStarted = (pod: FieldsNode): boolean =>
 const stage = (...facts: boolean[]): number => facts.lastIndexOf(true) + 1;
 
 export const preferences: Readonly<Record<string, Preference>> = {
-  'job-that-ran': {
-    rank: rankOfJob,
-    // The site that ran the tick has cleaned up after it: by the limit of the history, or by the Job's TTL.
-    yieldsToDeletion: (job) => isTick(job) && rankOfJob(job) === 0,
-  },
-  'started-pod': {
-    rank: (pod) => stage(hasStarted(pod), ['Running', 'Succeeded'].includes(textAt(pod, 'status', 'phase'))),
-  },
-  'bound-claim': {
-    rank: (claim) =>
-      stage(textAt(claim, 'spec', 'volumeName') !== '', textAt(claim, 'status', 'phase') === 'Bound'),
-  },
-  'bound-volume': {
-    rank: (volume) =>
-      stage(textAt(volume, 'spec', 'claimRef', 'uid') !== '', textAt(volume, 'status', 'phase') === 'Bound'),
-  },
+  'job-that-ran': rankOfJob,
+  'started-pod': (pod) =>
+    stage(hasStarted(pod), ['Running', 'Succeeded'].includes(textAt(pod, 'status', 'phase'))),
+  'bound-claim': (claim) =>
+    stage(textAt(claim, 'spec', 'volumeName') !== '', textAt(claim, 'status', 'phase') === 'Bound'),
+  'bound-volume': (volume) =>
+    stage(textAt(volume, 'spec', 'claimRef', 'uid') !== '', textAt(volume, 'status', 'phase') === 'Bound'),
 };

@@ -16,7 +16,7 @@ import { mergeFields } from './fields.ts';
 import type { MergedFields } from './fields.ts';
 import { withNewGeneration, withRisingGeneration } from './generation.ts';
 import { validated, withOneCascade } from './repairs.ts';
-import { chooseUid, preferenceOf, wholeWinner } from './winners.ts';
+import { chooseUid, wholeWinner } from './winners.ts';
 import { guarantees } from '../kinds/guarantees.ts';
 import type { Merged } from '../kinds/guarantees.ts';
 import { groupKindOf } from '../policy/compiled-policy.ts';
@@ -109,35 +109,13 @@ export function resolveWrites(heads: readonly DecodedHead[], policy: CompiledPol
     decisions,
   };
 
-  const needed = withoutSpent(heads, live, policy, decisions);
-  const { remaining, overruled } = applyDeletions(deletionsIn(heads), needed, decisions);
+  const { remaining, overruled } = applyDeletions(deletionsIn(heads), live, decisions);
   if (remaining.length === 0) return deleted;
   const winners = chooseUid(remaining, policy, decisions);
   const merged = mergeObject(winners, policy, kind, decisions);
   const deletion = overruled.get(winners[0]!.object.uid);
   const result = deletion === undefined ? merged : withRequestedDeletion(merged, winners, deletion);
   return isDeletionComplete(result.object!.tree, winners) ? deleted : withGuarantees(result, winners, policy);
-}
-
-/** Leaves out the objects that yield to any deletion of their name, even if its author had not seen them. */
-function withoutSpent(
-  heads: readonly DecodedHead[],
-  live: readonly LiveHead[],
-  policy: CompiledPolicy,
-  decisions: Decision[],
-): readonly LiveHead[] {
-  const [deletion] = heads
-    .filter(({ object }) => object === null)
-    .sort((a, b) => compareStamps(b.stamp, a.stamp));
-  if (deletion === undefined) return live;
-  const yields = ({ object, dots }: LiveHead): boolean =>
-    !inContext(deletion.context, dots.created) &&
-    preferenceOf(policy.forObject(object))?.yieldsToDeletion?.(object.tree) === true;
-  const needed = new Set(live.filter((head) => !yields(head)).map(({ object }) => object.uid));
-  for (const { object, stamp } of live)
-    if (!needed.has(object.uid))
-      decisions.push({ rule: 'delete', path: '', winner: deletion.stamp, loser: stamp });
-  return live.filter(({ object }) => needed.has(object.uid));
 }
 
 /** JSON and CBOR give the same tree. That of protobuf also has the fields with zero values. */

@@ -2,20 +2,18 @@
 import type { LogId, Stamp } from '../../base/stamp.ts';
 import { compareStamps, inContext, slotOf } from '../../base/stamp.ts';
 import { preferences } from '../kinds/preferences.ts';
-import type { Preference } from '../kinds/preferences.ts';
 import type { CompiledPolicy } from '../policy/compiled-policy.ts';
-import type { KindPolicy } from '../policy/types.ts';
 import { equal, nodeAt } from '../tree.ts';
 import type { TreeNode } from '../tree.ts';
 import type { Decision } from './decision.ts';
 import type { ObjectHead } from './deletion.ts';
 
-export const preferenceOf = ({ prefer }: KindPolicy): Preference | undefined =>
-  prefer === undefined ? undefined : preferences[prefer];
-
 /** The heads that their kinds' preferences rank highest, in their order. */
 function preferred<Head extends ObjectHead>(heads: readonly Head[], policy: CompiledPolicy): Head[] {
-  const ranks = heads.map(({ object }) => preferenceOf(policy.forObject(object))?.rank(object.tree) ?? 0);
+  const ranks = heads.map(({ object }) => {
+    const { prefer } = policy.forObject(object);
+    return prefer === undefined ? 0 : preferences[prefer]!(object.tree);
+  });
   return heads.filter((_, i) => ranks[i] === Math.max(...ranks));
 }
 
