@@ -18,7 +18,7 @@ export const layers = {
     ['replica'],
     ['keyspace'],
     ['membership', 'lease', 'watch', 'txn', 'auth', 'heal'],
-    ['backup'],
+    ['backup', 'fleet'],
     ['store'],
     ['gossip', 'api'],
     ['telemetry'],

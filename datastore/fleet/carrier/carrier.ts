@@ -1,0 +1,256 @@
+/**
+ * Carries a site's link over one connection. A round is one transaction at the hub that opens it, then one at
+ * the site that closes it. The intent is written before both, so that a crash in between loses nothing.
+ */
+import type { Timer } from '../../host/host.ts';
+import { FLEET_PREFIX } from '../kv.ts';
+import type { KvEvent } from '../kv.ts';
+import { fleetLimits } from '../limits.ts';
+import { isLocal, isShared, OWN, parsePath, pathOfLinkKey } from '../objects/scope.ts';
+import { digestOf, PROTOCOL_VERSION } from '../protocol/messages.ts';
+import type { Channel, Message } from '../protocol/messages.ts';
+import { lastRoundOf, NO_RECORD, withForgotten, withRound } from '../protocol/record.ts';
+import type { Round, SiteRecord } from '../protocol/record.ts';
+import { Backlog, UNKNOWN } from './backlog.ts';
+import { closeRound } from './close.ts';
+import { Connection } from './connection.ts';
+import { BASES, deletion, intentKey, Ledger, parseBaseKey, putIntent } from './ledger.ts';
+import { planRound } from './plan.ts';
+import type { PlanParts } from './plan.ts';
+import type { Site } from './site.ts';
+
+export type LinkStatus = Omit<Message<'status'>, 'type'>;
+
+export interface CarrierHooks {
+  /** Whether this replica has waited long enough for the mark of a round. */
+  hasGivenUp(round: Round): boolean;
+  /** This replica has the link, and may open rounds. */
+  onCarrying(): void;
+  onStatus(status: LinkStatus): void;
+}
+
+export class Carrier {
+  readonly #site: Site;
+  readonly #hooks: CarrierHooks;
+  readonly #connection: Connection;
+  readonly #ledger: Ledger;
+  readonly #backlog: Backlog;
+  readonly #parts: PlanParts;
+  readonly #stops: (() => void)[] = [];
+  #record: SiteRecord = NO_RECORD;
+  #recordRevision = 0;
+  #own: ReadonlySet<string> = new Set();
+  #shared: ReadonlySet<string> = new Set();
+  /** The first round of this connection. The revisions of its bases need no check. */
+  #firstNumber = Infinity;
+  /** A round that the hub has declined. Its intent goes when the next one is written. */
+  #declined: Round | null = null;
+  #pause: Timer | null = null;
+  #lastStatus = '';
+
+  constructor(site: Site, channel: Channel, hooks: CarrierHooks) {
+    this.#site = site;
+    this.#hooks = hooks;
+    this.#connection = new Connection(channel, site.clock);
+    this.#ledger = new Ledger(site.kv);
+    this.#backlog = new Backlog(site.clock, () => this.#connection.wake());
+    this.#parts = { site, ledger: this.#ledger, backlog: this.#backlog };
+  }
+
+  /**
+   * Runs until the connection ends, or this replica must wait for another.
+   * @returns the round whose mark it lacks
+   * @throws LinkEndedError, and the errors of the site's store
+   */
+  async run(): Promise<Round> {
+    const connection = this.#connection;
+    let reason = 'this replica waits for another';
+    try {
+      const hello = { type: 'hello', version: PROTOCOL_VERSION, replica: this.#site.replica } as const;
+      const welcome = await connection.ask(hello, 'welcome');
+      ({ record: this.#record, recordRevision: this.#recordRevision } = welcome);
+      [this.#own, this.#shared] = [new Set(welcome.own), new Set(welcome.shared)];
+      let missing = await this.#closeOpenRounds(welcome.mayTakeOver);
+      if (missing === null) await this.#compare();
+      while (missing === null) {
+        await connection.work();
+        missing = await this.#closeOpenRounds(false);
+        if (missing === null) await this.#round();
+      }
+      connection.send({ type: 'waiting', for: missing.by });
+      return missing;
+    } catch (error) {
+      reason = (error as Error).message;
+      throw error;
+    } finally {
+      this.stop(reason);
+    }
+  }
+
+  stop(reason: string): void {
+    this.#connection.end(reason);
+    this.#backlog.stop();
+    this.#pause?.cancel();
+    for (const stop of this.#stops.splice(0)) stop();
+  }
+
+  /**
+   * A replica opens a round only if it holds the marks of all earlier ones. By causal order it then holds all
+   * that their carriers did and saw. A round that the record names was applied, even if its answer was lost.
+   * @returns the round to wait for
+   */
+  async #closeOpenRounds(mayTakeOver: boolean): Promise<Round | null> {
+    const [marks, intended] = [await this.#ledger.marks(), await this.#ledger.intended()];
+    for (const round of this.#record.rounds) {
+      const isMissing = round.number > (marks.find(({ by }) => by === round.by)?.number ?? 0);
+      if (!isMissing && !intended.some(({ by, number }) => by === round.by && number === round.number))
+        continue;
+      if (round.by !== this.#site.replica && isMissing) {
+        if (!mayTakeOver && !this.#hooks.hasGivenUp(round)) return round;
+        this.#site.log.warn('taking the link to the hub over from a replica that is missing', {
+          replica: round.by,
+        });
+      }
+      await closeRound(this.#parts, round, this.#recordRevision, []);
+    }
+    return null;
+  }
+
+  /** Fills the backlog. No position is stored, so both ends compare all that they have. */
+  async #compare(): Promise<void> {
+    const { kv, prefix } = this.#site;
+    const { revision } = await kv.txn({});
+    const end = (error: Error): void => this.#connection.end(error.message);
+    for (const watched of [prefix, FLEET_PREFIX])
+      this.#stops.push(kv.watch(watched, revision, (event) => this.#changed(event), end));
+
+    const all = await this.#ledger.bases();
+    // A kind that has been made local loses its bases, never its objects.
+    const obsolete = all.filter(({ key }) => !this.#crosses(key)).map(({ storeKey }) => deletion(storeKey));
+    while (obsolete.length > 0) await kv.txn({ writes: obsolete.splice(0, fleetLimits.txn_ops) });
+    const bases = all.filter(({ key }) => this.#crosses(key));
+
+    const objects: { key: string; createRevision: number }[] = [];
+    for (const resource of this.#own)
+      for (const { key, createRevision } of (await kv.list(`${prefix}${resource}/`, 'keys')).entries)
+        objects.push({ key: OWN + key.slice(prefix.length), createRevision });
+    objects.sort((a, b) => a.createRevision - b.createRevision);
+    for (const { key } of [...objects, ...bases]) if (this.#crosses(key)) this.#backlog.changed.add(key);
+
+    let unlisted = bases.map(({ key }) => key);
+    this.#connection.onNews = ({ hints, isList }) => {
+      for (const { key, revision: at } of hints.toSorted((a, b) => a.created - b.created))
+        if (this.#crosses(key)) this.#backlog.changedAtHub(key, at);
+      if (isList)
+        for (const key of unlisted) if (!this.#backlog.news.has(key)) this.#backlog.changedAtHub(key, 0);
+      unlisted = [];
+    };
+    await this.#connection.ask({ type: 'digest', digest: digestOf(bases) }, 'news');
+    this.#hooks.onCarrying();
+    this.#connection.wake();
+  }
+
+  #crosses(key: string): boolean {
+    const path = key.length > fleetLimits.key_bytes ? null : parsePath(pathOfLinkKey(key));
+    if (path === null || isLocal(path)) return false;
+    return this.#own.has(path.resource) || (isShared(key) && this.#shared.has(path.resource));
+  }
+
+  #changed({ key: storeKey, entry }: KvEvent): void {
+    const { prefix, replica } = this.#site;
+    if (storeKey.startsWith(BASES)) {
+      const { key, round } = parseBaseKey(storeKey);
+      if (!this.#crosses(key)) return;
+      // It comes from a replica that has carried the link before, and was out of reach.
+      const isForeign = round.by !== replica || round.number < this.#firstNumber;
+      if (entry !== null && isForeign) this.#backlog.changedAtHub(key, UNKNOWN);
+      else this.#backlog.changed.add(key);
+    } else if (storeKey.startsWith(prefix)) {
+      const key = OWN + storeKey.slice(prefix.length);
+      if (!this.#crosses(key)) return;
+      this.#backlog.changedAtSite(key);
+    }
+    this.#connection.wake();
+  }
+
+  async #round(): Promise<void> {
+    const { kv, replica } = this.#site;
+    const backlog = this.#backlog;
+    const known = withForgotten(this.#record, await this.#ledger.marks());
+    const { push, pull } = await planRound(this.#parts, known, this.#pause === null);
+    const unreported = await this.#ledger.unreported();
+    const isIdle = push.length + pull.length === 0 && unreported === null && known === this.#record;
+    this.#report(push.length + pull.length, isIdle);
+    if (isIdle) {
+      if (backlog.news.size > 0 || (backlog.changed.size > 0 && this.#pause === null))
+        this.#connection.wake();
+      return;
+    }
+
+    // An earlier attempt may still be on its way, so its number is not used again.
+    const numbers = (await this.#ledger.intended()).flatMap(({ by, number }) =>
+      by === replica ? [number] : [],
+    );
+    const round = { by: replica, number: Math.max(lastRoundOf(known, replica), ...numbers) + 1 };
+    this.#firstNumber = Math.min(this.#firstNumber, round.number);
+    const record = withRound(known, round);
+    const intent = putIntent(round, { record, push, reports: unreported === null ? [] : [unreported.key] });
+    await kv.txn({
+      writes: this.#declined === null ? [intent] : [deletion(intentKey(this.#declined)), intent],
+    });
+    this.#declined = null;
+
+    const versions = push.map(({ key, revision, value }) => ({ key, revision, value }));
+    const losses = unreported?.losses ?? [];
+    const request = {
+      type: 'round',
+      record,
+      recordRevision: this.#recordRevision,
+      push: versions,
+      pull,
+      losses,
+    } as const;
+    const answer = await this.#connection.ask(request, 'opened', 'declined');
+    let unanswered = pull;
+    if (answer.type === 'opened') {
+      [this.#record, this.#recordRevision] = [record, answer.revision];
+      await closeRound(this.#parts, round, answer.revision, answer.pulled);
+      for (const refusal of answer.unreadable) backlog.refuse(refusal);
+      unanswered = pull.filter(
+        (key) => ![...answer.pulled, ...answer.unreadable].some((one) => one.key === key),
+      );
+    } else {
+      this.#declined = round;
+      this.#retry(answer, push);
+    }
+    for (const key of unanswered) backlog.pullAgain(key);
+    this.#connection.wake();
+  }
+
+  #retry({ hints, refused, waitMs }: Message<'declined'>, push: readonly { key: string }[]): void {
+    const backlog = this.#backlog;
+    for (const { key } of push) backlog.changed.add(key);
+    for (const { key } of hints) backlog.pullAgain(key);
+    for (const refusal of refused) {
+      this.#site.log.warn('the hub has refused an object', refusal);
+      backlog.refuse(refusal);
+    }
+    if (waitMs > 0)
+      this.#pause ??= this.#site.clock.after(waitMs, () => {
+        this.#pause = null;
+        this.#connection.wake();
+      });
+  }
+
+  /** Tells the hub of a backlog that takes several rounds, and of refused objects; so nothing at rest. */
+  #report(inRound: number, isIdle: boolean): void {
+    const { refused, news, changed } = this.#backlog;
+    const named = { refusedCount: refused.length, refused: refused.slice(0, fleetLimits.refused_named) };
+    this.#hooks.onStatus({ ...named, pending: this.#backlog.pending + inRound });
+    const backlog = news.size + changed.size;
+    const status = { ...named, pending: isIdle || backlog > fleetLimits.round_keys ? backlog : 0 };
+    const text = JSON.stringify(status);
+    if (text !== this.#lastStatus) this.#connection.send({ type: 'status', ...status });
+    this.#lastStatus = text;
+  }
+}

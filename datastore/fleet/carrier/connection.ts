@@ -1,0 +1,82 @@
+/** The carrier's end of a connection: requests with their answers, and a wait for work. */
+import type { Clock } from '../../host/host.ts';
+import { fleetLimits } from '../limits.ts';
+import { decodeHubMessage, encodeMessage } from '../protocol/messages.ts';
+import type { Channel, HubMessage, Message, SiteMessage } from '../protocol/messages.ts';
+
+export class LinkEndedError extends Error {}
+
+export class Connection {
+  /** For the news that no request waits for. */
+  onNews: (news: Message<'news'>) => void = () => {};
+  readonly #channel: Channel;
+  readonly #clock: Clock;
+  #ended: LinkEndedError | null = null;
+  #isWoken = false;
+  #awaited: { readonly types: readonly string[]; answer: HubMessage | null } | null = null;
+  #resume: () => void = () => {};
+
+  constructor(channel: Channel, clock: Clock) {
+    this.#channel = channel;
+    this.#clock = clock;
+    channel.listen(
+      (message) => this.#receive(message),
+      (reason) => this.end(reason),
+    );
+  }
+
+  send(message: SiteMessage): void {
+    this.#channel.send(encodeMessage(message));
+  }
+
+  /** @throws LinkEndedError */
+  async ask<T extends HubMessage['type']>(request: SiteMessage, ...types: T[]): Promise<Message<T>> {
+    const awaited = (this.#awaited = { types, answer: null as HubMessage | null });
+    const timer = this.#clock.after(fleetLimits.answer_ms, () => this.end('the hub does not answer'));
+    try {
+      this.send(request);
+      await this.#until(() => awaited.answer !== null);
+      return awaited.answer as Message<T>;
+    } finally {
+      timer.cancel();
+    }
+  }
+
+  wake(): void {
+    this.#isWoken = true;
+    this.#resume();
+  }
+
+  /** Resolves if `wake` was called since the last time. @throws LinkEndedError */
+  async work(): Promise<void> {
+    await this.#until(() => this.#isWoken);
+    this.#isWoken = false;
+  }
+
+  end(reason: string): void {
+    this.#ended ??= new LinkEndedError(reason);
+    this.#channel.close(reason);
+    this.#resume();
+  }
+
+  async #until(isDone: () => boolean): Promise<void> {
+    while (this.#ended === null && !isDone()) await new Promise<void>((resolve) => (this.#resume = resolve));
+    if (this.#ended !== null) throw this.#ended;
+  }
+
+  #receive(bytes: Uint8Array): void {
+    let message: HubMessage;
+    try {
+      message = decodeHubMessage(bytes);
+    } catch (error) {
+      return this.end((error as Error).message);
+    }
+    // At once, also the answer to the digest: later news must not be overwritten by it.
+    if (message.type === 'news') this.onNews(message);
+    if (this.#awaited?.types.includes(message.type) === true) {
+      this.#awaited.answer = message;
+      this.#awaited = null;
+      this.#resume();
+    } else if (message.type !== 'news') this.end(`the hub has sent an unexpected ${message.type}`);
+  }
+}

@@ -1,0 +1,123 @@
+/**
+ * What a site knows of its rounds, in ordinary replicated keys below `/edgestore.dev/fleet/`:
+ *
+ *     done/REPLICA          the mark: the last closed round of that replica
+ *     intent/REPLICA.N      what that round pushes, and which bases it replaces
+ *     base/KEY/REPLICA.N    the hub's value and revision of a link key as of that round
+ *     lost/REPLICA.N        what has lost in that round, until the hub has it
+ */
+import { FLEET_PREFIX, read } from '../kv.ts';
+import type { Kv, KvEntry, KvWrite } from '../kv.ts';
+import { fleetLimits } from '../limits.ts';
+import { linkKey, losses } from '../protocol/messages.ts';
+import type { Loss } from '../protocol/messages.ts';
+import { siteRecord } from '../protocol/record.ts';
+import type { Round } from '../protocol/record.ts';
+import { bytes, count, listOf, orNull, pack, struct, text, unpack } from '../protocol/shapes.ts';
+import type { TypeOf } from '../protocol/shapes.ts';
+
+const MARKS = `${FLEET_PREFIX}done/`;
+const INTENTS = `${FLEET_PREFIX}intent/`;
+const LOSSES = `${FLEET_PREFIX}lost/`;
+export const BASES = `${FLEET_PREFIX}base/`;
+
+const storeKeys = listOf(text(2 * fleetLimits.key_bytes), Infinity);
+const intent = struct({
+  record: siteRecord,
+  push: listOf(struct({ key: linkKey, value: orNull(bytes), replaces: storeKeys }), fleetLimits.round_keys),
+  /** The keys of the losses that the round carries. */
+  reports: storeKeys,
+});
+export type Intent = TypeOf<typeof intent>;
+
+const base = struct({ revision: count, value: bytes });
+
+export interface Base extends TypeOf<typeof base> {
+  readonly storeKey: string;
+  readonly key: string;
+  readonly round: Round;
+}
+
+const nameOf = ({ by, number }: Round): string => `${by}.${number}`;
+
+function roundOf(storeKey: string): Round {
+  const name = storeKey.slice(storeKey.lastIndexOf('/') + 1);
+  const dot = name.lastIndexOf('.');
+  return { by: name.slice(0, dot), number: Number(name.slice(dot + 1)) };
+}
+
+export const parseBaseKey = (storeKey: string): Pick<Base, 'key' | 'round'> => ({
+  key: storeKey.slice(BASES.length, storeKey.lastIndexOf('/')),
+  round: roundOf(storeKey),
+});
+
+const baseOf = ({ key, value }: KvEntry): Base => ({
+  storeKey: key,
+  ...parseBaseKey(key),
+  ...unpack(base, value, key),
+});
+
+export const deletion = (key: string): KvWrite => ({ key, value: null });
+export const intentKey = (round: Round): string => INTENTS + nameOf(round);
+export const putIntent = (round: Round, value: Intent): KvWrite => ({
+  key: intentKey(round),
+  value: pack(value),
+});
+export const putMark = ({ by, number }: Round): KvWrite => ({
+  key: MARKS + by,
+  value: Buffer.from(String(number)),
+});
+export const putLosses = (round: Round, lost: readonly Loss[]): KvWrite => ({
+  key: LOSSES + nameOf(round),
+  value: pack(lost),
+});
+export const putBase = (key: string, round: Round, revision: number, value: Uint8Array): KvWrite => ({
+  key: `${BASES}${key}/${nameOf(round)}`,
+  value: pack({ revision, value }),
+});
+
+export class Ledger {
+  readonly #kv: Kv;
+
+  constructor(kv: Kv) {
+    this.#kv = kv;
+  }
+
+  async marks(): Promise<Round[]> {
+    const { entries } = await this.#kv.list(MARKS, 'values');
+    return entries.map(({ key, value }) => ({
+      by: key.slice(MARKS.length),
+      number: Number(Buffer.from(value).toString()),
+    }));
+  }
+
+  /** The rounds that have an intent. */
+  async intended(): Promise<Round[]> {
+    return (await this.#kv.list(INTENTS, 'keys')).entries.map(({ key }) => roundOf(key));
+  }
+
+  async intent(round: Round): Promise<Intent | null> {
+    const entry = await read(this.#kv, intentKey(round));
+    return entry && unpack(intent, entry.value, entry.key);
+  }
+
+  /** Usually one or none. There are more if the disk of a carrier returns after a takeover. */
+  async basesOf(key: string): Promise<Base[]> {
+    const { entries } = await this.#kv.list(`${BASES}${key}/`, 'values');
+    return entries.map(baseOf).filter((one) => one.key === key);
+  }
+
+  /** All bases, without their values. */
+  async bases(): Promise<Omit<Base, 'value'>[]> {
+    return (await this.#kv.list(BASES, 'values')).entries.map((entry) => {
+      const { value: _, ...rest } = baseOf(entry);
+      return rest;
+    });
+  }
+
+  /** The losses of one round that the hub does not have yet. */
+  async unreported(): Promise<{ key: string; losses: readonly Loss[] } | null> {
+    const [entry] = (await this.#kv.list(LOSSES, 'values')).entries;
+    return entry === undefined ? null : { key: entry.key, losses: unpack(losses, entry.value, entry.key) };
+  }
+}

@@ -1,0 +1,237 @@
+/** Opens the rounds of one site: checks and renames what it pushes, and reads what it pulls, in one transaction. */
+import type { Clock } from '../../host/host.ts';
+import { decode, encode } from '../../merge/codec/codec.ts';
+import type { Kv, KvEntry, KvWrite } from '../kv.ts';
+import { fleetLimits } from '../limits.ts';
+import { sharedToSite, toHub, toSite } from '../objects/names.ts';
+import { isShared } from '../objects/scope.ts';
+import type { Labels } from '../objects/selector.ts';
+import { REASON_MAX } from '../protocol/messages.ts';
+import type { Message, Refusal, Version } from '../protocol/messages.ts';
+import { pack } from '../protocol/shapes.ts';
+import { admit, problemOfPath } from './admission.ts';
+import { hintOf, selectorOf } from './catalog.ts';
+import type { Catalog, Located } from './catalog.ts';
+import { linkKeyOf, lossesPrefix, recordKey } from './hub-keys.ts';
+import type { StoredRecord } from './hub-keys.ts';
+
+/** A site as its EdgeSite describes it. */
+export interface SiteInfo {
+  readonly name: string;
+  readonly labels: Labels;
+  readonly limits: { readonly objects: number; readonly bytes: number; readonly roundsPerMinute: number };
+}
+
+/** A change that a site has made at the hub, for the audit log. */
+export interface Pushed {
+  readonly hubKey: string;
+  readonly verb: 'create' | 'update' | 'delete';
+  readonly revision: number;
+}
+
+export interface RoundsParts {
+  readonly kv: Kv;
+  readonly clock: Clock;
+  readonly catalog: Catalog;
+  readonly site: SiteInfo;
+  /** The revision of the key that gives this connection the link. */
+  readonly linkRevision: number;
+  readonly onPushed: (pushed: Pushed) => void;
+}
+
+type Answer = Message<'opened'> | Message<'declined'>;
+type Checked = KvWrite & { readonly pushed: Version };
+type Usage = Pick<StoredRecord, 'objects' | 'bytes'>;
+
+const MINUTE_MS = 60_000;
+
+const declined = (why: Partial<Message<'declined'>>): Answer => ({
+  type: 'declined',
+  hints: [],
+  refused: [],
+  waitMs: 0,
+  ...why,
+});
+const refusal = (key: string, reason: string): Refusal => ({ key, reason: reason.slice(0, REASON_MAX) });
+
+export class Rounds {
+  stored: StoredRecord;
+  readonly #parts: RoundsParts;
+  #recordRevision: number;
+  /** When the rounds so far would have been made at the permitted rate. */
+  #paidUntilMs = -Infinity;
+  #countedAtMs = -Infinity;
+
+  constructor(parts: RoundsParts, stored: StoredRecord, recordRevision: number) {
+    this.#parts = parts;
+    this.stored = stored;
+    this.#recordRevision = recordRevision;
+  }
+
+  /** @throws if the connection must end */
+  async open(request: Message<'round'>): Promise<Answer> {
+    const { kv, clock, catalog, site, linkRevision } = this.#parts;
+    const { push, pull, record, losses } = request;
+    const keys = [...push.map(({ key }) => key), ...pull];
+    if (keys.length > fleetLimits.round_keys || new Set(keys).size < keys.length)
+      throw new Error(`a round has at most ${fleetLimits.round_keys} keys, each once`);
+    if (request.recordRevision !== this.#recordRevision) throw new Error('the site record has changed');
+    const waitMs = await this.#pace(push.some(({ value }) => value !== null));
+    if (waitMs > 0) return declined({ waitMs });
+
+    const results = push.map((pushed) => this.#check(pushed));
+    const checked = results.filter((result) => 'pushed' in result);
+    if (checked.length < push.length)
+      return declined({ refused: results.filter((result) => 'reason' in result) });
+    const before =
+      checked.length === 0 ? [] : (await kv.txn({ reads: checked.map(({ key }) => key) })).entries;
+    const stale = checked.flatMap(({ pushed }, i) =>
+      (before[i]?.modRevision ?? 0) === pushed.revision ? [] : [hintOf(pushed.key, before[i]!)],
+    );
+    if (stale.length > 0) return declined({ hints: stale });
+    const usage = await this.#usageAfter(checked, before);
+    if ('reason' in usage) return declined({ refused: [usage] });
+
+    const stored = {
+      record,
+      ...usage,
+      lossRounds: this.stored.lossRounds + Math.sign(losses.length),
+      losses: this.stored.losses + losses.length,
+    };
+    const writes: KvWrite[] = [{ key: recordKey(site.name), value: pack(stored) }];
+    if (losses.length > 0) {
+      const value = pack({ atMs: Math.floor(clock.wallMs()), losses });
+      if (value.length > fleetLimits.round_bytes) throw new Error('the losses of a round are too large');
+      writes.push({ key: lossesPrefix(site.name) + (stored.lossRounds % fleetLimits.loss_rounds), value });
+    }
+    const located = pull.map((key) => catalog.locate(site.name, key));
+    const { succeeded, revision, entries } = await kv.txn({
+      unchanged: [
+        [linkKeyOf(site.name), linkRevision],
+        [recordKey(site.name), this.#recordRevision],
+        ...checked.map(({ key, pushed }) => [key, pushed.revision] as const),
+      ],
+      writes: [...writes, ...checked],
+      reads: [linkKeyOf(site.name), recordKey(site.name), ...located.flatMap((one) => one?.hubKey ?? [])],
+    });
+    const [link, current, ...read] = entries;
+    if (!succeeded) {
+      if (link?.modRevision !== linkRevision || (current?.modRevision ?? 0) !== this.#recordRevision)
+        throw new Error('this connection has lost the link');
+      // The next attempt finds out which key it was.
+      return declined({});
+    }
+    [this.stored, this.#recordRevision] = [stored, revision];
+    for (const [i, { key: hubKey, value }] of checked.entries())
+      this.#parts.onPushed({
+        hubKey,
+        verb: value === null ? 'delete' : before[i] ? 'update' : 'create',
+        revision,
+      });
+    return { type: 'opened', revision, ...this.#answerPulls(pull, located, read) };
+  }
+
+  /**
+   * Above its rate a site's pushes wait, while pulls and deletions go on. At four times the rate, all do.
+   * @returns how long pushes must wait
+   */
+  async #pace(isPush: boolean): Promise<number> {
+    const { clock, site } = this.#parts;
+    const costMs = MINUTE_MS / site.limits.roundsPerMinute;
+    const owedMs = Math.max(0, this.#paidUntilMs - clock.monotonicMs());
+    if (owedMs < MINUTE_MS) {
+      this.#paidUntilMs = clock.monotonicMs() + owedMs + costMs;
+      return 0;
+    }
+    await new Promise<void>((resolve) => clock.after(costMs / 4, resolve));
+    return isPush ? Math.ceil(Math.max(costMs, 1_000)) : 0;
+  }
+
+  #check(pushed: Version): Checked | Refusal {
+    const { catalog, site } = this.#parts;
+    const located = isShared(pushed.key) ? null : catalog.locate(site.name, pushed.key);
+    if (located === null) return refusal(pushed.key, 'objects of this kind or name do not go to the hub');
+    const { hubKey: key, resource, path } = located;
+    if (pushed.value === null) return { key, value: null, pushed };
+    const object = problemOfPath(site.name, resource, path) ?? admit(resource, path, pushed.value);
+    if (typeof object === 'string') return refusal(pushed.key, object);
+    const value = encode(toHub(site.name, path, object));
+    if (value.length > fleetLimits.object_bytes + fleetLimits.key_bytes)
+      return refusal(pushed.key, 'it is too large');
+    return { key, value, pushed };
+  }
+
+  async #usageAfter(
+    checked: readonly Checked[],
+    before: readonly (KvEntry | null)[],
+  ): Promise<Usage | Refusal> {
+    const { kv, clock, catalog, site } = this.#parts;
+    let { objects, bytes } = this.stored;
+    for (const [i, { value, pushed }] of checked.entries()) {
+      const [more, larger] = [
+        Number(value !== null) - Number(before[i] !== null),
+        (value?.length ?? 0) - (before[i]?.value.length ?? 0),
+      ];
+      [objects, bytes] = [Math.max(0, objects + more), Math.max(0, bytes + larger)];
+      const exceeds =
+        more > 0 && objects > site.limits.objects
+          ? 'objects'
+          : larger > 0 && bytes > site.limits.bytes
+            ? 'bytes'
+            : null;
+      if (exceeds === null) continue;
+      if (clock.monotonicMs() - this.#countedAtMs < MINUTE_MS)
+        return refusal(
+          pushed.key,
+          `the site has reached its limit of ${site.limits[exceeds]} ${exceeds} at the hub`,
+        );
+      this.#countedAtMs = clock.monotonicMs();
+      const sizes: number[] = [];
+      for (const prefix of catalog.prefixesOf(site.name))
+        for (const entry of (await kv.list(prefix, 'values')).entries) sizes.push(entry.value.length);
+      this.stored = {
+        ...this.stored,
+        objects: sizes.length,
+        bytes: sizes.reduce((sum, size) => sum + size, 0),
+      };
+      return this.#usageAfter(checked, before);
+    }
+    return { objects, bytes };
+  }
+
+  /** @param entries of the keys that were located */
+  #answerPulls(
+    keys: readonly string[],
+    located: readonly (Located | null)[],
+    entries: (KvEntry | null)[],
+  ): Pick<Message<'opened'>, 'pulled' | 'unreadable'> {
+    const [pulled, unreadable]: [Version[], Refusal[]] = [[], []];
+    let bytes = 0;
+    for (const [i, key] of keys.entries()) {
+      const at = located[i]!;
+      const result =
+        at === null
+          ? refusal(key, 'objects of this kind or name do not cross')
+          : this.#versionOf(key, at, entries.shift()!);
+      if ('reason' in result) unreadable.push(result);
+      else if (bytes <= fleetLimits.round_bytes) {
+        pulled.push(result);
+        bytes += result.value?.length ?? 0;
+      }
+    }
+    return { pulled, unreadable };
+  }
+
+  #versionOf(key: string, { resource, path }: Located, entry: KvEntry | null): Version | Refusal {
+    const absent = { key, revision: 0, value: null };
+    if (entry === null) return absent;
+    const object = entry.lease === 0n ? decode(entry.value) : null;
+    if (object === null) return refusal(key, 'at the hub it is encrypted, or not a Kubernetes object');
+    if (!isShared(key)) return { key, revision: entry.modRevision, value: encode(toSite(path, object)) };
+    const selects = selectorOf(resource, object);
+    if (selects === null)
+      return refusal(key, 'at the hub its annotation edgestore.dev/sites is not a label selector');
+    if (!selects(this.#parts.site.labels)) return absent;
+    return { key, revision: entry.modRevision, value: encode(sharedToSite(path, object)) };
+  }
+}

@@ -1,0 +1,194 @@
+/** The gateway's end of one connection of a site. */
+import type { Clock } from '../../host/host.ts';
+import type { Kv } from '../kv.ts';
+import { fleetLimits } from '../limits.ts';
+import {
+  decodeSiteMessage,
+  digestOf,
+  encodeMessage,
+  LINK_IS_HELD,
+  PROTOCOL_VERSION,
+} from '../protocol/messages.ts';
+import type { Channel, Hint, HubMessage, Message, SiteMessage } from '../protocol/messages.ts';
+import { hintOf } from './catalog.ts';
+import type { Catalog } from './catalog.ts';
+import { decodeStoredRecord, linkKeyOf, recordKey, takeoverKey } from './hub-keys.ts';
+import { Rounds } from './rounds.ts';
+import type { Pushed, SiteInfo } from './rounds.ts';
+
+export interface SessionParts {
+  readonly kv: Kv;
+  readonly clock: Clock;
+  readonly catalog: Catalog;
+  /** The gateway's lease at the hub. */
+  readonly lease: bigint;
+  /** This session has got the link, and takes the place of any other of its site. */
+  readonly onLinked: (session: Session) => void;
+  /** Something that `kubectl get edgesites` shows has changed; also called at the end. */
+  readonly onChange: (session: Session) => void;
+  readonly onPushed: (session: Session, pushed: Pushed) => void;
+}
+
+/** A carrier waits for each answer, and sends a status in between. */
+const QUEUED_MAX = 16;
+
+export class Session {
+  readonly site: SiteInfo;
+  /** '' until it has the link. */
+  replica = '';
+  status: Omit<Message<'status'>, 'type'> = { pending: 0, refusedCount: 0, refused: [] };
+  /** The replica whose last round this one lacks; '' if there is none. */
+  waitsFor = '';
+  /** null while it is open. */
+  endedBecause: string | null = null;
+  readonly #parts: SessionParts;
+  readonly #channel: Channel;
+  #rounds: Rounds | null = null;
+  #linkRevision = 0;
+  /** Hints that are not sent yet; null before the digest. */
+  #hints: Map<string, Hint> | null = null;
+  /** While the hub is listed, hints wait: the list is older than they are. */
+  #isListing = false;
+  #work: Promise<void> = Promise.resolve();
+  #queued = 0;
+
+  constructor(parts: SessionParts, site: SiteInfo, channel: Channel) {
+    this.#parts = parts;
+    this.site = site;
+    this.#channel = channel;
+    const timer = parts.clock.after(fleetLimits.answer_ms, () => {
+      if (this.#hints === null) this.close('the site has not begun in time');
+    });
+    channel.listen(
+      (message) => this.#receive(message),
+      (reason) => {
+        timer.cancel();
+        this.#end(reason);
+      },
+    );
+  }
+
+  /** How many changes have lost in this site's merges. */
+  get losses(): number {
+    return this.#rounds?.stored.losses ?? 0;
+  }
+
+  close(reason: string): void {
+    this.#end(reason);
+    this.#channel.close(reason);
+  }
+
+  tell(hint: Hint): void {
+    const hints = this.#hints;
+    if (hints === null) return;
+    if (hints.size === 0 && !this.#isListing) this.#parts.clock.soon(() => this.#sendHints());
+    hints.set(hint.key, hint);
+  }
+
+  #sendHints(): void {
+    if (this.#hints === null || this.#hints.size === 0 || this.#isListing) return;
+    this.#send({ type: 'news', hints: [...this.#hints.values()], isList: false });
+    this.#hints.clear();
+  }
+
+  #send(message: HubMessage): void {
+    if (this.endedBecause === null) this.#channel.send(encodeMessage(message));
+  }
+
+  #receive(bytes: Uint8Array): void {
+    if (++this.#queued > QUEUED_MAX) return this.close('the site does not wait for answers');
+    this.#work = this.#work
+      .then(() => this.#handle(decodeSiteMessage(bytes)))
+      .catch((error: unknown) => this.close((error as Error).message))
+      .finally(() => this.#queued--);
+  }
+
+  async #handle(message: SiteMessage): Promise<void> {
+    if (message.type === 'waiting') this.waitsFor = message.for;
+    if (this.endedBecause !== null) return;
+    if ((message.type === 'hello') !== (this.#rounds === null))
+      throw new Error('hello must come first, and once');
+    if (message.type === 'hello') return this.#greet(message);
+    if (message.type === 'digest') return this.#compare(message.digest);
+    if (message.type === 'status') this.status = message;
+    if (message.type === 'round') {
+      const answer = await this.#rounds!.open(message);
+      this.#send(answer);
+      if (answer.type !== 'opened' || message.losses.length === 0) return;
+    }
+    this.#parts.onChange(this);
+  }
+
+  /** The link is one key. Its holder may take it again: after a power cut, the old connection seems alive. */
+  async #greet({ version, replica }: Message<'hello'>): Promise<void> {
+    const { kv, clock, catalog, lease } = this.#parts;
+    const { name } = this.site;
+    if (version !== PROTOCOL_VERSION)
+      throw new Error(`the hub speaks version ${PROTOCOL_VERSION} of the link, not ${version}`);
+    const [held] = (await kv.txn({ reads: [linkKeyOf(name)] })).entries;
+    if (held != null && Buffer.from(held.value).toString() !== replica) throw new Error(LINK_IS_HELD);
+    const { succeeded, revision, entries } = await kv.txn({
+      unchanged: [[linkKeyOf(name), held?.modRevision ?? 0]],
+      writes: [{ key: linkKeyOf(name), value: Buffer.from(replica), lease }],
+      reads: [recordKey(name), takeoverKey(name)],
+    });
+    if (!succeeded) throw new Error(LINK_IS_HELD);
+    this.#linkRevision = revision;
+    if (this.endedBecause !== null) return;
+    const [record, takeover] = entries;
+    const [stored, recordRevision] = [decodeStoredRecord(record?.value), record?.modRevision ?? 0];
+    const onPushed = (pushed: Pushed): void => this.#parts.onPushed(this, pushed);
+    this.#rounds = new Rounds(
+      { kv, clock, catalog, site: this.site, linkRevision: revision, onPushed },
+      stored,
+      recordRevision,
+    );
+    this.replica = replica;
+    this.#parts.onLinked(this);
+    const names = (isOwn: boolean): string[] =>
+      catalog.resources.flatMap((one) => (one.isOwn === isOwn ? [one.name] : []));
+    this.#send({
+      type: 'welcome',
+      record: stored.record,
+      recordRevision,
+      own: names(true),
+      shared: names(false),
+      mayTakeOver: takeover != null && Buffer.from(takeover.value).toString() === String(recordRevision),
+    });
+  }
+
+  async #compare(digest: string): Promise<void> {
+    const { kv, catalog } = this.#parts;
+    if (this.#hints !== null) throw new Error('a connection has one digest');
+    this.#hints = new Map();
+    this.#isListing = true;
+    const hints = catalog.sharedWith(this.site.labels);
+    for (const prefix of catalog.prefixesOf(this.site.name))
+      for (const entry of (await kv.list(prefix, 'keys')).entries) {
+        const owner = catalog.ownerOf(entry.key);
+        if (owner?.site === this.site.name) hints.push(hintOf(owner.key, entry));
+      }
+    const isList = digestOf(hints) !== digest;
+    this.#send({ type: 'news', hints: isList ? hints : [], isList });
+    this.#isListing = false;
+    this.#sendHints();
+    this.#parts.onChange(this);
+  }
+
+  #end(reason: string): void {
+    if (this.endedBecause !== null) return;
+    this.endedBecause = reason;
+    // After a round that is under way. If the hub cannot be reached, the gateway's lease frees the link.
+    this.#work = this.#work
+      .then(async () => {
+        this.#parts.onChange(this);
+        const key = linkKeyOf(this.site.name);
+        if (this.#linkRevision > 0)
+          await this.#parts.kv.txn({
+            unchanged: [[key, this.#linkRevision]],
+            writes: [{ key, value: null }],
+          });
+      })
+      .catch(() => {});
+  }
+}

@@ -1,0 +1,40 @@
+/** The limits and times of a fleet. docs/limits.md lists those that users can meet. */
+export const fleetLimits = {
+  /** Keys in a round. Closing it takes three operations for each, and a transaction may have 128. */
+  round_keys: 32,
+  txn_ops: 128,
+  /** A round takes no further object above this size. */
+  round_bytes: 524_288,
+  /** The largest object that crosses: with the site record it must fit into one request to etcd. */
+  object_bytes: 1_200_000,
+  /** The largest message. A list of 100,000 keys fits. */
+  message_bytes: 16_777_216,
+  key_bytes: 1_024,
+  /** Replicas that have ever carried the link of one site, and restores of the hub that are remembered. */
+  record_replicas: 1_000,
+  record_restores: 100,
+
+  /** Changes of status alone wait for the first time, and twice as long for each that follows soon. */
+  status_first_ms: 500,
+  status_max_ms: 60_000,
+  /** An object that was refused is offered again when it changes, or after this time. */
+  refused_retry_ms: 600_000,
+  /** Refused objects that a site names. It counts all. */
+  refused_named: 20,
+  /** How long a replica waits for the one that has carried the link before it. */
+  takeover_ms: 3_600_000,
+  /** Waits between attempts to connect, and how long the hub may take to answer. */
+  connect_first_ms: 500,
+  connect_max_ms: 60_000,
+  answer_ms: 120_000,
+
+  /** The hub keeps the losses of this many rounds of each site, and lost values up to these sizes. */
+  loss_rounds: 100,
+  lost_value_bytes: 65_536,
+  lost_round_bytes: 196_608,
+
+  /** What a site may have at the hub, unless its EdgeSite says otherwise. */
+  site_objects: 20_000,
+  site_bytes: 134_217_728,
+  site_rounds_a_minute: 300,
+} as const;

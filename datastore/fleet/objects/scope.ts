@@ -1,0 +1,110 @@
+/**
+ * Which objects cross between a site and the hub. A path is a key without `/registry/`, in the names of the
+ * site: `pods/shop/web-0`. A link key is a path behind `own/` or `shared/`.
+ */
+
+/** A kind of object, as it is stored. */
+export interface Resource {
+  /** For example `pods`, `services/specs`, `example.com/widgets`. */
+  readonly name: string;
+  readonly kind: string;
+  readonly apiVersions: readonly string[];
+  readonly isNamespaced: boolean;
+  /** Whether a site's objects show at the hub. The others only go down, if they are shared. */
+  readonly isOwn: boolean;
+}
+
+export interface ObjectPath {
+  readonly resource: string;
+  /** '' for objects without one. */
+  readonly namespace: string;
+  readonly name: string;
+}
+
+const builtin =
+  (isNamespaced: boolean, isOwn: boolean) =>
+  ([name, kind, ...apiVersions]: readonly [string, string, ...string[]]): Resource => ({
+    name,
+    kind,
+    apiVersions,
+    isNamespaced,
+    isOwn,
+  });
+
+export const NAMESPACES = 'namespaces';
+export const NODES = 'minions';
+export const DEFINITIONS = 'apiextensions.k8s.io/customresourcedefinitions';
+const RBAC = 'rbac.authorization.k8s.io/v1';
+
+export const builtinResources: readonly Resource[] = [
+  ...(
+    [
+      [NAMESPACES, 'Namespace', 'v1'],
+      [NODES, 'Node', 'v1'],
+    ] as const
+  ).map(builtin(false, true)),
+  ...(
+    [
+      ['configmaps', 'ConfigMap', 'v1'],
+      ['controllerrevisions', 'ControllerRevision', 'apps/v1'],
+      ['controllers', 'ReplicationController', 'v1'],
+      ['cronjobs', 'CronJob', 'batch/v1'],
+      ['daemonsets', 'DaemonSet', 'apps/v1'],
+      ['deployments', 'Deployment', 'apps/v1'],
+      ['horizontalpodautoscalers', 'HorizontalPodAutoscaler', 'autoscaling/v1', 'autoscaling/v2'],
+      ['ingress', 'Ingress', 'networking.k8s.io/v1'],
+      ['jobs', 'Job', 'batch/v1'],
+      ['networkpolicies', 'NetworkPolicy', 'networking.k8s.io/v1'],
+      ['persistentvolumeclaims', 'PersistentVolumeClaim', 'v1'],
+      ['poddisruptionbudgets', 'PodDisruptionBudget', 'policy/v1'],
+      ['pods', 'Pod', 'v1'],
+      ['replicasets', 'ReplicaSet', 'apps/v1'],
+      ['secrets', 'Secret', 'v1'],
+      ['serviceaccounts', 'ServiceAccount', 'v1'],
+      ['services/specs', 'Service', 'v1'],
+      ['statefulsets', 'StatefulSet', 'apps/v1'],
+    ] as const
+  ).map(builtin(true, true)),
+  ...(
+    [
+      ['roles', 'Role', RBAC],
+      ['rolebindings', 'RoleBinding', RBAC],
+    ] as const
+  ).map(builtin(true, false)),
+  ...(
+    [
+      [DEFINITIONS, 'CustomResourceDefinition', 'apiextensions.k8s.io/v1', 'apiextensions.k8s.io/v1beta1'],
+      ['clusterroles', 'ClusterRole', RBAC],
+      ['clusterrolebindings', 'ClusterRoleBinding', RBAC],
+      ['priorityclasses', 'PriorityClass', 'scheduling.k8s.io/v1'],
+      ['storageclasses', 'StorageClass', 'storage.k8s.io/v1'],
+    ] as const
+  ).map(builtin(false, false)),
+];
+
+/** @returns null if it is not the path of an object */
+export function parsePath(path: string): ObjectPath | null {
+  const parts = path.split('/');
+  // Custom resources are stored under their group.
+  const length = parts[0]!.includes('.') || parts[0] === 'services' ? 2 : 1;
+  const rest = parts.slice(length);
+  if (rest.length < 1 || rest.length > 2 || parts.includes('')) return null;
+  const resource = parts.slice(0, length).join('/');
+  return { resource, namespace: rest.length === 2 ? rest[0]! : '', name: rest.at(-1)! };
+}
+
+export const pathOf = ({ resource, namespace, name }: ObjectPath): string =>
+  namespace === '' ? `${resource}/${name}` : `${resource}/${namespace}/${name}`;
+
+/** What each cluster makes for itself. */
+export function isLocal({ resource, namespace, name }: ObjectPath): boolean {
+  if ((resource === NAMESPACES ? name : namespace).startsWith('kube-')) return true;
+  if (resource === 'configmaps') return name === 'kube-root-ca.crt';
+  return resource === 'services/specs' && namespace === 'default' && name === 'kubernetes';
+}
+
+export const OWN = 'own/';
+export const SHARED = 'shared/';
+
+export const isShared = (linkKey: string): boolean => linkKey.startsWith(SHARED);
+export const pathOfLinkKey = (linkKey: string): string => linkKey.slice(linkKey.indexOf('/') + 1);

@@ -1,0 +1,192 @@
+/**
+ * Merges the site's and the hub's version of one object against the last one that both had. In a conflict the
+ * hub wins in metadata and spec, and the site in status.
+ */
+import type { LogId, Stamp } from '../../base/stamp.ts';
+import { decode, encode } from '../../merge/codec/codec.ts';
+import type { DecodedObject } from '../../merge/codec/codec.ts';
+import type { EncodedHead } from '../../merge/heads.ts';
+import { defaultMergerOptions, Merger } from '../../merge/merger.ts';
+import { defaultPolicy } from '../../merge/policy/default-policy.ts';
+import type { KindPolicy, Policy } from '../../merge/policy/types.ts';
+import {
+  EMPTY,
+  equal,
+  fields,
+  itemsAt,
+  list,
+  nodeAt,
+  number,
+  replaceAt,
+  string,
+  textAt,
+} from '../../merge/tree.ts';
+import type { FieldsNode, TreeNode } from '../../merge/tree.ts';
+
+export interface Merged {
+  readonly object: DecodedObject;
+  /** The paths at which each end has lost a change; '' for all of the spec. */
+  readonly lostAtSite: readonly string[];
+  readonly lostAtHub: readonly string[];
+}
+
+type Node = TreeNode | undefined;
+type Versions<T> = readonly [base: T, site: T, hub: T];
+
+const each = <T, U>([base, site, hub]: Versions<T>, map: (one: T) => U): Versions<U> => [
+  map(base),
+  map(site),
+  map(hub),
+];
+
+export const same = (a: Node, b: Node): boolean =>
+  a === undefined || b === undefined ? a === b : equal(a, b);
+
+/** Between replicas some rules choose by value, so that a site's 7 replicas would beat the hub's 2. */
+function withoutPreferences({ prefer: _, fields: rules, ...row }: KindPolicy): KindPolicy {
+  if (rules === undefined) return row;
+  const byValue: readonly unknown[] = ['largest', 'smallest', 'true'];
+  const entries = Object.entries(rules).map(([path, rule]) => [path, byValue.includes(rule) ? 'leaf' : rule]);
+  return { ...row, fields: Object.fromEntries(entries) as NonNullable<KindPolicy['fields']> };
+}
+
+const policy: Policy = { ...defaultPolicy, kinds: defaultPolicy.kinds.map(withoutPreferences) };
+let merger: Merger | undefined;
+
+/** What the site has assigned, and Kubernetes lets nobody change afterwards. */
+const ASSIGNED = new Map([
+  ['Pod', ['nodeName']],
+  ['PersistentVolumeClaim', ['volumeName', 'storageClassName']],
+  ['Service', ['clusterIP', 'clusterIPs']],
+]);
+
+/** One value. @param onConflict is called if both have changed it */
+function pick([base, site, hub]: Versions<Node>, onConflict: () => void): Node {
+  if (same(hub, base) || same(hub, site)) return site;
+  if (!same(site, base)) onConflict();
+  return hub;
+}
+
+function mergeEntries(
+  versions: Versions<Node>,
+  mergeEntry: (name: string, entries: Versions<Node>) => Node,
+): FieldsNode {
+  const names = new Set(
+    versions.flatMap((node) => (node?.kind === 'fields' ? [...node.entries.keys()] : [])),
+  );
+  return fields(
+    [...names].flatMap((name) => {
+      const merged = mergeEntry(
+        name,
+        each(versions, (node) => nodeAt(node, name)),
+      );
+      return merged === undefined ? [] : [[name, merged] as const];
+    }),
+  );
+}
+
+/** A list whose elements are known by a name. The later version of an element wins, and that is no loss. */
+function mergeElements(versions: Versions<Node>, nameOf: (element: TreeNode) => string): Node {
+  const byName = each(versions, (node) => fields(itemsAt(node).map((item) => [nameOf(item), item])));
+  const { entries } = mergeEntries(byName, (_, elements) => pick(elements, () => {}));
+  return entries.size === 0 ? undefined : list([...entries.values()]);
+}
+
+function mergeMetadata(versions: Versions<Node>, lost: string[]): FieldsNode {
+  return mergeEntries(versions, (name, values) => {
+    let isConflict = false;
+    const picked = pick(values, () => (isConflict = true));
+    if (!isConflict) return picked;
+    if (name === 'finalizers') return mergeElements(values, (finalizer) => textAt(finalizer));
+    if (name === 'managedFields')
+      return mergeElements(values, (entry) =>
+        ['manager', 'operation', 'subresource'].map((field) => textAt(entry, field)).join(),
+      );
+    const isMap = values.every((value) => value === undefined || value.kind === 'fields');
+    if ((name === 'labels' || name === 'annotations') && isMap) {
+      const map = mergeEntries(values, (key, entries) =>
+        pick(entries, () => lost.push(`metadata/${name}/${key}`)),
+      );
+      return map.entries.size === 0 ? undefined : map;
+    }
+    if (name === 'labels' || name === 'annotations' || name === 'ownerReferences')
+      lost.push(`metadata/${name}`);
+    return picked;
+  });
+}
+
+/** Everything but metadata and status: `spec`, or the `data` of a ConfigMap. */
+export const bodyOf = ({ tree }: DecodedObject): FieldsNode =>
+  fields([...tree.entries].filter(([name]) => name !== 'metadata' && name !== 'status'));
+
+/** Lets the merge of replicas do it, with the three versions as invented writes, of which the hub's is last. */
+function mergeBodies(site: DecodedObject, bodies: Versions<FieldsNode>, lost: string[]): FieldsNode {
+  merger ??= new Merger({ ...defaultMergerOptions, policy });
+  const metadata = fields([
+    ['name', string(textAt(site.tree, 'metadata', 'name'))],
+    ['uid', string(site.uid)],
+  ]);
+  const heads: EncodedHead[] = [];
+  for (const [i, body] of bodies.entries()) {
+    const stamp: Stamp = { log: i + 1, lamport: i + 1 };
+    const context = new Map<LogId, number>([
+      [1, 1],
+      [stamp.log, stamp.lamport],
+    ]);
+    const value = encode({ ...site, tree: replaceAt(body, ['metadata'], metadata) });
+    const mergeMetadata = merger.metadataForWrite(heads[0] ?? null, value, () => false);
+    heads.push({ stamp, context: () => context, value, mergeMetadata });
+  }
+  const siblings = heads.slice(1);
+  const result = merger.resolve(
+    siblings.map((head) => merger!.decode(head)),
+    siblings.map(({ value }) => value),
+  );
+  // Where one end has removed what the other has changed, the removal wins, whichever end made it.
+  lost.push(...new Set(result.decisions.map(({ path }) => path)));
+  const object = result.object ?? decode(result.value!);
+  return object === null ? bodies[2] : bodyOf(object);
+}
+
+function withAssigned(site: DecodedObject, body: FieldsNode): FieldsNode {
+  if (site.group !== '' || textAt(body, 'spec', 'type') === 'ExternalName') return body;
+  return (ASSIGNED.get(site.kind) ?? []).reduce((tree, name) => {
+    const node = nodeAt(site.tree, 'spec', name);
+    return node === undefined || same(node, string('')) ? tree : replaceAt(tree, ['spec', name], node);
+  }, body);
+}
+
+function generationOf({ tree }: DecodedObject): number {
+  const node = nodeAt(tree, 'metadata', 'generation');
+  return node?.kind === 'number' ? Number(node.text) : 0;
+}
+
+/** @param base null if there is none: then nothing counts as removed */
+export function mergeThreeWay(base: DecodedObject | null, site: DecodedObject, hub: DecodedObject): Merged {
+  if (site.apiVersion !== hub.apiVersion) {
+    if (base !== null && equal(base.tree, hub.tree)) return { object: site, lostAtSite: [], lostAtHub: [] };
+    const isUnchanged = base !== null && equal(base.tree, site.tree);
+    return { object: hub, lostAtSite: isUnchanged ? [] : [''], lostAtHub: [] };
+  }
+  const [lostAtSite, lostAtHub]: [string[], string[]] = [[], []];
+  const objects = [base?.apiVersion === hub.apiVersion ? base : { ...hub, tree: EMPTY }, site, hub] as const;
+  const [baseStatus, siteStatus, hubStatus] = each(objects, ({ tree }) => nodeAt(tree, 'status'));
+  const status = pick([baseStatus, hubStatus, siteStatus], () => lostAtHub.push('status'));
+
+  // Otherwise a label from the hub would undo the binding of a pod or claim.
+  const bodies = each(objects, (object) => withAssigned(site, bodyOf(object)));
+  let isConflict = false;
+  let body = pick(bodies, () => (isConflict = true)) as FieldsNode;
+  if (isConflict) body = mergeBodies(site, bodies, lostAtSite);
+
+  let metadata = mergeMetadata(
+    each(objects, ({ tree }) => nodeAt(tree, 'metadata')),
+    lostAtSite,
+  );
+  // Controllers look at a spec again only if its generation has risen.
+  const generation = Math.max(generationOf(hub), generationOf(site) + (equal(body, bodyOf(site)) ? 0 : 1));
+  if (generationOf(site) + generationOf(hub) > 0)
+    metadata = replaceAt(metadata, ['generation'], number(String(generation)));
+  const tree = replaceAt(replaceAt(body, ['metadata'], metadata), ['status'], status);
+  return { object: { ...site, tree }, lostAtSite, lostAtHub };
+}

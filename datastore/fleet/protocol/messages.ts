@@ -1,0 +1,115 @@
+/** What a carrier and a gateway say to each other. Keys are link keys, and objects have the site's names. */
+import { createHash } from 'node:crypto';
+import { MalformedError } from '../../base/bytes.ts';
+import { fleetLimits } from '../limits.ts';
+import { replicaName, siteRecord } from './record.ts';
+import { bytes, count, flag, listOf, oneOf, orNull, pack, struct, text, unpack } from './shapes.ts';
+import type { Shape, TypeOf } from './shapes.ts';
+
+export const PROTOCOL_VERSION = 1;
+
+const { round_keys: ROUND_KEYS } = fleetLimits;
+export const linkKey = text(fleetLimits.key_bytes);
+export const REASON_MAX = 512;
+
+/** A key at the hub: its `mod_revision`, or 0 if it does not exist; and when it was created. */
+const hint = struct({ key: linkKey, revision: count, created: count });
+const refusal = struct({ key: linkKey, reason: text(REASON_MAX) });
+/** @param revision the one that it replaces if it is pushed; its own if it is pulled */
+export const version = struct({ key: linkKey, revision: count, value: orNull(bytes) });
+
+export const LOST_FIELDS_MAX = 16;
+export const loss = struct({
+  path: linkKey,
+  at: oneOf('site', 'hub'),
+  why: text(REASON_MAX),
+  fields: listOf(text(REASON_MAX), LOST_FIELDS_MAX),
+  /** The version that has lost; null if it is too large to keep. */
+  value: orNull(bytes),
+});
+/** A key with several bases can lose against each. */
+export const losses = listOf(loss, ROUND_KEYS * 4);
+
+const siteMessages = {
+  hello: struct({ version: count, replica: replicaName }),
+  /** Of the keys and revisions of the bases. The gateway answers with `news`. */
+  digest: struct({ digest: text(64) }),
+  round: struct({
+    record: siteRecord,
+    recordRevision: count,
+    push: listOf(version, ROUND_KEYS),
+    pull: listOf(linkKey, ROUND_KEYS),
+    losses,
+  }),
+  status: struct({
+    pending: count,
+    refusedCount: count,
+    refused: listOf(refusal, fleetLimits.refused_named),
+  }),
+  /** This replica lacks the last round of another, and gives the link up. */
+  waiting: struct({ for: replicaName }),
+};
+
+const hubMessages = {
+  welcome: struct({
+    record: siteRecord,
+    recordRevision: count,
+    /** The resources that go up, and those that only come down. */
+    own: listOf(linkKey, Infinity),
+    shared: listOf(linkKey, Infinity),
+    mayTakeOver: flag,
+  }),
+  /** @param isList it names all keys; otherwise changes */
+  news: struct({ hints: listOf(hint, Infinity), isList: flag }),
+  /** Keys that are missing in both lists did not fit. */
+  opened: struct({
+    revision: count,
+    pulled: listOf(version, ROUND_KEYS),
+    unreadable: listOf(refusal, ROUND_KEYS),
+  }),
+  /** Nothing was written: pushed keys have changed or are refused, or pushes must wait. */
+  declined: struct({ hints: listOf(hint, ROUND_KEYS), refused: listOf(refusal, ROUND_KEYS), waitMs: count }),
+};
+
+type Messages<S> = { [K in keyof S]: { readonly type: K } & TypeOf<S[K]> }[keyof S];
+export type SiteMessage = Messages<typeof siteMessages>;
+export type HubMessage = Messages<typeof hubMessages>;
+export type Message<T> = Extract<SiteMessage | HubMessage, { type: T }>;
+export type Hint = TypeOf<typeof hint>;
+export type Refusal = TypeOf<typeof refusal>;
+export type Version = TypeOf<typeof version>;
+export type Loss = TypeOf<typeof loss>;
+
+function decoder<S extends Record<string, Shape<object>>>(shapes: S): (packed: Uint8Array) => Messages<S> {
+  const typed = struct({ type: oneOf(...Object.keys(shapes)) });
+  const message: Shape<object> = (value, name) => {
+    const { type } = typed(value, name);
+    return { type, ...shapes[type]!(value, type) };
+  };
+  return (packed) => {
+    if (packed.length > fleetLimits.message_bytes) throw new MalformedError('the message is too large');
+    return unpack(message, packed, 'the message') as Messages<S>;
+  };
+}
+
+/** @throws MalformedError */
+export const decodeSiteMessage = decoder(siteMessages);
+export const decodeHubMessage = decoder(hubMessages);
+export const encodeMessage = (message: SiteMessage | HubMessage): Uint8Array => pack(message);
+
+export function digestOf(keys: readonly Pick<Hint, 'key' | 'revision'>[]): string {
+  const lines = keys.map(({ key, revision }) => `${key} ${revision}\n`).sort();
+  return createHash('sha256').update(lines.join('')).digest('hex');
+}
+
+/** One connection between a site and a gateway, which keeps the order of messages. */
+export interface Channel {
+  send(message: Uint8Array): void;
+  /** The other end is told the reason. Calling it again does nothing. */
+  close(reason: string): void;
+  /** @param onClose is called once, also after `close` */
+  listen(onMessage: (message: Uint8Array) => void, onClose: (reason: string) => void): void;
+}
+
+/** The reason with which a gateway turns a replica away because another one has the link. */
+export const LINK_IS_HELD = 'another replica of the site has the link';

@@ -1,0 +1,76 @@
+/** The `Kv` of a store in this process. */
+import type { KeyChange, KeyValue } from '../keyspace/types.ts';
+import type { Keyspace } from '../keyspace/keyspace.ts';
+import { SortOrder, SortTarget } from '../txn/types.ts';
+import type { Compare, Kv as KvService, RangeRequest, RequestOp } from '../txn/types.ts';
+import { prefixEnd } from './kv.ts';
+import type { Kv, KvEntry, KvWrite } from './kv.ts';
+
+const NO_BYTES = new Uint8Array();
+
+const entryOf = (kv: KeyValue): KvEntry => ({
+  key: kv.key,
+  value: kv.value,
+  modRevision: kv.modRevision,
+  createRevision: kv.createRevision,
+  lease: kv.lease,
+});
+
+const rangeOf = (start: string, end?: string): RangeRequest => ({
+  range: { start, end },
+  limit: 0,
+  revision: 0,
+  sortOrder: SortOrder.NONE,
+  sortTarget: SortTarget.KEY,
+  serializable: true,
+  keysOnly: false,
+  countOnly: false,
+  minModRevision: 0,
+  maxModRevision: 0,
+  minCreateRevision: 0,
+  maxCreateRevision: 0,
+});
+
+const compareOf = ([start, number]: readonly [string, number]): Compare => ({
+  range: { start },
+  result: 'equal',
+  target: 'mod',
+  number,
+  lease: 0n,
+  value: NO_BYTES,
+});
+
+const operationOf = ({ key, value, lease = 0n }: KvWrite): RequestOp =>
+  value === null
+    ? { type: 'delete', request: { range: { start: key }, prevKv: false } }
+    : { type: 'put', request: { key, value, lease, prevKv: false, ignoreValue: false, ignoreLease: false } };
+
+export const storeKv = ({ kv, keyspace }: { readonly kv: KvService; readonly keyspace: Keyspace }): Kv => ({
+  // Values are views of stored bytes, so they cost no more than keys.
+  async list(prefix) {
+    const { revision, kvs } = await kv.read(rangeOf(prefix, prefixEnd(prefix)));
+    return { revision, entries: kvs.map(entryOf) };
+  },
+
+  async txn({ unchanged = [], writes = [], reads = [] }) {
+    const failure = reads.map((key): RequestOp => ({ type: 'range', request: rangeOf(key) }));
+    const success = [...writes.map(operationOf), ...failure];
+    const { succeeded, revision, responses } = await kv.txn({
+      compare: unchanged.map(compareOf),
+      success,
+      failure,
+    });
+    const ranges = responses.filter((response) => response.type === 'range');
+    return { succeeded, revision, entries: ranges.map(({ kvs: [one] }) => (one ? entryOf(one) : null)) };
+  },
+
+  watch(prefix, afterRevision, onEvent) {
+    const report = (changes: Iterable<KeyChange>): void => {
+      for (const { type, kv: changed } of changes)
+        if (changed.key.startsWith(prefix))
+          onEvent({ key: changed.key, entry: type === 'put' ? entryOf(changed) : null });
+    };
+    if (afterRevision < keyspace.visibleRevision) report(keyspace.changes(afterRevision + 1));
+    return keyspace.onVisible(report);
+  },
+});
