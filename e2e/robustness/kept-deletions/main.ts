@@ -7,12 +7,14 @@
  *   node e2e/robustness/kept-deletions/main.ts
  */
 import assert from 'node:assert/strict';
-import { setTimeout as sleep } from 'node:timers/promises';
-import { writeResults } from '../../results.ts';
+import { readFileSync } from 'node:fs';
 import { edgestoreLauncher } from '../../support/edgestore.ts';
+import { fetch } from '../../support/fetch.ts';
 import { Cluster } from '../../support/member.ts';
 import type { EtcdLike } from '../../support/member.ts';
+import { hasFailed, step } from '../../support/steps.ts';
 import { TempDir } from '../../support/temp.ts';
+import { until } from '../../support/until.ts';
 import { Rpc } from '../shared/rpc.ts';
 
 const HEAP_MIB = 128;
@@ -20,15 +22,8 @@ const KEY_BYTES = 16_000;
 /** Their strings alone would fill the heap. */
 const KEYS_MAX = (HEAP_MIB * 1_048_576) / KEY_BYTES;
 const COMPACT_EVERY = 100;
-const WAIT_MS = 120_000;
-
-async function eventually(what: string, isTrue: () => Promise<boolean>): Promise<void> {
-  const deadline = Date.now() + WAIT_MS;
-  while (!(await isTrue())) {
-    assert(Date.now() < deadline, `timed out: ${what}`);
-    await sleep(200);
-  }
-}
+const WAIT_SECONDS = 120;
+const LOG_CHARACTERS = 4_000;
 
 /** @returns false if the put is refused for lack of space */
 const tryPut = (rpc: Rpc, key: string): Promise<boolean> =>
@@ -67,14 +62,22 @@ async function run(cluster: Cluster): Promise<void> {
     await present.restart();
     const deleted = await deleteUntilRefused(rpc);
     await present.restart();
-    await rpc.connected(WAIT_MS);
+    await rpc.connected(WAIT_SECONDS * 1_000);
     await rpc.put('heartbeat', 'at the limit');
     await absent.start();
-    await eventually('new keys are accepted again', () => tryPut(rpc, 'new'));
+    await until('new keys are accepted again', WAIT_SECONDS, () => tryPut(rpc, 'new'));
     // The newest segment of a log is not collected.
     for (const member of cluster.members)
-      await eventually(`${member.name} discards deletions`, async () => (await keptAt(member)) < deleted / 4);
-    await eventually('the member has caught up', async () => (await absentRpc.range('new', '')).count > 0);
+      await until(
+        `${member.name} discards deletions`,
+        WAIT_SECONDS,
+        async () => (await keptAt(member)) < deleted / 4,
+      );
+    await until(
+      'the member has caught up',
+      WAIT_SECONDS,
+      async () => (await absentRpc.range('new', '')).count > 0,
+    );
     assert.equal((await absentRpc.range('gone/', 'gone0')).count, 0n);
   } finally {
     rpc.close();
@@ -82,19 +85,13 @@ async function run(cluster: Cluster): Promise<void> {
   }
 }
 
-const startMs = Date.now();
 await using dir = TempDir.create('kept-deletions');
 const launcher = { ...edgestoreLauncher(), env: { NODE_OPTIONS: `--max-old-space-size=${HEAP_MIB}` } };
 await using cluster = await Cluster.create(launcher, { dir, members: 3 });
-const problem = await run(cluster).then(() => '', String);
-if (problem !== '') console.log(`PROBLEM: ${problem}`);
-writeResults([
-  {
-    suite: 'robustness/kept-deletions',
-    name: 'a replica at the limit for kept deletions survives a restart and the return of the member',
-    status: problem === '' ? 'passed' : 'failed',
-    reason: problem,
-    seconds: (Date.now() - startMs) / 1_000,
-  },
-]);
-process.exitCode = problem === '' ? 0 : 1;
+await step('a replica at the limit for kept deletions survives a restart and the return of the member', () =>
+  run(cluster),
+);
+// A replica that has run out of memory says so at the end of its log.
+if (hasFailed())
+  for (const { name, logFile } of cluster.members)
+    console.log(`${name}: ${readFileSync(logFile, 'utf8').slice(-LOG_CHARACTERS)}`);
