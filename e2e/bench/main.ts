@@ -1,174 +1,60 @@
 /**
- * Compares EdgeStore and etcd with etcd's load generator: `npm run bench`.
+ * Measures the figures of docs/performance.md and of the README, beside etcd. Needs root, because each site
+ * has its own hosts file.
  *
- * Absolute results depend on the machine, so only the ratios within one run are meaningful. The two systems
- * take turns, each with an empty data directory, and the medians over all rounds are compared.
+ *   npm run bench -- [--only kubernetes,partition,throughput,footprint] [--rounds 3] [--scale 1]
+ *     [--earlier CHECKOUT] [--write]
+ *
+ * --scale    multiplies the numbers of operations, pods, watchers and objects, for a short trial
+ * --earlier  also measures puts and ranges of the EdgeStore in that checkout, which has its node_modules
+ * --write    puts the tables into the two pages, and the plots into docs/plots/ instead of dist/reports/
  */
 import { cpus, totalmem } from 'node:os';
+import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
-import { edgestoreLauncher } from '../support/edgestore.ts';
+import { EDGESTORE_VERSION } from '../../datastore/config/version.ts';
 import { etcdLauncher } from '../support/etcd.ts';
-import type { Launcher } from '../support/member.ts';
-import { writeReport } from '../support/reports.ts';
-import { CASES, CURVE, SETUPS, WARM_UP } from './cases.ts';
-import { measureGoals } from './goals/measure.ts';
-import { goalsTable } from './goals/table.ts';
-import { runCurve, runRound } from './round.ts';
-import type { Sample, System } from './round.ts';
-import { curveTable, table } from './table.ts';
+import { TempDir } from '../support/temp.ts';
+import { footprint } from './figures/footprint.ts';
+import { kubernetes } from './figures/kubernetes.ts';
+import { publish } from './figures/pages.ts';
+import type { Part } from './figures/part.ts';
+import { partition } from './figures/partition.ts';
+import { throughput } from './figures/throughput.ts';
+import { releaseLauncher } from './release-launcher.ts';
 
-const { values: options } = parseArgs({
+const PARTS: Readonly<Record<string, Part>> = { kubernetes, partition, throughput, footprint };
+
+const { values } = parseArgs({
   options: {
+    only: { type: 'string', default: Object.keys(PARTS).join() },
     rounds: { type: 'string', default: '3' },
     scale: { type: 'string', default: '1' },
-    setups: { type: 'string' },
-    cases: { type: 'string' },
-    systems: { type: 'string', default: 'etcd,edgestore' },
-    report: { type: 'boolean', default: false },
-    curve: { type: 'boolean', default: false },
-    goals: { type: 'boolean', default: false },
-    help: { type: 'boolean', short: 'h', default: false },
+    earlier: { type: 'string' },
+    write: { type: 'boolean', default: false },
   },
 });
+const [rounds, scale] = [Number(values.rounds), Number(values.scale)];
+if (!(Number.isInteger(rounds) && rounds >= 1)) throw new Error('--rounds must be a whole number above 0');
+if (!(scale > 0)) throw new Error('--scale must be above 0');
+const parts = values.only.split(',').map((name) => {
+  if (Object.hasOwn(PARTS, name)) return PARTS[name]!;
+  throw new Error(`unknown part '${name}'; the parts are: ${Object.keys(PARTS).join(', ')}`);
+});
 
-const launcherOf = (system: System): Launcher => (system === 'etcd' ? etcdLauncher() : edgestoreLauncher());
+await using presentDir = TempDir.create('bench-program');
+await using earlierDir = TempDir.create('bench-earlier');
+const options = {
+  etcd: etcdLauncher(),
+  edgestore: releaseLauncher(presentDir),
+  earlier: values.earlier === undefined ? null : releaseLauncher(earlierDir, resolve(values.earlier)),
+  rounds,
+  scaled: (count: number): number => Math.max(1, Math.round(count * scale)),
+};
 
-function machine(): string {
-  const cpu = `${cpus().length} × ${cpus()[0]?.model.trim() ?? 'unknown CPU'}`;
-  return `${cpu}, ${Math.round(totalmem() / 2 ** 30)} GiB, Node ${process.versions.node}`;
-}
-
-function usage(): void {
-  const idsOf = (items: readonly { readonly id: string }[], separator: string): string =>
-    items.map(({ id }) => id).join(separator);
-  const { measured, windows } = CURVE;
-  console.log(`npm run bench -- [--rounds 3] [--scale 1] [--setups ${idsOf(SETUPS, ',')}]
-    [--cases ${idsOf(CASES, ',')}]
-    [--systems etcd,edgestore] [--report]
-npm run bench -- --curve [--rounds 3]
-npm run bench -- --goals [--rounds 3] [--scale 1] [--report]
-
---scale   multiplies the number of operations, except those of the warm-up and of cold cases
---report  writes dist/reports/bench-DATE.md
---curve   measures how a new server warms up: the p50 of one client's first ${measured.total * windows} puts,
-          in windows of ${measured.total}
---goals   measures the goals for speed with the release build. --report then writes
-          dist/reports/speed.md, and --scale also applies to the warm-up, the watchers and the keys
-
-These only run on request: ${idsOf(
-    [...SETUPS, ...CASES].filter(({ optional }) => optional),
-    ', ',
-  )}`);
-}
-
-/** Returns the items in a comma-separated list, or all that are not optional. */
-function choose<T extends { readonly id: string; readonly optional?: boolean }>(
-  all: readonly T[],
-  names: string | undefined,
-  what: string,
-): readonly T[] {
-  if (names === undefined) return all.filter(({ optional }) => optional !== true);
-  return names.split(',').map((name) => {
-    const found = all.find(({ id }) => id === name);
-    if (found === undefined)
-      throw new Error(`unknown ${what} '${name}'; the ${what}s are: ${all.map(({ id }) => id).join(', ')}`);
-    return found;
-  });
-}
-
-function report(samples: readonly Sample[], rounds: number, seconds: number): string {
-  const date = new Date().toISOString().slice(0, 10);
-  const warmUp = WARM_UP.map(
-    ({ total, clients }) =>
-      `${total.toLocaleString('en-US')} puts by ${clients === 1 ? 'one client' : `${clients} clients`}`,
-  ).join(' and ');
-  return [
-    `# Benchmark, ${date}`,
-    '',
-    `Written by \`npm run bench -- --report\` in ${Math.round(seconds / 60)} minutes, with ${rounds} rounds`,
-    `on ${machine()}. EdgeStore and etcd 3.7.3 take turns. Each round`,
-    'starts with an empty data directory.',
-    '',
-    "The load comes from etcd's own `benchmark` (3.6.8): 1 client with 1 connection, or 1,000 clients " +
-      'with 100,',
-    'spread over all members, with values of 256 B. Servers and load generator share the processors and ' +
-      'use the',
-    'loopback interface. Both systems call fsync before they acknowledge a write.',
-    '',
-    `Cold cases come first, on a server that has just started. Then there are ${warmUp},`,
-    'which are not measured, and then the other cases.',
-    '',
-    'The table has the medians over all rounds. Only the ratios are meaningful. In brackets is the ' +
-      'range of the',
-    'throughput ratio of neighbouring rounds.',
-    '',
-    table(samples),
-    '',
-  ].join('\n');
-}
-
-async function curve(systems: readonly System[], rounds: number): Promise<void> {
-  const setup = SETUPS[0];
-  if (setup === undefined) throw new Error('SETUPS is empty');
-  const runs = new Map<System, number[][]>(systems.map((system) => [system, []]));
-  for (let round = 1; round <= rounds; round++) {
-    for (const [system, rows] of runs) {
-      const windows = await runCurve(launcherOf(system), setup);
-      rows.push(windows);
-      console.error(`round ${round} ${system}: ${windows.map((p50) => p50.toFixed(3)).join(' ')}`);
-    }
-  }
-  console.log(curveTable(runs, CURVE.measured.total));
-}
-
-async function goals(rounds: number, scale: number): Promise<void> {
-  const started = Date.now();
-  const results = goalsTable(await measureGoals(rounds, scale), scale);
-  console.log(results);
-  if (!options.report) return;
-  const text = [
-    '# Goals for speed',
-    `Measured on ${new Date().toISOString().slice(0, 10)} in ${Math.ceil((Date.now() - started) / 60_000)} ` +
-      `minutes, on ${machine()}:`,
-    `    npm run bench -- ${process.argv.slice(2).join(' ')}`,
-    results,
-  ].join('\n\n');
-  writeReport('speed.md', `${text}\n`);
-}
-
-async function main(): Promise<void> {
-  const setups = choose(SETUPS, options.setups, 'setup');
-  const cases = choose(CASES, options.cases, 'case');
-  const systems = options.systems.split(',') as System[];
-  for (const system of systems)
-    if (system !== 'etcd' && system !== 'edgestore') throw new Error(`unknown system '${system as string}'`);
-  const rounds = Number(options.rounds);
-  const scale = Number(options.scale);
-  if (!(rounds >= 1 && scale > 0)) throw new Error('--rounds must be at least 1 and --scale above 0');
-  if (options.curve) return curve(systems, rounds);
-  if (options.goals) return goals(rounds, scale);
-  const samples: Sample[] = [];
-  const started = Date.now();
-  for (let round = 1; round <= rounds; round++) {
-    for (const setup of setups) {
-      for (const system of systems) {
-        await runRound(launcherOf(system), setup, WARM_UP, cases, scale, (sample) => {
-          samples.push(sample);
-          console.error(
-            `round ${round} ${system} ${setup.id} ${sample.measured.id}: ` +
-              `${Math.round(sample.opsPerSecond)} ops/s, p50 ${sample.p50Ms.toFixed(2)} ms, p99 ` +
-              `${sample.p99Ms.toFixed(2)} ms`,
-          );
-        });
-      }
-    }
-  }
-  console.log(table(samples));
-  if (options.report) {
-    const name = `bench-${new Date().toISOString().slice(0, 10)}.md`;
-    writeReport(name, report(samples, rounds, (Date.now() - started) / 1_000));
-  }
-}
-
-if (options.help) usage();
-else await main();
+const machine = `${cpus().length} cores (${cpus()[0]!.model.trim()}) and ${Math.round(totalmem() / 2 ** 30)} GiB`;
+const trial =
+  scale === 1 && rounds >= 3 ? '' : ` **A short trial**: \`--rounds ${rounds} --scale ${scale}\`.`;
+const setting = `EdgeStore ${EDGESTORE_VERSION} beside etcd 3.7.3, on ${machine}.${trial}`;
+await publish({ text: { setting } }, values.write);
+for (const part of parts) await publish(await part(options), values.write);

@@ -8,7 +8,7 @@
  * Results are appended to runs.jsonl in the directory, and runs that are there already are not repeated. So
  * the command can be interrupted; after --minutes it starts no further run. It ends by writing the report.
  * To keep one commit in all runs, continue in a checkout of that commit.
- * The plots in docs/plots/ are copies of its plots. quick.ts runs a small part as a test.
+ * quick.ts runs a small part as a test.
  */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

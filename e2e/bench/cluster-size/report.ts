@@ -1,4 +1,4 @@
-/** The tables and plots of the experiment. docs/performance.md says what they mean. */
+/** The tables and plots of the experiment. */
 import { drawPlot, svgDocument } from '../../support/plot.ts';
 import type { Plot } from '../../support/plot.ts';
 import type { System } from '../round.ts';
@@ -27,7 +27,7 @@ const distinct = <T>(all: readonly T[]): T[] => [...new Set(all)];
 const table = (head: readonly string[], rows: readonly (readonly (string | number)[])[]): string =>
   [head, head.map(() => '--:'), ...rows].map((cells) => `| ${cells.join(' | ')} |`).join('\n');
 
-function picture(title: string, plots: readonly Plot[]): string {
+export function picture(title: string, plots: readonly Plot[]): string {
   const parts = plots.map((plot, i) =>
     drawPlot({ x: (i % 2) * PLOT.width, y: 28 + Math.floor(i / 2) * PLOT.height, ...PLOT }, plot),
   );
@@ -71,7 +71,9 @@ function loadTable(results: readonly RunResult<'load'>[]): string {
   return table(['delay, ms', 'members', 'system', 'runs', ...Object.keys(FIGURES)], rows);
 }
 
-function partitionPicture(results: readonly RunResult<'partition'>[]): string {
+export function partitionPicture(
+  results: readonly Pick<RunResult<'partition'>, 'run' | 'outcome'>[],
+): string {
   const { cutS, healS, endS } = PARTITION;
   const plotOf = (title: string, site: keyof Outcomes['partition']): Plot => ({
     title,

@@ -19,12 +19,6 @@ export function put(member: EtcdLike, total: number, keys: number, bytes: number
   ]);
 }
 
-export async function compact({ endpoint }: EtcdLike): Promise<void> {
-  const status = await must(tool('etcdctl'), ['--endpoints', endpoint, 'endpoint', 'status', '-w', 'json']);
-  const revision = /"revision":(\d+)/.exec(status)?.[1] ?? '';
-  await must(tool('etcdctl'), ['--endpoints', endpoint, 'compact', revision]);
-}
-
 /** One server with a directory of its own. */
 export async function withServer<T>(launcher: Launcher, use: (member: EtcdLike) => Promise<T>): Promise<T> {
   await using dir = TempDir.create('footprint');

@@ -14,6 +14,8 @@ interface LinksConfig {
 type Command =
   /** Cuts a member off without closing connections; null heals all links. */
   | { readonly isolate: number | null }
+  /** Changes the delay between all sites. */
+  | { readonly delayMs: number }
   /** Opens a port that forwards to this one with the delay between two sites. */
   | { readonly target: number };
 
@@ -52,6 +54,11 @@ export class Links implements AsyncDisposable {
     await this.#send({ isolate: null });
   }
 
+  /** Changes the delay between all sites. */
+  async setDelay(delayMs: number): Promise<void> {
+    await this.#send({ delayMs });
+  }
+
   /** Returns a port that forwards to this one with the delay between two sites. */
   delayed(target: number): Promise<number> {
     return this.#send({ target });
@@ -80,7 +87,9 @@ async function work(
   const pairs = await PeerLinks.start(targets, ports, delayMs);
   const execute = async (command: Command): Promise<number> => {
     if ('target' in command) return (await TcpProxy.start(command.target, { delayMs })).port;
-    if (command.isolate === null) pairs.healAll();
+    if ('delayMs' in command)
+      for (const from of targets.keys()) for (const to of targets.keys()) pairs.shape(from, to, command);
+    else if (command.isolate === null) pairs.healAll();
     else pairs.isolate(command.isolate, true);
     return 0;
   };

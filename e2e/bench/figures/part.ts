@@ -1,0 +1,24 @@
+/** What the parts of `npm run bench` have in common. */
+import type { Launcher } from '../../support/member.ts';
+
+export interface BenchOptions {
+  readonly etcd: Launcher;
+  readonly edgestore: Launcher;
+  /** Another version of EdgeStore. */
+  readonly earlier: Launcher | null;
+  readonly rounds: number;
+  /** Applies --scale. */
+  readonly scaled: (count: number) => number;
+}
+
+export interface Findings {
+  /** Markdown, by the name of its place in the pages. */
+  readonly text: Readonly<Record<string, string>>;
+  /** SVG, by the name of its file. */
+  readonly plots?: Readonly<Record<string, string>>;
+}
+
+export type Part = (options: BenchOptions) => Promise<Findings>;
+
+/** Measurements take minutes, so each one is shown when it is known. */
+export const progress = (text: string): void => console.error(`${Math.round(process.uptime())} s: ${text}`);
