@@ -3,12 +3,10 @@
  * them with the audit log of an apiserver. Server-side apply needs `patch`, and `create` if the object does
  * not exist yet.
  */
+import type { V1PolicyRule } from '@kubernetes/client-node';
+import type { Plain } from './runtime/objects.ts';
 
-export interface PolicyRule {
-  readonly apiGroups: readonly string[];
-  readonly resources: readonly string[];
-  readonly verbs: readonly string[];
-}
+export type PolicyRule = Plain<Required<Pick<V1PolicyRule, 'apiGroups' | 'resources' | 'verbs'>>>;
 
 const rule = (apiGroup: string, resources: readonly string[], verbs: readonly string[]): PolicyRule => ({
   apiGroups: [apiGroup],

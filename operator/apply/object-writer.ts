@@ -2,6 +2,7 @@
  * Writes and deletes the objects of an EdgeStore. Unchanged objects are not written, and objects that do not
  * belong to the EdgeStore are left alone.
  */
+import type { V1DeleteOptions } from '@kubernetes/client-node';
 import { kinds } from '../desired/kinds.ts';
 import type { DesiredObject } from '../desired/kinds.ts';
 import { MANAGED_BY } from '../desired/names.ts';
@@ -11,7 +12,7 @@ import type { Cache } from '../runtime/cache.ts';
 import { ApiError, isConflict, isNotFound } from '../runtime/client.ts';
 import type { KubeClient } from '../runtime/client.ts';
 import { keyOf, pathOf } from '../runtime/objects.ts';
-import type { KubeObject, Resource } from '../runtime/objects.ts';
+import type { KubeObject, Plain, Resource } from '../runtime/objects.ts';
 import type { Problem } from '../scale/plan.ts';
 
 export const isOwnedBy = (object: KubeObject, { metadata: { uid } }: EdgeStore): boolean =>
@@ -164,7 +165,7 @@ export class ObjectWriter {
           apiVersion: 'v1',
           preconditions: unchanged ? { uid, resourceVersion } : { uid },
           propagationPolicy: 'Background',
-        },
+        } satisfies Plain<V1DeleteOptions>,
       });
       // A finalizer delays the deletion. The cache learns of it at once, so that the request is not repeated.
       if (response.metadata?.uid === uid && response.metadata.deletionTimestamp !== undefined)

@@ -2,6 +2,7 @@
  * `spec.bootstrap`: a Job fills the volume of the first replica before the StatefulSet exists. The pods of
  * the replicas know nothing of it, so one that later loses its volume cannot restore the backup again.
  */
+import type { V1PersistentVolumeClaim } from '@kubernetes/client-node';
 import { isOwnedBy } from '../apply/object-writer.ts';
 import { kinds } from '../desired/kinds.ts';
 import { bootstrapJobName, claimName, identitySecretName, labelsOf } from '../desired/names.ts';
@@ -14,6 +15,7 @@ import type { EdgeStoreBackup } from '../resource/backup.ts';
 import { awaitsBootstrap } from '../resource/edgestore.ts';
 import type { EdgeStore } from '../resource/edgestore.ts';
 import type { BootstrapStatus } from '../resource/status.ts';
+import type { Plain } from '../runtime/objects.ts';
 import { formatTime } from '../runtime/timestamps.ts';
 import { createObject, observeWorker, removeWorker, startWorker, workerInput } from './workers.ts';
 import type { BackupPorts } from './workers.ts';
@@ -74,7 +76,7 @@ async function prepareClaim(ports: BackupPorts, key: string, store: EdgeStore): 
         annotations: { [CLAIM_ANNOTATION]: uid, ...KEEP_ANNOTATIONS },
       },
       spec: claimSpec(store, store.spec.storage.size),
-    });
+    } satisfies Plain<V1PersistentVolumeClaim>);
   if (claim.metadata.deletionTimestamp !== undefined) return `the claim ${name} is being deleted`;
   return claim.metadata.annotations?.[CLAIM_ANNOTATION] === uid
     ? null

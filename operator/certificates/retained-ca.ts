@@ -2,13 +2,14 @@
  * A copy of the clients' CA that outlives an EdgeStore with backups. If the EdgeStore is restored under the
  * same name, it gets this CA, so that running clients trust it, and their certificates stay valid.
  */
+import type { V1Secret } from '@kubernetes/client-node';
 import { kinds, owned } from '../desired/kinds.ts';
 import type { DesiredObject } from '../desired/kinds.ts';
 import { caSecretName, retainedCaSecretName } from '../desired/names.ts';
 import { ownerless } from '../desired/ownerless.ts';
 import { awaitsBootstrap } from '../resource/edgestore.ts';
 import type { EdgeStore } from '../resource/edgestore.ts';
-import type { KubeObject } from '../runtime/objects.ts';
+import type { KubeObject, Plain } from '../runtime/objects.ts';
 
 /** The Secret to write: the copy, or the CA from the copy; null if there is none to write. */
 export function retainCa(store: EdgeStore, secrets: ReadonlyMap<string, KubeObject>): DesiredObject | null {
@@ -21,7 +22,7 @@ export function retainCa(store: EdgeStore, secrets: ReadonlyMap<string, KubeObje
   const [caName, copyName] = [caSecretName(name, 'client'), retainedCaSecretName(name)];
   const [ca, copy] = [secrets.get(caName), secrets.get(copyName)];
   const copied = (from: KubeObject, to: string): DesiredObject =>
-    owned(store, kinds.secret, to, { type: 'Opaque', data: from['data'] });
+    owned(store, kinds.secret, to, { type: 'Opaque', data: (from as Plain<V1Secret>).data });
   // Only at the beginning: later, deleting the CA is the way to replace it.
   if (awaitsBootstrap(store))
     return spec.bootstrap?.restore !== undefined && ca === undefined && copy !== undefined

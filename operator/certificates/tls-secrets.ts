@@ -1,4 +1,5 @@
 /** The Secrets with certificates that the operator issues (source SelfSigned). */
+import type { V1Secret } from '@kubernetes/client-node';
 import { hostNames } from '../desired/certificate.ts';
 import { kinds, owned } from '../desired/kinds.ts';
 import type { DesiredObject } from '../desired/kinds.ts';
@@ -6,7 +7,7 @@ import { caSecretName, tlsSecretName } from '../desired/names.ts';
 import type { TlsPort } from '../desired/names.ts';
 import { RENEW_SHARE } from '../limits.ts';
 import type { EdgeStore } from '../resource/edgestore.ts';
-import type { KubeObject } from '../runtime/objects.ts';
+import type { KubeObject, Plain } from '../runtime/objects.ts';
 import { issue, makeCa, renewalReason } from './issue.ts';
 
 export interface IssuedCertificates {
@@ -22,9 +23,7 @@ const encode = (values: Readonly<Record<string, string>>): Record<string, string
 
 /** The decoded value of a key; '' if the Secret or the key does not exist. */
 export const secretText = (secret: KubeObject | undefined, key: string): string =>
-  Buffer.from((secret?.['data'] as Record<string, string> | undefined)?.[key] ?? '', 'base64').toString(
-    'utf8',
-  );
+  Buffer.from((secret as Plain<V1Secret> | undefined)?.data?.[key] ?? '', 'base64').toString('utf8');
 
 /**
  * Issues new certificates for a port if necessary; otherwise returns null.

@@ -1,5 +1,7 @@
+import type { V2HorizontalPodAutoscalerBehavior } from '@kubernetes/client-node';
 import { API_VERSION, KIND } from '../resource/edgestore.ts';
 import type { EdgeStore } from '../resource/edgestore.ts';
+import type { Plain } from '../runtime/objects.ts';
 import { kinds, owned } from './kinds.ts';
 import type { DesiredObject } from './kinds.ts';
 
@@ -7,7 +9,7 @@ import type { DesiredObject } from './kinds.ts';
  * Scales out immediately and scales in slowly: removing a replica takes a drain, and a new one would have to
  * copy all data again if the load returned.
  */
-const defaultBehavior = {
+const defaultBehavior: Plain<V2HorizontalPodAutoscalerBehavior> = {
   scaleUp: {
     stabilizationWindowSeconds: 0,
     selectPolicy: 'Max',

@@ -1,12 +1,31 @@
 /** The kinds of objects that the operator creates for an EdgeStore. */
+import type {
+  V1ConfigMap,
+  V1Job,
+  V1NetworkPolicy,
+  V1ObjectMeta,
+  V1PersistentVolumeClaim,
+  V1Pod,
+  V1PodDisruptionBudget,
+  V1Secret,
+  V1Service,
+  V1StatefulSet,
+  V2HorizontalPodAutoscaler,
+} from '@kubernetes/client-node';
 import { BACKUP_KIND, BACKUP_PLURAL } from '../resource/backup.ts';
 import { GROUP, KIND, PLURAL, VERSION } from '../resource/edgestore.ts';
 import type { EdgeStore } from '../resource/edgestore.ts';
 import { apiVersionOf } from '../runtime/objects.ts';
-import type { KubeObject, Resource } from '../runtime/objects.ts';
+import type { KubeObject, Plain, Resource } from '../runtime/objects.ts';
 import { labelsOf } from './names.ts';
 
-const kind = (group: string, version: string, plural: string, name: string): Resource => ({
+/** Custom resources have no type in the Kubernetes client. */
+const kind = <T = { spec: unknown }>(
+  group: string,
+  version: string,
+  plural: string,
+  name: string,
+): Resource<T> => ({
   group,
   version,
   plural,
@@ -16,16 +35,26 @@ const kind = (group: string, version: string, plural: string, name: string): Res
 export const kinds = {
   edgestore: kind(GROUP, VERSION, PLURAL, KIND),
   backup: kind(GROUP, VERSION, BACKUP_PLURAL, BACKUP_KIND),
-  statefulSet: kind('apps', 'v1', 'statefulsets', 'StatefulSet'),
-  job: kind('batch', 'v1', 'jobs', 'Job'),
-  service: kind('', 'v1', 'services', 'Service'),
-  configMap: kind('', 'v1', 'configmaps', 'ConfigMap'),
-  secret: kind('', 'v1', 'secrets', 'Secret'),
-  pod: kind('', 'v1', 'pods', 'Pod'),
-  claim: kind('', 'v1', 'persistentvolumeclaims', 'PersistentVolumeClaim'),
-  disruptionBudget: kind('policy', 'v1', 'poddisruptionbudgets', 'PodDisruptionBudget'),
-  autoscaler: kind('autoscaling', 'v2', 'horizontalpodautoscalers', 'HorizontalPodAutoscaler'),
-  networkPolicy: kind('networking.k8s.io', 'v1', 'networkpolicies', 'NetworkPolicy'),
+  statefulSet: kind<V1StatefulSet>('apps', 'v1', 'statefulsets', 'StatefulSet'),
+  job: kind<V1Job>('batch', 'v1', 'jobs', 'Job'),
+  service: kind<V1Service>('', 'v1', 'services', 'Service'),
+  configMap: kind<V1ConfigMap>('', 'v1', 'configmaps', 'ConfigMap'),
+  secret: kind<V1Secret>('', 'v1', 'secrets', 'Secret'),
+  pod: kind<V1Pod>('', 'v1', 'pods', 'Pod'),
+  claim: kind<V1PersistentVolumeClaim>('', 'v1', 'persistentvolumeclaims', 'PersistentVolumeClaim'),
+  disruptionBudget: kind<V1PodDisruptionBudget>(
+    'policy',
+    'v1',
+    'poddisruptionbudgets',
+    'PodDisruptionBudget',
+  ),
+  autoscaler: kind<V2HorizontalPodAutoscaler>(
+    'autoscaling',
+    'v2',
+    'horizontalpodautoscalers',
+    'HorizontalPodAutoscaler',
+  ),
+  networkPolicy: kind<V1NetworkPolicy>('networking.k8s.io', 'v1', 'networkpolicies', 'NetworkPolicy'),
   podMonitor: kind('monitoring.coreos.com', 'v1', 'podmonitors', 'PodMonitor'),
   serviceMonitor: kind('monitoring.coreos.com', 'v1', 'servicemonitors', 'ServiceMonitor'),
   certificate: kind('cert-manager.io', 'v1', 'certificates', 'Certificate'),
@@ -38,15 +67,15 @@ export interface DesiredObject {
 }
 
 /** An object with an ownerReference, so that Kubernetes deletes it together with the EdgeStore. */
-export function owned(
+export function owned<T>(
   store: EdgeStore,
-  resource: Resource,
+  resource: Resource<T>,
   name: string,
-  body: Readonly<Record<string, unknown>>,
-  metadata: Readonly<Record<string, unknown>> = {},
+  body: NoInfer<Plain<T>>,
+  metadata: Pick<Plain<V1ObjectMeta>, 'labels' | 'annotations'> = {},
 ): DesiredObject {
   const { commonAnnotations } = store.spec;
-  const own = metadata['annotations'] as Record<string, string> | undefined;
+  const own = metadata.annotations;
   const annotations = commonAnnotations === undefined ? own : { ...commonAnnotations, ...own };
   return {
     resource,
@@ -61,7 +90,7 @@ export function owned(
         labels: {
           ...store.spec.commonLabels,
           ...labelsOf(store.metadata.name),
-          ...(metadata['labels'] as Record<string, string> | undefined),
+          ...metadata.labels,
         },
         ownerReferences: [
           {

@@ -1,9 +1,11 @@
+import type { V1NetworkPolicyIngressRule, V1NetworkPolicyPeer } from '@kubernetes/client-node';
 import type { EdgeStore } from '../resource/edgestore.ts';
+import type { Plain } from '../runtime/objects.ts';
 import { kinds, owned } from './kinds.ts';
 import type { DesiredObject } from './kinds.ts';
 import { ADMIN_PORT, selectorLabels, workerLabels } from './names.ts';
 
-type Sources = readonly Readonly<Record<string, unknown>>[];
+type Sources = readonly Plain<V1NetworkPolicyPeer>[];
 
 /**
  * Selects the pods of the operator. Labels alone do not suffice: whoever can create a pod in any namespace
@@ -29,7 +31,7 @@ export function networkPolicy(store: EdgeStore, operator: OperatorPods): Desired
       podSelector: { matchLabels: operator.labels },
     },
   ];
-  const rule = (port: string | number, from: Sources | undefined): object => ({
+  const rule = (port: string | number, from: Sources | undefined): Plain<V1NetworkPolicyIngressRule> => ({
     ports: [{ port, protocol: 'TCP' }],
     ...(from === undefined ? {} : { from }),
   });

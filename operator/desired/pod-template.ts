@@ -38,8 +38,8 @@ function mergeLists(name: string, base: readonly Fields[], changes: readonly Fie
   ];
 }
 
-/** Like a strategic merge patch, for the lists that pods have. */
-export function mergeFields(base: Fields, changes: Fields): Fields {
+/** Like a strategic merge patch, for the lists that pods have. The apiserver checks the result. */
+export function mergeFields<T extends Fields>(base: T, changes: Fields): T {
   const merged: Record<string, unknown> = { ...base };
   for (const [name, change] of Object.entries(changes)) {
     const own = merged[name];
@@ -50,5 +50,5 @@ export function mergeFields(base: Fields, changes: Fields): Fields {
           ? mergeFields(own, change)
           : change;
   }
-  return merged;
+  return merged as T;
 }

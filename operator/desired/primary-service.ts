@@ -2,8 +2,9 @@
  * The Service NAME-primary. It is also the record of a move: selector and annotations change in one write,
  * and a restarted operator continues from them.
  */
+import type { V1ServiceSpec } from '@kubernetes/client-node';
 import type { EdgeStore } from '../resource/edgestore.ts';
-import type { KubeObject } from '../runtime/objects.ts';
+import type { KubeObject, Plain } from '../runtime/objects.ts';
 import { kinds, owned } from './kinds.ts';
 import type { DesiredObject } from './kinds.ts';
 import { CLIENT_PORT, POD_NAME_LABEL, primaryServiceName, selectorLabels } from './names.ts';
@@ -52,6 +53,6 @@ export function primaryService(store: EdgeStore, { pod, isOpen, formerPods }: Pr
 export function routeOf(service: KubeObject | undefined): PrimaryRoute | null {
   const { [PRIMARY_ANNOTATION]: pod, [FORMER_ANNOTATION]: former } = service?.metadata.annotations ?? {};
   if (service === undefined || pod === undefined) return null;
-  const { selector } = service['spec'] as { readonly selector?: Readonly<Record<string, string>> };
+  const { selector } = service['spec'] as Plain<V1ServiceSpec>;
   return { pod, isOpen: selector?.[POD_NAME_LABEL] !== NO_POD, formerPods: former?.split(',') ?? [] };
 }

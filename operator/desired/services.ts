@@ -1,5 +1,7 @@
 /** The Services through which replicas and clients reach the replicas. */
+import type { V1ServicePort, V1ServiceSpec } from '@kubernetes/client-node';
 import type { EdgeStore } from '../resource/edgestore.ts';
+import type { Plain } from '../runtime/objects.ts';
 import { kinds, owned } from './kinds.ts';
 import type { DesiredObject } from './kinds.ts';
 import {
@@ -13,7 +15,7 @@ import {
   selectorLabels,
 } from './names.ts';
 
-export const servicePort = (name: string, number: number): object => ({
+export const servicePort = (name: string, number: number): Plain<V1ServicePort> => ({
   name,
   port: number,
   targetPort: name,
@@ -45,7 +47,7 @@ export function headlessService(store: EdgeStore): DesiredObject {
 export function platformFields(
   { ipFamilies, ipFamilyPolicy, loadBalancerClass, loadBalancerSourceRanges }: EdgeStore['spec']['service'],
   type: string,
-): object {
+): Plain<V1ServiceSpec> {
   return {
     ...(ipFamilies === undefined ? {} : { ipFamilies }),
     ...(ipFamilyPolicy === undefined ? {} : { ipFamilyPolicy }),

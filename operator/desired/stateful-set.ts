@@ -1,6 +1,17 @@
 /** The StatefulSet: one pod and one volume for each replica. */
+import type {
+  V1Affinity,
+  V1EnvVar,
+  V1PersistentVolumeClaimSpec,
+  V1PodSpec,
+  V1PodTemplateSpec,
+  V1Probe,
+  V1Volume,
+  V1VolumeMount,
+} from '@kubernetes/client-node';
 import type { EdgeStore } from '../resource/edgestore.ts';
 import { hashOf } from '../runtime/apply.ts';
+import type { Plain } from '../runtime/objects.ts';
 import { replicaArguments } from './arguments.ts';
 import { mergeFields } from './pod-template.ts';
 import { kinds, owned } from './kinds.ts';
@@ -53,7 +64,7 @@ export interface StatefulSetInput {
 
 export type PodTemplateInput = Omit<StatefulSetInput, 'replicas' | 'partition' | 'claimSize'>;
 
-const probe = (path: string, periodSeconds: number, failureThreshold: number): object => ({
+const probe = (path: string, periodSeconds: number, failureThreshold: number): Plain<V1Probe> => ({
   httpGet: { path, port: 'metrics', scheme: 'HTTP' },
   periodSeconds,
   failureThreshold,
@@ -61,12 +72,12 @@ const probe = (path: string, periodSeconds: number, failureThreshold: number): o
   successThreshold: 1,
 });
 
-const fromConfigMap = (name: string, key: string): object => ({
+const fromConfigMap = (name: string, key: string): Pick<Plain<V1EnvVar>, 'valueFrom'> => ({
   valueFrom: { configMapKeyRef: { name, key } },
 });
 
 /** Prefers different nodes for the replicas, so that the loss of a node affects only one. */
-const preferDifferentNodes = (name: string): object => ({
+const preferDifferentNodes = (name: string): Plain<V1Affinity> => ({
   podAntiAffinity: {
     preferredDuringSchedulingIgnoredDuringExecution: [
       {
@@ -80,7 +91,7 @@ const preferDifferentNodes = (name: string): object => ({
   },
 });
 
-function tlsVolumes(store: EdgeStore): { volumes: object[]; mounts: object[] } {
+function tlsVolumes(store: EdgeStore): { volumes: Plain<V1Volume>[]; mounts: Plain<V1VolumeMount>[] } {
   const mounted = (['client', 'peer'] as const).flatMap((port) => {
     const secretName = mountedSecretName(store, port);
     return secretName === null ? [] : [{ port, secretName }];
@@ -103,7 +114,7 @@ function tlsVolumes(store: EdgeStore): { volumes: object[]; mounts: object[] } {
  * old version, which rejects unknown flags but ignores unknown variables. `edgestore drain` and other
  * commands that run in the pod use the variables, too.
  */
-function environment(store: EdgeStore, host: string): object[] {
+function environment(store: EdgeStore, host: string): Plain<V1EnvVar>[] {
   const file = (name: string): string => `/etc/edgestore/client/${name}`;
   return [
     { name: 'EDGESTORE_LISTEN_ADMIN_URLS', value: `${clientScheme(store)}://${host}:${ADMIN_PORT}` },
@@ -121,7 +132,7 @@ function environment(store: EdgeStore, host: string): object[] {
   ];
 }
 
-function podSpec(input: PodTemplateInput): Record<string, unknown> {
+function podSpec(input: PodTemplateInput): Plain<V1PodSpec> {
   const { store, image, imagePullPolicy, clusterDomain, token, keepsQuota, arbitraryUserIds } = input;
   const host = listenHost(store, input.ipv6);
   const {
@@ -209,7 +220,7 @@ const listenHost = ({ spec }: EdgeStore, ipv6: boolean): string =>
   ipv6 || spec.service.ipFamilies?.includes('IPv6') === true ? '[::]' : '0.0.0.0';
 
 /** The pod template. A change of it starts a rolling update. */
-export function podTemplate(input: PodTemplateInput): Record<string, unknown> {
+export function podTemplate(input: PodTemplateInput): Plain<Required<V1PodTemplateSpec>> {
   const {
     store: {
       spec,
@@ -231,7 +242,10 @@ export function podTemplate(input: PodTemplateInput): Record<string, unknown> {
 /** The value of TEMPLATE_ANNOTATION. */
 export const templateHash = (input: StatefulSetInput): string => hashOf(podTemplate(input));
 
-export const claimSpec = ({ spec }: EdgeStore, claimSize: string | number): object => ({
+export const claimSpec = (
+  { spec }: EdgeStore,
+  claimSize: string | number,
+): Plain<V1PersistentVolumeClaimSpec> => ({
   accessModes: ['ReadWriteOnce'],
   ...(spec.storage.storageClassName === undefined ? {} : { storageClassName: spec.storage.storageClassName }),
   resources: { requests: { storage: String(claimSize) } },

@@ -1,4 +1,5 @@
 /** The Jobs that run `edgestore backup`: one for each backup, and one that fills the first volume. */
+import type { V1Container, V1EnvVar, V1Job, V1PodSpec, V1Volume } from '@kubernetes/client-node';
 import { BACKUP_KIND, isScheduled } from '../resource/backup.ts';
 import type { EdgeStoreBackup } from '../resource/backup.ts';
 import { API_VERSION, KIND } from '../resource/edgestore.ts';
@@ -6,7 +7,7 @@ import type { EdgeStore } from '../resource/edgestore.ts';
 import type { EdgeStoreSpec } from '../resource/spec.ts';
 import type { BackupTarget } from '../resource/spec/backup.ts';
 import { hashOf } from '../runtime/apply.ts';
-import type { KubeObject } from '../runtime/objects.ts';
+import type { KubeObject, Plain } from '../runtime/objects.ts';
 import {
   ADMIN_PORT,
   CONTAINER,
@@ -35,14 +36,16 @@ const UNLIMITED_RETRIES = 2 ** 31 - 1;
 /** Where a volume with backups is mounted. */
 const BACKUPS = '/backups';
 
-type PodFields = Readonly<Record<string, unknown>>;
-
 /** What one concern adds to a pod. */
 export interface PodPart {
   readonly args?: readonly string[];
-  readonly env?: readonly object[];
-  readonly volume?: { readonly name: string; readonly mountPath: string; readonly source: object };
-  readonly fields?: PodFields;
+  readonly env?: readonly Plain<V1EnvVar>[];
+  readonly volume?: {
+    readonly name: string;
+    readonly mountPath: string;
+    readonly source: Omit<Plain<V1Volume>, 'name'>;
+  };
+  readonly fields?: Partial<Plain<V1PodSpec>>;
 }
 
 /** Mounts a Secret, and sets environment variables to the paths of its keys. Nothing without a Secret. */
@@ -81,7 +84,7 @@ export function fileAccess(
   const key = `${(s3 ?? volume)?.prefix?.replace(/\/?$/, '/') ?? ''}${path}`;
   if (s3 === undefined) {
     const source = {
-      persistentVolumeClaim: { claimName: volume?.claimName, readOnly: command === 'restore' },
+      persistentVolumeClaim: { claimName: volume?.claimName ?? '', readOnly: command === 'restore' },
     };
     return [
       { args: [command, `${BACKUPS}/${key}`], volume: { name: 'backups', mountPath: BACKUPS, source } },
@@ -111,8 +114,8 @@ export const importAccess = (
   secretValue('ETCDCTL_PASSWORD', from.userSecretName, 'password'),
 ];
 
-const pick = (from: unknown, names: readonly string[]): PodFields =>
-  Object.fromEntries(Object.entries(from ?? {}).filter(([name]) => names.includes(name)));
+const pick = <T extends object, K extends keyof T>(from: T | undefined, names: readonly K[]): Pick<T, K> =>
+  Object.fromEntries(Object.entries(from ?? {}).filter(([name]) => names.includes(name as K))) as Pick<T, K>;
 
 /** Fields that a worker has in common with the replicas: it runs on the same nodes, and as the same user. */
 const INHERITED = [
@@ -129,7 +132,7 @@ const INHERITED = [
   'hostAliases',
   'automountServiceAccountToken',
   'enableServiceLinks',
-];
+] as const;
 
 function workerJob(
   input: PodTemplateInput,
@@ -139,10 +142,10 @@ function workerJob(
 ): KubeObject {
   const { metadata, spec: storeSpec } = input.store;
   const isBackup = task === 'backup';
-  const replica = podTemplate(input)['spec'] as PodFields;
+  const replica = podTemplate(input).spec;
   // spec.podTemplate may have put anything here.
-  const containers = [replica['containers']].flat() as readonly (PodFields | null)[];
-  const container = containers.find((each) => each?.['name'] === CONTAINER);
+  const containers = [replica.containers].flat() as readonly (Plain<V1Container> | null)[];
+  const container = containers.find((each) => each?.name === CONTAINER) ?? undefined;
   const parts: readonly PodPart[] = [
     ...own,
     { args: ['--result-file=/dev/termination-log', `--progress-port=${PROGRESS_PORT}`] },
@@ -150,11 +153,11 @@ function workerJob(
   ];
   const volumes = parts.flatMap(({ volume }) => volume ?? []);
   const changes = storeSpec[task]?.podTemplate;
-  const spec = mergeFields(
+  const spec = mergeFields<Plain<V1PodSpec>>(
     {
       ...pick(replica, INHERITED),
       // A backup may share a node with a replica. The bootstrap decides where the first replica will run.
-      affinity: isBackup ? pick(replica['affinity'], ['nodeAffinity']) : replica['affinity'],
+      affinity: isBackup ? pick(replica.affinity, ['nodeAffinity']) : replica.affinity,
       ...Object.fromEntries(parts.flatMap(({ fields = {} }) => Object.entries(fields))),
       restartPolicy: 'OnFailure',
       containers: [
@@ -163,7 +166,7 @@ function workerJob(
           args: ['backup', ...parts.flatMap(({ args = [] }) => args)],
           env: parts.flatMap(({ env = [] }) => env),
           // A restore needs less than a replica, but its node must have room for the first replica.
-          resources: isBackup ? { requests: { cpu: '50m', memory: '128Mi' } } : container?.['resources'],
+          resources: isBackup ? { requests: { cpu: '50m', memory: '128Mi' } } : container?.resources,
           terminationMessagePolicy: 'FallbackToLogsOnError',
           volumeMounts: volumes.map(({ name, mountPath }) => ({ name, mountPath })),
         },
@@ -190,7 +193,7 @@ function workerJob(
     },
     // A pod is replaced only when it has ended, since both would write the same files.
     spec: { backoffLimit: UNLIMITED_RETRIES, podReplacementPolicy: 'Failed', template },
-  };
+  } satisfies Plain<V1Job>;
 }
 
 /** @param replicas names of the pods to get the snapshot from, in order of preference */

@@ -2,13 +2,14 @@
  * `kubectl edgestore repair`: gives a replica an empty volume. It is for disks that are lost for good without
  * Kubernetes knowing it. The replica then gets its data from the others.
  */
+import type { V1DeleteOptions } from '@kubernetes/client-node';
 import { VOLUME, claimName, ordinalOf, selectorText } from '../desired/names.ts';
 import { kinds } from '../desired/kinds.ts';
 import type { EdgeStore } from '../resource/edgestore.ts';
 import { isNotFound } from '../runtime/client.ts';
 import type { KubeClient } from '../runtime/client.ts';
 import { pathOf } from '../runtime/objects.ts';
-import type { KubeObject, Resource } from '../runtime/objects.ts';
+import type { KubeObject, Plain, Resource } from '../runtime/objects.ts';
 import { isReady } from '../status/pod.ts';
 
 /** The replica must not be replaced. */
@@ -63,7 +64,11 @@ export async function repairReplica(
       `${pod} is ready. Use --force to replace it anyway. Writes that no other replica has received are ` +
         'then lost',
     );
-  const remove = (resource: Resource, object: string, options: object = {}): Promise<unknown> =>
+  const remove = (
+    resource: Resource,
+    object: string,
+    options: Plain<V1DeleteOptions> = {},
+  ): Promise<unknown> =>
     client
       .call({ method: 'DELETE', path: pathOf(resource, namespace, object), body: options })
       .catch((error: unknown) => {

@@ -2,12 +2,14 @@
  * Corrects spec.replicas of an autoscaled EdgeStore after a manifest has set it. The autoscaler calculates
  * from this field.
  */
+import type { V1Scale } from '@kubernetes/client-node';
 import type { Clock } from '../../datastore/host/host.ts';
 import { kinds } from '../desired/kinds.ts';
 import { REPLICAS_MISMATCH_MS } from '../limits.ts';
 import type { EdgeStore } from '../resource/edgestore.ts';
 import { ApiError } from '../runtime/client.ts';
 import type { KubeClient } from '../runtime/client.ts';
+import type { Plain } from '../runtime/objects.ts';
 import { pathOf } from '../runtime/objects.ts';
 import type { Problem } from '../scale/plan.ts';
 
@@ -54,7 +56,7 @@ export function autoscaledReplicas(client: KubeClient, clock: Clock): Autoscaled
           path: pathOf(kinds.edgestore, namespace, name, 'scale'),
           query: { fieldManager: 'edgestore-operator' },
           contentType: 'application/merge-patch+json',
-          body: { spec: { replicas: desired } },
+          body: { spec: { replicas: desired } } satisfies Plain<V1Scale>,
         });
       } catch (error) {
         if (!(error instanceof ApiError) || ![400, 403, 422].includes(error.status)) throw error;

@@ -2,6 +2,7 @@
  * Checks the certificate Secrets that the operator does not create itself: those named in the spec, and those
  * of cert-manager. Pods do not start until these Secrets exist, and only the Events of the pods would say so.
  */
+import type { V1Secret } from '@kubernetes/client-node';
 import type { Clock } from '../../datastore/host/host.ts';
 import { expiryMs } from '../certificates/issue.ts';
 import { secretText } from '../certificates/tls-secrets.ts';
@@ -12,7 +13,7 @@ import type { EdgeStore } from '../resource/edgestore.ts';
 import { isNotFound } from '../runtime/client.ts';
 import type { KubeClient } from '../runtime/client.ts';
 import { pathOf } from '../runtime/objects.ts';
-import type { KubeObject, Resource } from '../runtime/objects.ts';
+import type { KubeObject, Plain, Resource } from '../runtime/objects.ts';
 import type { Problem } from '../scale/plan.ts';
 
 /** A complete Secret is checked again after this time. */
@@ -78,7 +79,7 @@ export function certificateSecretChecker(client: KubeClient, clock: Clock): Cert
         if (secretName === null || source === 'SelfSigned') continue;
         if (clock.monotonicMs() - (complete.get(secretName)?.atMs ?? -Infinity) < RECHECK_MS) continue;
         const secret = await get(kinds.secret, namespace, secretName);
-        const data = (secret?.['data'] ?? {}) as Record<string, string>;
+        const data = (secret as Plain<V1Secret> | undefined)?.data ?? {};
         const missing = KEYS.filter((key) => (data[key] ?? '') === '');
         if (missing.length === 0) {
           complete.set(secretName, {

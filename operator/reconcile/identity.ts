@@ -2,13 +2,14 @@
  * The identity of an EdgeStore: token and ID of its cluster. It is stored in a Secret that outlives the
  * EdgeStore, like the volumes. Volumes of a deleted EdgeStore with the same name are adopted only on request.
  */
+import type { V1StatefulSetSpec } from '@kubernetes/client-node';
 import { kinds, owned } from '../desired/kinds.ts';
 import type { DesiredObject } from '../desired/kinds.ts';
 import { CONTAINER, identitySecretName } from '../desired/names.ts';
 import { ownerless } from '../desired/ownerless.ts';
 import { ADOPT_ANNOTATION } from '../resource/edgestore.ts';
 import type { EdgeStore } from '../resource/edgestore.ts';
-import type { KubeObject } from '../runtime/objects.ts';
+import type { KubeObject, Plain } from '../runtime/objects.ts';
 import type { Problem } from '../scale/plan.ts';
 import { secretText } from '../certificates/tls-secrets.ts';
 
@@ -47,9 +48,7 @@ export function identitySecret(store: EdgeStore, token: string, clusterId: strin
 
 /** The token in the command line of the replicas. */
 function tokenOf(statefulSet: KubeObject | undefined): string | null {
-  const spec = statefulSet?.['spec'] as
-    | { template?: { spec?: { containers?: readonly { name: string; args?: readonly string[] }[] } } }
-    | undefined;
+  const spec = statefulSet?.['spec'] as Plain<V1StatefulSetSpec> | undefined;
   // Other programs may have put sidecars before it.
   const flag = spec?.template?.spec?.containers
     ?.find(({ name }) => name === CONTAINER)

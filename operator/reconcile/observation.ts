@@ -1,11 +1,12 @@
 /** The state of an EdgeStore's pods and claims, in the form that the plans need. */
+import type { V1PersistentVolumeClaimStatus } from '@kubernetes/client-node';
 import type { AutoscalerStatus, EdgeStore } from '../resource/edgestore.ts';
 import { desiredReplicas } from '../resource/edgestore.ts';
 import { CONTAINER } from '../desired/names.ts';
 import { ACTIVE_REQUEUE_MS } from '../limits.ts';
 import { durationMs } from '../resource/duration.ts';
 import type { ReplicaReport } from '../replica/replica-api.ts';
-import type { KubeObject } from '../runtime/objects.ts';
+import type { KubeObject, Plain } from '../runtime/objects.ts';
 import { deletedClaimsProblem } from '../scale/deleted-claims.ts';
 import type { ClaimState, Problem } from '../scale/plan.ts';
 import type { RepairPod } from '../scale/repair.ts';
@@ -109,7 +110,7 @@ export const claimStates = (claims: ReadonlyMap<number, KubeObject>): Map<number
       {
         uid: claim.metadata.uid ?? '',
         deleting: claim.metadata.deletionTimestamp !== undefined,
-        lost: (claim['status'] as { phase?: string } | undefined)?.phase === 'Lost',
+        lost: (claim['status'] as Plain<V1PersistentVolumeClaimStatus> | undefined)?.phase === 'Lost',
       },
     ]),
   );

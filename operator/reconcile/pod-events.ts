@@ -1,10 +1,11 @@
 /** Reads Events. Only they say why a volume cannot be mounted, or why a pod cannot be created. */
+import type { CoreV1Event } from '@kubernetes/client-node';
 import type { Clock } from '../../datastore/host/host.ts';
 import type { Logger } from '../../datastore/host/log.ts';
 import { POD_EVENTS_MS, POD_EVENTS_SOON_MS } from '../limits.ts';
 import type { KubeClient } from '../runtime/client.ts';
 import { pathOf } from '../runtime/objects.ts';
-import type { KubeObject, Resource } from '../runtime/objects.ts';
+import type { KubeObject, Plain, Resource } from '../runtime/objects.ts';
 import { hasTellingEvents } from '../status/pod.ts';
 
 /** The core API, because events.k8s.io has no field selectors for the pod in older versions. */
@@ -12,15 +13,7 @@ const CORE_EVENT: Resource = { group: '', version: 'v1', plural: 'events', kind:
 
 const KNOWN_MAX = 1_000;
 
-interface PodEvent {
-  readonly type?: string;
-  readonly reason?: string;
-  readonly message?: string;
-  readonly lastTimestamp?: string | null;
-  readonly eventTime?: string | null;
-  readonly involvedObject?: { readonly fieldPath?: string };
-  readonly metadata: { readonly creationTimestamp?: string };
-}
+type PodEvent = Plain<CoreV1Event>;
 
 const timeOf = ({ lastTimestamp, eventTime, metadata }: PodEvent): number =>
   Date.parse(lastTimestamp ?? eventTime ?? metadata.creationTimestamp ?? '') || 0;

@@ -1,4 +1,5 @@
 /** Writes the StatefulSet, including the progress of a rolling update. */
+import type { V1StatefulSetSpec, V1StatefulSetStatus } from '@kubernetes/client-node';
 import type { ObjectWriter } from '../apply/object-writer.ts';
 import { CONTAINER, podName } from '../desired/names.ts';
 import { TEMPLATE_ANNOTATION, statefulSet, templateHash } from '../desired/stateful-set.ts';
@@ -6,7 +7,7 @@ import type { StatefulSetInput } from '../desired/stateful-set.ts';
 import { PARTITION_CLOSED } from '../limits.ts';
 import type { ReplicaReport } from '../replica/replica-api.ts';
 import type { EdgeStore } from '../resource/edgestore.ts';
-import type { KubeObject } from '../runtime/objects.ts';
+import type { KubeObject, Plain } from '../runtime/objects.ts';
 import type { PendingEvent, Problem } from '../scale/plan.ts';
 import { planRollout } from '../scale/rollout.ts';
 import type { Rollout, RolloutInput } from '../scale/rollout.ts';
@@ -33,22 +34,13 @@ export interface LiveStatefulSet {
 
 export function liveStatefulSet(object: KubeObject | undefined): LiveStatefulSet | null {
   if (object === undefined) return null;
-  const spec = object['spec'] as {
-    replicas?: number;
-    updateStrategy?: { rollingUpdate?: { partition?: number } };
-    volumeClaimTemplates?: readonly { spec: { resources: { requests: { storage: string } } } }[];
-    template?: { spec?: { containers?: readonly { name: string; args?: readonly string[] }[] } };
-  };
-  const status = (object['status'] ?? {}) as {
-    currentRevision?: string;
-    updateRevision?: string;
-    observedGeneration?: number;
-  };
+  const spec = object['spec'] as Plain<V1StatefulSetSpec>;
+  const status = (object['status'] ?? {}) as Partial<Plain<V1StatefulSetStatus>>;
   return {
     object,
     replicas: spec.replicas ?? 1,
     template: object.metadata.annotations?.[TEMPLATE_ANNOTATION] ?? '',
-    claimSize: spec.volumeClaimTemplates?.[0]?.spec.resources.requests.storage,
+    claimSize: spec.volumeClaimTemplates?.[0]?.spec?.resources?.requests?.['storage'],
     hasQuota:
       spec.template?.spec?.containers
         ?.find(({ name }) => name === CONTAINER)

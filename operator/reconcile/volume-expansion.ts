@@ -1,4 +1,5 @@
 /** Expands the volumes of replicas when `storage.size` is increased. */
+import type { V1PersistentVolumeClaim, V1PersistentVolumeClaimSpec } from '@kubernetes/client-node';
 import { quantityBytes } from '../../datastore/base/quantity.ts';
 import type { Clock } from '../../datastore/host/host.ts';
 import { kinds } from '../desired/kinds.ts';
@@ -7,7 +8,7 @@ import { ApiError } from '../runtime/client.ts';
 import type { KubeClient } from '../runtime/client.ts';
 import type { EventRecorder } from '../runtime/events.ts';
 import { pathOf } from '../runtime/objects.ts';
-import type { KubeObject } from '../runtime/objects.ts';
+import type { KubeObject, Plain } from '../runtime/objects.ts';
 import type { Problem } from '../scale/plan.ts';
 import { eventSubject } from './status-writer.ts';
 
@@ -32,8 +33,7 @@ export function volumeExpander(client: KubeClient, clock: Clock, events: EventRe
       for (const claim of claims.values()) {
         const { name, namespace, uid = '', deletionTimestamp } = claim.metadata;
         const now =
-          (claim['spec'] as { resources?: { requests?: { storage?: string } } }).resources?.requests
-            ?.storage ?? '0';
+          (claim['spec'] as Plain<V1PersistentVolumeClaimSpec>).resources?.requests?.['storage'] ?? '0';
         if (deletionTimestamp !== undefined || quantityBytes(now) >= quantityBytes(size)) continue;
         const before = rejected.get(uid);
         if (before?.size === size && clock.monotonicMs() - before.atMs < RETRY_REJECTED_MS)
@@ -44,7 +44,10 @@ export function volumeExpander(client: KubeClient, clock: Clock, events: EventRe
             path: pathOf(kinds.claim, namespace ?? null, name),
             query: { fieldManager: 'edgestore-operator' },
             contentType: 'application/merge-patch+json',
-            body: { metadata: { uid }, spec: { resources: { requests: { storage: size } } } },
+            body: {
+              metadata: { uid },
+              spec: { resources: { requests: { storage: size } } },
+            } satisfies Plain<V1PersistentVolumeClaim>,
           });
           rejected.delete(uid);
           events.record(eventSubject(store), {

@@ -1,4 +1,6 @@
 /** The EdgeStore resource, and the CustomResourceDefinition that teaches it to an apiserver. */
+import type { V2HorizontalPodAutoscalerStatus } from '@kubernetes/client-node';
+import type { Plain } from '../runtime/objects.ts';
 import type { EdgeStoreSpec } from './spec.ts';
 import { specSchema } from './spec.ts';
 import type { EdgeStoreStatus } from './status.ts';
@@ -51,14 +53,11 @@ export const column = (
   ...(priority === 0 ? {} : { priority }),
 });
 
-/** What the HorizontalPodAutoscaler reports in its status. */
-export interface AutoscalerStatus {
-  /** spec.replicas as the autoscaler has read it. */
-  readonly currentReplicas?: number;
-  readonly desiredReplicas?: number;
-  /** Changes only when the autoscaler changes the number of replicas. */
-  readonly lastScaleTime?: string;
-}
+/**
+ * What the HorizontalPodAutoscaler reports. `currentReplicas` is spec.replicas as it has read it, and
+ * `lastScaleTime` changes only when it changes the number of replicas.
+ */
+export type AutoscalerStatus = Partial<Plain<V2HorizontalPodAutoscalerStatus>>;
 
 /**
  * The number of replicas to aim for. With autoscaling, spec.replicas does not count: a manifest that is

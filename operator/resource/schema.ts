@@ -3,6 +3,7 @@
  * with its TypeScript type, so the two cannot disagree. The schemas are *structural* (every field has a
  * type), as apiextensions.k8s.io/v1 requires.
  */
+import type { Plain } from '../runtime/objects.ts';
 
 export type JsonSchema = { readonly [key: string]: unknown };
 
@@ -188,14 +189,13 @@ export const stringMap = (description: string): ResourceField<Readonly<Record<st
  * An object that Kubernetes defines. It is passed on unchanged, so mistakes in it are reported only when the
  * operator applies the object that contains it.
  */
-export const kubernetesObject = (description: string): ResourceField<Readonly<Record<string, unknown>>> =>
+export const kubernetesObject = <T = Record<string, unknown>>(
+  description: string,
+): ResourceField<Plain<NoInfer<T>>> =>
   field('object', description, { 'x-kubernetes-preserve-unknown-fields': true });
 
-export const kubernetesList = (
-  description: string,
-  item: string,
-): ResourceField<readonly Readonly<Record<string, unknown>>[]> =>
-  list(description, kubernetesObject(item), { maxItems: 64 });
+export const kubernetesList = <T>(description: string, item: string): ResourceField<readonly Plain<T>[]> =>
+  list(description, kubernetesObject<T>(item), { maxItems: 64 });
 
 export const optional = <T>({ json }: ResourceField<T, boolean>): ResourceField<T, true> => ({
   json,

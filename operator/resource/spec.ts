@@ -1,4 +1,5 @@
 /** The spec of an EdgeStore: the single source of the CRD's schema and of the TypeScript type. */
+import type { V1Affinity, V1Toleration, V1TopologySpreadConstraint } from '@kubernetes/client-node';
 import {
   boolean,
   choice,
@@ -173,15 +174,15 @@ export const specSchema = object(
     ),
     nodeSelector: optional(stringMap('Labels that a node must have to run a replica.')),
     affinity: optional(
-      kubernetesObject(
+      kubernetesObject<V1Affinity>(
         'Scheduling constraints, as in Kubernetes. By default, the replicas prefer different nodes.',
       ),
     ),
     tolerations: optional(
-      kubernetesList('Tolerations of the pods, as in Kubernetes.', 'A Toleration of core/v1.'),
+      kubernetesList<V1Toleration>('Tolerations of the pods, as in Kubernetes.', 'A Toleration of core/v1.'),
     ),
     topologySpreadConstraints: optional(
-      kubernetesList(
+      kubernetesList<V1TopologySpreadConstraint>(
         `How the pods are spread over topology domains, as in Kubernetes. A constraint without labelSelector
          applies to the replicas of this EdgeStore.`,
         'A TopologySpreadConstraint of core/v1.',

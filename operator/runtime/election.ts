@@ -7,7 +7,7 @@
  * can take over. A leader that shuts down releases the lease, so that its successor need not wait for it to
  * expire.
  */
-import type { V1LeaseSpec } from '@kubernetes/client-node';
+import type { V1Lease, V1LeaseSpec, V1ObjectMeta } from '@kubernetes/client-node';
 import type { Clock, Random, Timer } from '../../datastore/host/host.ts';
 import type { Logger } from '../../datastore/host/log.ts';
 import { isConflict, isNotFound } from './client.ts';
@@ -164,7 +164,12 @@ export class Election {
       await client.call({
         method: 'POST',
         path: pathOf(LEASE, namespace),
-        body: { apiVersion: 'coordination.k8s.io/v1', kind: 'Lease', metadata: this.#newMetadata(), spec },
+        body: {
+          apiVersion: 'coordination.k8s.io/v1',
+          kind: 'Lease',
+          metadata: this.#newMetadata(),
+          spec,
+        } satisfies Plain<V1Lease>,
         signal,
       });
       return true;
@@ -201,7 +206,7 @@ export class Election {
    * A leader that is uninstalled loses its account before it can release the lease. So the account owns the
    * lease, and Kubernetes deletes both. Owners of an existing lease stay: OpenShift would refuse the change.
    */
-  #newMetadata(): object {
+  #newMetadata(): Plain<V1ObjectMeta> {
     const { namespace, name, account } = this.#options;
     // Kubernetes would take an owner in another namespace for deleted.
     if (account?.namespace !== namespace) return { namespace, name };

@@ -1,11 +1,12 @@
 /** Writes Events (events.k8s.io/v1), which `kubectl describe` shows with the object that they are about. */
 import { createHash } from 'node:crypto';
+import type { EventsV1Event } from '@kubernetes/client-node';
 import type { Clock } from '../../datastore/host/host.ts';
 import type { Logger } from '../../datastore/host/log.ts';
 import { isNotFound } from './client.ts';
 import type { KubeClient } from './client.ts';
 import { formatMicroTime } from './timestamps.ts';
-import type { KubeObject, Resource } from './objects.ts';
+import type { KubeObject, Plain, Resource } from './objects.ts';
 import { pathOf } from './objects.ts';
 
 export const EVENT: Resource = { group: 'events.k8s.io', version: 'v1', plural: 'events', kind: 'Event' };
@@ -72,7 +73,7 @@ export function eventRecorder(
           method: 'PATCH',
           path: pathOf(EVENT, namespace, before.name),
           contentType: 'application/merge-patch+json',
-          body: { series },
+          body: { series } satisfies Partial<Plain<EventsV1Event>>,
         });
         return;
       } catch (error) {
@@ -106,7 +107,7 @@ export function eventRecorder(
           uid: about.metadata.uid,
           resourceVersion: about.metadata.resourceVersion,
         },
-      },
+      } satisfies Plain<EventsV1Event>,
     });
   };
 

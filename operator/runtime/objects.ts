@@ -4,8 +4,20 @@
  */
 import type { V1ObjectMeta } from '@kubernetes/client-node';
 
-/** A type of the Kubernetes client as the apiserver sends it: read-only, and with times as text. */
-export type Plain<T> = T extends Date ? string : { readonly [K in keyof T]: Plain<T[K]> };
+/**
+ * A type of the Kubernetes client as it is in JSON: read-only, with times as text, and with `from` where the
+ * client has `_from`.
+ */
+export type Plain<T> = T extends Date
+  ? string
+  : T extends readonly (infer Item)[]
+    ? readonly Plain<Item>[]
+    : T extends object
+      ? {
+          readonly [K in keyof T as K extends '_from' ? 'from' : K]:
+            Plain<T[K]> | (undefined extends T[K] ? undefined : never);
+        }
+      : T;
 
 export interface KubeObject {
   readonly apiVersion?: string;
@@ -14,13 +26,15 @@ export interface KubeObject {
   readonly [field: string]: unknown;
 }
 
-/** A kind of object and its API path. */
-export interface Resource {
+/** A kind of object and its API path. `T` is the type of its objects. */
+export interface Resource<T = unknown> {
   /** '' is the core group. */
   readonly group: string;
   readonly version: string;
   readonly plural: string;
   readonly kind: string;
+  /** Never set: it only carries the type. */
+  readonly objectType?: T;
 }
 
 export const apiVersionOf = ({ group, version }: Resource): string =>

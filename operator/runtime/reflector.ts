@@ -7,6 +7,7 @@
  * the same time. The server sends a bookmark about once a minute, so a silent connection is considered
  * broken.
  */
+import type { V1Status } from '@kubernetes/client-node';
 import type { Clock, Random } from '../../datastore/host/host.ts';
 import type { Logger } from '../../datastore/host/log.ts';
 import { Backoff } from '../../datastore/base/backoff.ts';
@@ -14,7 +15,7 @@ import type { Cache } from './cache.ts';
 import { errorFrom, isExpired } from './client.ts';
 import type { KubeClient } from './client.ts';
 import { pathOf } from './objects.ts';
-import type { KubeObject, Resource } from './objects.ts';
+import type { KubeObject, Plain, Resource } from './objects.ts';
 
 const PAGE_SIZE = 500;
 const WATCH_TIMEOUT_MIN_S = 300;
@@ -137,7 +138,7 @@ export class Reflector<T extends KubeObject> {
       this.#stop.signal,
     ) as AsyncIterable<ApiWatchEvent<T>>) {
       if (event.type === 'ERROR') {
-        const { code } = event.object as unknown as { code?: number };
+        const { code } = event.object as unknown as Plain<V1Status>;
         throw errorFrom(code ?? 500, JSON.stringify(event.object));
       }
       if (event.type === 'DELETED') cache.delete(event.object);

@@ -1,17 +1,9 @@
 /** Plans which replicas close client connections, so that all have about the same number. */
+import type { V1Service } from '@kubernetes/client-node';
 import { CLIENT_PORT } from '../desired/names.ts';
 import { BALANCE_STEP_SHARE, BALANCE_TOLERANCE } from '../limits.ts';
 import type { EdgeStore } from '../resource/edgestore.ts';
-import type { KubeObject } from '../runtime/objects.ts';
-
-interface ServiceAddresses {
-  readonly spec?: { readonly clusterIPs?: readonly string[] };
-  readonly status?: {
-    readonly loadBalancer?: {
-      readonly ingress?: readonly { readonly ip?: string; readonly hostname?: string }[];
-    };
-  };
-}
+import type { KubeObject, Plain } from '../runtime/objects.ts';
 
 /** Whether a client of the Service NAME-client may reach any replica when it reconnects. */
 export const spreadsClients = ({ spec: { service } }: EdgeStore): boolean =>
@@ -20,7 +12,7 @@ export const spreadsClients = ({ spec: { service } }: EdgeStore): boolean =>
 /** Each HOST:PORT at which clients reach the Service NAME-client. */
 export function balancedAddresses(store: EdgeStore, service: KubeObject, domain: string): string[] {
   const { name, namespace } = service.metadata;
-  const { spec, status } = service as ServiceAddresses;
+  const { spec, status } = service as Plain<V1Service>;
   const qualified = `${name}.${namespace}.svc.${domain}`;
   const hosts = [
     ...[name, `${name}.${namespace}`, `${name}.${namespace}.svc`, qualified, `${qualified}.`],

@@ -1,56 +1,23 @@
 /** What Kubernetes reports about a pod, and why the pod is not ready. */
+import type { V1Container, V1ContainerStatus, V1PodCondition, V1PodStatus } from '@kubernetes/client-node';
 import { CONTAINER } from '../desired/names.ts';
 import { OOM_REPORTED_MS, POD_PATIENCE_MS } from '../limits.ts';
-import type { KubeObject } from '../runtime/objects.ts';
+import type { KubeObject, Plain } from '../runtime/objects.ts';
 import type { Problem } from '../scale/plan.ts';
 
-interface ContainerState {
-  readonly waiting?: { readonly reason?: string; readonly message?: string };
-  readonly terminated?: {
-    readonly reason?: string;
-    readonly exitCode?: number;
-    readonly message?: string;
-    readonly finishedAt?: string;
-  };
-}
-
-export interface ContainerStatus {
-  readonly name: string;
-  readonly ready?: boolean;
-  readonly restartCount?: number;
-  readonly state?: ContainerState;
-  readonly lastState?: ContainerState;
-}
-
-interface PodCondition {
-  readonly type: string;
-  readonly status: string;
-  readonly reason?: string | undefined;
-  readonly message?: string | undefined;
-  readonly lastTransitionTime?: string | undefined;
-}
+type ContainerStatus = Pick<Plain<V1ContainerStatus>, 'name'> &
+  Partial<Pick<Plain<V1ContainerStatus>, 'ready' | 'restartCount' | 'state' | 'lastState'>>;
 
 /** A pod, reduced to the fields that the operator uses. */
 export interface CachedPod extends KubeObject {
-  readonly status: {
-    readonly podIP?: string | undefined;
-    readonly phase?: string | undefined;
-    readonly reason?: string | undefined;
-    readonly message?: string | undefined;
-    readonly conditions?: readonly PodCondition[];
+  readonly status: Pick<Plain<V1PodStatus>, 'podIP' | 'phase' | 'reason' | 'message' | 'conditions'> & {
     readonly initContainerStatuses?: readonly ContainerStatus[];
     readonly containerStatuses?: readonly ContainerStatus[];
   };
-  readonly spec: {
-    readonly containers: readonly {
-      readonly name: string;
-      readonly image: string;
-      readonly ports?: readonly { readonly name?: string }[];
-    }[];
-  };
+  readonly spec: { readonly containers: readonly Pick<Plain<V1Container>, 'name' | 'image' | 'ports'>[] };
 }
 
-const conditionOf = (pod: KubeObject, type: string): PodCondition | undefined =>
+const conditionOf = (pod: KubeObject, type: string): Plain<V1PodCondition> | undefined =>
   (pod as CachedPod).status.conditions?.find((condition) => condition.type === type);
 
 export const isReady = (pod: KubeObject): boolean =>

@@ -1,4 +1,5 @@
 /** `spec.service` and `spec.networkPolicy`: how clients reach the replicas. */
+import type { V1NetworkPolicyPeer } from '@kubernetes/client-node';
 import { boolean, choice, kubernetesList, list, object, optional, stringMap, text } from '../schema.ts';
 
 const serviceTypes = ['ClusterIP', 'NodePort', 'LoadBalancer'] as const;
@@ -97,21 +98,21 @@ export const networkPolicy = object(
       { default: true },
     ),
     clientFrom: optional(
-      kubernetesList(
+      kubernetesList<V1NetworkPolicyPeer>(
         `Sources that may connect to the client port, as in the field "from" of a NetworkPolicy. If unset,
          every source may.`,
         'A NetworkPolicyPeer of networking.k8s.io/v1.',
       ),
     ),
     peerFrom: optional(
-      kubernetesList(
+      kubernetesList<V1NetworkPolicyPeer>(
         `Sources that may connect to the peer port in addition to the replicas of this EdgeStore. With
          federation, every source may connect if this is unset.`,
         'A NetworkPolicyPeer of networking.k8s.io/v1.',
       ),
     ),
     operatorFrom: optional(
-      kubernetesList(
+      kubernetesList<V1NetworkPolicyPeer>(
         `Where the operator runs: it must be able to connect to the admin port. Defaults to the pods of the
          operator's release in its namespace. Needed if the operator runs outside the cluster or in the
          network of its node.`,

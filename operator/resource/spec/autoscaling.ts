@@ -1,4 +1,5 @@
 /** `spec.autoscaling`. */
+import type { V2HorizontalPodAutoscalerBehavior, V2MetricSpec } from '@kubernetes/client-node';
 import { integer, kubernetesList, kubernetesObject, object, optional } from '../schema.ts';
 import { REPLICAS_MAX } from './limits.ts';
 
@@ -19,14 +20,14 @@ export const autoscaling = object(
       ),
     ),
     metrics: optional(
-      kubernetesList(
+      kubernetesList<V2MetricSpec>(
         `Further metrics to scale on, as in the HorizontalPodAutoscaler. Additional replicas take over reads,
          watches and connections, but not writes: every write reaches every replica.`,
         'A MetricSpec of autoscaling/v2.',
       ),
     ),
     behavior: optional(
-      kubernetesObject(
+      kubernetesObject<V2HorizontalPodAutoscalerBehavior>(
         `Scaling behavior, as in the HorizontalPodAutoscaler. By default the EdgeStore scales out
          immediately, and scales in by one replica per minute after 300 seconds of lower load.`,
       ),
