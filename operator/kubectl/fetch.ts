@@ -4,7 +4,7 @@
  */
 import { request as httpRequest } from 'node:http';
 import { request as httpsRequest } from 'node:https';
-import type { V1Pod } from '@kubernetes/client-node';
+import type { V1Pod, V1Status } from '@kubernetes/client-node';
 import { parseFigures } from '../../datastore/admin/figures.ts';
 import type { ReplicaFigures } from '../../datastore/admin/figures.ts';
 import { kinds } from '../desired/kinds.ts';
@@ -91,7 +91,7 @@ async function fetchPage(connection: ApiserverConnection, path: string): Promise
 /** The message of a metav1.Status, or the beginning of any other text. */
 function messageIn(body: string): string {
   try {
-    return (JSON.parse(body) as { message?: string }).message ?? body.slice(0, 200);
+    return (JSON.parse(body) as V1Status).message ?? body.slice(0, 200);
   } catch {
     return body.trim().slice(0, 200);
   }

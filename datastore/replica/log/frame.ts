@@ -23,9 +23,10 @@
  * A log is `u8 slot, u32 incarnation`, a vector `varuint n × { log, varuint clock, varuint lamport }`.
  */
 import { crc32 } from 'node:zlib';
-import { messageYjsSyncStep2, messageYjsUpdate } from 'y-protocols/sync';
+import { messageYjsSyncStep2, messageYjsUpdate, writeUpdate } from 'y-protocols/sync';
 import { limits } from '../../base/limits.ts';
 import { MalformedError, Reader, varuintLength, Writer } from '../../base/bytes.ts';
+import { encodedBytes, encoderFor } from '../../base/encoder.ts';
 import type { LogUpdate } from './log-update.ts';
 import { crcOf } from './record.ts';
 import { readRetirements, writeRetirements } from './retirements.ts';
@@ -79,10 +80,7 @@ export function encodeFrame(frame: Frame): Uint8Array<ArrayBuffer> {
   w.varuint(frame.updates.length);
   for (const { log, fromClock, toClock, lamport, update } of frame.updates) {
     writeLog(w, log).varuint(fromClock).varuint(toClock).varuint(lamport);
-    const message = frame.kind === FrameKind.push ? messageYjsUpdate : messageYjsSyncStep2;
-    w.varuint(1 + varuintLength(update.length) + update.length)
-      .varuint(message)
-      .bytes(update);
+    writeSyncMessage(w, frame.kind, update);
   }
   writeRetirements(w.varuint(frame.newestRetirement), frame.retired);
   writeDigests(w, frame.digests);
@@ -90,6 +88,18 @@ export function encodeFrame(frame: Frame): Uint8Array<ArrayBuffer> {
   for (const report of frame.reports) writeReport(w, report);
   // The writer is not used again, so its memory need not be copied.
   return w.u32(crc32(w.view())).view();
+}
+
+function writeSyncMessage(w: Writer, kind: FrameKind, update: Uint8Array): void {
+  const length = 1 + varuintLength(update.length) + update.length;
+  if (kind === FrameKind.push) {
+    const message = encoderFor(length);
+    writeUpdate(message, update);
+    w.bytes(encodedBytes(message));
+  } else {
+    // `writeSyncStep2` would encode all that the peer lacks at once, but a response is sent in pieces.
+    w.varuint(length).varuint(messageYjsSyncStep2).bytes(update);
+  }
 }
 
 /**
@@ -119,6 +129,7 @@ export function decodeFrame(bytes: Uint8Array): Frame {
   return { kind, sender, dependencies, updates, newestRetirement, retired, digests, reports };
 }
 
+/** The readers of y-protocols apply an update as they read it, but it must be validated first. */
 function readUpdate(r: Reader, kind: FrameKind): LogUpdate {
   const log = readLog(r);
   const fromClock = r.varuint();

@@ -191,7 +191,6 @@ export class LogDoc {
     assert(fromClock <= this.clock, 'updates are applied without gaps');
     this.#events = [];
     try {
-      // Not readSyncStep2 of y-protocols, which swallows errors.
       Y.applyUpdate(this.#doc, update);
     } catch (error) {
       throw new MalformedError(`update of ${logName(this.log)}: ${String(error)}`);
