@@ -38,6 +38,8 @@ export interface Outcomes {
     /** The puts whose acknowledgement arrived in each second. */
     readonly cutOff: readonly number[];
     readonly connected: readonly number[];
+    /** The puts at the site that is cut off, from the cut until one timeout before its end. */
+    readonly whileCut: { readonly sent: number; readonly acknowledged: number };
   };
   readonly kubernetes: {
     readonly boundS: number;

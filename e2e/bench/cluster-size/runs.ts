@@ -17,7 +17,7 @@ const MANY: BenchCase = { id: 'many', op: 'put', clients: 1_000, conns: 100, tot
 const SINGLE_PUTS = 110;
 const WARM_UP_PUTS = 5_000;
 const CATCH_UP_S = 600;
-export const PARTITION = { cutS: 5, healS: 20, endS: 30, pauseMs: 100 } as const;
+export const PARTITION = { cutS: 5, healS: 20, endS: 30, pauseMs: 100, timeoutMs: 1_000 } as const;
 
 /** Waits until every member holds what all members have acknowledged. @returns the seconds that it took */
 async function catchUp({ endpoints }: Sites, name: string): Promise<number> {
@@ -50,20 +50,26 @@ async function load(sites: Sites, follower: number, { operations }: LoadRun): Pr
 }
 
 async function partition(sites: Sites, follower: number): Promise<Outcomes['partition']> {
-  const { cutS, healS, endS, pauseMs } = PARTITION;
+  const { cutS, healS, endS, pauseMs, timeoutMs } = PARTITION;
+  const whileCut = { sent: 0, acknowledged: 0 };
+  let isCut = false;
   const startMs = performance.now();
   const write = async (member: number): Promise<number[]> => {
     const acknowledged = new Array<number>(endS).fill(0);
-    const rpc = new Rpc(sites.endpoints[member]!, {}, 1_000);
+    const rpc = new Rpc(sites.endpoints[member]!, {}, timeoutMs);
     const puts: Promise<unknown>[] = [];
-    const count = (): void => {
+    const count = (isOfCut: boolean): void => {
+      if (isOfCut) whileCut.acknowledged++;
       const second = Math.floor((performance.now() - startMs) / 1_000);
       if (second < endS) acknowledged[second]!++;
     };
     // A slow answer must not lower the rate.
     for (let atMs = 0; atMs < endS * 1_000; atMs += pauseMs) {
       await sleep(Math.max(0, startMs + atMs - performance.now()));
-      puts.push(rpc.put(`partition/${member}`, 'x').then(count, () => {}));
+      const isOfCut = isCut && member === follower && performance.now() - startMs < healS * 1_000 - timeoutMs;
+      if (isOfCut) whileCut.sent++;
+      const put = rpc.put(`partition/${member}`, 'x');
+      puts.push(put.then(() => count(isOfCut)).catch(() => {}));
     }
     await Promise.all(puts);
     rpc.close();
@@ -72,10 +78,13 @@ async function partition(sites: Sites, follower: number): Promise<Outcomes['part
   const [cutOff, connected] = await Promise.all([
     write(follower),
     write((follower + 1) % sites.endpoints.length),
-    sleep(cutS * 1_000).then(() => sites.links.isolate(follower)),
+    sleep(cutS * 1_000).then(async () => {
+      await sites.links.isolate(follower);
+      isCut = true;
+    }),
     sleep(healS * 1_000).then(() => sites.links.healAll()),
   ]);
-  return { cutOff, connected };
+  return { cutOff, connected, whileCut };
 }
 
 export async function execute(run: ExperimentRun, edgestore: Launcher): Promise<Outcomes[keyof Outcomes]> {

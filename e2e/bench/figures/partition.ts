@@ -2,11 +2,10 @@
 import { partitionPicture, SYSTEMS } from '../cluster-size/report.ts';
 import type { Outcomes } from '../cluster-size/results.ts';
 import { execute, PARTITION } from '../cluster-size/runs.ts';
-import { sum } from '../rows.ts';
 import type { BenchOptions, Findings } from './part.ts';
 
 export async function partition({ edgestore }: BenchOptions): Promise<Findings> {
-  const { cutS, healS, pauseMs } = PARTITION;
+  const { cutS, healS } = PARTITION;
   // Both at once: they hardly need the processor.
   const results = await Promise.all(
     SYSTEMS.map(async (system) => {
@@ -14,13 +13,14 @@ export async function partition({ edgestore }: BenchOptions): Promise<Findings> 
       return { run, outcome: (await execute(run, edgestore)) as Outcomes['partition'] };
     }),
   );
-  const [theirs, ours] = results.map(({ outcome }) => sum(outcome.cutOff.slice(cutS, healS)));
-  const sent = ((healS - cutS) * 1_000) / pauseMs;
+  const [theirs, ours] = results.map(
+    ({ outcome: { whileCut } }) => `${whileCut.acknowledged} of ${whileCut.sent}`,
+  );
   return {
     text: {
       partition:
-        `While a site is cut off for ${healS - cutS} s and gets ${sent} puts, ` +
-        `etcd acknowledges ${theirs} and EdgeStore ${ours}.`,
+        `At a site that is cut off for ${healS - cutS} s, ` +
+        `etcd acknowledges ${theirs} puts, and EdgeStore ${ours}.`,
     },
     plots: { 'partition.svg': partitionPicture(results) },
   };
