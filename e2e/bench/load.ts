@@ -79,8 +79,8 @@ function report(samples: readonly Sample[], rounds: number, seconds: number): st
   return [
     `# Benchmark, ${date}`,
     '',
-    `Written by \`npm run bench:load -- --report\` in ${Math.round(seconds / 60)} minutes, with ${rounds} rounds`,
-    `on ${machine()}. EdgeStore and etcd 3.7.3 take turns. Each round`,
+    `Written by \`npm run bench:load -- --report\` in ${Math.round(seconds / 60)} minutes,`,
+    `with ${rounds} rounds on ${machine()}. EdgeStore and etcd 3.7.3 take turns. Each round`,
     'starts with an empty data directory.',
     '',
     "The load comes from etcd's own `benchmark` (3.6.8): 1 client with 1 connection, or 1,000 clients " +

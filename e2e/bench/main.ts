@@ -52,7 +52,8 @@ const options = {
   scaled: (count: number): number => Math.max(1, Math.round(count * scale)),
 };
 
-const machine = `${cpus().length} cores (${cpus()[0]!.model.trim()}) and ${Math.round(totalmem() / 2 ** 30)} GiB`;
+const cores = `${cpus().length} cores (${cpus()[0]!.model.trim()})`;
+const machine = `${cores} and ${Math.round(totalmem() / 2 ** 30)} GiB`;
 const trial =
   scale === 1 && rounds >= 3 ? '' : ` **A short trial**: \`--rounds ${rounds} --scale ${scale}\`.`;
 const setting = `EdgeStore ${EDGESTORE_VERSION} beside etcd 3.7.3, on ${machine}.${trial}`;

@@ -75,7 +75,7 @@ export function partitionPicture(
   results: readonly Pick<RunResult<'partition'>, 'run' | 'outcome'>[],
 ): string {
   const { cutS, healS, endS } = PARTITION;
-  const plotOf = (title: string, site: keyof Outcomes['partition']): Plot => ({
+  const plotOf = (title: string, site: 'cutOff' | 'connected'): Plot => ({
     title,
     ticks: [0, endS / 3, (2 * endS) / 3, endS].map((second) => [second, `${second} s`]),
     marks: [
