@@ -10,6 +10,7 @@ import { deliver, encodedBytes } from './delivery.ts';
 import type { Recipients } from './delivery.ts';
 import type { WatchSource } from './source.ts';
 import { WatcherIndex } from './watcher-index.ts';
+import { covers } from './watcher.ts';
 import type { HubStream, Watcher } from './watcher.ts';
 
 /** What `CatchUp` needs from the hub. */
@@ -51,7 +52,7 @@ export class CatchUp {
   };
 
   #sendPortion(first: Watcher): void {
-    const { changes, end } = this.#read(first.next);
+    const { changes, end } = this.#read(first);
     let watchers = this.#withOthers(first, end);
     let groups = new WatcherIndex(watchers).group(changes);
     if (groups === null) {
@@ -66,18 +67,27 @@ export class CatchUp {
     }
   }
 
-  /** Reads whole revisions from history. `end` is the last revision that they cover. */
-  #read(from: number): { changes: KeyChange[]; end: number } {
+  /**
+   * Reads whole revisions from history, until they fill the watcher's buffer or are too much for others.
+   * `end` is the last revision that they cover.
+   */
+  #read(watcher: Watcher): { changes: KeyChange[]; end: number } {
     const { visibleRevision } = this.#source;
     const changes: KeyChange[] = [];
     let bytes = 0;
+    let ownBytes = 0;
     let last = 0;
-    for (const change of this.#source.changes(from, visibleRevision)) {
-      const isFull = changes.length >= limits.watch_slice_changes || bytes >= limits.watch_buffer_bytes;
+    for (const change of this.#source.changes(watcher.next, visibleRevision)) {
+      const isFull =
+        changes.length >= limits.watch_slice_changes ||
+        ownBytes >= limits.watch_buffer_bytes ||
+        bytes >= limits.watch_batch_bytes;
       if (isFull && change.revision !== last) return { changes, end: last };
       last = change.revision;
       changes.push(change);
-      bytes += encodedBytes(change, true);
+      const size = encodedBytes(change, true);
+      bytes += size;
+      if (covers(watcher, change.kv.key)) ownBytes += size;
     }
     return { changes, end: visibleRevision };
   }

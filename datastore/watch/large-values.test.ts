@@ -85,3 +85,14 @@ test('a revision whose events exceed the memory for clients makes only those wat
   ]);
   expect(withoutValues).toMatchObject([{ type: 'events', revision }]);
 });
+
+test('a large value of another key does not divide a short history into several messages', () => {
+  const { history, watch, read } = withLargeValues();
+  const from = history.visibleRevision + 1;
+  history.write([{ key: 'k-before' }]);
+  history.write([{ key: 'other', size }]);
+  history.write([{ key: 'k-after' }]);
+  history.show();
+  watch(from);
+  expect(read().flat()).toMatchObject([{ type: 'created' }, { type: 'events', revision: from + 2 }]);
+});

@@ -58,3 +58,7 @@ export interface Watcher {
 }
 
 export const rangeBytes = ({ start, end }: KeyRange | Watcher): number => start.length + (end?.length ?? 0);
+
+/** Whether a key is in the watcher's range. */
+export const covers = ({ start, end }: Watcher, key: Key): boolean =>
+  end === undefined ? key === start : key >= start && (end === null || key < end);
