@@ -16,7 +16,6 @@ import {
   errUserNotFound,
 } from '../base/errors.ts';
 import { limits } from '../base/limits.ts';
-import { whenComplete } from '../base/when-complete.ts';
 import type { Random } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
 import type { Key, Write } from '../replica/types.ts';
@@ -242,17 +241,14 @@ export class Administration {
    */
   async #change(counts: boolean, plan: Plan): Promise<Effect> {
     const { ports } = this.#parts;
-    const effect = await whenComplete(
-      () => ports.changeInProgress(),
-      async () => {
-        const writes = this.#writesOf(counts, plan);
-        // There is nothing to write if the request repeats one that has timed out.
-        if (writes.length === 0) return null;
-        const revision = ports.appliedRevision();
-        await ports.commit(writes);
-        return revision;
-      },
-    );
+    const effect = await ports.enqueue(async () => {
+      const writes = this.#writesOf(counts, plan);
+      // There is nothing to write if the request repeats one that has timed out.
+      if (writes.length === 0) return null;
+      const revision = ports.appliedRevision();
+      await ports.commit(writes);
+      return revision;
+    });
     await ports.replicated();
     return effect;
   }

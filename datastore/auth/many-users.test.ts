@@ -58,7 +58,7 @@ test('a record has few writes of users and roles, because it is applied in one s
   const writes = restoreAccounts(detachedFacts(nodeRandom), nodeRandom, saved);
   const apply = jest.spyOn(KeyspaceSink.prototype, 'applyRecord');
   replica.commit(writes);
-  replica.change.finishNow();
+  replica.writeQueue.finishNow();
   expect(apply.mock.calls.map(([record]) => record.writes.length)).toEqual([256, 256, writes.length - 512]);
   // An ordinary change, with the garbage that it deletes, stays one record and is pushed to the peers.
   expect(replica.writer.isLarge(writes.slice(0, limits.auth_collected_facts + 10))).toBe(false);

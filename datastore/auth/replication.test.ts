@@ -149,7 +149,7 @@ test.each(['a new permission', 'the deletion'])('%s of a role reaches all its us
 test('a change from a peer takes effect at once while writes wait for something else', async () => {
   const peer = memoryAuth();
   await enableAuth(peer.auth);
-  const { auth, space } = memoryAuth({ ports: { changeInProgress: () => new Promise(() => {}) } });
+  const { auth, space } = memoryAuth({ ports: { enqueue: () => new Promise(() => {}) } });
   for (const record of peer.space.records) space.apply(record);
   expect(auth.enabled).toBe(true);
 });

@@ -1,5 +1,6 @@
 /** Users, roles and permissions, as etcd has them (server/auth). */
 import type { Stamp } from '../base/stamp.ts';
+import type { Enqueue } from '../replica/commit/write-queue.ts';
 import type { Key, Write } from '../replica/types.ts';
 
 export type PermissionType = 'READ' | 'WRITE' | 'READWRITE';
@@ -66,8 +67,7 @@ export interface AuthPorts {
   appliedRevision(): number;
   /** Resolves when the writes are durable. They take effect together, before any other write. */
   commit(writes: readonly Write[]): Promise<void>;
-  /** While writes must wait, as for a sync batch: resolves at the end of that. */
-  changeInProgress(): Promise<void> | null;
+  readonly enqueue: Enqueue;
   /** While a sync batch is applied in part: resolves at its end. */
   partlyApplied(): Promise<void> | null;
   /**

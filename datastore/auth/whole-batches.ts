@@ -40,10 +40,11 @@ export function withWholeBatches(ports: AuthPorts, states: () => readonly Freeza
 
   return {
     ...ports,
-    changeInProgress() {
-      // A change that has waited for the batch may continue before `thaw` has had its turn.
-      thaw();
-      return ports.changeInProgress();
-    },
+    enqueue: (write) =>
+      ports.enqueue(() => {
+        // A change that has waited for the batch may continue before `thaw` has had its turn.
+        thaw();
+        return write();
+      }),
   };
 }

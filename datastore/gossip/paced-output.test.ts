@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
 import { limits } from '../base/limits.ts';
-import { TimeSlices } from '../host/time-slices.ts';
+import { slicesOf } from '../host/time-slices.ts';
 import { hello } from '../testing/hello.ts';
 import { idleLink } from '../testing/idle-link.ts';
 import { ManualClock } from '../testing/manual-clock.ts';
@@ -23,7 +23,7 @@ const longTypes = [...new Array<string>(PARTS - 1).fill('part'), 'last part'];
 /** Accepted sessions of one replica. Each part that they send takes a millisecond. */
 function sessions(count: number) {
   const clock = new ManualClock();
-  const slices = new TimeSlices(clock);
+  const slices = slicesOf(clock);
   const current = hello({ versionMax: WIRE_VERSION });
   const links = Array.from({ length: count }, () => {
     const sent: string[] = [];

@@ -82,7 +82,7 @@ export class ReplicaAdapter implements ReplicaPort {
     try {
       const result = this.#replica.sync.applyFrame(frame);
       if (result === 'waiting') this.#decoded.set(bytes, frame);
-      const retryAfter = result === 'waiting' ? this.#replica.change.pending : null;
+      const retryAfter = result === 'waiting' ? this.#replica.writeQueue.changing : null;
       const outcome: FrameOutcome = retryAfter === null ? { result, acks } : { result, acks, retryAfter };
       return frame === received ? outcome : { ...outcome, unproven: true };
     } catch (error) {

@@ -28,7 +28,9 @@ export function slicesOf(clock: SliceClock): TimeSlices {
   return slices;
 }
 
-export class TimeSlices {
+export type { TimeSlices };
+
+class TimeSlices {
   readonly #clock: SliceClock;
   readonly #waiting: ((hasTime: HasTime) => void)[] = [];
   #isTurnScheduled = false;
@@ -134,22 +136,5 @@ export function runAtOnce<T>(steps: Iterator<undefined, T>): T {
   for (;;) {
     const next = steps.next();
     if (next.done === true) return next.value;
-  }
-}
-
-/** Runs steps that may fail, and reports the outcome. */
-export function* attemptSteps<R>(
-  steps: Iterator<undefined, R>,
-  succeeded: (result: R) => void,
-  failed: (error: Error) => void,
-): Generator<undefined, void> {
-  try {
-    for (;;) {
-      const next = steps.next();
-      if (next.done === true) return succeeded(next.value);
-      yield;
-    }
-  } catch (error) {
-    failed(error as Error);
   }
 }

@@ -7,6 +7,6 @@ test('periodic work that waits for changes wakes the process together with other
   const delays: number[] = [];
   const after = (ms: number) => (delays.push(ms), { cancel() {} });
   const clock: Clock = { gridMs: 250, wallMs: () => 0, monotonicMs: () => 30, after, soon() {} };
-  for (const one of [clock, clockBetweenChanges(clock, () => null)]) afterAbout(one, 500, () => {});
+  for (const one of [clock, clockBetweenChanges(clock, (work) => work())]) afterAbout(one, 500, () => {});
   expect(delays).toEqual([470, 470]);
 });

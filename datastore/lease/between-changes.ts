@@ -4,9 +4,9 @@ import type { Clock } from '../host/host.ts';
  * A clock for background work that writes: a timer that is due during a change in time slices waits in line
  * with the writes of clients. Looking again later would not do, because under load one change follows another
  * without a pause.
- * @param changeInProgress resolves when the change in progress is complete; null: there is none
+ * @param whenOpen see `WriteQueue`
  */
-export const clockBetweenChanges = (clock: Clock, changeInProgress: () => Promise<void> | null): Clock => ({
+export const clockBetweenChanges = (clock: Clock, whenOpen: (work: () => void) => void): Clock => ({
   gridMs: clock.gridMs,
   wallMs: () => clock.wallMs(),
   monotonicMs: () => clock.monotonicMs(),
@@ -14,13 +14,9 @@ export const clockBetweenChanges = (clock: Clock, changeInProgress: () => Promis
   after(delayMs, fn) {
     let isCancelled = false;
     const fire = (): void => {
-      if (isCancelled) return;
-      const change = changeInProgress();
-      if (change === null) fn();
-      // If the change fails, the process ends.
-      else change.then(fire, () => {});
+      if (!isCancelled) fn();
     };
-    const timer = clock.after(delayMs, fire);
+    const timer = clock.after(delayMs, () => whenOpen(fire));
     return {
       cancel() {
         isCancelled = true;

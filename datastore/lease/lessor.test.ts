@@ -106,13 +106,11 @@ test.each<[string, (lessor: Lessor) => Promise<unknown>]>([
   await replica.lessor.grant(1n, 100);
   await cluster.at(1).lessor.grant(2n, 100);
   cluster.exchange();
-  const change = Promise.withResolvers<void>();
-  replica.change = change.promise;
+  const release = replica.queue.hold();
   const done = request(replica.lessor);
   // Another request waits, too, and begins a change as soon as it can.
-  void change.promise.then(() => (replica.change = new Promise(() => {})));
-  replica.change = null;
-  change.resolve();
+  void replica.queue.enqueue(() => replica.queue.hold());
+  release();
   await done;
 });
 

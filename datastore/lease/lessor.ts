@@ -1,4 +1,3 @@
-import { whenComplete } from '../base/when-complete.ts';
 import type { Host } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
 import { systemKeyBytes } from '../keyspace/system.ts';
@@ -72,7 +71,7 @@ export class Lessor implements Leases {
     this.#log = log;
     this.clock = new LeaseClock(host.clock);
     const slot = () => ports.slot();
-    const clock = clockBetweenChanges(host.clock, () => ports.changeInProgress?.() ?? null);
+    const clock = clockBetweenChanges(host.clock, ports.queue.whenOpen);
     this.#expiry = new Expiry({
       clock,
       leaseClock: this.clock,
@@ -90,7 +89,7 @@ export class Lessor implements Leases {
       keysOfLease: (id) => ports.keysOfLease(id),
       commit: (writes) => {
         // The rest of a sync batch may put these keys again. The sweep tries again later.
-        if (ports.changeInProgress?.() != null) throw errUnavailable('a sync batch is being applied');
+        if (ports.queue.closed !== null) throw errUnavailable('a sync batch is being applied');
         commitWithKeys(ports, writes).catch(() => {});
       },
     });
@@ -175,7 +174,7 @@ export class Lessor implements Leases {
   }
 
   grant(id: bigint, ttl: number): Promise<Granted> {
-    return this.#whenComplete(() => this.#grant(id, ttl));
+    return this.#ports.queue.enqueue(() => this.#grant(id, ttl));
   }
 
   async #grant(id: bigint, ttl: number): Promise<Granted> {
@@ -199,7 +198,7 @@ export class Lessor implements Leases {
   }
 
   revoke(id: bigint): Promise<number> {
-    return this.#whenComplete(() => this.#revoke(id));
+    return this.#ports.queue.enqueue(() => this.#revoke(id));
   }
 
   #revoke(id: bigint): Promise<number> {
@@ -222,7 +221,7 @@ export class Lessor implements Leases {
   keepAlive(id: bigint): Promise<{ id: bigint; ttl: number }> {
     // Only a renewal that makes this replica the keeper is written.
     const isKeeper = this.#leases.get(id)?.keeper === this.#ports.slot();
-    return isKeeper ? this.#renew(id) : this.#whenComplete(() => this.#renew(id));
+    return isKeeper ? this.#renew(id) : this.#ports.queue.enqueue(() => this.#renew(id));
   }
 
   async #renew(id: bigint): Promise<{ id: bigint; ttl: number }> {
@@ -264,11 +263,11 @@ export class Lessor implements Leases {
    */
   async handOver(keeper: number): Promise<number> {
     const slot = this.#ports.slot();
-    const kept = await this.#whenComplete(() => this.#withdrawPromises(slot));
+    const kept = await this.#ports.queue.enqueue(() => this.#withdrawPromises(slot));
     let durable = Promise.resolve();
     for (let at = 0; at < kept.length; at += limits.lease_expire_batch) {
       if (at > 0) await new Promise<void>((resolve) => this.#host.clock.soon(resolve));
-      await this.#whenComplete(() => {
+      await this.#ports.queue.enqueue(() => {
         const leases = kept
           .slice(at, at + limits.lease_expire_batch)
           .filter((lease) => this.#leases.get(lease.id) === lease && lease.keeper === slot);
@@ -289,11 +288,6 @@ export class Lessor implements Leases {
     const leases = [...this.#leases.all()];
     for (const lease of leases) lease.promisedUntil = 0;
     return leases.filter(({ keeper }) => keeper === slot);
-  }
-
-  /** Requests that commit run in this. What they have read is still true when they commit. */
-  #whenComplete<T>(request: () => T): Promise<Awaited<T>> {
-    return whenComplete(() => this.#ports.changeInProgress?.() ?? null, request);
   }
 
   exists(id: bigint): boolean {
@@ -341,7 +335,7 @@ export class Lessor implements Leases {
 
   /** @returns false if the replica cannot write now */
   #expire({ id, keeper }: Lease, takenOver: boolean): boolean {
-    if (this.#ports.changeInProgress?.() != null) return false;
+    if (this.#ports.queue.closed !== null) return false;
     // A rescue that still waits would bring the lease back, and nothing would end it again.
     this.#rescue.cancel(id);
     this.#expiring = true;

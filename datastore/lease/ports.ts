@@ -1,4 +1,5 @@
 import type { KeyValue } from '../keyspace/types.ts';
+import type { WriteQueue } from '../replica/commit/write-queue.ts';
 import type { Key, LogRecord, RecordWrite, Stamp, Write } from '../replica/types.ts';
 
 export interface IncomingRecord extends Pick<LogRecord, 'log' | 'lamport' | 'originRevision' | 'context'> {
@@ -29,11 +30,8 @@ export interface LeasePorts {
   ): { readonly revision: number; readonly durable: Promise<void> };
   /** Whether a key is never sent to other replicas. */
   isLocal(key: Key): boolean;
-  /**
-   * Resolves when the sync batch or large transaction that is being applied is complete; null if there is
-   * none. A commit in between would first have to complete it, and block everything else meanwhile.
-   */
-  changeInProgress?(): Promise<void> | null;
+  /** A commit out of turn would have to complete the change in progress, and block everything meanwhile. */
+  readonly queue: Pick<WriteQueue, 'enqueue' | 'whenOpen' | 'closed'>;
   /** @throws EtcdError (errNoSpace) if clients may not add this much data now */
   checkQuota(bytes: number): void;
   /**

@@ -43,6 +43,7 @@ class LeaseMember {
         slot: () => slot,
         commit: (writes) => replica.commit(writes),
         isLocal: () => false,
+        queue: replica.writeQueue,
         checkQuota: () => {},
         saveCheckpoint: (body) => replica.note('lease', body),
         keysOfLease: (id) => keyspace.leases.keysOf(id),

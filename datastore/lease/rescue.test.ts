@@ -12,13 +12,11 @@ test('a lease that ends while its rescue waits is not written again', async () =
   await cluster.time.run(100);
   await renewer.lessor.keepAlive(1n);
   // The timer for the first deadline waits for a sync batch, which brings the expiry of the old keeper.
-  const batch = Promise.withResolvers<void>();
-  renewer.change = batch.promise;
+  const endBatch = renewer.queue.hold();
   await cluster.time.run(9_950);
   cluster.deliver(0, 1);
   await cluster.time.run(100);
-  renewer.change = null;
-  batch.resolve();
+  endBatch();
   await cluster.run(60_000);
   for (const replica of cluster.replicas) {
     expect(replica.keys()).toEqual([]);

@@ -13,7 +13,7 @@ import type { IncomingRecord, LeasePorts } from './ports.ts';
 import { parseKey, parseSweptKey, putRecord } from './record.ts';
 
 export interface RescueOptions {
-  readonly ports: Pick<LeasePorts, 'commit' | 'isLocal' | 'changeInProgress' | 'get' | 'stampOf' | 'slot'>;
+  readonly ports: Pick<LeasePorts, 'commit' | 'isLocal' | 'queue' | 'get' | 'stampOf' | 'slot'>;
   readonly clock: Clock;
   readonly leaseClock: LeaseClock;
   readonly leases: LeaseTable;
@@ -111,7 +111,8 @@ export class Rescue {
       if (lease === undefined || lease.promisedUntil <= leaseClock.nowMs()) return;
       const rescue: PendingRescue = { lease, keys: [], isRecordDeleted: false };
       this.#pending.set(id, rescue);
-      clock.soon(() => this.#finish(rescue));
+      // The rest of a sync batch may delete more of the lease's keys, or contain newer values of them.
+      clock.soon(() => this.#options.ports.queue.whenOpen(() => this.#finish(rescue)));
     }
     // A record whose revision follows from its stamp loses it when all its client writes are collected.
     const revision = originRevision > 0 ? originRevision : Revisions.initial(slotOf(log), true).of(lamport);
@@ -153,15 +154,6 @@ export class Rescue {
 
   #finish(rescue: PendingRescue): void {
     const { ports } = this.#options;
-    // The rest of a sync batch may delete more of the lease's keys, or contain newer values of them.
-    const change = ports.changeInProgress?.() ?? null;
-    if (change !== null) {
-      change.then(
-        () => this.#finish(rescue),
-        () => {},
-      );
-      return;
-    }
     if (this.#pending.get(rescue.lease.id) !== rescue) return;
     const { id, epoch, ttl } = rescue.lease;
     const writes = this.#keysToRestore(rescue.keys);

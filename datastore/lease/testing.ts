@@ -2,6 +2,7 @@
 import { silent } from '../host/log.ts';
 import { errNoSpace } from '../base/errors.ts';
 import type { KeyValue } from '../keyspace/types.ts';
+import { WriteQueue } from '../replica/commit/write-queue.ts';
 import { Space } from '../replica/types.ts';
 import type { Key, Stamp, Write } from '../replica/types.ts';
 import { SimClock } from '../testing/sim-clock.ts';
@@ -41,8 +42,7 @@ export class FakeLeaseReplica implements LeasePorts {
   full = false;
   /** The number of commits that fail from now on. */
   failingCommits = 0;
-  /** What `changeInProgress` returns. */
-  change: Promise<void> | null = null;
+  readonly queue = new WriteQueue(new SimClock(), () => {});
   lessor: Lessor;
 
   constructor(time: SimClock, slot: number) {
@@ -79,7 +79,7 @@ export class FakeLeaseReplica implements LeasePorts {
     if (this.full) throw errNoSpace();
   }
   commit(writes: readonly Write[]): { revision: number; durable: Promise<void> } {
-    if (this.change !== null) throw new Error('a change is in progress');
+    if (this.queue.closed !== null) throw new Error('a change is in progress');
     if (this.failingCommits > 0 && this.failingCommits-- > 0) throw errNoSpace();
     this.lamport++;
     const record = { lamport: this.lamport, slot: this.#slot, writes };
@@ -89,9 +89,6 @@ export class FakeLeaseReplica implements LeasePorts {
   receive(record: FakeRecord): void {
     this.lamport = Math.max(this.lamport, record.lamport);
     this.#apply(record);
-  }
-  changeInProgress(): Promise<void> | null {
-    return this.change;
   }
   saveCheckpoint(body: Uint8Array): Promise<void> {
     this.checkpoints.push(body);

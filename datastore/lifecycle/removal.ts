@@ -7,7 +7,6 @@ import { errTimeout, errUnavailable } from '../base/errors.ts';
 import type { EtcdError } from '../base/errors.ts';
 import { limits } from '../base/limits.ts';
 import type { Service } from '../base/service.ts';
-import { whenComplete } from '../base/when-complete.ts';
 import type { Clock, Random } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
 import { removing, voters } from '../membership/configuration.ts';
@@ -150,12 +149,7 @@ export class Removal implements SafeRemoval, Service {
         if (canDrain ? request.isAnswered : this.#isDraining(member)) data ??= this.#dataOf(member);
         if (data !== null && this.#isSafe(member, data)) {
           // The answer is visible before it is durable here, and with it the writes that precede it.
-          await replica.untilBlocked(
-            whenComplete(
-              () => replica.sync.pendingBatch(),
-              () => replica.flushed(),
-            ),
-          );
+          await replica.untilBlocked(replica.writeQueue.enqueue(() => replica.flushed()));
           // One copy suffices for the removal, but the data should not depend on one disk.
           await replication.waitForConnected(limits.removal_copies_ms);
           return number;

@@ -3,7 +3,7 @@
  * peer nor the rest of the salvage brings them back.
  */
 import { Reader, Writer } from '../base/bytes.ts';
-import { whenComplete } from '../base/when-complete.ts';
+import type { Pause } from '../host/time-slices.ts';
 import type { KeyEntry } from '../keyspace/key-entry.ts';
 import { showsLocalWrite } from '../keyspace/visible-value.ts';
 import type { SavedMembership } from '../membership/saved-membership.ts';
@@ -13,7 +13,6 @@ import { COMPACT_KEY } from '../store/compact-key.ts';
 import type { StateMachine } from '../store/state-machine.ts';
 import type { Store } from '../store/store.ts';
 import { isSameValue, NO_VALUE } from './salvaged-keys.ts';
-import type { Pause } from './salvaged-keys.ts';
 import type { ListedWrite } from './write-list.ts';
 
 /** After so many keys, the copy waits for the disk. */
@@ -69,10 +68,7 @@ export async function copyLocalKeys(
   };
   const entries = await writtenLocally(old, store, pause);
   for (const [index, entry] of entries.entries()) {
-    await whenComplete(
-      () => replica.sync.pendingBatch(),
-      () => copy(writeOf(entry)),
-    );
+    await replica.writeQueue.enqueue(() => copy(writeOf(entry)));
     await (index % KEYS_PER_FLUSH === KEYS_PER_FLUSH - 1 ? replica.flushed() : pause());
   }
   await replica.flushed();

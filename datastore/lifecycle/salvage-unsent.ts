@@ -2,13 +2,13 @@
  * A replica that was cut off has dropped keys that it had never sent, together with their deletions (protocol
  * rule 8). If a copy of its disk has sent one of them meanwhile, the salvage must repeat the deletion.
  */
+import type { Pause } from '../host/time-slices.ts';
 import { supersedes } from '../keyspace/siblings.ts';
 import { compareStamps, Space } from '../replica/types.ts';
 import type { LogRecord, RecordWrite, Write } from '../replica/types.ts';
 import type { StateMachine } from '../store/state-machine.ts';
 import type { Store } from '../store/store.ts';
 import { headsOf, replicatedValue } from './salvaged-keys.ts';
-import type { Pause } from './salvaged-keys.ts';
 
 /** The puts that are current here, although the directory has written and then dropped them. */
 export async function findWithdrawnPuts(

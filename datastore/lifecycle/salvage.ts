@@ -13,10 +13,10 @@
  * are listed in the conflict log and in a file. Local keys are copied last (salvage-local-keys.ts).
  */
 import { join } from 'node:path';
-import { limits } from '../base/limits.ts';
-import { whenComplete } from '../base/when-complete.ts';
 import type { Host } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
+import { slicesOf } from '../host/time-slices.ts';
+import type { Pause } from '../host/time-slices.ts';
 import { cutDamage } from '../journal/cut-damage.ts';
 import { DamagedError } from '../journal/errors.ts';
 import { replay } from '../journal/replay.ts';
@@ -66,6 +66,7 @@ export class Salvage {
   #startRevision = 0;
   #failed = false;
   #stopped = false;
+  #nextSlice: Pause | null = null;
   #endWait = (): void => {};
 
   constructor(options: SalvageOptions) {
@@ -276,13 +277,10 @@ export class Salvage {
    */
   async #commit(choose: () => readonly Write[]): Promise<void> {
     const { replica } = this.#options.store;
-    await whenComplete(
-      () => replica.sync.pendingBatch(),
-      async () => {
-        const writes = choose();
-        if (writes.length > 0) await replica.commit(writes).durable;
-      },
-    );
+    await replica.writeQueue.enqueue(async () => {
+      const writes = choose();
+      if (writes.length > 0) await replica.commit(writes).durable;
+    });
     this.#checkRunning();
   }
 
@@ -322,19 +320,10 @@ export class Salvage {
     });
   }
 
-  #slicedUntilMs = 0;
-
   /** Lets other work have its turn when the time slice is used up. */
   #pause(): Promise<void> | undefined {
-    const { clock } = this.#options.host;
-    if (clock.monotonicMs() < this.#slicedUntilMs) return undefined;
-    return new Promise((resolve, reject) =>
-      clock.soon(() => {
-        this.#slicedUntilMs = clock.monotonicMs() + limits.slice_ms;
-        if (this.#stopped) reject(stopping());
-        else resolve();
-      }),
-    );
+    this.#nextSlice ??= slicesOf(this.#options.host.clock).pauses();
+    return this.#nextSlice()?.then(() => this.#checkRunning());
   }
 
   #checkRunning(): void {

@@ -1,5 +1,6 @@
 /** Compares the keys of a quarantined data directory with those of this replica (protocol rule 16). */
 import { isFactKey } from '../auth/facts.ts';
+import type { Pause } from '../host/time-slices.ts';
 import type { KeyEntry } from '../keyspace/key-entry.ts';
 import { KeyMap } from '../keyspace/key-map.ts';
 import { Siblings, supersedes } from '../keyspace/siblings.ts';
@@ -67,9 +68,6 @@ interface Remainder {
    */
   readonly settled: OldWrite[];
 }
-
-/** Called between keys. Returns a promise when other work should have its turn. */
-export type Pause = () => Promise<void> | undefined;
 
 const isDeletion = ({ write }: Head): boolean => write.valueLength < 0;
 const hasStamp = ({ record }: Head, stamp: Stamp): boolean => compareStamps(record, stamp) === 0;

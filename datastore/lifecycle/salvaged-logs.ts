@@ -1,9 +1,9 @@
 /** Compares the logs of a quarantined data directory with those of this replica (protocol rule 16). */
 import { limits } from '../base/limits.ts';
+import type { Pause } from '../host/time-slices.ts';
 import type { LogDoc } from '../replica/log/log-doc.ts';
 import type { LogUpdate } from '../replica/log/log-update.ts';
 import type { Replica } from '../replica/replica.ts';
-import type { Pause } from './salvaged-keys.ts';
 
 /** The logs that the cluster has retired at a lower clock than the directory holds. */
 export function retiredTooEarly(old: Replica, here: Replica): LogDoc[] {

@@ -25,7 +25,7 @@ import { ReplicaState } from './commit/replica-state.ts';
 import type { Recovery } from './commit/replica-state.ts';
 import { RevisionAdvancer } from './commit/revision-advancer.ts';
 import type { Revisions } from './commit/revisions.ts';
-import { SlicedChange } from './commit/sliced-change.ts';
+import { WriteQueue } from './commit/write-queue.ts';
 import { TransactionWriter } from './commit/transaction-writer.ts';
 import type { Commit } from './commit/transaction-writer.ts';
 import { Collector } from './gc/collector.ts';
@@ -67,7 +67,7 @@ export class Replica {
   readonly outbox = new Outbox();
   readonly counterLimit: CounterLimit;
   readonly revisionAdvancer: RevisionAdvancer;
-  readonly change: SlicedChange;
+  readonly writeQueue: WriteQueue;
   readonly writer: TransactionWriter;
   readonly #clock: Clock;
   readonly #sink: RecordSink;
@@ -124,7 +124,7 @@ export class Replica {
     const cycle = new CommitCycle({
       ...{ state, durable, queue, collector, adoption },
       outbox: this.outbox,
-      mayCollect: () => !this.#reportsIgnored && !this.change.isPartlyApplied,
+      mayCollect: () => !this.#reportsIgnored && this.writeQueue.partlyApplied === null,
       requestCommit,
     });
     this.#groupCommit = new GroupCommit(
@@ -134,10 +134,10 @@ export class Replica {
       () => this.#batches.diskBecameFull(),
     );
     const failed = (error: unknown): void => this.#groupCommit.fail(error);
-    const change = (this.change = new SlicedChange(clock, failed));
+    const writeQueue = (this.writeQueue = new WriteQueue(clock, failed));
     this.#batches = new SyncBatchApplier(
       state,
-      change,
+      writeQueue,
       {
         clock,
         sink,
@@ -157,14 +157,14 @@ export class Replica {
     const groupCommit = this.#groupCommit;
     const writesSuspended = (): boolean => this.#writesSuspended;
     const reportsIgnored = (): boolean => this.#reportsIgnored;
-    const revisionAdvancer = new RevisionAdvancer({ state, change, counterLimit, submit, flushed });
+    const revisionAdvancer = new RevisionAdvancer({ state, writeQueue, counterLimit, submit, flushed });
     this.revisionAdvancer = revisionAdvancer;
     const advanceLamport = (lamport: number): void => revisionAdvancer.advanceLamport(lamport);
-    const writing = { sink, layout, queue, groupCommit, change, advanceLamport, writesSuspended };
+    const writing = { sink, layout, queue, groupCommit, writeQueue, advanceLamport, writesSuspended };
     this.writer = new TransactionWriter({ ...parts, ...writing, reportsIgnored });
-    const starting = { state, queue, collector, change, revisionAdvancer, submit, flushed };
+    const starting = { state, queue, collector, writeQueue, revisionAdvancer, submit, flushed };
     this.#logStarter = new LogStarter(starting);
-    this.sync = new PeerSync({ ...parts, clock, reportsIgnored, submit, flushed, failed });
+    this.sync = new PeerSync({ ...parts, writeQueue, clock, reportsIgnored, submit, flushed, failed });
     this.#retirer = new LogRetirer({ ...parts, adoption, requestCommit });
   }
 
@@ -209,7 +209,7 @@ export class Replica {
    */
   async stop(): Promise<void> {
     this.#tick?.cancel();
-    this.#batches.finishNow();
+    this.writeQueue.finishNow();
     try {
       await this.untilBlocked(this.flushed());
     } finally {
@@ -331,14 +331,14 @@ export class Replica {
 
   /** True if nothing is partly applied or waits for stable storage. */
   get idle(): boolean {
-    return this.#groupCommit.idle && !this.#batches.applying;
+    return this.#groupCommit.idle && this.writeQueue.changing === null;
   }
 
   // ---- writes
 
   /**
    * Stamps and applies a transaction. When this returns, the writes have been applied to the sink, unless
-   * `writer.isLarge`: then only the first have been, and other writes should wait for `sync.pendingBatch`.
+   * `writer.isLarge`: then only the first have been, and other writers wait in `writeQueue`.
    */
   commit(writes: readonly Write[]): Commit {
     return this.writer.commit(writes);
@@ -356,7 +356,7 @@ export class Replica {
 
   /** Forgets the history up to and including `revision`, on this replica only. */
   compact(revision: number): Promise<void> {
-    this.#batches.finishNow();
+    this.writeQueue.finishNow();
     this.#sink.compacted(revision);
     return this.#submit({ kind: 'compact', revision });
   }
@@ -388,7 +388,7 @@ export class Replica {
   /** Keeps garbage collection and log adoption going while no client writes. */
   #onTick(): void {
     this.#tick = afterAbout(this.#clock, TICK_MS, () => this.#onTick());
-    if (!this.initialised || this.#reportsIgnored || this.change.isPartlyApplied) return;
+    if (!this.initialised || this.#reportsIgnored || this.writeQueue.partlyApplied !== null) return;
     const { ownLog } = this.#state;
     this.#retirer.run();
     ownLog.garbage.tick();

@@ -296,7 +296,7 @@ class RandomSchedule {
     );
     if (!busy) return void (await to.clock.settle());
     await to.clock.turns(this.#int(30));
-    if (replica.sync.pendingBatch() !== null)
+    if (replica.writeQueue.closed !== null)
       this.batches['seen in progress'] = (this.batches['seen in progress'] ?? 0) + 1;
     if (this.#random() < 0.3) this.#write(to);
     if (this.#random() < 0.2) await to.crash();
@@ -312,7 +312,7 @@ class RandomSchedule {
 
   #check(node: StormReplica): void {
     // While a sync batch is being applied the documents are inconsistent, but nothing of that is visible.
-    if (node.replica.sync.pendingBatch() !== null) return;
+    if (node.replica.writeQueue.closed !== null) return;
     for (const { segments } of node.replica.logs.docs.values()) {
       for (const { records } of segments.values()) {
         for (const record of records) {

@@ -76,8 +76,8 @@ function authPorts(store: Store, replication: Replication, acks: WriteAcks): Aut
     checkQuota: (bytes) => quota.checkAuth(bytes),
     appliedRevision: () => keyspace.appliedRevision,
     commit: (writes) => commitSystemNow(replica, writes),
-    changeInProgress: () => replica.sync.pendingBatch(),
-    partlyApplied: () => replica.change.partlyApplied,
+    enqueue: replica.writeQueue.enqueue,
+    partlyApplied: () => replica.writeQueue.partlyApplied,
     async replicated() {
       await acks.wait(durableClock(replica));
       await replication.waitForConnected(limits.auth_replicated_ms);

@@ -1,7 +1,6 @@
 /** How the other parts of the store commit writes through the replica. */
 import { errUnavailable } from '../base/errors.ts';
 import type { EtcdError } from '../base/errors.ts';
-import { whenComplete } from '../base/when-complete.ts';
 import type { Commit } from '../replica/commit/transaction-writer.ts';
 import type { Replica } from '../replica/replica.ts';
 import type { Write } from '../replica/types.ts';
@@ -47,22 +46,19 @@ export function committer(
       if (acknowledged === undefined || writes.length === 0) return durable;
       return durable.then(() => acknowledged(durableClock(replica)));
     },
-    syncInProgress: () => replica.sync.pendingBatch(),
-    runExclusively: (steps, completed) => replica.change.prepare(steps, completed),
+    queue: replica.writeQueue,
     flushed: () => replica.flushed(),
     replicated: () => acknowledged?.(durableClock(replica)),
     compact: (revision) => replica.compact(revision),
     advanceAbove(revision) {
       // If the counter is above the revision already, that may be by a move that is not visible yet.
       const advance = () => replica.revisionAdvancer.advanceAbove(revision)?.durable ?? replica.flushed();
-      return replica.sync.pendingBatch() === null
-        ? advance()
-        : whenComplete(() => replica.sync.pendingBatch(), advance);
+      return replica.writeQueue.enqueue(advance);
     },
   };
 }
 
-/** For a caller that has waited for `pendingBatch` itself. */
+/** For a caller that has had its turn in the `WriteQueue`. */
 export const commitSystemNow = (replica: Replica, writes: readonly Write[]): Promise<void> =>
   replica.writesSuspended ? Promise.reject(errUnverifiedDisk()) : replica.commit(writes).durable;
 
@@ -70,7 +66,4 @@ export const commitSystemNow = (replica: Replica, writes: readonly Write[]): Pro
 export const systemCommitter =
   (replica: Replica): CommitSystem =>
   (writes) =>
-    whenComplete(
-      () => replica.sync.pendingBatch(),
-      () => commitSystemNow(replica, writes),
-    );
+    replica.writeQueue.enqueue(() => commitSystemNow(replica, writes));

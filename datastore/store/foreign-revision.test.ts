@@ -162,7 +162,7 @@ test('a foreign revision does not complete a large transaction in one turn', asy
   let readings = 0;
   clock.monotonicMs = () => now() + readings++;
   const steps = store.replica.commit(writes);
-  const pending = (): boolean => store.replica.sync.pendingBatch() !== null;
+  const pending = (): boolean => store.replica.writeQueue.closed !== null;
   expect(pending()).toBe(true);
   const foreign = store.keyspace.appliedRevision + 1_000 * 512 + 2;
   const read = readAt(store, foreign);

@@ -26,7 +26,7 @@ export const isReportKey = (key: Key): boolean =>
 export function healReportOf(clock: Clock, log: Logger, store: HealReportParts): HealReport {
   const { replica, keyspace, conflicts, self } = store;
   return new HealReport({
-    clock: clockBetweenChanges(clock, () => replica.sync.pendingBatch()),
+    clock: clockBetweenChanges(clock, replica.writeQueue.whenOpen),
     log,
     keyspace,
     slot: self.slot,

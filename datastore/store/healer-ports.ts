@@ -1,5 +1,4 @@
 /** Connects the rules of the heal to the rest of the store. */
-import { whenComplete } from '../base/when-complete.ts';
 import type { HealerPorts } from '../heal/healer.ts';
 import type { HealReport } from '../heal/report.ts';
 import type { Clock } from '../host/host.ts';
@@ -36,7 +35,7 @@ export function healerPorts(
     peers: () => membership.configuration.members.flatMap(({ slot }) => (slot === self.slot ? [] : slot)),
     awayMs,
     // If a change or a commit fails, the process ends.
-    betweenChanges: (run) => void whenComplete(() => replica.sync.pendingBatch(), run).catch(() => {}),
+    betweenChanges: (run) => void replica.writeQueue.enqueue(run).catch(() => {}),
     mayWrite: () => replica.writable && !replica.writesSuspended,
     put(key, value, lease) {
       replica.commit([{ space: Space.client, key, value, lease }]).durable.catch(() => {});

@@ -31,7 +31,7 @@ export function leasePorts(
       return commitTransaction(replica, writes, local);
     },
     isLocal,
-    changeInProgress: () => replica.sync.pendingBatch(),
+    queue: replica.writeQueue,
     checkQuota(bytes) {
       quota.check(bytes);
       const refusal = deletions.refusal();

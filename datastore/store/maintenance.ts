@@ -1,11 +1,11 @@
 /** etcd's Maintenance service for one replica: alarms, sizes, hashes, backups and defragmentation. */
 import { errMemberNotFound } from '../base/errors.ts';
-import { whenComplete } from '../base/when-complete.ts';
 import { Backups } from '../backup/backup.ts';
 import type { Backup } from '../backup/backup.ts';
 import type { Clock } from '../host/host.ts';
 import type { Journal } from '../journal/types.ts';
 import type { Keyspace } from '../keyspace/keyspace.ts';
+import type { Enqueue } from '../replica/commit/write-queue.ts';
 import { ALL_MEMBERS } from './alarms.ts';
 import type { Alarm, Alarms } from './alarms.ts';
 import { hashKv } from './hash.ts';
@@ -19,8 +19,8 @@ export interface MaintenanceParts {
   readonly memberId: bigint;
   readonly isMember: (id: bigint) => boolean;
   readonly quotaBytes: number;
-  /** While a sync batch is applied in part: resolves at its end. */
-  readonly partlyApplied: () => Promise<void> | null;
+  /** Waits until no sync batch is applied in part. */
+  readonly whenWhole: Enqueue;
 }
 
 export class Maintenance {
@@ -87,7 +87,7 @@ export class Maintenance {
   /** Begins a backup of the visible state. See `Backups.begin`. */
   snapshot(onEnded?: () => void, host?: string): Promise<Backup> {
     // Users and roles have no history, and a part of a batch may even disable authentication.
-    return whenComplete(this.#parts.partlyApplied, () => this.#backups.begin(onEnded, host));
+    return this.#parts.whenWhole(() => this.#backups.begin(onEnded, host));
   }
 
   async hash(): Promise<{ hash: number; revision: number }> {

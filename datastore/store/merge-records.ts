@@ -12,7 +12,6 @@
  */
 import { limits } from '../base/limits.ts';
 import type { Service } from '../base/service.ts';
-import { whenComplete } from '../base/when-complete.ts';
 import { afterAbout } from '../host/timer-grid.ts';
 import type { Clock, Timer } from '../host/host.ts';
 import type { TimeSlices } from '../host/time-slices.ts';
@@ -26,6 +25,7 @@ import { clockBetweenChanges } from '../lease/between-changes.ts';
 import type { Membership } from '../membership/membership.ts';
 import type { MergeResult } from '../merge/heads.ts';
 import type { Replica } from '../replica/replica.ts';
+import type { Enqueue } from '../replica/commit/write-queue.ts';
 import type { Key, LogId, Stamp, Write } from '../replica/types.ts';
 import { Space } from '../replica/types.ts';
 import type { Notes } from './notes.ts';
@@ -36,8 +36,7 @@ export interface MergeRecordsPort {
   readonly slices: TimeSlices;
   /** What a key with siblings shows; null if that is a local write, which must not reach the peers. */
   shown(key: Key): KeyEntry | null;
-  /** Resolves when the sync batch that is being applied is complete; null: there is none. */
-  readonly pendingBatch: () => Promise<void> | null;
+  readonly enqueue: Enqueue;
   commit(write: Write): void;
   /** Whether this replica may write now. */
   ready(): boolean;
@@ -75,13 +74,13 @@ export class MergeRecords implements Service {
 
   /** Writes the records of the keys that show something else than their siblings merge to by now. */
   async keepShownValues(): Promise<void> {
-    const { siblings: index, slices, pendingBatch } = this.#port;
+    const { siblings: index, slices, enqueue } = this.#port;
     // A member that does not merge would let such a record win over a write of its clients.
     if (index === null || index.merger.lastWriterWins) return;
     const pause = slices.pauses();
     for (const { key } of [...index.values()]) {
       await pause();
-      await whenComplete(pendingBatch, () => {
+      await enqueue(() => {
         const heads = index.get(key)?.heads;
         if (heads === undefined || this.#stopped) return;
         // A copy, because decoded objects take much memory.
@@ -180,8 +179,8 @@ export function mergeRecordsOf(
   clock: Clock,
   { replica, keyspace, membership, notes }: MergeRecordsParts,
 ): MergeRecords {
-  const pendingBatch = (): Promise<void> | null => replica.sync.pendingBatch();
-  return new MergeRecords(clockBetweenChanges(clock, pendingBatch), {
+  const { enqueue, whenOpen } = replica.writeQueue;
+  return new MergeRecords(clockBetweenChanges(clock, whenOpen), {
     siblings: keyspace.siblings,
     slices: keyspace.slices,
     shown(key) {
@@ -190,7 +189,7 @@ export function mergeRecordsOf(
       const wasLocal = entry?.latest?.isLocal === true && notes.get('local-keys') !== undefined;
       return entry === undefined || wasLocal || hasPrefix(key, keyspace.state.localPrefixes) ? null : entry;
     },
-    pendingBatch,
+    enqueue,
     commit: (write) => void replica.commit([write]).durable.catch(() => {}),
     ready: () => replica.writable && !replica.writesSuspended,
     stable: (stamp) => replica.isKnownToAll(stamp),

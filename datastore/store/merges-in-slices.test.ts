@@ -43,7 +43,7 @@ async function slowStores(onConflict?: ConflictListener) {
   /** Three clients update large objects without a pause. @returns what `look` sees while they still do */
   const duringUpdates = async <T>(store: Store, ms: number, look: () => T): Promise<T> => {
     await wait(
-      store.replica.commit([...updates(prefix, 2, { text }), ...updates('/many/', 3_000, {})]).durable,
+      store.replica.commit([...updates(prefix, 2, { text }), ...updates('/many/', 4_200, {})]).durable,
     );
     // Every step takes a whole slice: of the evaluation, and of the commit.
     const { index } = store.keyspace.state;
@@ -233,7 +233,7 @@ test('a response to a peer ends under a stream of transactions in time slices', 
 
 test.each(['slices', 'finishNow'])('writes cannot overtake an evaluation that ends by %s', async (end) => {
   const { a, wait, work } = await slowStores();
-  await wait(a.replica.commit(updates('/many/', 3_000, {})).durable);
+  await wait(a.replica.commit(updates('/many/', 4_200, {})).durable);
   const { id } = await wait(a.leases.grant(0n, 100));
   await wait(a.kv.put(put({ text })));
   work.readingMs = 5;
@@ -249,7 +249,7 @@ test.each(['slices', 'finishNow'])('writes cannot overtake an evaluation that en
       failure: [],
     });
   const requests = Promise.all([swap(1), swap(2), a.leases.revoke(id)]);
-  expect(a.replica.change.pending).not.toBeNull();
+  expect(a.replica.writeQueue.changing).not.toBeNull();
   if (end === 'finishNow') a.replica.revisionAdvancer.raiseFloor();
   const [first, second] = await wait(requests);
   expect([first.succeeded, second.succeeded]).toEqual([true, false]);

@@ -55,8 +55,8 @@ export class Notes {
     if (body !== undefined) listener(body);
   }
 
-  *encode(): IterableIterator<Uint8Array> {
-    for (const [name, body] of this.#latest) yield encodeNote(name, body);
+  encode(): Uint8Array[] {
+    return [...this.#latest].map(([name, body]) => encodeNote(name, body));
   }
 
   load(chunk: Uint8Array): void {

@@ -11,7 +11,7 @@ test.each([1, 5_000])('a lease is reported as ended only when its %i keys are go
   work.readingMs = 1;
   const revoked = a.leases.revoke(7n);
   async function keysWhenEnded(): Promise<unknown[]> {
-    while (await readDurable(a.replica, () => a.leases.exists(7n))) await a.replica.change.pending;
+    while (await readDurable(a.replica, () => a.leases.exists(7n))) await a.replica.writeQueue.changing;
     return [a.keyspace.get('k0'), a.keyspace.get(`k${keys - 1}`)];
   }
   expect(await wait(keysWhenEnded())).toEqual([null, null]);

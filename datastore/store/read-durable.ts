@@ -8,7 +8,7 @@ import type { Replica } from '../replica/replica.ts';
  */
 export async function readDurable<T>(replica: Replica, read: () => T | Promise<T>): Promise<T> {
   const partlyApplied = (): Promise<void> | null => {
-    const change = replica.change.partlyApplied;
+    const change = replica.writeQueue.partlyApplied;
     return change === null || replica.blocked ? null : replica.untilBlocked(change);
   };
   const result = await whenComplete(partlyApplied, read);

@@ -6,7 +6,6 @@
  * system key, and each replica that still has history below it raises its own, also after an absence.
  */
 import { limits } from '../base/limits.ts';
-import { whenComplete } from '../base/when-complete.ts';
 import type { Clock } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
 import type { Keyspace } from '../keyspace/keyspace.ts';
@@ -105,6 +104,6 @@ export class RevisionFloor {
   }
 
   #betweenBatches<T>(next: () => T): Promise<Awaited<T>> {
-    return whenComplete(() => this.#parts.replica.sync.pendingBatch(), next);
+    return this.#parts.replica.writeQueue.enqueue(next);
   }
 }

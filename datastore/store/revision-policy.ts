@@ -29,7 +29,7 @@ export const watchRevisionCheck =
     const kind = replica.revisions.classify(revision);
     if (kind === 'own' || (kind === 'future' && !replica.revisions.striding)) return 'ok';
     if (revision <= keyspace.visibleRevision) return { compacted: keyspace.visibleRevision };
-    const batch = replica.sync.pendingBatch();
+    const batch = replica.writeQueue.closed;
     if (batch !== null) return { checkAfter: batch };
     try {
       const moved = replica.revisionAdvancer.advanceAbove(revision);

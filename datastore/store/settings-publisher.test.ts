@@ -1,4 +1,4 @@
-import { expect, jest, test } from '@jest/globals';
+import { expect, test } from '@jest/globals';
 import { removing } from '../membership/configuration.ts';
 import { Space } from '../replica/types.ts';
 import { put, SalvageCluster } from '../testing/salvage-cluster.ts';
@@ -15,12 +15,10 @@ test('the removal of a member does not force a sync batch to end in one turn', a
   const cluster = new SalvageCluster();
   await cluster.start();
   const { replica, keyspace } = cluster.stores[0]!;
-  const batch = Promise.withResolvers<void>();
-  const pending = jest.spyOn(replica.sync, 'pendingBatch').mockReturnValue(batch.promise);
+  const release = replica.writeQueue.hold();
   await cluster.decide(removing(3n), 0);
   expect(keyspace.system.get('merge-rules/2')).not.toBeNull();
-  pending.mockRestore();
-  batch.resolve();
+  release();
   await cluster.clock.run(1_000);
   expect(keyspace.system.get('merge-rules/2')).toBeNull();
 });

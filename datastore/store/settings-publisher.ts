@@ -1,5 +1,4 @@
 /** Writes the shared settings of this replica, and deletes those of former members. */
-import { whenComplete } from '../base/when-complete.ts';
 import type { Clock } from '../host/host.ts';
 import type { Replica } from '../replica/replica.ts';
 import type { Write } from '../replica/types.ts';
@@ -42,12 +41,9 @@ export class SettingsPublisher {
 
   #commit(writesOf: (setting: Setting) => Write[]): Promise<void> {
     const { replica, settings } = this.#parts;
-    return whenComplete(
-      () => replica.sync.pendingBatch(),
-      async () => {
-        const writes = settings.flatMap(writesOf);
-        if (writes.length > 0) await replica.commit(writes).durable;
-      },
-    );
+    return replica.writeQueue.enqueue(async () => {
+      const writes = settings.flatMap(writesOf);
+      if (writes.length > 0) await replica.commit(writes).durable;
+    });
   }
 }

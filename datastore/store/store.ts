@@ -1,6 +1,5 @@
 /** The whole state of one replica, with the services that work on it. */
 import type { Service } from '../base/service.ts';
-import { whenComplete } from '../base/when-complete.ts';
 import { Healer } from '../heal/healer.ts';
 import type { Host } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
@@ -173,7 +172,7 @@ export class Store implements Service {
       memberId: self.id,
       isMember: (id) => this.membership.configuration.members.some((member) => member.id === id),
       quotaBytes: options.quotaBytes,
-      partlyApplied: () => replica.change.partlyApplied,
+      whenWhole: replica.writeQueue.whenWhole,
     });
     this.#settings = new SettingsPublisher({
       clock: host.clock,
@@ -385,13 +384,10 @@ export class Store implements Service {
   /** Compacts the history, and updates `compact_rev_key` as a compacting kube-apiserver would. */
   async #compactTo(revision: number): Promise<void> {
     const { replica } = this;
-    await whenComplete(
-      () => replica.sync.pendingBatch(),
-      () => {
-        if (!this.sequentialRevisions) replica.commitLocal([compactKeyWrite(revision)]);
-        return replica.compact(revision);
-      },
-    );
+    await replica.writeQueue.enqueue(() => {
+      if (!this.sequentialRevisions) replica.commitLocal([compactKeyWrite(revision)]);
+      return replica.compact(revision);
+    });
     this.#log.info('compacted', { revision });
   }
 }

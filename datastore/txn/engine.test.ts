@@ -161,7 +161,7 @@ test('when space is short, puts are refused; deletions and reads are not', async
       if (bytes > 0) throw errNoSpace();
     },
   });
-  expect(() => kv.put(putRequest('a', '1'))).toThrow('database space exceeded');
+  await expect(kv.put(putRequest('a', '1'))).rejects.toThrow('database space exceeded');
   await expect(kv.txn(txnRequest([], [], [op.put('a', '1')]))).rejects.toThrow('database space exceeded');
   expect(await kv.txn(txnRequest([], [op.delete('a')]))).toMatchObject({ succeeded: true });
   expect(await kv.deleteRange(deleteRequest('a'))).toMatchObject({ deleted: 0 });

@@ -6,7 +6,7 @@ import {
   errLeaseNotFound,
   errTooManyKeys,
 } from '../base/errors.ts';
-import { attemptSteps, runAtOnce } from '../host/time-slices.ts';
+import { runAtOnce } from '../host/time-slices.ts';
 import type { TimeSlices } from '../host/time-slices.ts';
 import type { Keyspace } from '../keyspace/keyspace.ts';
 import type { KeyValue, RangeRead } from '../keyspace/types.ts';
@@ -161,9 +161,11 @@ export class Engine implements Kv {
   }
 
   put(request: PutRequest): Promise<PutResult> {
-    const sync = this.#syncInProgress();
-    if (sync !== null) return sync.then(() => this.put(request));
     validatePut(request, this.#requestLimits);
+    return this.#committer.queue.enqueue(() => this.#put(request));
+  }
+
+  #put(request: PutRequest): Promise<PutResult> {
     this.#checkWritable(putBytes(request));
     const refused = this.#checkPut(request);
     if (refused !== null) return this.#refuse(refused);
@@ -187,10 +189,11 @@ export class Engine implements Kv {
 
   async deleteRange(request: DeleteRangeRequest): Promise<DeleteRangeResult> {
     validateDelete(request);
-    for (let sync = this.#syncInProgress(); sync !== null; sync = this.#syncInProgress()) await sync;
-    this.#checkWritable(0);
-    const evaluation = this.#evaluation(this.#keyspace.appliedRevision, Infinity);
-    return this.#commit(evaluation, evaluation.deleteRange(request));
+    return this.#committer.queue.enqueue(() => {
+      this.#checkWritable(0);
+      const evaluation = this.#evaluation(this.#keyspace.appliedRevision, Infinity);
+      return this.#commit(evaluation, evaluation.deleteRange(request));
+    });
   }
 
   async txn(request: TxnRequest, _recheck?: Recheck, collected?: OnCollected): Promise<TxnResult> {
@@ -199,32 +202,27 @@ export class Engine implements Kv {
       const evaluation = this.#evaluation(this.#keyspace.visibleRevision, limits.txn_keys, collected);
       return this.#readInSlices(evaluation.txn(request), request);
     }
-    for (let sync = this.#syncInProgress(); sync !== null; sync = this.#syncInProgress()) await sync;
     const keyspace = this.#keyspace;
-    this.#checkWritable(
-      addedBytes(request, (key) => keyspace.get(key, keyspace.appliedRevision)?.valueLength ?? 0),
-    );
-    const evaluation = this.#evaluation(this.#keyspace.appliedRevision, limits.txn_keys, collected);
-    return this.#commit(evaluation, evaluation.txn(request));
+    return this.#committer.queue.enqueue(() => {
+      this.#checkWritable(
+        addedBytes(request, (key) => keyspace.get(key, keyspace.appliedRevision)?.valueLength ?? 0),
+      );
+      const evaluation = this.#evaluation(this.#keyspace.appliedRevision, limits.txn_keys, collected);
+      return this.#commit(evaluation, evaluation.txn(request));
+    });
   }
 
   async compact(revision: number, physical: boolean): Promise<{ revision: number }> {
     const keyspace = this.#keyspace;
-    for (let sync = this.#syncInProgress(); sync !== null; sync = this.#syncInProgress()) await sync;
-    this.#checkWritable(0);
-    if (revision > 0) this.#checkIssuer(revision, keyspace.visibleRevision);
-    if (revision <= keyspace.compactedRevision) throw errCompacted();
-    if (revision > keyspace.visibleRevision) throw errFutureRev();
-    await this.#committer.compact(revision);
+    await this.#committer.queue.enqueue(() => {
+      this.#checkWritable(0);
+      if (revision > 0) this.#checkIssuer(revision, keyspace.visibleRevision);
+      if (revision <= keyspace.compactedRevision) throw errCompacted();
+      if (revision > keyspace.visibleRevision) throw errFutureRev();
+      return this.#committer.compact(revision);
+    });
     if (physical) await keyspace.compactor.whenFreed(revision);
     return { revision: keyspace.visibleRevision };
-  }
-
-  /**
-   * While a sync batch is being applied the state is incomplete, and no write may be evaluated against it.
-   */
-  #syncInProgress(): Promise<void> | null {
-    return this.#committer.syncInProgress?.() ?? null;
   }
 
   #evaluation(base: number, keysMax: number, collected?: OnCollected): Evaluation {
@@ -243,33 +241,16 @@ export class Engine implements Kv {
   }
 
   /** Evaluates a request, and commits its writes before anything else changes the state. */
-  async #commit<R>(evaluation: Evaluation, steps: Iterator<undefined, R>): Promise<R> {
+  #commit<R>(evaluation: Evaluation, steps: Iterator<undefined, R>): Promise<R> {
     let first: IteratorResult<undefined, R>;
     try {
       first = steps.next();
     } catch (error) {
-      return this.#refuse(error as Error);
+      return this.#refuse(error);
     }
-    if (first.done === true) {
-      await this.#finish(evaluation);
-      return first.value;
-    }
-    return this.#runExclusively(steps, (result) => this.#finish(evaluation).then(() => result));
-  }
-
-  /** Runs steps in time slices, and then `finish`, before anything else changes the state. */
-  #runExclusively<T, R>(steps: Iterator<undefined, T>, finish: (result: T) => Promise<R>): Promise<R> {
-    return new Promise((resolve, reject) => {
-      let outcome: (() => Promise<R>) | null = null;
-      this.#committer.runExclusively(
-        attemptSteps(
-          steps,
-          (result) => (outcome = () => finish(result)),
-          (error) => (outcome = () => this.#refuse(error)),
-        ),
-        () => outcome!().then(resolve, reject),
-      );
-    });
+    const finish = (result: R): Promise<R> => this.#finish(evaluation).then(() => result);
+    if (first.done === true) return finish(first.value);
+    return this.#committer.queue.evaluate(steps, finish, (error) => this.#refuse(error));
   }
 
   /** Commits the collected writes. Without any, waits until everything that was read is durable. */
@@ -291,7 +272,7 @@ export class Engine implements Kv {
   }
 
   /** An error depends on the state, too, so the client gets it only when that state is durable. */
-  async #refuse(error: Error): Promise<never> {
+  async #refuse(error: unknown): Promise<never> {
     await this.#appliedDurable();
     throw error;
   }

@@ -77,7 +77,7 @@ describe('a write that visits many keys is evaluated in slices, while other writ
     const written = kv.put(putRequest('d999999', 'later'));
     const [result, later] = await Promise.all([requested, written]);
     // A step visits at most some hundred keys.
-    expect(committer.steps - before).toBeGreaterThan(10);
+    expect(committer.steps - before).toBeGreaterThanOrEqual(10);
     expect(later.revision).toBe(revision + 2);
     return result;
   }

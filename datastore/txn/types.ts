@@ -5,6 +5,7 @@
 import type { EtcdError } from '../base/errors.ts';
 import type { TimeSlices } from '../host/time-slices.ts';
 import type { RevisionKind } from '../replica/commit/revisions.ts';
+import type { WriteQueue } from '../replica/commit/write-queue.ts';
 import type { Key, Write } from '../replica/types.ts';
 import type { KeyValue, KeyRange } from '../keyspace/types.ts';
 
@@ -126,16 +127,8 @@ export interface Committer {
    * @param local writes that are not replicated
    */
   write(writes: readonly Write[], local: readonly Write[]): Promise<void>;
-  /**
-   * While a sync batch from a peer is being applied: a promise that resolves at its end; otherwise null. A
-   * write in between would first have to apply the rest of the batch, and block everything else meanwhile.
-   */
-  syncInProgress?(): Promise<void> | null;
-  /**
-   * Runs `steps`, which only read and must not throw, in time slices. No key changes before they are done and
-   * `completed` has been called. Other writes wait as for a sync batch.
-   */
-  runExclusively(steps: Iterator<undefined, void>, completed: () => void): void;
+  /** A request is evaluated and written in its turn, because a part of a change is no state to write on. */
+  readonly queue: Pick<WriteQueue, 'enqueue' | 'evaluate'>;
   /** Resolves when everything applied so far is durable and visible. */
   flushed(): Promise<void>;
   /** With `--write-acks`: resolves when enough replicas hold all durable writes. @throws errTimeout */

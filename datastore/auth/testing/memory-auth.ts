@@ -1,4 +1,5 @@
 /** Users and roles in memory, for tests. Passwords are not hashed. */
+import { whenComplete } from '../../base/when-complete.ts';
 import type { PasswordHasher } from '../../host/bcrypt.ts';
 import { silent } from '../../host/log.ts';
 import { nodeClock } from '../../host/node-clock.ts';
@@ -39,7 +40,7 @@ export function memoryAuth(
       checkQuota: () => {},
       appliedRevision: () => 1,
       commit: async (writes) => space.commit(writes),
-      changeInProgress: () => null,
+      enqueue: (write) => whenComplete(() => null, write),
       partlyApplied: () => null,
       replicated: () => Promise.resolve(),
       slot: () => space.slot,

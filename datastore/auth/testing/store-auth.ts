@@ -14,8 +14,8 @@ export function authOf({ replica, keyspace: { system }, self }: Store): Auth {
         isKnownToAll: (stamp) => replica.isKnownToAll(stamp),
       },
       commit: (writes) => commitSystemNow(replica, writes),
-      changeInProgress: () => replica.sync.pendingBatch(),
-      partlyApplied: () => replica.change.partlyApplied,
+      enqueue: replica.writeQueue.enqueue,
+      partlyApplied: () => replica.writeQueue.partlyApplied,
       slot: () => self.slot,
     },
   }).auth;

@@ -59,7 +59,7 @@ for (const striding of [true, false]) {
     const next = a.replica.nextRevision;
     const { revision, durable } = a.replica.commit(keys.map((key) => put(key, 'v'.repeat(20))));
     expect(revision).toBe(next);
-    while (a.replica.sync.pendingBatch() !== null) {
+    while (a.replica.writeQueue.closed !== null) {
       // Nothing of it is visible, even if something else is written meanwhile.
       void a.replica.note('note', new Uint8Array(1));
       expect(a.sink.visible).toBe(before.revision);
@@ -107,7 +107,7 @@ test('a write that does not wait for a large transaction completes it', async ()
     keys.map((key) => put(`local-${key}`, 'v')),
   );
   a.replica.commit([put('k0', 'new')]);
-  expect(a.replica.sync.pendingBatch()).toBeNull();
+  expect(a.replica.writeQueue.closed).toBeNull();
   await a.clock.settle();
   await large.durable;
   expect([a.sink.get('k0'), a.sink.get('k1'), a.sink.local.size]).toEqual(['new', 'v', keys.length]);
@@ -148,7 +148,7 @@ test('peers never see a part of a large transaction', async () => {
   const count = async (): Promise<void> => {
     while (!over) {
       const visible = b!.replica.durable.vector.get(a!.replica.log)?.clock ?? 0;
-      if (b!.replica.sync.pendingBatch() === null && visible > 0) seen.add(Object.keys(b!.state()).length);
+      if (b!.replica.writeQueue.closed === null && visible > 0) seen.add(Object.keys(b!.state()).length);
       await new Promise<void>((resolve) => cluster.clock.machine(0).after(1, resolve));
     }
   };
@@ -178,13 +178,13 @@ test('a frame that arrives during a change in time slices is applied at its end'
   const soon = jest.spyOn(cluster.nodes.get('m1')!.clock, 'soon').mockImplementation(() => {});
   const now = jest.spyOn(cluster.nodes.get('m1')!.clock, 'monotonicMs');
   now.mockReturnValueOnce(0).mockReturnValueOnce(limits.slice_ms);
-  void b!.replica.change.run([undefined].values());
+  void b!.replica.writeQueue.apply([undefined].values());
   soon.mockRestore();
   now.mockRestore();
   a!.put('key', '1');
   await cluster.clock.run(limits.frame_wait_ms / 2);
   expect([b!.state(), cluster.stats('m1', 'm0').framesWaited]).toEqual([{}, 1]);
-  b!.replica.change.finishNow();
+  b!.replica.writeQueue.finishNow();
   await cluster.clock.run(1);
   expect(b!.state()).toEqual({ key: '1' });
   await cluster.stop();

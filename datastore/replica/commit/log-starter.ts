@@ -8,7 +8,7 @@ import type { JournalEntry } from './journal-entry.ts';
 import type { CommitQueue } from './queue.ts';
 import type { ReplicaState } from './replica-state.ts';
 import type { RevisionAdvancer } from './revision-advancer.ts';
-import type { SlicedChange } from './sliced-change.ts';
+import type { WriteQueue } from './write-queue.ts';
 
 export interface ReplicaIdentity {
   readonly slot: number;
@@ -22,7 +22,7 @@ export interface LogStarterPorts {
   readonly state: ReplicaState;
   readonly queue: CommitQueue;
   readonly collector: Collector;
-  readonly change: SlicedChange;
+  readonly writeQueue: WriteQueue;
   readonly revisionAdvancer: RevisionAdvancer;
   submit(entry: JournalEntry): Promise<void>;
   flushed(): Promise<void>;
@@ -45,9 +45,9 @@ export class LogStarter {
   }
 
   async reincarnate(incarnation: number): Promise<void> {
-    const { state, queue, collector, change, revisionAdvancer, submit, flushed } = this.#ports;
+    const { state, queue, collector, writeQueue, revisionAdvancer, submit, flushed } = this.#ports;
     assert(state.recovered, 'only a started replica can begin a new incarnation');
-    change.finishNow();
+    writeQueue.finishNow();
     while (queue.records > 0) await flushed();
     const log = logId(slotOf(state.ownLog.log), incarnation);
     assert(state.logs.isNew(log), 'the log of a new incarnation does not exist yet');

@@ -7,12 +7,12 @@ import { limits } from '../../base/limits.ts';
 import type { CounterLimit } from './counter-limit.ts';
 import type { JournalEntry } from './journal-entry.ts';
 import type { ReplicaState } from './replica-state.ts';
-import type { SlicedChange } from './sliced-change.ts';
+import type { WriteQueue } from './write-queue.ts';
 import type { Commit } from './transaction-writer.ts';
 
 export interface RevisionAdvancerPorts {
   readonly state: ReplicaState;
-  readonly change: SlicedChange;
+  readonly writeQueue: WriteQueue;
   readonly counterLimit: CounterLimit;
   submit(entry: JournalEntry): Promise<void>;
   flushed(): Promise<void>;
@@ -38,8 +38,8 @@ export class RevisionAdvancer {
    * @throws errUnavailable if the revision is above the speed limit (protocol rule 18); nothing is raised
    */
   advanceAbove(foreign: number): Commit | null {
-    const { change, state, counterLimit } = this.#ports;
-    change.finishNow();
+    const { writeQueue, state, counterLimit } = this.#ports;
+    writeQueue.finishNow();
     const counter = state.revisions.counterAbove(foreign);
     if (counter === 0) return null;
     if (counter > counterLimit.clientLimit)
@@ -53,8 +53,8 @@ export class RevisionAdvancer {
    * has seen it (protocol rule 18). All lower revisions count as compacted.
    */
   raiseFloor(): Commit {
-    const { change, state, counterLimit } = this.#ports;
-    change.finishNow();
+    const { writeQueue, state, counterLimit } = this.#ports;
+    writeQueue.finishNow();
     return this.#advanceTo(floorCounter(state.revisions.current, state.highestCounter, counterLimit), true);
   }
 
@@ -63,15 +63,15 @@ export class RevisionAdvancer {
    * store counts revisions by 1.
    */
   advanceLamport(lamport: number): void {
-    const { change, state } = this.#ports;
-    change.finishNow();
+    const { writeQueue, state } = this.#ports;
+    writeQueue.finishNow();
     if (state.revisions.striding && state.revisions.counter < lamport) this.#advanceTo(lamport, false);
   }
 
   /** Changes from revisions that count by 1 to strided ones, because a second member has joined. */
   stride(): Promise<void> {
-    const { change, state, submit, flushed } = this.#ports;
-    change.finishNow();
+    const { writeQueue, state, submit, flushed } = this.#ports;
+    writeQueue.finishNow();
     if (state.revisions.striding) return flushed();
     state.stride();
     return submit({ kind: 'stride' });

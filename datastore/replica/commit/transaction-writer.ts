@@ -18,7 +18,7 @@ import type { LargeCommitPorts } from './large-commit.ts';
 import type { AppliedRecord } from './large-transaction.ts';
 import type { CommitQueue } from './queue.ts';
 import type { ReplicaState } from './replica-state.ts';
-import type { SlicedChange } from './sliced-change.ts';
+import type { WriteQueue } from './write-queue.ts';
 
 export interface Commit {
   readonly revision: number;
@@ -35,7 +35,7 @@ export interface TransactionWriterParts {
   readonly removed: RemovedLogs;
   readonly queue: CommitQueue;
   readonly groupCommit: GroupCommit;
-  readonly change: SlicedChange;
+  readonly writeQueue: WriteQueue;
   /** See `RevisionAdvancer`. */
   advanceLamport(lamport: number): void;
   /** True while this replica must not write to its log. */
@@ -70,8 +70,8 @@ export class TransactionWriter {
 
   commit(writes: readonly Write[]): Commit {
     if (this.isLarge(writes)) return this.commitLarge(writes, []);
-    const { change, queue, state, groupCommit } = this.#parts;
-    change.finishNow();
+    const { writeQueue, queue, state, groupCommit } = this.#parts;
+    writeQueue.finishNow();
     assert(writes.length > 0, 'a transaction has at least one write');
     queue.addRecord(this.#stampAndApply(writes, 0));
     return { revision: state.revisions.current, durable: groupCommit.request() };
@@ -83,11 +83,11 @@ export class TransactionWriter {
   }
 
   commitLarge(writes: readonly Write[], local: readonly Write[]): Commit {
-    const { change, state, groupCommit } = this.#parts;
-    change.finishNow();
+    const { writeQueue, state, groupCommit } = this.#parts;
+    writeQueue.finishNow();
     if (writes.length === 0) this.#prepareLocalWrites();
     const revision = state.revisions.next(writes.length > 0 ? state.nextLamport : 0);
-    const applied = change.run(commitInSlices(this.#largeCommitPorts, writes, local));
+    const applied = writeQueue.apply(commitInSlices(this.#largeCommitPorts, writes, local));
     const durable = applied.then(() => groupCommit.flushed());
     durable.catch(() => {}); // a rejection need not be handled
     return { revision, durable };
@@ -95,8 +95,8 @@ export class TransactionWriter {
 
   commitLocal(writes: readonly Write[]): Commit {
     if (this.isLarge(writes)) return this.commitLarge([], writes);
-    const { change, queue, state, groupCommit } = this.#parts;
-    change.finishNow();
+    const { writeQueue, queue, state, groupCommit } = this.#parts;
+    writeQueue.finishNow();
     this.#prepareLocalWrites();
     const revision = state.revisions.next(0);
     queue.addEntry(encodeEntry({ kind: 'local', revision, writes }));

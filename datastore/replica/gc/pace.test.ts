@@ -75,7 +75,7 @@ test.each([
       for (let i = 1; i <= 24; i++) {
         if (small > 0) replica.commit(writesOf(small, `${i}`, Uint8Array.of(i)));
         replica.commit(writesOf(limits.record_writes + 1, 'k', new Uint8Array(500).fill(i)));
-        await replica.change.pending;
+        await replica.writeQueue.changing;
         mostBytes = Math.max(mostBytes, own.bytes);
       }
       await replica.flushed();

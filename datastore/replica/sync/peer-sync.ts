@@ -9,6 +9,7 @@ import { failureOfUpdate } from '../update-errors.ts';
 import type { DurableState } from '../commit/durable-state.ts';
 import type { JournalEntry } from '../commit/journal-entry.ts';
 import type { ReplicaState } from '../commit/replica-state.ts';
+import type { WriteQueue } from '../commit/write-queue.ts';
 import type { RemovedLogs } from '../gc/removed-logs.ts';
 import type { Stability } from '../gc/stability.ts';
 import { encodeFrame, FrameKind, REPORT_IGNORED } from '../log/frame.ts';
@@ -27,6 +28,7 @@ export interface PeerSyncParts {
   readonly stability: Stability;
   readonly removed: RemovedLogs;
   readonly batches: SyncBatchApplier;
+  readonly writeQueue: WriteQueue;
   /** True while this replica's reports must not count; see `REPORT_IGNORED`. */
   reportsIgnored(): boolean;
   submit(entry: JournalEntry): Promise<void>;
@@ -41,7 +43,6 @@ export class PeerSync {
   readonly #repairedLogs: LogId[] = [];
   /** Repairs that have begun. Frames wait until they are done. */
   #repairs = 0;
-  #proofWait: Promise<void> | null = null;
   #proofWaitedMs = -Infinity;
 
   constructor(parts: PeerSyncParts) {
@@ -61,7 +62,7 @@ export class PeerSync {
     // Frames from a removed member are refused; its log may still arrive through others (protocol rule 12).
     if (removed.has(frame.sender)) return 'known';
     for (const report of frame.reports) this.learnReport(report);
-    if (batches.pending !== null || this.#repairs > 0 || this.#extendsRemovedLog(frame)) return 'waiting';
+    if (batches.isApplying || this.#repairs > 0 || this.#extendsRemovedLog(frame)) return 'waiting';
     // The sender knows of retired logs that are unknown here. Anti-entropy transfers that knowledge.
     if (frame.newestRetirement > logs.retired.newest) return 'gap';
     const updates = logs.admit(frame, state.ownLog);
@@ -82,7 +83,7 @@ export class PeerSync {
   /**
    * Applies the pieces of a response (`createResponse`) as one sync batch, completely or not at all, without
    * blocking the replica for long. While it is being applied nothing of it is visible, client writes wait
-   * (see `pendingBatch`), and frames are answered with `waiting`.
+   * in the `WriteQueue`, and frames are answered with `waiting`.
    * @param pieces may be decoded lazily
    * @param earlier how many of the pieces belong to responses that were cut off, perhaps of other peers
    * @param repair the pieces contain everything that the peer holds, requested because of a digest mismatch
@@ -102,27 +103,14 @@ export class PeerSync {
   }
 
   /**
-   * Resolves when the sync batch or large transaction in progress is complete; null if there is none. A write
-   * that does not wait for it forces the replica to finish it at once. Also covers `waitForProof`.
-   */
-  pendingBatch(): Promise<void> | null {
-    return this.#parts.batches.pending ?? this.#proofWait;
-  }
-
-  /**
    * Lets writes wait for a moment, because a peer says that it holds more of this replica's log. If that is
    * true, new records would take the places of the missing ones, and nothing could prove it any more.
    */
   waitForProof(): void {
-    const { clock } = this.#parts;
+    const { clock, writeQueue } = this.#parts;
     if (clock.monotonicMs() - this.#proofWaitedMs < limits.peer_alarm_ms) return;
     this.#proofWaitedMs = clock.monotonicMs();
-    this.#proofWait = new Promise((resolve) =>
-      clock.after(limits.proof_wait_ms, () => {
-        this.#proofWait = null;
-        resolve();
-      }),
-    );
+    clock.after(limits.proof_wait_ms, writeQueue.hold());
   }
 
   learnReport(report: Report): void {
@@ -203,7 +191,7 @@ export class PeerSync {
     newestRetirement = 0,
     withReports = true,
   ): SyncResponse {
-    const { clock, state, batches, flushed } = this.#parts;
+    const { clock, state, writeQueue, flushed } = this.#parts;
     const { logs } = state;
     const kind = theirs === null ? FrameKind.repair : FrameKind.antiEntropy;
     const part = (updates: readonly LogUpdate[]) => ({
@@ -226,7 +214,7 @@ export class PeerSync {
       {
         clock,
         docs: logs.docs,
-        pendingBatch: () => batches.partlyApplied,
+        whenWhole: writeQueue.whenWhole,
         flushed,
         ownLog: () => state.ownLog.log,
         encode: (updates, isLast) =>

@@ -22,7 +22,7 @@ import { limits } from '../../base/limits.ts';
 import { failureOfUpdate } from '../update-errors.ts';
 import type { ReplicaState } from '../commit/replica-state.ts';
 import type { JournalEntry } from '../commit/journal-entry.ts';
-import type { SlicedChange } from '../commit/sliced-change.ts';
+import type { WriteQueue } from '../commit/write-queue.ts';
 import { FrameKind } from '../log/frame.ts';
 import type { Frame } from '../log/frame.ts';
 import { deletedRanges, recordsIn } from '../log/inspect.ts';
@@ -81,37 +81,23 @@ export interface SyncBatchPorts {
 
 export class SyncBatchApplier {
   readonly #state: ReplicaState;
-  /** Phase 4 of a batch, or a large transaction of this replica. */
-  readonly #change: SlicedChange;
+  readonly #writeQueue: WriteQueue;
   readonly #ports: SyncBatchPorts;
   readonly #layout: LogLayout;
-  /** Phase 3 of a batch. Resolves when writes may go on, or when phase 4 begins. */
-  #quiescing: PromiseWithResolvers<void> | null = null;
+  /** Ends the hold on the queue in phase 3; null in the other phases. */
+  #release: (() => void) | null = null;
   #last: Promise<unknown> = Promise.resolve();
 
-  constructor(state: ReplicaState, change: SlicedChange, ports: SyncBatchPorts, layout: LogLayout) {
+  constructor(state: ReplicaState, writeQueue: WriteQueue, ports: SyncBatchPorts, layout: LogLayout) {
     this.#state = state;
-    this.#change = change;
+    this.#writeQueue = writeQueue;
     this.#ports = ports;
     this.#layout = layout;
   }
 
-  /** True while a batch or a large transaction is partly applied. */
-  get applying(): boolean {
-    return this.#change.pending !== null;
-  }
-
-  /** Those who only read the logs wait for this promise; null if the logs hold no part of a change. */
-  get partlyApplied(): Promise<void> | null {
-    return this.#change.partlyApplied;
-  }
-
-  /**
-   * Writes should wait for this promise; null if no batch or large transaction is being applied, and no batch
-   * is about to be.
-   */
-  get pending(): Promise<void> | null {
-    return this.#change.pending ?? this.#quiescing?.promise ?? null;
+  /** True while a batch or a large transaction is being applied, or a batch is about to be. */
+  get isApplying(): boolean {
+    return this.#writeQueue.changing !== null || this.#release !== null;
   }
 
   /**
@@ -142,11 +128,6 @@ export class SyncBatchApplier {
         this.#resumeWrites();
       }
     });
-  }
-
-  /** Completes what is partly applied synchronously, for a caller that cannot wait. */
-  finishNow(): void {
-    this.#change.finishNow();
   }
 
   /** A journal write found no room: writes no longer wait, so that they can be refused. */
@@ -181,7 +162,7 @@ export class SyncBatchApplier {
     }
     if (last === null) return 'known';
     const frame = { ...last, updates };
-    while (this.#change.pending !== null) await this.#change.pending;
+    while (this.#writeQueue.changing !== null) await this.#writeQueue.changing;
     const admitted = admit(frame);
     if (typeof admitted === 'string') return admitted;
     if (admitted.updates.length + admitted.retired.size === 0) return 'known';
@@ -281,7 +262,7 @@ export class SyncBatchApplier {
   }
 
   get #isBusy(): boolean {
-    return this.applying || this.#ports.busy();
+    return this.#writeQueue.changing !== null || this.#ports.busy();
   }
 
   /**
@@ -291,23 +272,22 @@ export class SyncBatchApplier {
   async #quiesce(): Promise<void> {
     for (let round = 1; this.#isBusy;) {
       if (round % (QUIET_ROUNDS + 1) === 0 || this.#ports.diskFull()) this.#resumeWrites();
-      else this.#quiescing ??= Promise.withResolvers<void>();
+      else this.#release ??= this.#writeQueue.hold();
       // One write can be several changes in a row. If they counted, the next write would always get a turn.
-      if (!this.applying || this.#quiescing === null) round++;
-      await (this.#change.pending ?? this.#ports.flushed());
+      if (this.#writeQueue.changing === null || this.#release === null) round++;
+      await (this.#writeQueue.changing ?? this.#ports.flushed());
     }
   }
 
   #resumeWrites(): void {
-    const quiescing = this.#quiescing;
-    this.#quiescing = null;
-    quiescing?.resolve();
+    this.#release?.();
+    this.#release = null;
   }
 
   /** Resolves when the batch is applied, which is before it is durable. */
   #apply(batch: SyncBatch, sender: LogId | null = null): Promise<void> {
     this.#ports.batchStarted();
-    const applied = this.#change.run(this.#steps(batch, sender));
+    const applied = this.#writeQueue.apply(this.#steps(batch, sender));
     this.#resumeWrites();
     return applied;
   }

@@ -208,7 +208,7 @@ describe('a sync batch', () => {
     let half = 0;
     for (let i = 0; i < 5_000; i++) {
       await b.clock.turns(1);
-      if (b.replica.sync.pendingBatch() === null) {
+      if (b.replica.writeQueue.closed === null) {
         if (half > 0) break;
         continue;
       }
@@ -267,9 +267,9 @@ describe('a sync batch', () => {
     const b = make(1);
     await b.clock.settle();
     const done = b.replica.sync.applyResponse(await pieces(a, b, 300));
-    while (b.replica.sync.pendingBatch() === null) await b.clock.turns(1);
+    while (b.replica.writeQueue.closed === null) await b.clock.turns(1);
     const { durable } = b.replica.commit([put('own0', 'mine')]);
-    expect(b.replica.sync.pendingBatch()).toBeNull();
+    expect(b.replica.writeQueue.closed).toBeNull();
     await b.clock.settle();
     await durable;
     expect(await done).toBe('applied');
@@ -288,7 +288,7 @@ describe('a sync batch', () => {
     // Like the transaction engine. What is applied during one journal write starts the next at once.
     const writer = async (): Promise<void> => {
       while (!over) {
-        for (let batch = b.replica.sync.pendingBatch(); batch !== null; batch = b.replica.sync.pendingBatch())
+        for (let batch = b.replica.writeQueue.closed; batch !== null; batch = b.replica.writeQueue.closed)
           await batch;
         writes++;
         await b.replica.commit([put(`mine${writes % 5}`, `${writes}`)]).durable;
@@ -329,7 +329,7 @@ describe('a sync batch', () => {
       const done = b.replica.sync.applyResponse(await pieces(a, b, 300));
       await b.clock.settle();
       // The write of this replica is not durable yet.
-      expect(b.replica.sync.pendingBatch()).toBeNull();
+      expect(b.replica.writeQueue.closed).toBeNull();
       expect(b.sink.get('own0') === a.sink.get('own0')).toBe(small);
       expect(b.sink.visible).toBe(before);
       b.journal.held = false;
@@ -369,7 +369,7 @@ describe('a sync batch', () => {
     let steps = 0;
     for (let i = 0; i < 1_000; i++) {
       await b.clock.turns(1);
-      if (b.replica.sync.pendingBatch() !== null) steps++;
+      if (b.replica.writeQueue.closed !== null) steps++;
     }
     expect(await done).toBe('applied');
     expect(steps).toBeGreaterThan(0);
@@ -386,13 +386,13 @@ describe('a sync batch', () => {
     await b.clock.turns(1);
     const done = b.replica.sync.applyResponse(await pieces(a, b, 300));
     b.journal.release(1);
-    for (let i = 0; i < 100 && b.replica.sync.pendingBatch() === null; i++) {
+    for (let i = 0; i < 100 && b.replica.writeQueue.closed === null; i++) {
       await b.clock.turns(1);
       // The parts must become durable first. Then the batch waits for this write.
       b.replica.commit([put('mine', `${i}`)]);
-      if (b.replica.sync.pendingBatch() === null) b.journal.release();
+      if (b.replica.writeQueue.closed === null) b.journal.release();
     }
-    const waiting = b.replica.sync.pendingBatch();
+    const waiting = b.replica.writeQueue.closed;
     expect(waiting).not.toBeNull();
     let resumed = false;
     void waiting!.then(() => (resumed = true));
@@ -400,7 +400,7 @@ describe('a sync batch', () => {
     b.journal.release();
     await b.clock.turns(3);
     expect(b.replica.writable).toBe(false);
-    expect([resumed, b.replica.sync.pendingBatch()]).toEqual([true, null]);
+    expect([resumed, b.replica.writeQueue.closed]).toEqual([true, null]);
     b.journal.held = b.journal.full = false;
     b.clock.advance(1_000);
     await b.clock.settle();
@@ -428,7 +428,7 @@ describe('a sync batch', () => {
       b.journal.held = i < 300;
       b.journal.release();
       await b.clock.turns(1);
-      const pending = i < 300 ? b.replica.sync.pendingBatch() : null;
+      const pending = i < 300 ? b.replica.writeQueue.closed : null;
       if (pending === null || pending !== waiting) appends = b.journal.appends;
       else longest = Math.max(longest, b.journal.appends - appends);
       waiting = pending;

@@ -8,7 +8,7 @@
  */
 import type { Clock } from '../../host/host.ts';
 import { slicesOf } from '../../host/time-slices.ts';
-import { whenComplete } from '../../base/when-complete.ts';
+import type { Enqueue } from '../commit/write-queue.ts';
 import type { LogDoc } from '../log/log-doc.ts';
 import type { LogUpdate } from '../log/log-update.ts';
 import type { LogWalk } from '../log/log-walk.ts';
@@ -17,8 +17,7 @@ import type { LogId } from '../types.ts';
 export interface SyncResponsePorts {
   readonly clock: Clock;
   readonly docs: ReadonlyMap<LogId, LogDoc>;
-  /** Null unless a sync batch is partly applied; then resolves when it is complete. */
-  pendingBatch(): Promise<unknown> | null;
+  readonly whenWhole: Enqueue;
   flushed(): Promise<void>;
   /** The log that this replica writes. */
   ownLog(): LogId;
@@ -52,10 +51,7 @@ export class SyncResponse {
   async next(): Promise<Uint8Array | null> {
     const { clock, flushed } = this.#ports;
     while (!this.#ended) {
-      const made = await whenComplete(
-        () => this.#ports.pendingBatch(),
-        () => this.#make(),
-      );
+      const made = await this.#ports.whenWhole(() => this.#make());
       if (made === null) {
         await new Promise((resolve) => slicesOf(clock).next(resolve));
         continue;

@@ -1,6 +1,8 @@
 /** For tests: a replica without logs and disk. It calls the keyspace like the real one. */
+import { limits } from '../../base/limits.ts';
 import type { Keyspace } from '../../keyspace/keyspace.ts';
 import { TestRecord } from '../../keyspace/testing/records.ts';
+import { WriteQueue } from '../../replica/commit/write-queue.ts';
 import type { Write } from '../../replica/types.ts';
 import type { RevisionKind } from '../../replica/commit/revisions.ts';
 import type { Committer, RevisionPolicy } from '../types.ts';
@@ -14,8 +16,16 @@ export class TestCommitter implements Committer {
   /** False: writes become durable only when `flush` is called. */
   autoFlush = true;
   #waiting: (() => void)[] = [];
-  #exclusive: Promise<void> | null = null;
-  /** Steps that `runExclusively` has run. */
+  /** Each step of an evaluation takes a turn of its own. */
+  readonly queue = new WriteQueue(
+    {
+      monotonicMs: () => (this.#nowMs += limits.slice_ms),
+      soon: (fn) => void setImmediate(() => (this.steps++, fn())),
+    },
+    () => {},
+  );
+  #nowMs = 0;
+  /** Turns that evaluations have taken. */
   steps = 0;
 
   constructor(keyspace: Keyspace, log = 1) {
@@ -36,24 +46,6 @@ export class TestCommitter implements Committer {
     }
     if (local.length > 0) this.#keyspace.sink.applyLocal(local, revision);
     return this.flushed();
-  }
-
-  syncInProgress(): Promise<void> | null {
-    return this.#exclusive;
-  }
-
-  /** Runs one step in each turn. */
-  runExclusively(steps: Iterator<undefined, void>, completed: () => void): void {
-    const done = Promise.withResolvers<void>();
-    this.#exclusive = done.promise;
-    const step = (): void => {
-      this.steps++;
-      if (steps.next().done !== true) return void setImmediate(step);
-      this.#exclusive = null;
-      completed();
-      done.resolve();
-    };
-    step();
   }
 
   flushed(): Promise<void> {
