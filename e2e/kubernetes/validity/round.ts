@@ -14,7 +14,9 @@ import type { RandomEdits } from './random-edits.ts';
 import type { Subject } from './subjects.ts';
 
 /** Attempts, of which kube-apiserver accepts about half. */
-const [EDITS_BEFORE_FOCUS, EDITS_OF_BASE, EDITS_OF_SITES] = [4, 6, 14];
+const [EDITS_BEFORE_FOCUS, EDITS_OF_BASE] = [4, 6];
+/** The edits of the sites are tried in batches until enough are accepted. */
+const [VERSIONS_MIN, BATCHES_MAX] = [7, 4];
 /** A dry run does not reach the store, so the store itself is asked about values above this. */
 const LARGE_BYTES = 1_000_000;
 
@@ -95,17 +97,21 @@ export async function randomRound(round: Round, source: RandomEdits, random: Sim
   const value = await createBase(round, draft);
   const object = await judge.read();
   const made = Object.keys(history);
-  const edits = Array.from({ length: EDITS_OF_SITES }, () =>
-    made.length > 0 && random.chance(0.2) ? { [random.pick(made)]: undefined } : next(object),
-  );
-  const answers = await Promise.all(
-    edits.map((edit) => judge.update(edited(object, edit), isOfStatus(edit))),
-  );
-  const versions = answers.flatMap((answer, i) =>
-    answer instanceof KubeError ? [] : { edit: edits[i]!, value: answer },
-  );
-  const changes = versions.filter((version) => !sameValue(version.value, value));
-  await judgePairs(round, value, changes, history);
+  const versions: Version[] = [];
+  for (let batch = 0; batch < BATCHES_MAX && versions.length < VERSIONS_MIN; batch++) {
+    const edits = Array.from({ length: VERSIONS_MIN }, () =>
+      made.length > 0 && random.chance(0.2) ? { [random.pick(made)]: undefined } : next(object),
+    );
+    const answers = await Promise.all(
+      edits.map((edit) => judge.update(edited(object, edit), isOfStatus(edit))),
+    );
+    answers.forEach((answer, i) => {
+      const known = [value, ...versions.map((version) => version.value)];
+      if (answer instanceof KubeError || known.some((other) => sameValue(other, answer))) return;
+      versions.push({ edit: edits[i]!, value: answer });
+    });
+  }
+  await judgePairs(round, value, versions, history);
 }
 
 function mergeSites(
