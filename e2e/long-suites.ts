@@ -170,6 +170,13 @@ export const longSuites: readonly Suite[] = [
     { tools: ['etcd'], debian: ['python'], long: true },
   ),
   suite(
+    'kubernetes/validity-long',
+    'kubernetes/validity with a new seed, 40 rounds for each kind, and all features of Kubernetes',
+    ['e2e/kubernetes/validity/main.ts', '--rounds', '40', '--alpha'],
+    30,
+    { tools: ['k8s'], long: true },
+  ),
+  suite(
     'kubernetes/1.37',
     'Kubernetes 1.37 beside 1.36: RangeStream, merging of CBOR, storage version migration',
     ['e2e/kubernetes/1.37/main.ts'],

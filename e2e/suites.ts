@@ -102,6 +102,13 @@ export const suites: readonly Suite[] = [
     { tools: ['k8s', 'kwok'] },
   ),
   suite(
+    'kubernetes/validity',
+    'An apiserver accepts the merges of generated edits, for every kind that merges by field',
+    ['e2e/kubernetes/validity/main.ts', '--seed', '1'],
+    4,
+    { tools: ['k8s'] },
+  ),
+  suite(
     'kubernetes/partition',
     'Two cells with their own controllers during a long partition: never too few pods, then exactly as many',
     ['e2e/kubernetes/partition/main.ts'],
