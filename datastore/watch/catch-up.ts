@@ -10,7 +10,7 @@ import { deliver, encodedBytes } from './delivery.ts';
 import type { Recipients } from './delivery.ts';
 import type { WatchSource } from './source.ts';
 import { WatcherIndex } from './watcher-index.ts';
-import { covers } from './watcher.ts';
+import { covers, wants } from './watcher.ts';
 import type { HubStream, Watcher } from './watcher.ts';
 
 /** What `CatchUp` needs from the hub. */
@@ -85,9 +85,9 @@ export class CatchUp {
       if (isFull && change.revision !== last) return { changes, end: last };
       last = change.revision;
       changes.push(change);
-      const size = encodedBytes(change, true);
-      bytes += size;
-      if (covers(watcher, change.kv.key)) ownBytes += size;
+      bytes += encodedBytes(change, true);
+      if (covers(watcher, change.kv.key) && wants(watcher, change))
+        ownBytes += encodedBytes(change, watcher.prevKv);
     }
     return { changes, end: visibleRevision };
   }

@@ -4,6 +4,7 @@ import type { Clock } from '../host/host.ts';
 import type { KeyChange } from '../keyspace/types.ts';
 import { valueLengthOf } from '../keyspace/version.ts';
 import type { ChangesByRange } from './watcher-index.ts';
+import { wants } from './watcher.ts';
 import type { EventBatch, HubStream, Watcher } from './watcher.ts';
 
 /** How `deliver` reaches the watchers. */
@@ -62,8 +63,7 @@ function eventBatches(changes: readonly KeyChange[], watcher: Watcher, revision:
   let bytes = 0;
   let previous = 0;
   for (const change of changes) {
-    if (change.revision < watcher.next || (change.type === 'put' ? watcher.noPut : watcher.noDelete))
-      continue;
+    if (change.revision < watcher.next || !wants(watcher, change)) continue;
     const size = encodedBytes(change, watcher.prevKv);
     if (bytes + size > limits.watch_message_bytes && wanted.length > 0 && change.revision !== previous) {
       batches.push({ changes: wanted, revision: previous, bytes });

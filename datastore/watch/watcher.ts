@@ -62,3 +62,7 @@ export const rangeBytes = ({ start, end }: KeyRange | Watcher): number => start.
 /** Whether a key is in the watcher's range. */
 export const covers = ({ start, end }: Watcher, key: Key): boolean =>
   end === undefined ? key === start : key >= start && (end === null || key < end);
+
+/** Whether a change passes the watcher's filters. */
+export const wants = (watcher: Watcher, change: KeyChange): boolean =>
+  change.type === 'put' ? !watcher.noPut : !watcher.noDelete;
