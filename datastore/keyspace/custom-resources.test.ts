@@ -42,7 +42,7 @@ async function sites(rule: string) {
   return { a, b, put, heal, lost };
 }
 
-test('fields that a rule reads come from the site that has changed them last, and all others merge', async () => {
+test('fields that a rule reads come from their last change, and all others merge', async () => {
   const { a, b, put, heal, lost } = await sites('self.min <= self.max');
   await put(a, KEY, pump({ min: 7, size: 2 }));
   await put(b, 'other', {});

@@ -65,7 +65,7 @@ export function withOneCascade(
 }
 
 /**
- * Takes tied fields (validity/ties.ts) that combine several heads from the one with the latest change in them.
+ * Takes tied fields (validity/ties.ts) that combine several heads from the one that changed them last.
  * @param decisions those about such fields are replaced
  * @returns null if ties overlap and contradict each other, as those of different definitions can
  */

@@ -9,7 +9,7 @@ import { isFolded, nodeAt, textAt } from '../tree.ts';
 import type { TreeNode } from '../tree.ts';
 import { checks } from '../checks/checks.ts';
 import { anyOf, either, needs, together, unchanged, valuesAt, when } from './conditions.ts';
-import type { Condition, Path } from './conditions.ts';
+import type { Precondition, Path } from './conditions.ts';
 import { inContainers, podStructs } from './pods.ts';
 import { annotationsFit, dataFits } from './sizes.ts';
 
@@ -17,13 +17,13 @@ const numberOf = (node: TreeNode | undefined): number | undefined =>
   node?.kind === 'number' ? Number(node.text) : undefined;
 const annotations = (names: RegExp): Path => ['metadata', 'annotations', names];
 const passes =
-  (check: string): Condition =>
+  (check: string): Precondition =>
   ({ merged }) =>
     checks[check]!(merged) === undefined;
 
 const workload = [passes('pod-template')];
 
-const readyBeforeDeadline: Condition = ({ merged }) =>
+const readyBeforeDeadline: Precondition = ({ merged }) =>
   (numberOf(nodeAt(merged, 'minReadySeconds')) ?? 0) <
   (numberOf(nodeAt(merged, 'progressDeadlineSeconds')) ?? Infinity);
 
@@ -41,7 +41,7 @@ const completion = [
 
 const data = ['data', 'binaryData'];
 
-export const combinable: Readonly<Record<string, readonly Condition[]>> = {
+export const combinable: Readonly<Record<string, readonly Precondition[]>> = {
   ObjectMeta: [annotationsFit],
   ...podStructs,
 

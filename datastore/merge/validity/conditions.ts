@@ -17,7 +17,7 @@ export interface Combination {
 }
 
 /** Whether a combination is known to be valid in one respect. */
-export type Condition = (combination: Combination) => boolean;
+export type Precondition = (combination: Combination) => boolean;
 
 /**
  * Names joined by dots, which lead through all elements of lists: `containers.ports.name`. As an array, a
@@ -78,19 +78,19 @@ export const valuesAt = ({ merged, schema }: Combination, ...paths: readonly Pat
 
 /** All these fields are as in one sibling. */
 export const together =
-  (...paths: readonly Path[]): Condition =>
+  (...paths: readonly Path[]): Precondition =>
   (combination) =>
     agreeing(combination, paths).length > 0;
 
 /** These fields are the same in all siblings. */
 export const unchanged =
-  (...paths: readonly Path[]): Condition =>
+  (...paths: readonly Path[]): Precondition =>
   (combination) =>
     agreeing(combination, paths).length === combination.siblings.length;
 
 /** Each value of `fields` is in a sibling that has the merged `context`. */
 export const needs =
-  (fields: readonly Path[], context: readonly Path[]): Condition =>
+  (fields: readonly Path[], context: readonly Path[]): Precondition =>
   (combination) => {
     const { merged, schema } = combination;
     const facts = factsOf(merged, schema, fields);
@@ -101,7 +101,7 @@ export const needs =
 
 /** No value occurs twice at the paths. */
 export const unique =
-  (...paths: readonly Path[]): Condition =>
+  (...paths: readonly Path[]): Precondition =>
   (combination) => {
     const values = valuesAt(combination, ...paths).map(contentKey);
     return new Set(values).size === values.length;
@@ -109,18 +109,18 @@ export const unique =
 
 /** At least one of the fields is set. */
 export const anyOf =
-  (...paths: readonly Path[]): Condition =>
+  (...paths: readonly Path[]): Precondition =>
   (combination) =>
     valuesAt(combination, ...paths).length > 0;
 
 /** The condition matters only if the merged struct has such a value at the path. */
 export const when =
-  (path: Path, test: (value: TreeNode) => boolean, condition: Condition): Condition =>
+  (path: Path, test: (value: TreeNode) => boolean, condition: Precondition): Precondition =>
   (combination) =>
     !valuesAt(combination, path).some(test) || condition(combination);
 
 /** One of the conditions is enough. */
 export const either =
-  (...conditions: readonly Condition[]): Condition =>
+  (...conditions: readonly Precondition[]): Precondition =>
   (combination) =>
     conditions.some((condition) => condition(combination));

@@ -22,10 +22,10 @@ const OBJECT_KEYWORDS = [
 ] as const;
 const LIST_KEYWORDS = ['allOf', 'anyOf', 'oneOf', 'not', 'enum', 'minItems', 'maxItems'] as const;
 
-interface JsonSchema extends Partial<Record<string, unknown>> {
+interface DefinedSchema extends Partial<Record<string, unknown>> {
   readonly type?: string;
-  readonly properties?: Readonly<Record<string, JsonSchema>>;
-  readonly additionalProperties?: JsonSchema | boolean;
+  readonly properties?: Readonly<Record<string, DefinedSchema>>;
+  readonly additionalProperties?: DefinedSchema | boolean;
   readonly required?: readonly string[];
   readonly 'x-kubernetes-list-map-keys'?: readonly string[];
   readonly 'x-kubernetes-validations'?: readonly { readonly rule: string }[];
@@ -34,7 +34,7 @@ interface JsonSchema extends Partial<Record<string, unknown>> {
 interface Definition {
   readonly spec: {
     /** kube-apiserver stores v1beta1, which has the schema here if all versions have the same. */
-    readonly validation?: { readonly openAPIV3Schema?: JsonSchema };
+    readonly validation?: { readonly openAPIV3Schema?: DefinedSchema };
     readonly versions?: readonly { readonly schema?: Definition['spec']['validation'] }[];
   };
 }
@@ -77,7 +77,7 @@ function tiesOfDefinition(value: Uint8Array): Tie[] {
 
 const oneValue = (path: readonly string[]): Tie => ({ parent: path.slice(0, -1), names: path.slice(-1) });
 
-function tiesIn(schema: JsonSchema, path: readonly string[]): Tie[] {
+function tiesIn(schema: DefinedSchema, path: readonly string[]): Tie[] {
   // Other values are not divided by a merge.
   if (schema.type !== 'object' && schema['x-kubernetes-preserve-unknown-fields'] !== true) return [];
   if (path.length >= DEPTH_MAX) return [oneValue(path)];
@@ -94,7 +94,7 @@ function tiesIn(schema: JsonSchema, path: readonly string[]): Tie[] {
 }
 
 /** The fields of an object that the rules at its own level read. */
-function namesReadBy(schema: JsonSchema, path: readonly string[]): ReadonlySet<string> | 'all' {
+function namesReadBy(schema: DefinedSchema, path: readonly string[]): ReadonlySet<string> | 'all' {
   const { properties = {}, additionalProperties: values } = schema;
   if (OBJECT_KEYWORDS.some((keyword) => keyword in schema)) return 'all';
   if (typeof values === 'object' && tiesIn(values, [...path, '*']).length > 0) return 'all';
@@ -112,7 +112,7 @@ function namesReadBy(schema: JsonSchema, path: readonly string[]): ReadonlySet<s
 }
 
 /** The conditions are the only list that merges element by element. */
-function restrictsConditions({ properties, required = [] }: JsonSchema): boolean {
+function restrictsConditions({ properties, required = [] }: DefinedSchema): boolean {
   const conditions = properties?.['conditions'] ?? {};
   return (
     required.includes('conditions') ||

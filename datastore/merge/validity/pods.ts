@@ -4,7 +4,7 @@ import { contentKey } from '../shape.ts';
 import { nodeAt, textAt } from '../tree.ts';
 import type { TreeNode } from '../tree.ts';
 import { anyOf, either, needs, together, unchanged, unique, valuesAt, when } from './conditions.ts';
-import type { Condition, Path } from './conditions.ts';
+import type { Precondition, Path } from './conditions.ts';
 
 const CONTAINERS = /^(containers|initContainers)$/;
 const ANY_NAME = /^/;
@@ -17,7 +17,7 @@ export const inContainers = (path: string, ...before: readonly string[]): Path =
 ];
 
 const uniqueHostPorts =
-  (path: string): Condition =>
+  (path: string): Precondition =>
   (combination) => {
     const used = valuesAt(combination, path)
       .flatMap((ports) => (ports.kind === 'list' ? ports.items : []))
@@ -53,7 +53,7 @@ const AMOUNTS = /^(requests|limits)$/;
 const quantityOf = (node: TreeNode | undefined): number | undefined =>
   node?.kind === 'string' ? parseQuantity(node.value) : undefined;
 
-const requestsWithinLimits: Condition = ({ merged }) => {
+const requestsWithinLimits: Precondition = ({ merged }) => {
   const requests = nodeAt(merged, 'requests');
   if (requests?.kind !== 'fields') return true;
   return [...requests.entries].every(
@@ -62,7 +62,7 @@ const requestsWithinLimits: Condition = ({ merged }) => {
   );
 };
 
-export const podStructs: Readonly<Record<string, readonly Condition[]>> = {
+export const podStructs: Readonly<Record<string, readonly Precondition[]>> = {
   Pod: [annotationsMatchSpec],
   PodTemplateSpec: [annotationsMatchSpec],
   PodSpec: [

@@ -3,7 +3,7 @@ import { encode } from '../codec/codec.ts';
 import type { DecodedObject } from '../codec/types.ts';
 import type { TreeNode } from '../tree.ts';
 import { valuesAt } from './conditions.ts';
-import type { Condition } from './conditions.ts';
+import type { Precondition } from './conditions.ts';
 
 /** Kubernetes' limit for the values of a ConfigMap or Secret. */
 const DATA_BYTES_MAX = 1_048_576;
@@ -40,10 +40,10 @@ function bytesOf(node: TreeNode, withNames: boolean): number {
   }
 }
 
-export const dataFits: Condition = (object) =>
+export const dataFits: Precondition = (object) =>
   sum(valuesAt(object, 'data', 'binaryData').map((map) => bytesOf(map, false))) <= DATA_BYTES_MAX;
 
-export const annotationsFit: Condition = (metadata) =>
+export const annotationsFit: Precondition = (metadata) =>
   sum(valuesAt(metadata, 'annotations').map((map) => bytesOf(map, true))) <= ANNOTATIONS_BYTES_MAX;
 
 /**

@@ -8,7 +8,7 @@ import { elementKey, entrySchema, equal, nodeAt } from '../tree.ts';
 import type { FieldsNode, TreeNode } from '../tree.ts';
 import { combinable } from './combinable.ts';
 import { unchanged } from './conditions.ts';
-import type { Combination, Condition } from './conditions.ts';
+import type { Combination, Precondition } from './conditions.ts';
 import { fitsIntoRequest } from './sizes.ts';
 
 /** @param siblings the objects that were merged, each of which kube-apiserver has accepted */
@@ -26,7 +26,7 @@ export function isKnownValid(merged: DecodedObject, siblings: readonly DecodedOb
   return conditions.every((holds) => holds(object)) && names.every((name) => isFieldValid(object, name));
 }
 
-function conditionsOf(schema: Schema): readonly Condition[] | undefined {
+function conditionsOf(schema: Schema): readonly Precondition[] | undefined {
   // Without group and version: `PodSpec` for `core/v1.PodSpec`.
   return schema.kind === 'struct'
     ? combinable[schema.name.slice(schema.name.lastIndexOf('.') + 1)]

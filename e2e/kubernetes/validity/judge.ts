@@ -20,8 +20,10 @@ export interface Servers {
 export const groupPathOf = ({ object: { apiVersion } }: Subject): string =>
   apiVersion === 'v1' ? 'api/v1' : `apis/${apiVersion}`;
 
-export const collectionOf = (subject: Subject): string =>
-  `/${groupPathOf(subject)}${subject.isClusterWide === true ? '' : '/namespaces/default'}/${subject.resource}`;
+export function collectionOf(subject: Subject): string {
+  const namespace = subject.isClusterWide === true ? '' : '/namespaces/default';
+  return `/${groupPathOf(subject)}${namespace}/${subject.resource}`;
+}
 
 /** @returns the error if kube-apiserver refuses the content of the request */
 async function orRefusal<T>(request: Promise<T>): Promise<T | KubeError> {
