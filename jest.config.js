@@ -8,26 +8,30 @@ const SLOW = [
   // Seeded runs: simulated clusters, fuzzing, random schedules.
   '**/datastore/testing/(simulation|fuzz)/**/*.test.ts',
   '**/*.random.test.ts',
+  '**/datastore/journal/crash.test.ts',
   '**/datastore/replica/storm.test.ts',
+  // Large stores.
+  '**/datastore/replica/gc/pace.test.ts',
+  '**/datastore/store/many-keys.test.ts',
   // Real processes, and whole installations.
   '**/datastore/admin/site/site.test.ts',
   '**/datastore/main.test.ts',
-  '**/datastore/admin/(command-line|dev|environment).test.ts',
+  '**/datastore/admin/(backup|command-line|dev|environment).test.ts',
   '**/datastore/host/(idle-memory|workers).test.ts',
   '**/datastore/server/(cluster|damaged-journal|serve).test.ts',
+  '**/datastore/journal/processes.test.ts',
   '**/hack/lint.test.ts',
   '**/hack/build/build.test.ts',
+  '**/hack/generate/generate.test.ts',
 ];
 
-function testMatch() {
-  if (process.env.SLOW_TESTS === '1') return SLOW;
-  // `npm test -- PATH` runs all tests there, also slow ones.
-  const hasPath = process.argv.slice(2).some((arg) => !arg.startsWith('-'));
-  return hasPath ? [ALL] : [ALL, ...SLOW.map((pattern) => `!${pattern}`)];
-}
+/** `npm test -- PATH` runs all tests there, also slow ones. */
+const hasPath = process.argv.slice(2).some((arg) => !arg.startsWith('-'));
+const chosen = hasPath ? [ALL] : [ALL, ...SLOW.map((pattern) => `!${pattern}`)];
 
 export default {
-  testMatch: testMatch(),
+  testMatch: process.env.SLOW_TESTS === '1' ? SLOW : chosen,
+  testEnvironment: '<rootDir>/hack/jest-fast-globals.js',
   extensionsToTreatAsEsm: ['.ts'],
   transform: { '\\.ts$': '<rootDir>/hack/jest-strip-types.js' },
   setupFilesAfterEnv: ['<rootDir>/hack/jest-equal-bytes.js'],
@@ -35,6 +39,9 @@ export default {
   testTimeout: 60_000,
   // Some tests mostly wait for processes, and would leave a processor idle. The upper limit is for memory.
   maxWorkers: Math.min(availableParallelism() + 1, 6),
+  // V8 keeps the modules of all earlier test files, and each garbage collection visits them. A limit always
+  // runs tests in a worker, so a single file is better off without it.
+  ...(hasPath ? {} : { workerIdleMemoryLimit: '300MB' }),
   // A worker with no open handle still needs about the default of 500 ms to free its heap.
   workerGracefulExitTimeout: 5_000,
   // Cases that start processes and then mostly wait (test.concurrent).
