@@ -12,7 +12,7 @@ import { decode, encode } from '../../../datastore/merge/codec/codec.ts';
 import { corpusPath, writeCorpus } from '../../../datastore/merge/testing/corpus.ts';
 import { kubernetes } from '../../../hack/generate/kubernetes/generator.ts';
 import { stale } from '../../../hack/generate/main.ts';
-import { check } from '../../support/steps.ts';
+import { check, hasFailed } from '../../support/steps.ts';
 import { collect, formats, type Stored } from './collect.ts';
 
 const { values: flags } = parseArgs({ options: { write: { type: 'boolean', default: false } } });
@@ -51,7 +51,7 @@ await check('the generated table of kinds is up to date', () =>
   stale(kubernetes()).map((path) => `${path} is out of date; run "npm run generate"`),
 );
 
-if (flags.write) {
+if (flags.write && !hasFailed()) {
   writeCorpus(kept);
   console.log(`${kept.size} values written to ${corpusPath}`);
 }
