@@ -8,7 +8,7 @@ import type { ReportedValueRule } from '../policy/rules.ts';
 export const commonDecisions = {
   'last-writer':
     'The value is not a Kubernetes object, or the policies differed: the later write or deletion won.',
-  whole: 'The object merges whole: the later write won.',
+  whole: 'The object merges whole: the later write won, or the one that is bound or has started.',
   delete: 'A deletion won over changes of the same object.',
   finalizer: 'A finalizer that the author of the deletion had not seen won over the deletion.',
   uid: 'Two objects were created under one name: one of them won.',
