@@ -102,6 +102,8 @@ export interface Item {
     readonly failed?: number;
     readonly completedIndexes?: string;
     readonly lastScheduleTime?: string;
+    /** A count for a Job, a list for a CronJob. */
+    readonly active?: number | readonly object[];
   };
   readonly data?: Readonly<Record<string, string>>;
   readonly endpoints?: readonly (Address & { readonly conditions: { readonly ready?: boolean } })[] | null;

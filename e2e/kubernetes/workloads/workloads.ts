@@ -171,11 +171,21 @@ export async function createJob(
 export async function createCronJob(
   scene: Scene,
   name: string,
-  options: JobOptions & { readonly inSeconds: number; readonly concurrencyPolicy: 'Allow' | 'Forbid' },
+  options: JobOptions & {
+    readonly inSeconds: number;
+    readonly concurrencyPolicy: 'Allow' | 'Forbid';
+    /** With 0, a Job is deleted as soon as it is complete. */
+    readonly successfulJobsHistoryLimit?: number;
+  },
 ): Promise<void> {
-  const { inSeconds, concurrencyPolicy } = options;
+  const { inSeconds, concurrencyPolicy, successfulJobsHistoryLimit } = options;
   await scene.create('a', 'CronJob', name, {
-    spec: { schedule: '@every 1m', concurrencyPolicy, jobTemplate: { spec: jobSpec(name, options) } },
+    spec: {
+      schedule: '@every 1m',
+      concurrencyPolicy,
+      successfulJobsHistoryLimit,
+      jobTemplate: { spec: jobSpec(name, options) },
+    },
   });
   const lastScheduleTime = new Date(Date.now() + (inSeconds - 60) * 1000).toISOString();
   const status = `${pathOf('CronJob', scene.namespace, name)}/status`;
@@ -184,7 +194,12 @@ export async function createCronJob(
     const jobs = SITES.flatMap((site) => scene.sites.views[site].list('Job', scene.namespace))
       .filter((job) => ownerOf(job, 'CronJob') === name)
       .map((job) => unfinished(scene, job.metadata.name, options.completions ?? 1));
-    return jobs.length === 0 ? 'it has no Job' : jobs.find((text) => text !== undefined);
+    if (jobs.length === 0 && successfulJobsHistoryLimit !== 0) return 'it has no Job';
+    // A Job that stays on this list keeps `Forbid` from ever starting another.
+    const isListed = SITES.some(
+      (site) => [scene.seen(site, 'CronJob', name)?.status?.active ?? []].flat().length > 0,
+    );
+    return jobs.find((text) => text !== undefined) ?? (isListed ? 'it lists an active Job' : undefined);
   });
 }
 

@@ -1,5 +1,6 @@
 /** Work that must be done once, and pods that must exist once. */
 import { SITES, hasCondition, nodesOf, pathOf } from '../objects.ts';
+import type { SiteName } from '../objects.ts';
 import type { Schedule } from '../scene.ts';
 import { Workload, createCronJob, createJob } from '../workloads.ts';
 
@@ -13,6 +14,12 @@ export const cronJob: Schedule = {
       await createCronJob(scene, 'at-a', { ...common, pinned: 'a', concurrencyPolicy: 'Allow' });
       await createCronJob(scene, 'at-b', { ...common, pinned: 'b', concurrencyPolicy: 'Allow' });
       await createCronJob(scene, 'forbid', { ...common, pinned: 'b', concurrencyPolicy: 'Forbid' });
+      await createCronJob(scene, 'tidy', {
+        ...common,
+        pinned: 'b',
+        concurrencyPolicy: 'Allow',
+        successfulJobsHistoryLimit: 0,
+      });
     });
     await scene.until('each site has made all Jobs, and completed its own', () =>
       SITES.every((site) => {
@@ -22,6 +29,14 @@ export const cronJob: Schedule = {
           jobs.filter((job) => hasCondition(job, 'Complete')).length >= (site === 'a' ? 1 : 2)
         );
       }),
+    );
+    const tidy = (site: SiteName): number =>
+      scene.sites.views[site]
+        .list('Job', scene.namespace)
+        .filter(({ metadata }) => metadata.name.startsWith('tidy')).length;
+    await scene.until(
+      'b has run a Job and deleted it, and its namesake waits at a',
+      () => scene.sites.containers.ever(scene.namespace).length >= 4 && tidy('a') === 1 && tidy('b') === 0,
     );
     await scene.heal();
   },
