@@ -14,6 +14,8 @@ import type { HealRule, Objects } from './rule.ts';
 
 export const JOBS = 'jobs/';
 const TRACKING = 'batch.kubernetes.io/job-tracking';
+/** The name of a pod begins with at least this much of its Job's. */
+const NAME_IN_PODS_LENGTH = 50;
 
 const phaseOf = ({ tree }: DecodedObject): string => textAt(tree, 'status', 'phase');
 /** '' unless the Job is indexed. */
@@ -56,7 +58,8 @@ function recount(objects: Objects, path: string, job: DecodedObject, succeeded: 
 function reviewJob(objects: Objects, path: string, isNew: (path: string) => boolean): void {
   const job = objects.get(path);
   if (job === null || hasEnded(nodeAt(job.tree, 'status'))) return;
-  const pods = objects.list(`${PODS}${namespaceOf(job)}/`, job.uid).flatMap((at) => {
+  const name = textAt(job.tree, 'metadata', 'name').slice(0, NAME_IN_PODS_LENGTH);
+  const pods = objects.list(`${PODS}${namespaceOf(job)}/${name}`, job.uid).flatMap((at) => {
     const pod = objects.get(at);
     const isOwn = pod !== null && controllerOf(pod, 'batch/v1', 'Job')?.uid === job.uid;
     return isOwn && !isTerminating(pod) ? [{ at, pod }] : [];

@@ -47,7 +47,8 @@ describe('Jobs', () => {
   const job = (uid, status, spec = { completions: 1, parallelism: 1 }) =>
     object('batch/v1', 'Job', 'report-29450000', uid, { metadata: ownedBy(cronJob()), spec, status });
   const complete = { succeeded: 1, conditions: [{ type: 'Complete', status: 'True' }] };
-  const podsAt = (sites, slot, ...names) => names.filter((name) => sites.object(slot, `pods/shop/${name}`));
+  const podsAt = (sites, slot, ...names) =>
+    names.filter((name) => sites.object(slot, `pods/shop/report-29450000-${name}`));
 
   test.each([
     ['runs', job('ran', { active: 1, ready: 1 }), ['ran']],
@@ -117,7 +118,10 @@ describe('Jobs', () => {
     const of = (status) => job('j', status, { completions: 5, parallelism: 2 });
     const pods = (phases) =>
       Object.fromEntries(
-        Object.entries(phases).map(([name, phase]) => [`pods/shop/${name}`, pod(name, of({}), phase)]),
+        Object.entries(phases).map(([name, phase]) => [
+          `pods/shop/report-29450000-${name}`,
+          pod(name, of({}), phase),
+        ]),
       );
     const sites = await cutSites({ [JOB]: of({}) });
     await setAll(sites, A, {
@@ -136,7 +140,7 @@ describe('Jobs', () => {
   test('no pod waits for an index that is done or runs', async () => {
     const of = (status) => job('j', status, { completions: 9, parallelism: 9, completionMode: 'Indexed' });
     const at = (name, index, phase) => ({
-      [`pods/shop/${name}`]: pod(name, of({}), phase, {
+      [`pods/shop/report-29450000-${name}`]: pod(name, of({}), phase, {
         metadata: { annotations: { 'batch.kubernetes.io/job-completion-index': `${index}` } },
       }),
     });
