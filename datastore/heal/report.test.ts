@@ -231,6 +231,7 @@ describe('a namespace that one site has deleted while the other wrote into it', 
     const sites = await cutSites(known);
     await sites.set(A, path, null);
     await sites.set(B, 'second/secrets/shop/s', object('Secret', 'shop/s', '1'));
+    await sites.set(B, 'third.example/secrets/shop/s', object('Secret', 'shop/s', '4'));
     await sites.set(B, 'secrets/shop-2/s', object('Secret', 'shop-2/s', '2'));
     await sites.set(B, 'example.com/shop/wide', object('Shop', 'wide', '3'));
     await putText(sites, B, 'notes/shop/text', 'not an object');

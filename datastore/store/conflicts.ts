@@ -258,6 +258,11 @@ export class Conflicts {
   /** @returns false if the list has it already, as it has most of what a replay finds */
   #keep(entry: ListedConflict, value: Uint8Array | null): boolean {
     const own = this.#lists[entry.category];
+    // One write can lose thousands of fields. The first ones stand for all.
+    const [oldest] = own.of(entry.key);
+    const isCrowded = own.of(entry.key).length === limits.conflict_key_entries;
+    if (isCrowded && sameWrite(oldest!.loser, entry.loser) && sameWrite(oldest!.winner, entry.winner))
+      return false;
     const lists = Object.values(this.#lists);
     // Of routine conflicts, the latest of each field is enough.
     const isRepeated = (old: ListedConflict): boolean =>

@@ -70,6 +70,7 @@ export function unseenContents(
   let left: number = limits.report_decoded_objects;
   for (const resource of resourceFolders(keyspace, root)) {
     const folder = `${resource}${namespace}/`;
+    const group = resource.slice(root.length).split('/')[0]!;
     walkFolder(keyspace, folder, (entry, value) => {
       const { key, record } = entry;
       // An object whose author knew the deletion is in a new namespace that has not arrived yet.
@@ -77,6 +78,8 @@ export function unseenContents(
       if (key.includes('/', folder.length) || (!isGone && knewObject(deletion, entry))) return false;
       const object = decode(value);
       if (object === null ? !isEncrypted(value) : namespaceOf(object) !== namespace) return false;
+      // A folder with a dot may be the prefix of another cluster instead of a group.
+      if (object !== null && group.includes('.') && object.group !== group) return false;
       const isListed = !isMadeByController(key, object) || resource.endsWith('/persistentvolumeclaims/');
       (isListed ? listed : others).push({ key, identity: object?.uid ?? identityOf(entry)!, isListed });
       return --left <= 0;
