@@ -20,6 +20,9 @@ const [VERSIONS_MIN, BATCHES_MAX] = [7, 4];
 /** A dry run does not reach the store, so the store itself is asked about values above this. */
 const LARGE_BYTES = 1_000_000;
 
+/** Edits that leave a larger object could not be stored. */
+const OBJECT_BYTES_MAX = 1_400_000;
+
 export interface Tally {
   pairs: number;
   /** Merged objects that neither site has. */
@@ -82,7 +85,11 @@ export async function randomRound(round: Round, source: RandomEdits, random: Sim
   const theme = themes.length > 0 && random.chance(0.5) ? random.pick(themes) : undefined;
   let draft: JsonObject = subject.object;
   let history: Edit = {};
+  const isPossible = (object: JsonObject, edit: Edit): boolean =>
+    JSON.stringify(edited(object, edit)).length <= OBJECT_BYTES_MAX &&
+    subject.isImpossible?.(edited(object, edit)) !== true;
   const attempt = async (edit: Edit): Promise<void> => {
+    if (!isPossible(draft, edit)) return;
     if ((await judge.create(edited(draft, edit), { isDryRun: true })) instanceof KubeError) return;
     draft = edited(draft, edit);
     history = { ...history, ...edit };
@@ -101,7 +108,7 @@ export async function randomRound(round: Round, source: RandomEdits, random: Sim
   for (let batch = 0; batch < BATCHES_MAX && versions.length < VERSIONS_MIN; batch++) {
     const edits = Array.from({ length: VERSIONS_MIN }, () =>
       made.length > 0 && random.chance(0.2) ? { [random.pick(made)]: undefined } : next(object),
-    );
+    ).filter((edit) => isPossible(object, edit));
     const answers = await Promise.all(
       edits.map((edit) => judge.update(edited(object, edit), isOfStatus(edit))),
     );

@@ -14,6 +14,8 @@ export interface Subject {
   readonly themes?: readonly Theme[];
   /** Random rounds draw from these, too. The kind may refuse some of their edits. */
   readonly furtherThemes?: readonly Theme[];
+  /** Objects that kube-apiserver accepts, but that no controller writes. */
+  readonly isImpossible?: (object: JsonObject) => boolean;
 }
 
 const text = (kibibytes: number): string => 'x'.repeat(kibibytes * 1024);
@@ -123,6 +125,15 @@ const indexes: Theme = {
   ],
 };
 
+/** The controller counts the successes of an indexed Job by its indexes, and so does a merge. */
+function countsOtherThanItsIndexes(job: JsonObject): boolean {
+  const { spec: { completionMode } = {}, status: { succeeded = 0, completedIndexes = '' } = {} } = job as {
+    spec?: { completionMode?: string };
+    status?: { succeeded?: number; completedIndexes?: string };
+  };
+  return completionMode === 'Indexed' && succeeded !== completedIndexes.split(',').filter(Boolean).length;
+}
+
 const gatedPod: Theme = {
   name: 'a pod that waits',
   base: spec({ schedulingGates: [{ name: 'a' }] }),
@@ -220,6 +231,7 @@ export const builtinSubjects: readonly Subject[] = [
     resource: 'jobs',
     themes: [suspendedJob, endsOfJob, indexes],
     furtherThemes: [themeBelow('spec', completions)],
+    isImpossible: countsOtherThanItsIndexes,
   },
   {
     object: {
