@@ -34,13 +34,13 @@ const unlimited = { 'grpc.max_receive_message_length': -1 };
 
 /** Keys with small and large values, and some with leases. */
 async function fill(count: number): Promise<void> {
-  for (let i = 0; i < count; i++) {
+  const leases = [0n, 5n, 2n ** 60n, -1n];
+  for (const id of leases.slice(1)) await h.backend.leases.grant(id, 600);
+  const puts = Array.from({ length: count }, (_, i) => {
     const value = Buffer.alloc(i % 10 === 0 ? 100_000 : i % 300, i % 256);
-    await h.backend.kv.put(putRequest(`k${String(i).padStart(6, '0')}`, value, 0n));
-    const kv = h.backend.data.get(`k${String(i).padStart(6, '0')}`)!;
-    const lease = [0n, 5n, 2n ** 60n, -1n][i % 4]!;
-    h.backend.data.set(kv.key, { ...kv, lease });
-  }
+    return h.backend.kv.put(putRequest(`k${String(i).padStart(6, '0')}`, value, leases[i % 4]!));
+  });
+  await Promise.all(puts);
 }
 
 test('a large response arrives whole, also as JSON', async () => {

@@ -46,7 +46,7 @@ async function startWatching(streams: number): Promise<Harness> {
   const request = pb.WatchRequest.encode(pb.WatchRequest.fromPartial({ request_union })).finish();
   open(port, '/etcdserverpb.Watch/Watch', request, streams);
   // On a busy machine, a stream may be open some turns before its request is handled.
-  const watching = (): number => [...backend.streams].filter(({ watchers }) => watchers.size > 0).length;
+  const watching = (): number => backend.watch.stats.watchers;
   await until(() => watching() === streams && server.memoryBytes >= streams * 512);
   return h;
 }
@@ -62,7 +62,7 @@ test('the watchers of a client that does not read wait, and those of other clien
   );
   idle.on('error', () => {});
   await until(() => backend.streams.size === 13);
-  const outputs = [...backend.streams].map(({ output }) => output);
+  const outputs = [...backend.streams];
   await backend.kv.put(putRequest('k', value, 0n));
   await until(() => server.memoryBytes > 1_100_000);
   expect(outputs.map(({ bufferedBytes }) => bufferedBytes)).toEqual([...Array<number>(12).fill(Infinity), 0]);

@@ -42,6 +42,8 @@ export const limits = {
   /** Protobuf fields in a request of KV, and in any other. Each occurrence takes time to decode. */
   request_fields: 131_072,
   other_request_fields: 4_096,
+  /** The length in the prefix of a gRPC message has four bytes. */
+  response_bytes: 0xffffffff,
   /** Values in a JSON request. */
   json_values: 20_000,
   /** A longer response is encoded in parts of about this size, as the client takes them. */
@@ -68,6 +70,9 @@ export const limits = {
   connection_bytes: 1_048_576,
   /** A connection that reads none of its responses for this long is closed. */
   unread_ms: 60_000,
+  /** Time to begin HTTP/2, as in grpc-go, and to send a request over HTTP/1.1, as in etcd. */
+  http2_start_ms: 120_000,
+  http_request_ms: 300_000,
   /** Connections at one port. */
   client_connections: 16_384,
   /** Open streams of an HTTP/2 connection, whatever --max-concurrent-streams says. */

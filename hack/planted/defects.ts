@@ -50,6 +50,12 @@ export const plantedDefects: readonly PlantedDefect[] = [
     test: [LARGE_REQUESTS, 'lets others go first'],
   },
   {
+    name: 'any number of long responses may exceed the memory for clients',
+    file: 'datastore/api/overload.ts',
+    edit: ['overload.oversizedBytes === 0', 'true'],
+    test: [LARGE_REQUESTS, 'only one may exceed the limit'],
+  },
+  {
     name: 'the response of a transaction has no limit',
     file: 'datastore/txn/evaluation.ts',
     edit: ['Math.max(limits.txn_response_bytes,', 'Math.max(Infinity,'],

@@ -5,6 +5,7 @@ import { Code } from '../../base/errors.ts';
 import * as pb from '../generated/etcdserverpb/rpc.ts';
 import * as election from '../generated/v3electionpb/v3election.ts';
 import * as lock from '../generated/v3lockpb/v3lock.ts';
+import { putRequest } from '../services/internal-requests.ts';
 import { type ClientMethod, Harness, call, deserialize, serialize, until } from '../testing/harness.ts';
 
 const range: ClientMethod<pb.RangeRequest, pb.RangeResponse> = {
@@ -38,13 +39,17 @@ beforeAll(async () => {
     tokens[user] = new grpc.Metadata();
     tokens[user].set('token', await auth.authenticate(user, 'pw'));
   }
-  h.backend.leaseTable.set(5n, { ttl: 60, keys: new Set(['a/1']) });
-  // The check of so many keys takes several turns of the event loop.
-  const many = Array.from({ length: 3_000 }, (_, i) => `a/${i}`);
-  h.backend.leaseTable.set(10n, { ttl: 60, keys: new Set([...many, 'b']) });
-  h.backend.leaseTable.set(6n, { ttl: 60, keys: new Set(['b']) });
+  await attach(5n, 'a/1');
+  await attach(10n, 'a/2', 'c');
+  await attach(6n, 'b/leased');
 });
 afterAll(() => h.close());
+
+/** Puts keys with a lease, which is granted if there is none. */
+async function attach(id: bigint, ...keys: string[]): Promise<void> {
+  if (!h.backend.leases.exists(id)) await h.backend.leases.grant(id, 600);
+  for (const each of keys) await h.backend.kv.put(putRequest(each, Buffer.of(1), id));
+}
 
 /** The error that a user gets; '' if there is none, or one that concerns something else. */
 async function errorOf(user: string, path: string, request: Uint8Array): Promise<string> {
@@ -180,21 +185,21 @@ test('a request with an invalid token is refused, but it may ask for a new one',
 });
 
 test('keys that a lease gets while a request waits for other replicas count, too', async () => {
-  const { leaseTable } = h.backend;
+  const { leases } = h.backend;
   const withLease = async (path: string, codec: Parameters<typeof encode>[0], more = {}): Promise<string> => {
-    leaseTable.set(20n, { ttl: 60, keys: new Set() });
-    h.backend.barrier = async () => void leaseTable.set(20n, { ttl: 60, keys: new Set(['b']) });
-    // A lease that is not known yet: its renewal waits, too.
-    if (path === 'LeaseKeepAlive') leaseTable.delete(20n);
+    if (leases.exists(20n)) await leases.revoke(20n);
+    // The renewal waits only for a lease that is not known yet.
+    if (path !== 'LeaseKeepAlive') await attach(20n);
+    h.backend.barrier = () => attach(20n, 'b');
     const error = await errorOf('alice', `/etcdserverpb.Lease/${path}`, encode(codec, { ID: 20n, ...more }));
     h.backend.barrier = () => null;
     return error;
   };
   expect(await withLease('LeaseRevoke', pb.LeaseRevokeRequest)).toBe(DENIED);
-  expect(leaseTable.has(20n)).toBe(true);
+  expect(leases.exists(20n)).toBe(true);
   expect(await withLease('LeaseTimeToLive', pb.LeaseTimeToLiveRequest, { keys: true })).toBe(DENIED);
   expect(await withLease('LeaseKeepAlive', pb.LeaseKeepAliveRequest)).toBe(DENIED);
-  leaseTable.delete(20n);
+  await leases.revoke(20n);
 });
 
 test('a malformed request of a stranger is no unexpected error', async () => {

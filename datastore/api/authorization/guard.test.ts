@@ -1,4 +1,4 @@
-import { expect, test } from '@jest/globals';
+import { afterEach, expect, test } from '@jest/globals';
 import { limits } from '../../base/limits.ts';
 import { FakeCall } from '../../testing/fake-call.ts';
 import { LinearizableKv } from '../../txn/linearizable-kv.ts';
@@ -6,12 +6,16 @@ import { serviceContext } from '../context.ts';
 import { LeaderRequest } from '../generated/v3electionpb/v3election.ts';
 import { electionService } from '../services/election.ts';
 import { putRequest } from '../services/internal-requests.ts';
-import { FakeBackend } from '../testing/backend.ts';
+import { TestBackend } from '../testing/backend.ts';
 import { until } from '../testing/harness.ts';
+
+const stops: (() => Promise<void>)[] = [];
+afterEach(() => stops.pop()?.());
 
 /** A user who may use the keys under `a/`. */
 async function start() {
-  const backend = new FakeBackend();
+  const backend = await TestBackend.open();
+  stops.push(() => backend.store.stop());
   const change = backend.auth.administration;
   await change.addUser('alice', 'pw');
   await change.addRole('a');

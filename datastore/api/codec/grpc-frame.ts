@@ -4,8 +4,6 @@ import type { ProtobufWriter } from '../../base/protobuf-writer.ts';
 /** A message with its prefix, ready to be sent. */
 export type GrpcFrame = Buffer;
 export const framePrefixBytes = 5;
-/** The length in the prefix has four bytes. */
-export const messageBytesMax = 0xffffffff;
 
 /** A response whose keys are encoded part by part, as the client takes them. */
 export interface LongResponse {

@@ -12,7 +12,7 @@ import {
   testMany,
 } from '../testing/messages.ts';
 import type { ApiRandom } from '../testing/random.ts';
-import { encodeHeaderOnly, encodeRangeChunk, encodeResult } from './kv-responses.ts';
+import { encodeRangeChunk, encodeResult } from './kv-responses.ts';
 
 const rangeResult = (r: ApiRandom): RangeResult => ({
   type: 'range',
@@ -118,10 +118,7 @@ testMany('RangeStreamResponse', (r) => {
     ),
   );
 });
-test('a header only, and a response larger than the writer’s buffer', () => {
-  expect(pb.CompactionResponse.decode(messageOf(encodeHeaderOnly(header, 9)))).toMatchObject({
-    header: pbHeader(9),
-  });
+test('a response larger than the writer’s buffer', () => {
   const value = Buffer.alloc(3_000_000, 7);
   const kv = { ...keyValue(random('large')), value };
   const x: RangeResult = {

@@ -32,13 +32,6 @@ export function encodeRangeChunk(header: HeaderWriter, chunk: RangeResult, isLas
   return takeFrame(w);
 }
 
-/** Encodes a response that has only a header, such as CompactionResponse. */
-export function encodeHeaderOnly(header: HeaderWriter, revision: number): GrpcFrame {
-  w.reset();
-  header.write(w, revision);
-  return takeFrame(w);
-}
-
 /** All fields but the header, from the last to the first. */
 function writeBody(result: OpResult): void {
   if (result.type === 'range') {

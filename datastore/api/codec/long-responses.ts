@@ -8,7 +8,7 @@ import { ProtobufWriter } from '../../base/protobuf-writer.ts';
 import type { KeyValue } from '../../keyspace/types.ts';
 import { valueLengthOf } from '../../keyspace/version.ts';
 import type { DeleteRangeResult, RangeResult } from '../../txn/types.ts';
-import { type GrpcFrame, type GrpcResponse, framePrefixBytes, messageBytesMax } from './grpc-frame.ts';
+import { type GrpcFrame, type GrpcResponse, framePrefixBytes } from './grpc-frame.ts';
 import { keyValuesLength, writeKeyValue } from './key-value.ts';
 import { encodeResult } from './kv-responses.ts';
 import type { HeaderWriter } from './response-header.ts';
@@ -45,7 +45,7 @@ export function endOfPart(
 /** @param head the response without its keys @param tag of their field */
 function inParts(head: GrpcFrame, tag: number, kvs: readonly KeyValue[], keysOnly: boolean): GrpcResponse {
   const length = head.length + keyValuesLength(kvs, keysOnly);
-  if (length > messageBytesMax) throw errResponseTooLarge();
+  if (length > limits.response_bytes) throw errResponseTooLarge();
   head.writeUInt32BE(length - framePrefixBytes, 1);
   const encode = (from: number, to: number) => (): Buffer => {
     w.reset();

@@ -54,15 +54,10 @@ export class RequestReader {
   /** The tag of the next field (number × 8 + wire type); 0 at the end of the message. */
   tag(): number {
     if (this.pos >= this.end) return 0;
-    this.countField();
+    if (++this.#fields > this.scale * limits.request_fields) throw errTooManyFields();
     const tag = this.uint32();
     if (tag < 8) throw errMalformed();
     return tag;
-  }
-
-  /** `tag` calls it. Items of a packed list have no tag. */
-  countField(): void {
-    if (++this.#fields > this.scale * limits.request_fields) throw errTooManyFields();
   }
 
   /** A varint below 2^32. */
@@ -88,7 +83,10 @@ export class RequestReader {
     for (let i = 0; i < 10; i++) {
       const byte = this.#next(bytes);
       // The tenth byte holds bit 63, the sign.
-      if (i === 9) return byte & 1 ? this.#negative(this.pos - 10) : Number.MAX_SAFE_INTEGER;
+      if (i === 9)
+        return byte & 1
+          ? Math.max(Number(this.#exact(this.pos - 10)), Number.MIN_SAFE_INTEGER)
+          : Number.MAX_SAFE_INTEGER;
       value += (byte & 127) * scale;
       if (byte < 128) return value > Number.MAX_SAFE_INTEGER ? Number.MAX_SAFE_INTEGER : value;
       scale *= 128;
@@ -157,13 +155,6 @@ export class RequestReader {
   #next(bytes: Buffer): number {
     if (this.pos >= this.end) throw errMalformed();
     return bytes[this.pos++]!;
-  }
-
-  #negative(start: number): number {
-    // Two's complement. A bigint would take ten times as long.
-    let complement = 0;
-    for (let i = start + 8; i >= start; i--) complement = complement * 128 + (~this.bytes[i]! & 127);
-    return -Math.min(complement + 1, Number.MAX_SAFE_INTEGER);
   }
 
   #exact(start: number): bigint {

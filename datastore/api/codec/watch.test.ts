@@ -1,9 +1,9 @@
 import { expect, test } from '@jest/globals';
 import type { KeyChange } from '../../keyspace/types.ts';
 import type { WatchMessage } from '../../watch/types.ts';
+import type { ClusterOperations } from '../backend.ts';
 import * as pb from '../generated/etcdserverpb/rpc.ts';
 import { responseOf, watchOf } from '../services/watch.ts';
-import { FakeBackend } from '../testing/backend.ts';
 import {
   endOf,
   header,
@@ -52,7 +52,7 @@ const pbEvent = ({ type, kv, prev }: KeyChange, prevKv: boolean) => ({
   ...(prevKv && prev ? { prev_kv: pbKeyValue(prev) } : {}),
 });
 const { cluster_id: clusterId, member_id: memberId } = pbHeader(0);
-const cluster = { ...new FakeBackend().cluster, clusterId, memberId };
+const cluster = { clusterId, memberId } as ClusterOperations;
 const frames = (m: WatchMessage, limit = 1e9): Buffer[] =>
   m.type === 'events'
     ? encodeWatchEvents(header, m, limit).map(messageOf)

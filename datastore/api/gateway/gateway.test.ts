@@ -119,7 +119,7 @@ describe('unary', () => {
   test('an empty body is an empty request', async () => {
     expect((await post('/v3/maintenance/status', '')).json).toMatchObject({
       version: '3.7.3',
-      dbSize: '4096',
+      dbSize: String(h.backend.maintenance.status().dbSize),
       leader: '7',
       downgradeInfo: {},
     });
@@ -240,7 +240,7 @@ describe('probes', () => {
     expect(await text('/readyz/data_corruption')).toEqual([200, 'ok\n']);
   });
   test('alarms', async () => {
-    h.backend.alarmList.push({ memberId: 7n, type: 'CORRUPT' });
+    await h.backend.maintenance.activate({ memberId: 0n, type: 'CORRUPT' });
     expect(await text('/health')).toEqual([503, '{"health":"false","reason":"ALARM CORRUPT"}\n']);
     expect((await text('/health?exclude=CORRUPT'))[0]).toBe(200);
     expect((await text('/readyz'))[0]).toBe(503);

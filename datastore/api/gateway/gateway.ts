@@ -1,5 +1,6 @@
 /** The JSON gateway: POST /v3/… calls the same methods as gRPC (etcd: grpc-gateway in embed/serve.go). */
 import { Code, EtcdError } from '../../base/errors.ts';
+import { limits } from '../../base/limits.ts';
 import type { CallEnvironment } from '../call.ts';
 import { methodDescriptor } from '../descriptors.ts';
 import { unnamedClientOf } from '../grpc/client-info.ts';
@@ -9,9 +10,6 @@ import { type HttpHandler, type HttpRequest, type HttpResponse, sendJson } from 
 import { GatewayCall } from './call.ts';
 import { JsonReader } from './json-request.ts';
 import { routes } from './routes.ts';
-
-/** How long a client may take to send a single request. */
-const REQUEST_MS = 300_000;
 
 /** @param txnOps --max-txn-ops */
 export function gateway(env: CallEnvironment, txnOps?: number): HttpHandler {
@@ -45,7 +43,7 @@ export function gateway(env: CallEnvironment, txnOps?: number): HttpHandler {
       return call.end(new EtcdError(Code.INVALID_ARGUMENT, `invalid grpc-timeout: ${String(timeout)}`));
     call.start(timeoutMs);
     if (isStream) return;
-    const timer = env.clock.after(REQUEST_MS, () => {
+    const timer = env.clock.after(limits.http_request_ms, () => {
       if (call.hasRequest) return;
       if (request.headers[':path'] === undefined) response.setHeader('connection', 'close');
       call.end(new EtcdError(Code.DEADLINE_EXCEEDED, 'the request was not complete within 5 minutes'));

@@ -5,6 +5,7 @@ import { ManualClock } from '../../testing/manual-clock.ts';
 import { parseAddresses } from '../../config/urls.ts';
 import { certificate, time, tlsFiles } from '../testing/certificates.ts';
 import { ecKey, onlyForClients, onlyForServers, rsaKey } from '../testing/chain-cases.ts';
+import { TestBackend } from '../testing/backend.ts';
 import { Harness } from '../testing/harness.ts';
 import { CertificateReloader } from './certificate-reloader.ts';
 
@@ -94,7 +95,8 @@ test.each([
     const certificates = await open(files, { ...silent, error: (_, fields) => void errors.push(fields) });
     await certificates.reload();
     expect(errors).toEqual([{ file, reason: expect.stringContaining(reason) }]);
-    const { server } = new Harness();
+    const h = new Harness(await TestBackend.open());
+    const { server } = h;
     const [client, metrics] = [parseAddresses('https://127.0.0.1:0'), parseAddresses('http://127.0.0.1:0')];
     const [, port] = await server.open({ client, http: [], metrics, certificates });
     const readyz = async () => (await fetch(`http://127.0.0.1:${port}/readyz`)).text();
@@ -104,7 +106,7 @@ test.each([
       await certificates.reload();
       expect(await readyz()).toBe('ok\n');
     } finally {
-      await server.stop();
+      await h.close();
     }
   },
 );

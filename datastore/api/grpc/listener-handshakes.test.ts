@@ -12,7 +12,7 @@ import { silent } from '../../host/log.ts';
 import { nodeClock } from '../../host/node-clock.ts';
 import { authority, member } from '../../testing/certificates.ts';
 import { sendClientHello } from '../../testing/client-hello.ts';
-import { SUITE, explicitCurvePem, record } from '../../testing/made-up-handshakes.ts';
+import { explicitCurvePem, record } from '../../testing/made-up-handshakes.ts';
 import { ManualClock } from '../../testing/manual-clock.ts';
 import { Overload } from '../overload.ts';
 import { tlsFiles } from '../testing/certificates.ts';

@@ -14,6 +14,7 @@ import { nodeClock } from '../../host/node-clock.ts';
 import { silent } from '../../host/log.ts';
 import { freePort } from '../../testing/replica-urls.ts';
 import { certificate, tlsFiles } from '../testing/certificates.ts';
+import { TestBackend } from '../testing/backend.ts';
 import { Harness, call } from '../testing/harness.ts';
 import { getRequest, range } from '../testing/kv-client.ts';
 import { CertificateReloader } from './certificate-reloader.ts';
@@ -103,7 +104,7 @@ describe('plaintext', () => {
   });
 
   test('client URLs serve gRPC only if there are URLs for HTTP', async () => {
-    const h = new Harness();
+    const h = new Harness(await TestBackend.open());
     closers.push(() => h.close());
     const one = parseAddresses('http://127.0.0.1:0');
     const [grpcPort, httpPort, metricsPort] = await h.server.open({

@@ -39,8 +39,6 @@ export interface ListenerOptions extends Http1Options {
 const preface = Buffer.from('PRI ');
 /** The first byte of a TLS connection. */
 const tlsHandshake = 0x16;
-/** How long a client may stay silent after it has connected. etcd: ReadHeaderTimeout. */
-const firstBytesMs = 300_000;
 
 /** An unfinished handshake holds memory in OpenSSL, which overload.ts does not see. */
 function limitHandshakes(server: tls.Server, { clock, address }: ListenerOptions): void {
@@ -158,7 +156,7 @@ export class ApiListener {
 
   /** Reads until the protocol is clear, puts the bytes back, and passes the socket on. */
   #sniff(socket: net.Socket, secure?: tls.Server): void {
-    const timer = this.#options.clock.after(firstBytesMs, () => socket.destroy());
+    const timer = this.#options.clock.after(limits.http_request_ms, () => socket.destroy());
     let seen: Buffer = Buffer.alloc(0);
     const read = (): void => {
       const chunk = socket.read() as Buffer | null;

@@ -54,9 +54,6 @@ const waitsForTurn = ({ name }: Method): boolean => name === 'Lock' || name === 
 /** How long the last frames of a connection may take before its socket is destroyed. */
 const flushMs = 1_000;
 
-/** How long a client may take to begin HTTP/2. grpc-go: ConnectionTimeout. */
-const connectionStartMs = 120_000;
-
 /** For streams that are already answered: ignores the rest of the request. */
 const ignoreRequest: StreamHandler = { data() {}, halfClosed() {}, closed() {} };
 
@@ -85,7 +82,7 @@ export class GrpcServer {
   /** Serves HTTP/2 on an accepted socket, plaintext or TLS. */
   attach(socket: Duplex): void {
     const { clock, log, overload } = this.#env;
-    const { concurrentStreamsMax, keepaliveMinMs = 5_000, startMs = connectionStartMs } = this.#options;
+    const { concurrentStreamsMax, keepaliveMinMs = 5_000, startMs = limits.http2_start_ms } = this.#options;
     const client = clientInfoOf(socket);
     let watches = 0;
     const hasWatch = (): boolean => watches > 0;

@@ -33,7 +33,7 @@ export class Http1Server {
 
   constructor(options: Http1Options) {
     this.#options = options;
-    const { webSockets, overload, headersMs = 300_000 } = options;
+    const { webSockets, overload, headersMs = limits.http_request_ms } = options;
     this.#server = http.createServer(
       {
         keepAliveTimeout: 0,

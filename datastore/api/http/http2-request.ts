@@ -2,36 +2,10 @@
  * Gives the HTTP handlers an HTTP/2 stream as the request and response objects that they know from HTTP/1.1.
  */
 import { EventEmitter } from 'node:events';
-import type { Duplex } from 'node:stream';
 import { type Headers, encodeHeaders } from '../http2/hpack.ts';
 import type { Http2Stream, StreamHandler } from '../http2/stream.ts';
 import { type ClientMemory, callBytes } from '../overload.ts';
 import type { HttpRequest, HttpResponse } from './types.ts';
-
-class Http2Request extends EventEmitter implements HttpRequest {
-  readonly method: string | undefined;
-  readonly url: string | undefined;
-  readonly headers: Headers;
-  readonly socket: Duplex;
-  readonly #stream: Http2Stream;
-
-  constructor(stream: Http2Stream, headers: Headers, socket: Duplex) {
-    super();
-    this.#stream = stream;
-    this.method = headers[':method'];
-    this.url = headers[':path'];
-    this.headers = headers;
-    this.socket = socket;
-  }
-
-  pause(): void {
-    this.#stream.paused = true;
-  }
-
-  resume(): void {
-    this.#stream.resume();
-  }
-}
 
 class Http2Response extends EventEmitter implements HttpResponse {
   statusCode = 200;
@@ -78,7 +52,14 @@ export function http2Request(
   headers: Headers,
   memory: ClientMemory,
 ): { handler: StreamHandler; request: HttpRequest; response: HttpResponse } {
-  const request = new Http2Request(stream, headers, memory.socket);
+  const request = Object.assign(new EventEmitter(), {
+    method: headers[':method'],
+    url: headers[':path'],
+    headers,
+    socket: memory.socket,
+    pause: () => (stream.paused = true),
+    resume: () => stream.resume(),
+  });
   const bytes = callBytes(headers);
   memory.add(bytes);
   const response = new Http2Response(stream);

@@ -7,8 +7,6 @@ import type { Guard } from './guard.ts';
 import type { Http2Stream, StreamSender } from './stream.ts';
 
 const empty = Buffer.alloc(0);
-/** A client may allow frames of 16 MiB, but the writer may copy each in one step. */
-const dataBytesMax = 65_536;
 
 export class Sender implements StreamSender, PeerSettings {
   readonly #writer: FrameWriter;
@@ -57,7 +55,7 @@ export class Sender implements StreamSender, PeerSettings {
         return;
       }
       const { nextBytes } = queue;
-      const count = Math.min(nextBytes, this.#windowBytes, stream.windowBytes, this.frameBytes, dataBytesMax);
+      const count = Math.min(nextBytes, this.#windowBytes, stream.windowBytes, this.frameBytes);
       if (count <= 0) return; // Until the client widens the stream's window.
       this.#guard.responded = true;
       this.#windowBytes -= count;

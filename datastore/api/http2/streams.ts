@@ -9,14 +9,16 @@ import {
   streamWindowBytes,
   windowBytesMax,
 } from './constants.ts';
-import { ErrorCode, flowControlError, frameSizeError, protocolError } from './errors.ts';
+import { ErrorCode, excessError, flowControlError, frameSizeError, protocolError } from './errors.ts';
 import { type PeerSettings, headerFragment, uint32, unpadded, windowIncrement } from './frame-payloads.ts';
 import type { FrameWriter } from './frame-writer.ts';
 import type { Guard } from './guard.ts';
 import { type Headers, HpackDecoder } from './hpack.ts';
-import { PartialHeaderBlock } from './partial-header-block.ts';
 import type { Sender } from './sender.ts';
 import { Http2Stream, type StreamHandler, type StreamOwner } from './stream.ts';
+
+/** The largest header list fits into five full frames. */
+const fragmentsMax = 64;
 
 export interface StreamsOptions {
   readonly openMax: number;
@@ -41,7 +43,7 @@ export class Streams implements StreamOwner {
   /** Received bytes of all streams that no WINDOW_UPDATE has returned yet. */
   #receivedBytes = 0;
   /** A header block that continues in the next frame. */
-  partialBlock: PartialHeaderBlock | null = null;
+  partialBlock: { streamId: number; endStream: boolean; fragments: Buffer[] } | null = null;
 
   constructor(writer: FrameWriter, sender: Sender, guard: Guard, options: StreamsOptions) {
     this.#writer = writer;
@@ -125,17 +127,22 @@ export class Streams implements StreamOwner {
     const fragment = headerFragment(flags, id, payload);
     const endStream = (flags & Flag.END_STREAM) !== 0;
     if (flags & Flag.END_HEADERS) this.#headers(id, endStream, fragment);
-    else this.partialBlock = new PartialHeaderBlock(id, endStream, fragment);
+    else this.partialBlock = { streamId: id, endStream, fragments: [fragment] };
   }
 
   continuationFrame(flags: number, payload: Buffer): void {
     const partial = this.partialBlock;
     if (partial === null) throw protocolError('CONTINUATION without HEADERS');
     if (payload.length === 0) this.#guard.emptyFrame();
-    partial.add(payload);
+    const { fragments } = partial;
+    if (
+      fragments.push(payload) > fragmentsMax ||
+      fragments.reduce((sum, { length }) => sum + length, 0) > headerListBytesMax
+    )
+      throw excessError('header block too large');
     if ((flags & Flag.END_HEADERS) === 0) return;
     this.partialBlock = null;
-    this.#headers(partial.streamId, partial.endStream, partial.complete());
+    this.#headers(partial.streamId, partial.endStream, Buffer.concat(fragments));
   }
 
   windowUpdateFrame(id: number, payload: Buffer): void {

@@ -13,12 +13,12 @@ import type { TxnRequest } from '../../txn/types.ts';
 import { recheckOf } from '../authorization/guard.ts';
 import { keyValuesLength } from '../codec/key-value.ts';
 import { decodeDeleteRange, decodePut, decodeRange, decodeTxn } from '../codec/kv-requests.ts';
-import { encodeHeaderOnly, encodeRangeChunk, encodeResult } from '../codec/kv-responses.ts';
+import { encodeRangeChunk, encodeResult } from '../codec/kv-responses.ts';
 import { deleteRangeResponse, endOfPart, rangeResponse } from '../codec/long-responses.ts';
-import type { ServiceContext } from '../context.ts';
-import { CompactionRequest } from '../generated/etcdserverpb/rpc.ts';
+import { type ServiceContext, headerOf } from '../context.ts';
+import { CompactionRequest, CompactionResponse } from '../generated/etcdserverpb/rpc.ts';
 import type { Method, RpcCall, StreamCall, UnaryHandler } from '../grpc/types.ts';
-import { collecting, decodeRequest, drained, toSafeInteger } from './rpc.ts';
+import { collecting, drained, toSafeInteger, unary } from './rpc.ts';
 
 const service = 'etcdserverpb.KV';
 
@@ -61,10 +61,9 @@ export function kvService(context: ServiceContext): Method[] {
       .then((result) => encodeResult(header, ifWanted(call, result, isWrite)));
   };
 
-  const compact: UnaryHandler = async (bytes) => {
-    const { revision, physical } = decodeRequest(CompactionRequest, 'CompactionRequest', bytes);
+  const compact = async ({ revision, physical }: CompactionRequest) => {
     const done = await kv.compact(toSafeInteger(revision), physical);
-    return encodeHeaderOnly(header, done.revision);
+    return { header: headerOf(context, done.revision) };
   };
 
   const rangeStream = async (bytes: Buffer, call: StreamCall): Promise<void> => {
@@ -80,7 +79,7 @@ export function kvService(context: ServiceContext): Method[] {
     { service, name: 'Put', type: 'unary', handle: put },
     { service, name: 'DeleteRange', type: 'unary', handle: deleteRange },
     { service, name: 'Txn', type: 'unary', handle: txn },
-    { service, name: 'Compact', type: 'unary', handle: compact },
+    unary(service, 'Compact', CompactionRequest, CompactionResponse, compact),
   ];
 }
 

@@ -1,6 +1,7 @@
 import { afterEach, expect, test } from '@jest/globals';
 import * as pb from '../generated/etcdserverpb/rpc.ts';
 import { call, deserialize, Harness, serialize, until } from '../testing/harness.ts';
+import { putRequest } from './internal-requests.ts';
 
 let h: Harness;
 afterEach(() => h.close());
@@ -39,8 +40,15 @@ const timeToLive = {
 
 test('the end of a lease is reported when it is durable', async () => {
   h = await Harness.start();
-  h.backend.flush = async () => void h.backend.revision++;
-  h.backend.maintenance.appliedRevision = () => h.backend.revision + 1;
+  const { kv } = h.backend;
+  // Applied, but not durable when the lease is read.
+  const write = async (): Promise<void> =>
+    void kv.txn({
+      compare: [],
+      success: [{ type: 'put', request: putRequest('k', Buffer.of(1), 0n) }],
+      failure: [],
+    });
+  h.backend.barrier = write;
   const client = h.client();
   expect(await call(client, timeToLive, { ID: 1n, keys: false })).toMatchObject({
     TTL: -1n,

@@ -1,5 +1,5 @@
 import grpc from '@grpc/grpc-js';
-import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
+import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globals';
 import { Code } from '../../base/errors.ts';
 import { Harness, type ClientMethod, call, deserialize, serialize, until } from '../testing/harness.ts';
 import * as pb from '../generated/etcdserverpb/rpc.ts';
@@ -261,8 +261,8 @@ describe('Cluster, Maintenance and Auth', () => {
         pb.AlarmRequest.fromPartial(request),
       ).then(({ alarms }) => alarms);
     expect(await alarm({})).toEqual([]);
-    expect(await alarm({ action: 1, memberID: 7n, alarm: 1 })).toMatchObject([{ memberID: 7n, alarm: 1 }]);
-    expect(await alarm({ action: 1, memberID: 7n })).toEqual([]);
+    expect(await alarm({ action: 1, memberID: 0n, alarm: 1 })).toMatchObject([{ memberID: 0n, alarm: 1 }]);
+    expect(await alarm({ action: 1, memberID: 0n })).toEqual([]);
     expect(await alarm({})).toHaveLength(1);
     expect(await alarm({ alarm: 2 })).toEqual([]);
     const status = await call(
@@ -272,11 +272,11 @@ describe('Cluster, Maintenance and Auth', () => {
     );
     expect(status).toMatchObject({
       version: '3.7.3',
-      errors: ['memberID:7 alarm:NOSPACE'],
+      errors: ['memberID:0 alarm:NOSPACE'],
       leader: 7n,
       storageVersion: '3.7.0',
     });
-    expect(await alarm({ action: 2, memberID: 7n, alarm: 1 })).toHaveLength(1);
+    expect(await alarm({ action: 2, memberID: 0n, alarm: 1 })).toHaveLength(1);
     expect(await alarm({})).toEqual([]);
   });
 
@@ -306,7 +306,24 @@ describe('Cluster, Maintenance and Auth', () => {
     });
   });
 
+  /** The next snapshot has two chunks. @returns what releases it */
+  function snapshotOf(between: (onStalled?: () => void) => void = () => {}): jest.Mock {
+    const release = jest.fn();
+    jest.spyOn(h.backend.maintenance, 'snapshot').mockImplementationOnce(async (onStalled) => ({
+      revision: 1,
+      sizeBytes: 5,
+      release,
+      chunks: (async function* () {
+        yield Buffer.from('abc');
+        between(onStalled);
+        yield Buffer.from('de');
+      })(),
+    }));
+    return release;
+  }
+
   test('a snapshot consists of chunks and their SHA-256', async () => {
+    const release = snapshotOf();
     const got: pb.SnapshotResponse[] = [];
     const stream = client.makeServerStreamRequest(
       '/etcdserverpb.Maintenance/Snapshot',
@@ -324,21 +341,11 @@ describe('Cluster, Maintenance and Auth', () => {
     expect(got[2]!.blob.toString('hex')).toBe(
       '36bbe50ed96841d10443bcb670d6554f0a34b761be67ec9c4a8ad2c0c44ca42c',
     );
-    expect(h.backend.releasedSnapshots).toBe(1);
+    await until(() => release.mock.calls.length === 1);
   });
 
   test('a snapshot that the client does not read in time ends, and is released', async () => {
-    const { maintenance } = h.backend;
-    const { snapshot } = maintenance;
-    maintenance.snapshot = async (onStalled) => ({
-      ...(await snapshot()),
-      chunks: (async function* () {
-        yield Buffer.from('abc');
-        onStalled?.();
-        yield Buffer.from('de');
-      })(),
-    });
-    const released = h.backend.releasedSnapshots;
+    const release = snapshotOf((onStalled) => onStalled?.());
     const stream = client.makeServerStreamRequest(
       '/etcdserverpb.Maintenance/Snapshot',
       serialize(pb.SnapshotRequest),
@@ -347,9 +354,8 @@ describe('Cluster, Maintenance and Auth', () => {
     );
     stream.resume();
     const error = await new Promise((resolve) => stream.on('error', resolve));
-    maintenance.snapshot = snapshot;
     expect(error).toMatchObject({ details: 'etcdserver: request timed out' });
-    expect(h.backend.releasedSnapshots).toBe(released + 1);
+    await until(() => release.mock.calls.length === 1);
   });
 
   test('authentication is not enabled', async () => {

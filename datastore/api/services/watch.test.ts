@@ -51,11 +51,11 @@ test('watches continue after the client has sent its last request', async () => 
 
 test('bufferedBytes counts what a slow client has not read, and onDrain tells when it has', async () => {
   h = await Harness.start();
-  const client = h.client();
+  const client = h.client({ 'grpc.max_receive_message_length': -1 });
   const { stream, got, create } = openWatch(client);
   create({ key: Buffer.from('a') });
   await until(() => got.length === 1);
-  const { output } = [...h.backend.streams][0]!;
+  const output = [...h.backend.streams][0]!;
   let idle = false;
   output.onDrain(() => (idle = true));
   await until(() => idle);
@@ -63,15 +63,14 @@ test('bufferedBytes counts what a slow client has not read, and onDrain tells wh
   stream.pause();
   const value = Buffer.alloc(1_000_000);
   for (let i = 0; i < 30; i++) await call(client, put, putRequest('a', value));
-  await until(() => output.bufferedBytes > 10_000_000);
+  await until(() => output.bufferedBytes > 1_000_000);
   let drained = false;
   output.onDrain(() => (drained = true));
   await call(client, put, putRequest('other', 'x'));
   expect(drained).toBe(false);
   stream.resume();
-  await until(() => drained);
+  await until(() => drained && got.flatMap(({ events }) => events).length === 30);
   expect(output.bufferedBytes).toBe(0);
-  await until(() => got.length === 31);
   stream.cancel();
 });
 

@@ -1,15 +1,6 @@
 /** HTTP/2 frames as a client sends them. */
-import {
-  Flag,
-  FrameType,
-  Setting,
-  defaultFrameBytes,
-  defaultWindowBytes,
-  frameHeaderBytes,
-  preface,
-  windowBytesMax,
-} from '../http2/constants.ts';
-import { uint32, writeSettings } from '../http2/frame-payloads.ts';
+import { Flag, FrameType, defaultFrameBytes, frameHeaderBytes } from '../http2/constants.ts';
+import { writeSettings } from '../http2/frame-payloads.ts';
 import { encodeHeaders } from '../http2/hpack.ts';
 
 export function frameBytes(type: number, flags: number, stream: number, payload: Buffer): Buffer {
@@ -22,14 +13,6 @@ export function frameBytes(type: number, flags: number, stream: number, payload:
 }
 
 export const setting = (id: number, value: number): Buffer => writeSettings([[id, value]]);
-
-/** The beginning of a connection whose client takes all responses. */
-export const openingBytes = (): Buffer =>
-  Buffer.concat([
-    preface,
-    frameBytes(FrameType.SETTINGS, 0, 0, setting(Setting.INITIAL_WINDOW_SIZE, windowBytesMax)),
-    frameBytes(FrameType.WINDOW_UPDATE, 0, 0, uint32(windowBytesMax - defaultWindowBytes)),
-  ]);
 
 /** The frames of a gRPC call. @param ends whether `body` is the whole request */
 export function callBytes(stream: number, path: string, body: Buffer, ends: boolean): Buffer {

@@ -1,11 +1,11 @@
-/** Starts the API on a fake backend and a free port, and makes grpc-js clients for it. */
+/** Starts the API on a store in memory and a free port, and makes grpc-js clients for it. */
 import grpc from '@grpc/grpc-js';
 import { parseAddresses } from '../../config/urls.ts';
 import { nodeClock } from '../../host/node-clock.ts';
 import { type Logger, silent } from '../../host/log.ts';
 import { type ApiOptions, ApiServer, type ListenAddresses } from '../server.ts';
 import type { MessageCodec } from '../services/rpc.ts';
-import { FakeBackend } from './backend.ts';
+import { TestBackend } from './backend.ts';
 import { testOptions } from './options.ts';
 
 /** A method as a client needs it. */
@@ -16,14 +16,15 @@ export interface ClientMethod<Q, A> {
 }
 
 export class Harness {
-  readonly backend = new FakeBackend();
+  readonly backend: TestBackend;
   /** Messages that were logged as errors. */
   readonly errors: string[] = [];
   readonly server: ApiServer;
   readonly clients: grpc.Client[] = [];
   port = 0;
 
-  constructor(options: Partial<ApiOptions> = {}) {
+  constructor(backend: TestBackend, options: Partial<ApiOptions> = {}) {
+    this.backend = backend;
     const log: Logger = { ...silent, error: (message) => void this.errors.push(message) };
     this.server = new ApiServer({ ...testOptions(this.backend, log), ...options });
   }
@@ -32,7 +33,7 @@ export class Harness {
     options: Partial<ApiOptions> = {},
     listen: Partial<ListenAddresses> = {},
   ): Promise<Harness> {
-    const harness = new Harness(options);
+    const harness = new Harness(await TestBackend.open(), options);
     const ports = await harness.server.open({
       client: parseAddresses('http://127.0.0.1:0'),
       http: [],
@@ -57,6 +58,7 @@ export class Harness {
   async close(): Promise<void> {
     for (const client of this.clients) client.close();
     await this.server.stop();
+    await this.backend.store.stop();
   }
 }
 
