@@ -122,6 +122,20 @@ export const suites: readonly Suite[] = [
     5,
   ),
   suite(
+    'robustness/limits',
+    'Input beyond each limit of docs/limits.md is refused at once, by a replica with a small heap',
+    ['e2e/robustness/limits/main.ts'],
+    6,
+    { lane: 'second' },
+  ),
+  suite(
+    'robustness/flood',
+    'kube-apiserver stays ready beside a client that floods its replica',
+    ['e2e/robustness/flood/main.ts', '--seconds', '10'],
+    5,
+    { tools: ['k8s'], lane: 'alone' },
+  ),
+  suite(
     'robustness/backup',
     'Backups in a real S3 server: interrupted uploads, wrong credentials, retention, damaged files',
     ['e2e/robustness/backup/main.ts'],
