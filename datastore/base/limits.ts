@@ -24,7 +24,7 @@ export const limits = {
   /** New keys are refused from here on, well before a Map is full. Deleted ones count until they are freed. */
   keys_max: 10_000_000,
   /** Keys that a range may sort by their values, and the size of these. A sort takes one turn. */
-  value_sort_keys: 200_000,
+  value_sort_keys: 100_000,
   value_sort_bytes: 256 * 1_048_576,
   /** A range that visits more keys than this is read in slices. */
   range_keys_at_once: 4_096,

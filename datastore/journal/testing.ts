@@ -24,8 +24,8 @@ export class ListMachine implements JournaledState {
     return [];
   }
 
-  *encodeSnapshot(): Iterable<Uint8Array> {
-    for (const text of this.list) yield Buffer.from(text, 'latin1');
+  encodeSnapshot(): Iterable<Uint8Array> {
+    return this.list.map((text) => Buffer.from(text, 'latin1'));
   }
 }
 

@@ -209,7 +209,7 @@ export class KeyspaceSink implements RecordSink {
   }
 
   mergeBytes({ space, key }: Pick<Write, 'space' | 'key'>, valueLength: number): number {
-    if (space !== Space.client || valueLength < 0 || this.#siblings?.merger.appliesTo(key) !== true) return 0;
+    if (space !== Space.client || this.#siblings?.merger.appliesTo(key) !== true) return 0;
     return mergeBytesOf(valueLength, this.#state.keys.get(key), this.#siblings.get(key));
   }
 

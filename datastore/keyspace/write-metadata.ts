@@ -1,6 +1,7 @@
 /**
  * What a write says about the versions that it replaces, so that it can be merged (protocol rules 1 and 17).
  */
+import { limits } from '../base/limits.ts';
 import { creationOfHead, creationOfResult } from '../merge/heads.ts';
 import type { EncodedHead } from '../merge/heads.ts';
 import { encodeCreation } from '../merge/merge-metadata.ts';
@@ -42,7 +43,10 @@ export function withMergeMetadata(
   return extended ?? writes;
 }
 
-/** The size of an updated object, before and after. A new object is not compared with anything. */
+/**
+ * The size of an updated object, before and after. A new object is not compared with anything.
+ * @param valueLength -1 for a deletion
+ */
 export function mergeBytesOf(
   valueLength: number,
   head: KeyHead | undefined,
@@ -50,6 +54,8 @@ export function mergeBytesOf(
 ): number {
   const before = siblings?.heads.map(({ write }) => write) ?? [head?.write];
   const bytes = before.reduce((sum, write) => sum + Math.max(0, write?.valueLength ?? 0), 0);
+  // A deletion is merged only in a conflict. Those of small objects, such as expired events, stay together.
+  if (valueLength < 0) return bytes > limits.record_merge_bytes ? bytes : 0;
   return bytes === 0 ? 0 : bytes + valueLength;
 }
 

@@ -108,6 +108,20 @@ test.each([
   for (const { key } of writes) expect(b.keyspace.get(key)?.value).toEqual(a.keyspace.get(key)?.value);
 });
 
+test('the deletions of large objects take a turn each at a peer that has changed them', async () => {
+  const { a, b, wait, pull, slowDown, work } = await slowStores();
+  const [large, small] = [updates(prefix, 4, { text }), updates(`${prefix}small`, 1_000, {})];
+  await wait(a.replica.commit([...large, ...small]).durable);
+  await pull(b, a);
+  await wait(b.replica.commit(updates(prefix, 4, { text, b: 1 })).durable);
+  const deletions = (writes: typeof large) => writes.map((write) => ({ ...write, value: null }));
+  expect(a.replica.writer.isLarge(deletions(small))).toBe(false);
+  await wait(a.replica.commit(deletions(large)).durable);
+  slowDown(b, 'resolve');
+  await pull(b, a);
+  expect(work).toMatchObject({ ms: 40, inTurnMax: 1 });
+});
+
 test('new objects, values that do not merge, and a single large object stay in one record', async () => {
   const { a, wait } = await slowStores();
   const [objects, others] = [updates('/registry/foos/', 4, { text }), updates('/other/', 4, { text })];

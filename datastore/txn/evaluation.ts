@@ -168,7 +168,12 @@ export class Evaluation {
           break;
         }
         case 'delete': {
-          const result = this.#delete(op.request, yield* this.#read(op.request.range));
+          const kvs = yield* this.#read(op.request.range);
+          for (const [i, { key }] of kvs.entries()) {
+            this.#delete(key);
+            if ((i + 1) % limits.step_keys === 0) yield;
+          }
+          const result = this.#deleted(op.request, kvs);
           for (const kv of result.prevKvs) this.#addToResponse(kv, false);
           responses.push(result);
           break;
@@ -231,12 +236,9 @@ export class Evaluation {
     return { type: 'put', revision: this.#next, prevKv: request.prevKv ? before : null };
   }
 
-  #delete(request: DeleteRangeRequest, kvs: readonly KeyValue[]): DeleteRangeResult {
-    for (const { key } of kvs) {
-      this.#write({ space: Space.client, key, value: null, lease: 0n });
-      this.#written.set(key, null);
-    }
-    return this.#deleted(request, kvs);
+  #delete(key: Key): void {
+    this.#write({ space: Space.client, key, value: null, lease: 0n });
+    this.#written.set(key, null);
   }
 
   #deleted({ range, prevKv }: DeleteRangeRequest, kvs: readonly KeyValue[]): DeleteRangeResult {
