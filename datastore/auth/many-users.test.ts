@@ -65,7 +65,7 @@ test('a record has few writes of users and roles, because it is applied in one s
   expect(replica.writer.isLarge(writes.map((write) => ({ ...write, space: Space.client })))).toBe(false);
 });
 
-test('users and roles beyond the limits are refused, except root, and existing ones can be changed', async () => {
+test('users and roles beyond the limits are refused, except root, and the others can change', async () => {
   const { accounts, change } = await withUsers(3);
   await change.addRole('r');
   const settable: { users_max: number; roles_max: number } = limits;

@@ -112,7 +112,7 @@ export const errTooManyRoles = error(
 );
 export const errSortTooLarge = error(
   Code.RESOURCE_EXHAUSTED,
-  `too many values to sort: at most ${limits.value_sort_keys} with ${limits.value_sort_bytes} bytes are allowed`,
+  `too many values to sort: the limit is ${limits.value_sort_keys} keys and ${limits.value_sort_bytes} bytes`,
 );
 export const errTooManyLeases = error(
   Code.RESOURCE_EXHAUSTED,

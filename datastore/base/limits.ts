@@ -21,7 +21,7 @@ export const limits = {
 
   /** The default of --max-key-bytes. Lookups of much longer keys are slow (see keyspace/key-map.ts). */
   key_bytes: 16_000,
-  /** New keys are refused from here on, well before a Map is full. Deleted ones count until they are freed. */
+  /** No new key is taken from here on, well before a Map is full. Deleted ones count until compaction. */
   keys_max: 10_000_000,
   /** Keys that a range may sort by their values, and the size of these. A sort takes one turn. */
   value_sort_keys: 100_000,

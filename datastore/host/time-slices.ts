@@ -10,7 +10,7 @@ type SliceClock = Pick<Clock, 'soon' | 'monotonicMs'>;
 /** Whether the slice has time left. */
 export type HasTime = () => boolean;
 
-/** Called between the steps of an async job. It returns a promise when the job must wait for its next slice. */
+/** Called between the steps of an async job. Returns a promise if the job must wait for a slice. */
 export type Pause = () => Promise<void> | undefined;
 
 /**
@@ -21,7 +21,7 @@ export type Step = () => boolean;
 
 const schedulers = new WeakMap<SliceClock, TimeSlices>();
 
-/** The scheduler of a host. It goes with the clock, which stands for the event loop, so there is no second. */
+/** The scheduler of a host. It belongs to the clock, which stands for the event loop. */
 export function slicesOf(clock: SliceClock): TimeSlices {
   let slices = schedulers.get(clock);
   if (slices === undefined) schedulers.set(clock, (slices = new TimeSlices(clock)));

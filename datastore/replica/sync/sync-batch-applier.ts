@@ -248,7 +248,7 @@ export class SyncBatchApplier {
     return !this.#updatesLargeObjects(updates);
   }
 
-  /** Short values can meet large objects here. Their merges add up, so each record needs a step of its own. */
+  /** Short values can meet large objects here. Their merges add up, so each record needs its own step. */
   #updatesLargeObjects(updates: readonly LogUpdate[]): boolean {
     let bytes = 0;
     for (const { update } of updates)
