@@ -4,7 +4,7 @@
  *
  *   node e2e/kubernetes/workloads/main.ts     all fixed schedules
  *     --case scale-down,2,3                   only these; --list shows names and numbers
- *     --count 30 --seed 1                     random schedules instead, from this seed or a random one
+ *     --seed 1,500 --count 30                 random schedules instead, so many from each seed or a random one
  *     --together                              those with the same fault share it, which is faster
  *     --checkout DIR                          the replicas are those of another checkout
  *     --real-kubelets                         as root, for the first three cases
@@ -58,10 +58,13 @@ function fixedRounds(): Schedule[][] {
 function randomRounds(): Schedule[][] {
   if (flags.case !== undefined) throw new Error('--case cannot be combined with --seed or --count');
   const [seed, count] = [flags.seed ?? String(randomInt(1e9)), flags.count ?? '1'];
-  if (!/^\d{1,9}$/.test(seed)) throw new Error(`--seed must be a number of at most 9 digits, not '${seed}'`);
+  if (!/^\d{1,9}(,\d{1,9})*$/.test(seed))
+    throw new Error(`--seed must be numbers of at most 9 digits, not '${seed}'`);
   if (!/^[1-9]\d*$/.test(count)) throw new Error(`--count must be a positive number, not '${count}'`);
   console.log(`--seed ${seed} --count ${count}`);
-  const seeds = Array.from({ length: Number(count) }, (_, i) => Number(seed) + i);
+  const seeds = new Set(
+    seed.split(',').flatMap((from) => Array.from({ length: Number(count) }, (_, i) => Number(from) + i)),
+  );
   const rounds = Map.groupBy(seeds, (one) => (flags.together ? one % FAULTS.length : one));
   return [...rounds.values()].map((round) => round.map(randomSchedule));
 }
