@@ -43,7 +43,7 @@ export interface AdministrationParts {
 export type Effect = number | null;
 
 /** Checks a change and returns its writes. */
-type Plan = () => Write[];
+type ChangePlan = () => Write[];
 
 export class Administration {
   readonly #parts: AdministrationParts;
@@ -239,7 +239,7 @@ export class Administration {
    * Resolves when the change is durable here and at all connected members.
    * @param counts whether the change raises the auth revision. As in etcd, all do except enabling
    */
-  async #change(counts: boolean, plan: Plan): Promise<Effect> {
+  async #change(counts: boolean, plan: ChangePlan): Promise<Effect> {
     const { ports } = this.#parts;
     const effect = await ports.enqueue(async () => {
       const writes = this.#writesOf(counts, plan);
@@ -254,7 +254,7 @@ export class Administration {
   }
 
   /** The planned writes, the new auth revision, and the deletion of some garbage. */
-  #writesOf(counts: boolean, plan: Plan): Write[] {
+  #writesOf(counts: boolean, plan: ChangePlan): Write[] {
     const { ports, facts, revision } = this.#parts;
     const writes = plan();
     if (writes.length === 0) return writes;
