@@ -136,6 +136,16 @@ describe('a pod that the other site has given up', () => {
     expect(sites.object(B, POD)).toEqual(pod('False'));
   });
 
+  test('runs on if that site deletes it after it has heard of the node, but not yet of the pod', async () => {
+    const sites = await cutSites();
+    await sites.set(A, POD, pod('False'));
+    sites.connect();
+    await sites.pull(sites.stores[A], sites.stores[B]);
+    await sites.set(A, POD, pod('False', deleted));
+    await sites.heal();
+    expect(everywhere(sites, POD)).toEqual([pod(), pod()]);
+  });
+
   const owner = { ownerReferences: [{ apiVersion: 'apps/v1', kind: 'ReplicaSet', name: 'rs', uid: 'rs' }] };
   const replicaSet = { kind: 'ReplicaSet', apiVersion: 'apps/v1', metadata: { uid: 'rs' } };
   const ending = { kind: 'Namespace', apiVersion: 'v1', metadata: { uid: 'n', ...deleted } };

@@ -71,10 +71,9 @@ export const podRule = (absences: Absences, objects: Objects): HealRule => ({
     if (knowledge === 'informed') return null;
     const isHome = (): boolean => absences.knowledge(record, node, key) !== 'informed';
     const object = withFieldOf(shown, arrived, 'status');
-    if (knowledge === 'settling') {
-      const isGivenUp = conditionOf(shown, 'Ready') === 'True' && conditionOf(arrived, 'Ready') !== 'True';
-      return isGivenUp ? { object, stillHolds: isHome } : null;
-    }
+    // A peer that has heard of the node again still decides blindly while it holds the pod for unready.
+    const isGivenUp = conditionOf(shown, 'Ready') === 'True' && conditionOf(arrived, 'Ready') !== 'True';
+    if (knowledge === 'settling' && !isGivenUp) return null;
     if (!isTerminating(arrived) || isTerminating(shown)) return { object, stillHolds: isHome };
     return {
       object: withoutDeletion(shown, object),
