@@ -48,8 +48,9 @@ const isWatch = ({ method }: Call): boolean => method.name === 'Watch' || method
 const isRemoval = (name: string): boolean => name.endsWith('MemberRemove') || name.endsWith('/member/remove');
 /** Such as lease keepalives. They never end by themselves, and clients resume them on another connection. */
 const isResumable = (call: Call): boolean => call.method.type === 'bidi_stream' && !isWatch(call);
-/** These calls wait for other clients, possibly for ever. */
-const waitsForTurn = ({ name }: Method): boolean => name === 'Lock' || name === 'Campaign';
+/** Streams and waits for other clients may never end by themselves. */
+const mayLast = ({ method: { type, name } }: Call): boolean =>
+  type !== 'unary' || name === 'Lock' || name === 'Campaign';
 
 /** How long the last frames of a connection may take before its socket is destroyed. */
 const flushMs = 1_000;
@@ -124,9 +125,8 @@ export class GrpcServer {
       if (!connection.settled) connection.destroy();
     });
     const keepalive = this.#keepAlive(connection);
-    const endCalls = (which: (call: Call) => boolean, error: () => EtcdError): void => {
-      for (const call of [...this.#env.pending]) if (call.client === client && which(call)) call.end(error());
-    };
+    const endCalls = (which: (call: Call) => boolean, error: () => EtcdError): void =>
+      this.#endCalls((call) => call.client === client && which(call), error());
     // Other calls, such as the download of a snapshot, take as long as they need.
     const shed = (): void => {
       connection.retire('rebalance');
@@ -148,8 +148,7 @@ export class GrpcServer {
    *   Its connection takes no new calls, and closes afterwards
    */
   async closeAll(error: EtcdError, sparesRemovals = true): Promise<void> {
-    for (const call of [...this.#env.pending])
-      if (!sparesRemovals || !isRemoval(call.method.name)) call.end(error);
+    this.#endCalls((call) => !sparesRemovals || !isRemoval(call.method.name), error);
     const isSpared = (connection: Http2Connection): boolean =>
       sparesRemovals && this.#removers.has(connection);
     void this.#drainConnections([...this.#connections].filter(isSpared));
@@ -163,13 +162,12 @@ export class GrpcServer {
    * `error`. Streams and waits for locks, which may never end by themselves, are ended at once.
    */
   async drain(graceMs: number, error: EtcdError): Promise<void> {
-    for (const call of [...this.#env.pending])
-      if (call.method.type !== 'unary' || waitsForTurn(call.method)) call.end(error);
+    this.#endCalls(mayLast, error);
     const { clock, pending } = this.#env;
     const endMs = clock.monotonicMs() + graceMs;
     await this.#atMost(graceMs, this.#drainConnections([...this.#connections]));
     // Calls of the gateway on HTTP/1.1.
-    while (pending.size > 0 && clock.monotonicMs() < endMs)
+    while (![...pending].every(mayLast) && clock.monotonicMs() < endMs)
       await new Promise<void>((resolve) => clock.after(limits.drain_look_ms, resolve));
     await this.closeAll(error, false);
   }
@@ -177,6 +175,11 @@ export class GrpcServer {
   /** Closes every connection at once. */
   destroy(): void {
     for (const connection of [...this.#connections]) connection.destroy();
+  }
+
+  /** Those of the gateway end with their connections. */
+  #endCalls(which: (call: Call) => boolean, error: EtcdError): void {
+    for (const call of [...this.#env.pending]) if (call instanceof GrpcCall && which(call)) call.end(error);
   }
 
   /** Drains the connections and resolves when all of them are closed. */
