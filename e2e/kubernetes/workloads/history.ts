@@ -3,7 +3,7 @@ import { appendFileSync } from 'node:fs';
 import { hasCondition, imageOf, isDeleting, readyAddresses, type Item, type Kind } from './objects.ts';
 import type { Change } from './view.ts';
 
-const LINES_BEFORE = 45;
+const LINES_BEFORE = 60;
 const LINES_AFTER = 10;
 
 interface Entry {
@@ -75,10 +75,19 @@ export class History {
   }
 
   /** The lines around `atMs` about the objects whose names contain one of `names`, and all cuts. */
-  around(atMs: number, sinceMs: number, namespace: string, names: readonly string[]): string[] {
+  around(
+    atMs: number,
+    sinceMs: number,
+    namespace: string,
+    names: readonly string[],
+    withEndpoints: boolean,
+  ): string[] {
     const recent = this.entries.filter((entry) => entry.atMs >= sinceMs);
     const own = recent.filter(
-      (entry) => entry.namespace === namespace && names.some((name) => entry.name.includes(name)),
+      (entry) =>
+        entry.namespace === namespace &&
+        names.some((name) => entry.name.includes(name)) &&
+        (withEndpoints || !entry.line.includes(' sees Endpoint')),
     );
     const shown = new Set([
       ...own.filter((entry) => entry.atMs <= atMs).slice(-LINES_BEFORE),

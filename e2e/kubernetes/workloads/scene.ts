@@ -247,7 +247,7 @@ export async function play(sites: Sites, schedules: readonly Schedule[]): Promis
       round.leave(schedule.name);
       const explain = ({ check, text, names, atMs }: Violation): Outcome['problems'][number] => ({
         summary: `${check}: ${text} (at ${clock(atMs)})`,
-        history: sites.history.around(atMs, fromMs, schedule.name, names),
+        history: sites.history.around(atMs, fromMs, schedule.name, names, check.includes('endpoint')),
       });
       const problems = scene.checks.violations().map(explain);
       return { schedule, seconds: (performance.now() - fromMs) / 1000, remarks: scene.remarks, problems };
