@@ -177,6 +177,27 @@ export const longSuites: readonly Suite[] = [
     { tools: ['k8s'], long: true },
   ),
   suite(
+    'kubernetes/workloads-all',
+    'kubernetes/workloads with all fixed schedules, including machines that die',
+    ['e2e/kubernetes/workloads/main.ts'],
+    15,
+    { tools: ['k8s', 'helm'], long: true },
+  ),
+  suite(
+    'kubernetes/workloads-random',
+    'kubernetes/workloads with 30 random schedules',
+    ['e2e/kubernetes/workloads/main.ts', '--count', '30', '--together'],
+    30,
+    { tools: ['k8s'], long: true },
+  ),
+  suite(
+    'kubernetes/workloads-kubelets',
+    'Scaling down, untouched pods and evictions during a cut, under four real kubelets',
+    ['e2e/kubernetes/workloads/main.ts', '--real-kubelets', '--case', 'scale-down,untouched,tolerations'],
+    10,
+    { tools: ['k8s', 'kubelet'], debian: ['containers'], root: true, lane: 'alone', long: true },
+  ),
+  suite(
     'kubernetes/1.37',
     'Kubernetes 1.37 beside 1.36: RangeStream, merging of CBOR, storage version migration',
     ['e2e/kubernetes/1.37/main.ts'],

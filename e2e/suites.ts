@@ -109,6 +109,13 @@ export const suites: readonly Suite[] = [
     { tools: ['k8s'] },
   ),
   suite(
+    'kubernetes/workloads',
+    'A reconnection ends no needed pod, drops no endpoint, runs nothing twice and releases no volume',
+    ['e2e/kubernetes/workloads/main.ts', '--case', 'scale-down,untouched,cron-job,same-claim,stateful-set'],
+    6,
+    { tools: ['k8s'] },
+  ),
+  suite(
     'kubernetes/partition',
     'Two cells with their own controllers during a long partition: never too few pods, then exactly as many',
     ['e2e/kubernetes/partition/main.ts'],
