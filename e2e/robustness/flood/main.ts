@@ -58,11 +58,12 @@ const floods = [
 
 const endMs = Date.now() + Number(values.seconds) * 1_000;
 const isOver = (): boolean => Date.now() > endMs;
+const pause = (ms: number): Promise<void> => sleep(Math.max(0, Math.min(ms, endMs - Date.now())));
 
 async function flood({ method, message, burst, everyMs, reads }: (typeof floods)[number]): Promise<void> {
   while (!isOver()) {
     const connection = await RawConnection.http2(endpoint, reads ? 0x7fffffff : 100);
-    for (let stream = 1; !connection.closed && !isOver(); await sleep(Math.min(everyMs, endMs - Date.now())))
+    for (let stream = 1; !connection.closed && !isOver(); await pause(everyMs))
       for (let i = 0; i < burst; i++, stream += 2) await connection.request(stream, method, message);
     connection.close();
   }
