@@ -95,7 +95,10 @@ setInterval(() => {}, 2 ** 30);
 let line: CommandLine | undefined;
 try {
   line = parseCommandLine(process.argv.slice(2));
-  process.exit(await run(line));
+  const code = await run(line);
+  // A pipe takes long output in parts. A replica does not wait for the reader of its log.
+  if (line.command !== 'serve') await new Promise((resolve) => process.stdout.write('', resolve));
+  process.exit(code);
 } catch (error) {
   const problem = startProblem(error);
   const text =

@@ -1,9 +1,12 @@
 import { expect, test } from '@jest/globals';
+import { execFile } from 'node:child_process';
+import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 import { conflicts } from './conflicts.ts';
 
 const listed = (key: string, more: object = {}) => ({
@@ -94,3 +97,15 @@ test('edgestore conflicts lists the conflicts of each replica', async () => {
   });
   await expect(run('-o', 'xml')).rejects.toThrow('-o must be');
 });
+
+test('a long list reaches a pipe whole', async () => {
+  const entries = Array.from({ length: 5_000 }, (_, i) => listed(`k${i}`));
+  await using server = createServer((_request, response) =>
+    response.end(JSON.stringify({ dropped: 0, conflicts: entries })),
+  ).listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  const endpoint = `--endpoints=127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const args = [join(import.meta.dirname, '../main.ts'), 'conflicts', endpoint, '-o', 'json'];
+  const { stdout } = await promisify(execFile)(process.execPath, args, { maxBuffer: 2 ** 24 });
+  expect((JSON.parse(stdout) as [{ conflicts: unknown[] }])[0].conflicts).toHaveLength(entries.length);
+}, 30_000);

@@ -45,6 +45,8 @@ export const lostEdits: Schedule = {
       writeFileSync(file, JSON.stringify({ apiVersion: 'v1', kind: 'List', items: namesakes(site) }));
       await shell(scene, site, `${kubectl} create -f ${file}`);
     }
+    // A paused Deployment completes no rollout.
+    scene.goals.clear();
     await scene.heal();
     await scene.expectListed('web', /lost-edits\/web +spec\/template/, /Taken back/, /heartbeats and status/);
     const screen = await scene.edgestore('b', 'conflicts');
