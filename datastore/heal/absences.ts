@@ -58,6 +58,11 @@ export class Absences {
     return this.#bySlot.has(slot);
   }
 
+  /** The same for any member but these. */
+  hasAnyBut(slots: readonly number[]): boolean {
+    return this.#bySlot.size > 0 && [...this.#bySlot.keys()].some((slot) => !slots.includes(slot));
+  }
+
   /** Notes who misses a write of this replica. It need not look at each, and most writes must stay cheap. */
   wroteHere(stamp: Stamp): void {
     const nowMs = this.#ports.clock.monotonicMs();

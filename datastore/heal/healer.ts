@@ -22,7 +22,7 @@ import { DeposedLeader } from './deposed-leader.ts';
 import { endpointSliceRule, endpointsRule } from './endpoints.ts';
 import { generationRule } from './generations.ts';
 import { refusalOfBinding } from './identities.ts';
-import { jobRules } from './jobs.ts';
+import { jobRules, refusalOfJobPod } from './jobs.ts';
 import { nodeRule } from './nodes.ts';
 import { podRule, PODS } from './pods.ts';
 import type { Amendment, HealRule, Objects } from './rule.ts';
@@ -100,10 +100,13 @@ export class Healer implements Service {
     const path = key.slice(prefix.length);
     if (this.#volumes.holdsBack(path))
       return errUnavailable('the claims of another site are being merged; try again');
-    const away = path.startsWith(PODS) ? this.#absences.away() : [];
+    const isPod = path.startsWith(PODS);
+    const away = isPod ? this.#absences.away() : [];
+    const isSettling = isPod && this.#absences.hasAnyBut(away);
     return (
       (away.length > 0 ? refusalOfBinding(this.#objects, away, path, value) : null) ??
-      (this.#deposed.mayBeWorking ? this.#deposed.refusalOf(path, value) : null)
+      (this.#deposed.mayBeWorking ? this.#deposed.refusalOf(path, value) : null) ??
+      (isSettling ? refusalOfJobPod(this.#objects, path, value) : null)
     );
   }
 

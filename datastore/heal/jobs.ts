@@ -3,6 +3,9 @@
  * counts (merge/kinds/). These rules remove the pods that are left without work: they would start before a
  * controller deletes them, and those of a finished Job are never deleted.
  */
+import { errUnavailable } from '../base/errors.ts';
+import type { EtcdError } from '../base/errors.ts';
+import { decode } from '../merge/codec/codec.ts';
 import type { DecodedObject } from '../merge/codec/codec.ts';
 import { hasIndex, parseIndexes } from '../merge/kinds/index-ranges.ts';
 import { hasEnded } from '../merge/kinds/job-status.ts';
@@ -18,15 +21,19 @@ const TRACKING = 'batch.kubernetes.io/job-tracking';
 const NAME_IN_PODS_LENGTH = 50;
 
 const phaseOf = ({ tree }: DecodedObject): string => textAt(tree, 'status', 'phase');
+const hasSucceeded = (pod: DecodedObject): boolean => phaseOf(pod) === 'Succeeded';
 /** '' unless the Job is indexed. */
 const indexOf = ({ tree }: DecodedObject): string =>
   textAt(tree, 'metadata', 'annotations', 'batch.kubernetes.io/job-completion-index');
 const isWaiting = (pod: DecodedObject): boolean => !hasStarted(pod.tree) && !isTerminating(pod);
 
+const jobPathOf = (pod: DecodedObject): string =>
+  `${JOBS}${namespaceOf(pod)}/${controllerOf(pod, 'batch/v1', 'Job')!.name}`;
+
 /** Whether the work of a pod is done, or belongs to a Job that does not exist. */
 function hasNoWork(objects: Objects, pod: DecodedObject): boolean {
   const owner = controllerOf(pod, 'batch/v1', 'Job')!;
-  const path = `${JOBS}${namespaceOf(pod)}/${owner.name}`;
+  const path = jobPathOf(pod);
   const job = objects.get(path);
   // A Job that is stored encrypted cannot be read.
   if (job === null) return !objects.has(path);
@@ -50,6 +57,28 @@ function recount(objects: Objects, path: string, job: DecodedObject, succeeded: 
     objects.write(path, withField(job, ['status', 'succeeded'], number(String(counted.length))));
 }
 
+/** The pods of a Job that work, wait or have succeeded, by path. */
+function podsOf(objects: Objects, job: DecodedObject): Map<string, DecodedObject> {
+  const name = textAt(job.tree, 'metadata', 'name').slice(0, NAME_IN_PODS_LENGTH);
+  const pods = new Map<string, DecodedObject>();
+  for (const path of objects.list(`${PODS}${namespaceOf(job)}/${name}`, job.uid)) {
+    const pod = objects.get(path);
+    if (pod === null || isTerminating(pod) || phaseOf(pod) === 'Failed') continue;
+    if (controllerOf(pod, 'batch/v1', 'Job')?.uid === job.uid) pods.set(path, pod);
+  }
+  return pods;
+}
+
+/** Whether the Job has work for a pod besides the others. */
+function needs(job: DecodedObject, pod: DecodedObject, others: readonly DecodedObject[]): boolean {
+  if (indexOf(pod) !== '' && others.some((other) => indexOf(other) === indexOf(pod))) return false;
+  const succeeded = others.filter(hasSucceeded).length;
+  // An Indexed Job can have run an index twice, and its indexes say what is left.
+  const completions = (indexOf(pod) === '' && numberAt(job.tree, 'spec', 'completions')) || Infinity;
+  const left = completions - Math.max(succeeded, numberAt(job.tree, 'status', 'succeeded'));
+  return others.length - succeeded < Math.min(numberAt(job.tree, 'spec', 'parallelism'), left);
+}
+
 /**
  * Looks at a Job that both sides may have worked on. Deleting a pod that has not started loses nothing: the
  * controller makes another if it needs one.
@@ -58,28 +87,30 @@ function recount(objects: Objects, path: string, job: DecodedObject, succeeded: 
 function reviewJob(objects: Objects, path: string, isNew: (path: string) => boolean): void {
   const job = objects.get(path);
   if (job === null || hasEnded(nodeAt(job.tree, 'status'))) return;
-  const name = textAt(job.tree, 'metadata', 'name').slice(0, NAME_IN_PODS_LENGTH);
-  const pods = objects.list(`${PODS}${namespaceOf(job)}/${name}`, job.uid).flatMap((at) => {
-    const pod = objects.get(at);
-    const isOwn = pod !== null && controllerOf(pod, 'batch/v1', 'Job')?.uid === job.uid;
-    return isOwn && !isTerminating(pod) ? [{ at, pod }] : [];
-  });
-  const succeeded = pods.map(({ pod }) => pod).filter((pod) => phaseOf(pod) === 'Succeeded');
-  if (textAt(job.tree, 'spec', 'completionMode') !== 'Indexed') recount(objects, path, job, succeeded);
-
-  const started = pods
-    .map(({ pod }) => pod)
-    .filter((pod) => hasStarted(pod.tree) && phaseOf(pod) !== 'Failed');
-  const indexes = new Set(started.map(indexOf).filter((index) => index !== ''));
-  const done = Math.max(succeeded.length, numberAt(job.tree, 'status', 'succeeded'));
-  const completions = numberAt(job.tree, 'spec', 'completions') || Infinity;
-  const wanted = Math.min(numberAt(job.tree, 'spec', 'parallelism'), completions - done);
-  let active = started.length - succeeded.length;
-  for (const { at, pod } of pods) {
+  const pods = podsOf(objects, job);
+  const kept = [...pods.values()].filter((pod) => !isWaiting(pod));
+  if (textAt(job.tree, 'spec', 'completionMode') !== 'Indexed')
+    recount(objects, path, job, kept.filter(hasSucceeded));
+  for (const [at, pod] of pods) {
     if (!isWaiting(pod) || !isNew(at)) continue;
-    if (active >= wanted || indexes.has(indexOf(pod))) objects.write(at, null);
-    else active++;
+    if (needs(job, pod, kept)) kept.push(pod);
+    else objects.write(at, null);
   }
+}
+
+/**
+ * For a client's put of a pod just after a heal. The Job controller learns of Jobs and of pods separately, so
+ * it may make one for a Job that has lost, or whose pods from the other side it has not seen yet.
+ */
+export function refusalOfJobPod(objects: Objects, path: string, value: Uint8Array): EtcdError | null {
+  const pod = objects.has(path) ? null : decode(value);
+  if (pod === null || !isWaiting(pod) || controllerOf(pod, 'batch/v1', 'Job') === undefined) return null;
+  const job = objects.get(jobPathOf(pod));
+  const isNeeded =
+    !hasNoWork(objects, pod) && (job === null || needs(job, pod, [...podsOf(objects, job).values()]));
+  return isNeeded
+    ? null
+    : errUnavailable('the sites have just reconnected, and the Job needs no further pod');
 }
 
 export function jobRules(objects: Objects): HealRule[] {

@@ -152,6 +152,19 @@ describe('Jobs', () => {
     for (const slot of [A, B]) expect(podsAt(sites, slot, 'a0', 'a1', 'a2', 'b1')).toEqual(['a2', 'b1']);
   });
 
+  test('after the heal, a controller whose caches lag makes no pod that is not needed', async () => {
+    const sites = await cutSites();
+    const [won, lost] = [job('won', { active: 1 }), job('lost', {})];
+    const [first, second] = ['1', '2'].map((name) => `pods/shop/report-29450000-${name}`);
+    await setAll(sites, A, { [JOB]: won, [first]: pod('1', won, 'Pending') });
+    await sites.set(B, JOB, lost);
+    await sites.heal();
+    for (const owner of [lost, won])
+      await expect(sites.set(B, second, pod('2', owner, 'Pending'))).rejects.toThrow('needs no further pod');
+    await setAll(sites, B, { [first]: pod('1', won, 'Failed'), [second]: pod('2', won, 'Pending') });
+    expect(sites.object(B, second)).not.toBeNull();
+  });
+
   test('the controller manager that has lost its Lease starts no work', async () => {
     const sites = await cutSites();
     const leader = (holderIdentity) =>
