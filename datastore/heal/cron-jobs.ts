@@ -1,7 +1,7 @@
 /**
- * During a cut, the controllers of both sides make a Job for each tick of a CronJob, with the same name. If its
- * pods can run on one side only, the Jobs of the other stay idle, and must not run after the heal. Where both
- * Jobs still exist, the merge sees to that (merge/kinds/preferences.ts).
+ * During a cut, the controllers of both sides make a Job for each tick of a CronJob, with the same name. If
+ * its pods can run on one side only, the Jobs of the other stay idle, and must not run after the heal. Where
+ * both Jobs still exist, the merge sees to that (merge/kinds/preferences.ts).
  */
 import type { DecodedObject } from '../merge/codec/codec.ts';
 import { rankOfJob } from '../merge/kinds/preferences.ts';
@@ -12,7 +12,7 @@ import type { HealRule, Objects } from './rule.ts';
 
 const CRON_JOBS = 'cronjobs/';
 
-/** The CronJob controller names a Job after its CronJob and the minute of the tick. @returns null for others */
+/** The controller names a Job after its CronJob and the minute of the tick. @returns null for others */
 export function tickOf(
   job: DecodedObject | null,
 ): { readonly cronJob: string; readonly atMs: number } | null {

@@ -1,5 +1,5 @@
 /**
- * Kubernetes deletes a volume when its claim is gone, or is bound to another. If that is the result of a merge,
+ * Kubernetes deletes a volume when its claim is gone, or is bound to another. If a merge did that,
  * nobody has decided that the data may go. So such a volume is retained before a controller can release it.
  */
 import type { DecodedObject } from '../merge/codec/codec.ts';
@@ -91,7 +91,7 @@ export class EndangeredVolumes {
         for (const claim of this.#ownedBy(owner, CLAIMS))
           this.#retain(
             claim,
-            `Two sites have each created the ${lost.kind} ${nameOf(lost)}, and the claim goes with the one that has lost`,
+            `Two sites have each created the ${lost.kind} ${nameOf(lost)}, and the loser owned it`,
           );
     }
   }
@@ -131,7 +131,8 @@ export class EndangeredVolumes {
       textAt(volume.tree, ...annotation) === '' ? retained : withField(retained, annotation, undefined);
     if (!equal(reserved.tree, volume.tree)) this.#objects.write(path, reserved);
     if (why === null) return;
-    const what = `The volume ${nameOf(volume)} is retained without its claim ${namespaceOf(claim)}/${nameOf(claim)}. ${why}.`;
+    const name = `${namespaceOf(claim)}/${nameOf(claim)}`;
+    const what = `The volume ${nameOf(volume)} is retained without its claim ${name}. ${why}.`;
     this.#needsPerson(path, what, recoveryOf(volume));
   }
 }

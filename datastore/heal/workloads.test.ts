@@ -114,7 +114,7 @@ describe('Jobs', () => {
     expect(sites.history(B, 'pods/shop/waits')).toEqual([]);
   });
 
-  test('the pods that both sites have counted add up, and only as many wait as are still needed', async () => {
+  test('the counts of both sites add up, and only as many pods wait as are needed', async () => {
     const of = (status) => job('j', status, { completions: 5, parallelism: 2 });
     const pods = (phases) =>
       Object.fromEntries(

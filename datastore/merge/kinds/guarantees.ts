@@ -13,19 +13,19 @@ import type { FieldsNode, TreeNode } from '../tree.ts';
 import { withCountedPods } from './job-status.ts';
 
 /** One of the versions of an object that were merged. */
-export interface Side {
+export interface MergedSide {
   readonly stamp: Stamp;
   readonly dots: Dots;
   readonly tree: FieldsNode;
 }
 
-export interface Merged {
+export interface MergedTree {
   readonly tree: FieldsNode;
   readonly decisions: readonly Decision[];
 }
 
 /** @param sides the highest stamp first */
-type Guarantee = (merged: Merged, sides: readonly Side[]) => Merged;
+type Guarantee = (merged: MergedTree, sides: readonly MergedSide[]) => MergedTree;
 
 /** The types of Secret whose keys are of no use without each other. */
 const TIED_TYPES = new Set([
@@ -36,7 +36,12 @@ const TIED_TYPES = new Set([
 ]);
 
 /** Takes a field of the first level from one side, and reports the sides that had changed it otherwise. */
-function takenFrom(winner: Side, field: string, losers: readonly Side[], merged: Merged): Merged {
+function takenFrom(
+  winner: MergedSide,
+  field: string,
+  losers: readonly MergedSide[],
+  merged: MergedTree,
+): MergedTree {
   const kept = nodeAt(winner.tree, field);
   const lost = losers.flatMap(({ stamp, tree }): Decision[] => {
     const node = nodeAt(tree, field) ?? EMPTY;
@@ -50,10 +55,10 @@ function takenFrom(winner: Side, field: string, losers: readonly Side[], merged:
 }
 
 const tiedKeys: Guarantee = (merged, sides) => {
-  const dataOf = ({ tree }: Pick<Side, 'tree'>): TreeNode => nodeAt(tree, 'data') ?? EMPTY;
+  const dataOf = ({ tree }: Pick<MergedSide, 'tree'>): TreeNode => nodeAt(tree, 'data') ?? EMPTY;
   if (!TIED_TYPES.has(textAt(merged.tree, 'type'))) return merged;
   if (sides.some((side) => equal(dataOf(side), dataOf(merged)))) return merged;
-  const changedAt = (side: Side): Stamp => {
+  const changedAt = (side: MergedSide): Stamp => {
     const data = dataOf(side);
     return [...(data.kind === 'fields' ? data.entries.keys() : [])]
       .map((key) => side.dots.of(childPath('data', key)))
@@ -65,12 +70,12 @@ const tiedKeys: Guarantee = (merged, sides) => {
 
 /** A kubelet ends a pod that is no longer bound to its node, and the scheduler would start it again. */
 const binding: Guarantee = (merged, sides) => {
-  const isBound = ({ tree }: Pick<Side, 'tree'>): boolean => textAt(tree, 'spec', 'nodeName') !== '';
+  const isBound = ({ tree }: Pick<MergedSide, 'tree'>): boolean => textAt(tree, 'spec', 'nodeName') !== '';
   const bound = sides.find(isBound);
   return bound === undefined || isBound(merged) ? merged : takenFrom(bound, 'spec', sides, merged);
 };
 
-/** A volume is not deleted with its claim if one side has forbidden that, or has given it to another claim. */
+/** A volume outlives its claim if one side has asked for that, or has given it to another claim. */
 const volumeData: Guarantee = (merged, sides) => {
   const policy = ['spec', 'persistentVolumeReclaimPolicy'];
   const claims = new Set(sides.map(({ tree }) => textAt(tree, 'spec', 'claimRef', 'uid')).filter(Boolean));

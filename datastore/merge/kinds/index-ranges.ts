@@ -1,15 +1,15 @@
 /** The indexes of an Indexed Job, as its status lists them: `0-2,5`. */
 
 /** First and last index. */
-type Range = readonly [number, number];
+type IndexRange = readonly [number, number];
 /** Ascending, and none touches the next. */
-export type IndexRanges = readonly Range[];
+export type IndexRanges = readonly IndexRange[];
 
-/** The indexes below `end` that any of the texts lists. Like the Job controller, it skips what is malformed. */
+/** The indexes below `end` that any of the texts lists. Like Kubernetes, it skips what is malformed. */
 export function parseIndexes(texts: readonly string[], end = Infinity): IndexRanges {
   const listed = texts
     .flatMap((text) => text.split(','))
-    .flatMap((part): Range[] => {
+    .flatMap((part): IndexRange[] => {
       const [, first, last = first] = /^(\d{1,9})(?:-(\d{1,9}))?$/.exec(part) ?? [];
       return first === undefined ? [] : [[Number(first), Math.min(Number(last), end - 1)]];
     })
@@ -25,7 +25,7 @@ export function parseIndexes(texts: readonly string[], end = Infinity): IndexRan
 }
 
 export function withoutIndexes(ranges: IndexRanges, removed: IndexRanges): IndexRanges {
-  const rest: Range[] = [];
+  const rest: IndexRange[] = [];
   let next = 0;
   for (const [first, last] of ranges) {
     let from = first;

@@ -1,6 +1,6 @@
 /**
- * The default policy of the releases up to 0.4.0. Their writes are merged by it for good, so it never changes:
- * its hash is the id that they name (tables.ts).
+ * The default policy of the releases up to 0.4.0. Their writes are merged by it for good, so it never
+ * changes: its hash is the id that they name (tables.ts).
  */
 import { defaultPolicy } from './default-policy.ts';
 import type { Policy } from './types.ts';

@@ -18,7 +18,7 @@ import { withNewGeneration, withRisingGeneration } from './generation.ts';
 import { validated, withOneCascade } from './repairs.ts';
 import { chooseUid, wholeWinner } from './winners.ts';
 import { guarantees } from '../kinds/guarantees.ts';
-import type { Merged } from '../kinds/guarantees.ts';
+import type { MergedTree } from '../kinds/guarantees.ts';
 import { groupKindOf } from '../policy/compiled-policy.ts';
 import type { CompiledPolicy } from '../policy/compiled-policy.ts';
 import { contentKey } from '../shape.ts';
@@ -134,7 +134,7 @@ function withGuarantees(
   const { keeps = [], hasRisingGeneration } = policy.forObject(object);
   const comparable = objectHeads.filter((head) => isSameType(head.object, object));
   const sides = comparable.map(({ stamp, dots, object: { tree } }) => ({ stamp, dots, tree }));
-  const kept = keeps.reduce<Merged>((merged, name) => guarantees[name]!(merged, sides), {
+  const kept = keeps.reduce<MergedTree>((merged, name) => guarantees[name]!(merged, sides), {
     tree: object.tree,
     decisions: resolution.decisions,
   });

@@ -1,4 +1,4 @@
-/** Which head wins as a whole: of different objects with one name, and of versions that cannot be combined. */
+/** Which head wins as a whole: of objects with one name, and of versions that cannot be combined. */
 import type { LogId, Stamp } from '../../base/stamp.ts';
 import { compareStamps, inContext, slotOf } from '../../base/stamp.ts';
 import { preferences } from '../kinds/preferences.ts';
