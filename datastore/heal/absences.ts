@@ -58,9 +58,11 @@ export class Absences {
     return this.#bySlot.has(slot);
   }
 
-  /** The same for any member but these. */
-  hasAnyBut(slots: readonly number[]): boolean {
-    return this.#bySlot.size > 0 && [...this.#bySlot.keys()].some((slot) => !slots.includes(slot));
+  /** Whether writes that were made during an absence have arrived a moment ago. */
+  get isSettling(): boolean {
+    if (this.#bySlot.size === 0) return false;
+    const nowMs = this.#ports.clock.monotonicMs();
+    return [...this.#bySlot.values()].some(({ settledAtMs }) => nowMs < settledAtMs);
   }
 
   /** Notes who misses a write of this replica. It need not look at each, and most writes must stay cheap. */

@@ -280,3 +280,32 @@ test('the site whose controller manager has lost deletes no pod until that has s
   await sites.clock.run(15_000);
   await sites.set(B, POD, pod('True', deleted));
 });
+
+test('an old ReplicaSet is not scaled down for pods that the new one is about to delete', async () => {
+  const rollingUpdate = { maxUnavailable: '25%', maxSurge: '25%' };
+  const deployment = {
+    kind: 'Deployment',
+    apiVersion: 'apps/v1',
+    metadata: { uid: 'web-uid' },
+    spec: { replicas: 4, strategy: { rollingUpdate } },
+  };
+  const owner = { apiVersion: 'apps/v1', kind: 'Deployment', name: 'web', uid: 'web-uid', controller: true };
+  const set = (slot, name, replicas, availableReplicas) =>
+    sites.set(slot, `replicasets/shop/${name}`, {
+      kind: 'ReplicaSet',
+      apiVersion: 'apps/v1',
+      metadata: { name, namespace: 'shop', uid: name, ownerReferences: [owner] },
+      spec: { replicas },
+      status: { availableReplicas },
+    });
+  const sites = await cutSites({ 'deployments/shop/web': deployment });
+  await set(B, 'old', 3, 3);
+  await set(A, 'new', 2, 4);
+  await sites.heal();
+  await expect(set(B, 'old', 0, 3)).rejects.toThrow('too few available pods');
+  await set(B, 'old', 1, 3);
+  await set(B, 'old', 1, 0);
+  await set(B, 'old', 1, 1);
+  await sites.clock.run(limits.heal_settle_ms);
+  await set(B, 'old', 0, 1);
+});

@@ -25,6 +25,7 @@ import { refusalOfBinding } from './identities.ts';
 import { jobRules, refusalOfJobPod } from './jobs.ts';
 import { nodeRule } from './nodes.ts';
 import { podRule, PODS } from './pods.ts';
+import { refusalOfScaleDown, REPLICA_SETS } from './rollouts.ts';
 import type { Amendment, HealRule, Objects } from './rule.ts';
 import { StoredObjects } from './stored-objects.ts';
 import type { PutObject } from './stored-objects.ts';
@@ -97,16 +98,21 @@ export class Healer implements Service {
   refusalOfPut(key: Key, value: Uint8Array): EtcdError | null {
     const { prefix } = this.#ports;
     if (!key.startsWith(prefix)) return null;
-    const path = key.slice(prefix.length);
+    return this.#guarded(key, () => this.#refusalOf(key.slice(prefix.length), value)) ?? null;
+  }
+
+  #refusalOf(path: string, value: Uint8Array): EtcdError | null {
+    const objects = this.#objects;
     if (this.#volumes.holdsBack(path))
       return errUnavailable('the claims of another site are being merged; try again');
-    const isPod = path.startsWith(PODS);
-    const away = isPod ? this.#absences.away() : [];
-    const isSettling = isPod && this.#absences.hasAnyBut(away);
+    if (path.startsWith(REPLICA_SETS))
+      return this.#absences.isSettling ? refusalOfScaleDown(objects, path, value) : null;
+    const deposed = this.#deposed.mayBeWorking ? this.#deposed.refusalOf(path, value) : null;
+    if (deposed !== null || !path.startsWith(PODS)) return deposed;
+    const away = this.#absences.away();
     return (
-      (away.length > 0 ? refusalOfBinding(this.#objects, away, path, value) : null) ??
-      (this.#deposed.mayBeWorking ? this.#deposed.refusalOf(path, value) : null) ??
-      (isSettling ? refusalOfJobPod(this.#objects, path, value) : null)
+      (away.length > 0 ? refusalOfBinding(objects, away, path, value) : null) ??
+      (this.#absences.isSettling ? refusalOfJobPod(objects, path, value) : null)
     );
   }
 
