@@ -69,6 +69,8 @@ function imports(allowed) {
 const doors = {
   // the client port: HTTP/2 and HTTP are its subject, and simulations do not go through it
   'datastore/api': [...networkModules, 'ws'],
+  // the connections between sites and gateways; the rest of the fleet, and its simulation, see only a Channel
+  'datastore/fleet/transport': [...networkModules, 'ws'],
   // reads certificates and policies, and removes a socket file that a dead process left
   'datastore/server': ['fs', 'fs/promises', 'tls'],
   // the connection to the apiserver, through proxies and credential plugins

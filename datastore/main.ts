@@ -45,6 +45,13 @@ async function run({ command, args: rest }: CommandLine): Promise<number> {
       return (await import('./admin/manifest.ts')).manifest(rest, print);
     case 'site':
       return (await import('./admin/site.ts')).site(rest, print);
+    case 'fleet':
+      return (await import('./admin/fleet.ts')).fleet(
+        rest,
+        process.env,
+        print,
+        fileURLToPath(import.meta.url),
+      );
     case 'version':
       if (rest.includes('--help') || rest.includes('-h'))
         print(`Usage: edgestore version\n\n${commands.version}`);

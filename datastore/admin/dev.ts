@@ -52,7 +52,7 @@ export const devUsage = usage(
   flags,
 );
 
-interface DevReplica {
+export interface DevReplica {
   readonly name: string;
   readonly clientPort: number;
   readonly peerPort: number;
@@ -71,7 +71,7 @@ function findPort(port: number): Promise<number | undefined> {
 }
 
 /** The preferred port if it is free, otherwise another one. */
-async function choosePort(preferred: number, taken: ReadonlySet<number>): Promise<number> {
+export async function choosePort(preferred: number, taken: ReadonlySet<number>): Promise<number> {
   for (const port of [preferred, 0, 0, 0, 0]) {
     const free = await findPort(port);
     if (free !== undefined && !taken.has(free)) return free;
@@ -158,10 +158,10 @@ function startProcess(
   return { child, log };
 }
 
-const hasExited = ({ exitCode, signalCode }: ChildProcess): boolean =>
+export const hasExited = ({ exitCode, signalCode }: ChildProcess): boolean =>
   exitCode !== null || signalCode !== null;
 
-const lastLine = (log: string): string => readFileSync(log, 'utf8').trimEnd().split('\n').at(-1) ?? '';
+export const lastLine = (log: string): string => readFileSync(log, 'utf8').trimEnd().split('\n').at(-1) ?? '';
 
 async function waitUntilReady({ name }: DevReplica, { child, log }: RunningProcess): Promise<void> {
   const deadline = Date.now() + START_TIMEOUT_MS;
@@ -173,7 +173,7 @@ async function waitUntilReady({ name }: DevReplica, { child, log }: RunningProce
   }
 }
 
-function stop(child: ChildProcess): Promise<void> {
+export function stop(child: ChildProcess): Promise<void> {
   return new Promise((done) => {
     if (hasExited(child)) return done();
     const timeout = setTimeout(() => child.kill('SIGKILL'), STOP_TIMEOUT_MS);
@@ -186,7 +186,7 @@ function stop(child: ChildProcess): Promise<void> {
 }
 
 /** Resolves on a signal to end, and when the parent process is gone: npm's shell does not pass signals on. */
-function interruption(): Promise<'interrupted'> {
+export function interruption(): Promise<'interrupted'> {
   return new Promise((done) => {
     for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const)
       process.once(signal, () => done('interrupted'));
@@ -197,6 +197,12 @@ function interruption(): Promise<'interrupted'> {
   });
 }
 
+/** How the user has started this program. */
+export const ownCommand = (): string =>
+  process.execArgv.some((arg) => arg.startsWith('--require='))
+    ? 'edgestore'
+    : 'npm run --silent edgestore --';
+
 function welcome(
   replicas: readonly DevReplica[],
   processes: readonly RunningProcess[],
@@ -204,8 +210,6 @@ function welcome(
 ): string {
   const endpoints = replicas.map(({ clientPort }) => `${LOOPBACK}:${clientPort}`);
   const shown = printable(relative('', directory).startsWith('..') ? directory : relative('', directory));
-  const isInstalled = process.execArgv.some((arg) => arg.startsWith('--require='));
-  const command = isInstalled ? 'edgestore' : 'npm run --silent edgestore --';
   const rows = replicas.map(
     ({ name }, i) =>
       `  ${name}  http://${endpoints[i]}  pid ${processes[i]?.child.pid}  ${join(shown, `${name}.log`)}`,
@@ -230,7 +234,7 @@ The same without etcdctl, through the JSON gateway (keys and values are in base6
 
 Show the state of the replicas:
 
-  ${command} status --endpoints ${endpoints.join(',')}
+  ${ownCommand()} status --endpoints ${endpoints.join(',')}
 
 To see a failure, kill a replica by its pid: the others keep working. Ctrl-C stops all replicas.
 The data stays in ${shown}, and the next start continues with it.

@@ -4,6 +4,7 @@
  */
 import { limits } from '../base/limits.ts';
 import { nonNegativeDuration } from './durations.ts';
+import { fleetOptions } from './fleet-options.ts';
 import { grouped } from './option.ts';
 import { peerBandwidths } from './peer-bandwidth.ts';
 import {
@@ -266,4 +267,6 @@ export const edgestoreOptions = {
       help: 'Time that other calls on such a connection have to complete.',
     },
   }),
+
+  ...fleetOptions,
 };

@@ -18,6 +18,7 @@ export const commands = {
   snapshot: 'Create, check and restore backups, in the format of etcd.',
   backup: 'Keep backups in a directory or in S3, and restore them.',
   site: 'Set up a replica and a Kubernetes control plane on this machine, and check them.',
+  fleet: 'Show and edit many sites, each a cluster of its own, at one hub.',
   manifest: 'Print the manifest of a static pod that runs a replica.',
   version: 'Print the versions.',
   help: 'Print this help, or that of a command.',

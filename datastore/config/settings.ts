@@ -100,6 +100,8 @@ export function settingsFrom(given: ReadonlyMap<string, string>, context: Settin
     initialClusterToken,
   );
   const members = withOwnMember(listed, values, initialClusterToken);
+  if (values.fleetTokenFile !== '' && values.fleetHub === '')
+    throw new ConfigError('--fleet-token-file needs --fleet-hub');
   if (values.orderedWrites && values.linearizableReads === 'local')
     throw new ConfigError('--ordered-writes has no effect with --linearizable-reads=local');
   const dataDir = values.dataDir || `${name}.edgestore`;

@@ -1,4 +1,5 @@
 /** The part of the etcd API that a fleet uses, at a site and at the hub. Keys have one character per byte. */
+import { fleetLimits } from './limits.ts';
 
 export interface KvEntry {
   readonly key: string;
@@ -57,6 +58,14 @@ export interface Kv {
 
 export const read = async (kv: Kv, key: string): Promise<KvEntry | null> =>
   (await kv.txn({ reads: [key] })).entries[0] ?? null;
+
+/** Not in one transaction. @returns how many keys had the prefix */
+export async function deleteKeys(kv: Kv, prefix: string): Promise<number> {
+  const { entries } = await kv.list(prefix, 'keys');
+  const writes = entries.map(({ key }) => ({ key, value: null }));
+  while (writes.length > 0) await kv.txn({ writes: writes.splice(0, fleetLimits.txn_ops) });
+  return entries.length;
+}
 
 /** The end of the range of all keys with a prefix, which must end in an ASCII character. */
 export const prefixEnd = (prefix: string): string =>

@@ -67,9 +67,21 @@ const plainAddress = (address: string): string =>
 /** Issues a certificate with a new key. It expires no later than the CA. */
 export async function createCertificate(
   ca: KeyPair,
+  subject: CertificateSubject,
+  validity: Validity,
+): Promise<KeyPair> {
+  const keys = await generate();
+  const publicKey = new Uint8Array(await crypto.subtle.exportKey('spki', keys.publicKey));
+  return { certPem: await certify(ca, subject, validity, publicKey), keyPem: await keyPem(keys.privateKey) };
+}
+
+/** The same for a key that its holder has made. @param spki its public part @returns PEM */
+export async function certify(
+  ca: KeyPair,
   { name, organization, hosts }: CertificateSubject,
   { fromMs, untilMs }: Validity,
-): Promise<KeyPair> {
+  spki: Uint8Array,
+): Promise<string> {
   const isServer = hosts.length > 0;
   const names = hosts.map((host) =>
     isIP(host) === 0
@@ -80,7 +92,7 @@ export async function createCertificate(
   const issuer = new x509.X509Certificate(ca.certPem);
   const der = Buffer.from(ca.keyPem.replace(/-----[^-]+-----|\s/g, ''), 'base64');
   const signingKey = await crypto.subtle.importKey('pkcs8', der, ALGORITHM, false, ['sign']);
-  const keys = await generate();
+  const publicKey = new x509.PublicKey(new Uint8Array(spki));
   const certificate = await x509.X509CertificateGenerator.create({
     serialNumber: serial(),
     subject: [...(organization === undefined ? [] : [{ O: [organization] }]), { CN: [name] }],
@@ -88,7 +100,7 @@ export async function createCertificate(
     notBefore: new Date(fromMs),
     notAfter: new Date(Math.min(untilMs, issuer.notAfter.getTime())),
     signingAlgorithm: ALGORITHM,
-    publicKey: keys.publicKey,
+    publicKey,
     signingKey,
     extensions: [
       new x509.BasicConstraintsExtension(false, undefined, true),
@@ -99,8 +111,8 @@ export async function createCertificate(
       ]),
       ...(isServer ? [new x509.SubjectAlternativeNameExtension(names)] : []),
       await x509.AuthorityKeyIdentifierExtension.create(await issuer.publicKey.export()),
-      await x509.SubjectKeyIdentifierExtension.create(keys.publicKey),
+      await x509.SubjectKeyIdentifierExtension.create(publicKey),
     ],
   });
-  return { certPem: `${certificate.toString('pem')}\n`, keyPem: await keyPem(keys.privateKey) };
+  return `${certificate.toString('pem')}\n`;
 }

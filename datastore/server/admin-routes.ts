@@ -11,7 +11,7 @@
  *     POST /admin/flush[?wait=SECONDS][&to=NAME]   {flushed}: whether every other member, or this one,
  *                                        durably holds all data
  *     POST /admin/leave                  removes this replica from the cluster for good; it must be drained
- *   * GET  /admin/status                 identity, revision, drain, members, peers and alarms
+ *   * GET  /admin/status                 identity, revision, drain, members, peers, fleet and alarms
  *   * GET  /admin/members                {number, members, removed}: the membership configuration
  *     POST /admin/members/evict?id=HEX   removes the log of a member, which keeps its slot; needs a majority
  *     POST /admin/members/force-remove?id=HEX[&id=…]   removes members without a majority
@@ -252,6 +252,7 @@ function statusBody(parts: ReplicaParts): object {
     })),
     behindSeconds: replication.gossip.behindMs() / 1_000,
     writeAcks: parts.settings.writeAcks,
+    fleet: parts.fleet?.status ?? null,
     alarms: alarmsOf(parts),
     problems: problemsOf(parts),
     quarantined: quarantine.dirs.map(({ path, bytes, sinceMs, salvaged }) => ({

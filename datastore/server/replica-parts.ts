@@ -1,5 +1,6 @@
 import type { Auth } from '../auth/auth.ts';
 import type { Settings } from '../config/settings.ts';
+import type { ReplicaLinkStatus } from '../fleet/link/replica-link.ts';
 import { AUTH_VERSION } from '../gossip/versions.ts';
 import type { Host } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
@@ -20,6 +21,7 @@ export interface ReplicaParts {
   readonly serving: ServingState;
   readonly drain: DrainController;
   readonly quarantine: QuarantineKeeper;
+  readonly fleet?: { readonly status: ReplicaLinkStatus | null };
 }
 
 /** Members of an earlier version, while authentication is enabled: they let every client do everything. */

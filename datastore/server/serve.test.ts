@@ -16,7 +16,7 @@ import { connect, createServer } from 'node:net';
 import type { Server } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { metricDefinitions } from '../telemetry/definitions.ts';
+import { metricNamesOf } from '../telemetry/definitions.ts';
 import { compiledProgram } from '../testing/compiled-program.ts';
 import { freePort } from '../testing/replica-urls.ts';
 
@@ -164,7 +164,7 @@ test('a scrape has exactly the metrics of the table, besides those of the proces
   const names = [...text.matchAll(/^# TYPE (\S+)/gm)]
     .map((match) => match[1] ?? '')
     .filter((name) => !/^(process|nodejs)_/.test(name));
-  expect(names.toSorted()).toEqual(Object.keys(metricDefinitions).toSorted());
+  expect(names.toSorted()).toEqual(metricNamesOf('replica').toSorted());
   expect(text).toContain('nodejs_eventloop_lag_p99_seconds');
   expect(text).toMatch(/^etcd_disk_wal_fsync_duration_seconds_count [1-9]/m);
 });

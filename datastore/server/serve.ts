@@ -1,5 +1,6 @@
 /** `edgestore serve`: runs one replica as a process, with its log and signals. */
 import { existsSync } from 'node:fs';
+import type { Service } from '../base/service.ts';
 import { deprecationNotices } from '../config/compatibility.ts';
 import type { StartConfiguration } from '../config/config.ts';
 import type { Settings } from '../config/settings.ts';
@@ -27,11 +28,13 @@ import { startProblem } from './start-problem.ts';
  * shuts the replica down in order, the second one ends the process at once. SIGHUP reloads the certificates.
  * After an unexpected error the state of the process is unknown, so it exits.
  * @param exit ends the process at once
+ * @param client starts when the replica serves, and stops before it. If it fails, so does the replica
  */
 export async function serveReplica(
   configuration: StartConfiguration,
   exit: (code: number) => void,
   discoveryService: DiscoveryService | null = null,
+  client: Service | null = null,
 ): Promise<number> {
   const { settings } = configuration;
   const sink = openLogSink(settings.logOutputs, settings.logFormat);
@@ -71,6 +74,7 @@ export async function serveReplica(
         log,
         stopping.signal,
         (fn) => (reload = fn),
+        client,
       );
       if (error === null) return 'stopped';
       if (error instanceof PeerUpdateError) {
@@ -115,6 +119,7 @@ async function runReplica(
   log: Logger,
   shutdown: AbortSignal,
   onReload: (fn: () => Promise<void>) => void,
+  client: Service | null,
 ): Promise<StaleDataError | PeerUpdateError | null> {
   if (shutdown.aborted) return null;
   const { promise: end, resolve, reject } = Promise.withResolvers<null>();
@@ -131,10 +136,12 @@ async function runReplica(
       (reason) => {
         log.info('ready to serve client requests', { reason });
         notifyReady(log);
+        Promise.resolve(client?.run()).catch(reject);
       },
       () => undefined,
     );
     await end;
+    await client?.stop();
     await replica.stop();
     return null;
   } catch (error) {
@@ -195,7 +202,7 @@ async function stopFailed(starting: ReturnType<typeof startReplica>): Promise<vo
 }
 
 /** Resolves when the process is asked to shut down. A second signal ends it at once. */
-function shutdownRequest(log: Logger, exit: (code: number) => void): Promise<void> {
+export function shutdownRequest(log: Logger, exit: (code: number) => void): Promise<void> {
   let requested = false;
   return new Promise<void>((resolve) => {
     for (const signal of ['SIGTERM', 'SIGINT'] as const) {

@@ -29,6 +29,7 @@ import { Telemetry } from '../telemetry/telemetry.ts';
 import { readAdminToken } from './admin-access.ts';
 import { createAuth, tokenSettings } from './authentication.ts';
 import { createClientApi } from './client-api.ts';
+import { FleetLink } from './fleet-link.ts';
 import { logMergeTables, mergerOptions } from './merge-settings.ts';
 import { followPeerCertificates } from './peer-certificates.ts';
 import { withPeerProof } from './peer-secret.ts';
@@ -195,7 +196,9 @@ async function start(
   });
   const auth = createAuth({ settings, host, log, store, replication, acks, hasher, tokens });
   const parts: ReplicaParts = { settings, host, log, store, auth, replication, serving, drain, quarantine };
-  const api = createClientApi(parts, telemetry);
+  const fleet = new FleetLink(parts);
+  const api = createClientApi({ ...parts, fleet }, telemetry);
+  telemetry.link = () => fleet.status;
   telemetry.attachStore(() => storeFigures(parts, api));
 
   // The services below drain and stop in the reverse order.
@@ -231,6 +234,8 @@ async function start(
   await services.start(
     new Removal({ store, replication, drain, clock: host.clock, random: host.random, log }),
   );
+
+  await services.start(fleet);
 
   const ready = replication.ready.then((reason) => {
     caughtUp = true;

@@ -15,7 +15,17 @@ export interface MetricDefinition {
   readonly group: MetricGroup;
 }
 
-export const metricGroups = ['gRPC', 'Store', 'Watch', 'Lease', 'Disk', 'Replication', 'Server'] as const;
+export const metricGroups = [
+  'gRPC',
+  'Store',
+  'Watch',
+  'Lease',
+  'Disk',
+  'Replication',
+  'Server',
+  'Fleet',
+  'Gateway',
+] as const;
 export type MetricGroup = (typeof metricGroups)[number];
 
 const exponentialBuckets = (start: number, factor: number, count: number): number[] =>
@@ -45,6 +55,7 @@ function grouped<const Entries extends Record<string, Entry>>(
 /** In the order of etcd, for scripts that search the text. */
 const METHOD = ['grpc_method', 'grpc_service', 'grpc_type'];
 const PEER = ['peer'];
+const SITE = ['site'];
 
 export const metricDefinitions = {
   ...grouped('gRPC', {
@@ -311,6 +322,41 @@ export const metricDefinitions = {
       ['name', 'slot', 'cluster_id'],
     ],
   }),
+  ...grouped('Fleet', {
+    edgestore_fleet_link_state: [
+      'gauge',
+      '1 for the state of the link to the hub: disconnected, standby, waiting or carrying. Only in a fleet.',
+      ['state'],
+    ],
+    edgestore_fleet_link_pending: ['gauge', 'Objects that wait to cross, at the replica that is carrying.'],
+    edgestore_fleet_link_refused: ['gauge', 'Objects that cannot cross, at that replica.'],
+  }),
+  ...grouped('Gateway', {
+    edgestore_fleet_gateway_ready: ['gauge', '1 while this gateway serves sites.'],
+    edgestore_fleet_gateway_restarts_total: ['counter', 'Fresh starts because its store has failed.'],
+    edgestore_fleet_links: ['gauge', 'Sites that are linked to this gateway.'],
+    edgestore_fleet_pushes_total: ['counter', 'Objects that sites have changed through it.', ['verb']],
+    edgestore_fleet_rejections_total: [
+      'counter',
+      'Requests that it has refused: request, token, certificate or connections.',
+      ['reason'],
+    ],
+    edgestore_fleet_sites: ['gauge', 'EdgeSites at the hub.'],
+    edgestore_fleet_site_connected: [
+      'gauge',
+      '1 if the site is linked to any gateway. Each gateway reports all sites that have joined.',
+      SITE,
+    ],
+    edgestore_fleet_site_pending: ['gauge', 'Objects that wait to cross.', SITE],
+    edgestore_fleet_site_conflicts: ['gauge', 'Changes that have lost, in all.', SITE],
+    edgestore_fleet_site_refused: ['gauge', 'Objects that cannot cross.', SITE],
+  }),
 };
 
 export type MetricName = keyof typeof metricDefinitions;
+
+/** Those that a replica, or the gateway of a fleet, must provide. */
+export const metricNamesOf = (program: 'replica' | 'gateway'): string[] =>
+  Object.values(metricDefinitions)
+    .filter(({ group }) => (group === 'Gateway') === (program === 'gateway'))
+    .map(({ name }) => name);

@@ -18,7 +18,8 @@ export function metricsMarkdown(): string {
   return `<!-- Generated from datastore/telemetry/definitions.ts by npm run generate. Do not edit. -->
 # Metrics
 
-Every replica serves its metrics at \`/metrics\` on the client URLs and on \`--listen-metrics-urls\`.
+Every replica serves its metrics at \`/metrics\` on the client URLs and on \`--listen-metrics-urls\`. Those
+under Gateway come from \`edgestore fleet hub\`, on \`--listen-metrics\`.
 
 Metrics whose names begin with \`etcd_\` or \`grpc_\` mean the same as in etcd, so dashboards and alerts for
 etcd work. Metrics of etcd that have no meaning here, such as those of Raft proposals, do not exist. The label

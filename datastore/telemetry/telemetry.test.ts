@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
 import { readFileSync } from 'node:fs';
 import { CallMetrics } from './calls.ts';
-import { metricDefinitions } from './definitions.ts';
+import { metricNamesOf } from './definitions.ts';
 import type { MetricName } from './definitions.ts';
 import { metricsMarkdown } from './markdown.ts';
 import { Histogram, MetricRegistry } from './metrics.ts';
@@ -171,7 +171,7 @@ describe('a scrape', () => {
 
   test('provides exactly the metrics of the table', () => {
     const own = telemetry().metrics.provided.filter((name) => !/^(process|nodejs)_/.test(name));
-    expect(own.toSorted()).toEqual(Object.keys(metricDefinitions).toSorted());
+    expect(own.toSorted()).toEqual(metricNamesOf('replica').toSorted());
   });
 
   test('has the duration of calls only with --metrics extensive', async () => {

@@ -2,9 +2,10 @@
 import type { PeerStats } from '../gossip/types.ts';
 import type { JournalObserver } from '../journal/types.ts';
 import { CallMetrics } from './calls.ts';
+import type { MetricName } from './definitions.ts';
 import { journalMetrics } from './journal.ts';
 import { MetricRegistry } from './metrics.ts';
-import type { Histogram } from './metrics.ts';
+import type { Histogram, MetricSample } from './metrics.ts';
 import { peerMetrics, replicationMetrics } from './peers.ts';
 import type { ReplicationFigures } from './peers.ts';
 import { identityMetrics, storeMetrics } from './store.ts';
@@ -17,18 +18,38 @@ export interface TelemetryOptions {
   readonly process: boolean;
 }
 
+export interface LinkFigures {
+  readonly state: string;
+  readonly pending: number;
+  readonly refused: number;
+}
+
+const LINK_STATES = ['disconnected', 'standby', 'waiting', 'carrying'];
+
 export class Telemetry {
   readonly metrics: MetricRegistry;
   readonly journal: JournalObserver;
   readonly calls: CallMetrics;
   /** Seconds from a commit at a peer until it is visible here. */
   readonly convergence: Histogram;
+  /** Of the link to a fleet's hub; null if there is none. */
+  link: () => LinkFigures | null = () => null;
 
   constructor({ extensive, process }: TelemetryOptions) {
     this.metrics = process ? new MetricRegistry().withProcess() : new MetricRegistry();
     this.journal = journalMetrics(this.metrics);
     this.calls = new CallMetrics(this.metrics, extensive);
     this.convergence = this.metrics.histogram('edgestore_convergence_seconds');
+    const ofLink = (name: MetricName, samples: (link: LinkFigures) => MetricSample[]): void =>
+      this.metrics.readEach(name, () => {
+        const link = this.link();
+        return link === null ? [] : samples(link);
+      });
+    ofLink('edgestore_fleet_link_state', ({ state }) =>
+      LINK_STATES.map((one) => [[one], Number(one === state)]),
+    );
+    ofLink('edgestore_fleet_link_pending', ({ pending }) => [[[], pending]]);
+    ofLink('edgestore_fleet_link_refused', ({ refused }) => [[[], refused]]);
   }
 
   /** Call once, when the replica knows its place in the cluster. */

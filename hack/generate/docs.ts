@@ -4,6 +4,7 @@ import { checkUsage } from '../../datastore/admin/check.ts';
 import { conflictsUsage } from '../../datastore/admin/conflicts.ts';
 import { devUsage } from '../../datastore/admin/dev.ts';
 import { drainUsage } from '../../datastore/admin/drain.ts';
+import { fleetUsage } from '../../datastore/admin/fleet/flags.ts';
 import { importUsage } from '../../datastore/admin/import.ts';
 import { manifestUsage } from '../../datastore/admin/manifest.ts';
 import { memberUsage } from '../../datastore/admin/member.ts';
@@ -27,6 +28,7 @@ export const commandUsages = {
   backup: backupUsage,
   import: importUsage,
   site: siteUsage,
+  fleet: fleetUsage,
   manifest: manifestUsage,
 };
 

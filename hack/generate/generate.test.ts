@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
 import { chart } from './chart.ts';
-import { crds } from './crds.ts';
+import { crds, fleetCrds } from './crds.ts';
 import { docs } from './docs.ts';
 import { inputs } from '../../datastore/merge/schema/generated/kubernetes.ts';
 import { inputsHash } from './kubernetes/modules.ts';
@@ -61,6 +61,7 @@ test('callsIn finds all calls of a logger with their fields', () => {
 
 test('crds/ is up to date with operator/resource/ (npm run generate)', () => {
   expect(stale(crds())).toEqual([]);
+  expect(stale(fleetCrds())).toEqual([]);
 });
 
 test('the generated files of the chart are up to date (npm run generate)', () => {

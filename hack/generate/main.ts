@@ -5,7 +5,7 @@
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { chart } from './chart.ts';
-import { crds } from './crds.ts';
+import { crds, fleetCrds } from './crds.ts';
 import { docs } from './docs.ts';
 import { kubernetes } from './kubernetes/generator.ts';
 import { logMessages } from './log-messages.ts';
@@ -15,7 +15,7 @@ import { protobuf } from './protobuf.ts';
 export type Generator = () => Map<string, string>;
 
 const root = join(import.meta.dirname, '../..');
-const generators: Generator[] = [protobuf, docs, logMessages, crds, chart, kubernetes];
+const generators: Generator[] = [protobuf, docs, logMessages, crds, fleetCrds, chart, kubernetes];
 
 /** The paths of files whose committed content differs. */
 export function stale(files: ReadonlyMap<string, string>): string[] {

@@ -1,0 +1,33 @@
+/** What the unmodified kube-apiserver of a hub needs, besides its store, certificates and users. */
+
+/**
+ * Sites write the addresses of Nodes and Pods, and `kubectl logs` or a proxy request would make the apiserver
+ * connect to them. This sends all such connections to a socket that cannot exist.
+ */
+export const hubEgressConfiguration = `apiVersion: apiserver.k8s.io/v1beta1
+kind: EgressSelectorConfiguration
+egressSelections:
+  - name: cluster
+    connection:
+      proxyProtocol: HTTPConnect
+      transport:
+        uds:
+          udsName: /dev/null/the-hub-does-not-connect-to-sites
+`;
+
+/** @param egressFile the path of a file with `hubEgressConfiguration` */
+export const hubApiserverFlags = (egressFile: string): string[] => [
+  `--egress-selector-config-file=${egressFile}`,
+  // Not Node: that mode derives rights from Pods, which sites write.
+  '--authorization-mode=RBAC',
+  // A Service that is created at the hub keeps its address at the sites, so none of them may use this range.
+  '--service-cluster-ip-range=10.95.0.0/16',
+  // The hub counts the ports of all sites as taken. Below their usual range some always stay free.
+  '--service-node-port-range=28000-32767',
+  // Every few minutes the apiserver reports each address of a site's Service as out of its range, to no effect.
+  '--event-ttl=10m',
+  // It would give shared claims a finalizer that nothing removes. The controllers at the sites add their own.
+  '--disable-admission-plugins=StorageObjectInUseProtection',
+  // No pod runs at the hub, so none looks for its apiserver.
+  '--endpoint-reconciler-type=none',
+];

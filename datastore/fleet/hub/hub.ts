@@ -1,0 +1,158 @@
+/**
+ * One life of a gateway: its port, the sites that it admits, and their EdgeSites. It ends when the store fails
+ * it, and a new one starts afresh.
+ */
+import type { X509Certificate } from 'node:crypto';
+import { isDeepStrictEqual } from 'node:util';
+import type { Logger } from '../../host/log.ts';
+import { Gateway } from '../gateway/gateway.ts';
+import type { Pushed, SiteInfo } from '../gateway/rounds.ts';
+import { FLEET_PREFIX } from '../kv.ts';
+import { LINK_IS_HELD } from '../protocol/messages.ts';
+import { linkLimits } from '../transport/limits.ts';
+import { listenForSites, Rejection } from '../transport/listener.ts';
+import type { Listener } from '../transport/listener.ts';
+import type { SocketChannel } from '../transport/socket-channel.ts';
+import { keyHashOf } from '../transport/token.ts';
+import { ensureAuthority } from './authority.ts';
+import { installDefinition } from './definition.ts';
+import { siteInfoOf } from './edge-site.ts';
+import { joinSite } from './joining.ts';
+import { Roster } from './roster.ts';
+import type { HubStore } from './sites.ts';
+import { StatusWriter } from './status-writer.ts';
+
+/** A key here asks all gateways to test their connections of a site. */
+const PROBES = `${FLEET_PREFIX}probe/`;
+const NOT_ADMITTED = 'the site was removed from the fleet, or another one has joined in its place';
+
+export interface HubOptions extends HubStore {
+  readonly host: string;
+  readonly port: number;
+  readonly log: Logger;
+  readonly localResources: readonly string[];
+  /** Must be kept alive. */
+  readonly lease: bigint;
+  readonly onPushed: (site: string, replica: string, pushed: Pushed) => void;
+  readonly onRefused: (error: Error, address: string) => void;
+  readonly onFailed: (error: Error) => void;
+}
+
+interface Admitted {
+  readonly channel: SocketChannel;
+  readonly info: SiteInfo;
+  readonly keyHash: string;
+}
+
+export class Hub {
+  readonly roster = new Roster();
+  readonly statuses: StatusWriter;
+  readonly #options: HubOptions;
+  readonly #connections = new Map<string, Set<Admitted>>();
+  /** The sites for which this gateway has just asked for a test. */
+  readonly #probed = new Set<string>();
+  #gateway: Gateway | null = null;
+  #listener: Listener | null = null;
+  #stopProbes = (): void => {};
+
+  constructor(options: HubOptions) {
+    this.#options = options;
+    this.statuses = new StatusWriter(options, this.roster, options.lease);
+  }
+
+  get links(): number {
+    return this.#gateway?.linked.size ?? 0;
+  }
+
+  /** `stop` must follow, also if it fails. @returns the port */
+  async run(): Promise<number> {
+    const options = this.#options;
+    const { kv, prefix, clock, random, log, onFailed } = options;
+    const authority = await ensureAuthority(kv);
+    await installDefinition(kv, prefix, clock, random);
+    this.roster.onChange = (site) => this.#changed(site);
+    await this.roster.load(kv, prefix, onFailed);
+    const { revision } = await kv.txn({});
+    this.#stopProbes = kv.watch(
+      PROBES,
+      revision,
+      ({ key, entry }) => entry && this.#probe(key.slice(PROBES.length)),
+      onFailed,
+    );
+    this.#gateway = await Gateway.start({
+      ...options,
+      onChange: (session) => this.statuses.report(session),
+      onPushed: ({ site, replica }, pushed) => options.onPushed(site.name, replica, pushed),
+    });
+    this.#listener = await listenForSites({
+      ...options,
+      caPem: authority.ca.certPem,
+      own: authority.gateway,
+      admit: (certificate) => this.#admit(certificate),
+      join: async (body) => {
+        const { site, certificate } = await joinSite(options, this.roster, authority, body);
+        log.info('a site has joined the fleet', { site });
+        return certificate;
+      },
+    });
+    return this.#listener.port;
+  }
+
+  stop(reason: string): void {
+    this.#listener?.close();
+    this.#gateway?.stop(reason);
+    this.#stopProbes();
+    this.roster.stop();
+    this.statuses.stop();
+  }
+
+  /** @returns null unless this is the key of the site */
+  #infoOf(site: string, keyHash: string): SiteInfo | null {
+    if (this.roster.identityOf(site)?.value.keyHash !== keyHash) return null;
+    return siteInfoOf(this.roster.sites.get(site)!.value);
+  }
+
+  #admit(certificate: X509Certificate): (channel: SocketChannel) => void {
+    const [site, keyHash] = [certificate.subject.replace(/^CN=/, ''), keyHashOf(certificate)];
+    const info = this.#infoOf(site, keyHash);
+    if (info === null) throw new Rejection('certificate', `${site}: ${NOT_ADMITTED}`);
+    const connections = this.#connections.get(site) ?? new Set();
+    if (connections.size >= linkLimits.site_connections)
+      throw new Rejection('connections', `${site} has ${connections.size} connections already`);
+    return (channel) => {
+      const admitted = { channel, info, keyHash };
+      this.#connections.set(site, connections.add(admitted));
+      channel.onClose((reason) => {
+        connections.delete(admitted);
+        if (connections.size === 0) this.#connections.delete(site);
+        if (reason === LINK_IS_HELD) return this.#askForProbe(site);
+        this.statuses.heard(site, channel.heardAtMs);
+        this.#options.log.info('the link of a site has ended', { site, reason });
+      });
+      this.#gateway!.serve(info, channel);
+    };
+  }
+
+  #changed(site: string): void {
+    this.statuses.check(site);
+    for (const { channel, info, keyHash } of this.#connections.get(site) ?? []) {
+      const now = this.#infoOf(site, keyHash);
+      if (now === null) channel.close(NOT_ADMITTED);
+      else if (!isDeepStrictEqual(now, info)) channel.close('the labels or limits of the site have changed');
+    }
+  }
+
+  /** Another replica asks for the link, so its holder may have lost its power. It may be at another gateway. */
+  #askForProbe(site: string): void {
+    const { kv, clock, lease } = this.#options;
+    if (this.#probed.has(site)) return;
+    this.#probed.add(site);
+    clock.after(2 * linkLimits.contested_pong_ms, () => this.#probed.delete(site));
+    // If it fails, the replica will ask again.
+    kv.txn({ writes: [{ key: PROBES + site, value: new Uint8Array(), lease }] }).catch(() => {});
+  }
+
+  #probe(site: string): void {
+    for (const { channel } of this.#connections.get(site) ?? []) channel.probe(linkLimits.contested_pong_ms);
+  }
+}

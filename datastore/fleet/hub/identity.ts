@@ -1,0 +1,29 @@
+/**
+ * Who may speak for a site. It is a key of its own at the hub, and not in the EdgeSite, so that the right to
+ * edit labels is not the right to become a site.
+ */
+import { FLEET_PREFIX } from '../kv.ts';
+import type { KvEntry, KvWrite } from '../kv.ts';
+import { count, pack, struct, text, unpack } from '../protocol/shapes.ts';
+import type { TypeOf } from '../protocol/shapes.ts';
+
+export const IDENTITIES = `${FLEET_PREFIX}identity/`;
+
+const identity = struct({
+  /** Of the EdgeSite. One that is deleted and made again is another site. */
+  uid: text(Infinity),
+  /** Of the key in the only certificate that is valid; '' before the site has joined. */
+  keyHash: text(64),
+  /** Of the secret in the latest token. */
+  tokenHash: text(64),
+  /** 0: the token has been used. */
+  tokenExpiresMs: count,
+});
+export type Identity = TypeOf<typeof identity>;
+
+export const identityIn = ({ key, value }: KvEntry): Identity => unpack(identity, value, key);
+
+export const putIdentity = (site: string, value: Identity): KvWrite => ({
+  key: IDENTITIES + site,
+  value: pack(value),
+});

@@ -1,0 +1,65 @@
+/** Trades a token for a certificate. */
+import { createPublicKey } from 'node:crypto';
+import { linkKeyOf, orderTakeover } from '../gateway/hub-keys.ts';
+import { struct, text } from '../protocol/shapes.ts';
+import { Rejection } from '../transport/listener.ts';
+import { hashOf } from '../transport/token.ts';
+import { certifySite } from './authority.ts';
+import type { Authority } from './authority.ts';
+import { putIdentity } from './identity.ts';
+import type { Roster } from './roster.ts';
+import type { HubStore } from './sites.ts';
+
+const joinRequest = struct({ site: text(40), secret: text(64), publicKey: text(256) });
+const AGAIN = 'get a new one with "edgestore fleet add"';
+
+/** @throws Rejection */
+function parseRequest(body: string): { site: string; secret: string; publicKey: Buffer } {
+  try {
+    const request = joinRequest(JSON.parse(body), 'the request');
+    const key = createPublicKey({
+      key: Buffer.from(request.publicKey, 'base64'),
+      format: 'der',
+      type: 'spki',
+    });
+    if (key.asymmetricKeyDetails?.namedCurve === 'prime256v1')
+      return { ...request, publicKey: key.export({ type: 'spki', format: 'der' }) };
+  } catch {
+    // Refused below.
+  }
+  throw new Rejection('request', 'a request to join must be JSON with site, secret and a P-256 publicKey');
+}
+
+/** The holder of the key that a token was used for may ask again: its answer may have been lost. @throws Rejection */
+export async function joinSite(
+  { kv, clock }: HubStore,
+  roster: Roster,
+  authority: Authority,
+  body: string,
+): Promise<{ site: string; certificate: string }> {
+  const { site, secret, publicKey } = parseRequest(body);
+  const stored = roster.identityOf(site);
+  // The time that comparing hashes takes tells nothing of the secret.
+  if (stored?.value.tokenHash !== hashOf(secret))
+    throw new Rejection('token', `the token is wrong, was replaced, or its site was removed: ${AGAIN}`);
+  const { value: identity, key, modRevision } = stored;
+  const keyHash = hashOf(publicKey);
+  const used = new Rejection('token', `the token has been used: ${AGAIN}`);
+  if (identity.tokenExpiresMs === 0) {
+    if (identity.keyHash !== keyHash) throw used;
+  } else {
+    if (clock.wallMs() > identity.tokenExpiresMs)
+      throw new Rejection('token', `the token has expired: ${AGAIN}`);
+    const { succeeded } = await kv.txn({
+      unchanged: [[key, modRevision]],
+      writes: [
+        putIdentity(site, { ...identity, keyHash, tokenExpiresMs: 0 }),
+        { key: linkKeyOf(site), value: null },
+      ],
+    });
+    if (!succeeded) throw used;
+    // A site that replaces another must not wait for the rounds of replicas that are gone.
+    await orderTakeover(kv, site);
+  }
+  return { site, certificate: await certifySite(authority, site, publicKey) };
+}

@@ -1,0 +1,126 @@
+/**
+ * The link of one replica to the hub. While another replica that it can reach says that it carries the link,
+ * this one stays silent, so that a site of three costs no more traffic than a site of one.
+ */
+import { Link } from '../carrier/link.ts';
+import type { LinkState } from '../carrier/link.ts';
+import type { Site } from '../carrier/site.ts';
+import { read } from '../kv.ts';
+import type { Channel } from '../protocol/messages.ts';
+import { dial, RejectedError } from '../transport/dial.ts';
+import { parseToken } from '../transport/token.ts';
+import { join, readCredentials } from './join.ts';
+import type { Credentials } from './join.ts';
+import { CARRIER_KEY } from './keys.ts';
+
+/** How often a replica looks whether it is needed. That costs no traffic. */
+const LOOK_MS = 1_000;
+
+export interface ReplicaLinkOptions extends Site {
+  readonly slot: number;
+  readonly isReachable: (slot: number) => boolean;
+  /** '' unless it was given as a flag. */
+  readonly url: string;
+  /** null unless a token was given as a flag. */
+  readonly readToken: (() => Promise<string>) | null;
+}
+
+export interface ReplicaLinkStatus extends Pick<LinkState, 'state' | 'reason' | 'pending'> {
+  /** Both are '' before the site has joined. */
+  readonly site: string;
+  readonly hub: string;
+  readonly refused: number;
+}
+
+export class ReplicaLink {
+  readonly #options: ReplicaLinkOptions;
+  readonly #link: Link;
+  #credentials: Credentials | null = null;
+  #isStandingBy = false;
+  #isStopped = false;
+  #announced: Promise<void> = Promise.resolve();
+
+  constructor(options: ReplicaLinkOptions) {
+    this.#options = options;
+    this.#link = new Link(options, () => this.#connect());
+  }
+
+  get status(): ReplicaLinkStatus {
+    const { state, reason, pending, refusedCount: refused } = this.#link.state;
+    const { site = '', url: hub = '' } = this.#credentials ?? {};
+    return this.#isStandingBy
+      ? { site, hub, state: 'standby', reason: 'another replica carries the link', pending, refused }
+      : { site, hub, state, reason, pending, refused };
+  }
+
+  run(): void {
+    this.#link.run();
+    this.#keepAnnouncing();
+  }
+
+  /** Resolves when the other replicas have been told. */
+  stop(): Promise<void> {
+    this.#isStopped = true;
+    this.#link.stop();
+    return this.#announce();
+  }
+
+  #keepAnnouncing(): void {
+    this.#options.clock.after(LOOK_MS, () => {
+      if (!this.#isStopped) void this.#announce().then(() => this.#keepAnnouncing());
+    });
+  }
+
+  async #carrierSlot(): Promise<number | null> {
+    const entry = await read(this.#options.kv, CARRIER_KEY);
+    return entry && Number(Buffer.from(entry.value).toString());
+  }
+
+  /** The key only saves traffic: the gateway decides who carries. So a write that fails can wait. */
+  #announce(): Promise<void> {
+    const { kv, slot, isReachable } = this.#options;
+    const write = async (): Promise<void> => {
+      const isCarrying = !this.#isStopped && this.#link.state.state === 'carrying';
+      const named = await this.#carrierSlot();
+      // Two replicas can believe that they carry, until one notices that its connection is dead.
+      if (isCarrying === (named === slot) || (named !== null && named !== slot && isReachable(named))) return;
+      await kv.txn({ writes: [{ key: CARRIER_KEY, value: isCarrying ? Buffer.from(String(slot)) : null }] });
+    };
+    return (this.#announced = this.#announced.then(write).catch(() => {}));
+  }
+
+  async #standBy(): Promise<void> {
+    const { slot, clock, isReachable } = this.#options;
+    for (;;) {
+      if (this.#isStopped) throw new Error('the replica is stopping');
+      const named = await this.#carrierSlot();
+      this.#isStandingBy = named !== null && named !== slot && isReachable(named);
+      if (!this.#isStandingBy) return;
+      await new Promise<void>((resolve) => clock.after(LOOK_MS, resolve));
+    }
+  }
+
+  async #connect(): Promise<Channel> {
+    const { kv, clock, url, readToken, replica } = this.#options;
+    const stored = await readCredentials(kv);
+    let rejection: Error | null = null;
+    if (stored !== null) {
+      this.#credentials = { ...stored, url: url || stored.url };
+      await this.#standBy();
+      try {
+        return await dial(this.#credentials, clock);
+      } catch (error) {
+        if (!(error instanceof RejectedError)) throw error;
+        rejection = error;
+      }
+    }
+    if (readToken === null) throw rejection ?? new Error('the site has not joined: it needs a token');
+    try {
+      this.#credentials = await join(kv, url, parseToken(await readToken()), replica, clock);
+    } catch (error) {
+      throw rejection === null ? error : new Error(`${rejection.message}; ${(error as Error).message}`);
+    }
+    await this.#standBy();
+    return dial(this.#credentials, clock);
+  }
+}

@@ -1,0 +1,107 @@
+/** A site's requests to a gateway. listener.ts describes them. */
+import { request } from 'node:http';
+import type { IncomingMessage } from 'node:http';
+import { connect, isIP } from 'node:net';
+import type { Socket } from 'node:net';
+import { once } from 'node:events';
+import { WebSocket } from 'ws';
+import { printable } from '../../base/printable.ts';
+import { parseHubUrl } from '../../config/fleet-options.ts';
+import type { Clock } from '../../host/host.ts';
+import { connectInspected } from '../../host/inspection/inspected-tls.ts';
+import { fleetLimits } from '../limits.ts';
+import { linkLimits } from './limits.ts';
+import { SocketChannel } from './socket-channel.ts';
+
+/** What the certificate of every gateway names, so that sites may reach it under any name or address. */
+export const GATEWAY_NAME = 'gateway.fleet.edgestore.dev';
+
+export interface HubAccess {
+  readonly url: string;
+  /** PEM. Without a CA the gateway is not verified. */
+  readonly ca?: string;
+  readonly cert?: string;
+  readonly key?: string;
+}
+
+/** The gateway has understood the request, and does not accept the token or the certificate. */
+export class RejectedError extends Error {}
+
+/** Gives `use` a TLS connection, which is closed if `use` fails or takes too long. */
+async function withSocket<T>(
+  access: HubAccess,
+  clock: Clock,
+  use: (socket: Socket) => Promise<T>,
+): Promise<T> {
+  const { url, ca, cert, key } = access;
+  const { host, port } = parseHubUrl(url);
+  const raw = connect({ host, port, noDelay: true }).on('error', () => {});
+  const { promise: timeout, reject } = Promise.withResolvers<never>();
+  const timer = clock.after(linkLimits.stranger_ms, () => reject(new Error(`${url} does not answer`)));
+  try {
+    await Promise.race([once(raw, 'connect'), timeout]);
+    const socket = connectInspected({
+      socket: raw,
+      host: GATEWAY_NAME,
+      // For load balancers that choose by it.
+      servername: isIP(host) === 0 ? host : GATEWAY_NAME,
+      minVersion: 'TLSv1.3',
+      rejectUnauthorized: ca !== undefined,
+      ca,
+      cert,
+      key,
+    }).on('error', () => {});
+    await Promise.race([once(socket, 'secureConnect'), timeout]);
+    return await Promise.race([use(socket), timeout]);
+  } catch (error) {
+    raw.destroy();
+    // If a name has several addresses, Node's error has no message.
+    throw error instanceof AggregateError ? (error.errors[0] as Error) : error;
+  } finally {
+    timer.cancel();
+  }
+}
+
+/** @throws Error unless its status is 200 */
+async function bodyOf(response: IncomingMessage): Promise<string> {
+  let body = '';
+  for await (const chunk of response) {
+    body += String(chunk);
+    if (body.length > linkLimits.join_bytes) throw new Error('the answer is not that of a gateway');
+  }
+  if (response.statusCode === 200) return body;
+  const reason = printable(body.trim().slice(0, 200)) || `HTTP status ${response.statusCode}`;
+  throw response.statusCode === 403 ? new RejectedError(reason) : new Error(reason);
+}
+
+/** A GET, or with a body a POST. @throws RejectedError, Error */
+export const ask = (access: HubAccess, clock: Clock, path: string, body?: string): Promise<string> =>
+  withSocket(access, clock, async (socket) => {
+    const method = body === undefined ? 'GET' : 'POST';
+    const sent = request({ host: GATEWAY_NAME, path, method, createConnection: () => socket });
+    const [response] = (await once(sent.on('error', () => {}).end(body), 'response')) as [IncomingMessage];
+    return bodyOf(response).finally(() => socket.destroy());
+  });
+
+/** Opens a link. @throws RejectedError, Error */
+export const dial = (access: Required<HubAccess>, clock: Clock): Promise<SocketChannel> =>
+  withSocket(
+    access,
+    clock,
+    (socket) =>
+      new Promise((resolve, reject) => {
+        const webSocket = new WebSocket(`ws://${GATEWAY_NAME}/link`, {
+          createConnection: () => socket,
+          perMessageDeflate: false,
+          maxPayload: fleetLimits.message_bytes,
+        });
+        webSocket.on('error', reject);
+        webSocket.on('unexpected-response', (_request, response) => {
+          bodyOf(response).then(() => reject(new Error('the answer is not that of a gateway')), reject);
+        });
+        webSocket.on('open', () => {
+          webSocket.pause();
+          resolve(new SocketChannel(webSocket, socket, clock, linkLimits.site_silent_steps));
+        });
+      }),
+  );

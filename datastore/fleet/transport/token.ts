@@ -1,0 +1,28 @@
+/** The token with which a site joins: `SITE.SECRET.PIN`. The pin is a hash of the key of the fleet's CA. */
+import { createHash, X509Certificate } from 'node:crypto';
+import { ConfigError } from '../../config/errors.ts';
+
+export interface JoinToken {
+  readonly site: string;
+  readonly secret: string;
+  readonly pin: string;
+}
+
+export const hashOf = (data: Uint8Array | string): string => createHash('sha256').update(data).digest('hex');
+
+export const keyHashOf = ({ publicKey }: X509Certificate): string =>
+  hashOf(publicKey.export({ type: 'spki', format: 'der' }));
+
+export const pinOf = (caPem: string): string => keyHashOf(new X509Certificate(caPem));
+
+export const tokenText = ({ site, secret, pin }: JoinToken): string => `${site}.${secret}.${pin}`;
+
+/** @throws ConfigError, which does not repeat the text */
+export function parseToken(text: string): JoinToken {
+  const [, site, secret, pin] = /^([a-z0-9-]{1,40})\.([0-9a-f]{32})\.([0-9a-f]{64})$/.exec(text.trim()) ?? [];
+  if (site === undefined)
+    throw new ConfigError(
+      'the token is damaged or incomplete: it must be as "edgestore fleet add" prints it',
+    );
+  return { site, secret: secret!, pin: pin! };
+}

@@ -1,0 +1,80 @@
+/**
+ * Runs the link to a fleet's hub while the site has joined one and this replica serves. The fleet's code is
+ * loaded only then.
+ */
+import { readFile } from 'node:fs/promises';
+import type { Service } from '../base/service.ts';
+import { CREDENTIALS_KEY } from '../fleet/link/keys.ts';
+import type { ReplicaLink, ReplicaLinkStatus } from '../fleet/link/replica-link.ts';
+import { logName } from '../replica/types.ts';
+import type { ReplicaParts } from './replica-parts.ts';
+
+type LinkParts = Pick<ReplicaParts, 'settings' | 'host' | 'log' | 'store' | 'replication' | 'serving'>;
+
+export class FleetLink implements Service {
+  readonly #parts: LinkParts;
+  readonly #stops: (() => void)[] = [];
+  #link: ReplicaLink | null = null;
+  /** The revision of the credentials that the link is for; 0 while it is to join; null: no link. */
+  #wanted: number | null = null;
+  #changing: Promise<void> = Promise.resolve();
+
+  constructor(parts: LinkParts) {
+    this.#parts = parts;
+  }
+
+  get status(): ReplicaLinkStatus | null {
+    return this.#link?.status ?? null;
+  }
+
+  run(): void {
+    const { settings, store, serving } = this.#parts;
+    const withoutCredentials = settings.fleetHub === '' ? null : 0;
+    const look = (): void => {
+      if (serving.reason !== null) return this.#want(null);
+      this.#want(store.keyspace.get(CREDENTIALS_KEY)?.modRevision ?? withoutCredentials);
+    };
+    this.#stops.push(store.keyspace.onVisible(look), serving.onChange(look));
+    look();
+  }
+
+  drain(): Promise<void> {
+    return this.stop();
+  }
+
+  stop(): Promise<void> {
+    for (const stop of this.#stops.splice(0)) stop();
+    this.#want(null);
+    return this.#changing;
+  }
+
+  #want(wanted: number | null): void {
+    if (wanted === this.#wanted) return;
+    this.#wanted = wanted;
+    this.#changing = this.#changing.then(async () => {
+      await this.#link?.stop();
+      this.#link = wanted === null ? null : await this.#newLink();
+      this.#link?.run();
+    });
+  }
+
+  async #newLink(): Promise<ReplicaLink> {
+    const { settings, host, log, store, replication } = this.#parts;
+    const { ReplicaLink } = await import('../fleet/link/replica-link.ts');
+    const { storeKv } = await import('../fleet/store-kv.ts');
+    const { fleetHub: url, fleetTokenFile: tokenFile } = settings;
+    return new ReplicaLink({
+      kv: storeKv(store),
+      prefix: settings.mergePrefix,
+      // Another disk has another log.
+      replica: `${store.self.name.replace(/[^\w-]/g, '-').slice(0, 40)}-${logName(store.replica.log)}`,
+      clock: host.clock,
+      random: host.random,
+      log,
+      slot: store.self.slot,
+      isReachable: (slot) => replication.reachable(slot),
+      url,
+      readToken: tokenFile === '' ? null : () => readFile(tokenFile, 'utf8'),
+    });
+  }
+}
