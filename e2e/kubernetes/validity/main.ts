@@ -74,7 +74,12 @@ await using plane = await ControlPlane.create({
     // No controller creates the accounts that pods need.
     '--disable-admission-plugins=ServiceAccount',
     '--service-node-port-range=20000-50000',
-    ...(flags.alpha ? ['--feature-gates=AllAlpha=true,AllBeta=true,CBORServingAndStorage=false'] : []),
+    ...(flags.alpha
+      ? [
+          '--runtime-config=api/all=true',
+          '--feature-gates=AllAlpha=true,AllBeta=true,CBORServingAndStorage=false',
+        ]
+      : []),
   ],
 });
 await plane.start();
