@@ -115,10 +115,13 @@ describe('a pod that the other site has given up', () => {
     },
   );
 
-  test('ends if that site deletes it again with full knowledge', async () => {
+  test('ends if that site deletes it again when its controllers know better', async () => {
     const sites = await cutSites();
     await sites.set(A, POD, pod('False', deleted));
-    await sites.heal();
+    sites.connect();
+    await sites.exchange(2, A, B);
+    await expect(sites.set(A, POD, pod('True', deleted))).rejects.toThrow(/reconnected; delete it in \d+ s/);
+    await sites.clock.run(limits.heal_caches_ms);
     await sites.set(A, POD, pod('True', deleted));
     await sites.heal();
     expect(everywhere(sites, POD)).toEqual([pod('True', deleted), pod('True', deleted)]);

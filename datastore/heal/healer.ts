@@ -27,6 +27,7 @@ import { nodeRule } from './nodes.ts';
 import { podRule, PODS } from './pods.ts';
 import { refusalOfScaleDown, REPLICA_SETS } from './rollouts.ts';
 import type { Amendment, HealRule, Objects } from './rule.ts';
+import { StaleCaches } from './stale-caches.ts';
 import { StoredObjects } from './stored-objects.ts';
 import type { PutObject } from './stored-objects.ts';
 import { EndangeredVolumes } from './volumes.ts';
@@ -58,6 +59,7 @@ export class Healer implements Service {
   readonly #objects: StoredObjects;
   readonly #absences: Absences;
   readonly #deposed: DeposedLeader;
+  readonly #caches: StaleCaches;
   readonly #volumes: EndangeredVolumes;
   readonly #rules: readonly HealRule[];
   readonly #nodeLeases: string;
@@ -76,10 +78,11 @@ export class Healer implements Service {
     const objects = (this.#objects = new StoredObjects(keyspace, prefix, ports.put));
     const absences = (this.#absences = new Absences(ports));
     this.#deposed = new DeposedLeader(clock, objects);
+    this.#caches = new StaleCaches(clock, objects);
     this.#volumes = new EndangeredVolumes(objects, (path, what, cure) =>
       ports.needsPerson(prefix + path, what, cure),
     );
-    this.#rules = [...rulesOf(absences, objects, this.#volumes), this.#deposed];
+    this.#rules = [...rulesOf(absences, objects, this.#volumes), this.#deposed, this.#caches];
     this.#recover();
     keyspace.sink.beforeRecord((record) => this.#observe(record));
     keyspace.sink.amend = (key, record, value) => this.#amend(key, record, value);
@@ -111,6 +114,7 @@ export class Healer implements Service {
     if (deposed !== null || !path.startsWith(PODS)) return deposed;
     const away = this.#absences.away();
     return (
+      this.#caches.refusalOf(path, value) ??
       (away.length > 0 ? refusalOfBinding(objects, away, path, value) : null) ??
       (this.#absences.isSettling ? refusalOfJobPod(objects, path, value) : null)
     );
