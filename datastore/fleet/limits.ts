@@ -9,6 +9,8 @@ export const fleetLimits = {
   object_bytes: 1_200_000,
   /** The largest message. A list of 100,000 keys fits. */
   message_bytes: 16_777_216,
+  /** The largest that a site may send: a round with the largest object. */
+  site_message_bytes: 2_097_152,
   key_bytes: 1_024,
   /** Replicas that have ever carried the link of one site, and restores of the hub that are remembered. */
   record_replicas: 1_000,
@@ -17,6 +19,8 @@ export const fleetLimits = {
   /** Changes of status alone wait for the first time, and twice as long for each that follows soon. */
   status_first_ms: 500,
   status_max_ms: 60_000,
+  /** The least time between two reports of what is pending and refused. */
+  report_ms: 500,
   /** An object that was refused is offered again when it changes, or after this time. */
   refused_retry_ms: 600_000,
   /** Refused objects that a site names. It counts all. */
@@ -32,9 +36,12 @@ export const fleetLimits = {
   loss_rounds: 100,
   lost_value_bytes: 65_536,
   lost_round_bytes: 196_608,
+  lost_fields_bytes: 512,
 
   /** What a site may have at the hub, unless its EdgeSite says otherwise. */
   site_objects: 20_000,
   site_bytes: 134_217_728,
   site_rounds_a_minute: 300,
+  /** At one gateway. A further connection ends the oldest that does not have the link. */
+  site_connections: 8,
 } as const;

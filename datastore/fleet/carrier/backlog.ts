@@ -4,6 +4,7 @@
  */
 import type { Clock, Timer } from '../../host/host.ts';
 import { fleetLimits } from '../limits.ts';
+import { pathOfLinkKey, SHARED } from '../objects/scope.ts';
 import type { Refusal } from '../protocol/messages.ts';
 
 /** In place of a revision at the hub: the key must be pulled. */
@@ -24,6 +25,8 @@ export class Backlog {
   #dueAtMs = -Infinity;
   readonly #refused = new Map<string, string>();
   #refusedTimer: Timer | null = null;
+  /** Keys that are pulled again when the site's object changes. */
+  readonly #held = new Set<string>();
 
   constructor(clock: Clock, wake: () => void) {
     this.#clock = clock;
@@ -41,6 +44,7 @@ export class Backlog {
   changedAtSite(key: string): void {
     this.#refused.delete(key);
     this.changed.add(key);
+    this.release(key);
     this.#wake();
   }
 
@@ -53,6 +57,31 @@ export class Backlog {
   /** For a pull that has not been completed. */
   pullAgain(key: string): void {
     this.news.set(key, UNKNOWN);
+  }
+
+  /** The same for keys that did not fit into a round. They keep their place before their dependents. */
+  pullFirst(keys: readonly string[]): void {
+    if (keys.length === 0) return;
+    const rest = [...this.news];
+    this.news.clear();
+    for (const key of keys) this.pullAgain(key);
+    for (const [key, revision] of rest) if (!this.news.has(key)) this.news.set(key, revision);
+  }
+
+  /** The site's object is in the way of a pull. */
+  hold(key: string): void {
+    this.#held.add(key);
+  }
+
+  unhold(key: string): void {
+    this.#held.delete(key);
+  }
+
+  /** @returns whether a pull has waited for the object of this key */
+  release(key: string): boolean {
+    const held = [key, SHARED + pathOfLinkKey(key)].filter((one) => this.#held.delete(one));
+    for (const one of held) this.changedAtHub(one, UNKNOWN);
+    return held.length > 0;
   }
 
   /** Somebody has edited something, and will want to see what becomes of it. */

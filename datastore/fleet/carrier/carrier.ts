@@ -29,6 +29,9 @@ export interface CarrierHooks {
   onStatus(status: LinkStatus): void;
 }
 
+/** No key has this revision, so a base with it is pulled again. */
+const NO_REVISION = 1;
+
 export class Carrier {
   readonly #site: Site;
   readonly #hooks: CarrierHooks;
@@ -47,6 +50,7 @@ export class Carrier {
   #declined: Round | null = null;
   #pause: Timer | null = null;
   #lastStatus = '';
+  #nextReport: Timer | null = null;
 
   constructor(site: Site, channel: Channel, hooks: CarrierHooks) {
     this.#site = site;
@@ -91,6 +95,7 @@ export class Carrier {
     this.#connection.end(reason);
     this.#backlog.stop();
     this.#pause?.cancel();
+    this.#nextReport?.cancel();
     for (const stop of this.#stops.splice(0)) stop();
   }
 
@@ -111,7 +116,9 @@ export class Carrier {
           replica: round.by,
         });
       }
-      await closeRound(this.#parts, round, this.#recordRevision, []);
+      // With the revision of a later round, a base would pass for what that round has pushed.
+      const revision = round === this.#record.rounds.at(-1) ? this.#recordRevision : NO_REVISION;
+      await closeRound(this.#parts, round, revision, []);
     }
     return null;
   }
@@ -162,13 +169,16 @@ export class Carrier {
       const { key, round } = parseBaseKey(storeKey);
       if (!this.#crosses(key)) return;
       // It comes from a replica that has carried the link before, and was out of reach.
-      const isForeign = round.by !== replica || round.number < this.#firstNumber;
-      if (entry !== null && isForeign) this.#backlog.changedAtHub(key, UNKNOWN);
+      const isForeign =
+        entry === null
+          ? !this.#ledger.replaced.delete(storeKey)
+          : round.by !== replica || round.number < this.#firstNumber;
+      if (isForeign) this.#backlog.changedAtHub(key, UNKNOWN);
       else this.#backlog.changed.add(key);
     } else if (storeKey.startsWith(prefix)) {
       const key = OWN + storeKey.slice(prefix.length);
-      if (!this.#crosses(key)) return;
-      this.#backlog.changedAtSite(key);
+      if (this.#crosses(key)) this.#backlog.changedAtSite(key);
+      else if (!this.#backlog.release(key)) return;
     }
     this.#connection.wake();
   }
@@ -223,18 +233,19 @@ export class Carrier {
       this.#declined = round;
       this.#retry(answer, push);
     }
-    for (const key of unanswered) backlog.pullAgain(key);
+    backlog.pullFirst(unanswered);
     this.#connection.wake();
   }
 
   #retry({ hints, refused, waitMs }: Message<'declined'>, push: readonly { key: string }[]): void {
     const backlog = this.#backlog;
-    for (const { key } of push) backlog.changed.add(key);
-    for (const { key } of hints) backlog.pullAgain(key);
     for (const refusal of refused) {
       this.#site.log.warn('the hub has refused an object', refusal);
-      backlog.refuse(refusal);
+      // It may have been corrected meanwhile.
+      if (!backlog.changed.has(refusal.key)) backlog.refuse(refusal);
     }
+    for (const { key } of push) backlog.changed.add(key);
+    for (const { key } of hints) backlog.pullAgain(key);
     if (waitMs > 0)
       this.#pause ??= this.#site.clock.after(waitMs, () => {
         this.#pause = null;
@@ -250,7 +261,12 @@ export class Carrier {
     const backlog = news.size + changed.size;
     const status = { ...named, pending: isIdle || backlog > fleetLimits.round_keys ? backlog : 0 };
     const text = JSON.stringify(status);
-    if (text !== this.#lastStatus) this.#connection.send({ type: 'status', ...status });
+    if (text === this.#lastStatus || this.#nextReport !== null) return;
+    this.#connection.send({ type: 'status', ...status });
     this.#lastStatus = text;
+    this.#nextReport = this.#site.clock.after(fleetLimits.report_ms, () => {
+      this.#nextReport = null;
+      this.#connection.wake();
+    });
   }
 }

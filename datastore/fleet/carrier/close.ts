@@ -5,14 +5,16 @@ import { sameValue } from '../../merge/heads.ts';
 import { read } from '../kv.ts';
 import type { KvWrite } from '../kv.ts';
 import { fleetLimits } from '../limits.ts';
-import { pullForgotten, pullOwn, pullShared } from '../objects/pull.ts';
+import { isTerminating, pullForgotten, pullOwn } from '../objects/pull.ts';
+import { needsNewCopy, pullShared } from '../objects/shared.ts';
 import type { LostVersion, PullPorts, Pulled } from '../objects/pull.ts';
 import { isShared, OWN, pathOfLinkKey } from '../objects/scope.ts';
-import { LOST_FIELDS_MAX, REASON_MAX } from '../protocol/messages.ts';
+import { LOSSES_MAX, LOST_FIELDS_MAX, REASON_MAX } from '../protocol/messages.ts';
 import type { Loss, Version } from '../protocol/messages.ts';
 import { isForgotten } from '../protocol/record.ts';
 import type { Round, SiteRecord } from '../protocol/record.ts';
-import { deletion, intentKey, putBase, putLosses, putMark } from './ledger.ts';
+import { BASES, deletion, intentKey, putBase, putLosses, putMark } from './ledger.ts';
+import type { Base } from './ledger.ts';
 import type { PlanParts } from './plan.ts';
 import { objectIn, objectKeyOf, UNREADABLE } from './site.ts';
 import type { Site } from './site.ts';
@@ -40,7 +42,22 @@ const portsOf = ({ clock, random }: Site): PullPorts => ({
       .replace(/^(.{8})(.{4}).(.{3}).(.{3})/, '$1-$2-4$3-8$4-'),
 });
 
-/** @returns null if the site's object cannot be merged */
+/** Once against each base, so that no old value of the hub counts as a change at the site. */
+function mergeAgainst(
+  bases: readonly (DecodedObject | null)[],
+  site: DecodedObject | null,
+  merge: (base: DecodedObject | null, site: DecodedObject | null) => Pulled,
+): Pulled {
+  return bases.reduce<Pulled>(
+    ({ object, lost }, base) => {
+      const next = merge(base, object);
+      return { object: next.object, lost: [...lost, ...next.lost] };
+    },
+    { object: site, lost: [] },
+  );
+}
+
+/** @returns null if the pull must wait until the site's object has changed */
 async function closingOf(
   { site, ledger, backlog }: PlanParts,
   round: Round,
@@ -48,6 +65,7 @@ async function closingOf(
   { key, value, revision }: Version,
 ): Promise<Closing | null> {
   const objectKey = objectKeyOf(site, key);
+  const bases = await ledger.basesOf(key);
   const entry = await read(site.kv, objectKey);
   const before = objectIn(entry);
   const hub = value && decode(value);
@@ -55,19 +73,23 @@ async function closingOf(
     backlog.refuse({ key, reason: before === 'local' ? 'it has a lease at the site' : UNREADABLE });
     return null;
   }
-  const bases = await ledger.basesOf(key);
+  const isNew = (base: Base): boolean => base.revision !== revision || !sameValue(base.value, value);
+  const isChanged = bases.length !== 1 || isNew(bases[0]!);
+  // The change would end with the copy.
+  if (isShared(key) && isChanged && hub !== null && before !== null && isTerminating(before)) return null;
   const baseObjects = bases.length === 0 ? [null] : bases.map((base) => decode(base.value));
   let pulled: Pulled = { object: before, lost: [] };
-  if (bases.some((base) => isForgotten(record, base.round))) {
-    if (!isShared(key)) pulled = pullForgotten(baseObjects, before, hub);
-  } else if (bases.length !== 1 || !sameValue(bases[0]!.value, value) || bases[0]!.revision !== revision)
-    // Once against each base, so that no old value of the hub counts as a change at the site.
-    for (const base of baseObjects) {
-      const next = (isShared(key) ? pullShared : pullOwn)(base, pulled.object, hub, portsOf(site));
-      pulled = { object: next.object, lost: [...pulled.lost, ...next.lost] };
-    }
-  const isReplaced = before !== null && pulled.object !== null && before.uid !== pulled.object.uid;
-  const after = isReplaced ? null : valueOf(pulled.object, before, entry?.value ?? null);
+  let isReplaced = false;
+  if (bases.some((base) => isForgotten(record, base.round))) pulled = pullForgotten(baseObjects, before, hub);
+  else if (isChanged && isShared(key)) {
+    isReplaced = baseObjects.every((base) => needsNewCopy(base, hub));
+    const wanted = isReplaced ? null : hub;
+    pulled = mergeAgainst(baseObjects, before, (base, copy) => pullShared(base, copy, wanted, portsOf(site)));
+  } else if (isChanged)
+    pulled = mergeAgainst(baseObjects, before, (base, own) => pullOwn(base, own, hub, portsOf(site)));
+  const isAnother = before !== null && pulled.object !== null && before.uid !== pulled.object.uid;
+  isReplaced ||= isAnother;
+  const after = isAnother ? null : valueOf(pulled.object, before, entry?.value ?? null);
   const writes = bases.map(({ storeKey }) => deletion(storeKey));
   if (value !== null && !isReplaced) writes.push(putBase(key, round, revision, value));
   if (!sameValue(after, entry?.value ?? null)) writes.push({ key: objectKey, value: after });
@@ -80,17 +102,28 @@ const valueOf = (
   bytes: Uint8Array | null,
 ): Uint8Array | null => (object === before ? bytes : object && encode(object));
 
+/** The first paths, as long as they are short. The version that has lost shows the rest. */
+function namedOf(fields: readonly string[]): string[] {
+  let room: number = fleetLimits.lost_fields_bytes;
+  return [...new Set(fields)]
+    .slice(0, LOST_FIELDS_MAX)
+    .filter((path) => (room -= Buffer.byteLength(path)) >= 0);
+}
+
 function lossesOf(closings: readonly Closing[]): Loss[] {
   let room: number = fleetLimits.lost_round_bytes;
-  return closings.flatMap(({ key, lost }) =>
-    lost.slice(0, 4).map(({ at, why, fields, object }) => {
-      const value = encode(object);
+  return closings.flatMap(({ key, lost }) => {
+    // Against several bases, the first loss of an end has the version that the end itself had.
+    const isSame = (a: LostVersion, b: LostVersion): boolean => a.at === b.at && a.why === b.why;
+    const distinct = lost.filter((one) => one === lost.find((other) => isSame(one, other)));
+    return distinct.slice(0, LOSSES_MAX / fleetLimits.round_keys).map((one) => {
+      const value = encode(one.object);
       const fits = value.length <= Math.min(room, fleetLimits.lost_value_bytes);
       if (fits) room -= value.length;
-      const named = fields.slice(0, LOST_FIELDS_MAX).map((field) => field.slice(0, REASON_MAX));
-      return { path: pathOfLinkKey(key), at, why, fields: named, value: fits ? value : null };
-    }),
-  );
+      const fields = namedOf(lost.flatMap((other) => (isSame(one, other) ? other.fields : [])));
+      return { path: pathOfLinkKey(key), at: one.at, why: one.why, fields, value: fits ? value : null };
+    });
+  });
 }
 
 /** The writes that follow from the opening of the round alone. */
@@ -126,15 +159,22 @@ export async function closeRound(
   revision: number,
   pulled: readonly Version[],
 ): Promise<void> {
-  const { site, backlog } = parts;
+  const { site, ledger, backlog } = parts;
+  let room = pulled.length;
   for (let attempt = 1; ; attempt++) {
     const { writes, record, pushed } = await writesOfOpening(parts, round, revision);
     const closings: Closing[] = [];
     const left: string[] = [];
+    if (attempt > ATTEMPTS) room = 0;
     for (const version of pulled) {
+      // Before the object is read: it may change at any time afterwards.
+      backlog.hold(version.key);
       const closing =
-        attempt > ATTEMPTS || record === null ? undefined : await closingOf(parts, round, record, version);
+        closings.length >= room || record === null
+          ? undefined
+          : await closingOf(parts, round, record, version);
       if (closing === null) continue;
+      backlog.unhold(version.key);
       // One operation is kept for the losses.
       if (closing === undefined || writes.length + closing.writes.length >= fleetLimits.txn_ops)
         left.push(version.key);
@@ -145,17 +185,28 @@ export async function closeRound(
     }
     const losses = lossesOf(closings);
     if (losses.length > 0) writes.push(putLosses(round, losses));
-    const { succeeded } = await site.kv.txn({
-      unchanged: closings.map(({ unchanged }) => unchanged),
-      writes,
-    });
-    if (!succeeded) continue;
-    for (const key of pushed) backlog.changed.add(key);
-    for (const key of left) backlog.pullAgain(key);
-    for (const { key, isReplaced } of closings) {
-      if (isReplaced) backlog.pullAgain(key);
-      else if (key.startsWith(OWN)) backlog.changed.add(key);
+    const replaced = writes.filter(({ key, value }) => value === null && key.startsWith(BASES));
+    for (const { key } of replaced) ledger.replaced.add(key);
+    const result = await site.kv
+      .txn({ unchanged: closings.map(({ unchanged }) => unchanged), writes })
+      .catch((error: unknown) => error as Error);
+    if (result instanceof Error || !result.succeeded) {
+      for (const { key } of replaced) ledger.replaced.delete(key);
+      if (!(result instanceof Error)) continue;
+      if (closings.length === 0) throw result;
+      // An object that the store does not take must not stop the link. Alone, it is known by name.
+      room = Math.floor(closings.length / 2);
+      attempt--;
+      if (room > 0) continue;
+      const { key } = closings[0]!;
+      backlog.refuse({ key, reason: `the site's store: ${result.message}`.slice(0, REASON_MAX) });
+      backlog.hold(key);
+      pulled = pulled.filter((version) => version.key !== key);
+      continue;
     }
+    for (const key of pushed) backlog.changed.add(key);
+    backlog.pullFirst([...closings.flatMap(({ key, isReplaced }) => (isReplaced ? [key] : [])), ...left]);
+    for (const { key } of closings) if (key.startsWith(OWN)) backlog.changed.add(key);
     if (closings.length > 0) backlog.hurry();
     return;
   }

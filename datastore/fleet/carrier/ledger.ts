@@ -77,6 +77,8 @@ export const putBase = (key: string, round: Round, revision: number, value: Uint
 });
 
 export class Ledger {
+  /** The bases that this carrier deletes, until its watch has reported that. */
+  readonly replaced = new Set<string>();
   readonly #kv: Kv;
 
   constructor(kv: Kv) {

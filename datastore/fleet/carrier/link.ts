@@ -26,8 +26,8 @@ export class Link {
   #carrier: Carrier | null = null;
   #timer: Timer | null = null;
   #isStopped = false;
-  /** The round whose mark this replica lacks, and since when the link has been free. */
-  #awaited: (Round & { readonly sinceMs: number }) | null = null;
+  /** The round whose mark this replica lacks, for how long it has found the link free, and when last. */
+  #awaited: (Round & { readonly waitedMs: number; readonly atMs: number }) | null = null;
 
   constructor(site: Site, connect: () => Promise<Channel>) {
     this.#site = site;
@@ -58,25 +58,25 @@ export class Link {
         onStatus: (status) => (this.state = { ...this.state, ...status }),
       });
       const missing = await this.#carrier.run();
-      this.#awaited = { ...missing, sinceMs: clock.monotonicMs() - this.#waitedMs(missing) };
+      this.#awaited = { ...missing, waitedMs: this.#waitedMs(missing), atMs: clock.monotonicMs() };
       this.#become('waiting', `the last round of replica ${missing.by} has not arrived here`);
     } catch (error) {
       const { message } = error as Error;
       // A link that ends at once, again and again, must not be tried ever faster.
       const hasLasted = clock.monotonicMs() - startMs > 10 * fleetLimits.connect_first_ms;
       if (this.state.state === 'carrying' && hasLasted) this.#backoff.reset();
-      if (message === LINK_IS_HELD) this.#awaited = null;
       this.#become(message === LINK_IS_HELD ? 'standby' : 'disconnected', message);
     }
     this.#carrier = null;
     if (!this.#isStopped) this.#timer = clock.after(this.#backoff.next(), () => void this.#attempt());
   }
 
+  /** While the hub is out of reach, or another replica has the link, nothing says that one is missing. */
   #waitedMs({ by, number }: Round): number {
     const awaited = this.#awaited;
-    return awaited?.by === by && awaited.number === number
-      ? this.#site.clock.monotonicMs() - awaited.sinceMs
-      : 0;
+    if (awaited?.by !== by || awaited.number !== number) return 0;
+    const sinceMs = this.#site.clock.monotonicMs() - awaited.atMs;
+    return awaited.waitedMs + Math.min(sinceMs, 2 * fleetLimits.connect_max_ms);
   }
 
   #become(state: LinkState['state'], reason: string): void {

@@ -4,14 +4,17 @@
  */
 import { decode } from '../../merge/codec/codec.ts';
 import type { DecodedObject } from '../../merge/codec/codec.ts';
+import { JsonReader } from '../../merge/codec/json-reader.ts';
 import { isCustom } from '../../merge/schema/schema.ts';
 import type { Scalar, Schema } from '../../merge/schema/types.ts';
 import { entrySchema, isFolded, isUnknownKey, nodeAt, textAt } from '../../merge/tree.ts';
 import type { TreeNode } from '../../merge/tree.ts';
 import { fleetLimits } from '../limits.ts';
+import { isTypeMeta } from '../objects/formats.ts';
 import { hubPathOf, KEPT_LABEL } from '../objects/names.ts';
 import { NAMESPACES } from '../objects/scope.ts';
 import type { ObjectPath, Resource } from '../objects/scope.ts';
+import { problemOfContent } from './content.ts';
 
 const NAMESPACE = /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/;
 const NAME = /^[a-z0-9]([a-z0-9.-]{0,251}[a-z0-9])?$/;
@@ -45,9 +48,22 @@ function isTime(node: TreeNode, hasFraction: boolean): boolean {
   return !Number.isNaN(ms) && new Date(ms).toISOString().slice(0, 10) === node.value.slice(0, 10);
 }
 
-function isJson(node: TreeNode): boolean {
+/** Go refuses deep nesting and huge numbers, also under a name that occurs again. */
+function readPlain(reader: JsonReader): void {
+  const first = reader.peek();
+  if (first === '{') reader.object(() => readPlain(reader));
+  else if (first === '[') reader.array(() => readPlain(reader));
+  else if (first === '"') reader.string();
+  else if (/[tfn]/.test(first)) reader.word(first === 't' ? 'true' : first === 'f' ? 'false' : 'null');
+  else if (!Number.isFinite(Number(reader.number()))) throw new RangeError('too large a number');
+}
+
+function isJsonObject(node: TreeNode): boolean {
+  if (node.kind !== 'bytes') return false;
+  const reader = new JsonReader(Buffer.from(node.value).toString());
   try {
-    return node.kind === 'bytes' && JSON.parse(Buffer.from(node.value).toString()) !== undefined;
+    reader.object(() => readPlain(reader));
+    return reader.peek() === '';
   } catch {
     return false;
   }
@@ -64,7 +80,7 @@ const scalars: Record<Scalar, (node: TreeNode) => boolean> = {
   quantity: (node) => QUANTITY.test(node.kind === 'number' ? node.text : textAt(node)),
   time: (node) => isTime(node, false),
   microTime: (node) => isTime(node, true),
-  raw: isJson,
+  raw: isJsonObject,
   opaque: () => false,
 };
 
@@ -86,7 +102,8 @@ function problemOfTree(node: TreeNode, schema: Schema, path: string): string | n
     for (const [name, entry] of node.entries) {
       const at = path === '' ? name : `${path}.${name}`;
       const isUnknown = schema.kind === 'struct' && !isCustom(schema) && !schema.fields.has(name);
-      if (isUnknown) return `${at} is a field of a newer Kubernetes than this gateway knows`;
+      if (isUnknown && !(isTypeMeta(name) && entry.kind === 'string'))
+        return `${at} is a field of a newer Kubernetes than this gateway knows`;
       const problem = problemOfTree(entry, entrySchema(schema, name), at);
       if (problem !== null) return problem;
     }
@@ -105,17 +122,17 @@ function withoutEmptyUnknown<T extends TreeNode>(node: T): T {
 
 /** @returns the object, or why it is refused */
 export function admit(resource: Resource, path: ObjectPath, value: Uint8Array): DecodedObject | string {
+  if (resource.isConverted === true) return 'the hub would need a conversion webhook to read it';
   if (value.length > fleetLimits.object_bytes) return `it is larger than ${fleetLimits.object_bytes} bytes`;
   const decoded = decode(value);
   if (decoded === null) return 'it is encrypted, or not a Kubernetes object';
   const { kind, apiVersion, uid, format } = decoded;
   if (kind !== resource.kind || !resource.apiVersions.includes(apiVersion))
     return `the hub has only ${resource.kind} of ${resource.apiVersions.join(', ')} under this key`;
-  // The hub's apiserver need not have CBOR enabled.
   const tree = format === 'protobuf' ? withoutEmptyUnknown(decoded.tree) : decoded.tree;
   const envelope =
     format === 'protobuf' ? { tail: Uint8Array.of(0x1a, 0, 0x22, 0) } : { tail: Buffer.from('\n') };
-  const problem = problemOfTree(tree, decoded.schema, '');
+  const problem = problemOfTree(tree, decoded.schema, '') ?? problemOfContent(decoded);
   if (problem !== null) return problem;
   if (
     textAt(tree, 'metadata', 'name') !== path.name ||
@@ -125,5 +142,6 @@ export function admit(resource: Resource, path: ObjectPath, value: Uint8Array): 
   if (uid === '') return 'it has no uid';
   if (nodeAt(tree, 'metadata', 'annotations', KEPT_LABEL) !== undefined)
     return `the annotation ${KEPT_LABEL} is reserved`;
+  // The hub's apiserver need not have CBOR enabled.
   return { ...decoded, tree, envelope, format: format === 'cbor' ? 'json' : format };
 }

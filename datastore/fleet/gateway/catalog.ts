@@ -50,7 +50,7 @@ export function selectorOf(resource: Resource, object: DecodedObject): Selector 
   return parseSelector(textAt(annotation));
 }
 
-function resourceOf(definition: DecodedObject): Resource | null {
+function resourceOf(definition: DecodedObject, { key, modRevision }: KvEntry): Resource | null {
   const { tree } = definition;
   const group = textAt(tree, 'spec', 'group');
   const name = `${group}/${textAt(tree, 'spec', 'names', 'plural')}`;
@@ -61,7 +61,9 @@ function resourceOf(definition: DecodedObject): Resource | null {
   versions.push(...itemsAt(tree, 'status', 'storedVersions').map((version) => textAt(version)));
   const apiVersions = [...new Set(versions)].map((version) => `${group}/${version}`);
   const isNamespaced = textAt(tree, 'spec', 'scope') === 'Namespaced';
-  return { name, kind: textAt(tree, 'spec', 'names', 'kind'), apiVersions, isNamespaced, isOwn: true };
+  const kind = textAt(tree, 'spec', 'names', 'kind');
+  const isConverted = textAt(tree, 'spec', 'conversion', 'strategy') === 'Webhook' && apiVersions.length > 1;
+  return { name, kind, apiVersions, isNamespaced, isOwn: true, isConverted, definition: [key, modRevision] };
 }
 
 export class Catalog {
@@ -101,10 +103,14 @@ export class Catalog {
     const name = key.slice(start.length).replace(/^([^.]*)\.(.*)$/, '$2/$1');
     const definition = entry && decode(entry.value);
     // The hub's apiserver deletes all objects of a definition that ends. The sites keep theirs.
-    const resource = definition === null || isTerminating(definition) ? null : resourceOf(definition);
+    const resource = definition === null || isTerminating(definition) ? null : resourceOf(definition, entry!);
     const had = this.#resources.has(name);
-    if (resource === null || this.#local.includes(name))
-      return name !== DEFINITIONS && this.#resources.delete(name);
+    if (name === DEFINITIONS) return false;
+    if (resource === null || this.#local.includes(name)) {
+      for (const shared of this.#shared.keys())
+        if (shared.startsWith(`${SHARED}${name}/`)) this.#shared.delete(shared);
+      return this.#resources.delete(name);
+    }
     this.#resources.set(name, resource);
     return !had;
   }

@@ -4,8 +4,10 @@
  */
 import type { Clock } from '../../host/host.ts';
 import type { Kv, KvEvent } from '../kv.ts';
+import { fleetLimits } from '../limits.ts';
 import type { Channel } from '../protocol/messages.ts';
 import { Catalog, hintOf } from './catalog.ts';
+import { Pace } from './pace.ts';
 import type { Pushed, SiteInfo } from './rounds.ts';
 import { Session } from './session.ts';
 import type { SessionParts } from './session.ts';
@@ -28,7 +30,7 @@ export interface GatewayOptions {
 export class Gateway {
   readonly #catalog: Catalog;
   readonly #parts: SessionParts;
-  readonly #sessions = new Set<Session>();
+  readonly #sites = new Map<string, { readonly pace: Pace; readonly sessions: Set<Session> }>();
   /** The sessions that have their site's link. */
   readonly #linked = new Map<string, Session>();
   #stopWatch: (() => void) | null = null;
@@ -56,7 +58,7 @@ export class Gateway {
       },
       onChange: (session) => {
         if (session.endedBecause !== null) {
-          this.#sessions.delete(session);
+          this.#sites.get(session.site.name)!.sessions.delete(session);
           if (this.#linked.get(session.site.name) !== session) return;
           this.#linked.delete(session.site.name);
         }
@@ -72,27 +74,35 @@ export class Gateway {
 
   /** @param site the one that the connection's certificate names */
   serve(site: SiteInfo, channel: Channel): void {
-    const session = new Session(this.#parts, site, channel);
-    this.#sessions.add(session);
+    const known = this.#sites.get(site.name) ?? { pace: new Pace(this.#parts.clock), sessions: new Set() };
+    this.#sites.set(site.name, known);
+    const open = [...known.sessions].filter(({ endedBecause }) => endedBecause === null);
+    if (open.length >= fleetLimits.site_connections)
+      open.find(({ replica }) => replica === '')?.close('the site has too many connections');
+    const session = new Session(this.#parts, site, channel, known.pace);
+    known.sessions.add(session);
     if (this.#stopWatch === null) session.close('the gateway is stopping');
   }
 
   /** For a site that was removed, or whose labels or limits have changed. */
   disconnect(site: string, reason: string): void {
-    for (const session of this.#sessions) if (session.site.name === site) session.close(reason);
+    for (const session of this.#sites.get(site)?.sessions ?? []) session.close(reason);
   }
 
   stop(reason: string): void {
     this.#stopWatch?.();
     this.#stopWatch = null;
-    for (const session of this.#sessions) session.close(reason);
+    this.#disconnectAll(reason);
+  }
+
+  #disconnectAll(reason: string): void {
+    for (const site of this.#sites.keys()) this.disconnect(site, reason);
   }
 
   #changed(event: KvEvent): void {
     const catalog = this.#catalog;
     // Sites learn the resources when they connect.
-    if (catalog.define(event))
-      for (const session of this.#sessions) session.close('the hub has other resources now');
+    if (catalog.define(event)) this.#disconnectAll('the hub has other resources now');
     const owner = catalog.ownerOf(event.key);
     if (owner !== null) return this.#linked.get(owner.site)?.tell(hintOf(owner.key, event.entry));
     const hintFor = catalog.share(event);

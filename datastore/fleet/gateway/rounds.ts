@@ -1,4 +1,4 @@
-/** Opens the rounds of one site: checks and renames what it pushes, and reads what it pulls, in one transaction. */
+/** Opens the rounds of one site: one transaction writes what it pushes, checked, and reads what it pulls. */
 import type { Clock } from '../../host/host.ts';
 import { decode, encode } from '../../merge/codec/codec.ts';
 import type { Kv, KvEntry, KvWrite } from '../kv.ts';
@@ -14,6 +14,7 @@ import { hintOf, selectorOf } from './catalog.ts';
 import type { Catalog, Located } from './catalog.ts';
 import { linkKeyOf, lossesPrefix, recordKey } from './hub-keys.ts';
 import type { StoredRecord } from './hub-keys.ts';
+import type { Pace } from './pace.ts';
 
 /** A site as its EdgeSite describes it. */
 export interface SiteInfo {
@@ -34,6 +35,7 @@ export interface RoundsParts {
   readonly clock: Clock;
   readonly catalog: Catalog;
   readonly site: SiteInfo;
+  readonly pace: Pace;
   /** The revision of the key that gives this connection the link. */
   readonly linkRevision: number;
   readonly onPushed: (pushed: Pushed) => void;
@@ -42,8 +44,6 @@ export interface RoundsParts {
 type Answer = Message<'opened'> | Message<'declined'>;
 type Checked = KvWrite & { readonly pushed: Version };
 type Usage = Pick<StoredRecord, 'objects' | 'bytes'>;
-
-const MINUTE_MS = 60_000;
 
 const declined = (why: Partial<Message<'declined'>>): Answer => ({
   type: 'declined',
@@ -58,9 +58,6 @@ export class Rounds {
   stored: StoredRecord;
   readonly #parts: RoundsParts;
   #recordRevision: number;
-  /** When the rounds so far would have been made at the permitted rate. */
-  #paidUntilMs = -Infinity;
-  #countedAtMs = -Infinity;
 
   constructor(parts: RoundsParts, stored: StoredRecord, recordRevision: number) {
     this.#parts = parts;
@@ -70,15 +67,18 @@ export class Rounds {
 
   /** @throws if the connection must end */
   async open(request: Message<'round'>): Promise<Answer> {
-    const { kv, clock, catalog, site, linkRevision } = this.#parts;
+    const { kv, clock, catalog, site, pace, linkRevision } = this.#parts;
     const { push, pull, record, losses } = request;
     const keys = [...push.map(({ key }) => key), ...pull];
     if (keys.length > fleetLimits.round_keys || new Set(keys).size < keys.length)
       throw new Error(`a round has at most ${fleetLimits.round_keys} keys, each once`);
     if (request.recordRevision !== this.#recordRevision) throw new Error('the site record has changed');
-    const waitMs = await this.#pace(push.some(({ value }) => value !== null));
-    if (waitMs > 0) return declined({ waitMs });
+    const waitMs = await pace.spend(site.limits.roundsPerMinute);
+    if (waitMs > 0 && push.some(({ value }) => value !== null)) return declined({ waitMs });
 
+    const pushedBytes = push.reduce((sum, { value }) => sum + (value?.length ?? 0), 0);
+    if (push.filter(({ value }) => value !== null).length > 1 && pushedBytes > fleetLimits.round_bytes)
+      throw new Error(`a round with several objects has at most ${fleetLimits.round_bytes} bytes`);
     const results = push.map((pushed) => this.#check(pushed));
     const checked = results.filter((result) => 'pushed' in result);
     if (checked.length < push.length)
@@ -89,8 +89,12 @@ export class Rounds {
       (before[i]?.modRevision ?? 0) === pushed.revision ? [] : [hintOf(pushed.key, before[i]!)],
     );
     if (stale.length > 0) return declined({ hints: stale });
-    const usage = await this.#usageAfter(checked, before);
-    if ('reason' in usage) return declined({ refused: [usage] });
+    let { usage, refused } = this.#usageAfter(checked, before);
+    if (refused.length > 0 && pace.mayCount()) {
+      await this.#count();
+      ({ usage, refused } = this.#usageAfter(checked, before));
+    }
+    if (refused.length > 0) return declined({ refused });
 
     const stored = {
       record,
@@ -105,11 +109,18 @@ export class Rounds {
       writes.push({ key: lossesPrefix(site.name) + (stored.lossRounds % fleetLimits.loss_rounds), value });
     }
     const located = pull.map((key) => catalog.locate(site.name, key));
+    // The end of a definition deletes its objects at the hub. A site must not take that for their deletion.
+    const definitions = new Map(
+      keys
+        .map((key) => catalog.locate(site.name, key)?.resource.definition)
+        .filter((one) => one !== undefined),
+    );
     const { succeeded, revision, entries } = await kv.txn({
       unchanged: [
         [linkKeyOf(site.name), linkRevision],
         [recordKey(site.name), this.#recordRevision],
         ...checked.map(({ key, pushed }) => [key, pushed.revision] as const),
+        ...definitions,
       ],
       writes: [...writes, ...checked],
       reads: [linkKeyOf(site.name), recordKey(site.name), ...located.flatMap((one) => one?.hubKey ?? [])],
@@ -131,22 +142,6 @@ export class Rounds {
     return { type: 'opened', revision, ...this.#answerPulls(pull, located, read) };
   }
 
-  /**
-   * Above its rate a site's pushes wait, while pulls and deletions go on. At four times the rate, all do.
-   * @returns how long pushes must wait
-   */
-  async #pace(isPush: boolean): Promise<number> {
-    const { clock, site } = this.#parts;
-    const costMs = MINUTE_MS / site.limits.roundsPerMinute;
-    const owedMs = Math.max(0, this.#paidUntilMs - clock.monotonicMs());
-    if (owedMs < MINUTE_MS) {
-      this.#paidUntilMs = clock.monotonicMs() + owedMs + costMs;
-      return 0;
-    }
-    await new Promise<void>((resolve) => clock.after(costMs / 4, resolve));
-    return isPush ? Math.ceil(Math.max(costMs, 1_000)) : 0;
-  }
-
   #check(pushed: Version): Checked | Refusal {
     const { catalog, site } = this.#parts;
     const located = isShared(pushed.key) ? null : catalog.locate(site.name, pushed.key);
@@ -161,42 +156,34 @@ export class Rounds {
     return { key, value, pushed };
   }
 
-  async #usageAfter(
+  #usageAfter(
     checked: readonly Checked[],
     before: readonly (KvEntry | null)[],
-  ): Promise<Usage | Refusal> {
-    const { kv, clock, catalog, site } = this.#parts;
+  ): { usage: Usage; refused: Refusal[] } {
+    const { limits } = this.#parts.site;
     let { objects, bytes } = this.stored;
+    const refused: Refusal[] = [];
     for (const [i, { value, pushed }] of checked.entries()) {
-      const [more, larger] = [
-        Number(value !== null) - Number(before[i] !== null),
-        (value?.length ?? 0) - (before[i]?.value.length ?? 0),
-      ];
-      [objects, bytes] = [Math.max(0, objects + more), Math.max(0, bytes + larger)];
-      const exceeds =
-        more > 0 && objects > site.limits.objects
-          ? 'objects'
-          : larger > 0 && bytes > site.limits.bytes
-            ? 'bytes'
-            : null;
-      if (exceeds === null) continue;
-      if (clock.monotonicMs() - this.#countedAtMs < MINUTE_MS)
-        return refusal(
-          pushed.key,
-          `the site has reached its limit of ${site.limits[exceeds]} ${exceeds} at the hub`,
+      const more = Number(value !== null) - Number(before[i] !== null);
+      const larger = (value?.length ?? 0) - (before[i]?.value.length ?? 0);
+      const isTooMany = more > 0 && objects + more > limits.objects;
+      if (isTooMany || (larger > 0 && bytes + larger > limits.bytes)) {
+        const unit = isTooMany ? 'objects' : 'bytes';
+        refused.push(
+          refusal(pushed.key, `the site has reached its limit of ${limits[unit]} ${unit} at the hub`),
         );
-      this.#countedAtMs = clock.monotonicMs();
-      const sizes: number[] = [];
-      for (const prefix of catalog.prefixesOf(site.name))
-        for (const entry of (await kv.list(prefix, 'values')).entries) sizes.push(entry.value.length);
-      this.stored = {
-        ...this.stored,
-        objects: sizes.length,
-        bytes: sizes.reduce((sum, size) => sum + size, 0),
-      };
-      return this.#usageAfter(checked, before);
+      } else [objects, bytes] = [Math.max(0, objects + more), Math.max(0, bytes + larger)];
     }
-    return { objects, bytes };
+    return { usage: { objects, bytes }, refused };
+  }
+
+  async #count(): Promise<void> {
+    const { kv, catalog, site } = this.#parts;
+    let [objects, bytes] = [0, 0];
+    for (const prefix of catalog.prefixesOf(site.name))
+      for (const { value } of (await kv.list(prefix, 'values')).entries)
+        [objects, bytes] = [objects + 1, bytes + value.length];
+    this.stored = { ...this.stored, objects, bytes };
   }
 
   /** @param entries of the keys that were located */
@@ -214,10 +201,8 @@ export class Rounds {
           ? refusal(key, 'objects of this kind or name do not cross')
           : this.#versionOf(key, at, entries.shift()!);
       if ('reason' in result) unreadable.push(result);
-      else if (bytes <= fleetLimits.round_bytes) {
+      else if ((bytes += result.value?.length ?? 0) <= fleetLimits.round_bytes || pulled.length === 0)
         pulled.push(result);
-        bytes += result.value?.length ?? 0;
-      }
     }
     return { pulled, unreadable };
   }

@@ -13,6 +13,7 @@ import type { Channel, Hint, HubMessage, Message, SiteMessage } from '../protoco
 import { hintOf } from './catalog.ts';
 import type { Catalog } from './catalog.ts';
 import { decodeStoredRecord, linkKeyOf, recordKey, takeoverKey } from './hub-keys.ts';
+import { Pace } from './pace.ts';
 import { Rounds } from './rounds.ts';
 import type { Pushed, SiteInfo } from './rounds.ts';
 
@@ -31,6 +32,7 @@ export interface SessionParts {
 
 /** A carrier waits for each answer, and sends a status in between. */
 const QUEUED_MAX = 16;
+const STATUSES_A_MINUTE = (2 * 60_000) / fleetLimits.report_ms;
 
 export class Session {
   readonly site: SiteInfo;
@@ -43,6 +45,8 @@ export class Session {
   endedBecause: string | null = null;
   readonly #parts: SessionParts;
   readonly #channel: Channel;
+  readonly #pace: Pace;
+  readonly #statusPace: Pace;
   #rounds: Rounds | null = null;
   #linkRevision = 0;
   /** Hints that are not sent yet; null before the digest. */
@@ -52,10 +56,12 @@ export class Session {
   #work: Promise<void> = Promise.resolve();
   #queued = 0;
 
-  constructor(parts: SessionParts, site: SiteInfo, channel: Channel) {
+  constructor(parts: SessionParts, site: SiteInfo, channel: Channel, pace: Pace) {
     this.#parts = parts;
     this.site = site;
     this.#channel = channel;
+    this.#pace = pace;
+    this.#statusPace = new Pace(parts.clock);
     const timer = parts.clock.after(fleetLimits.answer_ms, () => {
       if (this.#hints === null) this.close('the site has not begun in time');
     });
@@ -96,6 +102,7 @@ export class Session {
   }
 
   #receive(bytes: Uint8Array): void {
+    if (this.endedBecause !== null) return;
     if (++this.#queued > QUEUED_MAX) return this.close('the site does not wait for answers');
     this.#work = this.#work
       .then(() => this.#handle(decodeSiteMessage(bytes)))
@@ -105,6 +112,9 @@ export class Session {
 
   async #handle(message: SiteMessage): Promise<void> {
     if (message.type === 'waiting') this.waitsFor = message.for;
+    if (this.endedBecause !== null) return;
+    if (message.type === 'status') await this.#statusPace.spend(STATUSES_A_MINUTE);
+    else if (message.type !== 'round') await this.#pace.spend(this.site.limits.roundsPerMinute);
     if (this.endedBecause !== null) return;
     if ((message.type === 'hello') !== (this.#rounds === null))
       throw new Error('hello must come first, and once');
@@ -139,7 +149,7 @@ export class Session {
     const [stored, recordRevision] = [decodeStoredRecord(record?.value), record?.modRevision ?? 0];
     const onPushed = (pushed: Pushed): void => this.#parts.onPushed(this, pushed);
     this.#rounds = new Rounds(
-      { kv, clock, catalog, site: this.site, linkRevision: revision, onPushed },
+      { kv, clock, catalog, site: this.site, pace: this.#pace, linkRevision: revision, onPushed },
       stored,
       recordRevision,
     );

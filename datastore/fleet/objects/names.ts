@@ -73,13 +73,18 @@ export function toSite(path: ObjectPath, object: DecodedObject): DecodedObject {
   return { ...object, tree: withEntry(tree, 'labels', SITE_LABEL, own) };
 }
 
+const SHARED_SPACE = new RegExp(`^${FLEET}${SEPARATOR}`);
+/** The user of a service account, and the group of all in a namespace. */
+const SHARED_ACCOUNTS = new RegExp(`(?<=^system:serviceaccounts?:)${FLEET}${SEPARATOR}`);
+
 /** A shared object as sites get it. Its owners exist only at the hub. */
 export function sharedToSite(path: ObjectPath, object: DecodedObject): DecodedObject {
   let tree = replaceAt(named(object.tree, path), ['metadata', 'ownerReferences'], undefined);
   const subjects = itemsAt(tree, 'subjects').map((subject) => {
-    const namespace = textAt(subject, 'namespace');
-    if (subject.kind !== 'fields' || !namespace.startsWith(FLEET + SEPARATOR)) return subject;
-    return replaceAt(subject, ['namespace'], string(namespace.slice((FLEET + SEPARATOR).length)));
+    const field = textAt(subject, 'kind') === 'ServiceAccount' ? 'namespace' : 'name';
+    if (subject.kind !== 'fields' || textAt(subject, field) === '') return subject;
+    const renamed = textAt(subject, field).replace(field === 'name' ? SHARED_ACCOUNTS : SHARED_SPACE, '');
+    return replaceAt(subject, [field], string(renamed));
   });
   if (object.group === 'rbac.authorization.k8s.io' && subjects.length > 0)
     tree = replaceAt(tree, ['subjects'], list(subjects));

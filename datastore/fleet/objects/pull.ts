@@ -1,4 +1,4 @@
-/** What becomes of a site's object when the hub's version of it is pulled: creations, deletions and uids. */
+/** What becomes of a site's object when the hub's version is pulled: creations, deletions and uids. */
 import type { DecodedObject } from '../../merge/codec/codec.ts';
 import {
   EMPTY,
@@ -13,9 +13,10 @@ import {
   textAt,
 } from '../../merge/tree.ts';
 import type { FieldsNode, TreeNode } from '../../merge/tree.ts';
+import { comparableTo } from './formats.ts';
 import { bodyOf, mergeThreeWay, same } from './three-way.ts';
 
-type Version = DecodedObject | null;
+export type Version = DecodedObject | null;
 
 export interface LostVersion {
   /** The end whose version has lost. */
@@ -38,7 +39,11 @@ export interface PullPorts {
   newUid(): string;
 }
 
-const withMetadata = (object: DecodedObject, name: string, value: TreeNode | undefined): DecodedObject => ({
+export const withMetadata = (
+  object: DecodedObject,
+  name: string,
+  value: TreeNode | undefined,
+): DecodedObject => ({
   ...object,
   tree: replaceAt(object.tree, ['metadata', name], value),
 });
@@ -52,6 +57,21 @@ function authored(object: DecodedObject): FieldsNode {
     (name) => [name, nodeAt(object.tree, 'metadata', name) ?? EMPTY] as const,
   );
   return replaceAt(bodyOf(object), ['metadata'], fields(metadata));
+}
+
+const isEdited = (base: DecodedObject, object: DecodedObject): boolean =>
+  !equal(authored(comparableTo(object, base)), authored(comparableTo(base, object)));
+
+const lostToDeletion = (base: DecodedObject, object: DecodedObject, at: 'site' | 'hub'): LostVersion[] =>
+  isEdited(base, object) ? [{ at, why: 'deleted at the other end', fields: [], object }] : [];
+
+/** kube-apiserver deletes such an object instead of storing it. Once it is stored, nothing does. */
+function hasEnded(object: DecodedObject): boolean {
+  const { tree, group, kind } = object;
+  const grace = nodeAt(tree, 'metadata', 'deletionGracePeriodSeconds') ?? number('0');
+  const waits = group === '' && kind === 'Namespace' && itemsAt(tree, 'spec', 'finalizers').length > 0;
+  const hasFinalizers = waits || itemsAt(tree, 'metadata', 'finalizers').length > 0;
+  return isTerminating(object) && !hasFinalizers && equal(grace, number('0'));
 }
 
 const STAMPS = ['lastHeartbeatTime', 'lastProbeTime'];
@@ -80,7 +100,7 @@ export function urgencyOf(base: DecodedObject, site: DecodedObject): 'now' | 'la
  * The other end has deleted the object. That beats edits, but a finalizer that the deleter had not seen keeps
  * the object, terminating.
  */
-function afterDeletion(
+export function afterDeletion(
   base: DecodedObject,
   object: DecodedObject,
   at: 'site' | 'hub',
@@ -90,15 +110,14 @@ function afterDeletion(
   const unseen = itemsAt(object.tree, 'metadata', 'finalizers').filter(
     (one) => !seen.some((other) => equal(one, other)),
   );
-  const isEdited = !equal(authored(base), authored(object));
-  const lost: LostVersion[] = isEdited ? [{ at, why: 'deleted at the other end', fields: [], object }] : [];
+  const lost = lostToDeletion(base, object, at);
   if (unseen.length === 0) return { object: null, lost };
   if (isTerminating(object)) return { object, lost };
   const marked = withMetadata(object, 'deletionTimestamp', string(ports.now()));
   return { object: withMetadata(marked, 'deletionGracePeriodSeconds', number('0')), lost };
 }
 
-function mergeVersions(base: Version, site: DecodedObject, hub: DecodedObject): Pulled {
+export function mergeVersions(base: Version, site: DecodedObject, hub: DecodedObject): Pulled {
   const { object, lostAtSite, lostAtHub } = mergeThreeWay(base, site, hub);
   const lost = (at: 'site' | 'hub', paths: readonly string[], version: DecodedObject): LostVersion[] =>
     paths.length === 0
@@ -109,8 +128,17 @@ function mergeVersions(base: Version, site: DecodedObject, hub: DecodedObject): 
 
 /** There are no tombstones: a base without its object means a deletion. */
 export function pullOwn(base: Version, site: Version, hub: Version, ports: PullPorts): Pulled {
-  if (site !== null && site.uid === hub?.uid)
-    return mergeVersions(base?.uid === site.uid ? base : null, site, hub);
+  if (site !== null && site.uid === hub?.uid) {
+    const common = base?.uid === site.uid ? base : null;
+    const merged = mergeVersions(common, site, hub);
+    // One end has asked for the deletion, or removed a finalizer, and the other has removed the last one.
+    if (!hasEnded(merged.object!)) return merged;
+    const lost = [
+      ...lostToDeletion(common ?? hub, site, 'site'),
+      ...lostToDeletion(common ?? site, hub, 'hub'),
+    ];
+    return { object: null, lost };
+  }
   const [atSite, atHub] = (
     [
       ['site', site],
@@ -128,51 +156,9 @@ export function pullOwn(base: Version, site: Version, hub: Version, ports: PullP
   return { object: atSite.object ?? atHub.object, lost };
 }
 
-/** What belongs to the copy of a shared object alone. */
-const IDENTITY = [
-  'uid',
-  'creationTimestamp',
-  'generation',
-  'deletionTimestamp',
-  'deletionGracePeriodSeconds',
-];
-
-function asVersionOf(copy: DecodedObject, shared: DecodedObject): DecodedObject {
-  const object = IDENTITY.reduce(
-    (one, name) => withMetadata(one, name, nodeAt(copy.tree, 'metadata', name)),
-    shared,
-  );
-  return { ...object, uid: copy.uid, tree: replaceAt(object.tree, ['status'], nodeAt(copy.tree, 'status')) };
-}
-
-/** Only what the hub has changed since the base is applied, so a fix at the site holds until then. */
-export function pullShared(base: Version, site: Version, hub: Version, ports: PullPorts): Pulled {
-  if (hub === null) {
-    // With a namespace, everything in it would end.
-    if (base === null || site === null || (site.group === '' && site.kind === 'Namespace'))
-      return { object: site, lost: [] };
-    // No finalizer has been dealt with at the hub.
-    return {
-      ...afterDeletion(withMetadata(base, 'finalizers', undefined), site, 'site', ports),
-      lost: lostWithCopy(base, site),
-    };
-  }
-  if (site !== null) return mergeVersions(base && asVersionOf(site, base), site, asVersionOf(site, hub));
-  const uid = ports.newUid();
-  const copy = withMetadata(withMetadata(hub, 'uid', string(uid)), 'creationTimestamp', string(ports.now()));
-  return { object: { ...copy, uid }, lost: [] };
-}
-
-/** Controllers add annotations to every copy, so only its spec tells of a fix. */
-const lostWithCopy = (base: DecodedObject, copy: DecodedObject): LostVersion[] =>
-  equal(bodyOf(base), bodyOf(copy))
-    ? []
-    : [{ at: 'site', why: 'deleted at the other end', fields: [], object: copy }];
-
-/** The hub has forgotten the base. The site's object stays, and goes back to the hub. */
+/** The hub has forgotten the base. The site's object stays; if it is its own, it goes back to the hub. */
 export function pullForgotten(bases: readonly Version[], site: Version, hub: Version): Pulled {
-  const isKnown =
-    hub === null || [site, ...bases].some((one) => one !== null && equal(authored(one), authored(hub)));
+  const isKnown = hub === null || [site, ...bases].some((one) => one !== null && !isEdited(one, hub));
   return {
     object: site,
     lost: isKnown ? [] : [{ at: 'hub', why: 'the hub was restored', fields: [], object: hub }],

@@ -12,6 +12,10 @@ export interface Resource {
   readonly isNamespaced: boolean;
   /** Whether a site's objects show at the hub. The others only go down, if they are shared. */
   readonly isOwn: boolean;
+  /** Of a custom resource: the key of its definition at the hub, with the `modRevision`. */
+  readonly definition?: readonly [key: string, modRevision: number];
+  /** The hub's apiserver needs a webhook to read it, and one failed call fails a list. */
+  readonly isConverted?: boolean;
 }
 
 export interface ObjectPath {

@@ -22,6 +22,7 @@ import {
   textAt,
 } from '../../merge/tree.ts';
 import type { FieldsNode, TreeNode } from '../../merge/tree.ts';
+import { isProtobuf, withoutUnset } from './formats.ts';
 
 export interface Merged {
   readonly object: DecodedObject;
@@ -119,8 +120,13 @@ function mergeMetadata(versions: Versions<Node>, lost: string[]): FieldsNode {
 export const bodyOf = ({ tree }: DecodedObject): FieldsNode =>
   fields([...tree.entries].filter(([name]) => name !== 'metadata' && name !== 'status'));
 
-/** Lets the merge of replicas do it, with the three versions as invented writes, of which the hub's is last. */
-function mergeBodies(site: DecodedObject, bodies: Versions<FieldsNode>, lost: string[]): FieldsNode {
+/** Lets the merge of replicas do it, with the three versions as invented writes. The hub's is the last. */
+function mergeBodies(
+  site: DecodedObject,
+  bodies: Versions<FieldsNode>,
+  lostAtSite: string[],
+  lostAtHub: string[],
+): FieldsNode {
   merger ??= new Merger({ ...defaultMergerOptions, policy });
   const metadata = fields([
     ['name', string(textAt(site.tree, 'metadata', 'name'))],
@@ -143,7 +149,8 @@ function mergeBodies(site: DecodedObject, bodies: Versions<FieldsNode>, lost: st
     siblings.map(({ value }) => value),
   );
   // Where one end has removed what the other has changed, the removal wins, whichever end made it.
-  lost.push(...new Set(result.decisions.map(({ path }) => path)));
+  for (const { loser, path } of result.decisions)
+    (loser.log === heads[2]!.stamp.log ? lostAtHub : lostAtSite).push(path);
   const object = result.object ?? decode(result.value!);
   return object === null ? bodies[2] : bodyOf(object);
 }
@@ -163,6 +170,14 @@ function generationOf({ tree }: DecodedObject): number {
 
 /** @param base null if there is none: then nothing counts as removed */
 export function mergeThreeWay(base: DecodedObject | null, site: DecodedObject, hub: DecodedObject): Merged {
+  if ([base ?? site, hub].every((other) => isProtobuf(other) === isProtobuf(site)))
+    return mergeAlike(base, site, hub);
+  const plain = withoutUnset(site);
+  const merged = mergeAlike(base && withoutUnset(base), plain, withoutUnset(hub));
+  return equal(merged.object.tree, plain.tree) ? { ...merged, object: site } : merged;
+}
+
+function mergeAlike(base: DecodedObject | null, site: DecodedObject, hub: DecodedObject): Merged {
   if (site.apiVersion !== hub.apiVersion) {
     if (base !== null && equal(base.tree, hub.tree)) return { object: site, lostAtSite: [], lostAtHub: [] };
     const isUnchanged = base !== null && equal(base.tree, site.tree);
@@ -177,7 +192,7 @@ export function mergeThreeWay(base: DecodedObject | null, site: DecodedObject, h
   const bodies = each(objects, (object) => withAssigned(site, bodyOf(object)));
   let isConflict = false;
   let body = pick(bodies, () => (isConflict = true)) as FieldsNode;
-  if (isConflict) body = mergeBodies(site, bodies, lostAtSite);
+  if (isConflict) body = mergeBodies(site, bodies, lostAtSite, lostAtHub);
 
   let metadata = mergeMetadata(
     each(objects, ({ tree }) => nodeAt(tree, 'metadata')),

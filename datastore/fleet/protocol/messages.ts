@@ -19,6 +19,7 @@ const refusal = struct({ key: linkKey, reason: text(REASON_MAX) });
 export const version = struct({ key: linkKey, revision: count, value: orNull(bytes) });
 
 export const LOST_FIELDS_MAX = 16;
+export const LOSSES_MAX = ROUND_KEYS * 4;
 export const loss = struct({
   path: linkKey,
   at: oneOf('site', 'hub'),
@@ -28,7 +29,7 @@ export const loss = struct({
   value: orNull(bytes),
 });
 /** A key with several bases can lose against each. */
-export const losses = listOf(loss, ROUND_KEYS * 4);
+export const losses = listOf(loss, LOSSES_MAX);
 
 const siteMessages = {
   hello: struct({ version: count, replica: replicaName }),
@@ -80,21 +81,24 @@ export type Refusal = TypeOf<typeof refusal>;
 export type Version = TypeOf<typeof version>;
 export type Loss = TypeOf<typeof loss>;
 
-function decoder<S extends Record<string, Shape<object>>>(shapes: S): (packed: Uint8Array) => Messages<S> {
+function decoder<S extends Record<string, Shape<object>>>(
+  shapes: S,
+  bytesMax: number,
+): (packed: Uint8Array) => Messages<S> {
   const typed = struct({ type: oneOf(...Object.keys(shapes)) });
   const message: Shape<object> = (value, name) => {
     const { type } = typed(value, name);
     return { type, ...shapes[type]!(value, type) };
   };
   return (packed) => {
-    if (packed.length > fleetLimits.message_bytes) throw new MalformedError('the message is too large');
+    if (packed.length > bytesMax) throw new MalformedError(`the message is larger than ${bytesMax} bytes`);
     return unpack(message, packed, 'the message') as Messages<S>;
   };
 }
 
 /** @throws MalformedError */
-export const decodeSiteMessage = decoder(siteMessages);
-export const decodeHubMessage = decoder(hubMessages);
+export const decodeSiteMessage = decoder(siteMessages, fleetLimits.site_message_bytes);
+export const decodeHubMessage = decoder(hubMessages, fleetLimits.message_bytes);
 export const encodeMessage = (message: SiteMessage | HubMessage): Uint8Array => pack(message);
 
 export function digestOf(keys: readonly Pick<Hint, 'key' | 'revision'>[]): string {

@@ -10,7 +10,7 @@ export const round = struct({ by: replicaName, number: count });
 export type Round = TypeOf<typeof round>;
 
 export const siteRecord = struct({
-  /** The last round of each replica. */
+  /** The last round of each replica, in the order in which they were opened. */
   rounds: listOf(round, fleetLimits.record_replicas),
   /** Rounds that a restore of the hub has undone. */
   forgotten: listOf(struct({ by: replicaName, after: count, last: count }), fleetLimits.record_restores),
