@@ -8,6 +8,8 @@ import { parseArgs } from 'node:util';
 import { ConfigError } from '../config/errors.ts';
 import { EDGESTORE_VERSION } from '../config/version.ts';
 import { helpFlag, usage } from './flags.ts';
+import { fleetAccess, joinFleet } from './site/fleet.ts';
+import type { FleetAccess } from './site/fleet.ts';
 import { EditedFilesError, SiteInstallation } from './site/installation.ts';
 import { acceptInvitation, openInvitation, parseLine, previewInvitation } from './site/invitation.ts';
 import { createClusterKeys } from './site/keys.ts';
@@ -74,6 +76,12 @@ const flags = {
       for several. They replace all earlier ones; --replica-flag= removes them. Default of join: those of the
       inviting site.`,
   },
+  'fleet-hub': { type: 'string', value: 'URL', help: 'init, apply: join the fleet of this hub.' },
+  'fleet-token-file': {
+    type: 'string',
+    value: 'FILE',
+    help: 'init, apply: what "edgestore fleet add" has printed at that hub.',
+  },
   statefulsets: {
     type: 'string',
     value: 'on|off',
@@ -119,12 +127,17 @@ const fields = {
 } as const;
 const settingFlags = Object.keys(fields) as (keyof typeof fields)[];
 
+const fleetFlags = ['fleet-hub', 'fleet-token-file'];
+
 const flagsOfCommands = new Map<string, readonly string[]>([
-  ['init', [...settingFlags, 'skip-address-check', 'replica-flag', 'alone', 'dry-run']],
+  ['init', [...settingFlags, ...fleetFlags, 'skip-address-check', 'replica-flag', 'alone', 'dry-run']],
   ['invite', []],
   ['join', ['name', 'address', 'skip-address-check', 'replica-flag', 'dry-run']],
   ['status', []],
-  ['apply', ['image', 'kubernetes-version', 'replica-flag', 'statefulsets', 'new-keys', 'dry-run']],
+  [
+    'apply',
+    [...fleetFlags, 'image', 'kubernetes-version', 'replica-flag', 'statefulsets', 'new-keys', 'dry-run'],
+  ],
   ['renew', ['dry-run']],
 ]);
 
@@ -188,7 +201,21 @@ function resume(installation: SiteInstallation, values: SiteFlags): Promise<void
   return installation.install(withReplicaFlags(saved, values), installation.keys());
 }
 
-async function init(installation: SiteInstallation, values: SiteFlags): Promise<void> {
+async function linkToHub(installation: SiteInstallation, fleet: FleetAccess | null): Promise<void> {
+  if (fleet === null) return;
+  const { root, dryRun, print } = installation;
+  if (dryRun) return print(`A real run then joins the fleet of ${fleet.url} as ${fleet.token.site}.`);
+  print(`Waiting for the replica, to join the fleet of ${fleet.url}.`);
+  await awaitMembers(root);
+  await joinFleet(root, fleet);
+  print(`This site is ${fleet.token.site} in the fleet. "edgestore fleet status" shows its link.`);
+}
+
+async function init(
+  installation: SiteInstallation,
+  values: SiteFlags,
+  fleet: FleetAccess | null,
+): Promise<void> {
   if (installation.exists()) await resume(installation, values);
   else {
     const first = { cluster: randomBytes(4).toString('hex'), slot: 0, statefulSets: true, peers: [] };
@@ -197,6 +224,7 @@ async function init(installation: SiteInstallation, values: SiteFlags): Promise<
     await installation.preflight(settings, keys);
     await installation.install(settings, keys);
   }
+  await linkToHub(installation, fleet);
   if (values.alone === true || installation.root !== '/') return;
   if (installation.exists() && installation.settings().peers.length > 0) return;
   if (!installation.dryRun) await invite(installation);
@@ -279,17 +307,23 @@ export async function site(args: readonly string[], print: (text: string) => voi
   const stray = Object.keys(values).find((flag) => ![...allowed, 'root', 'help'].includes(flag));
   if (stray !== undefined) throw new ConfigError(`--${stray} is not a flag of "edgestore site ${command}"`);
 
+  const fleet = fleetAccess(values['fleet-hub'], values['fleet-token-file']);
+  if (fleet !== null && values.root !== undefined && values['dry-run'] !== true)
+    throw new ConfigError('--fleet-hub needs a running replica, and --root starts none');
+
   const installation = new SiteInstallation(resolve(values.root ?? '/'), values['dry-run'] === true, print);
   if (command === 'status') return siteStatus(installation.root, installation.settings(), print);
   if (command === 'invite') return (await invite(installation)) ? 0 : 1;
-  if (command === 'init') await init(installation, values);
+  if (command === 'init') await init(installation, values, fleet);
   else if (command === 'join')
     await join(installation, line === '-' ? await readText(process.stdin) : line, values);
   else if (command === 'renew') await installation.renew(Date.now());
-  else
+  else {
     await installation.install(
       withFlags(installation.settings(), values),
       values['new-keys'] === true ? await createClusterKeys(Date.now()) : installation.keys(),
     );
+    await linkToHub(installation, fleet);
+  }
   return 0;
 }

@@ -17,6 +17,7 @@ import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { load } from 'js-yaml';
+import { tokenText } from '../../fleet/transport/token.ts';
 import { site } from '../site.ts';
 import { SiteInstallation } from './installation.ts';
 import { acceptInvitation, openInvitation } from './invitation.ts';
@@ -560,4 +561,19 @@ describe('status', () => {
       /refused.*journalctl -u edgestore-replica.*not safe.*exit 1/s,
     );
   });
+});
+
+test('the flags of a fleet are checked before anything is written', async () => {
+  const a = new TestMachine();
+  const file = join(folder, 'token');
+  const [hub, token] = ['--fleet-hub=wss://127.0.0.1:1', `--fleet-token-file=${file}`];
+  await expect(a.run(...INIT, hub)).rejects.toThrow('must be given together');
+  await expect(a.run(...INIT, '--fleet-hub=hub', token)).rejects.toThrow('must be like wss://');
+  await expect(a.run(...INIT, hub, token)).rejects.toThrow('does not exist');
+  writeFileSync(file, 'nonsense');
+  await expect(a.run(...INIT, hub, token)).rejects.toThrow('token');
+  writeFileSync(file, `${tokenText({ site: 'berlin', secret: '1'.repeat(32), pin: '2'.repeat(64) })}\n`);
+  await expect(a.run(...INIT, hub, token)).rejects.toThrow('--root starts none');
+  expect(await a.run(...INIT, hub, token, '--dry-run')).toContain('wss://127.0.0.1:1 as berlin');
+  expect(a.files()).toEqual({});
 });

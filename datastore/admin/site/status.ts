@@ -59,7 +59,7 @@ export interface LocalReplica {
   };
 }
 
-function localTarget(root: string): AdminTarget {
+export function localTarget(root: string): AdminTarget {
   const pem = join(root, STORE_PKI, 'client.pem');
   const credentials = { caFile: join(root, STORE_PKI, 'ca.crt'), certFile: pem, keyFile: pem };
   const endpoint = { address: `127.0.0.1:${PORTS.client}`, tls: true };
