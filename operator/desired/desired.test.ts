@@ -383,3 +383,19 @@ describe('defaults', () => {
     );
   });
 });
+
+test('replicas in a fleet get the hub and the token, and start without its Secret', () => {
+  const store = edgestore({ fleet: { hub: 'wss://hub.example:2390', tokenSecretName: 'join' } });
+  const pod = dig(statefulSet(input({ store })).object, 'spec', 'template', 'spec');
+  expect(dig(pod, 'containers', 0, 'env')).toEqual(
+    expect.arrayContaining([
+      { name: 'EDGESTORE_FLEET_HUB', value: 'wss://hub.example:2390' },
+      { name: 'EDGESTORE_FLEET_TOKEN_FILE', value: '/etc/edgestore/fleet/token' },
+    ]),
+  );
+  const [name, mountPath] = ['fleet-token', '/etc/edgestore/fleet'];
+  expect(dig(pod, 'containers', 0, 'volumeMounts')).toContainEqual({ name, mountPath, readOnly: true });
+  const secret = { secretName: 'join', defaultMode: 0o440, optional: true };
+  expect(dig(pod, 'volumes')).toContainEqual({ name, secret });
+  expect(JSON.stringify(statefulSet(input()))).not.toMatch(/fleet/i);
+});

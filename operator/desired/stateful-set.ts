@@ -36,6 +36,8 @@ import {
 const USER = 65532;
 export const HOME = '/var/lib/edgestore';
 
+const FLEET_DIR = '/etc/edgestore/fleet';
+
 /** Annotation with the hash of the pod template. It shows that the desired template has changed. */
 export const TEMPLATE_ANNOTATION = 'edgestore.dev/template';
 
@@ -129,6 +131,12 @@ function environment(store: EdgeStore, host: string): Plain<V1EnvVar>[] {
           { name: 'ETCDCTL_CERT', value: file('tls.crt') },
           { name: 'ETCDCTL_KEY', value: file('tls.key') },
         ]),
+    ...(store.spec.fleet === undefined
+      ? []
+      : [
+          { name: 'EDGESTORE_FLEET_HUB', value: store.spec.fleet.hub },
+          { name: 'EDGESTORE_FLEET_TOKEN_FILE', value: `${FLEET_DIR}/token` },
+        ]),
   ];
 }
 
@@ -202,12 +210,24 @@ function podSpec(input: PodTemplateInput): Plain<V1PodSpec> {
           { name: VOLUME, mountPath: HOME },
           { name: 'admin-token', mountPath: '/etc/edgestore/admin', readOnly: true },
           ...tls.mounts,
+          ...(spec.fleet === undefined
+            ? []
+            : [{ name: 'fleet-token', mountPath: FLEET_DIR, readOnly: true }]),
         ],
       },
     ],
     volumes: [
       { name: 'admin-token', secret: { secretName: adminSecretName(name), defaultMode: 0o440 } },
       ...tls.volumes,
+      // Optional, because a site must start without its hub, and needs the token only once.
+      ...(spec.fleet === undefined
+        ? []
+        : [
+            {
+              name: 'fleet-token',
+              secret: { secretName: spec.fleet.tokenSecretName, defaultMode: 0o440, optional: true },
+            },
+          ]),
     ],
   };
 }

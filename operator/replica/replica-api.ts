@@ -46,6 +46,8 @@ export interface ReplicaReport {
   readonly alarms: readonly string[];
   /** What an administrator must do, in sentences. Older versions do not report it. */
   readonly problems?: readonly string[];
+  /** Its link to the hub, if the store is in a fleet. */
+  readonly fleet?: { readonly site: string; readonly state: string; readonly reason: string } | null;
 }
 
 /** Address of a replica, and the credentials to connect to it. */

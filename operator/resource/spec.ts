@@ -20,6 +20,7 @@ import { networkPolicy, service } from './spec/access.ts';
 import { autoscaling } from './spec/autoscaling.ts';
 import { backup, bootstrap } from './spec/backup.ts';
 import { federation } from './spec/federation.ts';
+import { fleet } from './spec/fleet.ts';
 import { REPLICAS_MAX, SLOT_BASE_MAX } from './spec/limits.ts';
 import { monitoring } from './spec/monitoring.ts';
 import { podTemplate } from './spec/pod-template.ts';
@@ -203,6 +204,7 @@ export const specSchema = object(
     monitoring,
     networkPolicy,
     federation: optional(federation),
+    fleet: optional(fleet),
     logLevel: choice(
       'Lowest level of the messages that replicas log. Defaults to info.',
       ['debug', 'info', 'warn', 'error'],

@@ -142,6 +142,12 @@ const backup = object('Summary of the backups. Each EdgeStoreBackup has the deta
   problem: optional(text('Why scheduled backups do not succeed.', { maxLength: 4_096 })),
 });
 
+const fleet = object('The link to the hub of a fleet.', {
+  site: optional(text('Name of the site at the hub. Set once it has joined.', { maxLength: 64 })),
+  connected: boolean('Whether a replica carries the link.'),
+  message: optional(text('Why none does.', { maxLength: 2_048 })),
+});
+
 export const statusSchema = object('Observed state of the EdgeStore. Written by the operator.', {
   observedGeneration: optional(
     integer('The metadata.generation that the operator last acted on.', 0, 2_147_483_647),
@@ -194,6 +200,7 @@ export const statusSchema = object('Observed state of the EdgeStore. Written by 
   drain: optional(drain),
   bootstrap: optional(bootstrap),
   backup: optional(backup),
+  fleet: optional(fleet),
   conditions: optional(list('Conditions of the EdgeStore.', condition, { keys: ['type'], maxItems: 16 })),
   replicaStatus: optional(list('Status of each replica.', replica, { keys: ['name'], maxItems: 256 })),
 });

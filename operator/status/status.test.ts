@@ -309,3 +309,21 @@ describe('lag', () => {
     expect(hasCaughtUp('shop-3', [...reports([0, 1, 2]).values()])).toBe(false);
   });
 });
+
+test('the status says whether the link to a hub is up, and a store without it is not degraded', () => {
+  const store = edgestore({ fleet: { hub: 'wss://hub.example:2390', tokenSecretName: 'join' } });
+  const statusWith = (...states: string[]) => {
+    const linked = [...reports([0, 1, 2])].map(([i, report]) => {
+      const fleet = { site: 'berlin', state: states[i]!, reason: `it is ${states[i]}` };
+      return [i, { ...report, fleet }] as const;
+    });
+    return computeStatus(input({ store, reports: new Map(linked) }));
+  };
+  expect(statusWith('standby', 'carrying', 'waiting').fleet).toEqual({ site: 'berlin', connected: true });
+  expect(statusWith('standby', 'waiting', 'disconnected')).toMatchObject({
+    phase: 'Ready',
+    fleet: { site: 'berlin', connected: false, message: 'it is waiting' },
+  });
+  expect(computeStatus(input({ store })).fleet?.connected).toBe(false);
+  expect(computeStatus(input()).fleet).toBeUndefined();
+});

@@ -16,6 +16,7 @@ import { primaryServiceName, selectorText } from '../desired/names.ts';
 import type { Problem } from '../scale/plan.ts';
 import { allProblems } from './problems.ts';
 import { replicaStatus } from './replicas.ts';
+import { fleetStatus } from './fleet.ts';
 import type { StatusInput } from './input.ts';
 
 /** A condition without the fields that `computeStatus` adds to all of them. */
@@ -240,6 +241,7 @@ export function computeStatus(input: StatusInput): EdgeStoreStatus {
     ...(drain === null ? {} : { drain }),
     ...(backup === undefined ? {} : { backup }),
     ...(bootstrap === undefined ? {} : { bootstrap }),
+    ...fleetStatus(input),
     conditions: all.map((one) => {
       const old = before.find((candidate) => candidate.type === one.type);
       return {

@@ -1212,6 +1212,27 @@ spec:
                     - rule: self.founder || size(self.peers) > 0
                       message: peers is required unless founder is true
                       fieldPath: .peers
+                fleet:
+                  type: object
+                  description: >-
+                    Links this store to the hub of a fleet, which then shows and edits the Kubernetes objects in it. Removing this field does not end the link:
+                    run `edgestore fleet leave` in a replica afterwards.
+                  required:
+                    - hub
+                    - tokenSecretName
+                  properties:
+                    hub:
+                      type: string
+                      description: URL of the hub, for example wss://hub.example:2390.
+                      pattern: ^wss://([A-Za-z0-9][-A-Za-z0-9.]*|\[[0-9a-fA-F:]+\])(:[0-9]{1,5})?/?$
+                      maxLength: 512
+                    tokenSecretName:
+                      type: string
+                      description: >-
+                        Name of a Secret in the same namespace whose key token has what `edgestore fleet add` has printed. The replicas serve without it, and it
+                        may be deleted once the site has joined.
+                      pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                      maxLength: 253
                 logLevel:
                   type: string
                   description: Lowest level of the messages that replicas log. Defaults to info.
@@ -1440,6 +1461,23 @@ spec:
                       type: string
                       description: Why scheduled backups do not succeed.
                       maxLength: 4096
+                fleet:
+                  type: object
+                  description: The link to the hub of a fleet.
+                  required:
+                    - connected
+                  properties:
+                    site:
+                      type: string
+                      description: Name of the site at the hub. Set once it has joined.
+                      maxLength: 64
+                    connected:
+                      type: boolean
+                      description: Whether a replica carries the link.
+                    message:
+                      type: string
+                      description: Why none does.
+                      maxLength: 2048
                 conditions:
                   type: array
                   description: Conditions of the EdgeStore.
