@@ -97,7 +97,10 @@ export class ControlPlane implements AsyncDisposable {
           `--service-account-signing-key-file=${options.dir.join('sa.key')}`,
           '--service-account-issuer=https://kubernetes.default.svc',
           `--token-auth-file=${at('tokens.csv')}`,
-          '--authorization-mode=Node,RBAC',
+          // A second value would be added to the first.
+          ...(options.apiserverFlags?.some((flag) => flag.startsWith('--authorization-mode='))
+            ? []
+            : ['--authorization-mode=Node,RBAC']),
           `--cert-dir=${at('certs')}`,
           '--service-cluster-ip-range=10.96.0.0/16',
           '--max-requests-inflight=2000',
