@@ -142,12 +142,11 @@ test('a connection lets others go first after some of its requests', async () =>
     frameBytes(FrameType.HEADERS, Flag.END_HEADERS, 2 * i + 1, headers(range.path)),
   );
   connect().write(Buffer.concat([preface, frameBytes(FrameType.SETTINGS, 0, 0, Buffer.alloc(0)), ...frames]));
-  await until(() => started === 1_000);
+  await until(() => started === 1_000 && startedByTurn.length > 0);
   expect(startedByTurn[0]).toBeLessThanOrEqual(limits.frames_per_turn);
 });
 
 test('compressed requests of one stream are handled in several turns', async () => {
-  let created = 0;
   h = await Harness.start();
   const socket = connect();
   socket.write(Buffer.concat([preface, frameBytes(FrameType.SETTINGS, 0, 0, Buffer.alloc(0))]));
@@ -174,7 +173,6 @@ test('compressed requests of one stream are handled in several turns', async () 
               perTurn.push(thisTurn);
               thisTurn = 0;
             });
-          created++;
           create({ ...request, range: { start: 'k' } });
         },
       });
@@ -184,7 +182,7 @@ test('compressed requests of one stream are handled in several turns', async () 
   socket.write(frameBytes(FrameType.HEADERS, Flag.END_HEADERS, 1, watch));
   for (let at = 0; at < body.length; at += 16_000)
     socket.write(frameBytes(FrameType.DATA, 0, 1, body.subarray(at, at + 16_000)));
-  await until(() => created === 60);
+  await until(() => perTurn.reduce((sum, count) => sum + count, 0) === 60);
   expect(Math.max(...perTurn)).toBeLessThanOrEqual(2 * limits.messages_per_turn);
 });
 
