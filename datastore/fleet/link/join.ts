@@ -70,12 +70,8 @@ export async function join(
   const publicKey = createPublicKey(key).export({ type: 'spki', format: 'der' }).toString('base64');
   const cert = await ask({ url, ca }, clock, '/join', JSON.stringify({ site, secret, publicKey }));
   const joined = { site, url, ca, cert, key };
-  await kv.txn({
-    writes: [
-      { key: CREDENTIALS_KEY, value: pack(joined) },
-      { key: JOINING + by, value: null },
-    ],
-  });
+  const spent = (await kv.list(JOINING, 'keys')).entries.map((entry) => ({ key: entry.key, value: null }));
+  await kv.txn({ writes: [{ key: CREDENTIALS_KEY, value: pack(joined) }, ...spent] });
   return joined;
 }
 
