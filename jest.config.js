@@ -15,6 +15,7 @@ const SLOW = [
   '**/datastore/store/many-keys.test.ts',
   // Real processes, and whole installations.
   '**/datastore/admin/site/site.test.ts',
+  '**/datastore/admin/fleet/*.test.ts',
   '**/datastore/main.test.ts',
   '**/datastore/admin/(backup|command-line|dev|environment).test.ts',
   '**/datastore/host/(idle-memory|workers).test.ts',

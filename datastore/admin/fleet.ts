@@ -82,7 +82,7 @@ async function atHub(command: string, hub: HubStore, invocation: Invocation): Pr
     // Scripts get the token alone.
     if (process.stdout.isTTY)
       print(
-        `\nWithin ${values.ttl}, run at the site: edgestore fleet join wss://HUB:${GATEWAY_PORT} --token=TOKEN`,
+        `\nAt the site, within ${values.ttl}: edgestore fleet join wss://HUB:${GATEWAY_PORT} --token=TOKEN`,
       );
     return;
   }

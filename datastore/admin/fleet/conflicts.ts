@@ -16,8 +16,8 @@ import { textTable } from '../table.ts';
 import type { Invocation } from './flags.ts';
 
 /**
- * With the names of the hub. The site has sent it, and somebody with more rights may apply it, so it must pass
- * the checks of a push. @throws ConfigError
+ * With the names of the hub. The site has sent it, and somebody with more rights may apply it, so it must
+ * pass the checks of a push. @throws ConfigError
  */
 async function lostManifest({ kv, prefix }: HubStore, site: string, loss: Loss): Promise<object> {
   if (loss.value === null) throw new ConfigError('this version was too large to keep');
@@ -41,7 +41,7 @@ export async function printConflicts(
 ): Promise<void> {
   // The hub drops old losses, so a position in the list would come to mean another one.
   const losses = (await readLosses(hub.kv, site)).map((loss) => ({
-    id: hashOf(JSON.stringify([loss.atMs, loss.path, loss.at, loss.fields])).slice(0, 8),
+    id: hashOf(JSON.stringify([loss.atMs, loss.path, loss.at, loss.why, loss.fields])).slice(0, 8),
     ...loss,
   }));
   if (values.show !== undefined) {

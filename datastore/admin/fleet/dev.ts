@@ -1,4 +1,4 @@
-/** `edgestore fleet dev`: a hub and two sites on this machine, with Kubernetes if its programs are on PATH. */
+/** `edgestore fleet dev`: a hub and two sites on this machine, with Kubernetes if that is on PATH. */
 import { spawn } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
 import { generateKeyPairSync, randomBytes } from 'node:crypto';
@@ -189,9 +189,9 @@ function welcome(demo: Demo, clusters: readonly Cluster[], missing: readonly str
   kubectl --context berlin -n shop scale deployment web --replicas=3
   kubectl get deployments -A
 
-${missing.length === 0 ? 'The sites have no nodes, so their pods stay Pending.' : `Not on PATH, so not running at the sites: ${missing.join(', ')}.`}`;
-  const withoutKubernetes = `kube-apiserver is not on PATH, so only the stores and their links run. For kubectl, put it
-there with ${CONTROLLERS.join(' and ')}, and start again.`;
+The sites have no nodes, so no pod starts.${missing.map((name) => `\n${name} is not on PATH.`).join('')}`;
+  const withoutKubernetes = `kube-apiserver is not on PATH, so only the stores and their links run.
+For kubectl, put it there with ${CONTROLLERS.join(' and ')}, and start again.`;
   return `
 A hub and two sites are running, each with a store of its own.
 

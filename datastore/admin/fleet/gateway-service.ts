@@ -1,4 +1,4 @@
-/** Keeps a gateway running on a store: holds its lease, and starts afresh at the next endpoint if anything fails. */
+/** Keeps a gateway running: holds its lease, and starts afresh at the next endpoint if its store fails. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Backoff } from '../../base/backoff.ts';
 import { ConfigError } from '../../config/errors.ts';
@@ -103,8 +103,8 @@ export class GatewayService {
 async function checkStore(kv: RemoteKv): Promise<void> {
   if (await kv.isReplicatedEdgeStore())
     throw new UnfitError(
-      `${kv.client.endpoint.address} is one of several EdgeStore replicas, which accept writes independently. ` +
-        'A hub needs a single replica, or etcd',
+      `${kv.client.endpoint.address} is one of several EdgeStore replicas, which accept writes ` +
+        'independently. A hub needs a single replica, or etcd',
     );
 }
 

@@ -41,8 +41,9 @@ function parseResources(text: string): string[] {
   const unknown = names.find((name) => !builtin.includes(name) && !/^[\w-]+(\.[\w-]+)+\/[\w-]+$/.test(name));
   if (unknown === undefined) return names;
   const suggestion = nearest(unknown, builtin);
+  const hint = suggestion === undefined ? '' : ` (did you mean ${suggestion}?)`;
   throw new ConfigError(
-    `--local-resources: ${unknown} is unknown${suggestion === undefined ? '' : ` (did you mean ${suggestion}?)`}. ` +
+    `--local-resources: ${unknown} is unknown${hint}. ` +
       `Use GROUP/PLURAL for a custom resource, or: ${builtin.join(', ')}`,
   );
 }

@@ -48,7 +48,7 @@ async function linked() {
   return { hub, site, balancer };
 }
 
-test('a site joins through a load balancer; status, metrics and audit show it, and then nothing is written', async () => {
+test('status, metrics and audit show a site behind a load balancer; at rest nothing is written', async () => {
   const { hub, site } = await linked();
   expect(await statusIs(hub, true)).toMatchObject({ lastHeard: 'now', pending: 0, conflicts: 0, refused: 0 });
   expect(await hub.fleet('status')).toMatch(/berlin +true +now/);
@@ -123,6 +123,12 @@ test('a site keeps its objects when it is removed, added again, or joins another
   await joinAsBerlin(site, hub);
   await hasSoup(hub, AT_HUB, 'leek');
 
+  await site.fleet('leave');
+  await until('it has left', () => !hub.gateway.service.hub.roster.links.has('berlin'));
+  await hub.set(AT_HUB, null);
+  await joinAsBerlin(site, hub);
+  await hasSoup(hub, AT_HUB, 'leek');
+
   const other = await startHub();
   await expect(joinAsBerlin(site, other)).rejects.toThrow('run "edgestore fleet leave" first');
   for (const next of [other, hub]) {
@@ -133,6 +139,14 @@ test('a site keeps its objects when it is removed, added again, or joins another
     await hasSoup(next, AT_HUB, next.url);
   }
   expect(await site.get(AT_SITE)).toEqual(menu(hub.url));
+});
+
+test('a site that replaces another gets its objects, without waiting for it', async () => {
+  const { hub, site } = await linked();
+  await site.stop();
+  const [successor] = await bed.stores(1);
+  await joinAsBerlin(successor, hub);
+  await hasSoup(successor, AT_SITE, 'leek');
 });
 
 test('replicas with one token file join once; one carries, and another one when it has stopped', async () => {
@@ -174,7 +188,7 @@ test('a dead connection is found when another replica asks for the link at anoth
   await until('the other one carries', () => second.service.hub.links === 1);
 });
 
-test('a site does not stay connected after its gateway has died; a gateway moves to the next endpoint', async () => {
+test('the site of a dead gateway is not connected; a gateway moves to the next endpoint', async () => {
   const [[hub], [site]] = await Promise.all([bed.stores(1), bed.stores(1)]);
   const way = await bed.proxy(hub.url);
   const [dying, moving] = [await bed.gateway([way.url]), await bed.gateway([way.url, hub.url])];

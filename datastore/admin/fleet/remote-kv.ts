@@ -1,6 +1,6 @@
 /**
- * The `Kv` of an etcd or an EdgeStore at one endpoint. After its watch has broken or its revision has fallen it
- * refuses everything: the store may have been restored, and what the caller knows of it may be void.
+ * The `Kv` of an etcd or an EdgeStore at one endpoint. After its watch has broken or its revision has fallen
+ * it refuses everything: the store may have been restored, and what the caller knows of it may be void.
  */
 import {
   Compare_CompareResult,

@@ -40,7 +40,7 @@ async function add(name, ...flags) {
 
 async function trade(token, { publicKey, privateKey } = newKey(), changes = {}) {
   const spki = publicKey.export({ type: 'spki', format: 'der' }).toString('base64');
-  const body = JSON.stringify({ ...parseToken(token), publicKey: spki, ...changes });
+  const body = JSON.stringify({ ...parseToken(token), publicKey: spki, isNew: true, ...changes });
   const cert = await ask({ url, ca }, nodeClock, '/join', body);
   await seen(parseToken(token).site);
   return { url, ca, cert, key: privateKey.export({ type: 'pkcs8', format: 'pem' }) };
@@ -128,7 +128,9 @@ test('a site cannot pose as a gateway, and no token goes to it', async () => {
   });
   const [site] = await bed.stores(1);
   const token = `--token=${await add('honest')}`;
-  await expect(site.fleet('join', `wss://127.0.0.1:${listener.port}`, token)).rejects.toThrow('certificate');
+  await expect(site.fleet('join', `wss://127.0.0.1:${listener.port}`, token)).rejects.toThrow(
+    'is not a gateway of',
+  );
   listener.close();
   const otherPin = token.replace(/.{64}$/, '0'.repeat(64));
   await expect(site.fleet('join', url, otherPin)).rejects.toThrow('is not the hub that has issued the token');

@@ -24,7 +24,7 @@ export const hubApiserverFlags = (egressFile: string): string[] => [
   '--service-cluster-ip-range=10.95.0.0/16',
   // The hub counts the ports of all sites as taken. Below their usual range some always stay free.
   '--service-node-port-range=28000-32767',
-  // Every few minutes the apiserver reports each address of a site's Service as out of its range, to no effect.
+  // The apiserver keeps reporting the addresses of the sites' Services as out of its range, to no effect.
   '--event-ttl=10m',
   // It would give shared claims a finalizer that nothing removes. The controllers at the sites add their own.
   '--disable-admission-plugins=StorageObjectInUseProtection',

@@ -1,6 +1,6 @@
 /**
- * One life of a gateway: its port, the sites that it admits, and their EdgeSites. It ends when the store fails
- * it, and a new one starts afresh.
+ * One life of a gateway: its port, the sites that it admits, and their EdgeSites. It ends when the store
+ * fails it, and a new one starts afresh.
  */
 import type { X509Certificate } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
@@ -142,7 +142,7 @@ export class Hub {
     }
   }
 
-  /** Another replica asks for the link, so its holder may have lost its power. It may be at another gateway. */
+  /** Another replica asks for the link, so its holder, at whichever gateway, may have lost its power. */
   #askForProbe(site: string): void {
     const { kv, clock, lease } = this.#options;
     if (this.#probed.has(site)) return;

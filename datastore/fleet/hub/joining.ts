@@ -1,20 +1,21 @@
 /** Trades a token for a certificate. */
 import { createPublicKey } from 'node:crypto';
-import { linkKeyOf, orderTakeover } from '../gateway/hub-keys.ts';
-import { struct, text } from '../protocol/shapes.ts';
+import { linkKeyOf } from '../gateway/hub-keys.ts';
+import { flag, struct, text } from '../protocol/shapes.ts';
 import { Rejection } from '../transport/listener.ts';
 import { hashOf } from '../transport/token.ts';
 import { certifySite } from './authority.ts';
 import type { Authority } from './authority.ts';
 import { putIdentity } from './identity.ts';
 import type { Roster } from './roster.ts';
+import { forgetting } from './sites.ts';
 import type { HubStore } from './sites.ts';
 
-const joinRequest = struct({ site: text(40), secret: text(64), publicKey: text(256) });
+const joinRequest = struct({ site: text(40), secret: text(64), publicKey: text(256), isNew: flag });
 const AGAIN = 'get a new one with "edgestore fleet add"';
 
 /** @throws Rejection */
-function parseRequest(body: string): { site: string; secret: string; publicKey: Buffer } {
+function parseRequest(body: string): { site: string; secret: string; publicKey: Buffer; isNew: boolean } {
   try {
     const request = joinRequest(JSON.parse(body), 'the request');
     const key = createPublicKey({
@@ -27,17 +28,23 @@ function parseRequest(body: string): { site: string; secret: string; publicKey: 
   } catch {
     // Refused below.
   }
-  throw new Rejection('request', 'a request to join must be JSON with site, secret and a P-256 publicKey');
+  throw new Rejection(
+    'request',
+    'a request to join must be JSON with site, secret, isNew and a P-256 publicKey',
+  );
 }
 
-/** The holder of the key that a token was used for may ask again: its answer may have been lost. @throws Rejection */
+/**
+ * The holder of the key that a token was used for may ask again: its answer may have been lost.
+ * @throws Rejection
+ */
 export async function joinSite(
   { kv, clock }: HubStore,
   roster: Roster,
   authority: Authority,
   body: string,
 ): Promise<{ site: string; certificate: string }> {
-  const { site, secret, publicKey } = parseRequest(body);
+  const { site, secret, publicKey, isNew } = parseRequest(body);
   const stored = roster.identityOf(site);
   // The time that comparing hashes takes tells nothing of the secret.
   if (stored?.value.tokenHash !== hashOf(secret))
@@ -54,12 +61,11 @@ export async function joinSite(
       unchanged: [[key, modRevision]],
       writes: [
         putIdentity(site, { ...identity, keyHash, tokenExpiresMs: 0 }),
-        { key: linkKeyOf(site), value: null },
+        // Earlier rounds mean nothing to a site that replaces another, or had left.
+        ...(isNew ? forgetting(site) : [{ key: linkKeyOf(site), value: null }]),
       ],
     });
     if (!succeeded) throw used;
-    // A site that replaces another must not wait for the rounds of replicas that are gone.
-    await orderTakeover(kv, site);
   }
   return { site, certificate: await certifySite(authority, site, publicKey) };
 }

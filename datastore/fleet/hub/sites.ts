@@ -31,10 +31,10 @@ export interface HubStore {
 export const NOT_A_HUB = 'this is not the store of a hub: no "edgestore fleet hub" has run on it';
 
 /**
- * Without the link, no round that is under way can open. Without the record, a site that returns takes the hub
- * for a restored one, and gives its objects back instead of deleting those that the hub lacks.
+ * Without the link, no round that is under way can open. Without the record, a site that returns takes the
+ * hub for a restored one, and gives its objects back instead of deleting those that the hub lacks.
  */
-const forgetting = (site: string): KvWrite[] =>
+export const forgetting = (site: string): KvWrite[] =>
   [linkKeyOf(site), recordKey(site), takeoverKey(site)].map((key) => ({ key, value: null }));
 
 /** @throws ConfigError */

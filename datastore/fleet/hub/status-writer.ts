@@ -1,6 +1,6 @@
 /**
  * Keeps the status of EdgeSites true, and writes only what has changed. The gateway that has a site's link
- * writes its status. Once the link's key is gone, with the lease of a gateway that has died, any gateway does.
+ * writes its status. Once the link's key has gone with the lease of a dead gateway, any gateway does.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { printable } from '../../base/printable.ts';

@@ -2,9 +2,8 @@
 import { createPublicKey, generateKeyPairSync } from 'node:crypto';
 import { ConfigError } from '../../config/errors.ts';
 import type { Clock } from '../../host/host.ts';
-import { BASES } from '../carrier/ledger.ts';
 import { AUTHORITY_KEY } from '../hub/authority.ts';
-import { deleteKeys, read } from '../kv.ts';
+import { read } from '../kv.ts';
 import type { Kv } from '../kv.ts';
 import { pack, struct, text, unpack } from '../protocol/shapes.ts';
 import type { TypeOf } from '../protocol/shapes.ts';
@@ -62,13 +61,14 @@ export async function join(
   const before = await readCredentials(kv);
   if (before !== null && (before.site !== site || pinOf(before.ca) !== pin))
     throw new ConfigError(
-      `this site is ${before.site} in the fleet of ${before.url}, and the token is for another name or hub. ` +
-        'To change that, run "edgestore fleet leave" first',
+      `this site is ${before.site} in the fleet of ${before.url}, and the token is for another ` +
+        'name or hub. To change that, run "edgestore fleet leave" first',
     );
   const ca = await fetchCa(url, token, clock);
   const key = await keyFor(kv, JOINING + by);
   const publicKey = createPublicKey(key).export({ type: 'spki', format: 'der' }).toString('base64');
-  const cert = await ask({ url, ca }, clock, '/join', JSON.stringify({ site, secret, publicKey }));
+  const request = JSON.stringify({ site, secret, publicKey, isNew: before === null });
+  const cert = await ask({ url, ca }, clock, '/join', request);
   const joined = { site, url, ca, cert, key };
   const spent = (await kv.list(JOINING, 'keys')).entries.map((entry) => ({ key: entry.key, value: null }));
   await kv.txn({ writes: [{ key: CREDENTIALS_KEY, value: pack(joined) }, ...spent] });
@@ -86,8 +86,7 @@ export async function moveHub(kv: Kv, url: string, clock: Clock): Promise<Creden
   return moved;
 }
 
-/** The site keeps its objects. It also keeps its marks, so that no number of a round is used again. */
+/** The site keeps its objects, and their bases: by them it prevails over old copies if it returns. */
 export async function leave(kv: Kv): Promise<void> {
   await kv.txn({ writes: [CREDENTIALS_KEY, CARRIER_KEY].map((key) => ({ key, value: null })) });
-  for (const prefix of [JOINING, BASES]) await deleteKeys(kv, prefix);
 }

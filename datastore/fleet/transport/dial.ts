@@ -51,7 +51,10 @@ async function withSocket<T>(
       cert,
       key,
     }).on('error', () => {});
-    await Promise.race([once(socket, 'secureConnect'), timeout]);
+    await Promise.race([once(socket, 'secureConnect'), timeout]).catch((error: Error) => {
+      if (!socket.authorizationError) throw error;
+      throw new Error(`${url} is not a gateway of this site's hub: ${printable(error.message)}`);
+    });
     return await Promise.race([use(socket), timeout]);
   } catch (error) {
     raw.destroy();

@@ -2,7 +2,7 @@
  * A gateway's port for sites. It speaks TLS 1.3 and takes one request on each connection:
  *
  *     GET  /ca      the certificate of the fleet's CA, which a site compares with the pin in its token
- *     POST /join    {site, secret, publicKey}; the answer is the site's certificate
+ *     POST /join    {site, secret, publicKey, isNew}; the answer is the site's certificate
  *     GET  /link    a WebSocket, only with that certificate
  *
  * A refusal is a line of text. Status 403 says that the token or certificate is not valid.

@@ -24,7 +24,7 @@ async function connected() {
   return { clock, channel, webSocket, other, ends };
 }
 
-test('an idle site pings just under every four minutes, and gives up a minute after an unanswered ping', async () => {
+test('an idle site pings within four minutes, and waits a minute for the answer', async () => {
   const { clock, webSocket, other, ends } = await connected();
   const [pingsS, ping] = [[], webSocket.ping.bind(webSocket)];
   webSocket.ping = () => [pingsS.push(clock.monotonicMs() / 1_000), ping()];
