@@ -1,5 +1,6 @@
 /** Every limit of the store. Units come last in the names; limits.test.ts checks relations between limits. */
 import { gossipLimits } from './gossip-limits.ts';
+import { healLimits } from './heal-limits.ts';
 import { reportLimits } from './report-limits.ts';
 
 export const limits = {
@@ -389,19 +390,7 @@ export const limits = {
 
   ...reportLimits,
 
-  // ---- the heal (heal/)
-
-  /** A member that has not been heard of for this long is out of reach; and how often that is looked at. */
-  heal_away_ms: 3_000,
-  heal_look_ms: 1_000,
-  /** How long the controllers of a member that has returned may still act on what they believed before. */
-  heal_settle_ms: 20_000,
-  /** How far the caches of controllers may be behind the store while they take in a heal. */
-  heal_caches_ms: 10_000,
-  /** Pods are kept from a controller manager that has lost its Lease for at most this long. */
-  heal_two_leaders_ms: 60_000,
-  /** Corrections that are written in one turn. */
-  heal_batch: 256,
+  ...healLimits,
 
   /** How long one slice of background work may block the event loop. */
   slice_ms: 5,

@@ -12,9 +12,9 @@ import { decode } from '../merge/codec/codec.ts';
 import type { DecodedObject } from '../merge/codec/codec.ts';
 import { textAt } from '../merge/tree.ts';
 import { tickOf } from './cron-jobs.ts';
-import { controllerOf, isTerminating, numberAt } from './fields.ts';
+import { controllerOf, numberAt } from './fields.ts';
 import { JOBS } from './jobs.ts';
-import { nodeOf, PODS } from './pods.ts';
+import { beginsDeletion, PODS } from './pods.ts';
 import type { Arrival, HealRule, Objects } from './rule.ts';
 
 const startsWork = (object: DecodedObject): boolean =>
@@ -53,8 +53,7 @@ export class DeposedLeader implements HealRule {
       return errUnavailable(
         'the sites have just reconnected, and the controller manager of another one leads',
       );
-    if (before === null || after === null || nodeOf(before) === '') return null;
-    if (isTerminating(before) || !isTerminating(after)) return null;
+    if (!beginsDeletion(before, after)) return null;
     const seconds = Math.ceil((this.#stopsAtMs! - this.#clock.monotonicMs()) / 1_000);
     return errUnavailable(
       `the sites have just reconnected, and two controller managers may lead; delete the pod in ${seconds} s`,

@@ -11,19 +11,23 @@ import { PODS } from './pods.ts';
 import type { Arrival, HealRule, Objects } from './rule.ts';
 
 /** An element of `endpoints` in an EndpointSlice, or an address in Endpoints. */
-interface Endpoint {
+interface PodEndpoint {
   readonly node: TreeNode;
   readonly isReady: boolean;
 }
 
 /** @returns '' if it is not the endpoint of a pod */
-const podOf = ({ node }: Endpoint): string =>
+const podOf = ({ node }: PodEndpoint): string =>
   textAt(node, 'targetRef', 'kind') === 'Pod'
     ? `${PODS}${textAt(node, 'targetRef', 'namespace')}/${textAt(node, 'targetRef', 'name')}`
     : '';
 
 /** The pods whose endpoints must stay as they are shown, which includes that they have none. */
-type Misjudged = (arrival: Arrival, shown: readonly Endpoint[], arrived: readonly Endpoint[]) => Set<string>;
+type Misjudged = (
+  arrival: Arrival,
+  shown: readonly PodEndpoint[],
+  arrived: readonly PodEndpoint[],
+) => Set<string>;
 
 const misjudged =
   (absences: Absences, objects: Objects): Misjudged =>
@@ -41,12 +45,16 @@ const misjudged =
     return pods;
   };
 
-const combined = <T extends Endpoint>(pods: Set<string>, shown: readonly T[], arrived: readonly T[]): T[] => [
+const combined = <T extends PodEndpoint>(
+  pods: Set<string>,
+  shown: readonly T[],
+  arrived: readonly T[],
+): T[] => [
   ...arrived.filter((endpoint) => !pods.has(podOf(endpoint))),
   ...shown.filter((endpoint) => pods.has(podOf(endpoint))),
 ];
 
-const endpointsOfSlice = (slice: DecodedObject | null): Endpoint[] =>
+const endpointsOfSlice = (slice: DecodedObject | null): PodEndpoint[] =>
   itemsAt(slice?.tree, 'endpoints').map((node) => {
     const ready = nodeAt(node, 'conditions', 'ready');
     // Kubernetes takes an endpoint without this condition as ready.
@@ -81,13 +89,13 @@ export const endpointSliceRule = (absences: Absences, objects: Objects): HealRul
   },
 });
 
-interface Address extends Endpoint {
+interface PodAddress extends PodEndpoint {
   readonly ports: TreeNode | undefined;
 }
 
 const listOf = (isReady: boolean): string => (isReady ? 'addresses' : 'notReadyAddresses');
 
-const addressesOf = ({ tree }: DecodedObject): Address[] =>
+const addressesOf = ({ tree }: DecodedObject): PodAddress[] =>
   itemsAt(tree, 'subsets').flatMap((subset) =>
     [true, false].flatMap((isReady) =>
       itemsAt(subset, listOf(isReady)).map((node) => ({ node, isReady, ports: nodeAt(subset, 'ports') })),
@@ -95,8 +103,8 @@ const addressesOf = ({ tree }: DecodedObject): Address[] =>
   );
 
 /** One subset for each list of ports. */
-function subsetsOf(addresses: readonly Address[]): FieldsNode[] {
-  const groups: Address[][] = [];
+function subsetsOf(addresses: readonly PodAddress[]): FieldsNode[] {
+  const groups: PodAddress[][] = [];
   for (const address of addresses) {
     const group = groups.find(([first]) => equal(first!.ports ?? EMPTY, address.ports ?? EMPTY));
     if (group === undefined) groups.push([address]);

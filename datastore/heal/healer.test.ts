@@ -121,13 +121,14 @@ describe('a pod that the other site has given up', () => {
     sites.connect();
     await sites.exchange(2, A, B);
     await expect(sites.set(A, POD, pod('True', deleted))).rejects.toThrow(/reconnected; delete it in \d+ s/);
+    await expect(sites.set(B, POD, pod('True', deleted))).rejects.toThrow('just reconnected');
     await sites.clock.run(limits.heal_caches_ms);
     await sites.set(A, POD, pod('True', deleted));
     await sites.heal();
     expect(everywhere(sites, POD)).toEqual([pod('True', deleted), pod('True', deleted)]);
   });
 
-  test('stays ready while the controllers of that site work from their caches, but not for longer', async () => {
+  test('stays ready while the controllers of that site work from their caches, and no longer', async () => {
     const sites = await cutSites();
     await sites.heal();
     await sites.set(A, POD, pod('False'));

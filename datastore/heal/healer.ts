@@ -205,6 +205,7 @@ export class Healer implements Service {
     const amended = arrived === null ? null : encode(arrived);
     if (sameValue(amended, value)) return undefined;
     this.#amended.set(key, decided);
+    if (key.startsWith(prefix + PODS)) this.#caches.corrected();
     return amended;
   }
 

@@ -22,6 +22,14 @@ const OWNERS = new Map([
 
 export const nodeOf = ({ tree }: DecodedObject): string => textAt(tree, 'spec', 'nodeName');
 
+/** Whether a put asks a kubelet to stop a pod. */
+export const beginsDeletion = (before: DecodedObject | null, after: DecodedObject | null): boolean =>
+  before !== null &&
+  after !== null &&
+  nodeOf(before) !== '' &&
+  !isTerminating(before) &&
+  isTerminating(after);
+
 /** No kubelet has taken it on: typically the peer itself has created it, and given it up. */
 const isUnstarted = ({ tree }: DecodedObject): boolean =>
   textAt(tree, 'status', 'phase') === 'Pending' && textAt(tree, 'status', 'startTime') === '';
