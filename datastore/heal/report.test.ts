@@ -76,6 +76,15 @@ describe('a ServiceAccount that both sites have created', () => {
     expect(sites.stores.flatMap((store) => store.raisedAlarms)).toEqual([]);
   });
 
+  test('raises no alarm if it belongs to Kubernetes, and no pod uses it', async () => {
+    const sites = await cutSites();
+    for (const name of ['kube-system/job-controller', 'default/default'])
+      for (const slot of [A, B])
+        await sites.set(slot, `serviceaccounts/${name}`, object('ServiceAccount', name, `u${slot}`));
+    await sites.heal();
+    expect([keys(sites), suspicions(sites)]).toEqual([[[], []], []]);
+  });
+
   test('names its pods, and leaves nothing behind once they are replaced', async () => {
     const sites = await created();
     await sites.set(B, 'pods/shop/p', pod('1960-01-01T00:00:00Z'));
@@ -126,6 +135,7 @@ test.each([
     spec: { versions: names.map((name) => ({ name })) },
   });
   const sites = await cutSites({ [path]: definition(['v1']) });
+  await sites.set(A, path, definition(['v1', 'v2']));
   await sites.set(A, path, versions && definition(versions));
   await sites.set(B, 'example.com/widgets/shop/w', {
     ...object('Widget', 'shop/w', 'w'),
@@ -133,6 +143,7 @@ test.each([
   });
   await sites.heal();
   expect(text(sites)).toContain(`${expected} while another stored shop/w`);
+  expect(keys(sites)).toEqual([[path], [path]]);
   await sites.set(A, path, definition(['v1', 'v2']));
   await sites.exchange(2, A, B);
   expect(keys(sites)).toEqual([[], []]);

@@ -1,7 +1,7 @@
 /** Tells the conflicts that a person wants to see from the many that Kubernetes causes by itself. */
 import type { DecodedObject } from '../merge/codec/codec.ts';
 import type { DecodedHead } from '../merge/resolve/resolve.ts';
-import { equal, itemsAt, nodeAt, replaceAt } from '../merge/tree.ts';
+import { equal, itemsAt, nodeAt, replaceAt, textAt } from '../merge/tree.ts';
 import type { FieldsNode } from '../merge/tree.ts';
 import { compareStamps, inContext, Space } from '../replica/types.ts';
 import type { Key, Stamp } from '../replica/types.ts';
@@ -31,11 +31,26 @@ const CONTROLLER_KEYS = [
 ];
 const CONTROLLER_PATH = /^spec\/taints\/.*node\.kubernetes\.io/;
 
+const CONTROL_PLANE =
+  /^(?:kube-apiserver|kube-controller-manager|api-priority-and-fairness|clusterrole-aggr)/;
+
 const isRoutine = (path: string): boolean => ROUTINE_PATHS.some((start) => `${path}/`.startsWith(start));
+
+/** Each apiserver creates the default roles and much else when it starts. */
+function isOfControlPlane(object: DecodedObject | null): boolean {
+  const managers = itemsAt(object?.tree, 'metadata', 'managedFields').map((entry) =>
+    textAt(entry, 'manager'),
+  );
+  return (
+    (managers.length > 0 && managers.every((manager) => CONTROL_PLANE.test(manager))) ||
+    textAt(object?.tree, 'metadata', 'labels', 'kube-aggregator.kubernetes.io/automanaged') !== ''
+  );
+}
 
 /** @param object null if the value cannot be decoded */
 export const isMadeByController = (key: Key, object: DecodedObject | null): boolean =>
   CONTROLLER_KEYS.some((pattern) => pattern.test(key)) ||
+  isOfControlPlane(object) ||
   itemsAt(object?.tree, 'metadata', 'ownerReferences').some((owner) => {
     const flag = nodeAt(owner, 'controller');
     return flag?.kind === 'bool' && flag.value;

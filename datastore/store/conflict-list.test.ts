@@ -73,6 +73,8 @@ async function healed(): Promise<Sites> {
       'deployments/a/owned',
       deployment(site, { ownerReferences: [{ uid: 'o', controller: true }] }),
     );
+    const managedFields = [{ manager: 'kube-apiserver' }];
+    await sites.set(slot, 'deployments/a/built-in', { ...deployment(site, { managedFields }), status: {} });
     await sites.set(slot, 'poddisruptionbudgets/a/web', budget(site));
     await sites.set(slot, 'leases/a/leader', lease('leader', { holderIdentity: String(site) }));
   };
@@ -86,6 +88,7 @@ async function healed(): Promise<Sites> {
 test('conflicts are sorted into edits, writes of controllers and routine', async () => {
   const { entries } = (await healed()).stores[A]!.conflicts;
   expect(entries.map(({ category, key, path }) => `${category} ${key} ${path}`.trim()).sort()).toEqual([
+    'controller /registry/deployments/a/built-in spec/minReadySeconds',
     'controller /registry/deployments/a/owned spec/minReadySeconds',
     'edit /registry/deployments/a/web spec/minReadySeconds',
     'routine /registry/deployments/a/owned status/{rest}',

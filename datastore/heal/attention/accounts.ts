@@ -25,7 +25,9 @@ export function refusedTokens({ key, cause, timeMs }: Suspicion, keyspace: Keysp
     ).map(({ object }) => nameOf(object));
   const old = pods(({ tree }) => Date.parse(textAt(tree, 'metadata', 'creationTimestamp')) < timeMs);
   const areReplaced = old.length === 0 && pods(() => true).length > 0;
-  if (areReplaced) return null;
+  // Control planes that start at the same time each create these, and renew their own tokens.
+  const isBuiltIn = namespace.startsWith('kube-') || (namespace === 'default' && name === 'default');
+  if (areReplaced || (isBuiltIn && old.length === 0)) return null;
   const replace = [
     `Replace ${old.length === NAMED_MAX ? 'its pods, at first these' : 'its pods'}, one after another:`,
     ...old.map((pod) => command('kubectl', '-n', namespace, 'delete', 'pod', pod)),

@@ -75,7 +75,9 @@ export class Attention {
     const id = idOf(suspicion);
     // ServiceAccounts can be very many, and must leave room for what is more urgent.
     const room = limits.report_suspicions / (suspicion.type === 'account' ? 2 : 1);
-    if (this.#isKnown(id) || this.#suspicions.size + this.#unwritten.size >= room) return;
+    // A definition has one suspicion, which each change of its versions renews.
+    if (this.#isKnown(id) && suspicion.type !== 'definition') return;
+    if (this.#suspicions.size + this.#unwritten.size >= room) return;
     // The id has the cause, which can be long, and only some checks read it.
     const cause = suspicion.cause.slice(0, 256);
     this.#unwritten.set(id, { ...suspicion, cause, timeMs: this.#ports.clock.wallMs() });

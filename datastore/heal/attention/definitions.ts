@@ -35,10 +35,7 @@ export function definitionSuspicions(
   const [before, after] = [versionsOf(valueAt(keyspace, key)), versionsOf(arriving)];
   if (before === null || after === null || before.length === 0) return [];
   // The write may lose, so a version that only it has may be dropped, too.
-  const differing = [...before, ...after].filter((name) => !before.includes(name) || !after.includes(name));
-  return differing.length === 0
-    ? []
-    : [{ type: 'definition', key, cause: differing.sort().join(), details: null }];
+  return before.join() === after.join() ? [] : [{ type: 'definition', key, cause: '', details: null }];
 }
 
 function storedVersionOf(value: Uint8Array): string | undefined {
