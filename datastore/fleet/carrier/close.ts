@@ -120,7 +120,8 @@ function lossesOf(closings: readonly Closing[]): Loss[] {
       const value = encode(one.object);
       const fits = value.length <= Math.min(room, fleetLimits.lost_value_bytes);
       if (fits) room -= value.length;
-      const fields = namedOf(lost.flatMap((other) => (isSame(one, other) ? other.fields : [])));
+      const paths = lost.filter((other) => isSame(one, other)).map(({ fields }) => fields);
+      const fields = paths.some(({ length }) => length === 0) ? [] : namedOf(paths.flat());
       return { path: pathOfLinkKey(key), at: one.at, why: one.why, fields, value: fits ? value : null };
     });
   });

@@ -122,7 +122,7 @@ export function mergeVersions(base: Version, site: DecodedObject, hub: DecodedOb
   const lost = (at: 'site' | 'hub', paths: readonly string[], version: DecodedObject): LostVersion[] =>
     paths.length === 0
       ? []
-      : [{ at, why: 'changed at both ends', fields: paths.filter((path) => path !== ''), object: version }];
+      : [{ at, why: 'changed at both ends', fields: paths.includes('') ? [] : paths, object: version }];
   return { object, lost: [...lost('site', lostAtSite, site), ...lost('hub', lostAtHub, hub)] };
 }
 

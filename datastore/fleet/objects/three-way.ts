@@ -9,8 +9,10 @@ import type { EncodedHead } from '../../merge/heads.ts';
 import { defaultMergerOptions, Merger } from '../../merge/merger.ts';
 import { defaultPolicy } from '../../merge/policy/default-policy.ts';
 import type { KindPolicy, Policy } from '../../merge/policy/types.ts';
+import type { Schema } from '../../merge/schema/types.ts';
 import {
-  EMPTY,
+  elementKey,
+  entrySchema,
   equal,
   fields,
   itemsAt,
@@ -163,6 +165,22 @@ function withAssigned(site: DecodedObject, body: FieldsNode): FieldsNode {
   }, body);
 }
 
+/** What two versions have in common. Against an empty base, each would have created the whole spec. */
+function commonOf(a: TreeNode, b: Node, schema: Schema): Node {
+  if (b === undefined || equal(a, b)) return b;
+  if (a.kind === 'fields' && b.kind === 'fields')
+    return mergeEntries(
+      [a, a, b],
+      (name, [one, , other]) => one && commonOf(one, other, entrySchema(schema, name)),
+    );
+  if (a.kind !== 'list' || b.kind !== 'list' || schema.kind !== 'list' || schema.list === 'atomic')
+    return undefined;
+  const others = new Map(b.items.map((item) => [elementKey(schema, item), item]));
+  return list(
+    a.items.flatMap((item) => commonOf(item, others.get(elementKey(schema, item)), schema.items) ?? []),
+  );
+}
+
 function generationOf({ tree }: DecodedObject): number {
   const node = nodeAt(tree, 'metadata', 'generation');
   return node?.kind === 'number' ? Number(node.text) : 0;
@@ -184,7 +202,11 @@ function mergeAlike(base: DecodedObject | null, site: DecodedObject, hub: Decode
     return { object: hub, lostAtSite: isUnchanged ? [] : [''], lostAtHub: [] };
   }
   const [lostAtSite, lostAtHub]: [string[], string[]] = [[], []];
-  const objects = [base?.apiVersion === hub.apiVersion ? base : { ...hub, tree: EMPTY }, site, hub] as const;
+  const common = (): DecodedObject => ({
+    ...hub,
+    tree: commonOf(site.tree, hub.tree, site.schema) as FieldsNode,
+  });
+  const objects = [base?.apiVersion === hub.apiVersion ? base : common(), site, hub] as const;
   const [baseStatus, siteStatus, hubStatus] = each(objects, ({ tree }) => nodeAt(tree, 'status'));
   const status = pick([baseStatus, hubStatus, siteStatus], () => lostAtHub.push('status'));
 
