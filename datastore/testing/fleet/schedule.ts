@@ -204,10 +204,13 @@ export async function simulateFleet(
   await clock.wait(schedule.run(), 600_000);
   const { history, hub } = schedule;
   const [violations, limitsMet] = [new Set<string>(), new Set<string>()];
+  // An object returns as the backup has it, and a copy whose original the backup lacks is adopted anew.
+  const isOlder = (about: string, uid: string): boolean =>
+    profile.hubRestores !== undefined && (about.includes(`shop/${SHARED_NAME}`) || history.doomed.has(uid));
   for (const { check, about, uid } of history.violations) {
     if (history.isTwin(uid) && check === 'vanished') continue;
     if (history.isTwin(uid) && (check === 'old' || check === 'returned')) limitsMet.add('twin');
-    else if (profile.limits.includes(check)) limitsMet.add(check);
+    else if (profile.limits.includes(check) || (check === 'old' && isOlder(about, uid))) limitsMet.add(check);
     else violations.add(`${check}: ${about}`);
   }
   return { violations: [...violations], limitsMet: [...limitsMet], edits: history.edits, rounds: hub.rounds };

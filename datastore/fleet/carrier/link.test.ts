@@ -1,0 +1,139 @@
+import { expect, test } from '@jest/globals';
+import { orderTakeover, readLosses } from '../gateway/hub-keys.ts';
+import { FLEET_PREFIX } from '../kv.ts';
+import { fleetLimits } from '../limits.ts';
+import { TestFleet } from '../testing.ts';
+
+const [MAP, AT_HUB, SHARED] = ['shop', 'berlin--shop', 'fleet--shop'].map((space) => `configmaps/${space}/m`);
+const map = (namespace, data, metadata = {}) => ({
+  kind: 'ConfigMap',
+  apiVersion: 'v1',
+  metadata: { name: 'm', namespace, uid: namespace, ...metadata },
+  data,
+});
+
+/** With a second store, which can take Berlin's place. */
+async function linked() {
+  const fleet = await TestFleet.start('berlin', 'spare');
+  fleet.links.get('spare').stop();
+  await fleet.set('berlin', MAP, map('shop', { a: '1' }));
+  await fleet.run(1_000);
+  const kv = fleet.kv.bind(fleet);
+  const carry = async (replica, store) => {
+    fleet.links.get('berlin').stop();
+    await fleet.run(100);
+    fleet.kv = (at) => (at === 'berlin' ? store : kv(at));
+    fleet.startLink('berlin', replica);
+    await fleet.run(1_000);
+  };
+  const copy = async (from, to) => {
+    const { entries } = await fleet.wait(kv(from).list('/', 'values'));
+    await fleet.wait(kv(to).txn({ writes: entries }));
+  };
+  const takeOver = () => fleet.wait(orderTakeover(kv('hub'), 'berlin'));
+  return { fleet, kv, carry, copy, takeOver };
+}
+
+const refusing = (kv, start) => ({
+  ...kv,
+  txn: (txn) =>
+    txn.writes?.some(({ key }) => key.startsWith(start)) ? Promise.reject(new Error('no')) : kv.txn(txn),
+});
+
+test('a replica that returns with an open round does not overlook what its successor has pushed', async () => {
+  const { fleet, kv, carry, copy, takeOver } = await linked();
+  await copy('berlin', 'spare');
+  await carry('A', refusing(kv('berlin'), `${FLEET_PREFIX}done/`));
+  await fleet.edit('berlin', MAP, ({ data }) => (data.a = '2'));
+  await fleet.run(200);
+  await takeOver();
+  await carry('B', kv('spare'));
+  await fleet.edit('spare', MAP, ({ data }) => (data.b = '1'));
+  await fleet.run(200);
+  await takeOver();
+  await carry('A', kv('berlin'));
+  expect((await fleet.get('berlin', MAP)).data).toEqual({ a: '2', b: '1' });
+});
+
+test('a replaced site waits an hour in which it reaches the hub, and then gets its objects', async () => {
+  const { fleet, kv, carry } = await linked();
+  await carry('B', kv('spare'));
+  await fleet.disconnect('berlin');
+  await fleet.run(fleetLimits.takeover_ms);
+  await fleet.reconnect('berlin');
+  expect(fleet.links.get('berlin').state.state).toBe('waiting');
+  await fleet.run(fleetLimits.takeover_ms);
+  expect(await fleet.get('spare', MAP)).toEqual(map('shop', { a: '1' }));
+});
+
+test('a key is pulled again when its base is deleted by another replica', async () => {
+  const { fleet, kv } = await linked();
+  const [base] = (await fleet.wait(kv('berlin').list(`${FLEET_PREFIX}base/`, 'keys'))).entries;
+  // So arrives a round that a restored hub has forgotten.
+  await fleet.wait(
+    kv('berlin').txn({ writes: [base.key, `/registry/${MAP}`].map((key) => ({ key, value: null })) }),
+  );
+  await fleet.run(1_000);
+  expect(await fleet.get('berlin', MAP)).toEqual(map('shop', { a: '1' }));
+});
+
+test("an object that the site's store does not take is named, and the others cross", async () => {
+  const { fleet, kv, carry } = await linked();
+  await fleet.disconnect('berlin');
+  await fleet.edit('hub', AT_HUB, ({ data }) => (data.a = '2'));
+  await fleet.set('hub', 'configmaps/berlin--shop/n', map('berlin--shop', {}, { name: 'n' }));
+  fleet.cut.clear();
+  await carry('A', refusing(kv('berlin'), `/registry/${MAP}`));
+  expect(await fleet.get('berlin', 'configmaps/shop/n')).not.toBeNull();
+  expect(fleet.gateway.linked.get('berlin').status.refused).toEqual([
+    { key: `own/${MAP}`, reason: "the site's store: no" },
+  ]);
+});
+
+test('a shared object that returns while its copy is still terminating gets a new copy', async () => {
+  const { fleet } = await linked();
+  await fleet.edit('berlin', MAP, ({ metadata }) => (metadata.finalizers = ['example.com/a']));
+  for (const object of [map('fleet--shop', { a: '2' }), null, map('fleet--shop', { a: '3' })]) {
+    await fleet.set('hub', SHARED, object);
+    await fleet.run(500);
+  }
+  await fleet.set('berlin', MAP, null);
+  await fleet.run(500);
+  expect((await fleet.get('hub', AT_HUB)).data).toEqual({ a: '3' });
+});
+
+test('a shared Pod that is created again during a cut runs again', async () => {
+  const { fleet } = await linked();
+  const pod = (uid) => ({
+    kind: 'Pod',
+    apiVersion: 'v1',
+    metadata: { name: 'p', namespace: 'fleet--shop', uid },
+  });
+  await fleet.set('hub', 'pods/fleet--shop/p', pod('1'));
+  await fleet.run(500);
+  await fleet.disconnect('berlin');
+  await fleet.edit('berlin', 'pods/shop/p', (copy) => (copy.status = { phase: 'Succeeded' }));
+  await fleet.set('hub', 'pods/fleet--shop/p', pod('2'));
+  await fleet.reconnect('berlin');
+  expect(await fleet.get('berlin', 'pods/shop/p')).toEqual({
+    ...pod(),
+    metadata: expect.objectContaining({ namespace: 'shop' }),
+  });
+});
+
+test('large objects and long lists of lost fields cross in several rounds', async () => {
+  const { fleet, kv } = await linked();
+  const names = Array.from({ length: 32 }, (_, i) => `m${i}`);
+  const setAll = async (at, namespace, value) => {
+    const data = Object.fromEntries(Array.from({ length: 16 }, (_, i) => [`${i}${'€'.repeat(400)}`, value]));
+    for (const name of names)
+      await fleet.set(at, `configmaps/${namespace}/${name}`, map(namespace, data, { name, uid: name }));
+  };
+  await setAll('berlin', 'shop', 'base');
+  await fleet.run(1_000);
+  await fleet.disconnect('berlin');
+  await setAll('berlin', 'shop', 'site');
+  await setAll('hub', 'berlin--shop', 'hub');
+  await fleet.reconnect('berlin');
+  expect(await fleet.wait(readLosses(kv('hub'), 'berlin'))).toHaveLength(names.length);
+});
