@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { admit } from '../../datastore/fleet/gateway/admission.ts';
 import { hubPathOf, toHub } from '../../datastore/fleet/objects/names.ts';
 import { DEFINITIONS, pathOf } from '../../datastore/fleet/objects/scope.ts';
-import type { Resource } from '../../datastore/fleet/objects/scope.ts';
+import type { StoredKind } from '../../datastore/fleet/objects/scope.ts';
 import { encode } from '../../datastore/merge/codec/codec.ts';
 import { mutants, poisons, sampleOf } from '../../datastore/testing/fleet/corpus.ts';
 import { SimRandom } from '../../datastore/testing/sim-random.ts';
@@ -22,7 +22,7 @@ const PLURALS = new Map([
   ['services/specs', 'services'],
 ]);
 
-const urlsOf = ({ name, apiVersions }: Resource): string[] =>
+const urlsOf = ({ name, apiVersions }: StoredKind): string[] =>
   apiVersions.map(
     (version) =>
       `/${version === 'v1' ? 'api' : 'apis'}/${version}/${PLURALS.get(name) ?? name.split('/').at(-1)}`,
@@ -45,7 +45,7 @@ async function put(values: (readonly [path: string, value: Uint8Array])[]): Prom
   }
 }
 
-const counts = new Map<Resource, number>();
+const counts = new Map<StoredKind, number>();
 await step('the gateway admits some damaged objects', async () => {
   const all = mutants(new SimRandom(1)).filter(({ resource }) => resource.kind !== 'Wide');
   const admitted = all.flatMap(({ resource, path, value }) => {

@@ -5,7 +5,7 @@
 import type { Clock, Timer } from '../../host/host.ts';
 import { fleetLimits } from '../limits.ts';
 import { pathOfLinkKey, SHARED } from '../objects/scope.ts';
-import type { Refusal } from '../protocol/messages.ts';
+import type { KeyRefusal } from '../protocol/messages.ts';
 
 /** In place of a revision at the hub: the key must be pulled. */
 export const UNKNOWN = -1;
@@ -37,7 +37,7 @@ export class Backlog {
     return this.news.size + this.changed.size + this.#later.size;
   }
 
-  get refused(): Refusal[] {
+  get refused(): KeyRefusal[] {
     return [...this.#refused].map(([key, reason]) => ({ key, reason }));
   }
 
@@ -113,7 +113,7 @@ export class Backlog {
     return this.#refused.has(key);
   }
 
-  refuse({ key, reason }: Refusal): void {
+  refuse({ key, reason }: KeyRefusal): void {
     this.#refused.set(key, reason);
     this.#refusedTimer ??= this.#clock.after(fleetLimits.refused_retry_ms, () => {
       this.#refusedTimer = null;

@@ -8,9 +8,9 @@ import type { KvEvent } from '../kv.ts';
 import { fleetLimits } from '../limits.ts';
 import { isLocal, isShared, OWN, parsePath, pathOfLinkKey } from '../objects/scope.ts';
 import { digestOf, PROTOCOL_VERSION } from '../protocol/messages.ts';
-import type { Channel, Message } from '../protocol/messages.ts';
+import type { Channel, LinkMessage } from '../protocol/messages.ts';
 import { lastRoundOf, NO_RECORD, withForgotten, withRound } from '../protocol/record.ts';
-import type { Round, SiteRecord } from '../protocol/record.ts';
+import type { RoundId, SiteRecord } from '../protocol/record.ts';
 import { Backlog, UNKNOWN } from './backlog.ts';
 import { closeRound } from './close.ts';
 import { Connection } from './connection.ts';
@@ -19,11 +19,11 @@ import { planRound } from './plan.ts';
 import type { PlanParts } from './plan.ts';
 import type { Site } from './site.ts';
 
-export type LinkStatus = Omit<Message<'status'>, 'type'>;
+export type LinkStatus = Omit<LinkMessage<'status'>, 'type'>;
 
 export interface CarrierHooks {
   /** Whether this replica has waited long enough for the mark of a round. */
-  hasGivenUp(round: Round): boolean;
+  hasGivenUp(round: RoundId): boolean;
   /** This replica has the link, and may open rounds. */
   onCarrying(): void;
   onStatus(status: LinkStatus): void;
@@ -47,7 +47,7 @@ export class Carrier {
   /** The first round of this connection. The revisions of its bases need no check. */
   #firstNumber = Infinity;
   /** A round that the hub has declined. Its intent goes when the next one is written. */
-  #declined: Round | null = null;
+  #declined: RoundId | null = null;
   #pause: Timer | null = null;
   #lastStatus = '';
   #nextReport: Timer | null = null;
@@ -66,7 +66,7 @@ export class Carrier {
    * @returns the round whose mark it lacks
    * @throws LinkEndedError, and the errors of the site's store
    */
-  async run(): Promise<Round> {
+  async run(): Promise<RoundId> {
     const connection = this.#connection;
     let reason = 'this replica waits for another';
     try {
@@ -104,7 +104,7 @@ export class Carrier {
    * that their carriers did and saw. A round that the record names was applied, even if its answer was lost.
    * @returns the round to wait for
    */
-  async #closeOpenRounds(mayTakeOver: boolean): Promise<Round | null> {
+  async #closeOpenRounds(mayTakeOver: boolean): Promise<RoundId | null> {
     const [marks, intended] = [await this.#ledger.marks(), await this.#ledger.intended()];
     for (const round of this.#record.rounds) {
       const isMissing = round.number > (marks.find(({ by }) => by === round.by)?.number ?? 0);
@@ -237,7 +237,7 @@ export class Carrier {
     this.#connection.wake();
   }
 
-  #retry({ hints, refused, waitMs }: Message<'declined'>, push: readonly { key: string }[]): void {
+  #retry({ hints, refused, waitMs }: LinkMessage<'declined'>, push: readonly { key: string }[]): void {
     const backlog = this.#backlog;
     for (const refusal of refused) {
       this.#site.log.warn('the hub has refused an object', refusal);

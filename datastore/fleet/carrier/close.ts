@@ -7,12 +7,12 @@ import type { KvWrite } from '../kv.ts';
 import { fleetLimits } from '../limits.ts';
 import { isTerminating, pullForgotten, pullOwn } from '../objects/pull.ts';
 import { needsNewCopy, pullShared } from '../objects/shared.ts';
-import type { LostVersion, PullPorts, Pulled } from '../objects/pull.ts';
+import type { LosingObject, PullPorts, Pulled } from '../objects/pull.ts';
 import { isShared, OWN, pathOfLinkKey } from '../objects/scope.ts';
 import { LOSSES_MAX, LOST_FIELDS_MAX, REASON_MAX } from '../protocol/messages.ts';
-import type { Loss, Version } from '../protocol/messages.ts';
+import type { Loss, KeyVersion } from '../protocol/messages.ts';
 import { isForgotten } from '../protocol/record.ts';
-import type { Round, SiteRecord } from '../protocol/record.ts';
+import type { RoundId, SiteRecord } from '../protocol/record.ts';
 import { BASES, deletion, intentKey, putBase, putLosses, putMark } from './ledger.ts';
 import type { Base } from './ledger.ts';
 import type { PlanParts } from './plan.ts';
@@ -29,7 +29,7 @@ interface Closing {
   readonly key: string;
   readonly writes: readonly KvWrite[];
   readonly unchanged: readonly [key: string, modRevision: number];
-  readonly lost: readonly LostVersion[];
+  readonly lost: readonly LosingObject[];
   /** Another object takes the name: this round deletes, and the next one creates. */
   readonly isReplaced: boolean;
 }
@@ -60,9 +60,9 @@ function mergeAgainst(
 /** @returns null if the pull must wait until the site's object has changed */
 async function closingOf(
   { site, ledger, backlog }: PlanParts,
-  round: Round,
+  round: RoundId,
   record: SiteRecord,
-  { key, value, revision }: Version,
+  { key, value, revision }: KeyVersion,
 ): Promise<Closing | null> {
   const objectKey = objectKeyOf(site, key);
   const bases = await ledger.basesOf(key);
@@ -114,7 +114,7 @@ function lossesOf(closings: readonly Closing[]): Loss[] {
   let room: number = fleetLimits.lost_round_bytes;
   return closings.flatMap(({ key, lost }) => {
     // Against several bases, the first loss of an end has the version that the end itself had.
-    const isSame = (a: LostVersion, b: LostVersion): boolean => a.at === b.at && a.why === b.why;
+    const isSame = (a: LosingObject, b: LosingObject): boolean => a.at === b.at && a.why === b.why;
     const distinct = lost.filter((one) => one === lost.find((other) => isSame(one, other)));
     return distinct.slice(0, LOSSES_MAX / fleetLimits.round_keys).map((one) => {
       const value = encode(one.object);
@@ -130,7 +130,7 @@ function lossesOf(closings: readonly Closing[]): Loss[] {
 /** The writes that follow from the opening of the round alone. */
 async function writesOfOpening(
   { ledger }: PlanParts,
-  round: Round,
+  round: RoundId,
   revision: number,
 ): Promise<{ writes: KvWrite[]; record: SiteRecord | null; pushed: string[] }> {
   const intent = await ledger.intent(round);
@@ -156,9 +156,9 @@ async function writesOfOpening(
  */
 export async function closeRound(
   parts: PlanParts,
-  round: Round,
+  round: RoundId,
   revision: number,
-  pulled: readonly Version[],
+  pulled: readonly KeyVersion[],
 ): Promise<void> {
   const { site, ledger, backlog } = parts;
   let room = pulled.length;

@@ -2,13 +2,13 @@
 import type { Clock } from '../../host/host.ts';
 import { fleetLimits } from '../limits.ts';
 import { decodeHubMessage, encodeMessage } from '../protocol/messages.ts';
-import type { Channel, HubMessage, Message, SiteMessage } from '../protocol/messages.ts';
+import type { Channel, HubMessage, LinkMessage, SiteMessage } from '../protocol/messages.ts';
 
 export class LinkEndedError extends Error {}
 
 export class Connection {
   /** For the news that no request waits for. */
-  onNews: (news: Message<'news'>) => void = () => {};
+  onNews: (news: LinkMessage<'news'>) => void = () => {};
   readonly #channel: Channel;
   readonly #clock: Clock;
   #ended: LinkEndedError | null = null;
@@ -30,13 +30,13 @@ export class Connection {
   }
 
   /** @throws LinkEndedError */
-  async ask<T extends HubMessage['type']>(request: SiteMessage, ...types: T[]): Promise<Message<T>> {
+  async ask<T extends HubMessage['type']>(request: SiteMessage, ...types: T[]): Promise<LinkMessage<T>> {
     const awaited = (this.#awaited = { types, answer: null as HubMessage | null });
     const timer = this.#clock.after(fleetLimits.answer_ms, () => this.end('the hub does not answer'));
     try {
       this.send(request);
       await this.#until(() => awaited.answer !== null);
-      return awaited.answer as Message<T>;
+      return awaited.answer as LinkMessage<T>;
     } finally {
       timer.cancel();
     }

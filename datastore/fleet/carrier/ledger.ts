@@ -12,7 +12,7 @@ import { fleetLimits } from '../limits.ts';
 import { linkKey, losses } from '../protocol/messages.ts';
 import type { Loss } from '../protocol/messages.ts';
 import { siteRecord } from '../protocol/record.ts';
-import type { Round } from '../protocol/record.ts';
+import type { RoundId } from '../protocol/record.ts';
 import { bytes, count, listOf, orNull, pack, struct, text, unpack } from '../protocol/shapes.ts';
 import type { TypeOf } from '../protocol/shapes.ts';
 
@@ -35,12 +35,12 @@ const base = struct({ revision: count, value: bytes });
 export interface Base extends TypeOf<typeof base> {
   readonly storeKey: string;
   readonly key: string;
-  readonly round: Round;
+  readonly round: RoundId;
 }
 
-const nameOf = ({ by, number }: Round): string => `${by}.${number}`;
+const nameOf = ({ by, number }: RoundId): string => `${by}.${number}`;
 
-function roundOf(storeKey: string): Round {
+function roundOf(storeKey: string): RoundId {
   const name = storeKey.slice(storeKey.lastIndexOf('/') + 1);
   const dot = name.lastIndexOf('.');
   return { by: name.slice(0, dot), number: Number(name.slice(dot + 1)) };
@@ -58,20 +58,20 @@ const baseOf = ({ key, value }: KvEntry): Base => ({
 });
 
 export const deletion = (key: string): KvWrite => ({ key, value: null });
-export const intentKey = (round: Round): string => INTENTS + nameOf(round);
-export const putIntent = (round: Round, value: Intent): KvWrite => ({
+export const intentKey = (round: RoundId): string => INTENTS + nameOf(round);
+export const putIntent = (round: RoundId, value: Intent): KvWrite => ({
   key: intentKey(round),
   value: pack(value),
 });
-export const putMark = ({ by, number }: Round): KvWrite => ({
+export const putMark = ({ by, number }: RoundId): KvWrite => ({
   key: MARKS + by,
   value: Buffer.from(String(number)),
 });
-export const putLosses = (round: Round, lost: readonly Loss[]): KvWrite => ({
+export const putLosses = (round: RoundId, lost: readonly Loss[]): KvWrite => ({
   key: LOSSES + nameOf(round),
   value: pack(lost),
 });
-export const putBase = (key: string, round: Round, revision: number, value: Uint8Array): KvWrite => ({
+export const putBase = (key: string, round: RoundId, revision: number, value: Uint8Array): KvWrite => ({
   key: `${BASES}${key}/${nameOf(round)}`,
   value: pack({ revision, value }),
 });
@@ -85,7 +85,7 @@ export class Ledger {
     this.#kv = kv;
   }
 
-  async marks(): Promise<Round[]> {
+  async marks(): Promise<RoundId[]> {
     const { entries } = await this.#kv.list(MARKS, 'values');
     return entries.map(({ key, value }) => ({
       by: key.slice(MARKS.length),
@@ -94,11 +94,11 @@ export class Ledger {
   }
 
   /** The rounds that have an intent. */
-  async intended(): Promise<Round[]> {
+  async intended(): Promise<RoundId[]> {
     return (await this.#kv.list(INTENTS, 'keys')).entries.map(({ key }) => roundOf(key));
   }
 
-  async intent(round: Round): Promise<Intent | null> {
+  async intent(round: RoundId): Promise<Intent | null> {
     const entry = await read(this.#kv, intentKey(round));
     return entry && unpack(intent, entry.value, entry.key);
   }

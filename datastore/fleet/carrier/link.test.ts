@@ -40,7 +40,7 @@ const refusing = (kv, start) => ({
     txn.writes?.some(({ key }) => key.startsWith(start)) ? Promise.reject(new Error('no')) : kv.txn(txn),
 });
 
-test('a replica that returns with an open round does not overlook what its successor has pushed', async () => {
+test('a replica that returns with an open round sees what its successor has pushed', async () => {
   const { fleet, kv, carry, copy, takeOver } = await linked();
   await copy('berlin', 'spare');
   await carry('A', refusing(kv('berlin'), `${FLEET_PREFIX}done/`));

@@ -4,7 +4,7 @@ import type { Timer } from '../../host/host.ts';
 import { fleetLimits } from '../limits.ts';
 import { LINK_IS_HELD } from '../protocol/messages.ts';
 import type { Channel } from '../protocol/messages.ts';
-import type { Round } from '../protocol/record.ts';
+import type { RoundId } from '../protocol/record.ts';
 import { Carrier } from './carrier.ts';
 import type { LinkStatus } from './carrier.ts';
 import type { Site } from './site.ts';
@@ -27,7 +27,7 @@ export class Link {
   #timer: Timer | null = null;
   #isStopped = false;
   /** The round whose mark this replica lacks, for how long it has found the link free, and when last. */
-  #awaited: (Round & { readonly waitedMs: number; readonly atMs: number }) | null = null;
+  #awaited: (RoundId & { readonly waitedMs: number; readonly atMs: number }) | null = null;
 
   constructor(site: Site, connect: () => Promise<Channel>) {
     this.#site = site;
@@ -72,7 +72,7 @@ export class Link {
   }
 
   /** While the hub is out of reach, or another replica has the link, nothing says that one is missing. */
-  #waitedMs({ by, number }: Round): number {
+  #waitedMs({ by, number }: RoundId): number {
     const awaited = this.#awaited;
     if (awaited?.by !== by || awaited.number !== number) return 0;
     const sinceMs = this.#site.clock.monotonicMs() - awaited.atMs;

@@ -13,7 +13,7 @@ import { fleetLimits } from '../limits.ts';
 import { isTypeMeta } from '../objects/formats.ts';
 import { hubPathOf, KEPT_LABEL } from '../objects/names.ts';
 import { NAMESPACES } from '../objects/scope.ts';
-import type { ObjectPath, Resource } from '../objects/scope.ts';
+import type { ObjectPath, StoredKind } from '../objects/scope.ts';
 import { problemOfContent } from './content.ts';
 
 const NAMESPACE = /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/;
@@ -23,7 +23,7 @@ const QUANTITY = /^[+-]?(\d{1,30}(\.\d{0,30})?|\.\d{1,30})([KMGTPE]i|[numkMGTPE]
 const TIME = /^\d{4}-\d\d-\d\dT([01]\d|2[0-3]):[0-5]\d:[0-5]\d(\.\d{6})?Z$/;
 
 /** @returns why the hub cannot have an object of this name; null if it can */
-export function problemOfPath(site: string, resource: Resource, path: ObjectPath): string | null {
+export function problemOfPath(site: string, resource: StoredKind, path: ObjectPath): string | null {
   if ((path.namespace !== '') !== resource.isNamespaced)
     return `a ${resource.kind} ${resource.isNamespaced ? 'needs a' : 'has no'} namespace`;
   const { namespace, name } = hubPathOf(site, path);
@@ -121,7 +121,7 @@ function withoutEmptyUnknown<T extends TreeNode>(node: T): T {
 }
 
 /** @returns the object, or why it is refused */
-export function admit(resource: Resource, path: ObjectPath, value: Uint8Array): DecodedObject | string {
+export function admit(resource: StoredKind, path: ObjectPath, value: Uint8Array): DecodedObject | string {
   if (resource.isConverted === true) return 'the hub would need a conversion webhook to read it';
   if (value.length > fleetLimits.object_bytes) return `it is larger than ${fleetLimits.object_bytes} bytes`;
   const decoded = decode(value);

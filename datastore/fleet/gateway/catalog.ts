@@ -20,7 +20,7 @@ import {
   pathOfLinkKey,
   SHARED,
 } from '../objects/scope.ts';
-import type { ObjectPath, Resource } from '../objects/scope.ts';
+import type { ObjectPath, StoredKind } from '../objects/scope.ts';
 import { parseSelector } from '../objects/selector.ts';
 import type { Labels, Selector } from '../objects/selector.ts';
 import type { Hint } from '../protocol/messages.ts';
@@ -28,7 +28,7 @@ import type { Hint } from '../protocol/messages.ts';
 /** Where a link key is at the hub. */
 export interface Located {
   readonly hubKey: string;
-  readonly resource: Resource;
+  readonly resource: StoredKind;
   /** At the site. */
   readonly path: ObjectPath;
 }
@@ -40,17 +40,17 @@ interface SharedObject {
 }
 
 /** Those without a namespace of their own are shared only if they have the annotation. */
-const isSharedByName = ({ isNamespaced, isOwn }: Resource): boolean => isNamespaced || isOwn;
+const isSharedByName = ({ isNamespaced, isOwn }: StoredKind): boolean => isNamespaced || isOwn;
 
 /** @returns null if the annotation is malformed */
-export function selectorOf(resource: Resource, object: DecodedObject): Selector | null {
+export function selectorOf(resource: StoredKind, object: DecodedObject): Selector | null {
   const annotation = nodeAt(object.tree, 'metadata', 'annotations', SITES_ANNOTATION);
   // Nothing removes finalizers at the hub.
   if (isTerminating(object) || (annotation === undefined && !isSharedByName(resource))) return () => false;
   return parseSelector(textAt(annotation));
 }
 
-function resourceOf(definition: DecodedObject, { key, modRevision }: KvEntry): Resource | null {
+function resourceOf(definition: DecodedObject, { key, modRevision }: KvEntry): StoredKind | null {
   const { tree } = definition;
   const group = textAt(tree, 'spec', 'group');
   const name = `${group}/${textAt(tree, 'spec', 'names', 'plural')}`;
@@ -69,7 +69,7 @@ function resourceOf(definition: DecodedObject, { key, modRevision }: KvEntry): R
 export class Catalog {
   readonly #prefix: string;
   readonly #local: readonly string[];
-  readonly #resources = new Map<string, Resource>();
+  readonly #resources = new Map<string, StoredKind>();
   readonly #shared = new Map<string, SharedObject>();
 
   /** @param local the names of further resources that do not cross */
@@ -80,7 +80,7 @@ export class Catalog {
       if (!local.includes(resource.name)) this.#resources.set(resource.name, resource);
   }
 
-  get resources(): Resource[] {
+  get resources(): StoredKind[] {
     return [...this.#resources.values()];
   }
 
@@ -169,7 +169,7 @@ export class Catalog {
     return { hubKey: this.#prefix + pathOf(hubPath), resource, path };
   }
 
-  #parse(hubKey: string): { resource: Resource; hubPath: ObjectPath } | null {
+  #parse(hubKey: string): { resource: StoredKind; hubPath: ObjectPath } | null {
     const hubPath = hubKey.startsWith(this.#prefix) ? parsePath(hubKey.slice(this.#prefix.length)) : null;
     const resource = this.#resources.get(hubPath?.resource ?? '');
     return hubPath === null || resource === undefined ? null : { resource, hubPath };

@@ -178,7 +178,7 @@ test('a custom resource that the hub would have to convert with a webhook is ref
   ]);
 });
 
-test('a gateway that has not yet heard of the end of a definition does not report its objects as deleted', async () => {
+test('a gateway that lags does not report the objects of an ended definition as deleted', async () => {
   const { fleet } = await start();
   await fleet.set('hub', DEFINITION, definition());
   const kv = fleet.kv('hub');

@@ -28,9 +28,9 @@ const storedRecord = struct({
   lossRounds: count,
   losses: count,
 });
-export type StoredRecord = TypeOf<typeof storedRecord>;
+export type SiteAccount = TypeOf<typeof storedRecord>;
 
-export const decodeStoredRecord = (value: Uint8Array | undefined): StoredRecord =>
+export const decodeStoredRecord = (value: Uint8Array | undefined): SiteAccount =>
   value === undefined
     ? { record: NO_RECORD, objects: 0, bytes: 0, lossRounds: 0, losses: 0 }
     : unpack(storedRecord, value, 'the site record');

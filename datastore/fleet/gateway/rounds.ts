@@ -7,13 +7,13 @@ import { sharedToSite, toHub, toSite } from '../objects/names.ts';
 import { isShared } from '../objects/scope.ts';
 import type { Labels } from '../objects/selector.ts';
 import { REASON_MAX } from '../protocol/messages.ts';
-import type { Message, Refusal, Version } from '../protocol/messages.ts';
+import type { LinkMessage, KeyRefusal, KeyVersion } from '../protocol/messages.ts';
 import { pack } from '../protocol/shapes.ts';
 import { admit, problemOfPath } from './admission.ts';
 import { hintOf, selectorOf } from './catalog.ts';
 import type { Catalog, Located } from './catalog.ts';
 import { linkKeyOf, lossesPrefix, recordKey } from './hub-keys.ts';
-import type { StoredRecord } from './hub-keys.ts';
+import type { SiteAccount } from './hub-keys.ts';
 import type { Pace } from './pace.ts';
 
 /** A site as its EdgeSite describes it. */
@@ -41,32 +41,32 @@ export interface RoundsParts {
   readonly onPushed: (pushed: Pushed) => void;
 }
 
-type Answer = Message<'opened'> | Message<'declined'>;
-type Checked = KvWrite & { readonly pushed: Version };
-type Usage = Pick<StoredRecord, 'objects' | 'bytes'>;
+type Answer = LinkMessage<'opened'> | LinkMessage<'declined'>;
+type Checked = KvWrite & { readonly pushed: KeyVersion };
+type Usage = Pick<SiteAccount, 'objects' | 'bytes'>;
 
-const declined = (why: Partial<Message<'declined'>>): Answer => ({
+const declined = (why: Partial<LinkMessage<'declined'>>): Answer => ({
   type: 'declined',
   hints: [],
   refused: [],
   waitMs: 0,
   ...why,
 });
-const refusal = (key: string, reason: string): Refusal => ({ key, reason: reason.slice(0, REASON_MAX) });
+const refusal = (key: string, reason: string): KeyRefusal => ({ key, reason: reason.slice(0, REASON_MAX) });
 
 export class Rounds {
-  stored: StoredRecord;
+  stored: SiteAccount;
   readonly #parts: RoundsParts;
   #recordRevision: number;
 
-  constructor(parts: RoundsParts, stored: StoredRecord, recordRevision: number) {
+  constructor(parts: RoundsParts, stored: SiteAccount, recordRevision: number) {
     this.#parts = parts;
     this.stored = stored;
     this.#recordRevision = recordRevision;
   }
 
   /** @throws if the connection must end */
-  async open(request: Message<'round'>): Promise<Answer> {
+  async open(request: LinkMessage<'round'>): Promise<Answer> {
     const { kv, clock, catalog, site, pace, linkRevision } = this.#parts;
     const { push, pull, record, losses } = request;
     const keys = [...push.map(({ key }) => key), ...pull];
@@ -142,7 +142,7 @@ export class Rounds {
     return { type: 'opened', revision, ...this.#answerPulls(pull, located, read) };
   }
 
-  #check(pushed: Version): Checked | Refusal {
+  #check(pushed: KeyVersion): Checked | KeyRefusal {
     const { catalog, site } = this.#parts;
     const located = isShared(pushed.key) ? null : catalog.locate(site.name, pushed.key);
     if (located === null) return refusal(pushed.key, 'objects of this kind or name do not go to the hub');
@@ -159,10 +159,10 @@ export class Rounds {
   #usageAfter(
     checked: readonly Checked[],
     before: readonly (KvEntry | null)[],
-  ): { usage: Usage; refused: Refusal[] } {
+  ): { usage: Usage; refused: KeyRefusal[] } {
     const { limits } = this.#parts.site;
     let { objects, bytes } = this.stored;
-    const refused: Refusal[] = [];
+    const refused: KeyRefusal[] = [];
     for (const [i, { value, pushed }] of checked.entries()) {
       const more = Number(value !== null) - Number(before[i] !== null);
       const larger = (value?.length ?? 0) - (before[i]?.value.length ?? 0);
@@ -191,8 +191,8 @@ export class Rounds {
     keys: readonly string[],
     located: readonly (Located | null)[],
     entries: (KvEntry | null)[],
-  ): Pick<Message<'opened'>, 'pulled' | 'unreadable'> {
-    const [pulled, unreadable]: [Version[], Refusal[]] = [[], []];
+  ): Pick<LinkMessage<'opened'>, 'pulled' | 'unreadable'> {
+    const [pulled, unreadable]: [KeyVersion[], KeyRefusal[]] = [[], []];
     let bytes = 0;
     for (const [i, key] of keys.entries()) {
       const at = located[i]!;
@@ -207,7 +207,7 @@ export class Rounds {
     return { pulled, unreadable };
   }
 
-  #versionOf(key: string, { resource, path }: Located, entry: KvEntry | null): Version | Refusal {
+  #versionOf(key: string, { resource, path }: Located, entry: KvEntry | null): KeyVersion | KeyRefusal {
     const absent = { key, revision: 0, value: null };
     if (entry === null) return absent;
     const object = entry.lease === 0n ? decode(entry.value) : null;

@@ -9,7 +9,7 @@ import {
   LINK_IS_HELD,
   PROTOCOL_VERSION,
 } from '../protocol/messages.ts';
-import type { Channel, Hint, HubMessage, Message, SiteMessage } from '../protocol/messages.ts';
+import type { Channel, Hint, HubMessage, LinkMessage, SiteMessage } from '../protocol/messages.ts';
 import { hintOf } from './catalog.ts';
 import type { Catalog } from './catalog.ts';
 import { decodeStoredRecord, linkKeyOf, recordKey, takeoverKey } from './hub-keys.ts';
@@ -38,7 +38,7 @@ export class Session {
   readonly site: SiteInfo;
   /** '' until it has the link. */
   replica = '';
-  status: Omit<Message<'status'>, 'type'> = { pending: 0, refusedCount: 0, refused: [] };
+  status: Omit<LinkMessage<'status'>, 'type'> = { pending: 0, refusedCount: 0, refused: [] };
   /** The replica whose last round this one lacks; '' if there is none. */
   waitsFor = '';
   /** null while it is open. */
@@ -130,7 +130,7 @@ export class Session {
   }
 
   /** The link is one key. Its holder may take it again: after a power cut, the old connection seems alive. */
-  async #greet({ version, replica }: Message<'hello'>): Promise<void> {
+  async #greet({ version, replica }: LinkMessage<'hello'>): Promise<void> {
     const { kv, clock, catalog, lease } = this.#parts;
     const { name } = this.site;
     if (version !== PROTOCOL_VERSION)

@@ -16,9 +16,9 @@ import type { FieldsNode, TreeNode } from '../../merge/tree.ts';
 import { comparableTo } from './formats.ts';
 import { bodyOf, mergeThreeWay, same } from './three-way.ts';
 
-export type Version = DecodedObject | null;
+export type MaybeObject = DecodedObject | null;
 
-export interface LostVersion {
+export interface LosingObject {
   /** The end whose version has lost. */
   readonly at: 'site' | 'hub';
   readonly why:
@@ -29,8 +29,8 @@ export interface LostVersion {
 }
 
 export interface Pulled {
-  readonly object: Version;
-  readonly lost: readonly LostVersion[];
+  readonly object: MaybeObject;
+  readonly lost: readonly LosingObject[];
 }
 
 export interface PullPorts {
@@ -62,7 +62,7 @@ function authored(object: DecodedObject): FieldsNode {
 const isEdited = (base: DecodedObject, object: DecodedObject): boolean =>
   !equal(authored(comparableTo(object, base)), authored(comparableTo(base, object)));
 
-const lostToDeletion = (base: DecodedObject, object: DecodedObject, at: 'site' | 'hub'): LostVersion[] =>
+const lostToDeletion = (base: DecodedObject, object: DecodedObject, at: 'site' | 'hub'): LosingObject[] =>
   isEdited(base, object) ? [{ at, why: 'deleted at the other end', fields: [], object }] : [];
 
 /** kube-apiserver deletes such an object instead of storing it. Once it is stored, nothing does. */
@@ -117,9 +117,9 @@ export function afterDeletion(
   return { object: withMetadata(marked, 'deletionGracePeriodSeconds', number('0')), lost };
 }
 
-export function mergeVersions(base: Version, site: DecodedObject, hub: DecodedObject): Pulled {
+export function mergeVersions(base: MaybeObject, site: DecodedObject, hub: DecodedObject): Pulled {
   const { object, lostAtSite, lostAtHub } = mergeThreeWay(base, site, hub);
-  const lost = (at: 'site' | 'hub', paths: readonly string[], version: DecodedObject): LostVersion[] =>
+  const lost = (at: 'site' | 'hub', paths: readonly string[], version: DecodedObject): LosingObject[] =>
     paths.length === 0
       ? []
       : [{ at, why: 'changed at both ends', fields: paths.includes('') ? [] : paths, object: version }];
@@ -127,7 +127,7 @@ export function mergeVersions(base: Version, site: DecodedObject, hub: DecodedOb
 }
 
 /** There are no tombstones: a base without its object means a deletion. */
-export function pullOwn(base: Version, site: Version, hub: Version, ports: PullPorts): Pulled {
+export function pullOwn(base: MaybeObject, site: MaybeObject, hub: MaybeObject, ports: PullPorts): Pulled {
   if (site !== null && site.uid === hub?.uid) {
     const common = base?.uid === site.uid ? base : null;
     const merged = mergeVersions(common, site, hub);
@@ -157,7 +157,7 @@ export function pullOwn(base: Version, site: Version, hub: Version, ports: PullP
 }
 
 /** The hub has forgotten the base. The site's object stays; if it is its own, it goes back to the hub. */
-export function pullForgotten(bases: readonly Version[], site: Version, hub: Version): Pulled {
+export function pullForgotten(bases: readonly MaybeObject[], site: MaybeObject, hub: MaybeObject): Pulled {
   const isKnown = hub === null || [site, ...bases].some((one) => one !== null && !isEdited(one, hub));
   return {
     object: site,

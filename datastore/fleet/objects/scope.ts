@@ -4,7 +4,7 @@
  */
 
 /** A kind of object, as it is stored. */
-export interface Resource {
+export interface StoredKind {
   /** For example `pods`, `services/specs`, `example.com/widgets`. */
   readonly name: string;
   readonly kind: string;
@@ -27,7 +27,7 @@ export interface ObjectPath {
 
 const builtin =
   (isNamespaced: boolean, isOwn: boolean) =>
-  ([name, kind, ...apiVersions]: readonly [string, string, ...string[]]): Resource => ({
+  ([name, kind, ...apiVersions]: readonly [string, string, ...string[]]): StoredKind => ({
     name,
     kind,
     apiVersions,
@@ -40,7 +40,7 @@ export const NODES = 'minions';
 export const DEFINITIONS = 'apiextensions.k8s.io/customresourcedefinitions';
 const RBAC = 'rbac.authorization.k8s.io/v1';
 
-export const builtinResources: readonly Resource[] = [
+export const builtinResources: readonly StoredKind[] = [
   ...(
     [
       [NAMESPACES, 'Namespace', 'v1'],

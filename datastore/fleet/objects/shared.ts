@@ -4,7 +4,7 @@ import { EMPTY, equal, fields, nodeAt, replaceAt, string, textAt } from '../../m
 import type { FieldsNode } from '../../merge/tree.ts';
 import { comparableTo } from './formats.ts';
 import { afterDeletion, mergeVersions, withMetadata } from './pull.ts';
-import type { LostVersion, Pulled, PullPorts, Version } from './pull.ts';
+import type { LosingObject, Pulled, PullPorts, MaybeObject } from './pull.ts';
 import { bodyOf, same } from './three-way.ts';
 
 /** What belongs to the copy alone, beside its uid and status. */
@@ -39,7 +39,7 @@ function asVersionOf(copy: DecodedObject, shared: DecodedObject): DecodedObject 
  * An object that was deleted and created again is applied to the old copy, whose pods go on. But a Pod or Job
  * must run again, and a workload with another selector would lose its pods.
  */
-export function needsNewCopy(base: Version, hub: Version): boolean {
+export function needsNewCopy(base: MaybeObject, hub: MaybeObject): boolean {
   if (base === null || hub === null || base.uid === hub.uid) return false;
   if (['/Pod', 'batch/Job'].includes(`${hub.group}/${hub.kind}`)) return true;
   const [before, after] = [base, hub].map(({ tree }) => nodeAt(tree, 'spec', 'selector'));
@@ -50,14 +50,14 @@ export function needsNewCopy(base: Version, hub: Version): boolean {
 const fixable = (object: DecodedObject): FieldsNode =>
   fields([...bodyOf(object).entries, ['metadata', nodeAt(object.tree, 'metadata', 'labels') ?? EMPTY]]);
 
-function lostWithCopy(base: DecodedObject, copy: DecodedObject): LostVersion[] {
+function lostWithCopy(base: DecodedObject, copy: DecodedObject): LosingObject[] {
   const original = comparableTo(copy, withUid(base, copy.uid));
   if (equal(fixable(original), fixable(comparableTo(base, copy)))) return [];
   return [{ at: 'site', why: 'deleted at the other end', fields: [], object: copy }];
 }
 
 /** Only what the hub has changed since the base is applied, so a fix at the site holds until then. */
-export function pullShared(base: Version, site: Version, hub: Version, ports: PullPorts): Pulled {
+export function pullShared(base: MaybeObject, site: MaybeObject, hub: MaybeObject, ports: PullPorts): Pulled {
   if (hub === null) {
     // With a namespace, everything in it would end.
     if (base === null || site === null || (site.group === '' && site.kind === 'Namespace'))

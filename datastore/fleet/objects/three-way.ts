@@ -34,9 +34,9 @@ export interface Merged {
 }
 
 type Node = TreeNode | undefined;
-type Versions<T> = readonly [base: T, site: T, hub: T];
+type Trio<T> = readonly [base: T, site: T, hub: T];
 
-const each = <T, U>([base, site, hub]: Versions<T>, map: (one: T) => U): Versions<U> => [
+const each = <T, U>([base, site, hub]: Trio<T>, map: (one: T) => U): Trio<U> => [
   map(base),
   map(site),
   map(hub),
@@ -64,15 +64,15 @@ const ASSIGNED = new Map([
 ]);
 
 /** One value. @param onConflict is called if both have changed it */
-function pick([base, site, hub]: Versions<Node>, onConflict: () => void): Node {
+function pick([base, site, hub]: Trio<Node>, onConflict: () => void): Node {
   if (same(hub, base) || same(hub, site)) return site;
   if (!same(site, base)) onConflict();
   return hub;
 }
 
 function mergeEntries(
-  versions: Versions<Node>,
-  mergeEntry: (name: string, entries: Versions<Node>) => Node,
+  versions: Trio<Node>,
+  mergeEntry: (name: string, entries: Trio<Node>) => Node,
 ): FieldsNode {
   const names = new Set(
     versions.flatMap((node) => (node?.kind === 'fields' ? [...node.entries.keys()] : [])),
@@ -89,13 +89,13 @@ function mergeEntries(
 }
 
 /** A list whose elements are known by a name. The later version of an element wins, and that is no loss. */
-function mergeElements(versions: Versions<Node>, nameOf: (element: TreeNode) => string): Node {
+function mergeElements(versions: Trio<Node>, nameOf: (element: TreeNode) => string): Node {
   const byName = each(versions, (node) => fields(itemsAt(node).map((item) => [nameOf(item), item])));
   const { entries } = mergeEntries(byName, (_, elements) => pick(elements, () => {}));
   return entries.size === 0 ? undefined : list([...entries.values()]);
 }
 
-function mergeMetadata(versions: Versions<Node>, lost: string[]): FieldsNode {
+function mergeMetadata(versions: Trio<Node>, lost: string[]): FieldsNode {
   return mergeEntries(versions, (name, values) => {
     let isConflict = false;
     const picked = pick(values, () => (isConflict = true));
@@ -125,7 +125,7 @@ export const bodyOf = ({ tree }: DecodedObject): FieldsNode =>
 /** Lets the merge of replicas do it, with the three versions as invented writes. The hub's is the last. */
 function mergeBodies(
   site: DecodedObject,
-  bodies: Versions<FieldsNode>,
+  bodies: Trio<FieldsNode>,
   lostAtSite: string[],
   lostAtHub: string[],
 ): FieldsNode {

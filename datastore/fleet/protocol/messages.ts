@@ -75,10 +75,10 @@ const hubMessages = {
 type Messages<S> = { [K in keyof S]: { readonly type: K } & TypeOf<S[K]> }[keyof S];
 export type SiteMessage = Messages<typeof siteMessages>;
 export type HubMessage = Messages<typeof hubMessages>;
-export type Message<T> = Extract<SiteMessage | HubMessage, { type: T }>;
+export type LinkMessage<T> = Extract<SiteMessage | HubMessage, { type: T }>;
 export type Hint = TypeOf<typeof hint>;
-export type Refusal = TypeOf<typeof refusal>;
-export type Version = TypeOf<typeof version>;
+export type KeyRefusal = TypeOf<typeof refusal>;
+export type KeyVersion = TypeOf<typeof version>;
 export type Loss = TypeOf<typeof loss>;
 
 function decoder<S extends Record<string, Shape<object>>>(

@@ -7,7 +7,7 @@ export const replicaName = text(64);
 
 /** Each replica numbers its own rounds. */
 export const round = struct({ by: replicaName, number: count });
-export type Round = TypeOf<typeof round>;
+export type RoundId = TypeOf<typeof round>;
 
 export const siteRecord = struct({
   /** The last round of each replica, in the order in which they were opened. */
@@ -22,7 +22,7 @@ export const NO_RECORD: SiteRecord = { rounds: [], forgotten: [] };
 export const lastRoundOf = (record: SiteRecord, replica: string): number =>
   record.rounds.find(({ by }) => by === replica)?.number ?? 0;
 
-export const withRound = (record: SiteRecord, opened: Round): SiteRecord => ({
+export const withRound = (record: SiteRecord, opened: RoundId): SiteRecord => ({
   ...record,
   rounds: [...record.rounds.filter(({ by }) => by !== opened.by), opened],
 });
@@ -32,7 +32,7 @@ export const withRound = (record: SiteRecord, opened: Round): SiteRecord => ({
  * @param marks the last closed round of each replica
  * @returns the same record if it was not
  */
-export const withForgotten = (record: SiteRecord, marks: readonly Round[]): SiteRecord =>
+export const withForgotten = (record: SiteRecord, marks: readonly RoundId[]): SiteRecord =>
   marks.reduce((next, { by, number: last }) => {
     const after = lastRoundOf(record, by);
     if (last <= after) return next;
@@ -40,6 +40,6 @@ export const withForgotten = (record: SiteRecord, marks: readonly Round[]): Site
     return withRound({ ...next, forgotten }, { by, number: last });
   }, record);
 
-export const isForgotten = (record: SiteRecord, { by, number }: Round): boolean =>
+export const isForgotten = (record: SiteRecord, { by, number }: RoundId): boolean =>
   number > lastRoundOf(record, by) ||
   record.forgotten.some((range) => range.by === by && range.after < number && number <= range.last);

@@ -1,6 +1,6 @@
 /** The objects of the corpus that cross between a site and its hub, and damaged versions of them. */
 import { builtinResources } from '../../fleet/objects/scope.ts';
-import type { ObjectPath, Resource } from '../../fleet/objects/scope.ts';
+import type { ObjectPath, StoredKind } from '../../fleet/objects/scope.ts';
 import { decode, encode } from '../../merge/codec/codec.ts';
 import type { DecodedObject } from '../../merge/codec/codec.ts';
 import type { Schema } from '../../merge/schema/types.ts';
@@ -25,13 +25,13 @@ import type { SimRandom } from '../sim-random.ts';
 export interface Sample {
   /** `FORMAT APIVERSION KIND` */
   readonly title: string;
-  readonly resource: Resource;
+  readonly resource: StoredKind;
   readonly path: ObjectPath;
   readonly value: Uint8Array;
   readonly object: DecodedObject;
 }
 
-const resources: readonly Resource[] = [
+const resources: readonly StoredKind[] = [
   ...builtinResources,
   {
     name: 'example.test/things',
