@@ -1,7 +1,6 @@
 /** The text of `edgestore help`, and docs/operations/flags.md. */
 import { wrapText } from '../base/text.ts';
-import { edgestoreOptions } from './edgestore-options.ts';
-import { environmentName, optionGroups } from './option.ts';
+import { optionGroups } from './option.ts';
 import type { Option } from './option.ts';
 import { options } from './options.ts';
 
@@ -58,39 +57,32 @@ ${sections.join('\n\n')}
 `;
 }
 
-const cell = (text: string): string => text.replaceAll('|', '\\|');
-const ownNames = new Set(Object.values(edgestoreOptions).map(({ name }) => name));
+/** The flag, with its default, and with its key in the config file if that is another. */
+function flagOf({ name, default: value, file }: Option, withDefault: boolean): string {
+  const flag = `\`--${name}${withDefault && value !== '' ? `=${value}` : ''}\``;
+  return file === undefined ? flag : `${flag} (\`${file.section}.${file.key}\`)`;
+}
 
-function tableRow({ name, default: value, help, file }: Option): string {
-  const variable = environmentName(ownNames.has(name) ? 'EDGESTORE' : 'ETCD', name);
-  const key = file === undefined ? name : `${file.section}: ${file.key}`;
-  const shownDefault = value === '' ? '' : `\`${value}\``;
-  return `| \`--${name}\` | ${shownDefault} | \`${variable}\` | \`${key}\` | ${cell(help)} |`;
+/** Options with the same help share an item. */
+function itemsOf(group: Option['group']): string[] {
+  const members = options.filter((option) => option.group === group);
+  return [...Map.groupBy(members, ({ help }) => help)].map(
+    ([help, same]) =>
+      `- ${same.map((option) => flagOf(option, !isCompatibility(group))).join(', ')}: ${help}`,
+  );
 }
 
 export function flagsMarkdown(): string {
-  const tables = optionGroups.map((group) => {
-    const rows = options.filter((option) => option.group === group).map(tableRow);
-    return `## ${group}
-
-| flag | default | environment | config file | description |
-|---|---|---|---|---|
-${rows.join('\n')}
-`;
-  });
+  const sections = optionGroups.map((group) => `## ${group}\n\n${itemsOf(group).join('\n')}\n`);
   return `<!-- Generated from the tables of options in datastore/config/ by npm run generate. Do not edit. -->
 # Flags
 
-\`edgestore serve\` accepts the flags of etcd and some of its own. An option can be set in three ways:
+\`edgestore serve\` accepts the flags of etcd and some of its own, shown here with their defaults.
+Durations are written as in Go: \`1h30m\`. [Starting like etcd](starting-like-etcd.md) lists what differs.
 
-- by a flag, with one dash or two; a boolean flag needs no value,
-- by an environment variable, \`ETCD_…\` or \`EDGESTORE_…\`. The second takes precedence. As in etcd, a
-  flag and a variable for the same option are an error,
-- in a configuration file in etcd's format, named by \`--config-file\`. As in etcd, all flags and environment
-  variables are then ignored.
+Instead of \`--some-flag\`, you can set \`ETCD_SOME_FLAG\` or, with precedence, \`EDGESTORE_SOME_FLAG\`;
+a flag and a variable together are an error. In a \`--config-file\`, the key is \`some-flag\`, or the
+nested one in parentheses.
 
-Durations are written as in Go: \`10s\`, \`1h30m\`. [Starting like etcd](starting-like-etcd.md) lists what
-differs.
-
-${tables.join('\n')}`;
+${sections.join('\n')}`;
 }

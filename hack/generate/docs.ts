@@ -32,31 +32,51 @@ export const commandUsages = {
   manifest: manifestUsage,
 };
 
-const cell = (text: string): string => text.replaceAll('|', '\\|');
+/** A flag that so many commands describe alike is described only once. */
+const COMMON_COMMANDS_MIN = 3;
+
+/** The flags at the end of a help text, each with all its lines. */
+const flagsOf = (usage: string): string[] => usage.split('Flags:\n')[1]!.split(/\n(?= {2}-\w,| {6}--)/);
+const oneLine = (flag: string): string => flag.trim().replace(/\s+/g, ' ');
+const nameOf = (flag: string): string => /--[\w-]+/.exec(flag)![0];
 
 function commandsMarkdown(): string {
-  const commands = Object.entries(commandUsages).map(
-    ([name, usage]) => `## edgestore ${name}\n\n\`\`\`text\n${usage}\n\`\`\`\n`,
-  );
+  const uses = Map.groupBy(Object.values(commandUsages).flatMap(flagsOf), oneLine);
+  const isCommon = (flag: string): boolean => uses.get(oneLine(flag))!.length >= COMMON_COMMANDS_MIN;
+  const common = [...uses.values()].flatMap(([flag = '']) => {
+    const [, left, help] = /^\s*(.*?) {2,}(.*)$/s.exec(flag)!;
+    return isCommon(flag) ? [`- \`${left}\`: ${oneLine(help!)}`] : [];
+  });
+  const commands = Object.entries(commandUsages).map(([name, usage]) => {
+    const flags = flagsOf(usage);
+    const own = flags.filter((flag) => !isCommon(flag)).join('\n');
+    const shared = flags
+      .filter(isCommon)
+      .map(nameOf)
+      .filter((flag) => flag !== '--help');
+    const lines = [own, shared.length === 0 ? '' : `      ${shared.join(', ')}`].filter(
+      (text) => text !== '',
+    );
+    const text = usage.replace(flags.join('\n'), () => lines.join('\n'));
+    return `## edgestore ${name}\n\n\`\`\`text\n${text}\n\`\`\`\n`;
+  });
   const operatorFlags = operatorOptions.map(
-    ({ name, default: value, help }) =>
-      `| \`--${name}\` | ${value === '' ? '' : `\`${cell(value)}\``} | ${cell(help)} |`,
+    ({ name, default: value, help }) => `- \`--${name}${value === '' ? '' : `=${value}`}\`: ${help}`,
   );
   return `<!-- Generated from the help of the commands by npm run generate. Do not edit. -->
 # Commands
 
-\`edgestore serve\` runs a replica; [flags.md](flags.md) describes its flags. Most other commands talk to
-running replicas over their client port. Each prints this help with \`--help\`.
+\`edgestore serve\` runs a replica, and has [its own flags](flags.md). Most other commands talk to running
+replicas. These flags are common to several, and only named below:
+
+${common.join('\n')}
 
 ${commands.join('\n')}
 ## edgestore-operator
 
-The operator for Kubernetes. Each flag can also be set by an environment variable,
-\`EDGESTORE_OPERATOR_NAME_OF_FLAG\`; the flag takes precedence. The
-[chart](../../charts/edgestore/README.md) sets these flags.
+The [chart](../../charts/edgestore/README.md) sets these flags, which take precedence over variables such as
+\`EDGESTORE_OPERATOR_LOG_LEVEL\`.
 
-| flag | default | description |
-|---|---|---|
 ${operatorFlags.join('\n')}
 `;
 }

@@ -91,36 +91,37 @@ function initialValue(node: ts.Node, name: string): ts.Expression | undefined {
   return ts.forEachChild(node, (child) => initialValue(child, name));
 }
 
-const cell = (text: string): string => text.replaceAll('|', '\\|');
+const MEANINGS: Readonly<Record<LogCall['level'], string>> = {
+  error: 'something has failed, and an operator should look at it',
+  warn: 'something is wrong, and EdgeStore copes with it',
+  any: 'the level depends on the cause',
+  info: 'what an operator wants to see when nothing is wrong',
+  debug: 'for developers',
+};
+
 const byText = (a: string, b: string): number => (a.toLowerCase() < b.toLowerCase() ? -1 : 1);
 
-function table(calls: readonly LogCall[]): string {
-  const rows = new Map<
-    string,
-    { level: LogCall['level']; message: string; fields: Set<string>; from: Set<string> }
-  >();
-  for (const { level, message, fields, component } of calls) {
-    if (message === null) continue;
-    const key = `${message}\n${level}`;
-    const row = rows.get(key) ?? { level, message, fields: new Set(), from: new Set() };
-    for (const name of fields) row.fields.add(name);
-    row.from.add(component);
-    rows.set(key, row);
-  }
-  return [...rows]
+function items(calls: readonly LogCall[]): string[] {
+  return [...Map.groupBy(calls, ({ message }) => message ?? '')]
     .sort(([a], [b]) => byText(a, b))
-    .map(([, { level, message, fields, from }]) => {
-      const names = [...fields].map((name) => `\`${name}\``).join(', ');
-      return `| ${level} | ${cell(message)} | ${names} | ${[...from].sort().join(', ')} |`;
-    })
-    .join('\n');
+    .map(([message, same]) => {
+      const names = [...new Set(same.flatMap(({ fields }) => fields))].map((name) => `\`${name}\``);
+      return `- ${message}${names.length === 0 ? '' : ` (${names.join(', ')})`}`;
+    });
 }
 
 /** Returns the contents by path. */
 export function logMessages(calls = logCalls()): Map<string, string> {
-  const tableOf = (program: string): string =>
-    '| level | message | fields | component |\n|---|---|---|---|\n' +
-    table(calls.filter(({ component }) => component.split('/')[0] === program));
+  const sectionsOf = (program: string): string =>
+    Object.keys(MEANINGS)
+      .flatMap((level) => {
+        const found = items(
+          calls.filter((call) => call.level === level && call.component.startsWith(program)),
+        );
+        return found.length === 0 ? [] : [`### ${level}\n\n${found.join('\n')}`];
+      })
+      .join('\n\n');
+  const levels = Object.entries(MEANINGS).map(([level, meaning]) => `- **${level}**: ${meaning}.`);
   return new Map([
     [
       'docs/operations/log-messages.md',
@@ -128,29 +129,20 @@ export function logMessages(calls = logCalls()): Map<string, string> {
 # Log messages
 
 Replicas and the operator log to stderr, one JSON object per line, with the keys of etcd: \`level\`, \`ts\`,
-\`caller\` and \`msg\`, then the fields of the message. \`caller\` is a file and a line; in a release, that is
-a compiled file. \`msg\` is always one of the constant texts below; everything that varies is in the fields.
-\`--log-level\` sets the lowest level that is logged, by default \`info\`.
+\`caller\` (a file and a line) and \`msg\`. That is one of the constant texts below; all that varies is in the
+fields, which follow in parentheses.
 
-The component is the folder whose code logs the message.
-
-| level | meaning |
-|---|---|
-| debug | For developers of EdgeStore. |
-| info | What an operator wants to see when nothing is wrong. |
-| warn | Something is wrong, and EdgeStore copes with it. |
-| error | Something has failed, and an operator should look at it. |
-| any | The level depends on the cause. |
+${levels.join('\n')}
 
 ## Replica
 
 Messages about the link to a peer also have the field \`peer\`.
 
-${tableOf('datastore')}
+${sectionsOf('datastore')}
 
 ## Operator
 
-${tableOf('operator')}
+${sectionsOf('operator')}
 `,
     ],
   ]);
