@@ -9,7 +9,7 @@ import { tool } from '../tools/tools.ts';
 import { KubeApi } from './kube-api.ts';
 import { kwokConfig } from './kwok.ts';
 
-const TOKEN = 'e2e-admin-token';
+export const TOKEN = 'e2e-admin-token';
 
 export interface ControlPlaneOptions {
   readonly dir: TempDir;
