@@ -11,6 +11,20 @@ export const longSuites: readonly Suite[] = [
     { tools: ['k8s'], lane: 'alone', long: true },
   ),
   suite(
+    'fleet/sites',
+    'Two sites and a hub on etcd: a rollout, a cut with edits at both ends, killed gateways, a restored hub',
+    ['e2e/fleet/main.ts'],
+    15,
+    { tools: ['etcd', 'k8s'], long: true },
+  ),
+  suite(
+    'fleet/chart',
+    "The chart of a hub: its pods' flags and files with the real programs, its dashboard and its alerts",
+    ['e2e/fleet/chart.ts'],
+    6,
+    { tools: ['helm', 'k8s', 'checks'], debian: ['monitoring'], long: true },
+  ),
+  suite(
     'bench/cluster-size',
     'Puts and ranges beside etcd, with one and three members: no ratio has fallen by more than its spread',
     ['e2e/bench/cluster-size/quick.ts'],

@@ -331,10 +331,10 @@ export const alertNames: readonly string[] = [...new Set(alerts.map(({ name }) =
 export const RUNBOOKS = 'https://edgestore.dev/docs/runbooks';
 
 /** The rules in the format of Prometheus. */
-export function ruleFile(): object {
+export function ruleFile(all: readonly Alert[]): object {
   const group = (source: Alert['source']): object => ({
     name: `edgestore.${source}`,
-    rules: alerts
+    rules: all
       .filter((alert) => alert.source === source)
       .map((alert) => ({
         alert: alert.name,
@@ -348,5 +348,5 @@ export function ruleFile(): object {
         },
       })),
   });
-  return { groups: [group('replicas'), group('operator')] };
+  return { groups: [...new Set(all.map(({ source }) => source))].map(group) };
 }

@@ -1,10 +1,11 @@
 /**
- * Generates dashboards, alert rules and the index of runbooks: path (from the repository's root) → contents.
+ * Generates dashboards, alert rules and the index of runbooks, by path from the repository's root.
  */
 import { dump } from 'js-yaml';
-import { alertNames, alerts, ruleFile } from './alerts.ts';
+import { alerts, ruleFile } from './alerts.ts';
 import { dashboardJson } from './dashboard.ts';
 import type { Dashboard } from './dashboard.ts';
+import { fleet, fleetAlerts } from './fleet.ts';
 import { operator } from './operator.ts';
 import { overview } from './overview.ts';
 import { replica } from './replica.ts';
@@ -16,18 +17,31 @@ export const dashboards: Readonly<Record<string, Dashboard>> = {
   'edgestore-operator': operator,
 };
 
+/** What each chart has: its dashboards, the name of its rule file, and its alerts. */
+export const monitoredCharts = [
+  { chart: 'edgestore', dashboards, rules: 'edgestore', alerts },
+  {
+    chart: 'edgestore-hub',
+    dashboards: { 'edgestore-fleet': fleet },
+    rules: 'edgestore-fleet',
+    alerts: fleetAlerts,
+  },
+] as const;
+
 export function monitoringFiles(): Map<string, string> {
   const files = new Map<string, string>();
-  for (const [name, dashboard] of Object.entries(dashboards))
+  for (const { chart, dashboards, rules, alerts } of monitoredCharts) {
+    for (const [name, dashboard] of Object.entries(dashboards))
+      files.set(
+        `charts/${chart}/dashboards/${name}.json`,
+        `${JSON.stringify(dashboardJson(dashboard), null, 1)}\n`,
+      );
     files.set(
-      `charts/edgestore/dashboards/${name}.json`,
-      `${JSON.stringify(dashboardJson(dashboard), null, 1)}\n`,
+      `charts/${chart}/rules/${rules}.yaml`,
+      '# Generated from charts/monitoring/ by npm run generate. Do not edit.\n' +
+        dump(ruleFile(alerts), { lineWidth: -1 }),
     );
-  const rules = dump(ruleFile(), { lineWidth: -1 });
-  files.set(
-    'charts/edgestore/rules/edgestore.yaml',
-    `# Generated from charts/monitoring/alerts.ts by npm run generate. Do not edit.\n${rules}`,
-  );
+  }
   files.set('docs/runbooks/README.md', runbookIndex());
   return files;
 }
@@ -43,8 +57,7 @@ function markdownTable(rows: readonly (readonly string[])[]): string {
 }
 
 function runbookIndex(): string {
-  const rows = alertNames.map((name) => {
-    const rules = alerts.filter((alert) => alert.name === name);
+  const rows = [...Map.groupBy([...alerts, ...fleetAlerts], ({ name }) => name)].map(([name, rules]) => {
     return [
       `[${name}](${name}.md)`,
       rules.map(({ severity }) => severity).join(', '),
@@ -56,7 +69,8 @@ function runbookIndex(): string {
 # Runbooks
 
 Each alert has a runbook. The [chart](../../charts/edgestore/README.md#monitoring) installs the alerts;
-[its rule file](../../charts/edgestore/rules/edgestore.yaml) has their expressions.
+[its rule file](../../charts/edgestore/rules/edgestore.yaml) has their expressions. Those of a fleet come with
+[the chart of its hub](../../charts/edgestore-hub/rules/edgestore-fleet.yaml).
 
 ${markdownTable([['alert', 'severity', 'summary'], ...rows])}
 

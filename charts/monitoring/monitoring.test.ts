@@ -6,10 +6,10 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { metricDefinitions } from '../../datastore/telemetry/definitions.ts';
 import { createMetrics } from '../../operator/metrics.ts';
-import { alertNames, alerts, expressionOf } from './alerts.ts';
+import { expressionOf } from './alerts.ts';
 import { dashboardJson } from './dashboard.ts';
 import { metricsOf, withVariables } from './expressions.ts';
-import { dashboards } from './files.ts';
+import { dashboards, monitoredCharts } from './files.ts';
 import { ownSeries } from './own-series.ts';
 
 const root = join(import.meta.dirname, '../..');
@@ -75,15 +75,19 @@ interface DashboardJson {
   readonly templating: { readonly list: readonly { readonly name: string; readonly type: string }[] };
 }
 
-describe.each(Object.entries(dashboards))('dashboard %s', (name, definition) => {
+const allDashboards = monitoredCharts.flatMap(({ chart, dashboards }) =>
+  Object.entries(dashboards).map(
+    ([name, definition]) => [`${chart}/dashboards/${name}`, definition] as const,
+  ),
+);
+
+describe.each(allDashboards)('dashboard %s', (name, definition) => {
   const dashboard = dashboardJson(definition) as DashboardJson;
   const panels = dashboard.panels;
   const targets = panels.flatMap((panel) => panel.targets ?? []);
 
   test('is up to date and can be imported into Grafana', () => {
-    expect(JSON.parse(readFileSync(join(root, `charts/edgestore/dashboards/${name}.json`), 'utf8'))).toEqual(
-      dashboard,
-    );
+    expect(JSON.parse(readFileSync(join(root, `charts/${name}.json`), 'utf8'))).toEqual(dashboard);
     expect(dashboard.uid).toMatch(/^[a-z0-9-]{1,40}$/);
     expect(dashboard).toMatchObject({
       id: null,
@@ -148,7 +152,9 @@ test('the axis of the revision does not begin at 0, from where it would look con
 });
 
 describe('alerts', () => {
-  test.each(alertNames)('%s has a runbook', (name) => {
+  const alerts = monitoredCharts.flatMap((chart) => chart.alerts);
+
+  test.each([...new Set(alerts.map(({ name }) => name))])('%s has a runbook', (name) => {
     const path = join(root, `docs/runbooks/${name}.md`);
     expect(existsSync(path)).toBe(true);
     expect(readFileSync(path, 'utf8')).toMatch(

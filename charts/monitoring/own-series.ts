@@ -4,12 +4,13 @@
  * EdgeStore's alone.
  */
 
-export type Source = 'replicas' | 'operator';
+export type Source = 'replicas' | 'operator' | 'gateways';
 
 /** Every version has these from its start. The operator's metrics have a `namespace` of their own. */
 const MARKERS = {
   replicas: { metric: 'edgestore_replica_info', labels: 'namespace, job, instance' },
   operator: { metric: 'edgestore_operator_drain_duration_seconds_count', labels: 'job, instance' },
+  gateways: { metric: 'edgestore_fleet_gateway_ready', labels: 'namespace, job, instance' },
 } as const;
 
 const SHARED_NAME =

@@ -1,19 +1,26 @@
 /** Generates the chart's files with values: path (from the repository's root) → contents. */
+import { hubValues } from './hub.ts';
 import type { ChartValue, ValueGroup } from './value.ts';
 import { values } from './values.ts';
 
 const COMMENT_COLUMNS = 100;
 
-export function valuesFiles(): Map<string, string> {
-  const jsonSchema = { $schema: 'http://json-schema.org/draft-07/schema#', ...schema(values, true) };
-  return new Map([
-    [
-      'charts/edgestore/values.yaml',
-      `# Generated from charts/values/values.ts by npm run generate. Do not edit.\n${yaml(values, '')}`,
-    ],
-    ['charts/edgestore/values.schema.json', `${JSON.stringify(jsonSchema, null, 2)}\n`],
+export const valuesFiles = (): Map<string, string> =>
+  new Map([
+    ...filesOf('edgestore', 'values.ts', values),
+    ...filesOf('edgestore-hub', 'hub.ts', hubValues),
     ['charts/edgestore/README.md', readme()],
   ]);
+
+function filesOf(chart: string, source: string, all: ValueGroup): [string, string][] {
+  const jsonSchema = { $schema: 'http://json-schema.org/draft-07/schema#', ...schema(all, true) };
+  return [
+    [
+      `charts/${chart}/values.yaml`,
+      `# Generated from charts/values/${source} by npm run generate. Do not edit.\n${yaml(all, '')}`,
+    ],
+    [`charts/${chart}/values.schema.json`, `${JSON.stringify(jsonSchema, null, 2)}\n`],
+  ];
 }
 
 /** A YAML comment, wrapped at COMMENT_COLUMNS. */

@@ -3,6 +3,7 @@
  */
 import { monitoringFiles } from '../../charts/monitoring/files.ts';
 import { valuesFiles } from '../../charts/values/files.ts';
+import { hubApiserverFlags, hubEgressConfiguration } from '../../datastore/fleet/hub/apiserver-flags.ts';
 import { ownNamespaceRules, resourceRules } from '../../operator/rbac.ts';
 import type { PolicyRule } from '../../operator/rbac.ts';
 import { crds } from './crds.ts';
@@ -26,7 +27,17 @@ export function chart(): Map<string, string> {
         ruleTemplate('edgestore.resourceRules', resourceRules) +
         ruleTemplate('edgestore.ownNamespaceRules', ownNamespaceRules),
     ],
+    ['charts/edgestore-hub/templates/_apiserver.tpl', hubTemplates()],
   ]);
+}
+
+function hubTemplates(): string {
+  const flags = hubApiserverFlags('/etc/hub/config/egress.yaml').map((flag) => `- ${flag}\n`);
+  return (
+    header('datastore/fleet/hub/apiserver-flags.ts') +
+    `{{- define "hub.apiserverFlags" -}}\n${flags.join('')}{{- end }}\n` +
+    `{{- define "hub.egressConfiguration" -}}\n${hubEgressConfiguration}{{- end }}\n`
+  );
 }
 
 /**

@@ -44,9 +44,9 @@ function installManifest(): string {
 }
 
 /** The same file as `helm package` writes, but with fixed times. */
-function chartPackage(): Buffer {
+function chartPackage(name: string): Buffer {
   const tree = new Tree();
-  tree.copyDirectory('edgestore', join(ROOT, 'charts/edgestore'), () => true);
+  tree.copyDirectory(name, join(ROOT, 'charts', name), () => true);
   return gzipSync(tar(tree.sorted().filter(({ kind }) => kind === 'file')));
 }
 
@@ -121,7 +121,7 @@ components.push({
 });
 
 const text = (content: string): Buffer => Buffer.from(content);
-files.set(`edgestore-${version}.tgz`, chartPackage());
+for (const name of ['edgestore', 'edgestore-hub']) files.set(`${name}-${version}.tgz`, chartPackage(name));
 files.set('install.yaml', text(installManifest()));
 files.set('minimal.yaml', readFileSync(join(ROOT, 'crds/samples/minimal.yaml')));
 files.set('CHANGELOG.md', readFileSync(join(ROOT, 'CHANGELOG.md')));

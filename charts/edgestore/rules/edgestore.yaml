@@ -1,4 +1,4 @@
-# Generated from charts/monitoring/alerts.ts by npm run generate. Do not edit.
+# Generated from charts/monitoring/ by npm run generate. Do not edit.
 groups:
   - name: edgestore.replicas
     rules:

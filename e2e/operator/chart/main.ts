@@ -5,6 +5,7 @@
  *   node e2e/operator/chart/main.ts [--only REGEXP]
  */
 import { parseArgs } from 'node:util';
+import { hubCases } from '../../fleet/chart-cases.ts';
 import { runOnly, step } from '../../support/steps.ts';
 import { TempDir } from '../../support/temp.ts';
 import { cases } from './cases.ts';
@@ -19,7 +20,7 @@ async function runAll(all: readonly ChartCase[]): Promise<void> {
   for (const { name, run } of all) await step(name, run);
 }
 
-await runAll([...cases, ...releaseCases]);
+await runAll([...cases, ...releaseCases, ...hubCases]);
 await using dir = TempDir.create('chart');
 await using server = await ChartServer.start(dir);
 await runAll(server.cases);

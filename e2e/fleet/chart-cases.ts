@@ -1,0 +1,73 @@
+/** Test cases for what the chart of a hub renders. chart.ts runs the result. */
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { load } from 'js-yaml';
+import type { ChartCase } from '../operator/chart/cases.ts';
+import { at, helm, render } from '../operator/chart/helm.ts';
+import { ROOT } from '../support/edgestore.ts';
+
+export const HUB_CHART = `${ROOT}/charts/edgestore-hub`;
+
+/** All values that enable optional parts, with the default store. */
+export const ALL_PARTS: Readonly<Record<string, unknown>> = {
+  'podMonitor.enabled': true,
+  'podMonitor.labels': { release: 'prometheus' },
+  'prometheusRule.enabled': true,
+  'dashboards.enabled': true,
+  'image.pullSecrets': [{ name: 'registry' }],
+  nodeSelector: { 'kubernetes.io/os': 'linux' },
+  tolerations: [{ key: 'hub', operator: 'Exists' }],
+  'gateway.localResources': ['secrets'],
+  'gateway.service.annotations': { a: 'b' },
+  'apiserver.hosts': ['hub.example', '192.0.2.1', '2001:db8::1'],
+  'store.spec.logLevel': 'warn',
+};
+export const OWN_ETCD_AND_KEYS: Readonly<Record<string, unknown>> = {
+  'etcd.endpoints': ['https://etcd-0:2379', 'https://etcd-1:2379'],
+  'etcd.secretName': 'etcd-client',
+  'apiserver.secretName': 'own-keys',
+};
+
+export const hubCases: readonly ChartCase[] = [
+  {
+    name: 'hub: helm lint --strict finds nothing, and chart and program have the same version',
+    async run() {
+      const set = Object.entries(ALL_PARTS).map(
+        ([path, value]) => `--set-json=${path}=${JSON.stringify(value)}`,
+      );
+      const { code, stdout, stderr } = await helm(['lint', '--strict', '--quiet', HUB_CHART, ...set]);
+      assert.deepEqual([code, (stdout + stderr).trim()], [0, '']);
+      const [chart, program] = [`${HUB_CHART}/Chart.yaml`, `${ROOT}/package.json`].map((file) =>
+        load(readFileSync(file, 'utf8')),
+      );
+      for (const field of ['version', 'appVersion']) assert.equal(at(chart, field), at(program, 'version'));
+    },
+  },
+  {
+    name: 'hub: with an etcd and keys of its own it renders no store and no Secret',
+    async run() {
+      const { all, one } = await render(OWN_ETCD_AND_KEYS, HUB_CHART);
+      assert.deepEqual([...all('EdgeStore'), ...all('Secret')], []);
+      for (const name of ['gateway', 'apiserver']) {
+        const pod = JSON.stringify(one('Deployment', name));
+        assert.match(pod, /"--etcd(-servers)?=https:\/\/etcd-0:2379,https:\/\/etcd-1:2379"/);
+        assert.match(pod, /"secretName":"etcd-client"/);
+        assert.doesNotMatch(pod, /token-auth-file/);
+      }
+    },
+  },
+  {
+    name: 'hub: values that cannot work are refused by name',
+    async run() {
+      for (const [values, message] of [
+        [{ 'store.spec.replicas': 3 }, /store.spec.replicas cannot be set/],
+        [{ 'etcd.endpoints': ['https://etcd:2379'] }, /need etcd.secretName/],
+        [{ 'etcd.secretName': 'etcd' }, /needs etcd.endpoints/],
+        [{ 'gateway.replica': 1 }, /replica/],
+      ] as const)
+        await assert.rejects(render(values, HUB_CHART), (error: Error) =>
+          message.test(error.message.split('exit code')[1]!),
+        );
+    },
+  },
+];
