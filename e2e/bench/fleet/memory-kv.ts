@@ -1,0 +1,39 @@
+/** The store of a simulated site. A thousand replicas would not fit on the machine that measures the hub. */
+import type { Kv, KvEntry, KvEvent, KvTxn, KvTxnResult } from '../../../datastore/fleet/kv.ts';
+
+interface Watcher {
+  readonly prefix: string;
+  readonly onEvent: (event: KvEvent) => void;
+}
+
+export class MemoryKv implements Kv {
+  readonly entries = new Map<string, KvEntry>();
+  private readonly watchers = new Set<Watcher>();
+  private revision = 1;
+
+  async list(prefix: string): Promise<{ revision: number; entries: KvEntry[] }> {
+    const entries = [...this.entries.values()].filter(({ key }) => key.startsWith(prefix));
+    return { revision: this.revision, entries: entries.sort((a, b) => (a.key < b.key ? -1 : 1)) };
+  }
+
+  async txn({ unchanged = [], writes = [], reads = [] }: KvTxn): Promise<KvTxnResult> {
+    const succeeded = unchanged.every(([key, at]) => (this.entries.get(key)?.modRevision ?? 0) === at);
+    if (succeeded && writes.length > 0) this.revision++;
+    for (const { key, value, lease = 0n } of succeeded ? writes : []) {
+      const createRevision = this.entries.get(key)?.createRevision ?? this.revision;
+      const entry = value && { key, value, lease, createRevision, modRevision: this.revision };
+      if (entry !== null) this.entries.set(key, entry);
+      else if (!this.entries.delete(key)) continue;
+      for (const { prefix, onEvent } of this.watchers)
+        if (key.startsWith(prefix)) queueMicrotask(() => onEvent({ key, entry }));
+    }
+    return { succeeded, revision: this.revision, entries: reads.map((key) => this.entries.get(key) ?? null) };
+  }
+
+  watch(prefix: string, afterRevision: number, onEvent: Watcher['onEvent']): () => void {
+    if (afterRevision !== this.revision) throw new Error('this store keeps no history');
+    const watcher = { prefix, onEvent };
+    this.watchers.add(watcher);
+    return () => void this.watchers.delete(watcher);
+  }
+}
