@@ -13,7 +13,7 @@ image:
   # Image pull secrets of all pods.
   pullSecrets: []
 
-# fixed: 65532. arbitrary: the platform chooses them. auto: arbitrary on OpenShift, fixed elsewhere.
+# fixed: 65532. arbitrary: the platform chooses. auto: arbitrary on OpenShift, else fixed.
 userIds: "auto"
 
 # Node selector of all pods.
@@ -57,10 +57,9 @@ apiserver:
     annotations: {}
   # Further DNS names and IP addresses for its certificate. The kubeconfig uses the first.
   hosts: []
-  # A Secret with tls.crt, tls.key, ca.crt (which signs the certificates of users) and sa.key (which
-  # signs tokens). By default the chart makes these and a kubeconfig, and keeps them in upgrades.
-  # Tools that use `helm template`, such as Argo CD, would make new ones each time, so they need
-  # this value.
+  # A Secret with tls.crt, tls.key, ca.crt (the CA of the users) and sa.key (which signs tokens). By
+  # default the chart makes these and a kubeconfig, and keeps them in upgrades. Tools that use `helm
+  # template`, such as Argo CD, would make new ones each time, and need this.
   secretName: ""
   # Requests and limits of each pod.
   resources: {"requests":{"cpu":"100m","memory":"1Gi"}}

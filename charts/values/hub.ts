@@ -49,7 +49,7 @@ export const hubValues = group('', {
       pattern: '^[A-Za-z0-9:][-A-Za-z0-9.:]*$',
     }),
     secretName: text(
-      'A Secret with tls.crt, tls.key, ca.crt (which signs users' certificates) and sa.key (which signs ' +
+      'A Secret with tls.crt, tls.key, ca.crt (the CA of the users) and sa.key (which signs ' +
         'tokens). By default the chart makes these and a kubeconfig, and keeps them in upgrades. ' +
         'Tools that use `helm template`, such as Argo CD, would make new ones each time, and need this.',
       '',
