@@ -30,7 +30,7 @@ const STORE = [...TLS, 'endpoints', 'endpoint', 'etcd', 'prefix'] as const;
 
 /** The arguments of each command, of which those in brackets may be missing, and its flags. */
 const commands: Readonly<Record<string, readonly [words: string, ...flags: (keyof FleetValues)[]]>> = {
-  hub: ['', ...TLS, 'etcd', 'prefix', 'listen', 'listen-metrics', 'local-resources', 'audit-log'],
+  hub: ['', ...TLS, 'etcd', 'prefix', 'listen', 'listen-metrics', 'local-resources', 'audit-log', 'data-dir'],
   'apiserver-flags': ['FILE'],
   add: ['SITE', ...STORE, 'label', 'ttl'],
   status: ['[SITE]', ...STORE, 'output'],

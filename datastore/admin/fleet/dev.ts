@@ -16,6 +16,7 @@ import { fetchPage } from '../client.ts';
 import { choosePort, hasExited, interruption, lastLine, ownCommand, planReplicas, stop } from '../dev.ts';
 import type { DevReplica } from '../dev.ts';
 import { textTable } from '../table.ts';
+import { DEMO_DIRECTORY } from './flags.ts';
 import type { Invocation } from './flags.ts';
 import { RemoteKv } from './remote-kv.ts';
 
@@ -209,7 +210,7 @@ Ctrl-C stops everything. Data and logs stay in ${shellWord(demo.path(''))}.
 
 /** Runs until a signal. @param program path of main.ts @returns the exit code @throws ConfigError */
 export async function runDemo({ values, print }: Invocation, program: string): Promise<number> {
-  const directory = resolve(values['data-dir']);
+  const directory = resolve(values['data-dir'] ?? DEMO_DIRECTORY);
   mkdirSync(directory, { recursive: true, mode: 0o700 });
   const stores = await planReplicas(directory, [
     [2379, 2380],

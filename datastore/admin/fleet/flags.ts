@@ -5,6 +5,8 @@ import { GATEWAY_PORT } from '../../config/fleet-options.ts';
 import { helpFlag, outputFlag, usage } from '../flags.ts';
 import { endpointsFlags } from '../target.ts';
 
+export const DEMO_DIRECTORY = '.data/fleet';
+
 const flags = {
   etcd: {
     type: 'string',
@@ -45,7 +47,11 @@ const flags = {
     help: 'conflicts: print this lost version, for "kubectl apply -f -".',
   },
   'keep-objects': { type: 'boolean', default: false, help: "remove: leave the site's objects at the hub." },
-  'data-dir': { type: 'string', value: 'DIRECTORY', default: '.data/fleet', help: 'dev: for data and logs.' },
+  'data-dir': {
+    type: 'string',
+    value: 'DIRECTORY',
+    help: `hub: of its replica. dev: for data and logs, by default ${DEMO_DIRECTORY}.`,
+  },
   prefix: {
     type: 'string',
     value: 'PREFIX',

@@ -6,6 +6,7 @@ import { nearest } from '../../config/suggest.ts';
 import { builtinResources } from '../../fleet/objects/scope.ts';
 import { Rejection, rejectionCauses } from '../../fleet/transport/listener.ts';
 import { defaultHost } from '../../host/default-host.ts';
+import { IdleMemory } from '../../host/idle-memory.ts';
 import { listen } from '../../host/listen.ts';
 import type { Logger } from '../../host/log.ts';
 import { nodeClock } from '../../host/node-clock.ts';
@@ -49,7 +50,7 @@ function parseResources(text: string): string[] {
 }
 
 /** @throws ConfigError */
-function ownReplica({ words, environment }: Invocation): [StartConfiguration, Endpoint] {
+function ownReplica(words: readonly string[], { environment }: Invocation): [StartConfiguration, Endpoint] {
   const command = configure(words, environment, readTextFile, defaultHost);
   if (command.type !== 'serve') throw new ConfigError('"edgestore help" describes the flags of the replica');
   const url = command.settings.listenClientUrls.find((one) => one.url.startsWith('http'))?.url;
@@ -70,11 +71,13 @@ function openAuditLog(output: string): Logger | null {
 
 /** Runs until a signal. @returns the exit code @throws ConfigError */
 export async function runHub(invocation: Invocation): Promise<number> {
-  const { values, words, environment } = invocation;
+  const { values, environment } = invocation;
+  const words = [...invocation.words];
+  if (values['data-dir'] !== undefined) words.unshift(`--data-dir=${values['data-dir']}`);
   if (values.etcd !== undefined && words.length > 0)
-    throw new ConfigError('with --etcd the hub has no replica, so no flags may follow --');
+    throw new ConfigError('with --etcd the hub has no replica, so neither --data-dir nor flags after --');
   const credentials = credentialsFrom(values, environment);
-  const [replica, ownEndpoint] = values.etcd === undefined ? ownReplica(invocation) : [];
+  const [replica, ownEndpoint] = values.etcd === undefined ? ownReplica(words, invocation) : [];
   const log = jsonLog({ clock: nodeClock });
   const audit = openAuditLog(values['audit-log']);
   const counts: GatewayCounts = {
@@ -110,6 +113,9 @@ export async function runHub(invocation: Invocation): Promise<number> {
   }
   const exit = (code: number): void => process.exit(code);
   if (replica !== undefined) return serveReplica(replica, exit, null, service);
+  // A replica has its own. A thousand handshakes at once leave much behind.
+  const idleMemory = new IdleMemory(nodeClock);
   await Promise.race([service.run(), shutdownRequest(log, exit).then(() => service.stop())]);
+  idleMemory.stop();
   return 0;
 }
