@@ -132,7 +132,8 @@ describe('flags', () => {
   test('of all commands are described by --help', () => {
     // `usage` describes each flag of the table that `parseArgs` takes (datastore/admin/flags.test.ts).
     for (const command of Object.keys(commandUsages)) {
-      const source = read(join(ROOT, `datastore/admin/${command}.ts`));
+      const file = command === 'fleet' ? 'fleet/flags' : command;
+      const source = read(join(ROOT, `datastore/admin/${file}.ts`));
       expect(source).toMatch(/Usage = usage\([^]*?\n {2}flags,\n\);/);
       expect(source).toMatch(/parseArgs\(\{[^}]*options: flags/);
     }

@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Backoff } from '../../base/backoff.ts';
 import { ConfigError } from '../../config/errors.ts';
 import { read } from '../../fleet/kv.ts';
-import { Hub } from '../../fleet/hub/hub.ts';
+import { HubServer } from '../../fleet/hub/hub.ts';
 import type { HubOptions } from '../../fleet/hub/hub.ts';
 import { CREDENTIALS_KEY } from '../../fleet/link/keys.ts';
 import type { ClientCredentials, Endpoint } from '../client.ts';
@@ -25,7 +25,7 @@ class UnfitError extends ConfigError {}
 
 export class GatewayService {
   /** null while it does not serve. */
-  hub: Hub | null = null;
+  hub: HubServer | null = null;
   restarts = 0;
   readonly #options: GatewayServiceOptions;
   readonly #stopping = new AbortController();
@@ -76,7 +76,7 @@ export class GatewayService {
     const failure = new AbortController();
     const signal = AbortSignal.any([failure.signal, this.#stopping.signal]);
     const onFailed = (kv.onFailed = (error: Error): void => failure.abort(error));
-    const hub = new Hub({ ...this.#options, kv, lease, onFailed });
+    const hub = new HubServer({ ...this.#options, kv, lease, onFailed });
     keepLease(kv, lease, signal).catch(onFailed);
     try {
       const port = await hub.run().catch((error: NodeJS.ErrnoException) => {

@@ -66,12 +66,12 @@ export async function hubStatus(
   return sites.every(({ connected }) => connected) ? 0 : 1;
 }
 
-interface ReplicaReport extends Partial<ReplicaLinkStatus> {
+interface LinkReport extends Partial<ReplicaLinkStatus> {
   readonly endpoint: string;
   readonly reason: string;
 }
 
-async function reportOf(target: AdminTarget): Promise<ReplicaReport> {
+async function reportOf(target: AdminTarget): Promise<LinkReport> {
   const endpoint = target.endpoint.address;
   try {
     const { fleet, why } = await requestAdmin<{ fleet?: ReplicaLinkStatus | null; why: string | null }>(

@@ -20,7 +20,7 @@ import { siteInfoOf } from './edge-site.ts';
 import { joinSite } from './joining.ts';
 import { Roster } from './roster.ts';
 import type { HubStore } from './sites.ts';
-import { StatusWriter } from './status-writer.ts';
+import { SiteStatusWriter } from './status-writer.ts';
 
 /** A key here asks all gateways to test their connections of a site. */
 const PROBES = `${FLEET_PREFIX}probe/`;
@@ -44,9 +44,9 @@ interface Admitted {
   readonly keyHash: string;
 }
 
-export class Hub {
+export class HubServer {
   readonly roster = new Roster();
-  readonly statuses: StatusWriter;
+  readonly statuses: SiteStatusWriter;
   readonly #options: HubOptions;
   readonly #connections = new Map<string, Set<Admitted>>();
   /** The sites for which this gateway has just asked for a test. */
@@ -57,7 +57,7 @@ export class Hub {
 
   constructor(options: HubOptions) {
     this.#options = options;
-    this.statuses = new StatusWriter(options, this.roster, options.lease);
+    this.statuses = new SiteStatusWriter(options, this.roster, options.lease);
   }
 
   get links(): number {

@@ -19,11 +19,11 @@ const identity = struct({
   /** 0: the token has been used. */
   tokenExpiresMs: count,
 });
-export type Identity = TypeOf<typeof identity>;
+export type SiteIdentity = TypeOf<typeof identity>;
 
-export const identityIn = ({ key, value }: KvEntry): Identity => unpack(identity, value, key);
+export const identityIn = ({ key, value }: KvEntry): SiteIdentity => unpack(identity, value, key);
 
-export const putIdentity = (site: string, value: Identity): KvWrite => ({
+export const putIdentity = (site: string, value: SiteIdentity): KvWrite => ({
   key: IDENTITIES + site,
   value: pack(value),
 });

@@ -4,14 +4,14 @@ import { linkKeyOf } from '../gateway/hub-keys.ts';
 import { edgeSiteIn, edgeSitesPrefix } from './edge-site.ts';
 import type { EdgeSite } from './edge-site.ts';
 import { IDENTITIES, identityIn } from './identity.ts';
-import type { Identity } from './identity.ts';
+import type { SiteIdentity } from './identity.ts';
 
 type Revised<T> = { readonly value: T; readonly key: string; readonly modRevision: number };
 
 export class Roster {
   /** All three by the name of the site. */
   readonly sites = new Map<string, Revised<EdgeSite>>();
-  readonly identities = new Map<string, Revised<Identity>>();
+  readonly identities = new Map<string, Revised<SiteIdentity>>();
   /** The values are the leases of the gateways. */
   readonly links = new Map<string, Revised<bigint>>();
   onChange: (site: string) => void = () => {};
@@ -40,7 +40,7 @@ export class Roster {
   }
 
   /** @returns undefined unless the site exists, and the identity was made for this EdgeSite */
-  identityOf(site: string): Revised<Identity> | undefined {
+  identityOf(site: string): Revised<SiteIdentity> | undefined {
     const identity = this.identities.get(site);
     return identity?.value.uid === this.sites.get(site)?.value.metadata.uid ? identity : undefined;
   }

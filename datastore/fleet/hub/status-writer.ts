@@ -16,7 +16,7 @@ import type { HubStore } from './sites.ts';
 const OWN_DELAY_MS = 1_000;
 const OTHERS_DELAY_MS = 3_000;
 
-export class StatusWriter {
+export class SiteStatusWriter {
   readonly #hub: HubStore;
   readonly #roster: Roster;
   readonly #lease: bigint;

@@ -39,7 +39,7 @@ export class Rejection extends Error {
   }
 }
 
-export interface ListenerOptions {
+export interface SitePortOptions {
   readonly host: string;
   readonly port: number;
   readonly clock: Clock;
@@ -58,7 +58,7 @@ export interface Listener {
   close(): void;
 }
 
-async function answer(request: IncomingMessage, { caPem, join }: ListenerOptions): Promise<string> {
+async function answer(request: IncomingMessage, { caPem, join }: SitePortOptions): Promise<string> {
   const route = `${request.method} ${request.url}`;
   if (route === 'GET /ca') return caPem;
   if (route !== 'POST /join') throw new Rejection('request', 'this is the gateway of an EdgeStore fleet');
@@ -68,7 +68,7 @@ async function answer(request: IncomingMessage, { caPem, join }: ListenerOptions
 }
 
 /** @throws Error of the system if it cannot listen */
-export async function listenForSites(options: ListenerOptions): Promise<Listener> {
+export async function listenForSites(options: SitePortOptions): Promise<Listener> {
   const { host, port, clock, caPem, own } = options;
   const refusal = (error: unknown, socket: Socket): [status: number, text: string] => {
     options.onRefused(error as Error, socket.remoteAddress ?? '');
