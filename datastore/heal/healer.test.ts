@@ -120,7 +120,9 @@ describe('a pod that the other site has given up', () => {
     await sites.set(A, POD, pod('False', deleted));
     sites.connect();
     await sites.exchange(2, A, B);
-    await expect(sites.set(A, POD, pod('True', deleted))).rejects.toThrow(/reconnected; delete it in \d+ s/);
+    await expect(sites.set(A, POD, pod('True', deleted))).rejects.toThrow(
+      /reconnected; delete the pod in \d+ s/,
+    );
     await expect(sites.set(B, POD, pod('True', deleted))).rejects.toThrow('just reconnected');
     await sites.clock.run(limits.heal_caches_ms);
     await sites.set(A, POD, pod('True', deleted));
