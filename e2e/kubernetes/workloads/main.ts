@@ -19,7 +19,7 @@ import { TempDir } from '../../support/temp.ts';
 import { CASES } from './cases/all.ts';
 import { clock } from './history.ts';
 import { pathOf } from './objects.ts';
-import { FAULTS, randomSchedule } from './random.ts';
+import { randomSchedule } from './random.ts';
 import { realKubelets } from './real-kubelets.ts';
 import { play, type Outcome, type Schedule } from './scene.ts';
 import { Sites, simulatedKubelets } from './sites.ts';
@@ -65,7 +65,7 @@ function randomRounds(): Schedule[][] {
   const seeds = new Set(
     seed.split(',').flatMap((from) => Array.from({ length: Number(count) }, (_, i) => Number(from) + i)),
   );
-  const rounds = Map.groupBy(seeds, (one) => (flags.together ? one % FAULTS.length : one));
+  const rounds = Map.groupBy(seeds, (one) => (flags.together ? randomSchedule(one).description : one));
   return [...rounds.values()].map((round) => round.map(randomSchedule));
 }
 

@@ -14,7 +14,7 @@ import type { Scene, Schedule } from './scene.ts';
 import { Workload, createCronJob, createJob, deployIntoDoomed, useClaim } from './workloads.ts';
 
 /** The last digit of a seed chooses the fault, and the site that it hits. */
-export const FAULTS = [
+const FAULTS = [
   ['a cut', 'a'],
   ['a cut', 'b'],
   ['a cut that comes twice', 'a'],

@@ -61,6 +61,7 @@ async function startKubelet(machine: Machine, sites: Sites, socket: string, port
   };
   await machine.write('/etc/kubelet.yaml', JSON.stringify(settings));
   await machine.mustRun(`
+    mkdir -p /opt/cni/bin; ln -sf /usr/lib/cni/* /opt/cni/bin
     ip addr add ${address}/32 dev lo
     socat TCP-LISTEN:${port},bind=${LOOPBACK},fork 'UNIX-CONNECT:${socket}' &
     kubelet --config /etc/kubelet.yaml --kubeconfig '${sites.kubeconfig(site)}' --hostname-override ${name} \\

@@ -1,4 +1,5 @@
 /** A schedule runs in a namespace of its own, under the checks. Several schedules can share one cut. */
+import { setTimeout as sleep } from 'node:timers/promises';
 import { edgestoreMain } from '../../support/edgestore.ts';
 import { run } from '../../support/process.ts';
 import { secondsUntil } from '../../support/until.ts';
@@ -13,6 +14,8 @@ import type { Change } from './view.ts';
 const PATIENCE_SECONDS = 40;
 /** The workloads are at rest if no container has started or ended for this long. */
 const REST_MS = 2_000;
+/** The checks go on for this long after a reconnection, because the store delays deletions at first. */
+const AFTERMATH_MS = 15_000;
 
 export interface Schedule {
   /** Also the name of its namespace. */
@@ -243,14 +246,18 @@ export async function play(sites: Sites, schedules: readonly Schedule[]): Promis
       } catch (error) {
         scene.checks.report('the schedule broke off', [''], String(error));
       }
-      stop();
+      const seconds = (performance.now() - fromMs) / 1000;
       round.leave(schedule.name);
+      await scene.together('end', () =>
+        sleep(Math.max(0, sites.reconnectedMs + AFTERMATH_MS - performance.now())),
+      );
+      stop();
       const explain = ({ check, text, names, atMs }: Violation): Outcome['problems'][number] => ({
         summary: `${check}: ${text} (at ${clock(atMs)})`,
         history: sites.history.around(atMs, fromMs, schedule.name, names, check.includes('endpoint')),
       });
       const problems = scene.checks.violations().map(explain);
-      return { schedule, seconds: (performance.now() - fromMs) / 1000, remarks: scene.remarks, problems };
+      return { schedule, seconds, remarks: scene.remarks, problems };
     }),
   );
 }

@@ -50,6 +50,8 @@ export class Sites implements AsyncDisposable {
   readonly history: History;
   /** Whether each site gets the writes of the other. */
   connected = true;
+  /** When that last began again. */
+  reconnectedMs = -Infinity;
   private readonly kubelets = new Map<SiteName, Kubelets>();
   private readonly statefulSets: Program;
   private readonly deadMachines = new Set<SiteName>();
@@ -164,7 +166,10 @@ export class Sites implements AsyncDisposable {
     }
     this.deadMachines.clear();
     await this.exchange();
-    if (!this.connected) this.history.note("THE SITES HAVE EACH OTHER'S WRITES");
+    if (!this.connected) {
+      this.history.note("THE SITES HAVE EACH OTHER'S WRITES");
+      this.reconnectedMs = performance.now();
+    }
     this.connected = true;
     for (const node of this.deadNodes) {
       this.history.note(`${node} BOOTS`);
