@@ -64,9 +64,8 @@ function schema(value: ChartValue, top = false): object {
 function rows(group: ValueGroup, path: string): string[] {
   return Object.entries(group.fields).flatMap(([key, value]) => {
     const name = `${path}${key}`;
-    if (value.kind === 'leaf')
-      return [`| \`${name}\` | \`${JSON.stringify(value.default)}\` | ${value.help} |`];
-    return [`| **${name}** | | ${value.help} |`, ...rows(value, `${name}.`)];
+    if (value.kind === 'leaf') return [`- \`${name}=${JSON.stringify(value.default)}\`: ${value.help}`];
+    return [`- **${name}**: ${value.help}`, ...rows(value, `${name}.`)];
   });
 }
 
@@ -77,12 +76,10 @@ function readme(): string {
 This chart installs the EdgeStore operator and the CustomResourceDefinitions for EdgeStores and backups.
 
     helm install edgestore charts/edgestore --namespace edgestore --create-namespace
-    kubectl apply -f crds/samples/minimal.yaml
-    kubectl get est
     helm test edgestore --namespace edgestore
 
-\`helm upgrade\` also upgrades the CustomResourceDefinitions, which are templates of the chart. (Helm does
-not upgrade files in a \`crds/\` folder.) \`helm uninstall\` keeps it, together with all EdgeStores, which
+\`helm upgrade\` also upgrades the CustomResourceDefinitions, which are templates of the chart.
+\`helm uninstall\` keeps them, together with all EdgeStores, which
 keep serving; see \`crds.keep\`. To install the chart again under another release name, transfer the
 CustomResourceDefinitions with \`helm install OTHER ... --take-ownership\`.
 
@@ -98,8 +95,6 @@ All pods meet the Pod Security Standard *restricted*. Helm rejects unknown value
 
 ## Values
 
-| value | default | description |
-|---|---|---|
 ${rows(values, '').join('\n')}
 
 ## Monitoring

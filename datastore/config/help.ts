@@ -80,8 +80,8 @@ export function flagsMarkdown(): string {
 \`edgestore serve\` accepts the flags of etcd and some of its own, shown here with their defaults.
 Durations are written as in Go: \`1h30m\`. [Starting like etcd](starting-like-etcd.md) lists what differs.
 
-Instead of \`--some-flag\`, you can set \`ETCD_SOME_FLAG\` or, with precedence, \`EDGESTORE_SOME_FLAG\`;
-a flag and a variable together are an error. In a \`--config-file\`, the key is \`some-flag\`, or the
+Instead of \`--data-dir\`, you can set \`ETCD_DATA_DIR\` or, with precedence, \`EDGESTORE_DATA_DIR\`;
+a flag and a variable together are an error. In a \`--config-file\`, the key is \`data-dir\`, or the
 nested one in parentheses.
 
 ${sections.join('\n')}`;

@@ -231,8 +231,8 @@ export const metricDefinitions = {
     edgestore_deltas_gap_total: [
       'counter',
       `
-        Frames from the peer that were not applied because an earlier one was missing, or because they
-        conflict with large objects. Anti-entropy requests them.`,
+        Frames from the peer that were not applied because an earlier one was missing.
+        Anti-entropy requests them.`,
       PEER,
     ],
     etcd_network_peer_sent_bytes_total: ['counter', 'Bytes sent to the peer.', ['To']],
@@ -250,8 +250,7 @@ export const metricDefinitions = {
       `
         Writes that lost to a concurrent write, in whole or in part. The kind is that of the Kubernetes
         object, 'opaque' for other values, or 'system' for the state of the cluster. The rules are listed in
-        docs/merging.md; 'unseen' counts writes that only a quarantined data directory has, 'disconnected'
-        changes of users and roles that another replica made while it was not connected to this one.`,
+        docs/merging.md.`,
       ['kind', 'rule'],
     ],
     edgestore_merge_pending_keys: [

@@ -17,12 +17,12 @@ export function mergingMarkdown(): string {
 }
 
 function rulesMarkdown(): string {
-  const rules = allRules.map(({ rule, meaning }) => `| \`${rule}\` | ${meaning} |`);
-  const decisions = Object.entries(commonDecisions).map(([name, meaning]) => `| \`${name}\` | ${meaning} |`);
+  const rules = allRules.map(({ rule, meaning }) => `- \`${rule}\`: ${meaning}`);
+  const decisions = Object.entries(commonDecisions).map(([name, meaning]) => `- \`${name}\`: ${meaning}`);
   // Rules that choose by value are reported under their own names.
-  const byValue = Object.values(simpleRules).flatMap(({ method, meaning }) =>
+  const byValue = Object.values(simpleRules).flatMap(({ method }) =>
     method.kind === 'value' && method.reportedAs !== null && !(method.reportedAs in commonDecisions)
-      ? [`| \`${method.reportedAs}\` | ${meaning} |`]
+      ? [`\`${method.reportedAs}\``]
       : [],
   );
   return `
@@ -32,8 +32,6 @@ A path of an object merges by one of these rules. Without a rule, it merges as i
 maps field by field unless Kubernetes declares them atomic, lists element by element if Kubernetes documents a
 key, everything else as one value.
 
-| rule | how the path merges |
-|---|---|
 ${rules.join('\n')}
 
 ### Reported conflicts
@@ -41,12 +39,11 @@ ${rules.join('\n')}
 \`edgestore conflicts\` and the metric \`edgestore_merge_conflicts_total\` name the rule by which
 something was lost.
 
-| rule | what happened |
-|---|---|
-${[...decisions, ...byValue].join('\n')}
-| \`namespace\` | The object was written into a namespace that another site had deleted. |
-| \`unseen\` | Only a quarantined data directory holds the write, and it was not salvaged. |
-| \`disconnected\` | Users or roles were changed at a replica that was not connected. Nothing was lost. |
+${decisions.join('\n')}
+- ${byValue.join(', ')}: The rule of this name chose the value.
+- \`namespace\`: The object was written into a namespace that another site had deleted.
+- \`unseen\`: Only a quarantined data directory holds the write, and it was not salvaged.
+- \`disconnected\`: Users or roles were changed at a replica that was not connected. Nothing was lost.
 
 `;
 }
