@@ -18,6 +18,13 @@ export const longSuites: readonly Suite[] = [
     { tools: ['etcd', 'k8s'], long: true },
   ),
   suite(
+    'fleet/lists',
+    "The hub's apiserver starts on, and lists, all that a gateway admits of damaged objects",
+    ['e2e/fleet/lists.ts'],
+    5,
+    { tools: ['etcd', 'k8s'], long: true },
+  ),
+  suite(
     'fleet/chart',
     "The chart of a hub: its pods' flags and files with the real programs, its dashboard and its alerts",
     ['e2e/fleet/chart.ts'],

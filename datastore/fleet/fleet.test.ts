@@ -67,7 +67,7 @@ test('edits of both ends during a cut hold; in a conflict the hub wins, and the 
   expect(await lossesOf(fleet)).toEqual([['site', 'changed at both ends', 'spec/replicas']]);
 });
 
-test('a shared object goes to the selected sites, and a fix holds until the hub changes that field', async () => {
+test('a shared object goes to selected sites; a fix holds until the hub changes that field', async () => {
   const fleet = await TestFleet.start('berlin', 'paris');
   fleet.labels.set('berlin', new Map([['tier', 'store']]));
   await fleet.disconnect('berlin');

@@ -66,7 +66,7 @@ await using plane = await ControlPlane.create({
   etcd: store.endpoints[0]!,
   apiserverOnly: true,
 });
-await step('kube-apiserver starts on them', () => plane.start());
+await step('kube-apiserver starts on them', async () => `${await plane.start()} s`);
 
 for (const [resource, count] of counts)
   await step(`it lists all ${count} of the kind ${resource.kind}, also as a table`, async () => {

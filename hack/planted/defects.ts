@@ -17,6 +17,8 @@ const FULL_DISK = 'datastore/testing/simulation/scenarios/full-disk.test.ts';
 const MEMORY = 'datastore/testing/simulation/memory.test.ts';
 const STATUS = 'operator/status/status.test.ts';
 const DASHBOARDS = 'charts/monitoring/monitoring.test.ts';
+const FLEET_LINK = 'datastore/fleet/carrier/link.test.ts';
+const FLEET_SIMULATION = 'datastore/fleet/simulation.random.test.ts';
 
 export const plantedDefects: readonly PlantedDefect[] = [
   {
@@ -321,5 +323,59 @@ export const plantedDefects: readonly PlantedDefect[] = [
     file: 'charts/monitoring/replica.ts',
     edit: ['{ startsAtData: true }', '{}'],
     test: [DASHBOARDS, 'the axis of the revision'],
+  },
+  {
+    name: 'a returning carrier takes the revision of a later round',
+    file: 'datastore/fleet/carrier/carrier.ts',
+    edit: [': NO_REVISION;', ': this.#recordRevision;'],
+    test: [FLEET_LINK, 'returns with an open round'],
+  },
+  {
+    name: 'a replica carries the link without the last round of another',
+    file: 'datastore/fleet/carrier/carrier.ts',
+    edit: ['!this.#hooks.hasGivenUp(round)', 'false'],
+    test: [FLEET_LINK, 'waits an hour'],
+  },
+  {
+    name: 'a change of a shared object ends with its terminating copy',
+    file: 'datastore/fleet/carrier/close.ts',
+    edit: ['&& isTerminating(before)', '&& false'],
+    test: [FLEET_LINK, 'still terminating'],
+  },
+  {
+    name: 'what loses in a round of a fleet is not logged',
+    file: 'datastore/fleet/carrier/close.ts',
+    edit: ['if (losses.length > 0)', 'if (false)'],
+    test: [FLEET_SIMULATION, 'profile plain'],
+  },
+  {
+    name: 'a site takes the old objects of a restored hub',
+    file: 'datastore/fleet/carrier/close.ts',
+    edit: ['isForgotten(record, base.round)', 'false'],
+    test: [FLEET_SIMULATION, 'profile restore'],
+  },
+  {
+    name: 'a shared object overwrites a fix that the hub has not touched',
+    file: 'datastore/fleet/objects/shared.ts',
+    edit: ['base && asVersionOf(site, base)', 'null'],
+    test: [FLEET_SIMULATION, 'profile plain'],
+  },
+  {
+    name: 'an object stays whose finalizers the hub and a site have removed',
+    file: 'datastore/fleet/objects/pull.ts',
+    edit: ['!hasEnded(merged.object!)', 'true'],
+    test: ['datastore/fleet/objects/objects.test.ts', 'together have removed'],
+  },
+  {
+    name: 'a new connection resets the rate of a site',
+    file: 'datastore/fleet/gateway/gateway.ts',
+    edit: ['known.pace', 'new Pace(this.#parts.clock)'],
+    test: ['datastore/fleet/gateway/gateway.test.ts', 'above its rate'],
+  },
+  {
+    name: 'a site deletes the objects of a definition that the hub has created again',
+    file: 'datastore/fleet/carrier/carrier.ts',
+    edit: ['(at === NO_REVISION ||', '(true ||'],
+    test: [FLEET_LINK, 'misses the end of a definition'],
   },
 ];

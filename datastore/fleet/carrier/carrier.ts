@@ -75,7 +75,7 @@ export class Carrier {
       ({ record: this.#record, recordRevision: this.#recordRevision } = welcome);
       [this.#own, this.#shared] = [new Set(welcome.own), new Set(welcome.shared)];
       let missing = await this.#closeOpenRounds(welcome.mayTakeOver);
-      if (missing === null) await this.#compare();
+      if (missing === null) await this.#compare(welcome.defined);
       while (missing === null) {
         await connection.work();
         missing = await this.#closeOpenRounds(false);
@@ -124,7 +124,7 @@ export class Carrier {
   }
 
   /** Fills the backlog. No position is stored, so both ends compare all that they have. */
-  async #compare(): Promise<void> {
+  async #compare(defined: LinkMessage<'welcome'>['defined']): Promise<void> {
     const { kv, prefix } = this.#site;
     const { revision } = await kv.txn({});
     const end = (error: Error): void => this.#connection.end(error.message);
@@ -132,10 +132,16 @@ export class Carrier {
       this.#stops.push(kv.watch(watched, revision, (event) => this.#changed(event), end));
 
     const all = await this.#ledger.bases();
-    // A kind that has been made local loses its bases, never its objects.
-    const obsolete = all.filter(({ key }) => !this.#crosses(key)).map(({ storeKey }) => deletion(storeKey));
+    // A kind that has been made local loses its bases, never its objects. So does one whose definition has
+    // ended at the hub since, and has taken the objects there with it.
+    const definedAt = new Map(defined.map(({ resource, revision: at }) => [resource, at]));
+    const counts = ({ key, revision: at }: (typeof all)[number]): boolean =>
+      this.#crosses(key) &&
+      (at === NO_REVISION || at >= (definedAt.get(parsePath(pathOfLinkKey(key))!.resource) ?? 0));
+    const obsolete = all.filter((base) => !counts(base)).map(({ storeKey }) => deletion(storeKey));
+    for (const { key } of obsolete) this.#ledger.replaced.add(key);
     while (obsolete.length > 0) await kv.txn({ writes: obsolete.splice(0, fleetLimits.txn_ops) });
-    const bases = all.filter(({ key }) => this.#crosses(key));
+    const bases = all.filter(counts);
 
     const objects: { key: string; createRevision: number }[] = [];
     for (const resource of this.#own)
@@ -223,6 +229,8 @@ export class Carrier {
     const answer = await this.#connection.ask(request, 'opened', 'declined');
     let unanswered = pull;
     if (answer.type === 'opened') {
+      if (known !== this.#record)
+        this.#site.log.warn('the hub was restored, and gets the objects of this site again');
       [this.#record, this.#recordRevision] = [record, answer.revision];
       await closeRound(this.#parts, round, answer.revision, answer.pulled);
       for (const refusal of answer.unreadable) backlog.refuse(refusal);

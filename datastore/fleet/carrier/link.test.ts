@@ -137,3 +137,27 @@ test('large objects and long lists of lost fields cross in several rounds', asyn
   await fleet.reconnect('berlin');
   expect(await fleet.wait(readLosses(kv('hub'), 'berlin'))).toHaveLength(names.length);
 });
+
+test('a site that misses the end of a definition at the hub, and its return, keeps its objects', async () => {
+  const { fleet } = await linked();
+  const path = 'apiextensions.k8s.io/customresourcedefinitions/things.example.com';
+  const definition = {
+    kind: 'CustomResourceDefinition',
+    apiVersion: 'apiextensions.k8s.io/v1',
+    metadata: { name: 'things.example.com', uid: 'd' },
+    spec: { group: 'example.com', names: { plural: 'things', kind: 'Thing' }, versions: [{ name: 'v1' }] },
+  };
+  await fleet.set('hub', path, definition);
+  await fleet.set('berlin', 'example.com/things/t', {
+    kind: 'Thing',
+    apiVersion: 'example.com/v1',
+    metadata: { name: 't', uid: 't' },
+  });
+  await fleet.run();
+  expect(await fleet.get('hub', 'example.com/things/berlin--t')).not.toBeNull();
+  await fleet.disconnect('berlin');
+  for (const ended of ['example.com/things/berlin--t', path]) await fleet.set('hub', ended, null);
+  await fleet.set('hub', path, definition);
+  await fleet.reconnect('berlin');
+  expect(await fleet.get('hub', 'example.com/things/berlin--t')).not.toBeNull();
+});

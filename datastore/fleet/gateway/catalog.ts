@@ -50,7 +50,7 @@ export function selectorOf(resource: StoredKind, object: DecodedObject): Selecto
   return parseSelector(textAt(annotation));
 }
 
-function resourceOf(definition: DecodedObject, { key, modRevision }: KvEntry): StoredKind | null {
+function resourceOf(definition: DecodedObject, entry: KvEntry): StoredKind | null {
   const { tree } = definition;
   const group = textAt(tree, 'spec', 'group');
   const name = `${group}/${textAt(tree, 'spec', 'names', 'plural')}`;
@@ -63,7 +63,8 @@ function resourceOf(definition: DecodedObject, { key, modRevision }: KvEntry): S
   const isNamespaced = textAt(tree, 'spec', 'scope') === 'Namespaced';
   const kind = textAt(tree, 'spec', 'names', 'kind');
   const isConverted = textAt(tree, 'spec', 'conversion', 'strategy') === 'Webhook' && apiVersions.length > 1;
-  return { name, kind, apiVersions, isNamespaced, isOwn: true, isConverted, definition: [key, modRevision] };
+  const stored = { definition: [entry.key, entry.modRevision], definedAt: entry.createRevision } as const;
+  return { name, kind, apiVersions, isNamespaced, isOwn: true, isConverted, ...stored };
 }
 
 export class Catalog {

@@ -163,6 +163,9 @@ export class Session {
       recordRevision,
       own: names(true),
       shared: names(false),
+      defined: catalog.resources.flatMap(({ name: resource, definedAt: at }) =>
+        at === undefined ? [] : [{ resource, revision: at }],
+      ),
       mayTakeOver: takeover != null && Buffer.from(takeover.value).toString() === String(recordRevision),
     });
   }

@@ -93,7 +93,7 @@ describe.each([
     });
   });
 
-  test("the hub's 2 replicas beat the site's 7, the site's other edit holds, and the generation rises", () => {
+  test("the hub's 2 replicas beat the site's 7, another edit holds, and the generation rises", () => {
     const [base, hub] = versions('Deployment');
     let site = set(set(base, 'spec.replicas', number('7')), 'metadata.generation', number('9'));
     site = set(site, 'spec.template.metadata.name', string('fix'));

@@ -14,6 +14,8 @@ export interface StoredKind {
   readonly isOwn: boolean;
   /** Of a custom resource: the key of its definition at the hub, with the `modRevision`. */
   readonly definition?: readonly [key: string, modRevision: number];
+  /** The revision at which that key was created. */
+  readonly definedAt?: number;
   /** The hub's apiserver needs a webhook to read it, and one failed call fails a list. */
   readonly isConverted?: boolean;
 }

@@ -58,6 +58,8 @@ const hubMessages = {
     /** The resources that go up, and those that only come down. */
     own: listOf(linkKey, Infinity),
     shared: listOf(linkKey, Infinity),
+    /** When the hub's definitions of custom resources were created. */
+    defined: listOf(struct({ resource: linkKey, revision: count }), Infinity),
     mayTakeOver: flag,
   }),
   /** @param isList it names all keys; otherwise changes */
