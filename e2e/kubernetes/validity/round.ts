@@ -56,18 +56,18 @@ function accepted<T>(answer: T | KubeError): T {
 }
 
 /** Creates the object. @returns its stored bytes */
-async function createBase({ judge }: Round, object: JsonObject): Promise<Uint8Array> {
+async function createBase({ judge }: Round, object: JsonObject): Promise<Uint8Array | KubeError> {
   const created = accepted(await judge.create(object));
   const status = object['status'];
   const withStatus = status === undefined ? undefined : await judge.update({ ...created, status }, true);
-  const value = withStatus instanceof Uint8Array ? withStatus : accepted(await judge.update(created, false));
-  assert.equal(await judge.store(value), undefined);
+  const value = withStatus instanceof Uint8Array ? withStatus : await judge.update(created, false);
+  if (value instanceof Uint8Array) assert.equal(await judge.store(value), undefined);
   return value;
 }
 
 export async function themeRound(round: Round, { base = {}, edits }: Theme): Promise<void> {
   const { judge, subject } = round;
-  const value = await createBase(round, edited(subject.object, base));
+  const value = accepted(await createBase(round, edited(subject.object, base)));
   const object = await judge.read();
   const versions = await Promise.all(
     edits.map(async (edit) => ({
@@ -102,6 +102,8 @@ export async function randomRound(round: Round, source: RandomEdits, random: Sim
   for (let i = 0; i < EDITS_OF_BASE; i++) await attempt(next(draft));
 
   const value = await createBase(round, draft);
+  // Some rules hold only for updates, such as that the addresses of a Node are unique.
+  if (value instanceof KubeError) return;
   const object = await judge.read();
   const made = Object.keys(history);
   const versions: Version[] = [];
