@@ -23,7 +23,7 @@ export async function idleRows(links: number, limitSeconds: number): Promise<Row
   const enrol = await enrolment(hub, kvOf(hub.etcd));
   const sites: SimulatedSite[] = [];
   await forEach(0, links, limitSeconds - WINDOW_SECONDS - SETTLE_MS / 1000, async (i) => {
-    const site = await enrol(`idle-${i}`);
+    const site = await enrol(i);
     site.connect();
     if ((await secondsUntil(10, () => site.isCarrying)) < Infinity) sites.push(site);
   });

@@ -2,14 +2,17 @@
  * The figures of docs/fleet.md, each beside its goal.
  *
  *   npm run bench:fleet -- [--sites 1000] [--objects 200] [--links 10000] [--rounds 7] [--seconds 290]
+ *                          [--only sites|links]
  *
  * The sites and links that are not connected in their share of --seconds are left out, and the table says so.
  * The hub and all sites share this machine. `ulimit -n` must be above --links.
  */
 import { parseArgs } from 'node:util';
 import { format } from 'prettier';
+import { writeProgram } from '../../../hack/build/program.ts';
 import { Hub } from '../../fleet/hub.ts';
 import { PATIENCE_SECONDS } from '../../fleet/site.ts';
+import { ROOT } from '../../support/edgestore.ts';
 import { TempDir } from '../../support/temp.ts';
 import { until } from '../../support/until.ts';
 import { progress } from '../figures/part.ts';
@@ -33,6 +36,7 @@ const { values } = parseArgs({
     links: { type: 'string', default: '10000' },
     rounds: { type: 'string', default: '7' },
     seconds: { type: 'string', default: '290' },
+    only: { type: 'string' },
   },
 });
 function numberOf(name: keyof typeof values, least: number): number {
@@ -43,6 +47,13 @@ function numberOf(name: keyof typeof values, least: number): number {
 const [wanted, count] = [numberOf('sites', FEW_SITES), numberOf('objects', 2)];
 const [links, rounds, seconds] = [numberOf('links', 1), numberOf('rounds', 1), numberOf('seconds', 60)];
 
+if (![undefined, 'sites', 'links'].includes(values.only)) throw new Error('--only must be sites or links');
+
+// The sources would need memory for stripping their types.
+const program = TempDir.create('fleet-program');
+writeProgram(ROOT, program.path);
+process.env['EDGESTORE_MAIN'] = program.join('edgestore.js');
+
 async function fleetRows(): Promise<Row[]> {
   await using dir = TempDir.create('fleet-bench');
   await using hub = await Hub.start(dir);
@@ -52,7 +63,7 @@ async function fleetRows(): Promise<Row[]> {
   const writes = objects(count, 0);
   const sites: SimulatedSite[] = [];
   async function add(i: number): Promise<void> {
-    const site = await enrol(`site-${i}`);
+    const site = await enrol(i);
     await site.kv.txn({ writes });
     site.connect();
     // A site has a base for each object that has crossed.
@@ -101,7 +112,10 @@ async function fleetRows(): Promise<Row[]> {
   ];
 }
 
-const rows = [...(await fleetRows()), ...(await idleRows(links, seconds - process.uptime()))];
+const rows = [
+  ...(values.only === 'links' ? [] : await fleetRows()),
+  ...(values.only === 'sites' ? [] : await idleRows(links, seconds - process.uptime())),
+];
 const lines = [
   ['', 'measured', 'goal', 'reached'],
   ['-', '-', '-', '-'],

@@ -1,5 +1,5 @@
 /** Sites in this process: the real carrier, and real connections to the gateway, over a store in memory. */
-import { generateKeyPairSync, randomUUID } from 'node:crypto';
+import { X509Certificate, createPrivateKey, generateKeyPairSync, randomUUID, sign } from 'node:crypto';
 import { RemoteKv } from '../../../datastore/admin/fleet/remote-kv.ts';
 import { Link } from '../../../datastore/fleet/carrier/link.ts';
 import { certifySite, readAuthority } from '../../../datastore/fleet/hub/authority.ts';
@@ -55,13 +55,33 @@ export class SimulatedSite {
   }
 }
 
+const nameOf = (i: number): string => `site-${String(i).padStart(6, '0')}`;
+
+/** Signs a certificate again with another name of the same length. The library takes 7 ms for each. */
+function renamer(certPem: string, caKeyPem: string, name: string): (other: string) => string {
+  const { raw } = new X509Certificate(certPem);
+  const caKey = createPrivateKey(caKeyPem);
+  // DER: a sequence of the signed part, the algorithm and the signature. The outer two have 4-byte headers.
+  const signedEnd = 8 + raw.readUInt16BE(6);
+  const algorithm = raw.subarray(signedEnd, signedEnd + 2 + raw[signedEnd + 1]!);
+  return (other) => {
+    const signed = Buffer.from(raw.toString('latin1', 4, signedEnd).replace(name, other), 'latin1');
+    const signature = sign('sha256', signed, caKey);
+    const body = Buffer.concat([signed, algorithm, Buffer.of(3, signature.length + 1, 0), signature]);
+    const header = Buffer.of(0x30, 0x82, body.length >> 8, body.length & 255);
+    return new X509Certificate(Buffer.concat([header, body])).toString();
+  };
+}
+
 /** Makes sites with the label `simulated`. They share one key and skip the token, to save minutes. */
-export async function enrolment(hub: Hub, kv: Kv): Promise<(name: string) => Promise<SimulatedSite>> {
+export async function enrolment(hub: Hub, kv: Kv): Promise<(i: number) => Promise<SimulatedSite>> {
   const authority = (await readAuthority(kv))!;
   const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
   const spki = publicKey.export({ type: 'spki', format: 'der' });
   const key = privateKey.export({ type: 'pkcs8', format: 'pem' }) as string;
-  return async (name) => {
+  const certify = renamer(await certifySite(authority, nameOf(0), spki), authority.ca.keyPem, nameOf(0));
+  return async (i) => {
+    const name = nameOf(i);
     const metadata = { ...newMetadata(name, clock, random), labels: { simulated: 'true' } };
     const edgeSite = { apiVersion: `${GROUP}/${VERSION}`, kind: 'EdgeSite', metadata, status: NOT_JOINED };
     const identity = { uid: metadata.uid, keyHash: hashOf(spki), tokenHash: '', tokenExpiresMs: 0 };
@@ -71,7 +91,7 @@ export async function enrolment(hub: Hub, kv: Kv): Promise<(name: string) => Pro
         putIdentity(name, identity),
       ],
     });
-    const cert = await certifySite(authority, name, spki);
+    const cert = certify(name);
     const url = `wss://${LOOPBACK}:${hub.port}`;
     return new SimulatedSite(name, { url, ca: authority.ca.certPem, cert, key });
   };
