@@ -124,6 +124,7 @@ const addresses = (...last: number[]): string[] => last.map((n) => `192.0.2.${n}
 if (wanted('federation'))
   await twoSites('federation', ['north', addresses(11, 12, 13)], ['south', addresses(21, 22, 23)]);
 if (wanted('cells')) await twoSites('cells', ['a', addresses(1)], ['b', addresses(2)]);
+if (wanted('fleet')) await twoSites('fleet', ['hub', addresses(1)], ['berlin', addresses(2)]);
 if (wanted('moving-from-etcd'))
   await step('docs/guides/moving-from-etcd.md', () => runWithoutKubelet(values.show));
 if (chosen?.includes('kubeadm') === true)
