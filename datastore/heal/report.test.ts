@@ -136,6 +136,7 @@ test.each([
   });
   const sites = await cutSites({ [path]: definition(['v1']) });
   await sites.set(A, path, definition(['v1', 'v2']));
+  await sites.pull(sites.stores[B]!, sites.stores[A]!);
   await sites.set(A, path, versions && definition(versions));
   await sites.set(B, 'example.com/widgets/shop/w', {
     ...object('Widget', 'shop/w', 'w'),
