@@ -337,7 +337,7 @@ export const metricDefinitions = {
     edgestore_fleet_pushes_total: ['counter', 'Objects that sites have changed through it.', ['verb']],
     edgestore_fleet_rejections_total: [
       'counter',
-      'Requests that it has refused: request, token, certificate or connections.',
+      'Requests that it has refused: request, token or certificate.',
       ['reason'],
     ],
     edgestore_fleet_sites: ['gauge', 'EdgeSites at the hub.'],

@@ -6,7 +6,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { linkLimits } from '../../fleet/transport/limits.ts';
 import { nodeClock } from '../../host/node-clock.ts';
 import { metricNamesOf } from '../../telemetry/definitions.ts';
+import { parseEndpoint } from '../client.ts';
 import { gatewayMetrics } from './gateway-metrics.ts';
+import { RemoteKv } from './remote-kv.ts';
 import { Testbed, until } from './testing.ts';
 
 let bed;
@@ -212,4 +214,19 @@ test('a list of several pages has each key once', async () => {
   for (let at = 0; at < keys.length; at += 90)
     await kv.txn({ writes: keys.slice(at, at + 90).map((key) => ({ key, value: Uint8Array.of(1) })) });
   expect((await kv.list('/a/', 'values')).entries.map(({ key }) => key)).toEqual(keys);
+});
+
+test('a store whose revision has fallen is not used any more', async () => {
+  const [before] = await bed.stores(1);
+  await before.set(AT_SITE, menu('leek'));
+  const kv = new RemoteKv(parseEndpoint(before.url, false), { caFile: '', certFile: '', keyFile: '' });
+  const failures = [];
+  kv.onFailed = ({ message }) => failures.push(message);
+  await kv.txn({});
+  await before.stop();
+  await bed.stores(1, `--listen-client-urls=${before.url}`);
+  await until('it is noticed', async () => (await kv.txn({}).catch(() => {}), failures.length > 0));
+  expect(failures).toEqual(['the revision of the store has fallen from 2 to 1']);
+  await expect(kv.list('/', 'keys')).rejects.toThrow('has fallen');
+  kv.close();
 });

@@ -2,6 +2,7 @@
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { generateKeyPairSync, X509Certificate } from 'node:crypto';
 import { readAuthority } from '../../fleet/hub/authority.ts';
+import { fleetLimits } from '../../fleet/limits.ts';
 import { readCredentials } from '../../fleet/link/join.ts';
 import { decodeHubMessage, encodeMessage, PROTOCOL_VERSION } from '../../fleet/protocol/messages.ts';
 import { ask, dial } from '../../fleet/transport/dial.ts';
@@ -154,7 +155,7 @@ test('malformed requests to join are refused by name, and do not use the token u
 test('oversized and malformed messages end only the link that has sent them', async () => {
   const [loud, quiet] = [await trade(await add('loud')), await open(await trade(await add('quiet')))];
   for (const [message, reason] of [
-    [new Uint8Array(linkLimits.site_message_bytes + 1), 'the message is too large'],
+    [new Uint8Array(fleetLimits.site_message_bytes + 1), 'the message is too large'],
     [Uint8Array.of(1, 2, 3), 'cannot be decoded'],
   ]) {
     const link = await open(loud);
@@ -167,8 +168,14 @@ test('oversized and malformed messages end only the link that has sent them', as
 
 test('a site has a limited number of connections', async () => {
   const access = await trade(await add('many'));
-  for (let i = 0; i < linkLimits.site_connections; i++) await dial(access, nodeClock);
-  await expect(dial(access, nodeClock)).rejects.toThrow('many has 16 connections already');
+  const ends = [];
+  for (let i = 0; i <= fleetLimits.site_connections; i++)
+    (await dial(access, nodeClock)).listen(
+      () => {},
+      (reason) => ends.push([i, reason]),
+    );
+  await until('one has ended', () => ends.length);
+  expect(ends).toEqual([[0, 'the site has too many connections']]);
 });
 
 test("a site's texts stay text in its EdgeSite", async () => {

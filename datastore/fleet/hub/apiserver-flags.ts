@@ -21,6 +21,8 @@ export const hubApiserverFlags = (egressFile: string): string[] => [
   // Not Node: that mode derives rights from Pods, which sites write.
   '--authorization-mode=RBAC',
   // A Service that is created at the hub keeps its address at the sites, so none of them may use this range.
+  // The apiserver records such an address when it sees it. If several Services with one that it has not
+  // recorded have arrived while it was down, its start can fail, once for each address.
   '--service-cluster-ip-range=10.95.0.0/16',
   // The hub counts the ports of all sites as taken. Below their usual range some always stay free.
   '--service-node-port-range=28000-32767',

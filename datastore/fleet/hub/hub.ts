@@ -116,10 +116,8 @@ export class HubServer {
     const [site, keyHash] = [certificate.subject.replace(/^CN=/, ''), keyHashOf(certificate)];
     const info = this.#infoOf(site, keyHash);
     if (info === null) throw new Rejection('certificate', `${site}: ${NOT_ADMITTED}`);
-    const connections = this.#connections.get(site) ?? new Set();
-    if (connections.size >= linkLimits.site_connections)
-      throw new Rejection('connections', `${site} has ${connections.size} connections already`);
     return (channel) => {
+      const connections = this.#connections.get(site) ?? new Set();
       const admitted = { channel, info, keyHash };
       this.#connections.set(site, connections.add(admitted));
       channel.onClose((reason) => {

@@ -1,11 +1,7 @@
 /** The limits and times of the connections between sites and gateways. */
 export const linkLimits = {
-  /** What a site may send at once: a round with its largest object and its losses. */
-  site_message_bytes: 4_194_304,
   /** Unsent bytes above which the other end counts as not reading. */
   unsent_bytes: 33_554_432,
-  /** Connections of one site at one gateway: its replicas, and some that have died unnoticed. */
-  site_connections: 16,
 
   /** Connections that have not shown a site's certificate yet, and the time that they have. */
   strangers: 2_048,

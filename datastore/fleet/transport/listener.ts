@@ -22,10 +22,11 @@ import { limitRequestHead } from '../../host/request-head.ts';
 import { keyOptions, secureOptions } from '../../host/secure-options.ts';
 import { authoritiesOf } from '../../host/trust/pem.ts';
 import { UnprovenSockets } from '../../host/unproven-sockets.ts';
+import { fleetLimits } from '../limits.ts';
 import { linkLimits } from './limits.ts';
 import { SocketChannel } from './socket-channel.ts';
 
-const STATUS = { request: 400, token: 403, certificate: 403, connections: 429 } as const;
+const STATUS = { request: 400, token: 403, certificate: 403 } as const;
 export const rejectionCauses = Object.keys(STATUS) as RejectionCause[];
 export type RejectionCause = keyof typeof STATUS;
 
@@ -109,7 +110,7 @@ export async function listenForSites(options: SitePortOptions): Promise<Listener
     noServer: true,
     clientTracking: false,
     perMessageDeflate: false,
-    maxPayload: linkLimits.site_message_bytes,
+    maxPayload: fleetLimits.site_message_bytes,
   });
   server.on('upgrade', (request: IncomingMessage, socket: TLSSocket, head: Buffer) => {
     socket.on('error', () => {});
