@@ -346,19 +346,19 @@ export const plantedDefects: readonly PlantedDefect[] = [
     name: 'what loses in a round of a fleet is not logged',
     file: 'datastore/fleet/carrier/close.ts',
     edit: ['if (losses.length > 0)', 'if (false)'],
-    test: [FLEET_SIMULATION, 'profile plain'],
+    test: [FLEET_SIMULATION, 'loses nothing silently'],
   },
   {
     name: 'a site takes the old objects of a restored hub',
     file: 'datastore/fleet/carrier/close.ts',
     edit: ['isForgotten(record, base.round)', 'false'],
-    test: [FLEET_SIMULATION, 'profile restore'],
+    test: [FLEET_SIMULATION, 'loses nothing silently'],
   },
   {
     name: 'a shared object overwrites a fix that the hub has not touched',
     file: 'datastore/fleet/objects/shared.ts',
     edit: ['base && asVersionOf(site, base)', 'null'],
-    test: [FLEET_SIMULATION, 'profile plain'],
+    test: [FLEET_SIMULATION, 'loses nothing silently'],
   },
   {
     name: 'an object stays whose finalizers the hub and a site have removed',

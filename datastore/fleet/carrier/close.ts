@@ -75,13 +75,13 @@ async function closingOf(
   }
   const isNew = (base: Base): boolean => base.revision !== revision || !sameValue(base.value, value);
   const isChanged = bases.length !== 1 || isNew(bases[0]!);
-  // The change would end with the copy.
-  if (isShared(key) && isChanged && hub !== null && before !== null && isTerminating(before)) return null;
   const baseObjects = bases.length === 0 ? [null] : bases.map((base) => decode(base.value));
   let pulled: Pulled = { object: before, lost: [] };
   let isReplaced = false;
   if (bases.some((base) => isForgotten(record, base.round))) pulled = pullForgotten(baseObjects, before, hub);
   else if (isChanged && isShared(key)) {
+    // The change would end with the copy.
+    if (hub !== null && before !== null && isTerminating(before)) return null;
     isReplaced = baseObjects.every((base) => needsNewCopy(base, hub));
     const wanted = isReplaced ? null : hub;
     pulled = mergeAgainst(baseObjects, before, (base, copy) => pullShared(base, copy, wanted, portsOf(site)));

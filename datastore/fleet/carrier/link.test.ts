@@ -161,3 +161,12 @@ test('a site that misses the end of a definition at the hub, and its return, kee
   await fleet.reconnect('berlin');
   expect(await fleet.get('hub', 'example.com/things/berlin--t')).not.toBeNull();
 });
+
+test('an object of a megabyte crosses both ways', async () => {
+  const { fleet } = await linked();
+  await fleet.edit('berlin', MAP, ({ data }) => (data.large = 'x'.repeat(1_000_000)));
+  await fleet.run(500);
+  await fleet.edit('hub', AT_HUB, ({ data }) => (data.a = String(data.large.length)));
+  await fleet.run(500);
+  expect((await fleet.get('berlin', MAP)).data.a).toBe('1000000');
+});

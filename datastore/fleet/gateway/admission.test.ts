@@ -62,6 +62,7 @@ test.each(
       'not a valid raw',
     ],
     ['Thing', '"ratio":0.1', `"ratio":[${'1,'.repeat(5_000)}1]`, 'too many fields to be checked'],
+    ['Thing', /^\{/, '{"\u212aind":5,', 'would be taken for its kind'],
     ['Thing', /^\{/, '{"items":[],', 'would take it for a list'],
     ['Thing', '"ratio":0.1', `"ratio":"${'x'.repeat(1_200_000)}"`, 'larger than 1200000 bytes'],
   ].map((row) => [row.at(-1), ...row]),

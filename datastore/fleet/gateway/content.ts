@@ -11,7 +11,7 @@ const NUMBER_ANNOTATIONS = new Map([
   ['apps/DaemonSet', 'deprecated.daemonset.template.generation'],
 ]);
 
-/** Go's encoding/json finds `kind` and `apiVersion` in any case, also with a Kelvin sign or a long s. */
+/** Go's clients find `kind` and `apiVersion` in any case, also with a Kelvin sign or a long s. */
 const TYPE_META = /^(kind|apiversion)$/iu;
 
 /** The table of autoscalers follows the type of a metric to its source (pkg/printers). */

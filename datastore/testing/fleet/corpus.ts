@@ -154,5 +154,4 @@ export const poisons: readonly (readonly [Sample, RegExp])[] = [
     ),
     /not a version/,
   ],
-  [changed('Thing', ['\u212aind'], number('5')), /taken for its kind/],
 ];

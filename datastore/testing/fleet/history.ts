@@ -54,6 +54,8 @@ export class History {
   /** Objects that have lost against another of their name inside a site. They can appear again. */
   readonly #twins = new Set<string>();
   readonly #uidsAtSites = new Set<string>();
+  /** Replicas end an object when its last finalizer has gone, and log no conflict for its edits. */
+  readonly #endingAtSites = new Set<string>();
   readonly #edits = new Map<number, Edit>();
   readonly #places: Place[] = [];
   readonly #trace: (line: string) => void;
@@ -136,6 +138,7 @@ export class History {
     place.objects.set(key, now);
     if (place.site !== null) this.#uidsAtSites.add(now.uid);
     for (const shown of valuesOf(now)) this.#edits.get(shown)?.shownAt.add(place);
+    if (now.isTerminating && place.site !== null) this.#endingAtSites.add(now.uid);
     // A finalizer that the deleter had not seen keeps the object.
     if (now.isTerminating) return;
     if (place.deleted.has(now.uid)) this.fail('returned', about, now.uid);
@@ -155,7 +158,8 @@ export class History {
     for (const [value, { uid, field, isShared }] of kept) {
       // The status of an object is not logged when the object is deleted.
       if (isShared || field === 'status' || present.has(value) || replaced.has(value)) continue;
-      if (!this.#accounted.has(value)) this.fail('lost', `${field} ${value} of ${uid}`, uid);
+      if (!this.#accounted.has(value) && !this.#endingAtSites.has(uid))
+        this.fail('lost', `${field} ${value} of ${uid}`, uid);
     }
     for (const [key, object] of objects) {
       const { uid, isTerminating, finalizers } = object;
