@@ -106,12 +106,15 @@ export class ClientMemory {
     this.socket = socket;
   }
 
-  /** @throws errClientMemory if the connection may not take more (rules 1 and 3) */
-  admit(): void {
+  /** Whether the connection may not take more (rules 1 and 3). */
+  get isRefused(): boolean {
     const { usedBytes, limitBytes } = this.#overload;
-    if (usedBytes <= limitBytes) return;
-    if (this.bytes + this.#waitingBytes > limits.connection_bytes || usedBytes > 2 * limitBytes)
-      throw errClientMemory();
+    if (usedBytes <= limitBytes) return false;
+    return this.bytes + this.#waitingBytes > limits.connection_bytes || usedBytes > 2 * limitBytes;
+  }
+
+  admit(): void {
+    if (this.isRefused) throw errClientMemory();
   }
 
   /** Whether its streams must wait (rule 1). One event for thousands of streams could take gigabytes. */

@@ -1,4 +1,5 @@
 import { afterEach, expect, test } from '@jest/globals';
+import { errClientMemory } from '../../base/errors.ts';
 import * as pb from '../generated/etcdserverpb/rpc.ts';
 import { Harness, call, until } from '../testing/harness.ts';
 import { openWatch, put, putRequest } from '../testing/kv-client.ts';
@@ -74,9 +75,9 @@ test('bufferedBytes counts what a slow client has not read, and onDrain tells wh
   stream.cancel();
 });
 
-test('watchers count as memory, and there is an end to them', async () => {
+test('watchers count as memory; beyond its limit new ones are refused, and the others go on', async () => {
   h = await Harness.start({ memoryBytes: 1_500_000 });
-  const { stream, got, create } = openWatch(h.client());
+  const { stream, got, create, ended } = openWatch(h.client());
   for (let i = 0; i < 100; i++) create({ key: Buffer.from('a') });
   await until(() => got.length === 100);
   const used = h.server.memoryBytes;
@@ -85,10 +86,17 @@ test('watchers count as memory, and there is an end to them', async () => {
   stream.write(pb.WatchRequest.fromPartial({ request_union: cancel }));
   await until(() => got.length === 101);
   await until(() => h.server.memoryBytes < used);
-  let error: Error | null = null;
-  stream.on('error', (reason: Error) => (error = reason));
   for (let i = 0; i < 500; i++) create({ key: Buffer.alloc(4_000) });
-  await until(() => error !== null);
-  expect(error!).toMatchObject({ details: expect.stringContaining('memory for client requests') });
+  await until(() => got.length === 601 || ended() !== null);
+  expect(ended()).toBeNull();
+  expect(got.at(-1)).toMatchObject({
+    created: true,
+    canceled: true,
+    cancel_reason: errClientMemory().message,
+  });
+  expect(h.server.memoryBytes).toBeLessThan(1_600_000);
+  await call(h.client({ 'grpc.use_local_subchannel_pool': 1 }), put, putRequest('a', 'x'));
+  await until(() => got.filter(({ events }) => events.length > 0).length === 99);
+  stream.cancel();
   await until(() => h.server.memoryBytes === 0);
 });

@@ -1,5 +1,5 @@
 /** The Watch service. The watchers themselves are in watch/. */
-import { errCompacted, errStopped, errTooManyWatchers } from '../../base/errors.ts';
+import { errClientMemory, errCompacted, errStopped, errTooManyWatchers } from '../../base/errors.ts';
 import { limits } from '../../base/limits.ts';
 import type { WatchCreate, WatchMessage, WatchOutput } from '../../watch/types.ts';
 import { WatchAccess } from '../authorization/watch-access.ts';
@@ -45,10 +45,10 @@ function open(context: ServiceContext, call: StreamCall): Receiver<WatchRequest>
   call.onEnded(() => stream.close());
 
   function create(request: WatchCreate): void {
-    call.memory.admit();
-    // As in etcd, these are refused before the watch exists (v3rpc/watch.go).
+    // As in etcd, these are refused before the watch exists, and the stream goes on (v3rpc/watch.go).
     const reason =
       (request.startRevision < 0 ? errCompacted().message : access.refusal(request.range)) ??
+      (call.memory.isRefused ? errClientMemory().message : null) ??
       (watchers >= limits.stream_watchers ? errTooManyWatchers().message : null);
     if (reason === null) stream.create(request);
     else output.send({ type: 'refused', reason, revision: maintenance.revision(), watchId: request.watchId });
