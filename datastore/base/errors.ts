@@ -130,7 +130,6 @@ export const errMemberNotEnoughStarted = error(
   're-configuration failed due to not enough started members',
 );
 export const errMemberNotLearner = error(Code.FAILED_PRECONDITION, 'can only promote a learner member');
-export const errNotLeader = error(Code.FAILED_PRECONDITION, 'not leader');
 export const errBadLeaderTransferee = error(Code.FAILED_PRECONDITION, 'bad leader transferee');
 export const errAuthNotEnabled = error(Code.FAILED_PRECONDITION, 'authentication is not enabled');
 export const errRootUserNotExist = error(Code.FAILED_PRECONDITION, 'root user does not exist');
@@ -165,7 +164,6 @@ export const errStopped = error(Code.UNAVAILABLE, 'server stopped');
 export const errUnavailable = (why: string) => new EtcdError(Code.UNAVAILABLE, `etcdserver: ${why}`);
 export const errUnimplemented = (what: string) =>
   new EtcdError(Code.UNIMPLEMENTED, `etcdserver: ${what} is not supported by this server`);
-export const errWatchCanceled = () => new EtcdError(Code.CANCELLED, 'etcdserver: watch canceled');
 export const errMemberBadURLs = error(Code.INVALID_ARGUMENT, 'given member URLs are invalid');
 export const errWrongDowngradeVersionFormat = error(
   Code.INVALID_ARGUMENT,

@@ -1,4 +1,4 @@
-/** Every limit of the store. Units come last in the names; limits.test.ts checks relations between limits. */
+/** The limits of the store. Units come last in the names; limits.test.ts checks relations between limits. */
 import { gossipLimits } from './gossip-limits.ts';
 import { healLimits } from './heal-limits.ts';
 import { reportLimits } from './report-limits.ts';
@@ -29,7 +29,7 @@ export const limits = {
   value_sort_bytes: 256 * 1_048_576,
   /** A range that visits more keys than this is read in slices. */
   range_keys_at_once: 4_096,
-  /** Keys that are read, deleted or encoded between two looks at the clock. */
+  /** Keys that are read or deleted between two looks at the clock. */
   step_keys: 512,
   /** Keys that one transaction may visit, since other writes wait meanwhile; */
   txn_keys: 500_000,
@@ -56,7 +56,7 @@ export const limits = {
   backups: 4,
   /** Keys that a backup sorts at a time, in 10 MiB. If there are more, each batch takes two scans of all. */
   backup_batch_keys: 524_288,
-  /** A backup keeps deleted values in memory, so it ends if the client reads nothing for this long. */
+  /** A backup keeps deleted values in memory, so it ends if it stalls this long. See also `unread_ms`. */
   backup_stall_ms: 600_000,
   /** A backup may be ended to make room for another if its client reads more slowly than this, */
   backup_slow_bytes_per_second: 131_072,

@@ -36,18 +36,6 @@ test('a job that fails does not stop the others', async () => {
   expect(results.map(({ status }) => status)).toEqual(['rejected', 'fulfilled']);
 });
 
-test('a job that ends with its first step is done at once', async () => {
-  const slices = slicesOf({ monotonicMs: () => 0, soon: (fn) => setImmediate(fn) });
-  function* job(steps: number): Generator<undefined, number> {
-    for (let i = 1; i < steps; i++) yield;
-    return steps;
-  }
-  expect(slices.begin(job(1))).toBe(1);
-  const long = slices.begin(job(2));
-  expect(long).toBeInstanceOf(Promise);
-  expect(await long).toBe(2);
-});
-
 test('all long work of a host shares one slice a turn, in the order of asking', async () => {
   let nowMs = 0;
   const later: (() => void)[] = [];

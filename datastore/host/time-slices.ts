@@ -14,7 +14,7 @@ export type HasTime = () => boolean;
 export type Pause = () => Promise<void> | undefined;
 
 /**
- * One step of a job, of less than a millisecond. It must not throw.
+ * One step of a job, usually of less than a millisecond. It must not throw.
  * @returns whether the job continues; if it waits for something, it is added again later
  */
 export type Step = () => boolean;
@@ -93,12 +93,6 @@ class TimeSlices {
   /** Calls `job` as one step in a later turn. */
   later<T>(job: () => T): Promise<T> {
     return this.run({ next: () => ({ done: true, value: job() }) });
-  }
-
-  /** As `run`, but the first step is done at once. What ends with it needs no promise. */
-  begin<T>(steps: Iterator<undefined, T>): T | Promise<T> {
-    const first = steps.next();
-    return first.done === true ? first.value : this.run(steps);
   }
 
   #scheduleTurn(): void {

@@ -23,7 +23,6 @@ const VERSIONS_PER_STEP = 16_384;
  * etcd.
  */
 export class Compactor {
-  /** Results that may keep freed versions in memory. */
   readonly #slices: TimeSlices;
   readonly #state: KeyspaceState;
   /** The revision of the latest compaction. */

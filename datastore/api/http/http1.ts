@@ -107,7 +107,7 @@ export class Http1Server {
     responses.add(response);
     memory.add(bytes);
     response.once('close', () => responses.delete(response) && memory.add(-bytes));
-    // A backup has a time limit of its own, and its reader may pause for an upload.
+    // A backup from the admin API has a time limit of its own (`backup_stall_ms`).
     this.#options.onRequest(request, url.startsWith('/admin/') ? response : counted(response, memory));
     // Node would keep a body that nothing reads until the response is sent.
     if (request.listenerCount('data') === 0) request.resume();

@@ -108,11 +108,6 @@ export class Http2Connection {
     return this.#streams.size;
   }
 
-  /** Bytes of responses that wait for the client's windows or for the socket. */
-  get queuedBytes(): number {
-    return this.#sender.queuedBytes;
-  }
-
   get ended(): boolean {
     return this.#ended;
   }

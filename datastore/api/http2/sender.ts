@@ -17,8 +17,6 @@ export class Sender implements StreamSender, PeerSettings {
   #windowBytes = defaultWindowBytes;
   frameBytes = defaultFrameBytes;
   streamWindowBytes = defaultWindowBytes;
-  /** Bytes queued in all streams. */
-  queuedBytes = 0;
   readonly #memory: { addUnsent(bytes: number): void } | undefined;
 
   /** @param memory counts the queued bytes (overload.ts) */
@@ -29,7 +27,6 @@ export class Sender implements StreamSender, PeerSettings {
   }
 
   queued(bytes: number): void {
-    this.queuedBytes += bytes;
     this.#memory?.addUnsent(bytes);
   }
 
