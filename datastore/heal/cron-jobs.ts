@@ -17,6 +17,8 @@ export function tickOf(
   job: DecodedObject | null,
 ): { readonly cronJob: string; readonly atMs: number } | null {
   if (job === null) return null;
+  // `kubectl create job --from` sets the same owner, and people put dates into names.
+  if (textAt(job.tree, 'metadata', 'annotations', 'cronjob.kubernetes.io/instantiate') !== '') return null;
   const [, name, minute] = /^(.+)-(\d{8,})$/.exec(textAt(job.tree, 'metadata', 'name')) ?? [];
   if (name === undefined || controllerOf(job, 'batch/v1', 'CronJob')?.name !== name) return null;
   return { cronJob: `${CRON_JOBS}${namespaceOf(job)}/${name}`, atMs: Number(minute) * 60_000 };

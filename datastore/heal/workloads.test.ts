@@ -94,6 +94,16 @@ describe('Jobs', () => {
       expect([agreed(sites, path) !== null, sites.history(B, path).length > 0]).toEqual([stays, stays]);
   });
 
+  test('a Job that a person has made from a CronJob stays, although a date looks like a tick', async () => {
+    const passed = { ...cronJob(), status: { lastScheduleTime: new Date(29450000 * 60_000).toISOString() } };
+    const sites = await cutSites({ [CRON_JOB]: passed });
+    const metadata = { ...ownedBy(passed), annotations: { 'cronjob.kubernetes.io/instantiate': 'manual' } };
+    const byHand = object('batch/v1', 'Job', 'report-20260101', 'by-hand', { metadata });
+    await sites.set(A, 'jobs/shop/report-20260101', byHand);
+    await sites.heal();
+    expect(agreed(sites, 'jobs/shop/report-20260101')).toEqual(byHand);
+  });
+
   test('a pod that waits for a Job which no site could run stays', async () => {
     const sites = await cutSites();
     const idle = job('idle', { active: 1 });
