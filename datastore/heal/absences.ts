@@ -8,7 +8,7 @@
 import { limits } from '../base/limits.ts';
 import type { Clock } from '../host/host.ts';
 import { inContext, slotOf } from '../replica/types.ts';
-import type { Key, LogRecord, Stamp } from '../replica/types.ts';
+import type { Key, LogId, LogRecord, Stamp } from '../replica/types.ts';
 
 /**
  * What the author of a write knew about a node of this side.
@@ -25,6 +25,8 @@ interface Renewal {
 }
 
 interface Absence {
+  /** The log that the peer writes, as far as its records have shown. */
+  log: LogId | null;
   /** A late write of this side that the peer could not receive. */
   missed: Stamp;
   /** By node. */
@@ -38,6 +40,8 @@ export interface AbsencePorts {
   readonly clock: Clock;
   /** The slots of the other members. */
   peers(): readonly number[];
+  /** null if the member is evicted, or has not joined yet. */
+  logOf(slot: number): LogId | null;
   awayMs(slot: number): number;
 }
 
@@ -104,6 +108,12 @@ export class Absences {
     const absence = this.#bySlot.get(slot);
     if (absence === undefined) return;
     const nowMs = this.#ports.clock.monotonicMs();
+    // A member that joins again writes in its new log before it brings the old one (lifecycle/salvage.ts).
+    // These writes know everything, and those of its absence are still to come.
+    if (record.log !== absence.log && record.log === this.#ports.logOf(slot)) {
+      absence.log = record.log;
+      absence.settledAtMs = nowMs + limits.heal_settle_ms;
+    }
     const hadSettled = nowMs >= absence.settledAtMs;
     if (knows(record, absence.missed)) {
       if (hadSettled) this.#bySlot.delete(slot);
@@ -140,7 +150,8 @@ export class Absences {
   #missed(slot: number, stamp: Stamp): Absence {
     let absence = this.#bySlot.get(slot);
     if (absence === undefined) {
-      absence = { missed: stampOf(stamp), renewals: new Map(), corrections: new Map(), settledAtMs: 0 };
+      const log = this.#ports.logOf(slot);
+      absence = { log, missed: stampOf(stamp), renewals: new Map(), corrections: new Map(), settledAtMs: 0 };
       this.#bySlot.set(slot, absence);
     }
     if (stamp.lamport > absence.missed.lamport) absence.missed = stampOf(stamp);

@@ -193,6 +193,29 @@ test('the pods of a machine that has died end', async () => {
   expect(everywhere(sites, POD)).toEqual([pod('False', deleted), pod('False', deleted)]);
 });
 
+test('pods run on if an evicted site returns, and its new log arrives before the old one', async () => {
+  const sites = await Sites.start(3);
+  await sites.set(B, POD, pod());
+  await sites.heal();
+  await sites.cut(2);
+  await sites.renew(B, 'b1');
+  await sites.set(2, POD, pod('False', deleted));
+  await sites.evict();
+  sites.connect();
+  await sites.joinAgain();
+  await sites.raiseStamps(2, 2);
+  await sites.exchange(1, B, 2);
+  await sites.clock.run(limits.heal_settle_ms);
+  await sites.salvage();
+  await sites.serve();
+  expect(distinct(sites.history(B, POD))).toEqual([pod()]);
+  expect(everywhere(sites, POD)).toEqual([pod(), pod(), pod()]);
+  await sites.clock.run(limits.heal_settle_ms);
+  await sites.set(2, POD, pod('False', deleted));
+  await sites.heal();
+  expect(sites.object(B, POD)).toEqual(pod('False', deleted));
+});
+
 test('between connected sites a deletion holds, even if it crosses a renewal', async () => {
   const sites = await Sites.start();
   await sites.set(B, POD, pod());

@@ -15,7 +15,7 @@ import { decode, encode } from '../merge/codec/codec.ts';
 import { sameValue } from '../merge/heads.ts';
 import { textAt } from '../merge/tree.ts';
 import { inContext, slotOf, Space } from '../replica/types.ts';
-import type { Key, LogRecord } from '../replica/types.ts';
+import type { Key, LogId, LogRecord } from '../replica/types.ts';
 import { Absences } from './absences.ts';
 import { cronJobRules } from './cron-jobs.ts';
 import { DeposedLeader } from './deposed-leader.ts';
@@ -45,6 +45,7 @@ export interface HealerPorts {
   readonly slot: number;
   /** The slots of the other members. */
   readonly peers: () => readonly number[];
+  readonly logOf: (slot: number) => LogId | null;
   readonly awayMs: (slot: number) => number;
   /** Calls a function when no change of a peer is partly applied. */
   readonly betweenChanges: (run: () => void) => void;

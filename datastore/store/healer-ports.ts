@@ -33,6 +33,7 @@ export function healerPorts(
     prefix: merging.prefix,
     slot: self.slot,
     peers: () => membership.configuration.members.flatMap(({ slot }) => (slot === self.slot ? [] : slot)),
+    logOf: (slot) => membership.configuration.members.find((member) => member.slot === slot)?.log ?? null,
     awayMs,
     // If a change or a commit fails, the process ends.
     betweenChanges: (run) => void replica.writeQueue.enqueue(run).catch(() => {}),
