@@ -13,6 +13,13 @@ const SLOW = [
   // Large stores.
   '**/datastore/replica/gc/pace.test.ts',
   '**/datastore/store/many-keys.test.ts',
+  '**/datastore/merge/diff/json.test.ts',
+  '**/datastore/lifecycle/(removal|split-cluster).test.ts',
+  '**/datastore/fleet/carrier/link.test.ts',
+  // Many connections, and waits for their timeouts.
+  '**/datastore/api/grpc/listener-handshakes.test.ts',
+  '**/datastore/api/http/websocket.test.ts',
+  '**/datastore/server/revocation.test.ts',
   // Real processes, and whole installations.
   '**/datastore/admin/site/site.test.ts',
   '**/datastore/admin/fleet/*.test.ts',

@@ -156,7 +156,8 @@ test.each(['plain', 'encrypted'])(
     const sites = await cutSites();
     const upgrade = (slot: number, revision: number): Promise<void> => {
       const path = `secrets/shop/sh.helm.release.v1.web.v${revision}`;
-      const manifest = `kind: Service\nmetadata: {name: web}\n---\nkind: Secret\nmetadata: {name: "of ${slot}"}`;
+      const secret = `kind: Secret\nmetadata: {name: "of ${slot}"}`;
+      const manifest = `kind: Service\nmetadata: {name: web}\n---\n${secret}`;
       const data = { release: btoa(gzipSync(JSON.stringify({ manifest })).toString('base64')) };
       return how === 'plain'
         ? sites.set(slot, path, object('Secret', path, `${slot}-${revision}`, { data }))

@@ -1,4 +1,4 @@
-/** What must hold at every moment in one namespace. Every change and every container's start and end is judged. */
+/** What must hold at every moment in one namespace. Each change, start and end is judged. */
 import type { Container, Containers } from './containers.ts';
 import { SITES, claimsOf, hasEnded, isDeleting, ownerOf, readyAddresses, siteOfNode } from './objects.ts';
 import type { Item, Kind, SiteName } from './objects.ts';

@@ -4,7 +4,7 @@
  *
  *   node e2e/kubernetes/workloads/main.ts     all fixed schedules
  *     --case scale-down,2,3                   only these; --list shows names and numbers
- *     --seed 1,500 --count 30                 random schedules instead, so many from each seed or a random one
+ *     --seed 1,500 --count 30                 random schedules instead, so many from each seed
  *     --together                              those with the same fault share it, which is faster
  *     --checkout DIR                          the replicas are those of another checkout
  *     --real-kubelets                         as root, for the first three cases

@@ -1,4 +1,4 @@
-/** What people create and change. Each workload tells the scene how many pods it needs, and when it is done. */
+/** What people create and change. Each workload says how many pods it needs, and when it is done. */
 import { COMPLETIONS, Floor, isComplete } from './checks.ts';
 import { RUN_SECONDS } from './kubelets.ts';
 import { NODES, SITES, hasCondition, imageOf, ownerOf, pathOf, type SiteName } from './objects.ts';
@@ -114,7 +114,7 @@ export class Workload {
       const complete =
         this.kind === 'DaemonSet' ? item.status?.numberAvailable === replicas : isComplete(item);
       if (ready !== replicas || !complete)
-        return `${site} sees ${ready} ready pods and the status ${JSON.stringify({ ...item.status, conditions: undefined })}`;
+        return `${site} sees ${ready} ready pods and the status ${shownStatus(item.status)}`;
     }
     return undefined;
   }
@@ -270,4 +270,8 @@ export async function deployIntoDoomed(scene: Scene, doomed: Scene, site: SiteNa
     ]);
     return left.length === 0 ? undefined : `still there: ${left.join(', ')}`;
   });
+}
+
+function shownStatus(status: object | undefined): string {
+  return JSON.stringify({ ...status, conditions: undefined });
 }
