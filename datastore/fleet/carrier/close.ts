@@ -6,7 +6,7 @@ import { read } from '../kv.ts';
 import type { KvWrite } from '../kv.ts';
 import { fleetLimits } from '../limits.ts';
 import { isTerminating, pullForgotten, pullOwn } from '../objects/pull.ts';
-import { needsNewCopy, pullShared } from '../objects/shared.ts';
+import { needsNewCopy, pullShared, supersedes } from '../objects/shared.ts';
 import type { LosingObject, PullPorts, Pulled } from '../objects/pull.ts';
 import { isShared, OWN, pathOfLinkKey } from '../objects/scope.ts';
 import { LOSSES_MAX, LOST_FIELDS_MAX, REASON_MAX } from '../protocol/messages.ts';
@@ -78,7 +78,11 @@ async function closingOf(
   const baseObjects = bases.length === 0 ? [null] : bases.map((base) => decode(base.value));
   let pulled: Pulled = { object: before, lost: [] };
   let isReplaced = false;
-  if (bases.some((base) => isForgotten(record, base.round))) pulled = pullForgotten(baseObjects, before, hub);
+  // A site that joins again, or returns long after a restore, must not miss what was shared meanwhile.
+  const isLater =
+    isShared(key) && bases.every((base, i) => supersedes(hub, baseObjects[i]!, revision > base.revision));
+  if (!isLater && bases.some((base) => isForgotten(record, base.round)))
+    pulled = pullForgotten(baseObjects, before, hub);
   else if (isChanged && isShared(key)) {
     // The change would end with the copy.
     if (hub !== null && before !== null && isTerminating(before)) return null;

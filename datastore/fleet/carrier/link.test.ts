@@ -1,5 +1,6 @@
 import { expect, test } from '@jest/globals';
 import { orderTakeover, readLosses } from '../gateway/hub-keys.ts';
+import { forgetting } from '../hub/sites.ts';
 import { FLEET_PREFIX } from '../kv.ts';
 import { fleetLimits } from '../limits.ts';
 import { TestFleet } from '../testing.ts';
@@ -169,4 +170,26 @@ test('an object of a megabyte crosses both ways', async () => {
   await fleet.edit('hub', AT_HUB, ({ data }) => (data.a = String(data.large.length)));
   await fleet.run(500);
   expect((await fleet.get('berlin', MAP)).data.a).toBe('1000000');
+});
+
+test.each([
+  ['a later version', 'ConfigMap', {}, '2'],
+  ['a later object', 'ConfigMap', { uid: 'other', creationTimestamp: '2031-01-01T00:00:00Z' }, '2'],
+  ['an earlier object', 'ConfigMap', { uid: 'other', creationTimestamp: '2029-01-01T00:00:00Z' }, '1'],
+  ['a Pod that would run again', 'Pod', { uid: 'other', creationTimestamp: '2031-01-01T00:00:00Z' }, '1'],
+])('a hub that has forgotten a site shares %s', async (_, kind, changes, expected) => {
+  const fleet = await TestFleet.start('berlin');
+  const [shared, copy] = ['fleet--shop', 'shop'].map((space) => `${kind.toLowerCase()}s/${space}/m`);
+  const version = (v, more) => ({
+    ...map('fleet--shop', undefined, { creationTimestamp: '2030-01-01T00:00:00Z', labels: { v }, ...more }),
+    kind,
+  });
+  await fleet.set('hub', shared, version('1'));
+  await fleet.run(1_000);
+  const { uid } = (await fleet.get('berlin', copy)).metadata;
+  await fleet.disconnect('berlin');
+  await fleet.wait(fleet.kv('hub').txn({ writes: forgetting('berlin') }));
+  await fleet.set('hub', shared, version('2', changes));
+  await fleet.reconnect('berlin');
+  expect((await fleet.get('berlin', copy)).metadata).toMatchObject({ uid, labels: { v: expected } });
 });

@@ -249,13 +249,14 @@ describe('shared objects', () => {
     expect(plain(pullShared(base, copy, hub, ports).object).subjects).toEqual([...plain(hub).subjects, ann]);
   });
 
-  test('a withdrawal logs a fixed copy, waits for finalizers, and leaves a namespace', () => {
+  test('a withdrawal logs a fixed copy, waits for finalizers, and leaves a namespace or claim', () => {
     const [web, claim, space] = ['Deployment', 'PersistentVolumeClaim', 'Namespace'].map((kind) =>
       real(kind),
     );
     const fixed = set(web, 'metadata.labels.fix', string('yes'));
     expect(lostOf(pullShared(web, fixed, null, ports))).toEqual([['site', 'deleted at the other end']]);
-    expect(plain(pullShared(claim, claim, null, ports).object)).toEqual(plain(terminating(claim)));
-    expect(pullShared(space, space, null, ports).object).toBe(space);
+    const held = withFinalizers(web, 'example.com/hold');
+    expect(plain(pullShared(held, held, null, ports).object)).toEqual(plain(terminating(held)));
+    for (const kept of [space, claim]) expect(pullShared(kept, kept, null, ports).object).toBe(kept);
   });
 });

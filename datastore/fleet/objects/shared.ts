@@ -10,6 +10,9 @@ import { bodyOf, same } from './three-way.ts';
 /** What belongs to the copy alone, beside its uid and status. */
 const IDENTITY = ['creationTimestamp', 'generation', 'deletionTimestamp', 'deletionGracePeriodSeconds'];
 
+/** A mistyped label withdraws objects. Correcting it would not bring back what was in these. */
+const KEPT = ['/Namespace', '/PersistentVolumeClaim'];
+
 /** A Job selects its pods by its uid, and kube-apiserver refuses to update one that names another. */
 const UID_LABELS = [
   ['metadata', 'labels'],
@@ -46,6 +49,16 @@ export function needsNewCopy(base: MaybeObject, hub: MaybeObject): boolean {
   return hub.group === 'apps' && !same(before, after);
 }
 
+/**
+ * Whether the hub's version is later than the base, so from no backup, and applies to the old copy.
+ * @param isRevised whether its revision is above that of the base. Between two hubs that means nothing
+ */
+export function supersedes(hub: MaybeObject, base: MaybeObject, isRevised: boolean): boolean {
+  if (base === null || hub === null || needsNewCopy(base, hub)) return false;
+  const createdAt = ({ tree }: DecodedObject): string => textAt(tree, 'metadata', 'creationTimestamp');
+  return base.uid === hub.uid ? isRevised : createdAt(hub) > createdAt(base);
+}
+
 /** Controllers add annotations to every copy, so only its labels and spec tell of a fix. */
 const fixable = (object: DecodedObject): FieldsNode =>
   fields([...bodyOf(object).entries, ['metadata', nodeAt(object.tree, 'metadata', 'labels') ?? EMPTY]]);
@@ -59,8 +72,7 @@ function lostWithCopy(base: DecodedObject, copy: DecodedObject): LosingObject[] 
 /** Only what the hub has changed since the base is applied, so a fix at the site holds until then. */
 export function pullShared(base: MaybeObject, site: MaybeObject, hub: MaybeObject, ports: PullPorts): Pulled {
   if (hub === null) {
-    // With a namespace, everything in it would end.
-    if (base === null || site === null || (site.group === '' && site.kind === 'Namespace'))
+    if (base === null || site === null || KEPT.includes(`${site.group}/${site.kind}`))
       return { object: site, lost: [] };
     // No finalizer has been dealt with at the hub.
     const { object } = afterDeletion(withMetadata(base, 'finalizers', undefined), site, 'site', ports);
