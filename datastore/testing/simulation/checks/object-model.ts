@@ -5,6 +5,9 @@
 import type { EncodedHead, MergeResult } from '../../../merge/heads.ts';
 import { creationOfHead } from '../../../merge/heads.ts';
 import { defaultMergerOptions, Merger } from '../../../merge/merger.ts';
+import type { MergerOptions } from '../../../merge/merger.ts';
+import { releasedPolicy } from '../../../merge/policy/released-policy.ts';
+import type { Policy } from '../../../merge/policy/types.ts';
 import { inContext, slotOf } from '../../../replica/types.ts';
 import type { LogId } from '../../../replica/types.ts';
 import type { KeyName, KnownRecord, KnownVersion } from './registry.ts';
@@ -12,14 +15,25 @@ import type { KeyName, KnownRecord, KnownVersion } from './registry.ts';
 // The simulated objects have only a few fields and would fail the checks of a pod template. The rows of other
 // kinds are left out, because the replicas publish their table, and it counts towards their small quotas.
 const KINDS = ['apps/Deployment', 'PersistentVolume', 'PersistentVolumeClaim', 'coordination.k8s.io/Lease'];
-const rows = defaultMergerOptions.policy.kinds
-  .map((row) => ({ ...row, kinds: row.kinds.filter((kind) => KINDS.includes(kind)), checks: [] }))
-  .filter(({ kinds }) => kinds.length > 0);
-export const merging = { ...defaultMergerOptions, policy: { ...defaultMergerOptions.policy, kinds: rows } };
+function tableOf(policy: Policy): MergerOptions {
+  const kinds = policy.kinds
+    .map((row) => ({ ...row, kinds: row.kinds.filter((kind) => KINDS.includes(kind)), checks: [] }))
+    .filter((row) => row.kinds.length > 0);
+  return { ...defaultMergerOptions, policy: { ...policy, kinds } };
+}
+
 /** Before an upgrade, Deployments may merge whole. */
-export const earlierTable = { ...merging, policy: { ...merging.policy, kinds: rows.slice(1) } };
+export const withoutDeployments = ({ prefix, policy }: MergerOptions): MergerOptions => ({
+  prefix,
+  policy: { ...policy, kinds: policy.kinds.slice(1) },
+});
+
+export const merging = tableOf(defaultMergerOptions.policy);
+/** For runs with a real earlier release, which knows only its own rules. */
+export const releasedMerging = tableOf(releasedPolicy);
 const merger = new Merger(merging);
-merger.tables.learn(new Merger(earlierTable).tables.publication!);
+for (const table of [withoutDeployments(merging), releasedMerging, withoutDeployments(releasedMerging)])
+  merger.tables.learn(new Merger(table).tables.publication!);
 
 /** Whether a key is under the merge prefix. */
 export const isObject = (name: KeyName): boolean => name.startsWith(`0${merging.prefix}`);

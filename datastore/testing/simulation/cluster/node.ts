@@ -22,7 +22,6 @@ import { checkMergeRecords } from '../checks/merge-records.ts';
 import { Observer } from '../checks/observer.ts';
 import type { KnownRecord } from '../checks/registry.ts';
 import type { DiskContent } from '../checks/restart-check.ts';
-import { merging } from '../checks/object-model.ts';
 import { check, Violation } from '../checks/violation.ts';
 import { fenceClone } from './clone-fence.ts';
 import { NodeDisk } from './node-disk.ts';
@@ -364,7 +363,7 @@ export class SimNode {
     const onFatal = (error: unknown): void => this.processFailed(process, error);
     const log = traceLogger(trace, this.host);
     const { program } = process;
-    const table = simulation.options.defaultTable === true ? defaultMergerOptions : merging;
+    const table = simulation.options.defaultTable === true ? defaultMergerOptions : simulation.merging;
     if (stale !== null) await program.quarantineDataDir(disk, DATA_DIR, stale.peerURLs);
     const quarantined = await program.finishQuarantine(disk, DATA_DIR);
     const settings = settingsOf(this.#config, simulation.options, this.#joining || quarantined);

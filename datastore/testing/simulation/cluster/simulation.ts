@@ -4,9 +4,11 @@
  */
 import { provenNetwork } from '../../../gossip/proven-network.ts';
 import type { Clock, Network } from '../../../host/host.ts';
+import { defaultMergerOptions } from '../../../merge/merger.ts';
+import { releasedPolicy } from '../../../merge/policy/released-policy.ts';
 import type { MergerOptions } from '../../../merge/merger.ts';
 import { LeaseModel } from '../checks/lease-model.ts';
-import { earlierTable, merging } from '../checks/object-model.ts';
+import { merging, releasedMerging, withoutDeployments } from '../checks/object-model.ts';
 import { Registry } from '../checks/registry.ts';
 import { SalvageLedger } from '../checks/salvage-ledger.ts';
 import { Violation } from '../checks/violation.ts';
@@ -64,7 +66,8 @@ export class Simulation {
   readonly busyMs: number;
   /** One-way delay that every link has on top of the usual one, also after the faults have ended. */
   readonly distanceMs: number;
-  /** The merge rules of replicas that run the earlier release. */
+  /** The merge rules of replicas that run this release, and the earlier one. */
+  readonly merging: MergerOptions;
   readonly earlierMerging: MergerOptions;
   /** False if the earlier release may merge the same siblings differently. */
   readonly mergesAlike: boolean;
@@ -90,14 +93,21 @@ export class Simulation {
     this.#earlier = earlier;
     this.mixesReleases = earlier !== null;
     const isChanged = this.random.fork('merge rules').chance(0.4);
-    if (earlier === earlierBuild) this.earlierMerging = isChanged ? earlierTable : withEarlierRules(merging);
-    else this.earlierMerging = earlier !== null && isChanged ? earlierTable : merging;
+    const isRelease = earlier !== null && earlier !== earlierBuild;
+    if (isRelease && !isChanged && this.random.fork('default tables').chance(0.6)) {
+      this.merging = defaultMergerOptions;
+      this.earlierMerging = { ...defaultMergerOptions, policy: releasedPolicy };
+    } else {
+      this.merging = isRelease ? releasedMerging : merging;
+      const unchanged = earlier === earlierBuild ? withEarlierRules(merging) : this.merging;
+      this.earlierMerging = earlier !== null && isChanged ? withoutDeployments(this.merging) : unchanged;
+    }
     this.mergesAlike =
       earlier === earlierBuild
         ? isChanged
         : earlier === null ||
-          new earlier.Merger(this.earlierMerging).hash === new present.Merger(merging).hash;
-    this.upgradeCompacts = earlier !== earlierBuild && this.earlierMerging === earlierTable;
+          new earlier.Merger(this.earlierMerging).hash === new present.Merger(this.merging).hash;
+    this.upgradeCompacts = isRelease && isChanged;
     this.distanceMs = distanceMs;
     this.counters = counters;
     this.bug = bug;
