@@ -10,7 +10,7 @@ import { needsNewCopy, pullShared, supersedes } from '../objects/shared.ts';
 import type { LosingObject, PullPorts, Pulled } from '../objects/pull.ts';
 import { isShared, OWN, pathOfLinkKey } from '../objects/scope.ts';
 import { LOSSES_MAX, LOST_FIELDS_MAX, REASON_MAX } from '../protocol/messages.ts';
-import type { Loss, KeyVersion } from '../protocol/messages.ts';
+import type { Loss, LinkVersion } from '../protocol/messages.ts';
 import { isForgotten } from '../protocol/record.ts';
 import type { RoundId, SiteRecord } from '../protocol/record.ts';
 import { BASES, deletion, intentKey, putBase, putLosses, putMark } from './ledger.ts';
@@ -62,7 +62,7 @@ async function closingOf(
   { site, ledger, backlog }: PlanParts,
   round: RoundId,
   record: SiteRecord,
-  { key, value, revision }: KeyVersion,
+  { key, value, revision }: LinkVersion,
 ): Promise<Closing | null> {
   const objectKey = objectKeyOf(site, key);
   const bases = await ledger.basesOf(key);
@@ -162,7 +162,7 @@ export async function closeRound(
   parts: PlanParts,
   round: RoundId,
   revision: number,
-  pulled: readonly KeyVersion[],
+  pulled: readonly LinkVersion[],
 ): Promise<void> {
   const { site, ledger, backlog } = parts;
   let room = pulled.length;

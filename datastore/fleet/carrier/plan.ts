@@ -8,7 +8,7 @@ import { read } from '../kv.ts';
 import { fleetLimits } from '../limits.ts';
 import { isTerminating, urgencyOf } from '../objects/pull.ts';
 import { isShared, pathOfLinkKey } from '../objects/scope.ts';
-import type { KeyVersion } from '../protocol/messages.ts';
+import type { LinkVersion } from '../protocol/messages.ts';
 import { isForgotten } from '../protocol/record.ts';
 import type { SiteRecord } from '../protocol/record.ts';
 import type { Backlog } from './backlog.ts';
@@ -16,7 +16,7 @@ import type { Base, Ledger } from './ledger.ts';
 import { objectIn, objectKeyOf, UNREADABLE } from './site.ts';
 import type { Site } from './site.ts';
 
-export interface Push extends KeyVersion {
+export interface Push extends LinkVersion {
   /** The keys of its bases. */
   readonly replaces: readonly string[];
 }

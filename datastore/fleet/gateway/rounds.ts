@@ -7,7 +7,7 @@ import { sharedToSite, toHub, toSite } from '../objects/names.ts';
 import { isShared } from '../objects/scope.ts';
 import type { Labels } from '../objects/selector.ts';
 import { REASON_MAX } from '../protocol/messages.ts';
-import type { LinkMessage, KeyRefusal, KeyVersion } from '../protocol/messages.ts';
+import type { LinkMessage, KeyRefusal, LinkVersion } from '../protocol/messages.ts';
 import { pack } from '../protocol/shapes.ts';
 import { admit, problemOfPath } from './admission.ts';
 import { hintOf, selectorOf } from './catalog.ts';
@@ -42,7 +42,7 @@ export interface RoundsParts {
 }
 
 type Answer = LinkMessage<'opened'> | LinkMessage<'declined'>;
-type Checked = KvWrite & { readonly pushed: KeyVersion };
+type Checked = KvWrite & { readonly pushed: LinkVersion };
 type Usage = Pick<SiteAccount, 'objects' | 'bytes'>;
 
 const declined = (why: Partial<LinkMessage<'declined'>>): Answer => ({
@@ -142,7 +142,7 @@ export class Rounds {
     return { type: 'opened', revision, ...this.#answerPulls(pull, located, read) };
   }
 
-  #check(pushed: KeyVersion): Checked | KeyRefusal {
+  #check(pushed: LinkVersion): Checked | KeyRefusal {
     const { catalog, site } = this.#parts;
     const located = isShared(pushed.key) ? null : catalog.locate(site.name, pushed.key);
     if (located === null) return refusal(pushed.key, 'objects of this kind or name do not go to the hub');
@@ -192,7 +192,7 @@ export class Rounds {
     located: readonly (Located | null)[],
     entries: (KvEntry | null)[],
   ): Pick<LinkMessage<'opened'>, 'pulled' | 'unreadable'> {
-    const [pulled, unreadable]: [KeyVersion[], KeyRefusal[]] = [[], []];
+    const [pulled, unreadable]: [LinkVersion[], KeyRefusal[]] = [[], []];
     let bytes = 0;
     for (const [i, key] of keys.entries()) {
       const at = located[i]!;
@@ -207,7 +207,7 @@ export class Rounds {
     return { pulled, unreadable };
   }
 
-  #versionOf(key: string, { resource, path }: Located, entry: KvEntry | null): KeyVersion | KeyRefusal {
+  #versionOf(key: string, { resource, path }: Located, entry: KvEntry | null): LinkVersion | KeyRefusal {
     const absent = { key, revision: 0, value: null };
     if (entry === null) return absent;
     const object = entry.lease === 0n ? decode(entry.value) : null;

@@ -80,7 +80,7 @@ export type HubMessage = Messages<typeof hubMessages>;
 export type LinkMessage<T> = Extract<SiteMessage | HubMessage, { type: T }>;
 export type Hint = TypeOf<typeof hint>;
 export type KeyRefusal = TypeOf<typeof refusal>;
-export type KeyVersion = TypeOf<typeof version>;
+export type LinkVersion = TypeOf<typeof version>;
 export type Loss = TypeOf<typeof loss>;
 
 function decoder<S extends Record<string, Shape<object>>>(
