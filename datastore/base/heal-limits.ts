@@ -5,6 +5,8 @@ export const healLimits = {
   heal_look_ms: 1_000,
   /** How long the controllers of a member that has returned may still act on what they believed before. */
   heal_settle_ms: 20_000,
+  /** How long a rollout is watched after a heal. A controller that was refused waits longer each time. */
+  heal_rollout_ms: 300_000,
   /** How far the caches of controllers may be behind the store while they take in a heal. */
   heal_caches_ms: 10_000,
   /** Pods are kept from a controller manager that has lost its Lease for at most this long. */

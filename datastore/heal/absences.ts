@@ -52,6 +52,7 @@ export class Absences {
   readonly #ports: AbsencePorts;
   readonly #bySlot = new Map<number, Absence>();
   #lookedAtMs = -Infinity;
+  #healedAtMs = -Infinity;
 
   constructor(ports: AbsencePorts) {
     this.#ports = ports;
@@ -69,6 +70,11 @@ export class Absences {
     return [...this.#bySlot.values()].some(({ settledAtMs }) => nowMs < settledAtMs);
   }
 
+  /** How long ago the last of such writes has arrived. */
+  get sinceHealMs(): number {
+    return this.#ports.clock.monotonicMs() - this.#healedAtMs;
+  }
+
   /** Notes who misses a write of this replica. It need not look at each, and most writes must stay cheap. */
   wroteHere(stamp: Stamp): void {
     const nowMs = this.#ports.clock.monotonicMs();
@@ -81,6 +87,10 @@ export class Absences {
   renewedHere(node: string, stamp: Stamp, renewTime: () => string): void {
     for (const slot of this.away())
       this.#missed(slot, stamp).renewals.set(node, { stamp: stampOf(stamp), renewTime: renewTime() });
+    // A node that has only just started is as unknown to the controllers of a peer that has returned.
+    for (const { renewals, settledAtMs } of this.#bySlot.values())
+      if (!renewals.has(node) && this.#ports.clock.monotonicMs() < settledAtMs)
+        renewals.set(node, { stamp: stampOf(stamp), renewTime: renewTime() });
   }
 
   /** For a renewal from before the start of this process, which any peer may have missed. */
@@ -119,6 +129,7 @@ export class Absences {
       if (hadSettled) this.#bySlot.delete(slot);
       return;
     }
+    this.#healedAtMs = nowMs;
     absence.settledAtMs = nowMs + limits.heal_settle_ms;
     // These are of an earlier absence, and do not show that the node was alive during this one.
     if (hadSettled)

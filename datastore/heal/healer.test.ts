@@ -336,5 +336,33 @@ test('an old ReplicaSet is not scaled down for pods that the new one is about to
   await set(B, 'old', 1, 0);
   await set(B, 'old', 1, 1);
   await sites.clock.run(limits.heal_settle_ms);
+  await expect(set(B, 'old', 0, 1)).rejects.toThrow('too few available pods');
+  await sites.clock.run(limits.heal_rollout_ms);
   await set(B, 'old', 0, 1);
+});
+
+test('if both sites have updated a DaemonSet, no pod of the loser counts as updated', async () => {
+  const [path, annotation] = ['daemonsets/shop/agent', 'deprecated.daemonset.template.generation'];
+  const agent = (generation, image) => ({
+    kind: 'DaemonSet',
+    apiVersion: 'apps/v1',
+    metadata: { name: 'agent', uid: 'agent', generation, annotations: { [annotation]: String(generation) } },
+    spec: { template: { spec: { containers: [{ name: 'main', image }] } } },
+  });
+  const sites = await cutSites({ [path]: agent(1, 'old') });
+  for (const slot of [A, B]) await sites.set(slot, path, agent(2, `from ${slot}`));
+  await sites.heal();
+  expect(everywhere(sites, path).map(({ metadata }) => metadata.annotations[annotation])).toEqual(['3', '3']);
+});
+
+test('a node that boots just after a heal is protected from the caches of the other site', async () => {
+  const sites = await cutSites({ 'pods/shop/late': pod('False', {}, 'b2', 'late') });
+  await sites.renew(A, 'a1');
+  await sites.heal();
+  await sites.renew(B, 'b2');
+  await sites.set(B, 'pods/shop/late', pod('True', {}, 'b2', 'late'));
+  await sites.exchange(1, A, B);
+  await sites.set(A, 'pods/shop/late', pod('False', {}, 'b2', 'late'));
+  await sites.exchange(1, A, B);
+  expect(sites.object(B, 'pods/shop/late')).toEqual(pod('True', {}, 'b2', 'late'));
 });

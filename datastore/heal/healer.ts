@@ -20,7 +20,7 @@ import { Absences } from './absences.ts';
 import { cronJobRules } from './cron-jobs.ts';
 import { DeposedLeader } from './deposed-leader.ts';
 import { endpointSliceRule, endpointsRule } from './endpoints.ts';
-import { generationRule } from './generations.ts';
+import { daemonSetRule, generationRule } from './generations.ts';
 import { refusalOfBinding } from './identities.ts';
 import { jobRules, refusalOfJobPod } from './jobs.ts';
 import { nodeRule } from './nodes.ts';
@@ -110,7 +110,9 @@ export class Healer implements Service {
     if (this.#volumes.holdsBack(path))
       return errUnavailable('the claims of another site are being merged; try again');
     if (path.startsWith(REPLICA_SETS))
-      return this.#absences.isSettling ? refusalOfScaleDown(objects, path, value) : null;
+      return this.#absences.sinceHealMs < limits.heal_rollout_ms
+        ? refusalOfScaleDown(objects, path, value)
+        : null;
     const deposed = this.#deposed.mayBeWorking ? this.#deposed.refusalOf(path, value) : null;
     if (deposed !== null || !path.startsWith(PODS)) return deposed;
     const away = this.#absences.away();
@@ -273,6 +275,7 @@ const rulesOf = (absences: Absences, objects: Objects, volumes: EndangeredVolume
   endpointsRule(absences, objects),
   ...cronJobRules(objects),
   ...jobRules(objects),
+  daemonSetRule,
   generationRule,
 ];
 
