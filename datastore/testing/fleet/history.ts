@@ -78,6 +78,10 @@ export class History {
 
   deletedAt(place: Place, object: SimObject): void {
     place.deleted.add(object.uid);
+    this.seenByDeleter(object);
+  }
+
+  seenByDeleter(object: SimObject): void {
     for (const value of valuesOf(object)) this.#accounted.add(value);
   }
 

@@ -88,6 +88,8 @@ export class People {
       unchanged: [[key, entry?.modRevision ?? 0]],
       writes: [{ key, value: stored && bytesOf(stored) }],
     });
+    if (succeeded && stored?.metadata.deletionTimestamp !== undefined)
+      this.#history.seenByDeleter(summaryOf(stored));
     if (succeeded && stored === null && entry !== null)
       this.#history.deletedAt(place, summaryOf(parse(entry.value)));
   }
