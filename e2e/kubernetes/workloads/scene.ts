@@ -11,7 +11,8 @@ import { Round } from './round.ts';
 import type { Sites } from './sites.ts';
 import type { Change } from './view.ts';
 
-const PATIENCE_SECONDS = 40;
+/** A controller whose deletions were refused after a reconnection backs off for up to 45 s. */
+const PATIENCE_SECONDS = 75;
 /** The workloads are at rest if no container has started or ended for this long. */
 const REST_MS = 2_000;
 /** The checks go on for this long after a reconnection, because the store delays deletions at first. */
