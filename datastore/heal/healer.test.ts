@@ -154,6 +154,20 @@ describe('a pod that the other site has given up', () => {
 
   const owner = { ownerReferences: [{ apiVersion: 'apps/v1', kind: 'ReplicaSet', name: 'rs', uid: 'rs' }] };
   const replicaSet = { kind: 'ReplicaSet', apiVersion: 'apps/v1', metadata: { uid: 'rs' } };
+  test('runs on, and its replacement that has waited at the other site is deleted', async () => {
+    const owned = { ownerReferences: [{ ...owner.ownerReferences[0], controller: true }] };
+    const sites = await cutSites({ [POD]: pod('True', owned), 'replicasets/shop/rs': replicaSet });
+    const waiting = (name, on) => ({ ...pod('False', owned, on, name), status: { phase: 'Pending' } });
+    await sites.set(A, 'pods/shop/unbound', waiting('unbound', ''));
+    await sites.set(A, 'pods/shop/starting', waiting('starting', 'a1'));
+    await sites.set(A, POD, pod('False', { ...owned, ...deleted }));
+    await sites.heal();
+    await sites.set(A, 'pods/shop/later', waiting('later', ''));
+    await sites.heal();
+    const exists = (name) => everywhere(sites, `pods/shop/${name}`).every((one) => one !== null);
+    expect(['web', 'unbound', 'starting', 'later'].filter(exists)).toEqual(['web', 'starting', 'later']);
+  });
+
   const ending = { kind: 'Namespace', apiVersion: 'v1', metadata: { uid: 'n', ...deleted } };
   test.each([
     ['runs on while it has its owner', () => Promise.resolve(), false],

@@ -25,6 +25,7 @@ import { refusalOfBinding } from './identities.ts';
 import { jobRules, refusalOfJobPod } from './jobs.ts';
 import { nodeRule } from './nodes.ts';
 import { podRule, PODS } from './pods.ts';
+import { Replacements } from './replacements.ts';
 import { refusalOfScaleDown, REPLICA_SETS } from './rollouts.ts';
 import type { Amendment, HealRule, Objects } from './rule.ts';
 import { StaleCaches } from './stale-caches.ts';
@@ -270,6 +271,7 @@ export class Healer implements Service {
 const rulesOf = (absences: Absences, objects: Objects, volumes: EndangeredVolumes): HealRule[] => [
   ...volumes.rules,
   nodeRule(absences),
+  new Replacements(absences, objects),
   podRule(absences, objects),
   endpointSliceRule(absences, objects),
   endpointsRule(absences, objects),

@@ -31,7 +31,7 @@ export const beginsDeletion = (before: DecodedObject | null, after: DecodedObjec
   isTerminating(after);
 
 /** No kubelet has taken it on: typically the peer itself has created it, and given it up. */
-const isUnstarted = ({ tree }: DecodedObject): boolean =>
+export const isUnstarted = ({ tree }: DecodedObject): boolean =>
   textAt(tree, 'status', 'phase') === 'Pending' && textAt(tree, 'status', 'startTime') === '';
 
 /** Whether the pod must end for a reason that does not depend on who could reach it. */
