@@ -49,6 +49,7 @@ export const layers = {
     ['merger\\.ts'],
   ],
   operator: [
+    ['plain\\.ts'],
     ['limits\\.ts', 'rbac\\.ts'],
     ['runtime', 'resource'],
     ['desired'],

@@ -4,7 +4,7 @@
  * not exist yet.
  */
 import type { V1PolicyRule } from '@kubernetes/client-node';
-import type { Plain } from './runtime/objects.ts';
+import type { Plain } from './plain.ts';
 
 export type PolicyRule = Plain<Required<Pick<V1PolicyRule, 'apiGroups' | 'resources' | 'verbs'>>>;
 

@@ -14,10 +14,15 @@ import { errClientMemory } from '../base/errors.ts';
 import { limits } from '../base/limits.ts';
 import type { Clock, Timer } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
-import type { MethodSignature } from './grpc/types.ts';
 
 /** If they were refused, replicas would be restarted, and leases and locks lost or never released. */
-export const isNeverRefused = ({ service, name }: MethodSignature): boolean =>
+export const isNeverRefused = ({
+  service,
+  name,
+}: {
+  readonly service: string;
+  readonly name: string;
+}): boolean =>
   service === 'grpc.health.v1.Health' || name === 'LeaseKeepAlive' || name === 'Unlock' || name === 'Resign';
 
 /** What an open call takes, */

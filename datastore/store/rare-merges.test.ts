@@ -3,7 +3,7 @@ import { afterEach, expect, jest, test } from '@jest/globals';
 import { defaultMergerOptions } from '../merge/merger.ts';
 import { decodeFrame } from '../replica/log/frame.ts';
 import type { Frame } from '../replica/log/frame.ts';
-import { configMap, MAP, put, SalvageCluster } from '../testing/salvage-cluster.ts';
+import { configMap, MAP, SalvageCluster } from '../testing/salvage-cluster.ts';
 import type { Store } from './store.ts';
 
 const text = 'x'.repeat(40_000);

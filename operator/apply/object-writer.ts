@@ -12,7 +12,8 @@ import type { Cache } from '../runtime/cache.ts';
 import { ApiError, isConflict, isNotFound } from '../runtime/client.ts';
 import type { KubeClient } from '../runtime/client.ts';
 import { keyOf, pathOf } from '../runtime/objects.ts';
-import type { KubeObject, Plain, Resource } from '../runtime/objects.ts';
+import type { Plain } from '../plain.ts';
+import type { KubeObject, Resource } from '../runtime/objects.ts';
 import type { Problem } from '../scale/plan.ts';
 
 export const isOwnedBy = (object: KubeObject, { metadata: { uid } }: EdgeStore): boolean =>

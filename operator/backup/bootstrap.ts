@@ -15,7 +15,7 @@ import type { EdgeStoreBackup } from '../resource/backup.ts';
 import { awaitsBootstrap } from '../resource/edgestore.ts';
 import type { EdgeStore } from '../resource/edgestore.ts';
 import type { BootstrapStatus } from '../resource/status.ts';
-import type { Plain } from '../runtime/objects.ts';
+import type { Plain } from '../plain.ts';
 import { formatTime } from '../runtime/timestamps.ts';
 import { createObject, observeWorker, removeWorker, startWorker, workerInput } from './workers.ts';
 import type { BackupPorts } from './workers.ts';

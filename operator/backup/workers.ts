@@ -20,7 +20,8 @@ import { ApiError } from '../runtime/client.ts';
 import type { KubeClient } from '../runtime/client.ts';
 import type { EventRecorder } from '../runtime/events.ts';
 import { apiVersionOf, pathOf } from '../runtime/objects.ts';
-import type { KubeObject, Plain, Resource } from '../runtime/objects.ts';
+import type { Plain } from '../plain.ts';
+import type { KubeObject, Resource } from '../runtime/objects.ts';
 import { lastError, podProblem, whyUnschedulable } from '../status/pod.ts';
 import type { CachedPod } from '../status/pod.ts';
 

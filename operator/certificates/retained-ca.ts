@@ -9,7 +9,8 @@ import { caSecretName, retainedCaSecretName } from '../desired/names.ts';
 import { ownerless } from '../desired/ownerless.ts';
 import { awaitsBootstrap } from '../resource/edgestore.ts';
 import type { EdgeStore } from '../resource/edgestore.ts';
-import type { KubeObject, Plain } from '../runtime/objects.ts';
+import type { Plain } from '../plain.ts';
+import type { KubeObject } from '../runtime/objects.ts';
 
 /** The Secret to write: the copy, or the CA from the copy; null if there is none to write. */
 export function retainCa(store: EdgeStore, secrets: ReadonlyMap<string, KubeObject>): DesiredObject | null {

@@ -7,7 +7,8 @@ import { caSecretName, tlsSecretName } from '../desired/names.ts';
 import type { TlsPort } from '../desired/names.ts';
 import { RENEW_SHARE } from '../limits.ts';
 import type { EdgeStore } from '../resource/edgestore.ts';
-import type { KubeObject, Plain } from '../runtime/objects.ts';
+import type { Plain } from '../plain.ts';
+import type { KubeObject } from '../runtime/objects.ts';
 import { issue, makeCa, renewalReason } from './issue.ts';
 
 export interface IssuedCertificates {

@@ -1,7 +1,7 @@
 import type { V2HorizontalPodAutoscalerBehavior } from '@kubernetes/client-node';
 import { API_VERSION, KIND } from '../resource/edgestore.ts';
 import type { EdgeStore } from '../resource/edgestore.ts';
-import type { Plain } from '../runtime/objects.ts';
+import type { Plain } from '../plain.ts';
 import { kinds, owned } from './kinds.ts';
 import type { DesiredObject } from './kinds.ts';
 

@@ -1,6 +1,6 @@
 import type { V1NetworkPolicyIngressRule, V1NetworkPolicyPeer } from '@kubernetes/client-node';
 import type { EdgeStore } from '../resource/edgestore.ts';
-import type { Plain } from '../runtime/objects.ts';
+import type { Plain } from '../plain.ts';
 import { kinds, owned } from './kinds.ts';
 import type { DesiredObject } from './kinds.ts';
 import { ADMIN_PORT, selectorLabels, workerLabels } from './names.ts';

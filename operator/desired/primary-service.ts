@@ -4,7 +4,8 @@
  */
 import type { V1ServiceSpec } from '@kubernetes/client-node';
 import type { EdgeStore } from '../resource/edgestore.ts';
-import type { KubeObject, Plain } from '../runtime/objects.ts';
+import type { Plain } from '../plain.ts';
+import type { KubeObject } from '../runtime/objects.ts';
 import { kinds, owned } from './kinds.ts';
 import type { DesiredObject } from './kinds.ts';
 import { CLIENT_PORT, POD_NAME_LABEL, primaryServiceName, selectorLabels } from './names.ts';

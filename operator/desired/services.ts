@@ -1,7 +1,7 @@
 /** The Services through which replicas and clients reach the replicas. */
 import type { V1ServicePort, V1ServiceSpec } from '@kubernetes/client-node';
 import type { EdgeStore } from '../resource/edgestore.ts';
-import type { Plain } from '../runtime/objects.ts';
+import type { Plain } from '../plain.ts';
 import { kinds, owned } from './kinds.ts';
 import type { DesiredObject } from './kinds.ts';
 import {

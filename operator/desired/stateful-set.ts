@@ -11,7 +11,7 @@ import type {
 } from '@kubernetes/client-node';
 import type { EdgeStore } from '../resource/edgestore.ts';
 import { hashOf } from '../runtime/apply.ts';
-import type { Plain } from '../runtime/objects.ts';
+import type { Plain } from '../plain.ts';
 import { replicaArguments } from './arguments.ts';
 import { mergeFields } from './pod-template.ts';
 import { kinds, owned } from './kinds.ts';

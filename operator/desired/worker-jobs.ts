@@ -7,7 +7,8 @@ import type { EdgeStore } from '../resource/edgestore.ts';
 import type { EdgeStoreSpec } from '../resource/spec.ts';
 import type { BackupTarget } from '../resource/spec/backup.ts';
 import { hashOf } from '../runtime/apply.ts';
-import type { KubeObject, Plain } from '../runtime/objects.ts';
+import type { Plain } from '../plain.ts';
+import type { KubeObject } from '../runtime/objects.ts';
 import {
   ADMIN_PORT,
   CONTAINER,

@@ -14,7 +14,8 @@ import type { BackupOverview, Condition, EdgeStoreReplicaStatus, LagBucket } fro
 import { createClient } from '../runtime/client.ts';
 import type { ApiserverConnection } from '../runtime/apiserver-connection.ts';
 import { pathOf } from '../runtime/objects.ts';
-import type { KubeObject, Plain } from '../runtime/objects.ts';
+import type { Plain } from '../plain.ts';
+import type { KubeObject } from '../runtime/objects.ts';
 
 export interface ReplicaSummary extends Partial<ReplicaFigures> {
   readonly pod: string;

@@ -9,7 +9,8 @@ import type { EdgeStore } from '../resource/edgestore.ts';
 import { isNotFound } from '../runtime/client.ts';
 import type { KubeClient } from '../runtime/client.ts';
 import { pathOf } from '../runtime/objects.ts';
-import type { KubeObject, Plain, Resource } from '../runtime/objects.ts';
+import type { Plain } from '../plain.ts';
+import type { KubeObject, Resource } from '../runtime/objects.ts';
 import { isReady } from '../status/pod.ts';
 
 /** The replica must not be replaced. */

@@ -9,7 +9,7 @@ import { REPLICAS_MISMATCH_MS } from '../limits.ts';
 import type { EdgeStore } from '../resource/edgestore.ts';
 import { ApiError } from '../runtime/client.ts';
 import type { KubeClient } from '../runtime/client.ts';
-import type { Plain } from '../runtime/objects.ts';
+import type { Plain } from '../plain.ts';
 import { pathOf } from '../runtime/objects.ts';
 import type { Problem } from '../scale/plan.ts';
 

@@ -9,7 +9,8 @@ import { CONTAINER, identitySecretName } from '../desired/names.ts';
 import { ownerless } from '../desired/ownerless.ts';
 import { ADOPT_ANNOTATION } from '../resource/edgestore.ts';
 import type { EdgeStore } from '../resource/edgestore.ts';
-import type { KubeObject, Plain } from '../runtime/objects.ts';
+import type { Plain } from '../plain.ts';
+import type { KubeObject } from '../runtime/objects.ts';
 import type { Problem } from '../scale/plan.ts';
 import { secretText } from '../certificates/tls-secrets.ts';
 

@@ -8,7 +8,8 @@ import { ApiError } from '../runtime/client.ts';
 import type { KubeClient } from '../runtime/client.ts';
 import type { EventRecorder } from '../runtime/events.ts';
 import { pathOf } from '../runtime/objects.ts';
-import type { KubeObject, Plain } from '../runtime/objects.ts';
+import type { Plain } from '../plain.ts';
+import type { KubeObject } from '../runtime/objects.ts';
 import type { Problem } from '../scale/plan.ts';
 import { eventSubject } from './status-writer.ts';
 

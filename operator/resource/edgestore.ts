@@ -1,6 +1,6 @@
 /** The EdgeStore resource, and the CustomResourceDefinition that teaches it to an apiserver. */
 import type { V2HorizontalPodAutoscalerStatus } from '@kubernetes/client-node';
-import type { Plain } from '../runtime/objects.ts';
+import type { Plain } from '../plain.ts';
 import type { EdgeStoreSpec } from './spec.ts';
 import { specSchema } from './spec.ts';
 import type { EdgeStoreStatus } from './status.ts';

@@ -3,7 +3,7 @@
  * with its TypeScript type, so the two cannot disagree. The schemas are *structural* (every field has a
  * type), as apiextensions.k8s.io/v1 requires.
  */
-import type { Plain } from '../runtime/objects.ts';
+import type { Plain } from '../plain.ts';
 
 export type JsonSchema = { readonly [key: string]: unknown };
 

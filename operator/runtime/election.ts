@@ -14,7 +14,8 @@ import { isConflict, isNotFound } from './client.ts';
 import type { KubeClient } from './client.ts';
 import type { ServiceAccount } from './apiserver-connection.ts';
 import { formatMicroTime } from './timestamps.ts';
-import type { KubeObject, Plain, Resource } from './objects.ts';
+import type { Plain } from '../plain.ts';
+import type { KubeObject, Resource } from './objects.ts';
 import { pathOf } from './objects.ts';
 
 export const LEASE: Resource = {

@@ -6,7 +6,8 @@ import type { Logger } from '../../datastore/host/log.ts';
 import { isNotFound } from './client.ts';
 import type { KubeClient } from './client.ts';
 import { formatMicroTime } from './timestamps.ts';
-import type { KubeObject, Plain, Resource } from './objects.ts';
+import type { Plain } from '../plain.ts';
+import type { KubeObject, Resource } from './objects.ts';
 import { pathOf } from './objects.ts';
 
 export const EVENT: Resource = { group: 'events.k8s.io', version: 'v1', plural: 'events', kind: 'Event' };

@@ -15,7 +15,8 @@ import type { Cache } from './cache.ts';
 import { errorFrom, isExpired } from './client.ts';
 import type { KubeClient } from './client.ts';
 import { pathOf } from './objects.ts';
-import type { KubeObject, Plain, Resource } from './objects.ts';
+import type { Plain } from '../plain.ts';
+import type { KubeObject, Resource } from './objects.ts';
 
 const PAGE_SIZE = 500;
 const WATCH_TIMEOUT_MIN_S = 300;

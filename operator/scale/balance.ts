@@ -3,7 +3,8 @@ import type { V1Service } from '@kubernetes/client-node';
 import { CLIENT_PORT } from '../desired/names.ts';
 import { BALANCE_STEP_SHARE, BALANCE_TOLERANCE } from '../limits.ts';
 import type { EdgeStore } from '../resource/edgestore.ts';
-import type { KubeObject, Plain } from '../runtime/objects.ts';
+import type { Plain } from '../plain.ts';
+import type { KubeObject } from '../runtime/objects.ts';
 
 /** Whether a client of the Service NAME-client may reach any replica when it reconnects. */
 export const spreadsClients = ({ spec: { service } }: EdgeStore): boolean =>

@@ -2,7 +2,8 @@
 import type { V1Container, V1ContainerStatus, V1PodCondition, V1PodStatus } from '@kubernetes/client-node';
 import { CONTAINER } from '../desired/names.ts';
 import { OOM_REPORTED_MS, POD_PATIENCE_MS } from '../limits.ts';
-import type { KubeObject, Plain } from '../runtime/objects.ts';
+import type { Plain } from '../plain.ts';
+import type { KubeObject } from '../runtime/objects.ts';
 import type { Problem } from '../scale/plan.ts';
 
 type ContainerStatus = Pick<Plain<V1ContainerStatus>, 'name'> &

@@ -162,7 +162,7 @@ test('oversized and malformed messages end only the link that has sent them', as
     link.channel.send(message);
     expect(await link.ended).toContain(reason);
   }
-  expect(await Promise.race([quiet.ended, 'open'])).toBe('open');
+  expect(await Promise.race([quiet.ended, Promise.resolve('open')])).toBe('open');
   expect(service.hub.roster.links.has('quiet')).toBe(true);
 });
 

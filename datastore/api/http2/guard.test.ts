@@ -1,6 +1,6 @@
 import { afterEach, expect, test } from '@jest/globals';
 import { frameBytes } from '../testing/frames.ts';
-import { ConnectionHarness, closeConnections, respond, okHeaders } from '../testing/http2.ts';
+import { ConnectionHarness, closeConnections, respond } from '../testing/http2.ts';
 import { until } from '../testing/harness.ts';
 import { FrameType } from './constants.ts';
 import { ErrorCode } from './errors.ts';
