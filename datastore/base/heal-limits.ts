@@ -7,6 +7,8 @@ export const healLimits = {
   heal_settle_ms: 20_000,
   /** How long a rollout is watched after a heal. A controller that was refused waits longer each time. */
   heal_rollout_ms: 300_000,
+  /** After this time a controller that was refused is made to try again. */
+  heal_reminder_ms: 3_000,
   /** How far the caches of controllers may be behind the store while they take in a heal. */
   heal_caches_ms: 10_000,
   /** Pods are kept from a controller manager that has lost its Lease for at most this long. */

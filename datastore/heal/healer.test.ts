@@ -355,6 +355,19 @@ test('an old ReplicaSet is not scaled down for pods that the new one is about to
   await set(B, 'old', 0, 1);
 });
 
+test('a pod whose deletion was refused is written again, so that its controller need not wait', async () => {
+  const sites = await cutSites({ 'pods/shop/lost': pod('False', {}, 'dead', 'lost') });
+  await sites.set(A, POD, pod('False'));
+  sites.connect();
+  await sites.exchange(2, A, B);
+  await expect(sites.set(A, POD, pod('True', deleted))).rejects.toThrow('just reconnected');
+  const events = sites.history(A, POD).length;
+  // Kubernetes tries an eviction only for a moment.
+  await sites.set(A, 'pods/shop/lost', pod('False', deleted, 'dead', 'lost'));
+  await sites.clock.run(60_000);
+  expect(sites.history(A, POD).slice(events)).toEqual([pod()]);
+});
+
 test('if both sites have updated a DaemonSet, no pod of the loser counts as updated', async () => {
   const [path, annotation] = ['daemonsets/shop/agent', 'deprecated.daemonset.template.generation'];
   const agent = (generation, image) => ({

@@ -25,6 +25,7 @@ import { refusalOfBinding } from './identities.ts';
 import { jobRules, refusalOfJobPod } from './jobs.ts';
 import { nodeRule } from './nodes.ts';
 import { podRule, PODS } from './pods.ts';
+import { Reminders } from './reminders.ts';
 import { Replacements } from './replacements.ts';
 import { refusalOfScaleDown, REPLICA_SETS } from './rollouts.ts';
 import type { Amendment, HealRule, Objects } from './rule.ts';
@@ -62,6 +63,7 @@ export class Healer implements Service {
   readonly #absences: Absences;
   readonly #deposed: DeposedLeader;
   readonly #caches: StaleCaches;
+  readonly #reminders: Reminders;
   readonly #volumes: EndangeredVolumes;
   readonly #rules: readonly HealRule[];
   readonly #nodeLeases: string;
@@ -81,6 +83,11 @@ export class Healer implements Service {
     const absences = (this.#absences = new Absences(ports));
     this.#deposed = new DeposedLeader(clock, objects);
     this.#caches = new StaleCaches(clock, objects);
+    this.#reminders = new Reminders(clock, objects, (write) =>
+      ports.betweenChanges(() => {
+        if (this.#isRunning && ports.mayWrite()) write();
+      }),
+    );
     this.#volumes = new EndangeredVolumes(objects, (path, what, cure) =>
       ports.needsPerson(prefix + path, what, cure),
     );
@@ -112,13 +119,15 @@ export class Healer implements Service {
       return errUnavailable('the claims of another site are being merged; try again');
     if (path.startsWith(REPLICA_SETS))
       return this.#absences.sinceHealMs < limits.heal_rollout_ms
-        ? refusalOfScaleDown(objects, path, value)
+        ? this.#reminders.after(refusalOfScaleDown(objects, path, value), path)
         : null;
-    const deposed = this.#deposed.mayBeWorking ? this.#deposed.refusalOf(path, value) : null;
+    const deposed = this.#deposed.mayBeWorking
+      ? this.#reminders.after(this.#deposed.refusalOf(path, value), path)
+      : null;
     if (deposed !== null || !path.startsWith(PODS)) return deposed;
     const away = this.#absences.away();
     return (
-      this.#caches.refusalOf(path, value) ??
+      this.#reminders.after(this.#caches.refusalOf(path, value), path) ??
       (away.length > 0 ? refusalOfBinding(objects, away, path, value) : null) ??
       (this.#absences.isSettling ? refusalOfJobPod(objects, path, value) : null)
     );

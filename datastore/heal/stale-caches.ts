@@ -1,7 +1,7 @@
 /**
  * After a heal the pods of the other side turn out to be ready. Controllers learn that from their caches a
  * little later, perhaps after a new spec, and would delete at once the pods that they still hold for lost.
- * So for some seconds this replica refuses to begin the deletion of any pod. That also keeps a controller
+ * So for some seconds this replica refuses to begin the deletion of a ready pod. That also keeps a controller
  * from choosing among pods whose corrections are still on their way.
  */
 import { errUnavailable } from '../base/errors.ts';
@@ -45,7 +45,9 @@ export class StaleCaches implements HealRule {
     if (this.#untilMs === null) return null;
     const seconds = Math.ceil((this.#untilMs - this.#clock.monotonicMs()) / 1_000);
     if (seconds <= 0) this.#untilMs = null;
-    if (seconds <= 0 || !beginsDeletion(this.#objects.get(path), decode(value))) return null;
+    const before = seconds > 0 ? this.#objects.get(path) : null;
+    // The eviction from a dead node is not repeated for long. If the pod is ready after all, its home knows.
+    if (before === null || !serves(before) || !beginsDeletion(before, decode(value))) return null;
     return errUnavailable(`the sites have just reconnected; delete the pod in ${seconds} s`);
   }
 }
