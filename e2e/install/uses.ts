@@ -62,7 +62,7 @@ export async function useInstalled(bin: string, dir: TempDir): Promise<void> {
       (await get(here, object)).includes('{"here":"yes","there":"yes"}'),
     );
     await until('the conflict is listed', 60, async () =>
-      (await edgestore('conflicts', '--endpoint', here)).includes(' k\\xff\\x0a '),
+      (await edgestore('conflicts', '--endpoint', here)).includes('\nk\\xff\\x0a '),
     );
     const json = await edgestore('conflicts', '--endpoint', here, '--prefix=k', '-o', 'json');
     assert.ok(json.includes(`"keyBase64": "${btoa(binary)}"`), json);
