@@ -55,6 +55,7 @@ for (const [when, version, expected] of [
   test(`a pod is deleted ${when} its endpoint goes, and its watch is the slower one`, () => {
     const { containers, show, found } = setUp();
     const container = containers.start(pod('web-1'));
+    show('Pod', item('web-1', 1, { status: { conditions: [{ type: 'Ready', status: 'True' }] } }));
     const addresses = [{ nodeName: 'node-b-0', targetRef: { name: 'web-1', uid: 'web-1' } }];
     show('Endpoints', item('web', 2, { subsets: [{ addresses }] }));
     show('Endpoints', item('web', 4));
@@ -62,6 +63,16 @@ for (const [when, version, expected] of [
     container.endedMs = performance.now() + 1_000;
     assert.deepEqual(found(), expected);
   });
+
+test('a pod that is not ready yet after a boot is owed no endpoint', () => {
+  const { containers, show, found } = setUp();
+  const container = containers.start(pod('web-1'));
+  const addresses = [{ nodeName: 'node-b-0', targetRef: { name: 'web-1', uid: 'web-1' } }];
+  show('Endpoints', item('web', 2, { subsets: [{ addresses }] }));
+  show('Endpoints', item('web', 3));
+  container.endedMs = performance.now() + 1_000;
+  assert.deepEqual(found(), []);
+});
 
 test('a pinned Job may run again only what a dead node has lost', () => {
   const { containers, found } = setUp();

@@ -1,6 +1,15 @@
 /** What must hold at every moment in one namespace. Each change, start and end is judged. */
 import type { Container, Containers } from './containers.ts';
-import { SITES, claimsOf, hasEnded, isDeleting, ownerOf, readyAddresses, siteOfNode } from './objects.ts';
+import {
+  SITES,
+  claimsOf,
+  hasCondition,
+  hasEnded,
+  isDeleting,
+  ownerOf,
+  readyAddresses,
+  siteOfNode,
+} from './objects.ts';
 import type { Item, Kind, SiteName } from './objects.ts';
 import type { Change, View } from './view.ts';
 
@@ -68,6 +77,8 @@ export class Checks {
   /** The uids of the local pods that are ready endpoints, by site, kind and Service. */
   private readonly endpoints = new Map<string, Set<string>>();
   private readonly vanished: { container: Container; version: bigint; violation: Violation }[] = [];
+  /** Those that their own site has shown as ready. One that starts after a boot is not, at first. */
+  private readonly serving = new Set<Container>();
   /** The resource version at which a pod's own site first showed that it ends, by site and uid. */
   private readonly endVersions = new Map<string, bigint>();
   /** The claim through which each volume got its data. */
@@ -97,6 +108,7 @@ export class Checks {
   started(container: Container): void {
     const { pod, site } = container;
     if (pod.metadata.namespace !== this.namespace) return;
+    if (hasCondition(pod, 'Ready')) this.serving.add(container);
     this.checkJob(container);
     this.checkIdentity(container);
     for (const claim of claimsOf(pod)) {
@@ -124,6 +136,9 @@ export class Checks {
     if (kind === 'EndpointSlice' || kind === 'Endpoints') this.checkEndpoints(change);
     if ((kind === 'Deployment' || kind === 'StatefulSet') && isComplete(item))
       this.floors.get(item.metadata.name)?.reached(site, item.spec!.replicas!);
+    if (kind === 'Pod' && hasCondition(item, 'Ready'))
+      for (const one of this.observed.containers.running(this.namespace))
+        if (one.site === site && one.pod.metadata.uid === item.metadata.uid) this.serving.add(one);
     const key = `${site}/${item.metadata.uid}`;
     if (kind === 'Pod' && (removed || isDeleting(item) || hasEnded(item)) && !this.endVersions.has(key))
       this.endVersions.set(key, BigInt(item.metadata.resourceVersion));
@@ -185,7 +200,8 @@ export class Checks {
     this.endpoints.set(key, now);
     for (const container of this.observed.containers.running(this.namespace)) {
       const { uid, name } = container.pod.metadata;
-      if (container.site !== site || before?.has(uid) !== true || now.has(uid)) continue;
+      if (container.site !== site || !this.serving.has(container)) continue;
+      if (before?.has(uid) !== true || now.has(uid)) continue;
       const text = `${name} runs at ${site}, but has left the ${kind} of ${service} there`;
       const violation = { check: 'an endpoint vanishes', names: [service], text, atMs: performance.now() };
       this.vanished.push({ container, version: BigInt(item.metadata.resourceVersion), violation });
