@@ -7,6 +7,7 @@ import { EMPTY, equal, fields, itemsAt, list, nodeAt, number, replaceAt, textAt 
 import type { FieldsNode, TreeNode } from '../merge/tree.ts';
 import type { Absences } from './absences.ts';
 import { conditionOf, isSameObject, isTerminating, numberAt, withField, withItems } from './fields.ts';
+import { NODE_LEASES } from './nodes.ts';
 import { PODS } from './pods.ts';
 import type { Arrival, HealRule, Objects } from './rule.ts';
 
@@ -37,7 +38,11 @@ const misjudged =
     for (const endpoint of [...shown, ...arrived]) {
       const path = podOf(endpoint);
       if (path === '' || before!.has(path) === after!.has(path)) continue;
-      if (absences.knowledge(record, textAt(endpoint.node, 'nodeName'), key) === 'informed') continue;
+      const node = textAt(endpoint.node, 'nodeName');
+      // A node of this side that has died has renewed nothing, and its pods must not get traffic again.
+      const home = objects.writerOf(NODE_LEASES + node);
+      const isOfThisSide = home !== null && !absences.has(home);
+      if (!isOfThisSide && absences.knowledge(record, node, key) === 'informed') continue;
       const pod = objects.get(path);
       const serves = pod !== null && conditionOf(pod, 'Ready') === 'True' && !isTerminating(pod);
       if (serves !== after!.has(path)) pods.add(path);

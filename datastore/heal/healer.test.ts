@@ -284,6 +284,21 @@ describe('the endpoints of a site', () => {
     }
   });
 
+  test('do not get back a pod whose node has died there', async () => {
+    const sites = await Sites.start();
+    await sites.renew(B, 'b1');
+    for (const [path, object] of Object.entries({ ...pods, [SLICE]: slice(1, { a: true, b: true }) }))
+      await sites.set(B, path, object);
+    await sites.heal();
+    await sites.cut();
+    await sites.set(B, 'pods/shop/at-b', pod('False', {}, 'b1', 'at-b'));
+    await sites.set(B, SLICE, slice(2, { a: true, b: false }));
+    await sites.raiseStamps(A, 5);
+    await sites.set(A, SLICE, slice(2, { b: true }));
+    await sites.heal();
+    expect(everywhere(sites, SLICE).map(readyIn)).toEqual([[], []]);
+  });
+
   test('do not get back a pod that has ended there', async () => {
     const sites = await cutSites({ ...pods, [SLICE]: slice(1, { a: true, b: true }) });
     await sites.set(B, 'pods/shop/at-b', null);

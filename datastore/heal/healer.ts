@@ -23,7 +23,7 @@ import { endpointSliceRule, endpointsRule } from './endpoints.ts';
 import { daemonSetRule, generationRule } from './generations.ts';
 import { refusalOfBinding } from './identities.ts';
 import { jobRules, refusalOfJobPod } from './jobs.ts';
-import { nodeRule } from './nodes.ts';
+import { NODE_LEASES, nodeRule } from './nodes.ts';
 import { podRule, PODS } from './pods.ts';
 import { Reminders } from './reminders.ts';
 import { Replacements } from './replacements.ts';
@@ -34,7 +34,6 @@ import { StoredObjects } from './stored-objects.ts';
 import type { PutObject } from './stored-objects.ts';
 import { EndangeredVolumes } from './volumes.ts';
 
-const NODE_LEASES = 'leases/kube-node-lease/';
 /** No rule looks at their conflicts, and they have the most. */
 const HEARTBEATS = /^(leases|events)\//;
 

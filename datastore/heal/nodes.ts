@@ -9,6 +9,8 @@ import type { HealRule } from './rule.ts';
 /** Kubernetes stores Nodes under their former name. */
 export const NODES = 'minions/';
 
+export const NODE_LEASES = 'leases/kube-node-lease/';
+
 export const taintsOf = ({ tree }: DecodedObject): readonly TreeNode[] => itemsAt(tree, 'spec', 'taints');
 
 /** The taints that follow from the condition Ready. */

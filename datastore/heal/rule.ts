@@ -53,6 +53,8 @@ export interface Objects {
   list(prefix: string, containing?: string): string[];
   /** The slot at which the object was created; null if that is not known. */
   creatorOf(path: string): number | null;
+  /** The slot at which the version that is shown was written; null if it is a merge, or there is none. */
+  writerOf(path: string): number | null;
   /** Only for `review`. @param object null deletes it */
   write(path: string, object: DecodedObject | null): void;
 }

@@ -59,6 +59,11 @@ export class StoredObjects implements Objects {
     return heads.flatMap(({ object }, i) => (object === 'opaque' ? decode(values[i]!) : object) ?? []);
   }
 
+  writerOf(path: string): number | null {
+    const log = this.#entry(this.#prefix + path)?.live?.record.log ?? -1;
+    return log < 0 ? null : slotOf(log);
+  }
+
   write(path: string, object: DecodedObject | null): void {
     const key = this.#prefix + path;
     if (object === null) this.#put(key, null, 0n);
