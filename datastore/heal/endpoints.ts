@@ -17,11 +17,12 @@ interface PodEndpoint {
   readonly isReady: boolean;
 }
 
-/** @returns '' if it is not the endpoint of a pod */
+/** The uid, because the pods of a StatefulSet take over names. @returns '' if it is not that of a pod */
 const podOf = ({ node }: PodEndpoint): string =>
-  textAt(node, 'targetRef', 'kind') === 'Pod'
-    ? `${PODS}${textAt(node, 'targetRef', 'namespace')}/${textAt(node, 'targetRef', 'name')}`
-    : '';
+  textAt(node, 'targetRef', 'kind') === 'Pod' ? textAt(node, 'targetRef', 'uid') : '';
+
+const pathOf = ({ node }: PodEndpoint): string =>
+  `${PODS}${textAt(node, 'targetRef', 'namespace')}/${textAt(node, 'targetRef', 'name')}`;
 
 /** The pods whose endpoints must stay as they are shown, which includes that they have none. */
 type Misjudged = (
@@ -36,16 +37,16 @@ const misjudged =
     const [before, after] = [shown, arrived].map((all) => new Set(all.filter((e) => e.isReady).map(podOf)));
     const pods = new Set<string>();
     for (const endpoint of [...shown, ...arrived]) {
-      const path = podOf(endpoint);
-      if (path === '' || before!.has(path) === after!.has(path)) continue;
+      const uid = podOf(endpoint);
+      if (uid === '' || before!.has(uid) === after!.has(uid)) continue;
       const node = textAt(endpoint.node, 'nodeName');
       // A node of this side that has died has renewed nothing, and its pods must not get traffic again.
       const home = objects.writerOf(NODE_LEASES + node);
       const isOfThisSide = home !== null && !absences.has(home);
       if (!isOfThisSide && absences.knowledge(record, node, key) === 'informed') continue;
-      const pod = objects.get(path);
-      const serves = pod !== null && conditionOf(pod, 'Ready') === 'True' && !isTerminating(pod);
-      if (serves !== after!.has(path)) pods.add(path);
+      const pod = objects.get(pathOf(endpoint));
+      const serves = pod?.uid === uid && conditionOf(pod, 'Ready') === 'True' && !isTerminating(pod);
+      if (serves !== after!.has(uid)) pods.add(uid);
     }
     return pods;
   };

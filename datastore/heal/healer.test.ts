@@ -24,7 +24,7 @@ const node = (ready, ...taints) => ({
 });
 const target = (site) => ({
   nodeName: `${site}1`,
-  targetRef: { kind: 'Pod', namespace: 'shop', name: `at-${site}` },
+  targetRef: { kind: 'Pod', namespace: 'shop', name: `at-${site}`, uid: `pod-at-${site}` },
 });
 const slice = (generation, ready) => ({
   kind: 'EndpointSlice',
@@ -297,6 +297,18 @@ describe('the endpoints of a site', () => {
     await sites.set(A, SLICE, slice(2, { b: true }));
     await sites.heal();
     expect(everywhere(sites, SLICE).map(readyIn)).toEqual([[], []]);
+  });
+
+  test('do not get back an earlier pod of the same name', async () => {
+    const sites = await cutSites({ ...pods, [SLICE]: slice(1, { b: true }) });
+    const replaced = slice(2, { b: true });
+    replaced.endpoints[0].targetRef.uid = 'second';
+    await sites.set(B, 'pods/shop/at-b', pod('True', { uid: 'second' }, 'b1', 'at-b'));
+    await sites.set(B, SLICE, replaced);
+    await sites.raiseStamps(A, 5);
+    await sites.set(A, SLICE, slice(2, { b: true }));
+    await sites.heal();
+    for (const { endpoints } of everywhere(sites, SLICE)) expect(endpoints).toEqual(replaced.endpoints);
   });
 
   test('do not get back a pod that has ended there', async () => {
