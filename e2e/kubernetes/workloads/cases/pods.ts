@@ -56,10 +56,11 @@ export const tolerations: Schedule = {
     await Workload.create(scene, 'Deployment', 'spread', { replicas: 4, tolerationSeconds: 1 });
     await scene.separate();
     const pinned = scene.running('pinned');
-    await scene.until(
-      'a has evicted the pinned pods',
-      () => scene.pods('a', 'pinned').filter(isDeleting).length === 2,
-    );
+    // A replacement may have gone to the second node of b before that was lost, and be evicted, too.
+    await scene.until('a has evicted the pinned pods', () => {
+      const evicted = scene.pods('a', 'pinned').filter(isDeleting);
+      return pinned.every(({ pod }) => evicted.some(({ metadata }) => metadata.uid === pod.metadata.uid));
+    });
     await scene.until("each site has replaced the other's pods", () => scene.running('spread').length === 8);
     await scene.heal();
     for (const { pod, ending } of pinned)
