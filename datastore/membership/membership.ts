@@ -344,6 +344,14 @@ export class Membership {
     for (const listener of this.#listeners) listener(configuration);
   }
 
+  /** A member that removes itself ends as soon as that is decided, perhaps before it has told anybody. */
+  #hasProposerLeft(): boolean {
+    if (!this.undecided) return false;
+    const { ballot, value } = this.#vote!.accepted!;
+    if (ballot.proposer === this.self || this.#links.connectedLog(ballot.proposer) !== null) return false;
+    return !decodeConfiguration(value).members.some(({ id }) => id === ballot.proposer);
+  }
+
   /**
    * Proposes, now and then, what the configuration lacks. The pause grows while that fails, because each
    * ballot writes to the disks of the voters.
@@ -354,6 +362,7 @@ export class Membership {
       if (!this.#stopped) this.#timer = afterAbout(this.#ports.clock, pauseMs, () => this.#check(failed));
     };
     if (this.#stopped) return;
+    if (this.ready && this.#hasProposerLeft()) void this.agreement.completeAccepted();
     const change = this.ready ? this.#upkeep.check(this.#configuration) : null;
     if (change === null) return again(0);
     this.propose(change, limits.agreement_round_ms).then(
