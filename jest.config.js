@@ -12,7 +12,11 @@ const SLOW = [
   '**/datastore/replica/storm.test.ts',
   // Large stores.
   '**/datastore/replica/gc/pace.test.ts',
-  '**/datastore/store/many-keys.test.ts',
+  '**/datastore/store/(many-keys|lease-rescue).test.ts',
+  '**/datastore/api/large-requests.test.ts',
+  '**/datastore/gossip/pace.test.ts',
+  '**/datastore/lifecycle/salvage*.test.ts',
+  '**/datastore/merge/policy/rows.test.ts',
   '**/datastore/merge/diff/json.test.ts',
   '**/datastore/lifecycle/(removal|split-cluster).test.ts',
   '**/datastore/fleet/carrier/link.test.ts',
