@@ -41,13 +41,16 @@ async function timeToBind(api: KubeApi, namespace: string, added: number): Promi
   const replicas = items.length + added;
   const bound = new Set(items.map((pod) => pod.metadata.name));
   async function allBound(): Promise<number> {
-    const path = `${pods}?watch=1&resourceVersion=${metadata.resourceVersion}`;
-    for await (const { type, object } of api.watch(path, AbortSignal.timeout(TIMEOUT_S * 1_000))) {
-      if (type === 'ERROR') throw new Error(`the watch of the pods has failed: ${object.message}`);
-      if ((object['spec'] as { nodeName?: string }).nodeName !== undefined) bound.add(object.metadata.name);
-      if (bound.size === replicas) return performance.now();
-    }
-    throw new Error(`the watch has ended with ${bound.size} of ${replicas} pods bound`);
+    const signal = AbortSignal.timeout(TIMEOUT_S * 1_000);
+    // The apiserver ends a watch that falls behind in a burst.
+    for (let version = metadata.resourceVersion; !signal.aborted;)
+      for await (const { type, object } of api.watch(`${pods}?watch=1&resourceVersion=${version}`, signal)) {
+        if (type === 'ERROR') throw new Error(`the watch of the pods has failed: ${object.message}`);
+        version = object.metadata.resourceVersion!;
+        if ((object['spec'] as { nodeName?: string }).nodeName !== undefined) bound.add(object.metadata.name);
+        if (bound.size === replicas) return performance.now();
+      }
+    throw new Error(`only ${bound.size} of ${replicas} pods were bound in time`);
   }
   const startMs = performance.now();
   // The request of `kubectl scale`, without the time in which that program starts.
