@@ -46,9 +46,9 @@ async function deleteUntilRefused(rpc: Rpc): Promise<number> {
   assert.fail('new keys were never refused');
 }
 
-async function keptAt({ endpoint }: EtcdLike): Promise<number> {
+async function metricOf({ endpoint }: EtcdLike, name: string): Promise<number> {
   const metrics = await (await fetch(`${endpoint}/metrics`)).text();
-  return Number(/^edgestore_tombstones (.*)$/m.exec(metrics)![1]);
+  return Number(new RegExp(`^${name} (.*)$`, 'm').exec(metrics)![1]);
 }
 
 async function run(cluster: Cluster): Promise<void> {
@@ -58,9 +58,14 @@ async function run(cluster: Cluster): Promise<void> {
     await cluster.start();
     await rpc.put('heartbeat', 'before');
     await absent.kill();
-    // After a restart, the member counts as missing at once.
-    await present.restart();
+    // The limit applies once the member counts as missing. A fast machine would be far above it by then.
+    await until('the member counts as missing', WAIT_SECONDS, async () => {
+      await rpc.put('probe', 'v');
+      await rpc.delete('probe');
+      return (await metricOf(present, 'edgestore_kept_deletions_ratio')) > 0;
+    });
     const deleted = await deleteUntilRefused(rpc);
+    assert.ok(deleted < KEYS_MAX / 6, `${deleted} deletions are more than the limit allows`);
     await present.restart();
     await rpc.connected(WAIT_SECONDS * 1_000);
     await rpc.put('heartbeat', 'at the limit');
@@ -71,7 +76,7 @@ async function run(cluster: Cluster): Promise<void> {
       await until(
         `${member.name} discards deletions`,
         WAIT_SECONDS,
-        async () => (await keptAt(member)) < deleted / 4,
+        async () => (await metricOf(member, 'edgestore_tombstones')) < deleted / 4,
       );
     await until(
       'the member has caught up',
