@@ -14,7 +14,7 @@ export const layers = {
     ['host'],
     ['config', 'discovery'],
     ['journal', 'bbolt'],
-    ['merge'],
+    ['merge', 'storage'],
     ['replica'],
     ['keyspace'],
     ['membership', 'lease', 'watch', 'txn', 'auth', 'heal'],

@@ -178,8 +178,10 @@ export const limits = {
   /** Retired logs whose final positions are kept. */
   retired_logs: 1_024,
 
-  // ---- journal and snapshots
+  // ---- journal and checkpoints
 
+  /** A file of this size is complete. Space is freed file by file. */
+  journal_file_bytes: 16 * 1_048_576,
   /** The journal file grows ahead of need by writing zeros: at first by this much, */
   journal_first_step_bytes: 1_048_576,
   /** … later by as much as is in use, but at most by this much. */
@@ -195,12 +197,14 @@ export const limits = {
   journal_batch_bytes: 4 * 1_048_576,
   /** Interval at which a write to a full disk is retried, */
   journal_retry_ms: 1_000,
-  /** … and shortest pause after a snapshot that was to free space and has failed. */
-  journal_space_snapshot_ms: 10_000,
-  /**
-   * A snapshot is made after this many bytes of journal, or after the size of the last snapshot if larger.
-   */
-  snapshot_min_bytes: 64 * 1_048_576,
+  /** … and shortest pause after a checkpoint that was to free space and has not. */
+  journal_space_checkpoint_ms: 10_000,
+  /** A checkpoint is made after this many bytes of journal, */
+  checkpoint_min_bytes: 16 * 1_048_576,
+  /** … or after this many times the size of the last one if that is more. A start replays them. */
+  checkpoint_factor: 3,
+  /** The records that were last written or read are kept in memory up to this size. */
+  record_cache_bytes: 4 * 1_048_576,
 
   // ---- watches
 

@@ -46,7 +46,10 @@ export interface AbsencePorts {
 }
 
 const stampOf = ({ log, lamport }: Stamp): Stamp => ({ log, lamport });
-const knows = (record: LogRecord, stamp: Stamp): boolean => inContext(record.context(), stamp);
+/** Who has written a record, and what they knew. */
+export type Authorship = Pick<LogRecord, 'log' | 'context'>;
+
+const knows = (record: Authorship, stamp: Stamp): boolean => inContext(record.context(), stamp);
 
 export class Absences {
   readonly #ports: AbsencePorts;
@@ -143,7 +146,7 @@ export class Absences {
   }
 
   /** @param key of the object that the record changes: the node, one of its pods, or their endpoints */
-  knowledge(record: LogRecord, node: string, key: Key): Knowledge {
+  knowledge(record: Authorship, node: string, key: Key): Knowledge {
     const absence = this.#bySlot.get(slotOf(record.log));
     const renewal = absence?.renewals.get(node);
     if (absence === undefined || renewal === undefined) return 'informed';

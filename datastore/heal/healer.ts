@@ -10,7 +10,6 @@ import type { Service } from '../base/service.ts';
 import type { Clock } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
 import type { Keyspace } from '../keyspace/keyspace.ts';
-import { valueOf } from '../keyspace/version.ts';
 import { decode, encode } from '../merge/codec/codec.ts';
 import { sameValue } from '../merge/heads.ts';
 import { textAt } from '../merge/tree.ts';
@@ -153,7 +152,7 @@ export class Healer implements Service {
     if (write?.space !== Space.client || write.valueLength < 0 || write.merged === true) return;
     if (!write.key.startsWith(this.#nodeLeases)) return;
     const node = write.key.slice(this.#nodeLeases.length);
-    const renewTime = (): string => renewTimeOf(valueOf(record, write));
+    const renewTime = (): string => renewTimeOf(write.value);
     if (isOwn) this.#absences.renewedHere(node, record, renewTime);
     else this.#absences.renewedAtPeer(node, record, renewTime);
   }

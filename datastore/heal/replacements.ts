@@ -3,8 +3,8 @@
  * the heal it would start beside the pod that has run on, and Kubernetes might keep the wrong one. So it is
  * deleted. If its ReplicaSet still needs a pod, it creates another.
  */
-import type { Key, LogRecord } from '../replica/types.ts';
-import type { Absences } from './absences.ts';
+import type { Key } from '../replica/types.ts';
+import type { Absences, Authorship } from './absences.ts';
 import { controllerOf, isTerminating } from './fields.ts';
 import { isUnstarted, nodeOf, PODS } from './pods.ts';
 import type { Arrival, HealRule, Objects } from './rule.ts';
@@ -17,7 +17,7 @@ export class Replacements implements HealRule {
   /** By the uid of a ReplicaSet: a node of this side on which a peer has given up one of its pods. */
   readonly #evictedFrom = new Map<string, string>();
   /** By path: the waiting pods that have arrived, until they are reviewed. */
-  readonly #waiting = new Map<string, { readonly key: Key; readonly record: LogRecord }>();
+  readonly #waiting = new Map<string, { readonly key: Key; readonly record: Authorship }>();
 
   constructor(absences: Absences, objects: Objects) {
     this.#absences = absences;
@@ -28,7 +28,11 @@ export class Replacements implements HealRule {
     if (!this.#absences.isSettling) this.#evictedFrom.clear();
     const owner = arrived && controllerOf(arrived, 'apps/v1', 'ReplicaSet');
     if (arrived === null || !owner) return null;
-    if (isUnstarted(arrived)) this.#waiting.set(path, { key, record });
+    if (isUnstarted(arrived)) {
+      // The record itself may have left its log by the review.
+      const context = record.context();
+      this.#waiting.set(path, { key, record: { log: record.log, context: () => context } });
+    }
     const isEvicted = shown !== null && !isTerminating(shown) && isTerminating(arrived);
     if (isEvicted && this.#absences.knowledge(record, nodeOf(shown), key) === 'blind')
       this.#evictedFrom.set(owner.uid, nodeOf(shown));

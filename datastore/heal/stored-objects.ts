@@ -1,9 +1,8 @@
 /** The Kubernetes objects in a keyspace, as the rules of the heal read and write them. */
-import type { KeyEntry } from '../keyspace/key-entry.ts';
+import type { KeyEntry } from '../storage/key-entry.ts';
 import type { Keyspace } from '../keyspace/keyspace.ts';
 import { hasPrefix } from '../keyspace/prefixes.ts';
 import { encodedHead } from '../keyspace/siblings.ts';
-import { valueOf } from '../keyspace/version.ts';
 import { decode, encode } from '../merge/codec/codec.ts';
 import type { DecodedObject } from '../merge/codec/codec.ts';
 import { creationOfHead, creationOfResult, sameValue } from '../merge/heads.ts';
@@ -78,7 +77,7 @@ export class StoredObjects implements Objects {
     const { siblings, state } = this.#keyspace;
     const isUnwritten = (entry: KeyEntry): boolean =>
       entry.record !== null &&
-      entry.record !== entry.latest?.record &&
+      !entry.record.is(entry.latestRecord) &&
       entry.latest?.isLocal !== true &&
       siblings?.get(entry.key) === undefined &&
       !hasPrefix(entry.key, state.localPrefixes) &&
@@ -98,14 +97,15 @@ export class StoredObjects implements Objects {
       const value = winner === 'shown' ? shown : written;
       this.#put(key, value, value === null ? 0n : (entry.live?.lease ?? 0n));
     }
-    return entry.record;
+    const { lamport, log } = entry.record;
+    return { lamport, log };
   }
 
   /** What the heads of a key merge to. */
-  #written({ key, record, write }: KeyEntry): Uint8Array | null {
+  #written({ key, write }: KeyEntry): Uint8Array | null {
     const merged = this.#merged(key);
     if (merged !== undefined) return merged.value;
-    return write!.valueLength < 0 ? null : valueOf(record!, write!);
+    return write!.valueLength < 0 ? null : write!.value;
   }
 
   #merged(key: Key): MergeResult | undefined {
@@ -120,7 +120,7 @@ export class StoredObjects implements Objects {
   #entries(path: string, isWanted: (entry: KeyEntry) => boolean): KeyEntry[] {
     const start = this.#prefix + path;
     const entries: KeyEntry[] = [];
-    this.#keyspace.state.index.walk(start, undefined, (entry) => {
+    this.#keyspace.state.keys.walk(start, undefined, (entry) => {
       if (!entry.key.startsWith(start)) return true;
       if (isWanted(entry)) entries.push(entry);
       return false;

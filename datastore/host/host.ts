@@ -53,10 +53,22 @@ export interface DiskFile {
   close(): Promise<void>;
 }
 
+/** A file that is open for reading. Calls fail with Node's errno errors. */
+export interface FileReader {
+  /** Blocks the event loop. @returns the number of bytes: fewer than fit only at the end of the file */
+  readSync(into: Uint8Array, position: number): number;
+  /** Fewer bytes than `length` only at the end of the file. */
+  read(position: number, length: number): Promise<Uint8Array>;
+  /** Reads that are under way are completed. */
+  close(): void;
+}
+
 /** A file system. Every implementation passes `disk.contract.ts`. */
 export interface Disk {
   /** `create`: fails if the file exists. `modify`: read and write an existing file. `read`: read only. */
   open(path: string, mode: 'create' | 'modify' | 'read'): Promise<DiskFile>;
+  /** Blocks the event loop, because a transaction cannot wait for the values that it compares. */
+  openReader(path: string): FileReader;
   list(dir: string): Promise<string[]>;
   exists(path: string): Promise<boolean>;
   makeDir(path: string): Promise<void>;

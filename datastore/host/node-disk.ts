@@ -2,7 +2,7 @@ import * as fs from 'node:fs';
 import { promises as fsp } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { dirname } from 'node:path';
-import type { Disk, DiskFile } from './host.ts';
+import type { Disk, DiskFile, FileReader } from './host.ts';
 import { lockPath } from './node-lock.ts';
 
 /**
@@ -52,6 +52,7 @@ export const nodeDisk: Disk = {
     const flags = mode === 'read' ? O_RDONLY : mode === 'modify' ? O_RDWR : O_RDWR | O_CREAT | O_EXCL;
     return new NodeFile(path, await openDescriptor(path, flags));
   },
+  openReader: (path) => new NodeReader(fs.openSync(path, 'r')),
   list: (dir) => fsp.readdir(dir),
   async exists(path) {
     try {
@@ -143,15 +144,8 @@ class NodeFile implements DiskFile {
     });
   }
 
-  async read(position: number, length: number): Promise<Uint8Array> {
-    const bytes = new Uint8Array(length);
-    let done = 0;
-    while (done < length) {
-      const got = await readSome(this.#descriptor, bytes, done, position + done);
-      if (got === 0) return bytes.subarray(0, done);
-      done += got;
-    }
-    return bytes;
+  read(position: number, length: number): Promise<Uint8Array> {
+    return readAll(this.#descriptor, position, length);
   }
 
   size(): Promise<number> {
@@ -170,6 +164,43 @@ class NodeFile implements DiskFile {
     if (this.#durable !== undefined) await closeDescriptor(await this.#durable);
     await closeDescriptor(this.#descriptor);
   }
+}
+
+class NodeReader implements FileReader {
+  readonly #descriptor: number;
+  /** The reads under way, plus 1 until `close`. A descriptor that was closed earlier could name another file. */
+  #users = 1;
+
+  constructor(descriptor: number) {
+    this.#descriptor = descriptor;
+  }
+
+  readSync(into: Uint8Array, position: number): number {
+    let done = 0;
+    for (let got = -1; got !== 0 && done < into.length; done += got)
+      got = fs.readSync(this.#descriptor, into, done, into.length - done, position + done);
+    return done;
+  }
+
+  read(position: number, length: number): Promise<Uint8Array> {
+    this.#users++;
+    return readAll(this.#descriptor, position, length).finally(() => this.close());
+  }
+
+  close(): void {
+    if (--this.#users === 0) fs.closeSync(this.#descriptor);
+  }
+}
+
+async function readAll(descriptor: number, position: number, length: number): Promise<Uint8Array> {
+  const bytes = new Uint8Array(length);
+  let done = 0;
+  while (done < length) {
+    const got = await readSome(descriptor, bytes, done, position + done);
+    if (got === 0) return bytes.subarray(0, done);
+    done += got;
+  }
+  return bytes;
 }
 
 function openDescriptor(path: string, flags: number): Promise<number> {

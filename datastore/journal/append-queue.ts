@@ -1,11 +1,12 @@
 /** The appends that wait for the next write to the journal. */
 import { recordBytes } from './format.ts';
+import type { Address } from './types.ts';
 
 export interface PendingAppend {
   readonly entries: readonly Uint8Array[];
   readonly bytes: number;
   readonly sinceMs: number;
-  readonly resolve: () => void;
+  readonly resolve: (addresses: readonly Address[]) => void;
   readonly reject: (error: Error) => void;
 }
 
@@ -19,7 +20,7 @@ export class AppendQueue {
   }
 
   /** Resolves when the entries have been written. */
-  add(entries: readonly Uint8Array[], sinceMs: number): Promise<void> {
+  add(entries: readonly Uint8Array[], sinceMs: number): Promise<readonly Address[]> {
     return new Promise((resolve, reject) => {
       this.#appends.push({ entries, bytes: recordBytes(entries), sinceMs, resolve, reject });
     });

@@ -1,15 +1,16 @@
 /**
- * Keeps room on the disk for the next snapshot.
+ * Keeps room on the disk for the next checkpoint, and for cleaning one file.
  *
- * A snapshot is what frees space, because it replaces the journal files before it. So the journal must not
- * use the last space for writes. A reserve file helps if something else has filled the disk: it is removed
- * when a snapshot, or a write that has been decided, needs its space, and created again later.
+ * A checkpoint is what frees space, because the files that it does not need are removed. So the journal must
+ * not use the last space for writes. A reserve file helps if something else has filled the disk: it is removed
+ * when a checkpoint, or a write that has been decided, needs its space, and created again later.
  */
 import { limits } from '../base/limits.ts';
 import type { Clock, Disk, Timer } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
 import { isFull } from './errors.ts';
 import type { JournalSizes } from './sizes.ts';
+import type { JournaledState } from './types.ts';
 
 /** A quarantine does not move this file, but removes it if the disk is full. */
 export const RESERVE_FILE = 'reserve';
@@ -20,13 +21,12 @@ export interface DiskSpaceOptions {
   readonly log: Logger;
   readonly dir: string;
   readonly sizes: JournalSizes;
-  /** The approximate size of a snapshot made now; undefined: no space is kept. */
-  readonly snapshotBytes: (() => number) | undefined;
+  readonly state: Pick<JournaledState, 'sizes' | 'memoryBytes'>;
 }
 
 /**
- * plenty: there is space. tight: there is, but a snapshot should be made now if it frees some. none: the rest
- * is kept for the next snapshot.
+ * plenty: there is space. tight: there is, but a checkpoint should be made now if it frees some. none: the rest
+ * is kept for the next checkpoint.
  */
 export type Room = 'plenty' | 'tight' | 'none';
 
@@ -60,14 +60,21 @@ export class DiskSpace {
     return this.#freeBytes;
   }
 
-  /** The free space without which no snapshot can be made: for the snapshot and for a new journal file. */
+  /** The free space without which none can be freed: for a checkpoint, and the records of one old file. */
   get neededBytes(): number {
-    return (this.#options.snapshotBytes?.() ?? 0) + this.#options.sizes.firstStepBytes;
+    const { state, sizes } = this.#options;
+    const { indexBytes, liveBytes } = state.sizes;
+    return indexBytes + Math.min(liveBytes, state.memoryBytes + sizes.fileBytes) + sizes.firstStepBytes;
+  }
+
+  /** How much the cleaner may write, so that a checkpoint and a new journal file still fit. */
+  async roomForCopies(): Promise<number> {
+    const { state, sizes } = this.#options;
+    return (await this.#look()) - state.sizes.indexBytes - sizes.firstStepBytes;
   }
 
   /** Whether the journal may use this many more bytes of the disk. */
   async roomFor(bytes: number): Promise<Room> {
-    if (this.#options.snapshotBytes === undefined) return 'plenty';
     const left = (await this.#look()) - bytes;
     const { neededBytes } = this;
     if (left < neededBytes) return 'none';
@@ -75,18 +82,21 @@ export class DiskSpace {
   }
 
   /**
-   * Whether a snapshot fits on the disk now and frees a considerable part of it.
-   * @param usedBytes the size of the files that it would replace
+   * Whether a checkpoint fits on the disk now and frees a considerable part of it.
+   * @param usedBytes the size of all files
    */
-  async isSnapshotWorthwhile(usedBytes: number): Promise<boolean> {
-    const { neededBytes } = this;
-    const { firstStepBytes, reserveFileBytes } = this.#options.sizes;
-    if (usedBytes - neededBytes < Math.max(neededBytes / 4, 2 * firstStepBytes)) return false;
-    return (await this.#look()) + (this.#reserved ? reserveFileBytes : 0) >= neededBytes;
+  async isCheckpointWorthwhile(usedBytes: number): Promise<boolean> {
+    const { indexBytes, liveBytes } = this.#options.state.sizes;
+    const { firstStepBytes, reserveFileBytes, fileBytes } = this.#options.sizes;
+    const keptBytes = indexBytes + liveBytes + firstStepBytes;
+    if (usedBytes - keptBytes < Math.max(Math.min(keptBytes / 4, fileBytes), 2 * firstStepBytes))
+      return false;
+    // Files without needed records are freed without copying anything.
+    return (await this.roomForCopies()) + (this.#reserved ? reserveFileBytes : 0) >= 0;
   }
 
-  /** Removes the reserve if a snapshot needs its space. */
-  async makeRoomForSnapshot(): Promise<void> {
+  /** Removes the reserve if a checkpoint needs its space. */
+  async makeRoomForCheckpoint(): Promise<void> {
     if (this.#reserved && (await this.#look()) < this.neededBytes) await this.releaseReserve();
   }
 
@@ -119,7 +129,7 @@ export class DiskSpace {
   async #keepReserve(): Promise<void> {
     const { disk, sizes } = this.#options;
     const { reserveFileBytes, sliceBytes } = sizes;
-    if (this.#reserved || this.#options.snapshotBytes === undefined) return;
+    if (this.#reserved) return;
     if ((await this.roomFor(2 * reserveFileBytes)) !== 'plenty') return;
     this.#reserved = true;
     const file = await disk.open(this.#path, 'create');

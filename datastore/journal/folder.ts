@@ -1,9 +1,11 @@
 import type { Disk } from '../host/host.ts';
 import { DamagedError } from './errors.ts';
+import type { FileId } from './types.ts';
 
 /** The journal's files in a data directory, by number in ascending order. */
 export interface DataDirFiles {
   readonly journals: readonly number[];
+  readonly records: readonly number[];
   readonly snapshots: readonly number[];
   /** Names of unfinished files. */
   readonly temporary: readonly string[];
@@ -13,14 +15,21 @@ const pad = (number: number): string => String(number).padStart(16, '0');
 
 export const journalPath = (dir: string, number: number): string => `${dir}/${pad(number)}.journal`;
 export const snapshotPath = (dir: string, number: number): string => `${dir}/${pad(number)}.snapshot`;
+
+/** Journal files and record files are numbered separately. */
+export const journalFileId = (number: number): FileId => 2 * number;
+export const recordFileId = (number: number): FileId => 2 * number + 1;
+export const pathOfFile = (dir: string, file: FileId): string =>
+  file % 2 === 0 ? journalPath(dir, file / 2) : `${dir}/${pad((file - 1) / 2)}.records`;
+
 /**
  * A file is written under this name and renamed once its contents are durable. So a file with its final name
  * is always complete.
  */
 export const temporaryPath = (path: string): string => `${path}.tmp`;
 
-/** Whether a file is a journal file or a snapshot, even an unfinished or a damaged one. */
-export const belongsToJournal = (name: string): boolean => /^\d{16}\.(journal|snapshot)/.test(name);
+/** Whether a file is a journal file, a record file or a snapshot, even an unfinished or a damaged one. */
+export const belongsToJournal = (name: string): boolean => /^\d{16}\.(journal|records|snapshot)/.test(name);
 
 export async function readFolder(disk: Disk, dir: string): Promise<DataDirFiles> {
   const names = await disk.list(dir);
@@ -31,6 +40,7 @@ export async function readFolder(disk: Disk, dir: string): Promise<DataDirFiles>
       .sort((a, b) => a - b);
   return {
     journals: numbers(/^(\d{16})\.journal$/),
+    records: numbers(/^(\d{16})\.records$/),
     snapshots: numbers(/^(\d{16})\.snapshot$/),
     temporary: names.filter((name) => /^\d{16}\.(journal|snapshot)\.tmp$/.test(name)),
   };

@@ -1,9 +1,9 @@
 /**
- * The format of journal files and snapshots. Integers are little endian; offsets and lengths are in bytes.
+ * The format of the files in a data directory. Integers are little endian; offsets and lengths are in bytes.
  *
- * Both kinds of file begin with a header of 64 bytes, whose size and CRC are the same in all versions:
+ * All files begin with a header of 64 bytes, whose size and CRC are the same in all versions:
  *
- *      0  8  magic: "EDGEJRNL" for a journal file, "EDGESNAP" for a snapshot
+ *      0  8  magic: "EDGEJRNL" for a journal file, "EDGERECS" for a record file, "EDGESNAP" for a snapshot
  *      8  4  format version
  *     12  4  salt: random, the initial value of every CRC in the file. So neither bytes stored by a client
  *            nor the former contents of the disk blocks are taken for a record
@@ -29,6 +29,12 @@
  * So bytes after the last valid record are an unfinished write, which was never acknowledged, unless a record
  * header with a higher sequence number follows them: then they are damage.
  *
+ * In a record file, records of the logs follow each other without anything between them. Only a checkpoint
+ * knows where they begin, and their CRCs. Salt and sequence number are zero.
+ *
+ * A snapshot file of version 2 has a checkpoint (storage/README.md). One of version 1 has the whole store. Both
+ * have the same kind of name, so that an earlier release finds the version and refuses to start.
+ *
  * In a snapshot, chunks follow: length (4), CRC32 (4), bytes. Each CRC continues from the one before it, the
  * first from the salt, so the CRCs also cover order and completeness. The trailer is a chunk with length
  * 0xffffffff and 16 bytes: the number of chunks (8) and the sum of their lengths (8).
@@ -37,6 +43,7 @@ import { crc32 } from 'node:zlib';
 import type { Random } from '../host/host.ts';
 
 export const VERSION = 1;
+export const SNAPSHOT_VERSION = 2;
 export const FILE_HEADER_BYTES = 64;
 export const RECORD_HEADER_BYTES = 32;
 export const CHUNK_HEADER_BYTES = 8;
@@ -45,7 +52,7 @@ export const TRAILER_LENGTH = 0xffff_ffff;
 /** Records begin at multiples of this, so that no length field crosses a sector boundary. */
 export const ALIGN = 8;
 
-export const Magic = { journal: 'EDGEJRNL', snapshot: 'EDGESNAP' } as const;
+export const Magic = { journal: 'EDGEJRNL', records: 'EDGERECS', snapshot: 'EDGESNAP' } as const;
 export type Magic = (typeof Magic)[keyof typeof Magic];
 
 export interface FileHeader {

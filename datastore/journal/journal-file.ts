@@ -101,6 +101,8 @@ export class JournalFile {
   readonly #file: DiskFile;
   #tail: number;
   #allocated: number;
+  /** How much of the file before this one was used. */
+  #earlierBytes = 0;
   /** The disk was full at the last attempt to allocate space. */
   #starved = false;
   /** The last record found no space. */
@@ -145,7 +147,7 @@ export class JournalFile {
     const { firstStepBytes } = context.sizes;
     const enough = Math.ceil((at.end + firstStepBytes) / BLOCK_BYTES) * BLOCK_BYTES;
     if (allocated > enough && (await context.disk.freeBytes(context.dir)) < firstStepBytes) {
-      // A snapshot, which frees space, needs some itself.
+      // A checkpoint, which frees space, needs some itself.
       await file.truncate(enough);
       await file.datasync();
       allocated = enough;
@@ -175,11 +177,12 @@ export class JournalFile {
 
   /**
    * How much space to hold ahead: as much as has been written, within limits, so that a small journal stays
-   * small.
+   * small. Little is allocated beyond the end of a complete file.
    */
   get #goal(): number {
-    const { firstStepBytes, stepBytes } = this.#context.sizes;
-    return Math.min(stepBytes, Math.max(firstStepBytes, this.#tail));
+    const { firstStepBytes, stepBytes, fileBytes } = this.#context.sizes;
+    const wanted = Math.min(this.#earlierBytes + this.#tail, fileBytes - this.#tail);
+    return Math.min(stepBytes, Math.max(firstStepBytes, wanted));
   }
 
   get low(): boolean {
@@ -192,7 +195,7 @@ export class JournalFile {
   }
 
   /**
-   * Allocates space for a record of this size, even if that leaves none for a snapshot: the record has been
+   * Allocates space for a record of this size, even if that leaves none for a checkpoint: the record has been
    * decided. @throws DiskFullError
    */
   async makeRoom(bytes: number): Promise<void> {
@@ -253,7 +256,7 @@ export class JournalFile {
 
   /**
    * Allocates until there are `ahead` bytes ahead of the tail, or the disk is full. One at a time.
-   * @param forced also use the space that is kept for a snapshot
+   * @param forced also use the space that is kept for a checkpoint
    */
   #extend(ahead: number, forced = false): Promise<void> {
     this.#extending ??= this.#allocate(ahead, forced).finally(() => (this.#extending = undefined));
@@ -291,6 +294,7 @@ export class JournalFile {
 
   /** This file replaces `old`. If the disk was full for that one, it is for this one, too. */
   follow(old: JournalFile): void {
+    this.#earlierBytes = old.#tail;
     if (!old.#starved) return;
     this.#starved = true;
     this.#retryLater();

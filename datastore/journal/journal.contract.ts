@@ -50,10 +50,10 @@ export function journalContract(name: string, make: () => JournalUnderTest): voi
       const { journal } = await under.open();
       await journal.append([entry('one'), entry('two')]);
       expect(journal.stats.entries).toBe(2);
-      const before = journal.stats.sinceSnapshotBytes;
+      const before = journal.stats.sinceCheckpointBytes;
       await journal.snapshot();
       expect(journal.stats.entries).toBe(0);
-      expect(journal.stats.sinceSnapshotBytes).toBeLessThan(before);
+      expect(journal.stats.sinceCheckpointBytes).toBeLessThan(before);
       await journal.append([entry('three')]);
       expect(journal.stats.entries).toBe(1);
       under.crash();

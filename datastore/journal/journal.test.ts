@@ -99,7 +99,7 @@ describe('append', () => {
       const size = world.disk.peek('d/0000000000000001.journal').length;
       if (size !== file) expect(size % 4_096).toBe(0);
       file = size;
-      expect(size - journal.stats.sinceSnapshotBytes).toBeGreaterThan(3_000);
+      expect(size - journal.stats.sinceCheckpointBytes).toBeGreaterThan(3_000);
     }
     expect(journal.stats.diskBytes).toBe(file);
     await journal.close();
@@ -147,7 +147,7 @@ describe('snapshots', () => {
     const world = makeWorld(8);
     const made: number[] = [];
     const { journal } = await world.open({
-      sizes: { snapshotMinBytes: 10_000 },
+      sizes: { checkpointMinBytes: 10_000 },
       observer: { fsync() {}, commit() {}, snapshot: () => void made.push(count) },
     });
     let count = 0;
@@ -166,7 +166,7 @@ describe('snapshots', () => {
     const world = makeWorld(9);
     let tries = 0;
     const { journal } = await world.open({
-      sizes: { snapshotMinBytes: 10_000 },
+      sizes: { checkpointMinBytes: 10_000 },
       makeSnapshot: () => (tries++, Promise.reject(new Error('no'))),
     });
     for (let i = 0; i < 100; i++) {

@@ -1,12 +1,12 @@
 import type { Host } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
-import { limits } from '../base/limits.ts';
 import { AppendQueue } from './append-queue.ts';
 import type { PendingAppend } from './append-queue.ts';
-import type { SnapshotJob } from './build-snapshot.ts';
+import { Checkpointer } from './checkpointer.ts';
+import type { FileEnd } from './checkpointer.ts';
 import { DiskSpace } from './disk-space.ts';
-import { journalPath, snapshotPath, temporaryPath } from './folder.ts';
-import { drawSalt, encodeRecord, recordBytes } from './format.ts';
+import { journalFileId, journalPath } from './folder.ts';
+import { drawSalt, encodeRecord, RECORD_HEADER_BYTES, recordBytes } from './format.ts';
 import { JournalFile, prepareFile } from './journal-file.ts';
 import type { FileContext, PreparedFile } from './journal-file.ts';
 import { replay } from './replay.ts';
@@ -15,20 +15,17 @@ import { RetainedFiles } from './retained-files.ts';
 import { defaultSizes } from './sizes.ts';
 import type { JournalSizes } from './sizes.ts';
 import { DiskFullError } from './types.ts';
-import type { DiskShortage, Journal, JournalObserver, JournalStats, JournaledState } from './types.ts';
+import type {
+  Address,
+  DiskShortage,
+  Journal,
+  JournalObserver,
+  JournalStats,
+  JournaledState,
+} from './types.ts';
 
 export interface JournalOptions {
   readonly log: Logger;
-  /**
-   * Runs `buildSnapshot`: in production in another process, in the simulation directly. `signal` is aborted
-   * when the journal closes. If it rejects, the journal keeps its files and tries again later.
-   */
-  readonly makeSnapshot: (job: SnapshotJob, signal: AbortSignal) => Promise<void>;
-  /**
-   * The approximate size of a snapshot made now. With it, the journal leaves enough space for that snapshot,
-   * and makes it early if the disk is nearly full.
-   */
-  readonly estimateSnapshotBytes?: () => number;
   readonly observer?: JournalObserver;
   /** Called once, when the disk has failed. The journal accepts nothing more, and the process should end. */
   readonly onFatal?: (error: Error) => void;
@@ -55,7 +52,7 @@ export async function openJournal(
     // by them, or removed.
     await disk.syncDir(dir);
     const recovered = await replay(host, dir, machine);
-    const journal = new DiskJournal(host, dir, options, lock, recovered);
+    const journal = new DiskJournal(host, dir, options, lock, recovered, machine);
     await journal.start(recovered);
     return journal;
   } catch (error) {
@@ -67,7 +64,7 @@ export async function openJournal(
 /** The change to a new file, once it is prepared. */
 interface Rotation {
   readonly prepared: PreparedFile;
-  readonly resolve: () => void;
+  readonly resolve: (end: FileEnd) => void;
   readonly reject: (error: Error) => void;
 }
 
@@ -84,11 +81,11 @@ class DiskJournal implements Journal {
   #file!: JournalFile;
   /** The sequence number of the next record. */
   #sequence: number;
-  #snapshotting: Promise<void> | undefined;
-  /** After a failed snapshot: no automatic one before this many bytes have been written since the last. */
-  #snapshotAtBytes = 0;
-  /** After a failed attempt, no snapshot is made to free space before this time; monotonic. */
-  #nextSpaceSnapshotMs = -Infinity;
+  readonly #checkpointer: Checkpointer;
+  /** Resolves when no change to a new file is left. They are made one after the other. */
+  #rotations: Promise<unknown> = Promise.resolve();
+  /** The size at which the current file is complete. */
+  #completeAtBytes: number;
   /** The value of `low` that has been logged last. */
   #loggedLow = false;
   readonly #pending: AppendQueue;
@@ -108,6 +105,7 @@ class DiskJournal implements Journal {
     options: JournalOptions,
     lock: { unlock(): Promise<void> },
     recovered: Replay,
+    machine: JournaledState,
   ) {
     this.#host = host;
     this.#dir = dir;
@@ -124,7 +122,19 @@ class DiskJournal implements Journal {
       log: options.log,
       dir,
       sizes: this.#sizes,
-      snapshotBytes: options.estimateSnapshotBytes,
+      state: machine,
+    });
+    this.#completeAtBytes = this.#usualFileBytes;
+    this.#checkpointer = new Checkpointer({
+      ...{ host, dir, machine, log: options.log, observer: options.observer },
+      ...{ sizes: this.#sizes, files: this.#files, space: this.#space, signal: this.#abort.signal },
+      endFile: (when) => this.#endFile(when),
+      completeFile: () => this.#completeFile(),
+      diskBytes: () => this.stats.diskBytes,
+      onFreed: () => {
+        this.#file.lookForSpace();
+        this.#space.keepReserveLater();
+      },
     });
     this.#context = {
       disk: host.disk,
@@ -134,7 +144,7 @@ class DiskJournal implements Journal {
       space: this.#space,
       onAllocated: (room) => {
         this.#logShortage();
-        if (room !== 'plenty') this.#freeSpace().catch(() => {});
+        if (room !== 'plenty') this.#checkpointer.freeSpace().catch(() => {});
       },
       onFatal: (error) => this.#fail(error),
     };
@@ -147,7 +157,7 @@ class DiskJournal implements Journal {
     const newest = files.at(-1);
     if (newest === undefined) {
       // After a quarantine the disk may be full, except for the reserve.
-      await this.#space.makeRoomForSnapshot();
+      await this.#space.makeRoomForCheckpoint();
       const prepared = await prepareFile(this.#context, 1);
       this.#setFile(await prepared.commit(this.#sequence, drawSalt(this.#host.random)));
       return;
@@ -180,7 +190,7 @@ class DiskJournal implements Journal {
     return this.#files.stats(this.#file);
   }
 
-  append(entries: readonly Uint8Array[]): Promise<void> {
+  append(entries: readonly Uint8Array[]): Promise<readonly Address[]> {
     if (this.#fatal !== undefined) return Promise.reject(this.#fatal);
     if (this.#closed) return Promise.reject(new Error('journal is closed'));
     if (entries.length === 0) throw new Error('append with no entries');
@@ -189,19 +199,21 @@ class DiskJournal implements Journal {
     return written;
   }
 
-  snapshot(): Promise<void> {
-    if (this.#fatal !== undefined) return Promise.reject(this.#fatal);
-    if (this.#closed) return Promise.reject(new Error('journal is closed'));
-    this.#snapshotting ??= this.#makeSnapshot().finally(() => (this.#snapshotting = undefined));
-    return this.#snapshotting;
+  checkpoint(): Promise<void> {
+    return this.#checkpointer.checkpoint();
+  }
+
+  defragment(): Promise<void> {
+    return this.#checkpointer.defragment();
   }
 
   async close(): Promise<void> {
     if (this.#closed) return;
     this.#closed = true;
-    this.#abort.abort(new Error('journal is closing'));
+    this.#abort.abort(new Error('journal is closed'));
     await this.#idle;
-    await this.#snapshotting?.catch(() => {});
+    await this.#checkpointer.idle;
+    await this.#rotations;
     await this.#space.close();
     await this.#idle;
     try {
@@ -241,6 +253,8 @@ class DiskJournal implements Journal {
     const { clock } = this.#host;
     const entries = batch.length === 1 ? batch[0]!.entries : batch.flatMap((append) => append.entries);
     const length = recordBytes(entries);
+    const file = journalFileId(this.#file.number);
+    let end = this.#file.tail + RECORD_HEADER_BYTES;
     try {
       if (!this.#file.hasRoom(length)) await this.#file.makeRoom(length);
       const record = this.#buffer(length).subarray(0, length);
@@ -256,9 +270,13 @@ class DiskJournal implements Journal {
     this.#sequence++;
     this.#files.addRecord(this.#file.number, length, entries.length);
     this.#options.observer?.commit((clock.monotonicMs() - batch[0]!.sinceMs) / 1_000);
-    for (const append of batch) append.resolve();
+    // Each entry follows its length.
+    const addressOf = ({ length }: Uint8Array): Address => ({ file, offset: (end += 4 + length) - length });
+    for (const append of batch) append.resolve(append.entries.map(addressOf));
     this.#logShortage();
-    this.#snapshotIfDue();
+    this.#completeFileIfDue();
+    // Later, when the callers have taken the addresses: until then these records count as being in no file.
+    queueMicrotask(() => this.#checkpointer.startIfDue());
   }
 
   /** Returns a buffer that is reused by the next write. A very large one is not kept. */
@@ -274,13 +292,14 @@ class DiskJournal implements Journal {
   /** Changes to a new file. Runs between writes, so all records of the old file are durable. */
   async #rotate({ prepared, resolve, reject }: Rotation): Promise<void> {
     const old = this.#file;
+    const end = { number: old.number, sequence: this.#sequence };
     try {
       this.#setFile(await prepared.commit(this.#sequence, drawSalt(this.#host.random)));
       this.#file.follow(old);
       await old.seal();
       this.#files.seal(old);
       await old.close();
-      resolve();
+      resolve(end);
     } catch (error) {
       if (!(error instanceof DiskFullError)) this.#fail(error as Error);
       reject(error as Error);
@@ -290,79 +309,58 @@ class DiskJournal implements Journal {
   #setFile(file: JournalFile): void {
     this.#file = file;
     this.#files.add(file);
+    this.#completeAtBytes = this.#usualFileBytes;
   }
 
-  /**
-   * Starts a snapshot once at least as many bytes have been written as the last one had. So the cost of
-   * snapshots per byte written is constant.
-   */
-  #snapshotIfDue(): void {
-    if (this.#snapshotting !== undefined || this.#closed) return;
-    const sinceBytes = this.#files.sinceSnapshotBytes;
-    const { snapshotMinBytes } = this.#sizes;
-    if (sinceBytes < Math.max(snapshotMinBytes, this.#files.snapshotBytes, this.#snapshotAtBytes)) return;
-    this.snapshot().catch(() => {
-      this.#snapshotAtBytes = sinceBytes + snapshotMinBytes / 4;
-    });
+  /** A little below the limit, so that the next file is ready before more space has to be allocated. */
+  get #usualFileBytes(): number {
+    return this.#sizes.fileBytes - this.#sizes.firstStepBytes;
   }
 
-  /**
-   * Makes a snapshot because the disk is nearly full, if it frees a considerable part. After deletions and a
-   * compaction, this is how a full disk gets room again.
-   */
-  async #freeSpace(): Promise<void> {
-    const { clock } = this.#host;
-    if (this.#options.estimateSnapshotBytes === undefined) return;
-    if (this.#snapshotting !== undefined || this.#closed || this.#fatal !== undefined) return;
-    if (clock.monotonicMs() < this.#nextSpaceSnapshotMs) return;
-    if (!(await this.#space.isSnapshotWorthwhile(this.stats.diskBytes))) return;
-    const begunMs = clock.monotonicMs();
-    await this.snapshot().catch((error: unknown) => {
-      const nowMs = clock.monotonicMs();
-      this.#nextSpaceSnapshotMs = nowMs + Math.max(limits.journal_space_snapshot_ms, nowMs - begunMs);
-      throw error;
-    });
+  #completeFileIfDue(): void {
+    const { tail, number, low } = this.#file;
+    // On a full disk, the space that this file has ahead is needed for deletions.
+    if (tail < this.#completeAtBytes || low) return;
+    this.#completeAtBytes = Infinity;
+    this.#afterRotations(async () => {
+      if (this.#file.number === number) await this.#rotateWhen((cut) => Promise.resolve(cut()));
+    }).catch(() => (this.#completeAtBytes = tail + this.#sizes.firstStepBytes));
   }
 
-  async #makeSnapshot(): Promise<void> {
-    const { clock, disk } = this.#host;
-    const begunMs = clock.monotonicMs();
-    let unfinished: string | undefined;
-    try {
-      await this.#space.makeRoomForSnapshot();
-      const upToFile = await this.#completeFile();
-      if (upToFile === this.#files.snapshotNumber) return;
-      unfinished = temporaryPath(snapshotPath(this.#dir, upToFile));
-      await this.#options.makeSnapshot({ dir: this.#dir, upToFile }, this.#abort.signal);
-      this.#abort.signal.throwIfAborted();
-      await this.#files.adoptSnapshot(upToFile);
-    } catch (error) {
-      // It would keep a full disk full.
-      if (unfinished !== undefined && (await disk.exists(unfinished).catch(() => false)))
-        await disk.remove(unfinished).catch(() => {});
-      if (!this.#closed && this.#fatal === undefined)
-        this.#options.log.error('snapshot failed; keeping the journal files', { error });
-      throw error;
-    }
-    this.#snapshotAtBytes = 0;
-    this.#file.lookForSpace();
-    this.#space.keepReserveLater();
-    const seconds = (clock.monotonicMs() - begunMs) / 1_000;
-    const { snapshotBytes: bytes, snapshotNumber } = this.#files;
-    this.#options.observer?.snapshot(seconds, bytes);
-    this.#options.log.info('made a snapshot', { seconds, bytes, upToFile: snapshotNumber });
+  async #completeFile(): Promise<void> {
+    if (!this.#files.isEmpty(this.#file.number)) await this.#endFile((cut) => Promise.resolve(cut()));
   }
 
-  /** Begins a new file, unless the current one has no records. @returns the last complete file */
-  async #completeFile(): Promise<number> {
-    if (this.#files.isEmpty(this.#file.number)) return this.#file.number - 1;
+  #endFile(when: (cut: () => void) => Promise<void>): Promise<FileEnd> {
+    return this.#afterRotations(() => this.#rotateWhen(when));
+  }
+
+  #afterRotations<T>(rotate: () => Promise<T>): Promise<T> {
+    const done = this.#rotations.then(rotate);
+    this.#rotations = done.catch(() => {});
+    return done;
+  }
+
+  /** See `CheckpointerParts.endFile`. */
+  async #rotateWhen(when: (cut: () => void) => Promise<void>): Promise<FileEnd> {
+    const { signal } = this.#abort;
+    signal.throwIfAborted();
     const prepared = await prepareFile(this.#context, this.#file.number + 1);
-    if (this.#fatal !== undefined) throw this.#fatal;
-    await new Promise<void>((resolve, reject) => {
+    const { promise, resolve, reject } = Promise.withResolvers<FileEnd>();
+    promise.catch(() => {}); // awaited below, unless `when` fails
+    const cut = (): void => {
+      if (signal.aborted) return reject(signal.reason);
       this.#rotation = { prepared, resolve, reject };
       this.#write();
-    });
-    return this.#file.number - 1;
+    };
+    try {
+      signal.throwIfAborted();
+      await when(cut);
+    } catch (error) {
+      await prepared.discard().catch(() => {});
+      throw error;
+    }
+    return promise;
   }
 
   /** Logs once that the disk is full, and once that it has space again. */
@@ -383,6 +381,7 @@ class DiskJournal implements Journal {
     if (this.#fatal !== undefined) return;
     this.#fatal = error;
     this.#options.log.error('disk failed; the journal accepts no more writes', { error });
+    this.#abort.abort(error);
     this.#pending.rejectAll(error);
     this.#rotation?.reject(error);
     this.#rotation = undefined;

@@ -44,7 +44,7 @@ function startWriter(): { child: ChildProcess; acknowledged: () => number } {
     const host = createHost();
     const machine = new TextList();
     const makeSnapshot = (job, signal) => buildSnapshot(host, job, new TextList(), signal);
-    const options = { log: silent, makeSnapshot, sizes: { snapshotMinBytes: 20_000 } };
+    const options = { log: silent, makeSnapshot, sizes: { checkpointMinBytes: 20_000 } };
     const journal = await openJournal(host, ${JSON.stringify(dir)}, machine, options);
     for (let i = machine.list.length; ; i++) {
       await journal.append([Buffer.from(String(i))]);

@@ -1,7 +1,7 @@
 import type { Clock, Disk } from '../host/host.ts';
 import { slicesOf } from '../host/time-slices.ts';
 import type { Pause } from '../host/time-slices.ts';
-import { journalPath, planRecovery, readFolder, snapshotPath } from './folder.ts';
+import { journalFileId, journalPath, pathOfFile, planRecovery, readFolder, snapshotPath } from './folder.ts';
 import type { DataDirFiles } from './folder.ts';
 import { DamagedError } from './errors.ts';
 import { Magic } from './format.ts';
@@ -10,7 +10,7 @@ import { WindowedReader } from './windowed-reader.ts';
 import { readFileHeader, scanFile } from './scan.ts';
 import type { ScanResult } from './scan.ts';
 import { openSnapshot } from './snapshot-file.ts';
-import type { JournaledState } from './types.ts';
+import type { FileId, RecoveredState } from './types.ts';
 
 export interface ReplayedFile extends ScanResult {
   readonly number: number;
@@ -20,9 +20,11 @@ export interface ReplayedFile extends ScanResult {
 
 export interface Replay {
   readonly folder: DataDirFiles;
-  /** The last journal file that the snapshot covers; 0: there is no snapshot. */
-  readonly snapshot: number;
-  readonly snapshotBytes: number;
+  /** The last journal file that the checkpoint covers; 0: there is no checkpoint. */
+  readonly checkpoint: number;
+  readonly checkpointBytes: number;
+  /** The older files in which the checkpoint has records, and their sizes. */
+  readonly needed: ReadonlyMap<FileId, number>;
   /** The replayed journal files, in order. Empty only for an empty directory. */
   readonly files: readonly ReplayedFile[];
   /** The sequence number of the next record. */
@@ -30,55 +32,72 @@ export interface Replay {
 }
 
 /**
- * Recovers the newest snapshot and all entries after it into `machine`. Reads files in windows, yields to the
- * event loop, and changes nothing on disk.
- * @param upToFile the last journal file to replay; it must not be the newest one. By default all are
- *   replayed, and the newest may end with an unfinished write.
+ * Recovers the newest checkpoint and all entries after it into `machine`. Reads files in windows, yields to the
+ * event loop, and changes nothing on disk. The newest file may end with an unfinished write.
  * @throws DamagedError, NewerVersionError, or an error of the machine
  */
 export async function replay(
   host: { disk: Disk; clock: Clock },
   dir: string,
-  machine: JournaledState,
-  upToFile?: number,
+  machine: RecoveredState,
 ): Promise<Replay> {
   const { disk } = host;
   const pause = slicesOf(host.clock).pauses();
   const folder = await readFolder(disk, dir);
   const plan = planRecovery(dir, folder);
   let sequence: number | undefined;
-  let snapshotBytes = 0;
+  let checkpointBytes = 0;
+  const needed = new Map<FileId, number>();
   if (plan.hasSnapshot) {
-    const snapshot = await loadSnapshot(disk, snapshotPath(dir, plan.snapshot), plan.snapshot, machine);
-    sequence = snapshot.sequence;
-    snapshotBytes = snapshot.bytes;
+    const measure = async (files: Iterable<FileId>): Promise<void> => {
+      for (const file of files) needed.set(file, await sizeOf(disk, pathOfFile(dir, file)));
+    };
+    const path = snapshotPath(dir, plan.snapshot);
+    ({ sequence, bytes: checkpointBytes } = await loadCheckpoint(
+      disk,
+      path,
+      plan.snapshot,
+      machine,
+      measure,
+    ));
   }
   const files: ReplayedFile[] = [];
   for (const number of plan.journals) {
-    if (upToFile !== undefined && number > upToFile) break;
-    const isNewest = upToFile === undefined && number === plan.journals.at(-1);
+    const isNewest = number === plan.journals.at(-1);
     const file = await replayFile(disk, journalPath(dir, number), number, sequence, isNewest, pause, machine);
     sequence = file.sequence;
     files.push(file);
   }
-  return { folder, snapshot: plan.snapshot, snapshotBytes, files, sequence: sequence ?? 1 };
+  return { folder, checkpoint: plan.snapshot, checkpointBytes, needed, files, sequence: sequence ?? 1 };
 }
 
-async function loadSnapshot(
+async function sizeOf(disk: Disk, path: string): Promise<number> {
+  if (!(await disk.exists(path))) throw new DamagedError(path, 0, 'the file is missing');
+  const file = await disk.open(path, 'read');
+  try {
+    return await file.size();
+  } finally {
+    await file.close();
+  }
+}
+
+async function loadCheckpoint(
   disk: Disk,
   path: string,
   number: number,
-  machine: JournaledState,
+  machine: RecoveredState,
+  check: (needed: Iterable<FileId>) => Promise<void>,
 ): Promise<{ sequence: number; bytes: number }> {
   const snapshot = await openSnapshot(disk, path, number);
   try {
     let complete = false;
     const chunks = snapshot.chunks();
-    await machine.loadSnapshot(
+    await machine.loadCheckpoint(
       (async function* () {
         yield* chunks;
         complete = true;
       })(),
+      check,
     );
     // The trailer tells whether the snapshot is complete. A machine that stopped early would not have checked
     // it.
@@ -96,7 +115,7 @@ async function replayFile(
   sequence: number | undefined,
   isNewest: boolean,
   pause: Pause,
-  machine: JournaledState,
+  machine: RecoveredState,
 ): Promise<ReplayedFile> {
   const file = await disk.open(path, 'read');
   try {
@@ -109,8 +128,8 @@ async function replayFile(
         `the file begins with record ${header.sequence}, but record ${sequence ?? 1} should come next`,
       );
     }
-    const result = await scanFile(reader, path, header, isNewest, pause, (entry) =>
-      machine.applyEntryInSteps(entry),
+    const result = await scanFile(reader, path, header, isNewest, pause, (entry, offset) =>
+      machine.applyEntryInSteps(entry, { file: journalFileId(number), offset }),
     );
     return { ...result, number, header, sizeBytes: reader.size };
   } finally {

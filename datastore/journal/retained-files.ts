@@ -1,49 +1,52 @@
 import type { Disk } from '../host/host.ts';
-import { journalPath, snapshotPath } from './folder.ts';
+import { journalFileId, pathOfFile, recordFileId, snapshotPath } from './folder.ts';
 import type { JournalFile } from './journal-file.ts';
+import { RecordFileWriter } from './record-file.ts';
 import type { Replay } from './replay.ts';
-import { openSnapshot } from './snapshot-file.ts';
-import type { JournalStats } from './types.ts';
+import type { FileId, JournalStats, RecordFile } from './types.ts';
 
 interface FileStats {
   /** Bytes of the header and all records. */
   recordBytes: number;
-  /** The size of the file, allocated space included. */
-  diskBytes: number;
   entries: number;
 }
 
 /**
- * The files that recovery needs: the newest snapshot and the journal files after it. All others are removed.
+ * The files that recovery needs: the newest checkpoint, the older files in which it has records, and the
+ * journal files after it. All others are removed.
  */
 export class RetainedFiles {
+  /** The sizes of the journal files and record files that nothing is appended to. */
+  readonly complete: Map<FileId, number>;
   readonly #disk: Disk;
   readonly #dir: string;
-  /** The journal files by number. */
+  /** The journal files after the checkpoint, by number. */
   readonly #journals = new Map<number, FileStats>();
-  /** The last journal file that the snapshot covers; 0: there is no snapshot. */
-  #snapshotNumber: number;
-  #snapshotBytes: number;
+  /** The last journal file that the checkpoint covers. */
+  #checkpointNumber: number;
+  /** 0: there is no checkpoint. */
+  #checkpointBytes: number;
+  #lastRecordFile: number;
 
   constructor(disk: Disk, dir: string, recovered: Replay) {
     this.#disk = disk;
     this.#dir = dir;
-    this.#snapshotNumber = recovered.snapshot;
-    this.#snapshotBytes = recovered.snapshotBytes;
-    for (const { number, end, sizeBytes, entries } of recovered.files)
-      this.#journals.set(number, { recordBytes: end, diskBytes: sizeBytes, entries });
+    this.#checkpointNumber = recovered.checkpoint;
+    this.#checkpointBytes = recovered.checkpointBytes;
+    this.#lastRecordFile = recovered.folder.records.at(-1) ?? 0;
+    this.complete = new Map(recovered.needed);
+    for (const { number, end, entries } of recovered.files)
+      this.#journals.set(number, { recordBytes: end, entries });
+    for (const { number, sizeBytes } of recovered.files.slice(0, -1))
+      this.complete.set(journalFileId(number), sizeBytes);
   }
 
-  get snapshotNumber(): number {
-    return this.#snapshotNumber;
+  get checkpointBytes(): number {
+    return this.#checkpointBytes;
   }
 
-  get snapshotBytes(): number {
-    return this.#snapshotBytes;
-  }
-
-  /** Bytes written since the snapshot. */
-  get sinceSnapshotBytes(): number {
+  /** Bytes written since the checkpoint. */
+  get sinceCheckpointBytes(): number {
     let bytes = 0;
     for (const file of this.#journals.values()) bytes += file.recordBytes;
     return bytes;
@@ -51,19 +54,16 @@ export class RetainedFiles {
 
   /** @param current the file that is written to */
   stats(current: JournalFile): JournalStats {
-    let diskBytes = this.#snapshotBytes;
+    let diskBytes = this.#checkpointBytes + current.allocatedBytes;
     let entries = 0;
-    for (const [number, file] of this.#journals) {
-      diskBytes += number === current.number ? current.allocatedBytes : file.diskBytes;
-      entries += file.entries;
-    }
-    return { diskBytes, sinceSnapshotBytes: this.sinceSnapshotBytes, entries };
+    for (const bytes of this.complete.values()) diskBytes += bytes;
+    for (const file of this.#journals.values()) entries += file.entries;
+    return { diskBytes, sinceCheckpointBytes: this.sinceCheckpointBytes, entries };
   }
 
   /** A file is written to from now on. */
-  add({ number, tail, allocatedBytes }: JournalFile): void {
-    if (!this.#journals.has(number))
-      this.#journals.set(number, { recordBytes: tail, diskBytes: allocatedBytes, entries: 0 });
+  add({ number, tail }: JournalFile): void {
+    if (!this.#journals.has(number)) this.#journals.set(number, { recordBytes: tail, entries: 0 });
   }
 
   /** A record has been written to a file. */
@@ -75,35 +75,38 @@ export class RetainedFiles {
 
   /** A file is complete and has its final size. */
   seal({ number, allocatedBytes }: JournalFile): void {
-    this.#journals.get(number)!.diskBytes = allocatedBytes;
+    this.complete.set(journalFileId(number), allocatedBytes);
   }
 
   isEmpty(number: number): boolean {
     return this.#journals.get(number)!.entries === 0;
   }
 
-  /** Removes what an earlier process has left: unfinished files, and those that the snapshot covers. */
-  async removeLeftovers({ temporary, journals, snapshots }: Replay['folder']): Promise<void> {
+  createRecordFile(): RecordFile {
+    const onFinished = ({ id, bytes }: RecordFile): void => void this.complete.set(id, bytes);
+    return new RecordFileWriter(this.#disk, this.#dir, ++this.#lastRecordFile, onFinished);
+  }
+
+  /** Removes what an earlier process has left: unfinished files, and those that recovery has not needed. */
+  async removeLeftovers({ temporary, journals, records, snapshots }: Replay['folder']): Promise<void> {
     for (const name of temporary) await this.#disk.remove(`${this.#dir}/${name}`);
-    await this.#removeCovered(journals, snapshots);
-  }
-
-  /** Replaces the snapshot by a newer one, which is durable, and removes the files that it covers. */
-  async adoptSnapshot(number: number): Promise<void> {
-    const snapshot = await openSnapshot(this.#disk, snapshotPath(this.#dir, number), number);
-    await snapshot.close();
-    const replaced = this.#snapshotBytes > 0 ? [this.#snapshotNumber] : [];
-    this.#snapshotNumber = number;
-    this.#snapshotBytes = snapshot.bytes;
-    const covered = [...this.#journals.keys()].filter((file) => file <= number);
-    for (const file of covered) this.#journals.delete(file);
-    await this.#removeCovered(covered, replaced);
-  }
-
-  async #removeCovered(journals: readonly number[], snapshots: readonly number[]): Promise<void> {
-    for (const number of journals)
-      if (number <= this.#snapshotNumber) await this.#disk.remove(journalPath(this.#dir, number));
+    const covered = journals.filter((number) => number <= this.#checkpointNumber);
+    for (const file of [...covered.map(journalFileId), ...records.map(recordFileId)])
+      if (!this.complete.has(file)) await this.#disk.remove(pathOfFile(this.#dir, file));
     for (const number of snapshots)
-      if (number < this.#snapshotNumber) await this.#disk.remove(snapshotPath(this.#dir, number));
+      if (number < this.#checkpointNumber) await this.#disk.remove(snapshotPath(this.#dir, number));
+  }
+
+  /** Replaces the checkpoint by a newer one, which is durable, and removes the files that it does not need. */
+  async adopt(number: number, bytes: number, unneeded: readonly FileId[]): Promise<void> {
+    const replaced = this.#checkpointBytes > 0 ? this.#checkpointNumber : null;
+    this.#checkpointNumber = number;
+    this.#checkpointBytes = bytes;
+    for (const file of this.#journals.keys()) if (file <= number) this.#journals.delete(file);
+    for (const file of unneeded) {
+      this.complete.delete(file);
+      await this.#disk.remove(pathOfFile(this.#dir, file));
+    }
+    if (replaced !== null) await this.#disk.remove(snapshotPath(this.#dir, replaced));
   }
 }

@@ -8,7 +8,9 @@ import { DamagedError, NewerVersionError } from './errors.ts';
 import {
   ALIGN,
   FILE_HEADER_BYTES,
+  Magic,
   RECORD_HEADER_BYTES,
+  SNAPSHOT_VERSION,
   VERSION,
   alignUp,
   decodeEntries,
@@ -16,7 +18,7 @@ import {
   decodeRecordHeader,
   readSequence,
 } from './format.ts';
-import type { FileHeader, Magic } from './format.ts';
+import type { FileHeader } from './format.ts';
 import type { WindowedReader } from './windowed-reader.ts';
 
 export interface ScanResult {
@@ -38,14 +40,15 @@ export async function readFileHeader(
 ): Promise<FileHeader> {
   const header = decodeFileHeader(magic, await reader.read(0, FILE_HEADER_BYTES));
   if (header === null) throw new DamagedError(path, 0, 'the file header is not valid');
-  if (header.version > VERSION) throw new NewerVersionError(path, 0, header.version, VERSION);
+  const known = magic === Magic.snapshot ? SNAPSHOT_VERSION : VERSION;
+  if (header.version > known) throw new NewerVersionError(path, 0, header.version, known);
   if (header.number !== number)
     throw new DamagedError(path, 0, `the file has number ${header.number} in its header: it was renamed`);
   return header;
 }
 
 /**
- * Calls `apply` with every entry, in order.
+ * Calls `apply` with every entry and its offset, in order.
  * @param isNewest whether the file may end with an unfinished write: an older file was complete before the
  *   next one was begun
  * @throws DamagedError, NewerVersionError
@@ -56,7 +59,7 @@ export async function scanFile(
   header: FileHeader,
   isNewest: boolean,
   pause: Pause,
-  apply: (entry: Uint8Array) => Iterable<void>,
+  apply: (entry: Uint8Array, offset: number) => Iterable<void>,
 ): Promise<ScanResult> {
   let at = FILE_HEADER_BYTES;
   let sequence = header.sequence;
@@ -83,8 +86,9 @@ export async function scanFile(
     if (entries === null) throw new DamagedError(path, at, 'the lengths of the entries are wrong');
     for (const entry of entries) {
       try {
-        for (const _ of apply(entry)) await pause();
+        for (const _ of apply(entry, from + entry.byteOffset - payload.byteOffset)) await pause();
       } catch (error) {
+        if (error instanceof DamagedError) throw error;
         const message = `${path}: the entry at offset ${at} cannot be applied: ${(error as Error).message}`;
         throw new Error(message, { cause: error });
       }

@@ -2,6 +2,7 @@ import { limits } from '../base/limits.ts';
 
 /** Sizes of the journal's files and of its steps, in bytes. `limits.ts` explains them. */
 export interface JournalSizes {
+  readonly fileBytes: number;
   readonly firstStepBytes: number;
   readonly stepBytes: number;
   readonly sliceBytes: number;
@@ -10,10 +11,11 @@ export interface JournalSizes {
   readonly reserveFileBytes: number;
   readonly batchBytes: number;
   readonly retryMs: number;
-  readonly snapshotMinBytes: number;
+  readonly checkpointMinBytes: number;
 }
 
 export const defaultSizes: JournalSizes = {
+  fileBytes: limits.journal_file_bytes,
   firstStepBytes: limits.journal_first_step_bytes,
   stepBytes: limits.journal_step_bytes,
   sliceBytes: limits.journal_slice_bytes,
@@ -21,5 +23,5 @@ export const defaultSizes: JournalSizes = {
   reserveFileBytes: limits.journal_reserve_file_bytes,
   batchBytes: limits.journal_batch_bytes,
   retryMs: limits.journal_retry_ms,
-  snapshotMinBytes: limits.snapshot_min_bytes,
+  checkpointMinBytes: limits.checkpoint_min_bytes,
 };

@@ -9,7 +9,7 @@ import {
   Magic,
   TRAILER_BYTES,
   TRAILER_LENGTH,
-  VERSION,
+  SNAPSHOT_VERSION,
   encodeFileHeader,
   encodeTrailer,
 } from './format.ts';
@@ -22,6 +22,8 @@ import { readFileHeader } from './scan.ts';
  * commits on the same disk.
  */
 const SYNC_BYTES = 8 * 1_048_576;
+/** Chunks are written together up to this size: under load, each write waits for a turn of the event loop. */
+const WRITE_BYTES = 524_288;
 
 /**
  * Writes a snapshot under its temporary name. Resolves when it is durable. @returns its size in bytes
@@ -32,34 +34,37 @@ export async function writeSnapshot(
   dir: string,
   header: Omit<FileHeader, 'version'>,
   chunks: Iterable<Uint8Array> | AsyncIterable<Uint8Array>,
-  beforeChunk: () => Promise<void>,
+  beforeChunk: () => Promise<void> | undefined,
 ): Promise<number> {
   const path = temporaryPath(snapshotPath(dir, header.number));
   if (await disk.exists(path)) await disk.remove(path);
   const file = await disk.open(path, 'create');
   try {
-    await file.write([encodeFileHeader(Magic.snapshot, { ...header, version: VERSION })], 0);
+    await file.write([encodeFileHeader(Magic.snapshot, { ...header, version: SNAPSHOT_VERSION })], 0);
     let at = FILE_HEADER_BYTES;
-    let synced = 0;
+    let [written, synced] = [at, 0];
     let count = 0;
     let total = 0;
     let crc = header.salt;
+    const waiting: Uint8Array[] = [];
     for await (const chunk of chunks) {
       await beforeChunk();
       crc = crc32(chunk, crc);
       const head = Buffer.alloc(CHUNK_HEADER_BYTES);
       head.writeUInt32LE(chunk.length, 0);
       head.writeUInt32LE(crc, 4);
-      await file.write([head, chunk], at);
+      waiting.push(head, chunk);
       at += CHUNK_HEADER_BYTES + chunk.length;
       total += chunk.length;
       count++;
-      if (at - synced >= SYNC_BYTES) {
-        await file.datasync();
-        synced = at;
-      }
+      if (at - written < WRITE_BYTES) continue;
+      await file.write(waiting.splice(0), written);
+      written = at;
+      if (at - synced < SYNC_BYTES) continue;
+      await file.datasync();
+      synced = at;
     }
-    await file.write([encodeTrailer(count, total, crc)], at);
+    await file.write([...waiting, encodeTrailer(count, total, crc)], written);
     await file.datasync();
     return at + TRAILER_BYTES;
   } finally {

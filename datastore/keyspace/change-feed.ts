@@ -2,8 +2,8 @@ import { errCompacted } from '../base/errors.ts';
 import { limits } from '../base/limits.ts';
 import { assert } from '../replica/assert.ts';
 import type { KeyspaceState } from './state.ts';
-import type { KeyChange, KeyValue } from './types.ts';
-import type { KeyVersion } from './version.ts';
+import type { KeyChange } from './types.ts';
+import type { KeyVersion } from '../storage/key-version.ts';
 
 /** Changes that have become visible. If there are very many, they are made only when they are iterated. */
 export interface VisibleChanges extends Iterable<KeyChange> {
@@ -61,7 +61,7 @@ export class ChangeFeed {
     let position = history.position(from);
     const end = history.position(to + 1);
     for (; position < end; position++) {
-      if (position < history.start || history.at(position).modRevision < state.compactedRevision)
+      if (position < history.start || history.revisionAt(position) < state.compactedRevision)
         throw errCompacted();
       yield this.#change(history.at(position));
     }
@@ -71,21 +71,15 @@ export class ChangeFeed {
   revisionBefore(count: number): number {
     const { history, visibleRevision } = this.#state;
     const position = history.position(visibleRevision + 1) - 1 - count;
-    return position < history.start ? 0 : history.at(position).modRevision;
+    return position < history.start ? 0 : history.revisionAt(position);
   }
 
   #change(version: KeyVersion): KeyChange {
     return {
       type: version.deleted ? 'delete' : 'put',
       kv: version,
-      prev: this.#prev(version),
+      prev: version.modRevision > this.#state.compactedRevision ? version.before : null,
       revision: version.modRevision,
     };
-  }
-
-  #prev(version: KeyVersion): KeyValue | null {
-    const state = this.#state;
-    const entry = version.modRevision > state.compactedRevision ? state.entryWith(version) : undefined;
-    return entry === undefined ? null : entry.before(version);
   }
 }

@@ -24,15 +24,19 @@ export function* forgetCollectedDeletions(
 ): Generator<undefined, void> {
   let visited = 0;
   // If the deletion itself or a later write arrives, the deletion has been moved or superseded instead.
-  const hidesAll = new Map<KeyHead, boolean>();
+  const hidesAll = new Map<number, { readonly head: KeyHead; readonly hides: boolean }>();
   for (const record of arriving)
     for (const write of record.writes) {
       const head = onlyHead(write);
-      if (head?.record != null && head.write!.valueLength < 0)
-        hidesAll.set(head, hidesAll.get(head) !== false && compareStamps(record, head.record) < 0);
+      const deletion = head?.write ?? null;
+      if (deletion !== null && deletion.valueLength < 0) {
+        const hides =
+          hidesAll.get(deletion.id)?.hides !== false && compareStamps(record, deletion.record) < 0;
+        hidesAll.set(deletion.id, { head: head!, hides });
+      }
       if (++visited % WRITES_PER_STEP === 0) yield;
     }
-  for (const [head, hides] of hidesAll) {
+  for (const { head, hides } of hidesAll.values()) {
     if (hides && isLeaving(head.record!, head.write!)) releaseHead(head);
     if (++visited % WRITES_PER_STEP === 0) yield;
   }

@@ -1,5 +1,4 @@
 import type { HasTime, TimeSlices } from '../host/time-slices.ts';
-import { isLongKey } from './key-map.ts';
 import type { KeyspaceState } from './state.ts';
 import { KeyspaceView } from './view.ts';
 
@@ -8,12 +7,8 @@ interface CompactionWaiter {
   readonly resolve: () => void;
 }
 
-/** Number of changes between two readings of the clock, unless one takes long. */
+/** Number of changes between two readings of the clock. */
 const CHANGES_PER_STEP = 128;
-/** A visit of a key with more versions than this takes long, and ends the step. */
-const MANY_VERSIONS = 128;
-/** One visit of a key frees this many versions at most. It is visited once for each of its changes. */
-const VERSIONS_PER_STEP = 16_384;
 
 /**
  * Frees the versions that a compaction has made unreachable, in slices between other work. It walks the
@@ -69,6 +64,7 @@ export class Compactor {
   }
 
   closeView(view: KeyspaceView): void {
+    view.close();
     this.#views.delete(view);
   }
 
@@ -91,7 +87,7 @@ export class Compactor {
     await new Promise<void>((resolve) => this.#waiters.push({ revision, resolve }));
   }
 
-  /** Frees all that is left, now. It may block for long: only for snapshots, off the serving thread. */
+  /** Frees all that is left, now. It may block for long. */
   finish(): void {
     while (this.#done < this.#target) this.#slice(() => true);
   }
@@ -113,23 +109,14 @@ export class Compactor {
 
   #slice(hasTime: HasTime): void {
     const target = this.#reachable;
-    const state = this.#state;
-    const { history } = state;
+    const { history } = this.#state;
     let position = Math.max(this.#position, history.start);
     const end = history.position(target + 1);
     while (position < end) {
-      let stop = Math.min(end, position + CHANGES_PER_STEP);
-      for (; position < stop; position++) {
-        const { key } = history.at(position);
-        if (isLongKey(key)) stop = position + 1;
-        const entry = state.keys.get(key);
-        if (entry === undefined) continue;
-        // A view may copy a value.
-        if (this.#views.size > 0 || (entry.older?.length ?? 0) > MANY_VERSIONS) stop = position + 1;
-        const upTo = Math.min(target, entry.older?.[VERSIONS_PER_STEP]?.modRevision ?? target);
-        if (this.#views.size > 0) for (const view of this.#views) view.keepBeforeCompaction(entry, upTo);
-        state.bytes -= entry.compact(upTo);
-        if (entry.empty) state.removeEntry(entry);
+      for (const stop = Math.min(end, position + CHANGES_PER_STEP); position < stop; position++) {
+        if (this.#views.size > 0)
+          for (const view of this.#views) view.keepBeforeCompaction(history.at(position));
+        history.compact(position);
       }
       if (!hasTime()) break;
     }

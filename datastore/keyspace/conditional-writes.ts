@@ -12,8 +12,7 @@
  */
 import { concatBytes } from '../base/bytes.ts';
 import { encodeCreation, encodeReplaced, isObjectMetadata, OWN_DOT } from '../merge/merge-metadata.ts';
-import { mergeMetadataOf } from '../replica/log/record.ts';
-import type { LogRecord, RecordWrite } from '../replica/types.ts';
+import type { RecordWrite } from '../replica/types.ts';
 
 const MARK = Uint8Array.of(1);
 const LOG_BYTES = 5;
@@ -25,9 +24,9 @@ const NO_SIBLINGS = encodeReplaced([], null);
 export const markConditional = (creation: Uint8Array | null): Uint8Array =>
   concatBytes([creation === KNOWN_CREATION ? NO_SIBLINGS : (creation ?? CREATED_HERE), MARK]);
 
-export function isConditional(record: LogRecord, write: RecordWrite): boolean {
-  const metadata = mergeMetadataOf(record, write);
-  if (metadata === null || write.merged === true || isObjectMetadata(metadata)) return false;
+export function isConditional(write: RecordWrite): boolean {
+  const metadata = write.mergeMetadata;
+  if (metadata === null || write.merged || isObjectMetadata(metadata)) return false;
   // Both forms continue with a varuint. Unless it is 0, it is a Lamport counter, and a log follows.
   const numberEnd = metadata.findIndex((byte, at) => at > 0 && byte < 0x80) + 1;
   const markAt = metadata[1] === 0 ? numberEnd : numberEnd + LOG_BYTES;

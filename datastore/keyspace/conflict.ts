@@ -3,7 +3,6 @@ import type { DecisionRule } from '../merge/resolve/decision.ts';
 import type { Key, LogRecord, RecordWrite, Stamp } from '../replica/types.ts';
 import { Space } from '../replica/types.ts';
 import { isConditional } from './conditional-writes.ts';
-import { valueOf } from './version.ts';
 
 /** Of two concurrent writes to a key, one has lost, as a whole or in one field. */
 export interface Conflict {
@@ -49,7 +48,7 @@ export function lastWriterConflict(
     path: '',
     winner: stampOf(winner),
     loser: stampOf(loser),
-    value: lost.valueLength < 0 ? null : valueOf(loser, lost),
-    ...(isConditional(winner, won) && isConditional(loser, lost) ? { compareAndSwap: true } : {}),
+    value: lost.valueLength < 0 ? null : lost.value,
+    ...(isConditional(won) && isConditional(lost) ? { compareAndSwap: true } : {}),
   };
 }

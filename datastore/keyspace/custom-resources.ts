@@ -2,12 +2,13 @@
 import { definitionKeysOf, marksOfDefinition } from '../merge/validity/definitions.ts';
 import { isCbor } from '../merge/codec/cbor.ts';
 import { isJson } from '../merge/codec/codec.ts';
-import type { RecordWrite } from '../replica/types.ts';
+import { compareStamps } from '../replica/types.ts';
+import type { Stamp } from '../replica/types.ts';
 import type { KeyspaceState } from './state.ts';
-import { valueOf } from './version.ts';
 
-/** By the write of a definition, so that each version of it is parsed once. */
-const parsed = new WeakMap<RecordWrite, readonly string[]>();
+/** The marks of each definition's last version, so that this is parsed once. A store has a few hundred. */
+type ParsedDefinitions = Map<string, { readonly stamp: Stamp; readonly marks: readonly string[] }>;
+const parsedByStore = new WeakMap<KeyspaceState['keys'], ParsedDefinitions>();
 
 /** The marks of the object's ties; none unless the store has a definition for it. */
 export function marksOfObject(
@@ -17,10 +18,15 @@ export function marksOfObject(
 ): readonly string[] {
   if (!isJson(value) && !isCbor(value)) return [];
   for (const definitionKey of definitionKeysOf(key)) {
-    const { record, write } = keys.get(definitionKey) ?? {};
-    if (record == null || write == null || write.valueLength < 0) continue;
-    if (!parsed.has(write)) parsed.set(write, marksOfDefinition(valueOf(record, write)));
-    return parsed.get(write)!;
+    const write = keys.get(definitionKey)?.write ?? null;
+    if (write === null || write.valueLength < 0) continue;
+    if (!parsedByStore.has(keys)) parsedByStore.set(keys, new Map());
+    const parsed = parsedByStore.get(keys)!;
+    const { lamport, log } = write.record;
+    const known = parsed.get(definitionKey);
+    if (known === undefined || compareStamps(known.stamp, write.record) !== 0)
+      parsed.set(definitionKey, { stamp: { lamport, log }, marks: marksOfDefinition(write.value) });
+    return parsed.get(definitionKey)!.marks;
   }
   return [];
 }

@@ -2,20 +2,12 @@ import { assert } from '../replica/assert.ts';
 import { ForgottenDeletionError } from '../replica/update-errors.ts';
 import type { LogRecord, RecordWrite } from '../replica/types.ts';
 import { compareStamps, inContext } from '../replica/types.ts';
+import type { KeyEntry } from '../storage/key-entry.ts';
 import { lastWriterConflict } from './conflict.ts';
 import type { ConflictListener } from './conflict.ts';
 
-/**
- * The current write of a key, which may be a tombstone. If the key has siblings it is the one with the
- * highest stamp.
- */
-export interface KeyHead {
-  /** null: no log holds a current write of the key. */
-  record: LogRecord | null;
-  write: RecordWrite | null;
-  /** Writes of this key that are still stored in some log, superseded ones and copies included. */
-  storedWrites: number;
-}
+/** What a key of either space has: its current write, and the number of its stored writes. */
+export type KeyHead = Pick<KeyEntry, 'id' | 'record' | 'write' | 'storedWrites'>;
 
 /**
  * Applies a write to a key that does not merge: the highest stamp wins. That depends on the two stamps alone,
@@ -49,7 +41,6 @@ export function applyLastWriter(
     old.countCurrent(head.write!, -1);
   }
   record.countCurrent(write, 1);
-  head.record = record;
   head.write = write;
   return true;
 }
@@ -66,16 +57,14 @@ export function currentCopy(head: KeyHead | undefined, record: LogRecord): LogRe
 }
 
 /** Whether the current write is in this very record. A record that was moved is replaced by its copy. */
-export const isHead = (head: KeyHead | undefined, record: LogRecord): boolean =>
-  head !== undefined && head.record === record;
+export const isHead = (head: KeyHead | undefined, record: LogRecord): boolean => record.is(head?.record);
 
 /** Points the head at the record that holds its stamp now. */
 export function moveHead(head: KeyHead, from: LogRecord, to: LogRecord, write: RecordWrite): void {
-  if (head.record !== from) return;
-  if (from !== to) {
+  if (!from.is(head.record)) return;
+  if (!from.is(to)) {
     from.countCurrent(head.write!, -1);
     to.countCurrent(write, 1);
-    head.record = to;
   }
   head.write = write;
 }
@@ -88,7 +77,7 @@ export function moveHead(head: KeyHead, from: LogRecord, to: LogRecord, write: R
 export function dropFromHead(head: KeyHead, record: LogRecord, write: RecordWrite): void {
   assert(head.storedWrites > 0, 'only stored writes are dropped');
   head.storedWrites--;
-  if (head.record !== record) return;
+  if (!record.is(head.record)) return;
   if (write.valueLength >= 0) throw new ForgottenDeletionError();
   releaseHead(head);
 }
@@ -96,6 +85,5 @@ export function dropFromHead(head: KeyHead, record: LogRecord, write: RecordWrit
 /** The key has no current write in any log from now on. */
 export function releaseHead(head: KeyHead): void {
   head.record!.countCurrent(head.write!, -1);
-  head.record = null;
   head.write = null;
 }

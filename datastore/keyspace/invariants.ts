@@ -1,7 +1,6 @@
 import { assert } from '../replica/assert.ts';
 import type { Keyspace } from './keyspace.ts';
 import { headBytes } from './system.ts';
-import type { KeyVersion } from './version.ts';
 
 /** What `Keyspace.bytes` must be: the size of all versions, counted anew. */
 export function recountBytes({ state }: Pick<Keyspace, 'state'>): number {
@@ -15,59 +14,51 @@ export function recountBytes({ state }: Pick<Keyspace, 'state'>): number {
 
 /** Checks that the parts of a keyspace are consistent. For tests: it reads every key and every version. */
 export function checkInvariants(keyspace: Keyspace): void {
-  const { keys, index, history, leases } = keyspace.state;
+  const { keys, history, leases } = keyspace.state;
   const compacted = keyspace.compactedRevision;
   assert(
     keyspace.visibleRevision <= keyspace.appliedRevision,
     'the visible revision is at most the applied one',
   );
   assert(compacted <= keyspace.appliedRevision, 'the compacted revision is at most the applied one');
-  assert(keys.size === index.size, 'the index has exactly the known keys');
-  const ordered = [...index.values()];
+  const ordered = [...keys.values()];
+  assert(keys.size === ordered.length, 'the known keys are counted');
   assert(
     ordered.every(({ key }, i) => i === 0 || ordered[i - 1]!.key < key),
     'the index is ascending',
   );
   assert(
-    index.count('', undefined) === ordered.filter((entry) => entry.live !== null).length,
+    keys.count('', undefined) === ordered.filter((entry) => entry.live !== null).length,
     'the index counts the existing keys',
   );
   assert(keyspace.bytes === recountBytes(keyspace), 'the size of the keyspace is that of its versions');
   let systemBytes = 0;
-  for (const [key, head] of keyspace.system.heads) systemBytes += headBytes(key, head);
+  for (const head of keyspace.system.heads.values()) systemBytes += headBytes(head.key, head);
   assert(keyspace.system.bytes === systemBytes, 'the size of the system space is that of its keys');
-  const inHistory = new Set<KeyVersion>();
+  const inHistory = new Set<string>();
   let last = 0;
   for (let position = history.start; position < history.end; position++) {
     const version = history.at(position);
     assert(version.modRevision >= last, 'history is ascending');
     last = version.modRevision;
-    inHistory.add(version);
+    inHistory.add(`${version.keyId}/${version.modRevision}`);
   }
   assert(last <= keyspace.appliedRevision, 'history ends at or before the applied revision');
   let attached = 0;
   for (const entry of keys.values()) {
     const { key } = entry;
-    assert(
-      index.get(key) === entry && keys.get(key) === entry,
-      'the key map and the index have the same entries',
-    );
+    assert(keys.get(key)?.id === entry.id, 'each key is found');
     assert(entry.storedWrites >= 0, 'the number of stored writes is not negative');
-    assert(
-      (entry.record === null) === (entry.write === null),
-      'a head has both a record and a write, or neither',
-    );
-    assert(
-      entry.write === null || entry.record!.writes.includes(entry.write),
-      'the head is one of the writes of its record',
-    );
+    assert(entry.write === null || entry.write.keyId === entry.id, 'the head is a write of its key');
     const versions = [...(entry.older ?? []), ...(entry.latest === null ? [] : [entry.latest])];
-    let before: KeyVersion | undefined;
+    let before: (typeof versions)[number] | undefined;
     for (const version of versions) {
-      assert(version.key === key, 'a version has the key of its entry');
-      assert(version.record.writes.includes(version.write), 'a version is one of the writes of its record');
+      assert(version.keyId === entry.id, 'a version has the key of its entry');
       if (version.modRevision > compacted)
-        assert(inHistory.has(version), 'a version that is not compacted is in the history');
+        assert(
+          inHistory.has(`${entry.id}/${version.modRevision}`),
+          'a version that is not compacted is in the history',
+        );
       if (before !== undefined) assert(before.modRevision < version.modRevision, 'versions are ascending');
       if (version.deleted) {
         assert(
@@ -90,10 +81,7 @@ export function checkInvariants(keyspace: Keyspace): void {
     }
     const live = entry.live;
     if (live !== null && live.record.log >= 0 && keyspace.siblings?.get(key) === undefined)
-      assert(
-        entry.record === live.record && entry.write === live.write,
-        'the latest version of a key without siblings is its head',
-      );
+      assert(entry.write?.id === live.write.id, 'the latest version of a key without siblings is its head');
     if (live !== null && live.lease !== 0n) {
       attached++;
       assert(leases.has(live.lease, entry), 'a key with a lease is in the lease index');
@@ -107,9 +95,7 @@ export function checkInvariants(keyspace: Keyspace): void {
       'siblings are several heads in live records',
     );
     assert(
-      entry !== undefined &&
-        siblings.highest.record === entry.record &&
-        siblings.highest.write === entry.write,
+      siblings.highest.write.id === entry?.write?.id,
       'the head of an entry is the sibling with the highest stamp',
     );
   }

@@ -5,6 +5,7 @@ import { slicesOf } from '../host/time-slices.ts';
 import type { TimeSlices } from '../host/time-slices.ts';
 import type { Merger } from '../merge/merger.ts';
 import type { Key } from '../replica/types.ts';
+import { Storage } from '../storage/storage.ts';
 import { ChangeFeed } from './change-feed.ts';
 import type { VisibleListener } from './change-feed.ts';
 import { Compactor } from './compactor.ts';
@@ -17,10 +18,12 @@ import { KeyspaceSink } from './sink.ts';
 import { KeyspaceState } from './state.ts';
 import { SystemSpace } from './system.ts';
 import type { KeyChange, KeyValue, RangeOptions, RangeRead, ReadBudget } from './types.ts';
-import type { KeyVersion } from './version.ts';
+import type { KeyVersion } from '../storage/key-version.ts';
 
 export interface KeyspaceOptions {
   readonly clock: Pick<Clock, 'soon' | 'monotonicMs'>;
+  /** By default one without a disk. */
+  readonly storage?: Storage;
   /** Revision of the empty keyspace; 1 by default, as in etcd. */
   readonly revision?: number;
   /** Everything below this revision counts as compacted; by default nothing does. */
@@ -57,17 +60,17 @@ export class Keyspace {
   readonly compactor: Compactor;
   /** For long jobs on these keys. */
   readonly slices: TimeSlices;
-  /** For snapshots and for tests that check invariants. */
+  /** For checkpoints and for tests that check invariants. */
   readonly state: KeyspaceState;
   readonly #feed: ChangeFeed;
 
   constructor(options: KeyspaceOptions) {
-    const { clock, merger, onConflict = () => {} } = options;
-    const state = new KeyspaceState(options.revision ?? 1, options.compacted ?? -1);
+    const { clock, merger, onConflict = () => {}, storage = new Storage() } = options;
+    const state = new KeyspaceState(storage, options.revision ?? 1, options.compacted ?? -1);
     this.state = state;
     this.leases = state.leases;
     this.siblings = merger === undefined ? null : new SiblingIndex(merger, onConflict);
-    this.system = new SystemSpace(onConflict);
+    this.system = new SystemSpace(storage.systemKeys, onConflict);
     this.slices = slicesOf(clock);
     this.compactor = new Compactor(this.slices, state);
     this.#feed = new ChangeFeed(state);
@@ -97,9 +100,9 @@ export class Keyspace {
   }
   /** Number of keys that exist. */
   get count(): number {
-    return this.state.index.count('', undefined);
+    return this.state.keys.count('', undefined);
   }
-  /** Number of keys in memory, deleted ones that are not compacted included. */
+  /** Number of keys in the index, deleted ones that are not compacted included. */
   get size(): number {
     return this.state.keys.size;
   }
@@ -162,7 +165,7 @@ export class Keyspace {
     const limit = options.limit > 0 ? options.limit : Infinity;
     let more = false;
     let { keysLeft } = budget;
-    this.state.index.walk(start, bound, (entry) => {
+    this.state.keys.walk(start, bound, (entry) => {
       if (--keysLeft < 0) return true;
       const version = entry.at(revision);
       if (version === null) return false;
@@ -214,14 +217,13 @@ export class Keyspace {
         }
         let left = limits.step_keys;
         const before = kvs.length;
-        this.state.index.walk(start, bound, (entry) => {
-          start = entry.key;
-          const version = entry.at(revision);
-          if (version !== null) {
+        this.state.keys.walk(start, bound, (entry) => {
+          if (entry.existsAt(revision)) {
             count++;
-            if (kvs.length < wanted) kvs.push(version);
+            if (kvs.length < wanted) kvs.push(entry.at(revision)!);
           }
-          return --left === 0;
+          if (--left === 0) start = entry.key;
+          return left === 0;
         });
         onStep(limits.step_keys - left, kvs.length - before);
         if (left > 0) return { kvs, count };
@@ -242,7 +244,7 @@ export class Keyspace {
     const kvs: KeyValue[] = [];
     let next: Key | null = null;
     let left = limit;
-    this.state.index.walk(start, undefined, (entry) => {
+    this.state.keys.walk(start, undefined, (entry) => {
       const version = entry.at(revision);
       if (version !== null) kvs.push(version);
       if (--left === 0) next = `${entry.key}\0`;
@@ -276,9 +278,9 @@ export class Keyspace {
    * @returns null if more keys or changes would have to be visited than the budget allows
    */
   #count(start: Key, end: Key | undefined, revision: number, budget: ReadBudget): number | null {
-    const { history, index } = this.state;
+    const { history, keys } = this.state;
     const from = history.position(revision + 1);
-    let count = index.count(start, end);
+    let count = keys.count(start, end);
     const changes = history.end - from;
     const walkedMax = Math.min(changes, budget.keysLeft);
     if (count < walkedMax) {
@@ -293,10 +295,9 @@ export class Keyspace {
       const version = history.at(position);
       const { key } = version;
       if (key < start || (end !== undefined && key >= end)) continue;
-      const entry = this.state.entryWith(version)!;
       // Only the last change of a key says whether the index counts it.
-      if (entry.latest !== version) continue;
-      const existed = entry.at(revision) !== null;
+      if (!version.isLatest) continue;
+      const existed = keys.byId(version.keyId).existsAt(revision);
       if (existed === version.deleted) count += existed ? 1 : -1;
     }
     return count;
@@ -306,8 +307,8 @@ export class Keyspace {
   #countByWalking(start: Key, end: Key | undefined, revision: number, visitedMax: number) {
     let count = 0;
     let visited = 0;
-    this.state.index.walk(start, end, (entry) => {
-      if (entry.at(revision) !== null) count++;
+    this.state.keys.walk(start, end, (entry) => {
+      if (entry.existsAt(revision)) count++;
       return ++visited === visitedMax;
     });
     return { count, visited };

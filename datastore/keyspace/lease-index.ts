@@ -1,42 +1,40 @@
 import { IdMap } from '../base/id-map.ts';
 import type { Key } from '../replica/types.ts';
-import type { KeyValue } from './types.ts';
-
-/** The entry of a key in the keyspace. There is one for each key, and unlike a long key it hashes well. */
-interface LeasedKey {
-  readonly key: Key;
-}
+import type { KeyEntry } from '../storage/key-entry.ts';
+import type { Keys } from '../storage/keys.ts';
 
 /** The keys attached to each lease, in the applied state. */
 export class LeaseIndex {
-  readonly #entries = new IdMap<Set<LeasedKey>>();
+  readonly #keys: Keys;
+  /** The ids of their entries. */
+  readonly #entries = new IdMap<Set<number>>();
 
-  /**
-   * Moves a key from the lease of its previous version to another; 0n: no lease.
-   * @param before null: the key did not exist
-   */
-  move(entry: LeasedKey, before: KeyValue | null, to: bigint): void {
-    const from = before?.lease ?? 0n;
+  constructor(keys: Keys) {
+    this.#keys = keys;
+  }
+
+  /** Moves a key from the lease of its previous version to another; 0n: no lease. */
+  move({ id }: KeyEntry, from: bigint, to: bigint): void {
     if (from === to) return;
     if (from !== 0n) {
       const entries = this.#entries.get(from);
-      entries?.delete(entry);
+      entries?.delete(id);
       if (entries?.size === 0) this.#entries.delete(from);
     }
     if (to !== 0n) {
       let entries = this.#entries.get(to);
       if (entries === undefined) this.#entries.set(to, (entries = new Set()));
-      entries.add(entry);
+      entries.add(id);
     }
   }
 
-  has(lease: bigint, entry: LeasedKey): boolean {
-    return this.#entries.get(lease)?.has(entry) === true;
+  has(lease: bigint, { id }: KeyEntry): boolean {
+    return this.#entries.get(lease)?.has(id) === true;
   }
 
   /** Includes keys that are attached during the iteration. The check of permissions relies on that. */
   *keysOf(lease: bigint): IterableIterator<Key> {
-    for (const { key } of this.#entries.get(lease) ?? []) yield key;
+    for (const id of this.#entries.get(lease) ?? []) yield this.#keys.byId(id).key;
   }
 
   /** Every lease that has keys. */

@@ -4,7 +4,7 @@ import { runAtOnce } from '../host/time-slices.ts';
 import { logId } from '../replica/types.ts';
 import { Keyspace } from './keyspace.ts';
 import { put, TestClock, TestRecord } from './testing/records.ts';
-import { versionBytes } from './version.ts';
+import { versionBytes } from '../storage/version-table.ts';
 
 const LOG = logId(1, 7);
 const VERSIONS = 40_000;

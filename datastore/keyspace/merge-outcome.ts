@@ -5,7 +5,7 @@
 import type { MergeResult } from '../merge/heads.ts';
 import type { Key, LogRecord, RecordWrite, Stamp } from '../replica/types.ts';
 import { compareStamps } from '../replica/types.ts';
-import type { KeyEntry } from './key-entry.ts';
+import type { KeyEntry } from '../storage/key-entry.ts';
 import type { Siblings } from './siblings.ts';
 import type { KeyspaceState } from './state.ts';
 
@@ -58,8 +58,8 @@ export function addMergedVersion(
   revision: number,
 ): void {
   if (!('sibling' in source)) return state.addComputedVersion(entry, source.value, source.lease, revision);
-  // A snapshot that was made while merging was off has only the highest sibling.
-  const { record, write } =
+  // A checkpoint that was made while merging was off has only the highest sibling.
+  const { write } =
     siblings.heads.find((head) => compareStamps(head.record, source.sibling) === 0) ?? siblings.highest;
-  state.addVersion(entry, record, write, revision, 0);
+  state.addVersion(entry, write, revision);
 }

@@ -8,7 +8,7 @@ import type { Key, LogRecord, RecordWrite } from '../replica/types.ts';
 import { compareStamps, Space } from '../replica/types.ts';
 import type { ConflictListener } from './conflict.ts';
 import type { KeyHead } from './head.ts';
-import type { KeyEntry } from './key-entry.ts';
+import type { KeyEntry } from '../storage/key-entry.ts';
 import { KeyMap } from './key-map.ts';
 import { encodedHead, Siblings, supersedes } from './siblings.ts';
 import type { Sibling } from './siblings.ts';
@@ -47,7 +47,7 @@ export class SiblingIndex {
   }
 
   has(key: Key, record: LogRecord): boolean {
-    return this.get(key)?.heads.some((head) => head.record === record) ?? false;
+    return this.get(key)?.heads.some((head) => record.is(head.record)) ?? false;
   }
 
   /**
@@ -89,12 +89,12 @@ export class SiblingIndex {
     siblings.result = null;
     if (left.length === 1) {
       this.#keys.delete(write.key);
-      setHead(entry, record, write);
+      entry.write = write;
       return 'only-head';
     }
     siblings.heads.splice(0, siblings.heads.length, ...left);
     const { highest } = siblings;
-    setHead(entry, highest.record, highest.write);
+    entry.write = highest.write;
     return 'sibling';
   }
 
@@ -109,13 +109,13 @@ export class SiblingIndex {
           { record: head, write: entry.write! },
           { record, write },
         ]);
-        if (compareStamps(record, head) > 0) setHead(entry, record, write);
+        if (compareStamps(record, head) > 0) entry.write = write;
         return 'sibling';
       }
       head.countCurrent(entry.write!, -1);
     }
     record.countCurrent(write, 1);
-    setHead(entry, record, write);
+    entry.write = write;
     return 'only-head';
   }
 
@@ -127,7 +127,7 @@ export class SiblingIndex {
   }
 
   /**
-   * What siblings merge to for good. A snapshot has no conflicts, so those of its siblings are reported
+   * What siblings merge to for good. A checkpoint has no conflicts, so those of its siblings are reported
    * again.
    */
   finalResult(siblings: Siblings): MergeResult {
@@ -163,9 +163,9 @@ export class SiblingIndex {
 
   /** Points a sibling at the record that holds its stamp now. The head of the entry is moved separately. */
   moveHead(entry: KeyHead, from: LogRecord, to: LogRecord, write: RecordWrite): void {
-    const head = this.get(write.key)?.heads.find(({ record }) => record === from);
+    const head = this.get(write.key)?.heads.find(({ record }) => record.is(from));
     if (head === undefined) return;
-    if (entry.record !== from) {
+    if (!from.is(entry.record)) {
       from.countCurrent(head.write, -1);
       to.countCurrent(write, 1);
     }
@@ -189,16 +189,16 @@ export class SiblingIndex {
     const { key } = entry;
     const siblings = this.get(key);
     if (siblings === undefined) return;
-    const index = siblings.heads.findIndex((head) => head.record === record);
+    const index = siblings.heads.findIndex((head) => record.is(head.record));
     if (index < 0) return;
     // If neither case applies, this disk lacks a deletion that the others have forgotten.
-    if (siblings.highest.record === record && !isHarmless && !this.#isCollectedDeletion(entry, siblings))
+    if (record.is(siblings.highest.record) && !isHarmless && !this.#isCollectedDeletion(entry, siblings))
       throw new ForgottenDeletionError();
     record.countCurrent(siblings.heads[index]!.write, -1);
     siblings.heads.splice(index, 1);
     siblings.result = null;
     const { highest } = siblings;
-    setHead(entry, highest.record, highest.write);
+    entry.write = highest.write;
     if (siblings.heads.length === 1) this.#keys.delete(key);
   }
 
@@ -223,9 +223,4 @@ export class SiblingIndex {
     const others = new Siblings(siblings.key, siblings.heads.toSpliced(index, 1));
     return sameValue(value, others.merged(this.merger).value);
   }
-}
-
-function setHead(entry: KeyHead, record: LogRecord, write: RecordWrite): void {
-  entry.record = record;
-  entry.write = write;
 }

@@ -2,10 +2,8 @@ import type { Decision } from '../merge/resolve/decision.ts';
 import type { DecodedHead } from '../merge/resolve/resolve.ts';
 import type { EncodedHead, MergeResult } from '../merge/heads.ts';
 import type { Merger } from '../merge/merger.ts';
-import { mergeMetadataOf } from '../replica/log/record.ts';
 import type { Key, LogRecord, RecordWrite, Stamp } from '../replica/types.ts';
 import { compareStamps, inContext } from '../replica/types.ts';
-import { valueOf } from './version.ts';
 
 export interface Sibling {
   record: LogRecord;
@@ -17,13 +15,13 @@ export interface Sibling {
 export const encodedHead = (record: LogRecord, write: RecordWrite): EncodedHead => ({
   stamp: { lamport: record.lamport, log: record.log },
   context: () => record.context(),
-  value: write.valueLength < 0 ? null : valueOf(record, write),
-  mergeMetadata: mergeMetadataOf(record, write),
+  value: write.valueLength < 0 ? null : write.value,
+  mergeMetadata: write.mergeMetadata,
 });
 
 /** True if the author of `later` had seen `earlier`. */
 export const supersedes = (later: LogRecord, earlier: Stamp): boolean =>
-  later.log === earlier.log ? later.lamport > earlier.lamport : inContext(later.context(), earlier);
+  later.lamport > earlier.lamport && (later.log === earlier.log || inContext(later.context(), earlier));
 
 /** The heads of one key that replicas wrote concurrently. */
 export class Siblings {
@@ -59,7 +57,7 @@ export class Siblings {
   /** The value of a head; null if it is a deletion, or not among the heads. */
   valueAt(stamp: Stamp): Uint8Array | null {
     const head = this.heads.find(({ record }) => compareStamps(record, stamp) === 0);
-    return head === undefined || head.write.valueLength < 0 ? null : valueOf(head.record, head.write);
+    return head === undefined || head.write.valueLength < 0 ? null : head.write.value;
   }
 
   /** What the heads merge to. */
@@ -80,7 +78,7 @@ export class Siblings {
   #merge(merger: Merger): MergeResult {
     return merger.resolve(
       this.heads.map((head) => (head.decoded ??= merger.decode(encodedHead(head.record, head.write)))),
-      this.heads.map(({ record, write }) => (write.valueLength < 0 ? null : valueOf(record, write))),
+      this.heads.map(({ write }) => (write.valueLength < 0 ? null : write.value)),
     );
   }
 }

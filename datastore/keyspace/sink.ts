@@ -4,11 +4,11 @@ import { isRevived } from '../merge/terminating.ts';
 import { assert } from '../replica/assert.ts';
 import type { LogRecord, RecordSink, RecordWrite, Stamp, Write } from '../replica/types.ts';
 import { Space } from '../replica/types.ts';
+import type { Storage } from '../storage/storage.ts';
 import type { ChangeFeed } from './change-feed.ts';
 import { forgetCollectedDeletions } from './collected-deletions.ts';
 import type { Compactor } from './compactor.ts';
 import type { ConflictListener } from './conflict.ts';
-import { detachVersions } from './detached-versions.ts';
 import {
   addCopy,
   applyLastWriter,
@@ -19,7 +19,7 @@ import {
   releaseHead,
 } from './head.ts';
 import type { KeyHead } from './head.ts';
-import type { KeyEntry } from './key-entry.ts';
+import type { KeyEntry } from '../storage/key-entry.ts';
 import { addMergedVersion, mergedVersion } from './merge-outcome.ts';
 import type { Amend, MergedVersion, OutcomeJournal } from './merge-outcome.ts';
 import { hasPrefix } from './prefixes.ts';
@@ -29,7 +29,6 @@ import type { Siblings } from './siblings.ts';
 import type { KeyspaceState } from './state.ts';
 import { AUTH_PREFIX } from './system.ts';
 import type { SystemSpace } from './system.ts';
-import { localRecord, valueOf } from './version.ts';
 import { differs, sharesBytes, showsLocalWrite } from './visible-value.ts';
 import { mergeBytesOf, withMergeMetadata } from './write-metadata.ts';
 
@@ -51,6 +50,7 @@ export interface KeyspaceSinkParts {
 export class KeyspaceSink implements RecordSink {
   /** Set by heal/healer.ts. */
   amend: Amend | null = null;
+  readonly storage: Storage;
   readonly #state: KeyspaceState;
   readonly #system: SystemSpace;
   readonly #siblings: SiblingIndex | null;
@@ -64,6 +64,7 @@ export class KeyspaceSink implements RecordSink {
   readonly #recordListeners: ((record: LogRecord) => void)[] = [];
 
   constructor(parts: KeyspaceSinkParts) {
+    this.storage = parts.state.storage;
     this.#state = parts.state;
     this.#system = parts.system;
     this.#siblings = parts.siblings;
@@ -94,12 +95,12 @@ export class KeyspaceSink implements RecordSink {
         this.#system.applyWrite(record, write, state.appliedRevision);
         continue;
       }
-      const entry = state.entryOf(write.key);
+      const entry = state.keys.of(write);
       const isHidden = this.#keepsLocalWrite(entry);
       if (siblings === null || !siblings.merger.appliesTo(write.key)) {
         if (!applyLastWriter(entry, record, write, this.#onConflict) || isHidden) continue;
-        if (recorded === 0) state.amendAppliedRevision(entry, record, write);
-        else if (state.addVersion(entry, record, write, revision, 0)) changed = true;
+        if (recorded === 0) state.amendAppliedRevision(entry, write);
+        else if (state.addVersion(entry, write, revision)) changed = true;
       } else if (isHidden) {
         // The merge reports the conflicts.
         if (siblings.place(entry, record, write) === 'sibling') siblings.merge(siblings.get(write.key)!);
@@ -125,7 +126,12 @@ export class KeyspaceSink implements RecordSink {
 
   /** Whether records change only the heads of a key, and not what it shows. */
   #keepsLocalWrite(entry: KeyEntry): boolean {
-    return hasPrefix(entry.key, this.#state.localPrefixes) && showsLocalWrite(entry, this.#siblings);
+    const { localPrefixes } = this.#state;
+    return (
+      localPrefixes.length > 0 &&
+      hasPrefix(entry.key, localPrefixes) &&
+      showsLocalWrite(entry, this.#siblings)
+    );
   }
 
   /** Applies a write to a key whose siblings are merged. @returns whether readers will see a change */
@@ -148,7 +154,7 @@ export class KeyspaceSink implements RecordSink {
     const siblings = index.get(write.key);
     const result = siblings === undefined ? null : index.merge(siblings);
     const amended = this.#outcomes.amendmentOf(record, write, () => {
-      const value = write.valueLength < 0 ? null : valueOf(record, write);
+      const value = write.valueLength < 0 ? null : write.value;
       return this.amend?.(write.key, record, result === null ? value : result.value);
     });
     if (amended !== undefined) {
@@ -164,35 +170,35 @@ export class KeyspaceSink implements RecordSink {
         if (!hadRevision && !differs(entry, siblings.leaseOf(result), result)) return null;
         const replaces =
           hasSecondRevision &&
-          entry.live !== null &&
+          entry.exists &&
           result.value !== null &&
-          (hasDifferentUid(entry.live.value, result, earlier) || isRevived(entry.live.value, result.value));
+          (hasDifferentUid(entry.live!.value, result, earlier) || isRevived(entry.live!.value, result.value));
         return mergedVersion(siblings, result, replaces);
       });
       if (outcome === null) return false;
       this.#showMerged(entry, siblings, outcome, revision);
       return true;
     }
-    if (write.merged === true && sharesBytes(state, entry, record, write)) return false;
+    if (write.merged === true && sharesBytes(entry, write)) return false;
     if (recorded === 0) {
       // With other merge tables a merge record that changed nothing at first changes something at replay. It
       // holds what the other replicas show, so it is applied, but no revision was used for it.
-      state.amendAppliedRevision(entry, record, write);
+      state.amendAppliedRevision(entry, write);
       return false;
     }
     const replaced =
       hasSecondRevision &&
       oldRecord !== null &&
-      entry.live !== null &&
+      entry.exists &&
       write.valueLength >= 0 &&
       ((hadSiblings
-        ? writesDifferentUid(entry.live.value, encodedHead(record, write), earlier)
+        ? writesDifferentUid(entry.live!.value, encodedHead(record, write), earlier)
         : merger.isDifferentObject(encodedHead(oldRecord, oldWrite!), encodedHead(record, write))) ||
-        isRevived(entry.live.value, valueOf(record, write)));
-    if (!replaced) return state.addVersion(entry, record, write, revision, 0);
+        isRevived(entry.live!.value, write.value));
+    if (!replaced) return state.addVersion(entry, write, revision);
     // The object was deleted and created again elsewhere without the deletion coming here, or was revived.
     state.addComputedVersion(entry, null, 0n, revision);
-    this.#replacements.push((second) => state.addVersion(entry, record, write, second, 0));
+    this.#replacements.push((second) => state.addVersion(entry, write, second));
     return true;
   }
 
@@ -233,22 +239,18 @@ export class KeyspaceSink implements RecordSink {
     let changed = false;
     for (const write of writes) {
       assert(write.space === Space.client, 'only client keys can be local');
-      const entry = state.entryOf(write.key);
       // Earlier releases noted no prefixes, and forgot the siblings here. A replay must do as they did.
       if (!hasPrefix(write.key, state.localPrefixes)) this.#siblings?.keepOnlyHighest(write.key);
       // If the key was replicated before it became local, its heads stay and are only hidden. Otherwise they
       // would be collected, and peers that still show them would take their disks for old copies.
-      const record = localRecord(revision, write);
-      if (state.addVersion(entry, record, record.writes[0]!, revision, this.#localVersionBase()))
-        changed = true;
-      if (entry.empty) state.removeEntry(entry);
+      if (state.addLocalVersion(write, revision, this.#localVersionBase())) changed = true;
     }
     if (changed) this.advanced(revision);
   }
 
   copied(record: LogRecord, writes: readonly RecordWrite[] = record.writes): void {
     for (const write of writes) {
-      if (write.space === Space.client) addCopy(this.#state.entryOf(write.key));
+      if (write.space === Space.client) addCopy(this.#state.keys.of(write));
       else this.#system.addCopy(write);
     }
   }
@@ -259,42 +261,35 @@ export class KeyspaceSink implements RecordSink {
         this.#system.moveHead(from, to, write);
         continue;
       }
-      const entry = this.#state.keys.get(write.key);
-      if (entry === undefined) continue;
+      const entry = this.#state.keys.of(write);
       this.#siblings?.moveHead(entry, from, to, write);
       moveHead(entry, from, to, write);
       // Older versions keep the old bytes until they are compacted: finding them costs more than it frees.
-      const { latest } = entry;
-      if (latest !== null && latest.record === from) {
-        latest.record = to;
-        latest.write = write;
-      }
+      if (from.is(entry.latestRecord)) entry.moveLatest(write);
     }
   }
 
   dropped(record: LogRecord, writes: readonly RecordWrite[]): void {
-    detachVersions(this.#state, record, writes);
     for (const write of writes) {
       if (write.space !== Space.client) {
         this.#system.dropWrite(record, write);
         continue;
       }
-      const entry = this.#state.keys.get(write.key);
+      const entry = this.#state.keys.of(write);
       // A faulty owner has moved a record and added a write to it.
-      if (entry === undefined) continue;
+      if (!entry.isKnown) continue;
       // Earlier releases collect a value that a local write hides.
-      const isHidden = entry.record === record && showsLocalWrite(entry, this.#siblings);
+      const isHidden = record.is(entry.record) && showsLocalWrite(entry, this.#siblings);
       if (isHidden && this.#siblings?.get(write.key) === undefined) releaseHead(entry);
       const hadWon =
-        entry.record === record &&
+        record.is(entry.record) &&
         this.#siblings?.merger.lastWriterWins === true &&
         !this.#keepsLocalWrite(entry);
       this.#siblings?.dropHead(entry, record, isHidden || this.#outcomes.isReplaying);
       dropFromHead(entry, record, write);
       // At a replay with other merge tables, a deletion may have hidden a write that had won at first.
-      if (hadWon && entry.live === null && entry.record !== null && entry.write!.valueLength >= 0)
-        this.#state.amendAppliedRevision(entry, entry.record, entry.write!);
-      if (entry.empty) this.#state.removeEntry(entry);
+      if (hadWon && !entry.exists && entry.record !== null && entry.write!.valueLength >= 0)
+        this.#state.amendAppliedRevision(entry, entry.write!);
     }
   }
 
@@ -308,14 +303,12 @@ export class KeyspaceSink implements RecordSink {
 
   isCurrent(record: LogRecord, write: RecordWrite): boolean {
     if (write.space !== Space.client) return isHead(this.#system.heads.get(write.key), record);
-    return isHead(this.#state.keys.get(write.key), record) || this.#siblings?.has(write.key, record) === true;
+    return isHead(this.#state.keys.of(write), record) || this.#siblings?.has(write.key, record) === true;
   }
 
   currentCopy(record: LogRecord, write: RecordWrite): LogRecord | null {
     if (write.space !== Space.client) return currentCopy(this.#system.heads.get(write.key), record);
-    return (
-      this.#siblings?.findStamp(write.key, record) ?? currentCopy(this.#state.keys.get(write.key), record)
-    );
+    return this.#siblings?.findStamp(write.key, record) ?? currentCopy(this.#state.keys.of(write), record);
   }
 
   /** Protocol rule 8, except for stability, which the replica checks. */
@@ -325,7 +318,7 @@ export class KeyspaceSink implements RecordSink {
     return head !== undefined && head.storedWrites === 1 && isHead(head, record);
   }
 
-  /** Takes effect for readers at once. Memory is freed in the background: see `Compactor`. */
+  /** Takes effect for readers at once. Versions are freed in the background: see `Compactor`. */
   compacted(revision: number): void {
     const state = this.#state;
     if (revision <= state.compactedRevision) return;

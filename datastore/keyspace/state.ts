@@ -1,23 +1,20 @@
-import type { Key, LogRecord, RecordWrite } from '../replica/types.ts';
-import { Space } from '../replica/types.ts';
-import { ChangeHistory } from './history.ts';
-import { entriesOfLongKeys, KeyEntry } from './key-entry.ts';
-import { KeyIndex } from './key-index.ts';
-import { isLongKey, KeyMap } from './key-map.ts';
+import type { RecordWrite, Write } from '../replica/types.ts';
+import type { Changes } from '../storage/changes.ts';
+import type { KeyEntry } from '../storage/key-entry.ts';
+import { NO_LOG, Unlogged } from '../storage/key-version.ts';
+import type { Keys } from '../storage/keys.ts';
+import type { Storage } from '../storage/storage.ts';
 import { LeaseIndex } from './lease-index.ts';
-import { computedRecord } from './version.ts';
-import type { KeyVersion } from './version.ts';
 
 /**
- * The data of a keyspace, shared by the classes of this folder. A version belongs to its key's entry, to the
- * history, and to the index of its lease; the methods below keep the three consistent.
+ * The data of a keyspace, shared by the classes of this folder. The storage engine has the keys and their
+ * versions; the methods below keep the index of leases consistent with them.
  */
 export class KeyspaceState {
-  readonly keys = new KeyMap<KeyEntry>();
-  /** The entries of `keys` in key order. */
-  readonly index = new KeyIndex<KeyEntry>();
-  readonly history = new ChangeHistory();
-  readonly leases = new LeaseIndex();
+  readonly storage: Storage;
+  readonly keys: Keys;
+  readonly history: Changes;
+  readonly leases: LeaseIndex;
   /** The revision of the last change that was applied, durable or not. */
   appliedRevision: number;
   /** The revision that readers and watchers see: everything up to it is on stable storage. */
@@ -26,35 +23,21 @@ export class KeyspaceState {
   compactedRevision: number;
   /** `compactedRevision` before the last compaction since the start of the process. */
   earlierCompactedRevision: number;
-  /** Size of all versions that are not compacted, as `KeyVersion.bytes` counts them. */
-  bytes = 0;
   /** Under these prefixes, records do not replace local writes. Must be the same at every replay. */
   localPrefixes: readonly string[] = [];
 
-  constructor(revision: number, compactedRevision: number) {
+  constructor(storage: Storage, revision: number, compactedRevision: number) {
+    this.storage = storage;
+    this.keys = storage.keys;
+    this.history = storage.history;
+    this.leases = new LeaseIndex(storage.keys);
     this.appliedRevision = this.visibleRevision = revision;
     this.compactedRevision = this.earlierCompactedRevision = compactedRevision;
   }
 
-  /** The entry of a key. Adds it if there is none. */
-  entryOf(key: Key): KeyEntry {
-    let entry = this.keys.get(key);
-    if (entry === undefined) {
-      entry = new KeyEntry(key);
-      this.keys.set(key, entry);
-      this.index.add(entry);
-    }
-    return entry;
-  }
-
-  /** The entry of a version that has not been freed. It takes no longer to find if the key is long. */
-  entryWith(version: KeyVersion): KeyEntry | undefined {
-    return isLongKey(version.key) ? entriesOfLongKeys.get(version) : this.keys.get(version.key);
-  }
-
-  removeEntry(entry: KeyEntry): void {
-    this.keys.delete(entry.key);
-    this.index.delete(entry);
+  /** Size of all versions that are not compacted, as `KeyVersion.bytes` counts them. */
+  get bytes(): number {
+    return this.storage.versionBytes;
   }
 
   /**
@@ -62,45 +45,41 @@ export class KeyspaceState {
    * @param versionBase added to the version number if the write creates the key
    * @returns false if nothing changes: the write deletes a key that does not exist
    */
-  addVersion(
-    entry: KeyEntry,
-    record: LogRecord,
-    write: RecordWrite,
-    revision: number,
-    versionBase: number,
-  ): boolean {
-    const before = entry.live;
-    const version = entry.apply(record, write, revision, versionBase);
-    if (version === null) return false;
-    this.bytes += version.bytes;
-    this.history.append(version);
-    this.leases.move(entry, before, write.lease);
+  addVersion(entry: KeyEntry, write: RecordWrite, revision: number, versionBase = 0): boolean {
+    const before = entry.lease;
+    if (!entry.apply(write, revision, versionBase)) return false;
+    this.leases.move(entry, before, entry.lease);
     return true;
+  }
+
+  /** As `addVersion`, for a write that is never sent to other replicas. */
+  addLocalVersion(write: Write, revision: number, versionBase: number): boolean {
+    const stored = this.storage.addUnlogged({ log: NO_LOG, lamport: Unlogged.local }, revision, write);
+    return this.addVersion(this.keys.of(stored), stored, revision, versionBase);
   }
 
   /**
    * Adds a version whose bytes are in no log: what siblings merge to, or the deletion of a replaced object.
    */
   addComputedVersion(entry: KeyEntry, value: Uint8Array | null, lease: bigint, revision: number): void {
-    const { key } = entry;
-    const record = computedRecord(revision, { space: Space.client, key, value, lease });
-    this.addVersion(entry, record, record.writes[0]!, revision, 0);
+    const stamp = { log: NO_LOG, lamport: Unlogged.computed };
+    this.addVersion(
+      entry,
+      this.storage.addUnlogged(stamp, revision, { key: entry.key, value, lease }),
+      revision,
+    );
   }
 
   /** Applies a write to its key without a revision of its own: it becomes part of the applied revision. */
-  amendAppliedRevision(entry: KeyEntry, record: LogRecord, write: RecordWrite): void {
-    const { latest } = entry;
-    if (latest?.modRevision !== this.appliedRevision) {
-      this.addVersion(entry, record, write, this.appliedRevision, 0);
-      return;
-    }
-    const version = entry.replaceLatest(record, write);
-    this.bytes += (version?.bytes ?? 0) - latest.bytes;
-    this.history.replaceLast(latest, version);
-    this.leases.move(entry, latest, entry.live?.lease ?? 0n);
+  amendAppliedRevision(entry: KeyEntry, write: RecordWrite): void {
+    if (entry.latest?.modRevision !== this.appliedRevision)
+      return void this.addVersion(entry, write, this.appliedRevision);
+    const before = entry.lease;
+    entry.replaceLatest(write);
+    this.leases.move(entry, before, entry.lease);
   }
 
-  /** For the loader of snapshots: everything in a snapshot was durable. */
+  /** For loaders: everything in a checkpoint was durable. */
   restoreRevisions(appliedRevision: number, compactedRevision: number): void {
     this.appliedRevision = this.visibleRevision = appliedRevision;
     this.compactedRevision = this.earlierCompactedRevision = compactedRevision;

@@ -1,8 +1,8 @@
 import type { Key, LogRecord, RecordWrite } from '../replica/types.ts';
+import type { Keys } from '../storage/keys.ts';
 import type { ConflictListener } from './conflict.ts';
 import type { KeyHead } from './head.ts';
 import { addCopy, applyLastWriter, dropFromHead, moveHead } from './head.ts';
-import { valueOf } from './version.ts';
 
 /**
  * Called when a system key gets another value; null: it was deleted. `revision` is the applied revision of
@@ -33,13 +33,14 @@ export function headBytes(key: Key, { write }: KeyHead): number {
  * under keys that no client can reach. System keys have a current value only: no revisions and no history.
  */
 export class SystemSpace {
-  readonly heads = new Map<string, KeyHead>();
+  readonly heads: Keys;
   /** The sum of `headBytes`. */
   bytes = 0;
   readonly #onConflict: ConflictListener;
   readonly #listeners: SystemListener[] = [];
 
-  constructor(onConflict: ConflictListener) {
+  constructor(heads: Keys, onConflict: ConflictListener) {
+    this.heads = heads;
     this.#onConflict = onConflict;
   }
 
@@ -49,32 +50,31 @@ export class SystemSpace {
   }
 
   get(key: Key): Uint8Array | null {
-    const head = this.heads.get(key);
-    return head === undefined || head.write === null || head.write.valueLength < 0
-      ? null
-      : valueOf(head.record!, head.write);
+    const write = this.heads.get(key)?.write ?? null;
+    // Copied, because callers keep parts of it.
+    return write === null || write.valueLength < 0 ? null : write.value.slice();
   }
 
   /** All keys that have a value. */
   *entries(): IterableIterator<[Key, Uint8Array]> {
-    for (const key of this.heads.keys()) {
+    for (const { key } of this.heads.values()) {
       const value = this.get(key);
       if (value !== null) yield [key, value];
     }
   }
 
   applyWrite(record: LogRecord, write: RecordWrite, revision: number): void {
-    const head = this.#head(write.key);
+    const head = this.#head(write);
     const before = headBytes(write.key, head);
     if (!applyLastWriter(head, record, write, this.#onConflict)) return;
     this.bytes += headBytes(write.key, head) - before;
     this.announce(write.key, revision);
   }
 
-  /** For the loader of snapshots. */
-  restore(key: Key, head: KeyHead): void {
-    this.heads.set(key, head);
+  /** Counts a key that has been loaded, and tells the listeners. */
+  restore(key: Key, head: KeyHead, revision: number): void {
     this.bytes += headBytes(key, head);
+    if ((head.write?.valueLength ?? -1) >= 0) this.announce(key, revision);
   }
 
   /** Tells the listeners the current value of a key. */
@@ -84,7 +84,7 @@ export class SystemSpace {
   }
 
   addCopy(write: RecordWrite): void {
-    addCopy(this.#head(write.key));
+    addCopy(this.#head(write));
   }
 
   moveHead(from: LogRecord, to: LogRecord, write: RecordWrite): void {
@@ -97,13 +97,13 @@ export class SystemSpace {
     if (head === undefined) return;
     dropFromHead(head, record, write);
     if (head.record !== null || head.storedWrites > 0) return;
-    this.heads.delete(write.key);
     this.bytes -= headBytes(write.key, head);
   }
 
-  #head(key: Key): KeyHead {
-    let head = this.heads.get(key);
-    if (head === undefined) this.restore(key, (head = { record: null, write: null, storedWrites: 0 }));
+  /** The caller gives it a stored write. */
+  #head(write: RecordWrite): KeyHead {
+    const head = this.heads.of(write);
+    if (!head.isKnown) this.bytes += headBytes(write.key, head);
     return head;
   }
 }

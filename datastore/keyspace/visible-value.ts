@@ -1,10 +1,8 @@
 /** Compares the heads of a key, or the outcome of their merge, with what the key shows. */
 import type { MergeResult } from '../merge/heads.ts';
-import type { LogRecord, RecordWrite } from '../replica/types.ts';
-import type { KeyEntry } from './key-entry.ts';
+import type { RecordWrite } from '../replica/types.ts';
+import type { KeyEntry } from '../storage/key-entry.ts';
 import type { SiblingIndex } from './sibling-index.ts';
-import type { KeyspaceState } from './state.ts';
-import { valueOf } from './version.ts';
 
 /**
  * Whether readers see a local write instead of what the heads say. A local deletion is recognized by the
@@ -26,25 +24,11 @@ export function differs({ live }: KeyEntry, lease: bigint, { value }: MergeResul
  * A merge record normally holds what the key shows already: then the latest version refers to the record's
  * bytes from now on, and nothing changes for readers. @returns false if the record holds something else
  */
-export function sharesBytes(
-  state: KeyspaceState,
-  entry: KeyEntry,
-  record: LogRecord,
-  write: RecordWrite,
-): boolean {
-  const { latest, live } = entry;
+export function sharesBytes(entry: KeyEntry, write: RecordWrite): boolean {
+  const { live } = entry;
   if (write.valueLength < 0) return live === null;
-  if (
-    live === null ||
-    latest === null ||
-    live.lease !== write.lease ||
-    Buffer.compare(live.value, valueOf(record, write)) !== 0
-  )
+  if (live === null || live.lease !== write.lease || Buffer.compare(live.value, write.value) !== 0)
     return false;
-  // The size depends on the merge metadata.
-  state.bytes -= latest.bytes;
-  latest.record = record;
-  latest.write = write;
-  state.bytes += latest.bytes;
+  entry.moveLatest(write);
   return true;
 }

@@ -5,7 +5,6 @@ import { limits } from '../base/limits.ts';
 import { creationOfHead, creationOfResult } from '../merge/heads.ts';
 import type { EncodedHead } from '../merge/heads.ts';
 import { encodeCreation } from '../merge/merge-metadata.ts';
-import { mergeMetadataOf } from '../replica/log/record.ts';
 import { Space } from '../replica/types.ts';
 import type { Stamp, Write } from '../replica/types.ts';
 import { markConditional } from './conditional-writes.ts';
@@ -97,7 +96,7 @@ function creationOfKey(
   let created: Stamp | null = null;
   if (merged !== undefined) created = creationOfResult(merged);
   else if (record !== null && write !== null && write.valueLength >= 0)
-    created = creationOfHead({ mergeMetadata: mergeMetadataOf(record, write), stamp: record });
+    created = creationOfHead({ mergeMetadata: write.mergeMetadata, stamp: record });
   if (created === null) return null;
   return encodeCreation(created.lamport === 0 || isKnownToAll(created) ? null : created);
 }

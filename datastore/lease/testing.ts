@@ -160,7 +160,11 @@ export class FakeLeaseReplica implements LeasePorts {
 
   #apply(record: FakeRecord): void {
     this.records.push(record);
-    const writes = record.writes.map((write) => ({ ...write, valueLength: write.value?.length ?? -1 }));
+    const writes = record.writes.map((write) => ({
+      ...write,
+      merged: write.merged === true,
+      valueLength: write.value?.length ?? -1,
+    }));
     for (const listener of this.#recordListeners)
       listener({
         log: record.slot,

@@ -1,7 +1,7 @@
 /**
  * Restores a backup into an empty data directory. The first start founds a new cluster with it.
  *
- * The backup is converted into the first snapshot of the directory as a stream. Keys keep the revisions and
+ * The backup is converted into the first checkpoint of the directory as a stream. Keys keep the revisions and
  * version numbers of the backup, and count as compacted: a client that goes on watching from an old revision
  * is told so, and lists again.
  */
@@ -22,7 +22,7 @@ import { floorCounter } from '../replica/commit/revision-advancer.ts';
 import { Revisions } from '../replica/commit/revisions.ts';
 import { logId } from '../replica/types.ts';
 import type { Write } from '../replica/types.ts';
-import { CONTENT_PASSES, ContentsChangedError, encodeInitialState } from '../store/initial-state.ts';
+import { buildInitialState } from '../store/initial-state.ts';
 
 export interface RestoreOptions {
   readonly file: string;
@@ -49,7 +49,7 @@ export interface RestoredBackup extends BackupSummary {
 }
 
 /** What an empty data directory may contain: a lock, and leftovers of a restore that was interrupted. */
-const MAY_EXIST = /^(lock([.-].*)?|lost\+found|\d{16}\.snapshot\.tmp)$/;
+const MAY_EXIST = /^(lock([.-].*)?|lost\+found|\d{16}\.(snapshot\.tmp|records))$/;
 /**
  * More than clients can have written since the backup, as for `etcdutl snapshot restore --bump-revision`. If
  * the clock is right, the new revisions are much higher.
@@ -106,7 +106,7 @@ export async function restoreBackup(
 async function convert(
   host: Pick<Host, 'clock' | 'disk' | 'random'>,
   backup: BackupReader,
-  { file, dataDir, slot, bumpRevision, localKeys = [], progress }: RestoreOptions,
+  { dataDir, slot, bumpRevision, localKeys = [], progress }: RestoreOptions,
 ): Promise<RestoredBackup> {
   const { clock, random } = host;
   const summary = await backup.summarize();
@@ -135,7 +135,6 @@ async function convert(
         const seconds = Math.min(Math.max(ttl, limits.lease_ttl_min_s), limits.lease_ttl_max_s);
         return putRecord(id, { keeper: slot, epoch: 1, ttl: seconds });
       });
-    keysWithoutLease = keysLeftOut = 0;
     for await (const keys of backup.keys()) {
       const kept = keys.filter(({ key }) => !hasPrefix(key, localKeys));
       keysLeftOut += keys.length - kept.length;
@@ -144,7 +143,7 @@ async function convert(
         keysWithoutLease++;
         return { ...kv, lease: 0n };
       });
-      progress('restoring', (keysRead += keys.length), CONTENT_PASSES * summary.keys);
+      progress('restoring', (keysRead += keys.length), summary.keys);
     }
     yield accounts;
   }
@@ -153,12 +152,8 @@ async function convert(
     ['membership', encodeSaved(unfounded(clusterId))],
     ['readiness', new Uint8Array([1])],
   ] as const;
-  try {
-    await writeInitialSnapshot(host, dataDir, encodeInitialState({ log, revision, contents, notes }));
-  } catch (error) {
-    if (!(error instanceof ContentsChangedError)) throw error;
-    throw new ConfigError(`${file} changed during the restore: restore a file that nothing writes to`);
-  }
+  const state = { log, revision, contents: contents(), notes };
+  await writeInitialSnapshot(host, dataDir, (job) => buildInitialState(clock, state, job));
   return { ...summary, keys: summary.keys - keysLeftOut, newRevision: revision, keysWithoutLease };
 }
 

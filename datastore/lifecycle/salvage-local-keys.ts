@@ -4,7 +4,7 @@
  */
 import { Reader, Writer } from '../base/bytes.ts';
 import type { Pause } from '../host/time-slices.ts';
-import type { KeyEntry } from '../keyspace/key-entry.ts';
+import type { KeyEntry } from '../storage/key-entry.ts';
 import { showsLocalWrite } from '../keyspace/visible-value.ts';
 import type { SavedMembership } from '../membership/saved-membership.ts';
 import { slotOf, Space } from '../replica/types.ts';

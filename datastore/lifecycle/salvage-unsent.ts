@@ -10,13 +10,15 @@ import type { StateMachine } from '../store/state-machine.ts';
 import type { Store } from '../store/store.ts';
 import { headsOf, replicatedValue } from './salvaged-keys.ts';
 
+type KeyInSpace = Pick<Write, 'space' | 'key'>;
+
 /** The puts that are current here, although the directory has written and then dropped them. */
 export async function findWithdrawnPuts(
   old: StateMachine,
   store: Store,
   pause: Pause,
-): Promise<RecordWrite[]> {
-  const puts: RecordWrite[] = [];
+): Promise<KeyInSpace[]> {
+  const puts: KeyInSpace[] = [];
   for (const log of [old.replica.log, ...old.replica.logs.formerOwn]) {
     const here = store.replica.logs.docs.get(log);
     if (here === undefined || here.clock >= (old.replica.logs.docs.get(log)?.clock ?? 0)) continue;
@@ -24,7 +26,7 @@ export async function findWithdrawnPuts(
       for (const record of records)
         for (const write of record.writes) {
           const isCurrent = write.valueLength >= 0 && store.keyspace.sink.currentCopy(record, write) !== null;
-          if (isCurrent && isWithdrawn(old, record, write)) puts.push(write);
+          if (isCurrent && isWithdrawn(old, record, write)) puts.push({ space: write.space, key: write.key });
         }
       await pause();
     }
@@ -47,7 +49,7 @@ function isWithdrawn(old: StateMachine, put: LogRecord, { space, key }: RecordWr
 }
 
 /** A write that supersedes such a put. If others have written the key, too, it keeps its value. */
-export function replacementOf({ space, key }: RecordWrite, old: StateMachine, store: Store): Write {
+export function replacementOf({ space, key }: KeyInSpace, old: StateMachine, store: Store): Write {
   const { value, lease } =
     space === Space.system
       ? { value: old.keyspace.system.get(key), lease: 0n }

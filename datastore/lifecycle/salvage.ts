@@ -13,6 +13,7 @@
  * are listed in the conflict log and in a file. Local keys are copied last (salvage-local-keys.ts).
  */
 import { join } from 'node:path';
+import { limits } from '../base/limits.ts';
 import type { Host } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
 import { slicesOf } from '../host/time-slices.ts';
@@ -163,7 +164,11 @@ export class Salvage {
 
   async #open(dir: string, use: (old: StateMachine) => Promise<void>): Promise<void> {
     const { host, store } = this.#options;
-    const machine = new StateMachine({ clock: host.clock, merging: store.merging });
+    const machine = new StateMachine({
+      clock: host.clock,
+      merging: store.merging,
+      files: { disk: host.disk, dir, cacheBytes: limits.record_cache_bytes },
+    });
     try {
       await replay(host, dir, machine);
       if (machine.replica.initialised) await use(machine);

@@ -1,15 +1,13 @@
 /** Compares the keys of a quarantined data directory with those of this replica (protocol rule 16). */
 import { isFactKey } from '../auth/facts.ts';
 import type { Pause } from '../host/time-slices.ts';
-import type { KeyEntry } from '../keyspace/key-entry.ts';
+import type { KeyEntry } from '../storage/key-entry.ts';
 import { KeyMap } from '../keyspace/key-map.ts';
 import { Siblings, supersedes } from '../keyspace/siblings.ts';
-import { valueOf } from '../keyspace/version.ts';
 import { decodeRecord, recordKey } from '../lease/record.ts';
 import { isObjectMetadata } from '../merge/merge-metadata.ts';
 import { creationOfHead } from '../merge/heads.ts';
 import type { Merger } from '../merge/merger.ts';
-import { mergeMetadataOf } from '../replica/log/record.ts';
 import { compareStamps, inContext, Space } from '../replica/types.ts';
 import type { Context, Key, LogRecord, RecordWrite, Stamp, Write } from '../replica/types.ts';
 import type { StateMachine } from '../store/state-machine.ts';
@@ -72,11 +70,11 @@ interface Remainder {
 const isDeletion = ({ write }: Head): boolean => write.valueLength < 0;
 const hasStamp = ({ record }: Head, stamp: Stamp): boolean => compareStamps(record, stamp) === 0;
 const creationOf = ({ record, write }: Head): Stamp =>
-  creationOfHead({ mergeMetadata: mergeMetadataOf(record, write), stamp: record });
+  creationOfHead({ mergeMetadata: write.mergeMetadata, stamp: record });
 
 const oldWrite = ({ record, write }: Head): OldWrite => ({
   key: write.key,
-  value: write.valueLength < 0 ? null : valueOf(record, write),
+  value: write.valueLength < 0 ? null : write.value,
   lease: write.lease,
   stamp: { lamport: record.lamport, log: record.log },
 });
@@ -207,7 +205,7 @@ export class OldKeys {
   /** The keys of the changes of users and roles that are unknown here. */
   async unseenFacts(pause: Pause): Promise<Key[]> {
     const keys: Key[] = [];
-    for (const [key, { record, write }] of this.#old.keyspace.system.heads) {
+    for (const { key, record, write } of this.#old.keyspace.system.heads.values()) {
       if (isFactKey(key) && record !== null && write!.valueLength >= 0 && !this.#knows(record))
         keys.push(key);
       await pause();
@@ -288,16 +286,16 @@ export class OldKeys {
     );
   }
 
-  #mergesByField(key: Key, { record, write }: Head): boolean {
-    return this.#mergerOf(key)?.lastWriterWins === false && isObjectMetadata(mergeMetadataOf(record, write));
+  #mergesByField(key: Key, { write }: Head): boolean {
+    return this.#mergerOf(key)?.lastWriterWins === false && isObjectMetadata(write.mergeMetadata);
   }
 
   /** Whether the key was created by a write that is unknown here. */
   #isCreation(head: Head): boolean {
-    const { record, write } = head;
+    const { write } = head;
     if (write.merged === true) return false;
     // Release 0.1.0, whose journals have no note of the clock, did not name the creation of opaque values.
-    if (this.#old.notes.get('clock') === undefined && mergeMetadataOf(record, write) === null)
+    if (this.#old.notes.get('clock') === undefined && write.mergeMetadata === null)
       return this.#old.keyspace.state.keys.get(write.key)?.live?.version === 1;
     return !this.#knows(creationOf(head));
   }

@@ -10,7 +10,9 @@
  */
 import type { Clock, Timer } from '../host/host.ts';
 import { afterAbout } from '../host/timer-grid.ts';
+import { DiskFullError } from '../journal/types.ts';
 import type { Journal } from '../journal/types.ts';
+import { Captures } from './commit/captures.ts';
 import { CommitCycle } from './commit/commit-cycle.ts';
 import { CounterLimit } from './commit/counter-limit.ts';
 import { DurableState } from './commit/durable-state.ts';
@@ -78,6 +80,7 @@ export class Replica {
   readonly #collector: Collector;
   readonly #retirer: LogRetirer;
   readonly #batches: SyncBatchApplier;
+  readonly #captures = new Captures(() => this.writeQueue);
   readonly #logStarter: LogStarter;
   #writesSuspended = false;
   #incomplete = false;
@@ -113,7 +116,6 @@ export class Replica {
       isStable: (stamp) => stability.isStable(stamp),
       unsent: this.unsent,
       isMember: (log) => stability.isMember(log),
-      retired: logs.retired,
       layout,
     });
     this.#collector = collector;
@@ -124,14 +126,22 @@ export class Replica {
     const cycle = new CommitCycle({
       ...{ state, durable, queue, collector, adoption },
       outbox: this.outbox,
+      captures: this.#captures,
+      isWhole: () => this.writeQueue.partlyApplied === null,
       mayCollect: () => !this.#reportsIgnored && this.writeQueue.partlyApplied === null,
       requestCommit,
     });
     this.#groupCommit = new GroupCommit(
       clock,
       () => cycle.prepareGroup(),
-      onFatal ?? (() => {}),
-      () => this.#batches.diskBecameFull(),
+      (error) => {
+        this.#captures.cancel(error);
+        onFatal?.(error);
+      },
+      () => {
+        this.#captures.cancel(new DiskFullError());
+        this.#batches.diskBecameFull();
+      },
     );
     const failed = (error: unknown): void => this.#groupCommit.fail(error);
     const writeQueue = (this.writeQueue = new WriteQueue(clock, failed));
@@ -215,6 +225,7 @@ export class Replica {
     } finally {
       this.#tick?.cancel();
       this.#groupCommit.stop();
+      this.#captures.cancel(new Error('the replica has stopped'));
     }
   }
 
@@ -245,6 +256,13 @@ export class Replica {
     this.#state.revisions.setMembers([...members.map((m) => m.slot), ...evicted]);
     // The configuration appears in reports once everything before it is durable.
     if (this.#state.recovered) void this.#groupCommit.request();
+  }
+
+  /** Calls `capture` when the state follows from the journal; see `JournaledState.capture`. */
+  async capture<T>(capture: () => T, cut: () => void): Promise<T> {
+    this.#groupCommit.checkRunning();
+    void this.#groupCommit.request();
+    return this.#captures.request(capture, cut);
   }
 
   // ---- state

@@ -1,18 +1,14 @@
 /** Records and writes, and how the replica passes them to the keyspace. */
-import type { Context, LogId, Stamp } from '../base/stamp.ts';
+import type { Stamp } from '../base/stamp.ts';
+import type { LogRecord, RecordWrite } from '../storage/records.ts';
+import type { Storage } from '../storage/storage.ts';
+import type { Key, Space } from '../storage/types.ts';
 
 export { compareStamps, inContext, incarnationOf, logId, logName, slotOf } from '../base/stamp.ts';
 export type { Context, LogId, Stamp } from '../base/stamp.ts';
-
-/**
- * A key as a string with one character per byte (latin1), so that `<` is etcd's byte order and keys can be
- * Map keys.
- */
-export type Key = string;
-
-/** Clients cannot reach the system space. It contains the cluster's own state, such as leases and alarms. */
-export const Space = { client: 0, system: 1 } as const;
-export type Space = (typeof Space)[keyof typeof Space];
+export type { LogRecord, RecordWrite } from '../storage/records.ts';
+export { Space } from '../storage/types.ts';
+export type { Key } from '../storage/types.ts';
 
 /** One write of a transaction, as its author gives it to the replica. */
 export interface Write {
@@ -30,48 +26,13 @@ export interface Write {
   readonly merged?: boolean;
 }
 
-/** One transaction in a log. */
-export interface LogRecord {
-  readonly lamport: number;
-  readonly log: LogId;
-  /** The revision that the author's replica gave it; 0 if it only changes the system space. */
-  readonly originRevision: number;
-  /**
-   * The encoded record, which the Yjs document owns. Values are offsets into it, so that nothing is in memory
-   * twice. When the owner moves the record to another segment, `bytes` changes and the stamp does not.
-   */
-  bytes: Uint8Array;
-  writes: RecordWrite[];
-  /** Decoded on demand. Includes the record itself, and every retired log that the author knew. */
-  context(): Context;
-  /**
-   * The number of `writes` that are the current write of their key; tombstones count. It starts at 0. At 0
-   * the owner may drop the record.
-   */
-  readonly currentWrites: number;
-  /** One of `writes` has become current, or no longer is. Only the sink calls it. */
-  countCurrent(write: RecordWrite, change: 1 | -1): void;
-}
-
-/** One write in a record. */
-export interface RecordWrite {
-  readonly space: Space;
-  readonly key: Key;
-  readonly lease: bigint;
-  /** Offset in the record's bytes. */
-  readonly valueOffset: number;
-  /** -1 for a deletion. */
-  readonly valueLength: number;
-  /** True if merge metadata follows the value. */
-  readonly hasMergeMetadata?: boolean;
-  readonly merged?: boolean;
-}
-
 /**
  * What the replica needs from the keyspace. All calls are synchronous, and come in the same order when the
  * journal is replayed.
  */
 export interface RecordSink {
+  /** Has the records that the sink is told of. */
+  readonly storage: Storage;
   /**
    * Applies a record that is new here.
    * @param revision the local revision that the record gets if it changes anything visible
@@ -118,10 +79,7 @@ export interface RecordSink {
    * of `dropped(from, …)` follows for the writes that `to` lacks.
    */
   moved(from: LogRecord, to: LogRecord): void;
-  /**
-   * These writes are no longer in a document. History may still refer to them: `record.bytes` stays valid as
-   * long as it is referenced.
-   */
+  /** These writes are no longer in a document. Versions may still refer to them. */
   dropped(record: LogRecord, writes: readonly RecordWrite[]): void;
 
   /** True if some log here holds a write of the key. */

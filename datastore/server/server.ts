@@ -9,7 +9,6 @@ import { BcryptThread } from '../host/bcrypt.ts';
 import { IdleMemory } from '../host/idle-memory.ts';
 import { createHost } from '../host/node-host.ts';
 import { deletionBytes } from '../host/memory.ts';
-import { NodeWorkers } from '../host/workers.ts';
 import type { DiscoveryService } from '../lifecycle/discovery-service.ts';
 import { DrainController } from '../lifecycle/drain.ts';
 import { explainFatalError } from '../lifecycle/errors.ts';
@@ -110,9 +109,6 @@ async function start(
   services.add(hasher);
 
   const acks = new WriteAcks(host.clock, settings.writeAcks);
-  // Before the store is read: it has to see the process grow.
-  const workers = new NodeWorkers(host.clock);
-  services.add(workers);
   services.add(new IdleMemory(host.clock));
   let openedStore: Store | null = null;
   let started: Replication | null = null;
@@ -145,7 +141,6 @@ async function start(
         onFatal(openedStore === null ? error : explainFatalError(error, openedStore, settings.dataDir)),
     },
     log,
-    workers,
   ).catch((error: unknown) => {
     if (!(error instanceof DamagedStoreError)) throw error;
     if (!settings.recoverFromPeers) throw withoutRecovery(error);

@@ -79,9 +79,9 @@ export class Maintenance {
     };
   }
 
-  /** Frees disk space: a snapshot holds only live data, and replaces all files before it. */
+  /** Frees disk space: copies what is needed out of all files, and removes them. */
   async defragment(): Promise<void> {
-    await this.#parts.journal.snapshot();
+    await this.#parts.journal.defragment();
   }
 
   /** Begins a backup of the visible state. See `Backups.begin`. */

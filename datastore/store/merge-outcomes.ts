@@ -7,8 +7,8 @@
  *              plus 8 if it is an amendment (heal/healer.ts)
  *              of a sibling: varuint log and Lamport counter; of a value: i64 lease, bytes
  *
- * The entry of a sync batch follows much later, or after a crash never. So a snapshot has the notes that
- * still wait for their record, and an empty note discards them.
+ * The entry of a sync batch follows much later, or after a crash never. So an empty note discards
+ * those that still wait for their record.
  */
 import { Reader, Writer } from '../base/bytes.ts';
 import type { Amended, MergeOutcome, OutcomeJournal } from '../keyspace/merge-outcome.ts';
@@ -66,18 +66,13 @@ export class MergeOutcomes implements OutcomeJournal {
     return 'value' in source ? source.value : undefined;
   }
 
-  /** Takes a note of the journal or of a snapshot. */
+  /** Takes a note of the journal or of an old snapshot. */
   load(body: Uint8Array): void {
     if (!this.isReplaying) return;
     if (body.length === 0) return this.#waiting.clear();
     const id = readId(new Reader(body));
     this.#waiting.set(id.join(), new Uint8Array(body));
     if (isAmendment(body)) this.#amended.add(id[1]!);
-  }
-
-  /** The notes for a snapshot. */
-  encode(): Iterable<Uint8Array> {
-    return this.#waiting.values();
   }
 
   /** Call it when the replica has started. */
@@ -97,7 +92,7 @@ export class MergeOutcomes implements OutcomeJournal {
 const idOf = (record: LogRecord, write: RecordWrite): number[] => [
   record.log,
   record.lamport,
-  record.writes.indexOf(write),
+  record.writes.findIndex(({ id }) => id === write.id),
 ];
 
 function isAmendment(body: Uint8Array): boolean {

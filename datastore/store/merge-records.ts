@@ -15,7 +15,7 @@ import type { Service } from '../base/service.ts';
 import { afterAbout } from '../host/timer-grid.ts';
 import type { Clock, Timer } from '../host/host.ts';
 import type { TimeSlices } from '../host/time-slices.ts';
-import type { KeyEntry } from '../keyspace/key-entry.ts';
+import type { KeyEntry } from '../storage/key-entry.ts';
 import type { Keyspace } from '../keyspace/keyspace.ts';
 import { hasPrefix } from '../keyspace/prefixes.ts';
 import type { SiblingIndex } from '../keyspace/sibling-index.ts';

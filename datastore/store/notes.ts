@@ -1,7 +1,7 @@
 /**
  * Small state of other modules that the journal keeps, such as the membership and lease checkpoints. Only the
- * latest body of each name counts. It is also kept in memory here, so that the worker process can put it into
- * a snapshot without knowing those modules.
+ * latest body of each name counts. It is also kept in memory here, so that it can be put into a
+ * checkpoint without asking those modules.
  */
 import { Reader, Writer } from '../base/bytes.ts';
 
@@ -25,8 +25,8 @@ export const noteNames = [
 ] as const;
 export type NoteName = (typeof noteNames)[number];
 
-/** A note as a chunk of a snapshot. */
-export const encodeNote = (name: string, body: Uint8Array): Uint8Array =>
+/** A note as a chunk of a checkpoint. */
+const encodeNote = (name: string, body: Uint8Array): Uint8Array =>
   new Writer(body.length + name.length + 16).utf8(name).bytes(body).take();
 
 export class Notes {
@@ -59,14 +59,20 @@ export class Notes {
     return [...this.#latest].map(([name, body]) => encodeNote(name, body));
   }
 
+  /** For a new data directory. */
+  restore(name: NoteName, body: Uint8Array): void {
+    this.#noted(name, body);
+  }
+
   load(chunk: Uint8Array): void {
     const reader = new Reader(chunk);
     const name = reader.utf8();
-    this.#noted(name, reader.bytes().slice());
+    this.#noted(name, reader.bytes());
   }
 
   #noted(name: string, body: Uint8Array): void {
-    this.#latest.set(name, body);
+    // Copied, because at a replay it is a view of a large buffer.
+    this.#latest.set(name, new Uint8Array(body));
     this.#listeners.get(name)?.(body);
   }
 }

@@ -1,9 +1,7 @@
 /** Opens a data directory: recovers its state, identifies the replica, and starts its store. */
+import { limits } from '../base/limits.ts';
 import type { Host } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
-import type { Workers } from '../host/workers.ts';
-import { buildSnapshot } from '../journal/build-snapshot.ts';
-import type { SnapshotJob } from '../journal/build-snapshot.ts';
 import { DamagedError } from '../journal/errors.ts';
 import { openJournal } from '../journal/journal.ts';
 import { AUTH_PREFIX } from '../keyspace/system.ts';
@@ -14,9 +12,7 @@ import { incarnationOf, Space } from '../replica/types.ts';
 import { ConflictFile } from './conflict-file.ts';
 import { Conflicts } from './conflicts.ts';
 import { isReportKey } from './heal-report.ts';
-import { snapshotsByWorker } from './snapshots.ts';
 import { StateMachine } from './state-machine.ts';
-import type { StateMachineOptions } from './state-machine.ts';
 import { Store } from './store.ts';
 import type { StoreOptions } from './types.ts';
 
@@ -33,29 +29,22 @@ export class DamagedStoreError extends DamagedError {
 
 /**
  * Returns a running store. An empty or missing directory becomes that of a new replica.
- * @param workers processes that make the snapshots; null: this process makes them (in a simulation)
  * @throws errors for the administrator: DamagedError, NewerVersionError, LockedError, ConfigError, and those
  *   of the disk
  */
-export async function openStore(
-  host: Host,
-  options: StoreOptions,
-  log: Logger,
-  workers: Workers | null,
-): Promise<Store> {
+export async function openStore(host: Host, options: StoreOptions, log: Logger): Promise<Store> {
   const onFatal = (error: unknown): void => options.onFatal?.(error);
   const conflicts = new Conflicts(host.clock);
   const conflictFile = new ConflictFile(host, options.dataDir, conflicts, log);
   await conflictFile.load();
   const merging = options.merging ?? null;
   const { logLayout } = options;
-  const shared: StateMachineOptions = {
+  const cacheBytes = options.cacheBytes ?? limits.record_cache_bytes;
+  const machine = new StateMachine({
     clock: host.clock,
+    files: { disk: host.disk, dir: options.dataDir, cacheBytes },
     merging,
     ...(logLayout === undefined ? {} : { logLayout }),
-  };
-  const machine = new StateMachine({
-    ...shared,
     onFatal,
     onConflict(conflict) {
       // auth/facts.ts reports what users and roles have lost.
@@ -64,26 +53,17 @@ export async function openStore(
       options.onConflict?.(conflict);
     },
   });
-  const makeSnapshot =
-    workers === null
-      ? async (job: SnapshotJob, signal: AbortSignal) => {
-          const copy = new StateMachine(shared);
-          await buildSnapshot(host, job, copy, signal);
-          copy.close();
-        }
-      : snapshotsByWorker(workers, merging);
   const savedMembership = (): SavedMembership | null => {
     const saved = machine.notes.get('membership');
     return saved === undefined ? null : decodeSaved(saved);
   };
   const journal = await openJournal(host, options.dataDir, machine, {
     log,
-    makeSnapshot,
-    estimateSnapshotBytes: () => machine.snapshotBytes,
     onFatal,
     ...(options.journalObserver === undefined ? {} : { observer: options.journalObserver }),
     ...(options.journalSizes === undefined ? {} : { sizes: options.journalSizes }),
   }).catch((error: unknown) => {
+    machine.close();
     throw error instanceof DamagedError ? new DamagedStoreError(error, savedMembership()) : error;
   });
   try {

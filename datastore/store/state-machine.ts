@@ -1,29 +1,37 @@
 /**
- * The state of one replica that the journal recovers: logs, keyspace and notes. The serving process has one,
- * and so has the worker process that makes snapshots from the files.
+ * The state of one replica that the journal recovers and saves: storage engine, logs, keyspace and notes.
  *
- * A snapshot is a sequence of chunks. The first byte of a chunk tells which part it belongs to. The logs come
- * first, since the keyspace refers to their bytes.
+ * A checkpoint is a sequence of chunks. The first byte of a chunk tells which part it belongs to. Each part
+ * refers to those before it: the engine, the logs, the notes, the keyspace.
  */
 import type { Clock } from '../host/host.ts';
-import type { JournaledState } from '../journal/types.ts';
+import type {
+  Address,
+  Checkpoint,
+  CleaningJob,
+  FileId,
+  JournaledState,
+  StateSizes,
+} from '../journal/types.ts';
+import { encodeKeyspace, finishLoading, loadKeyspace } from '../keyspace/checkpoint.ts';
 import type { ConflictListener } from '../keyspace/conflict.ts';
 import { Keyspace } from '../keyspace/keyspace.ts';
-import { KeyspaceLoader, encodeKeyspace } from '../keyspace/snapshot.ts';
+import { OldKeyspaceLoader } from '../keyspace/old-snapshot.ts';
 import { Merger } from '../merge/merger.ts';
 import type { MergerOptions } from '../merge/merger.ts';
 import { Replica } from '../replica/replica.ts';
 import type { LogLayout } from '../replica/log/segment.ts';
 import { incarnationOf } from '../replica/types.ts';
+import type { FilesOptions } from '../storage/files.ts';
+import { Storage } from '../storage/storage.ts';
+import type { Chunk } from '../storage/table.ts';
 import { decodePrefixes } from './local-keys.ts';
 import { MERGE_OUTCOME, MergeOutcomes } from './merge-outcomes.ts';
 import { MergeTables } from './merge-tables.ts';
 import { Notes } from './notes.ts';
 
-export const SnapshotPart = { replica: 0, keyspace: 1, notes: 2, outcome: 3 } as const;
-
-/** What a snapshot adds for each key besides its record. */
-const KEY_BYTES = 32;
+/** `oldKeyspace` and `outcome` are only in the snapshots of earlier releases. */
+const Part = { logs: 0, oldKeyspace: 1, notes: 2, outcome: 3, storage: 4, keyspace: 5 } as const;
 
 /**
  * Added to the versions of local keys, together with the incarnation, so that the versions of
@@ -33,6 +41,8 @@ const LOCAL_VERSION_BASE = 1_048_576;
 
 export interface StateMachineOptions {
   readonly clock: Clock;
+  /** The data directory. Absent: all records stay in memory. */
+  readonly files?: FilesOptions;
   readonly onConflict?: ConflictListener;
   readonly onFatal?: (error: unknown) => void;
   /** Sizes of segments and their pieces. Tests make them small. */
@@ -42,6 +52,7 @@ export interface StateMachineOptions {
 }
 
 export class StateMachine implements JournaledState {
+  readonly storage: Storage;
   readonly keyspace: Keyspace;
   readonly replica: Replica;
   readonly notes: Notes;
@@ -51,8 +62,10 @@ export class StateMachine implements JournaledState {
   constructor(options: StateMachineOptions) {
     const { clock, onConflict, onFatal, logLayout, merging = null } = options;
     const merger = merging === null ? null : new Merger(merging);
+    this.storage = new Storage(options.files);
     this.keyspace = new Keyspace({
       clock,
+      storage: this.storage,
       outcomes: this.outcomes,
       localVersionBase: () =>
         this.replica.revisions.striding ? LOCAL_VERSION_BASE + incarnationOf(this.replica.log) : 0,
@@ -71,61 +84,96 @@ export class StateMachine implements JournaledState {
     this.notes.on('local-keys', (body) => (this.keyspace.state.localPrefixes = decodePrefixes(body)));
   }
 
-  async loadSnapshot(chunks: AsyncIterable<Uint8Array>): Promise<void> {
-    const replica = this.replica.recovery.loader();
-    const keyspace = new KeyspaceLoader(this.keyspace, (log, lamport) =>
-      this.replica.logs.find(log, lamport),
-    );
+  async loadCheckpoint(
+    chunks: AsyncIterable<Uint8Array>,
+    check: (needed: Iterable<FileId>) => Promise<void>,
+  ): Promise<void> {
+    const { storage, keyspace, replica } = this;
+    const logs = replica.recovery.loader();
+    let old: OldKeyspaceLoader | undefined;
+    let previous: number | undefined;
     for await (const chunk of chunks) {
-      const body = chunk.subarray(1);
-      switch (chunk[0]) {
-        case SnapshotPart.replica:
-          replica.chunk(body);
-          break;
-        case SnapshotPart.keyspace:
-          keyspace.chunk(body);
-          break;
-        case SnapshotPart.notes:
-          this.notes.load(body);
-          break;
-        case SnapshotPart.outcome:
-          this.outcomes.load(body);
-          break;
-        default:
-          throw new Error(`the snapshot has a chunk of kind ${chunk[0]}, which this version does not know`);
-      }
+      const [part, body] = [chunk[0], chunk.subarray(1)];
+      if (previous === Part.storage && part !== previous) storage.finishLoading();
+      if (previous === Part.oldKeyspace && part !== previous) finishLoading(keyspace);
+      previous = part;
+      if (part === Part.storage) storage.load(body);
+      else if (part === Part.logs) logs.chunk(body);
+      else if (part === Part.notes) this.notes.load(body);
+      else if (part === Part.outcome) this.outcomes.load(body);
+      else if (part === Part.oldKeyspace)
+        (old ??= new OldKeyspaceLoader(keyspace, replica.logs.index())).chunk(body);
+      else if (part === Part.keyspace) {
+        await check(storage.neededFiles().keys());
+        loadKeyspace(keyspace, body);
+      } else throw new Error(`the checkpoint has a chunk of kind ${part}, which this version does not know`);
     }
-    if (!replica.ended) throw new Error('the snapshot ends within the logs');
+    if (previous === Part.oldKeyspace) finishLoading(keyspace);
+    if (!logs.ended) throw new Error('the checkpoint ends within the logs');
+    storage.sweep();
   }
 
-  /** The approximate size of a snapshot made now. */
-  get snapshotBytes(): number {
-    let logBytes = 0;
-    for (const doc of this.replica.logs.docs.values()) logBytes += doc.bytes;
-    return Math.ceil(1.1 * Math.max(this.keyspace.bytes, logBytes)) + this.keyspace.size * KEY_BYTES;
+  applyEntryInSteps(entry: Uint8Array, address?: Address): Iterable<void> {
+    return this.replica.recovery.replayInSteps(entry, address);
   }
 
-  applyEntryInSteps(entry: Uint8Array): Iterable<void> {
-    return this.replica.recovery.replayInSteps(entry);
+  get sizes(): StateSizes {
+    const { storage } = this;
+    const liveBytes = [...storage.neededFiles().values()].reduce(
+      (sum, bytes) => sum + bytes,
+      storage.memoryBytes,
+    );
+    return { indexBytes: storage.indexBytes, liveBytes };
   }
 
-  /** Ends the compaction that runs in the background. */
+  get memoryBytes(): number {
+    return this.storage.memoryBytes;
+  }
+
+  clean(job: CleaningJob): Promise<boolean> {
+    return this.storage.clean(job);
+  }
+
+  async capture(cut: () => void): Promise<Checkpoint> {
+    const { chunks, needed } = await this.replica.capture(() => this.captureNow(), cut);
+    // The records of the last group commit have got their addresses only after the capture.
+    return { chunks, needed: new Map([...needed, ...this.storage.neededFiles()]) };
+  }
+
+  /** Only right if the state follows from the journal, as it does before the replica has started. */
+  captureNow(): Checkpoint {
+    const keyspace = encodeKeyspace(this.keyspace);
+    const tagAll = (part: number, chunks: readonly Chunk[]): Chunk[] =>
+      chunks.map((chunk) => () => tagged(part, chunk()));
+    const chunks = [
+      ...this.storage.capture(Part.storage),
+      ...tagAll(Part.logs, this.replica.recovery.capture()),
+      // Before the keyspace, whose loading may find damage: recovery from peers needs the membership.
+      ...this.notes.encode().map((note) => () => tagged(Part.notes, note)),
+      () => tagged(Part.keyspace, keyspace),
+    ];
+    return { chunks: takeEach(chunks), needed: this.storage.neededFiles() };
+  }
+
+  forgetFile(file: FileId): void {
+    this.storage.forgetFile(file);
+  }
+
+  /** Ends the compaction that runs in the background, and closes the files. */
   close(): void {
     this.keyspace.compactor.stop();
-  }
-
-  *encodeSnapshot(): Iterable<Uint8Array> {
-    for (const chunk of this.replica.recovery.encodeSnapshot()) yield tagged(SnapshotPart.replica, chunk);
-    for (const chunk of encodeKeyspace(this.keyspace, (log, lamport) => this.replica.logs.find(log, lamport)))
-      yield tagged(SnapshotPart.keyspace, chunk);
-    for (const chunk of this.notes.encode()) yield tagged(SnapshotPart.notes, chunk);
-    for (const chunk of this.outcomes.encode()) yield tagged(SnapshotPart.outcome, chunk);
+    this.storage.close();
   }
 }
 
-export function tagged(kind: number, chunk: Uint8Array): Uint8Array {
+/** Each chunk is dropped when it has been taken, and with it the old copy of a page that has changed. */
+function* takeEach(chunks: Chunk[]): Generator<Uint8Array, void> {
+  for (chunks.reverse(); chunks.length > 0;) yield chunks.pop()!();
+}
+
+function tagged(part: number, chunk: Uint8Array): Uint8Array {
   const out = new Uint8Array(chunk.length + 1);
-  out[0] = kind;
+  out[0] = part;
   out.set(chunk, 1);
   return out;
 }

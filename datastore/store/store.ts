@@ -312,9 +312,8 @@ export class Store implements Service {
     if (this.mergeTables.hasScopeChanged(this.self.slot)) await this.floor.raiseHere();
     else if (this.mergeTables.haveChanged(this.self.slot)) await this.#mergeRecords.keepShownValues();
     await this.#startServices();
-    // The next version might merge these siblings differently. A snapshot has them as they are now.
-    if (this.#machine.outcomes.wereMissing)
-      this.#journal.snapshot().catch((error: unknown) => this.#log.warn('cannot make a snapshot', { error }));
+    // The next version might merge these siblings differently. A checkpoint has them as they are now.
+    if (this.#machine.outcomes.wereMissing) this.#journal.checkpoint().catch(() => {});
   }
 
   /** Continues in the log of a new incarnation, because the disk may be an old copy (protocol rule 13). */

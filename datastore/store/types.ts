@@ -57,6 +57,8 @@ export interface StoreOptions {
   readonly journalObserver?: JournalObserver;
   /** Sizes of journal files. Tests make them small. */
   readonly journalSizes?: Partial<JournalSizes>;
+  /** The size of the cache of records. Tests make it small. */
+  readonly cacheBytes?: number;
   /** Sizes of segments and their pieces. Tests make them small. */
   readonly logLayout?: LogLayout;
   /** Called when the disk fails or an invariant is broken. The process must end. */

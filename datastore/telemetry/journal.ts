@@ -15,7 +15,7 @@ export function journalMetrics(metrics: MetricRegistry): JournalObserver {
       bytesWritten.value += bytes;
     },
     commit: (seconds) => commits.observe(seconds),
-    snapshot(seconds, bytes) {
+    checkpoint(seconds, bytes) {
       snapshots.observe(seconds);
       snapshotBytes = bytes;
     },

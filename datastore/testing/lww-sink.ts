@@ -3,6 +3,7 @@
  * asserts that the replica's calls are consistent.
  */
 import { assert } from '../replica/assert.ts';
+import { Storage } from '../storage/storage.ts';
 import { compareStamps } from '../replica/types.ts';
 import type { LogRecord, RecordSink, RecordWrite, Write } from '../replica/types.ts';
 
@@ -12,6 +13,7 @@ interface CurrentWrite {
 }
 
 export class LwwSink implements RecordSink {
+  readonly storage = new Storage();
   readonly #current = new Map<string, CurrentWrite>();
   /** How many writes of a key exist physically in documents. */
   readonly #physical = new Map<string, number>();
@@ -66,7 +68,7 @@ export class LwwSink implements RecordSink {
     this.trace?.push(`moved ${from.log}/${from.lamport} ${to.writes.length}`);
     for (const write of to.writes) {
       const current = this.#current.get(this.#name(write));
-      if (current?.record !== from) continue;
+      if (current === undefined || !from.is(current.record)) continue;
       this.#current.set(this.#name(write), { record: to, write });
       to.countCurrent(write, 1);
       from.countCurrent(current.write, -1);
@@ -83,7 +85,7 @@ export class LwwSink implements RecordSink {
       if (left === 0) this.#physical.delete(name);
       else this.#physical.set(name, left);
       const current = this.#current.get(name);
-      if (current?.record !== record) continue;
+      if (current === undefined || !record.is(current.record)) continue;
       assert(
         current.write.valueLength < 0,
         `only a deletion may go while it is current: ${name} of ${record.log}/${record.lamport}`,
@@ -99,7 +101,7 @@ export class LwwSink implements RecordSink {
   }
 
   isCurrent(record: LogRecord, write: RecordWrite): boolean {
-    return this.#current.get(this.#name(write))?.record === record;
+    return record.is(this.#current.get(this.#name(write))?.record);
   }
 
   currentCopy(record: LogRecord, write: RecordWrite): LogRecord | null {
@@ -150,12 +152,7 @@ export class LwwSink implements RecordSink {
   get(key: string): string | null {
     const current = this.#current.get(`0${key}`);
     if (current === undefined || current.write.valueLength < 0) return null;
-    const { valueOffset, valueLength } = current.write;
-    return Buffer.from(
-      current.record.bytes.buffer as ArrayBuffer,
-      current.record.bytes.byteOffset + valueOffset,
-      valueLength,
-    ).toString('latin1');
+    return Buffer.from(current.write.value).toString('latin1');
   }
 
   /** All keys and values as one string. */

@@ -3,7 +3,7 @@
  * synced may be lost, torn or kept, and so may changes of directories, in any combination. Tests inject
  * faults.
  */
-import type { Disk, DiskFile, Random } from '../host/host.ts';
+import type { Disk, DiskFile, FileReader, Random } from '../host/host.ts';
 import { FileBytes, joined } from './file-bytes.ts';
 
 export type DiskOp =
@@ -169,6 +169,18 @@ export class MemoryDisk implements Disk {
       this.#changeFolder([{ path, inode }]);
     }
     return this.#handle(path, this.#find(path), mode === 'read');
+  }
+
+  /** Blocking reads have no faults and no latency, and go on after a crash, so that checks can still read. */
+  openReader(path: string): FileReader {
+    const inode = this.#find(path);
+    const { read } = this.#handle(path, inode, true);
+    const readSync = (into: Uint8Array, position: number): number => {
+      const bytes = inode.live.slice(position, position + into.length);
+      into.set(bytes);
+      return bytes.length;
+    };
+    return { read, readSync, close() {} };
   }
 
   async list(dir: string): Promise<string[]> {

@@ -1,12 +1,12 @@
 /** A journal in memory, whose appends a test can hold back or reject. */
 import type { Clock } from '../host/host.ts';
 import { DiskFullError } from '../journal/types.ts';
-import type { Journal, JournalStats } from '../journal/types.ts';
+import type { Address, Journal, JournalStats } from '../journal/types.ts';
 
 export class MemoryJournal implements Journal {
   /** All durable entries, in order: what the next process recovers after a crash. */
   readonly durable: Uint8Array[] = [];
-  readonly stats: JournalStats = { diskBytes: 0, sinceSnapshotBytes: 0, entries: 0 };
+  readonly stats: JournalStats = { diskBytes: 0, sinceCheckpointBytes: 0, entries: 0 };
   low = false;
   readonly shortage = null;
   /** Appends are rejected for lack of space. */
@@ -24,7 +24,7 @@ export class MemoryJournal implements Journal {
     this.#clock = clock;
   }
 
-  append(entries: readonly Uint8Array[]): Promise<void> {
+  append(entries: readonly Uint8Array[]): Promise<readonly Address[]> {
     if (this.#closed) return Promise.reject(new Error('journal is closed'));
     if (entries.length === 0) throw new Error('append with no entries');
     this.appends++;
@@ -34,9 +34,9 @@ export class MemoryJournal implements Journal {
         for (const entry of entries) {
           this.durable.push(new Uint8Array(entry));
           this.stats.entries++;
-          this.stats.sinceSnapshotBytes += entry.length;
+          this.stats.sinceCheckpointBytes += entry.length;
         }
-        resolve();
+        resolve([]);
       };
       this.#queue.push(write);
       const finish = (): void => {
@@ -57,10 +57,14 @@ export class MemoryJournal implements Journal {
     return this.#queue.length;
   }
 
-  snapshot(): Promise<void> {
+  defragment(): Promise<void> {
+    return this.checkpoint();
+  }
+
+  checkpoint(): Promise<void> {
     if (this.#closed) return Promise.reject(new Error('journal is closed'));
     this.stats.entries = 0;
-    this.stats.sinceSnapshotBytes = 0;
+    this.stats.sinceCheckpointBytes = 0;
     return Promise.resolve();
   }
 

@@ -81,7 +81,7 @@ export class SalvageCluster {
       onFatal: (error) => this.failures.push(error),
       ...options,
     };
-    return this.wait(openStore(this.host(slot), given, silent, null));
+    return this.wait(openStore(this.host(slot), given, silent));
   }
 
   wait<T>(promise: Promise<T>): Promise<T> {

@@ -42,12 +42,7 @@ export async function twoStores(
     const options = { dataDir: 'data', clusterId: 1n, self, members, sequentialRevisions: false };
     const merging = defaultMergerOptions;
     const store = await simulated.wait(
-      openStore(
-        host,
-        { ...options, ...plainStoreOptions, merging, onConflict, localKeys, ...more },
-        silent,
-        null,
-      ),
+      openStore(host, { ...options, ...plainStoreOptions, merging, onConflict, localKeys, ...more }, silent),
       10_000,
     );
     await simulated.wait(store.becomeReady(false), 10_000);

@@ -1,6 +1,6 @@
 /** The compares of a transaction, as in etcd (applyCompare in server/etcdserver/txn/txn.go). */
 import type { KeyValue } from '../keyspace/types.ts';
-import type { KeyVersion } from '../keyspace/version.ts';
+import type { KeyVersion } from '../storage/key-version.ts';
 import type { Compare } from './types.ts';
 
 const MISSING: KeyValue = {

@@ -14,7 +14,7 @@ import {
 } from '../base/errors.ts';
 import { IntervalSet } from '../keyspace/interval-set.ts';
 import { KeyMap } from '../keyspace/key-map.ts';
-import { versionBytes } from '../keyspace/version.ts';
+import { versionBytes } from '../storage/version-table.ts';
 import type { Key } from '../replica/types.ts';
 import type { DeleteRangeRequest, PutRequest, RangeRequest, RequestOp, TxnRequest } from './types.ts';
 import { SortOrder, SortTarget } from './types.ts';

@@ -6,7 +6,7 @@ import { gunzipSync } from 'node:zlib';
 import { loadAll } from 'js-yaml';
 import { limits } from '../../base/limits.ts';
 import type { Conflict } from '../../keyspace/conflict.ts';
-import type { KeyEntry } from '../../keyspace/key-entry.ts';
+import type { KeyEntry } from '../../storage/key-entry.ts';
 import type { Keyspace } from '../../keyspace/keyspace.ts';
 import { supersedes } from '../../keyspace/siblings.ts';
 import type { DecodedObject } from '../../merge/codec/codec.ts';
@@ -76,7 +76,7 @@ function objectsOf(revision: DecodedObject | null, namespace: string): [string, 
 export function lostRevision({ key, details }: Suspicion<HelmDetails>, keyspace: Keyspace): Advice | null {
   const [, start = '', storage, namespace = '', release = '', revision] = REVISION.exec(key)!;
   let latest = { number: 0, entry: null as KeyEntry | null };
-  keyspace.state.index.walk(`${start}0`, `${start}:`, (entry) => {
+  keyspace.state.keys.walk(`${start}0`, `${start}:`, (entry) => {
     const number = Number(entry.key.slice(start.length));
     if (entry.live !== null && number > latest.number) latest = { number, entry };
   });

@@ -1,7 +1,7 @@
 /** Finds the objects that the site which deleted a namespace did not know. */
 import { limits } from '../../base/limits.ts';
 import { isMadeByController } from '../../keyspace/conflict-category.ts';
-import type { KeyEntry } from '../../keyspace/key-entry.ts';
+import type { KeyEntry } from '../../storage/key-entry.ts';
 import type { Keyspace } from '../../keyspace/keyspace.ts';
 import { encodedHead, supersedes } from '../../keyspace/siblings.ts';
 import { decode } from '../../merge/codec/codec.ts';
@@ -34,7 +34,7 @@ function subfolders({ state }: Keyspace, folder: Key): Key[] {
   const found: Key[] = [];
   for (let start = folder, count = -1; count < found.length;) {
     count = found.length;
-    state.index.walk(start, `${folder.slice(0, -1)}0`, ({ key }) => {
+    state.keys.walk(start, `${folder.slice(0, -1)}0`, ({ key }) => {
       const end = key.indexOf('/', folder.length);
       if (end < 0) return false;
       found.push(key.slice(0, end + 1));

@@ -1,7 +1,7 @@
 /** Reads Kubernetes' objects in the applied state, and words for commands about them. */
 import { shellWord } from '../../base/printable.ts';
 import type { Conflict } from '../../keyspace/conflict.ts';
-import type { KeyEntry } from '../../keyspace/key-entry.ts';
+import type { KeyEntry } from '../../storage/key-entry.ts';
 import type { Keyspace } from '../../keyspace/keyspace.ts';
 import { decode } from '../../merge/codec/codec.ts';
 import type { DecodedObject } from '../../merge/codec/codec.ts';
@@ -33,7 +33,7 @@ export function walkFolder(
   folder: Key,
   visit: (entry: KeyEntry, value: Uint8Array) => boolean | void,
 ): void {
-  keyspace.state.index.walk(
+  keyspace.state.keys.walk(
     folder,
     `${folder.slice(0, -1)}0`,
     (entry) => entry.live !== null && visit(entry, entry.live.value),

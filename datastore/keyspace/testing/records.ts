@@ -1,6 +1,5 @@
 /** For tests: records without a log, and a clock that runs scheduled work only when told to. */
 import { Writer } from '../../base/bytes.ts';
-import { mergeMetadataOf } from '../../replica/log/record.ts';
 import type { Context, LogId, LogRecord, RecordWrite, Write } from '../../replica/types.ts';
 import { Space } from '../../replica/types.ts';
 
@@ -60,7 +59,7 @@ export class TestRecord implements LogRecord {
         write.valueLength < 0
           ? null
           : this.bytes.slice(write.valueOffset, write.valueOffset + write.valueLength),
-      ...(mergeMetadataOf(this, write) === null ? {} : { mergeMetadata: mergeMetadataOf(this, write)! }),
+      ...(write.mergeMetadata === null ? {} : { mergeMetadata: write.mergeMetadata! }),
       ...(write.merged === true ? { merged: true } : {}),
     }));
     return new TestRecord(this.lamport, this.log, writes, this.#context, this.originRevision);

@@ -1,6 +1,7 @@
 /** What happens before, during and after each group commit. */
 import type { Collector } from '../gc/collector.ts';
 import type { LogAdoption } from '../gc/log-adoption.ts';
+import type { Captures } from './captures.ts';
 import type { DurableState } from './durable-state.ts';
 import type { CommitGroup } from './group-commit.ts';
 import type { Outbox } from './outbox.ts';
@@ -14,6 +15,9 @@ export interface CommitCycleParts {
   readonly outbox: Outbox;
   readonly collector: Collector;
   readonly adoption: LogAdoption;
+  readonly captures: Captures;
+  /** False while a change is partly applied. */
+  isWhole(): boolean;
   /** False while garbage collection and log adoption must not change this replica's log. */
   mayCollect(): boolean;
   requestCommit(): void;
@@ -28,19 +32,26 @@ export class CommitCycle {
 
   /** Takes everything that waits; null if there is nothing to write. */
   prepareGroup(): CommitGroup | null {
-    const { state, durable, queue, adoption, mayCollect } = this.#parts;
-    state.logs.invalidateIndex();
+    const { state, durable, queue, adoption, captures, isWhole, mayCollect } = this.#parts;
+    const { storage } = state.logs;
     const prepared = queue.drain(state.initialised ? state.ownLog : null, mayCollect());
+    if (isWhole()) storage.sweep();
     const point = durable.capture();
+    const finishCapture = captures.atGroup();
     if (prepared === null) {
       // Nothing is being written, so everything applied is durable.
       if (point.configNumber !== durable.point.configNumber) durable.advance(point);
       adoption.copiesDurable(point.vector);
+      finishCapture?.();
       return null;
     }
     return {
-      entries: prepared.entries,
-      durable: () => {
+      entries: prepared.entries.map(({ bytes }) => bytes),
+      durable: (addresses) => {
+        for (const [i, { file, offset }] of addresses.entries())
+          for (const [update, at] of prepared.entries[i]!.updates)
+            storage.place(update, { file, offset: offset + at }, true);
+        finishCapture?.();
         durable.advance(point);
         adoption.copiesDurable(point.vector);
       },

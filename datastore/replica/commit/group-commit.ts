@@ -5,13 +5,13 @@
  */
 import type { Clock, Timer } from '../../host/host.ts';
 import { DiskFullError } from '../../journal/types.ts';
-import type { Journal } from '../../journal/types.ts';
+import type { Address, Journal } from '../../journal/types.ts';
 
 /** The content of one journal write. */
 export interface CommitGroup {
   readonly entries: readonly Uint8Array[];
   /** Called when the entries are on stable storage, before the callers are told. */
-  durable(): void;
+  durable(addresses: readonly Address[]): void;
   /** Called after the callers have been told. */
   committed(): void;
 }
@@ -82,6 +82,12 @@ export class GroupCommit {
   /** True if the last write found no space and is being retried. */
   get diskFull(): boolean {
     return this.#diskFull;
+  }
+
+  /** @throws unless a commit that is requested now will be written soon */
+  checkRunning(): void {
+    if (this.#diskFull) throw new DiskFullError();
+    if (this.#failure !== null || this.#stopped) throw new Error('the replica has stopped');
   }
 
   /** True if nothing waits for stable storage. */
@@ -155,10 +161,10 @@ export class GroupCommit {
 
   #write(group: CommitGroup): void {
     this.#journal!.append(group.entries).then(
-      () => {
+      (addresses) => {
         this.#diskFull = false;
         try {
-          this.#written(group);
+          this.#written(group, addresses);
         } catch (error) {
           this.fail(error);
         }
@@ -173,11 +179,11 @@ export class GroupCommit {
     );
   }
 
-  #written(group: CommitGroup): void {
+  #written(group: CommitGroup, addresses: readonly Address[]): void {
     if (this.#failure !== null) return;
     const callers = this.#writing!;
     this.#writing = null;
-    group.durable();
+    group.durable(addresses);
     callers.resolve();
     group.committed();
     if (this.#next !== null && !this.#scheduled) this.#flush();

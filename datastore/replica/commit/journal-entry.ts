@@ -64,8 +64,20 @@ interface BatchEnd {
   readonly replaced: ReadonlySet<LogId>;
 }
 
-export function encodeEntry(entry: JournalEntry): Uint8Array {
-  const w = new Writer(capacityFor(entry));
+export interface EncodedEntry {
+  readonly bytes: Uint8Array;
+  /** The updates in it and their offsets, so that their records can be found on the disk later. */
+  readonly updates: readonly UpdateInEntry[];
+}
+
+type UpdateInEntry = readonly [update: Uint8Array, offset: number];
+
+export function encodeEntry(entry: JournalEntry): EncodedEntry {
+  const updates: UpdateInEntry[] = [];
+  return { bytes: writeEntry(new Writer(capacityFor(entry)), entry, updates), updates };
+}
+
+function writeEntry(w: Writer, entry: JournalEntry, written: UpdateInEntry[]): Uint8Array {
   w.u8(ENTRY_VERSION).u8(Kind[entry.kind]);
   switch (entry.kind) {
     case 'identity':
@@ -73,7 +85,7 @@ export function encodeEntry(entry: JournalEntry): Uint8Array {
         .u8(entry.striding ? 1 : 0)
         .view();
     case 'commit':
-      writeUpdates(w, entry.updates);
+      writeUpdates(w, entry.updates, written);
       return writeRevisions(w, entry.revisions).view();
     case 'local':
       w.varuint(entry.revision).varuint(entry.writes.length);
@@ -96,7 +108,7 @@ export function encodeEntry(entry: JournalEntry): Uint8Array {
     case 'note':
       return w.latin1(entry.name).bytes(entry.body).view();
     case 'batchPart':
-      return writeUpdates(w.u8(entry.first ? 1 : 0), entry.updates).view();
+      return writeUpdates(w.u8(entry.first ? 1 : 0), entry.updates, written).view();
     case 'batchEnd':
       writeRetirements(writeRevisions(w, entry.revisions), entry.retired).varuint(entry.replaced.size);
       for (const log of entry.replaced) writeLog(w, log);
@@ -111,10 +123,12 @@ function capacityFor(entry: JournalEntry): number {
   return bytes;
 }
 
-function writeUpdates(w: Writer, updates: readonly LogUpdate[]): Writer {
+function writeUpdates(w: Writer, updates: readonly LogUpdate[], written: UpdateInEntry[]): Writer {
   w.varuint(updates.length);
-  for (const u of updates)
-    writeLog(w, u.log).varuint(u.fromClock).varuint(u.toClock).varuint(u.lamport).bytes(u.update);
+  for (const { log, fromClock, toClock, lamport, update } of updates) {
+    writeLog(w, log).varuint(fromClock).varuint(toClock).varuint(lamport).bytes(update);
+    written.push([update, w.length - update.length]);
+  }
   return w;
 }
 
@@ -199,7 +213,6 @@ function readLocalWrite(r: Reader): Write {
   const flags = r.u8();
   const key = r.latin1();
   const lease = r.i64();
-  // Copied, because the keyspace keeps the value and the entry is a view into a larger buffer.
-  const value = flags & DELETE ? null : new Uint8Array(r.bytes());
+  const value = flags & DELETE ? null : r.bytes();
   return { space: flags & SYSTEM ? Space.system : Space.client, key, value, lease };
 }

@@ -107,5 +107,7 @@ export function* commitInSlices(
   durable.batchEnded();
   durable.releaseRevision();
   queue.addLargeTransaction(transaction);
+  // The next group commit may find the next large transaction partly applied.
+  state.logs.storage.sweep();
   requestCommit();
 }

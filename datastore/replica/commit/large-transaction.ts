@@ -4,12 +4,12 @@
  */
 import type { LogDoc } from '../log/log-doc.ts';
 import type { LogUpdate } from '../log/log-update.ts';
-import type { StoredRecord } from '../log/record.ts';
-import type { Write } from '../types.ts';
+import type { LogRecord, Write } from '../types.ts';
 import { encodeEntry } from './journal-entry.ts';
+import type { EncodedEntry } from './journal-entry.ts';
 
 export interface AppliedRecord {
-  readonly record: StoredRecord;
+  readonly record: LogRecord;
   /** 0 if the record needed none. */
   readonly revision: number;
 }
@@ -18,9 +18,9 @@ export class LargeTransaction {
   readonly #records: AppliedRecord[] = [];
   /** The number of records that are in the log. */
   #written = 0;
-  readonly #entries: Uint8Array[] = [];
-  readonly #localEntries: Uint8Array[] = [];
-  readonly #rewriteEntries: Uint8Array[] = [];
+  readonly #entries: EncodedEntry[] = [];
+  readonly #localEntries: EncodedEntry[] = [];
+  readonly #rewriteEntries: EncodedEntry[] = [];
   /** Size of the updates that the peers must fetch. */
   bytes = 0;
   /** Number of writes that are no deletions. */
@@ -55,7 +55,7 @@ export class LargeTransaction {
   }
 
   /** The journal entries, once all records have been written. They must be appended together. */
-  get entries(): readonly Uint8Array[] {
+  get entries(): readonly EncodedEntry[] {
     return [...this.#entries, ...this.#localEntries, ...this.#rewriteEntries];
   }
 }

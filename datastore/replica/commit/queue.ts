@@ -2,6 +2,7 @@
 import { limits } from '../../base/limits.ts';
 import type { Collector, Rewrite } from '../gc/collector.ts';
 import { encodeEntry } from './journal-entry.ts';
+import type { EncodedEntry } from './journal-entry.ts';
 import { LargeTransaction } from './large-transaction.ts';
 import type { AppliedRecord } from './large-transaction.ts';
 import type { LogAdoption } from '../gc/log-adoption.ts';
@@ -9,10 +10,9 @@ import type { LogDoc } from '../log/log-doc.ts';
 import type { LogUpdate } from '../log/log-update.ts';
 import type { Move } from '../log/logs.ts';
 import type { OwnUpdates, WithheldWrites } from './outbox.ts';
-import type { StoredRecord } from '../log/record.ts';
 import { reportRelocations } from '../log/relocations.ts';
 import { compareStamps } from '../types.ts';
-import type { RecordSink } from '../types.ts';
+import type { LogRecord, RecordSink } from '../types.ts';
 
 /** A larger update is split, because an update must fit into a frame. */
 const UPDATE_BYTES = limits.frame_bytes / 4;
@@ -20,7 +20,7 @@ const UPDATE_BYTES = limits.frame_bytes / 4;
 /** The content of one group commit. */
 export interface PreparedEntries {
   /** The journal entries. */
-  readonly entries: readonly Uint8Array[];
+  readonly entries: readonly EncodedEntry[];
   readonly ownUpdates: OwnUpdates;
   /** True if garbage was collected. */
   readonly collected: boolean;
@@ -28,7 +28,7 @@ export interface PreparedEntries {
 
 /** The next group commit, as far as it is in this replica's log. */
 interface Group {
-  readonly entries: Uint8Array[];
+  readonly entries: EncodedEntry[];
   readonly ownUpdates: OwnUpdates;
   readonly large: LargeTransaction[];
   /** The size of all its other transactions. */
@@ -53,7 +53,7 @@ export class CommitQueue {
   readonly #collector: Collector;
   readonly #adoption: LogAdoption;
   /** Records of this replica, and other journal entries in encoded form. */
-  readonly #items: (AppliedRecord | LargeTransaction | Uint8Array)[] = [];
+  readonly #items: (AppliedRecord | LargeTransaction | EncodedEntry)[] = [];
   #group = emptyGroup();
   #records = 0;
   /**
@@ -76,11 +76,11 @@ export class CommitQueue {
   addRecord(record: AppliedRecord): void {
     this.#items.push(record);
     this.#records++;
-    const { writes, bytes } = record.record;
-    this.#group.added.writes += writes.length;
-    this.#group.added.bytes += bytes.length;
-    this.#uncollected.writes += writes.length;
-    this.#uncollected.bytes += bytes.length;
+    const { writeCount, length } = record.record;
+    this.#group.added.writes += writeCount;
+    this.#group.added.bytes += length;
+    this.#uncollected.writes += writeCount;
+    this.#uncollected.bytes += length;
   }
 
   /** All its records must be in this replica's log. */
@@ -88,8 +88,8 @@ export class CommitQueue {
     this.#items.push(transaction);
   }
 
-  addEntry(bytes: Uint8Array): void {
-    this.#items.push(bytes);
+  addEntry(entry: EncodedEntry): void {
+    this.#items.push(entry);
   }
 
   /** Writes the records that wait to this replica's log, so that a large transaction can follow them. */
@@ -145,19 +145,17 @@ export class CommitQueue {
     const run: AppliedRecord[] = [];
     let runBytes = 0;
     for (const item of this.#items.splice(0)) {
-      const isRecord = !(item instanceof Uint8Array || item instanceof LargeTransaction);
-      if (isRecord) {
+      if ('record' in item) {
         run.push(item);
-        runBytes += item.record.bytes.length;
+        runBytes += item.record.length;
         if (runBytes <= UPDATE_BYTES) continue;
       }
       this.#writeRun(own!, run.splice(0));
       runBytes = 0;
-      if (item instanceof Uint8Array) entries.push(item);
-      else if (item instanceof LargeTransaction) {
+      if (item instanceof LargeTransaction) {
         entries.push(...item.entries);
         if (item.bytes > 0) large.push(item);
-      }
+      } else if ('updates' in item) entries.push(item);
     }
     return run;
   }
@@ -178,7 +176,7 @@ export class CommitQueue {
   ): LogUpdate {
     const records = run.map((w) => w.record);
     const moved: Move[] = [];
-    const removed: StoredRecord[] = [];
+    const removed: LogRecord[] = [];
     for (const { from, to } of rewrite?.records ?? []) {
       if (to === null) removed.push(from);
       else moved.push([from, to]);

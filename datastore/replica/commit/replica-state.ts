@@ -4,9 +4,12 @@
  * is kept elsewhere (`DurableState`, `PeerSync`).
  */
 import { limits } from '../../base/limits.ts';
+import type { Address } from '../../journal/types.ts';
+import type { Chunk } from '../../storage/table.ts';
 import { assert } from '../assert.ts';
 import type { UnsentKeys } from '../gc/unsent-keys.ts';
 import { decodeEntry } from './journal-entry.ts';
+import type { JournalEntry } from './journal-entry.ts';
 import type { LogDoc } from '../log/log-doc.ts';
 import type { LogUpdate } from '../log/log-update.ts';
 import { Logs } from '../log/logs.ts';
@@ -15,31 +18,32 @@ import { hasCurrentDeletion } from '../log/record.ts';
 import { isInSink, reportCollected, reportCopy, reportRelocations } from '../log/relocations.ts';
 import { Revisions } from './revisions.ts';
 import type { LogLayout } from '../log/segment.ts';
-import { encodeSnapshot, SnapshotLoader } from './snapshot.ts';
+import { captureLogs, LogsLoader } from './checkpoint.ts';
+import type { SavedIdentity } from './checkpoint.ts';
+import type { StagedUpdate } from './staged-updates.ts';
 import { slotOf } from '../types.ts';
 import type { LogId, LogRecord, RecordSink, Write } from '../types.ts';
 import { applySyncBatch } from './sync-batch.ts';
-import type { SyncBatch } from './sync-batch.ts';
+import type { BatchEffects } from './sync-batch.ts';
 
-/** What a start restores the state from, and a snapshot saves. */
+/** What a start restores the state from, and a checkpoint saves. */
 export interface Recovery {
   /**
    * Applies a journal entry again.
    * @throws MalformedError; InvariantError if the outcome differs from the first time
    */
   replay(entry: Uint8Array): void;
-  /** The same in steps: one entry applies a whole sync batch. */
-  replayInSteps(entry: Uint8Array): Iterable<void>;
   /**
-   * Takes the chunks that `encodeSnapshot` produced, before any entry is replayed. The sink is not called: it
-   * restores itself and looks up its records with `Logs.find`.
+   * The same in steps: one entry applies a whole sync batch.
+   * @param address of the entry. Without it, its records stay in memory
    */
-  loader(): SnapshotLoader;
-  /**
-   * Everything but the sink's own state, in chunks of about 1 MiB. Takes long and blocks, so run it outside
-   * the serving thread.
-   */
-  encodeSnapshot(): Iterable<Uint8Array>;
+  replayInSteps(entry: Uint8Array, address?: Address): Iterable<void>;
+  /** Takes the chunks of `capture`, before any entry is replayed. The sink is not called: it restores itself. */
+  loader(): LogsLoader;
+  /** Everything but the storage engine and the sink's own state. See `Replica.capture` for when. */
+  capture(): Chunk[];
+  /** For a new data directory with given contents. @returns the log that this replica writes */
+  restore(identity: SavedIdentity): LogDoc;
 }
 
 export class ReplicaState implements Recovery {
@@ -47,14 +51,14 @@ export class ReplicaState implements Recovery {
   readonly #sink: RecordSink;
   readonly #unsent: UnsentKeys;
   readonly #noteHandlers = new Map<string, (body: Uint8Array) => void>();
-  /** Parts of a sync batch whose end has not been replayed yet. */
-  #batchParts: LogUpdate[] = [];
+  /** The updates of a sync batch whose end has not come yet. */
+  readonly #staged: StagedUpdate[] = [];
   #own: LogDoc | null = null;
   #revisions: Revisions | null = null;
   #recovered = false;
 
   constructor(sink: RecordSink, layout: LogLayout, unsent: UnsentKeys) {
-    this.logs = new Logs(layout);
+    this.logs = new Logs(sink.storage, layout);
     this.#sink = sink;
     this.#unsent = unsent;
   }
@@ -123,7 +127,9 @@ export class ReplicaState implements Recovery {
   #reportCollected({ added, copied, moved, removed }: LogChanges): void {
     if (added.length === 0 || moved.length + removed.length === 0) return;
     const arriving = [...added, ...copied, ...moved.map(([, to]) => to)];
-    const leaving = new Set([...removed, ...moved.map(([from]) => from)].filter(hasCurrentDeletion));
+    const leaving = new Set(
+      [...removed, ...moved.map(([from]) => from)].filter(hasCurrentDeletion).map(({ id }) => id),
+    );
     for (const _ of reportCollected(this.#sink, arriving, leaving, (record) => this.logs.findCopy(record)));
   }
 
@@ -158,6 +164,32 @@ export class ReplicaState implements Recovery {
     if (!this.#sink.applyRecord(record, revision, own ? undefined : takeAnother, recorded)) return 0;
     this.revisions.take(revision);
     return revision;
+  }
+
+  /** Keeps a part of a sync batch, which has no effect until `applyStaged`. */
+  stage(first: boolean, updates: readonly LogUpdate[]): void {
+    if (first) this.discardStaged();
+    for (const { update, ...head } of updates)
+      this.#staged.push({ ...head, blob: this.logs.storage.addBlob(update) });
+  }
+
+  discardStaged(): void {
+    for (const { blob } of this.#staged.splice(0)) blob.release();
+  }
+
+  /**
+   * Applies the staged parts as one batch, in steps.
+   * @param recorded as for `applyUpdates`
+   * @returns the revision of each new record
+   */
+  *applyStaged({ retired, replaced }: BatchEffects, recorded?: readonly number[]): Generator<void, number[]> {
+    let count = 0;
+    const batch = { updates: this.#staged, retired, replaced };
+    const revisions = yield* applySyncBatch(this.logs, this.#sink, batch, (record) =>
+      this.assignRevision(record, recorded?.[count++]),
+    );
+    this.discardStaged();
+    return revisions;
   }
 
   /** @param revision the next one; or the current one, for a further part of a large transaction */
@@ -199,23 +231,30 @@ export class ReplicaState implements Recovery {
     for (const _ of this.replayInSteps(bytes));
   }
 
-  *replayInSteps(bytes: Uint8Array): Generator<void, void> {
+  *replayInSteps(bytes: Uint8Array, address?: Address): Generator<void, void> {
     assert(!this.#recovered, 'entries are replayed before the start');
-    this.logs.invalidateIndex();
+    const { storage } = this.logs;
     const entry = decodeEntry(bytes);
+    if (entry.kind !== 'batchEnd') this.#replayAtOnce(entry);
+    else assertSameRevisions(yield* this.applyStaged(entry, entry.revisions), entry.revisions);
+    if ('updates' in entry && address !== undefined)
+      for (const { update } of entry.updates)
+        storage.place(
+          update,
+          { ...address, offset: address.offset + update.byteOffset - bytes.byteOffset },
+          false,
+        );
+    storage.sweep();
+  }
+
+  #replayAtOnce(entry: Exclude<JournalEntry, { kind: 'batchEnd' }>): void {
     switch (entry.kind) {
       case 'identity':
         return this.identify(entry.log, entry.striding);
       case 'commit':
         return assertSameRevisions(this.applyUpdates(entry.updates, entry.revisions), entry.revisions);
       case 'batchPart':
-        if (entry.first) this.#batchParts = [];
-        // Copied, because the entry is a view into a larger buffer.
-        for (const update of entry.updates)
-          this.#batchParts.push({ ...update, update: new Uint8Array(update.update) });
-        return;
-      case 'batchEnd':
-        return assertSameRevisions(yield* this.#replayBatch(entry, entry.revisions), entry.revisions);
+        return this.stage(entry.first, entry.updates);
       case 'local':
         return this.applyLocalWrites(entry.revision, entry.writes);
       case 'compact':
@@ -233,55 +272,30 @@ export class ReplicaState implements Recovery {
   finishRecovery(): void {
     assert(!this.#recovered, 'a replica starts once');
     this.#recovered = true;
-    this.#batchParts = [];
-    this.logs.invalidateIndex();
+    this.discardStaged();
     this.#own?.takeOwnership();
   }
 
-  loader(): SnapshotLoader {
-    assert(!this.#recovered && this.#own === null, 'a snapshot is loaded before anything else');
-    return new SnapshotLoader({
-      header: (identity, { retired, newest, clocks }, formerOwn) => {
-        for (const log of formerOwn) this.logs.formerOwn.add(log);
-        for (const [log, retirement] of retired) this.logs.retired.add(log, retirement);
-        this.logs.retired.restore(newest, clocks);
-        if (identity === null) return;
-        this.identify(identity.log, identity.revisions.striding);
-        this.#revisions = new Revisions(identity.revisions, (slot) => this.logs.hasSlot(slot));
-        this.logs.lamport = identity.lamport;
-      },
-      log: (log, position, update) => this.logs.load(log, position, update),
-      batchPart: (update) => void this.#batchParts.push(update),
+  loader(): LogsLoader {
+    assert(!this.#recovered && this.#own === null, 'a checkpoint is loaded before anything else');
+    return new LogsLoader({
+      logs: this.logs,
+      identify: (identity) => void this.restore(identity),
+      stage: (update) => void this.#staged.push(update),
     });
   }
 
-  encodeSnapshot(): Iterable<Uint8Array> {
-    const identity =
-      this.#own === null
-        ? null
-        : { log: this.#own.log, revisions: this.revisions.state, lamport: this.logs.lamport };
-    return encodeSnapshot({
-      identity,
-      formerOwn: this.logs.formerOwn,
-      retired: this.logs.retired,
-      logs: this.logs.docs.values(),
-      batchParts: this.#batchParts,
-    });
+  restore({ log, revisions, lamport }: SavedIdentity): LogDoc {
+    this.#own = this.logs.open(log);
+    this.#revisions = new Revisions(revisions, (slot) => this.logs.hasSlot(slot));
+    this.logs.lamport = lamport;
+    return this.#own;
   }
 
-  #replayBatch(
-    { retired, replaced }: Pick<SyncBatch, 'retired' | 'replaced'>,
-    recorded: readonly number[],
-  ): Generator<void, number[]> {
-    let count = 0;
-    const steps = applySyncBatch(
-      this.logs,
-      this.#sink,
-      { updates: this.#batchParts, retired, replaced },
-      (record) => this.assignRevision(record, recorded[count++]),
-    );
-    this.#batchParts = [];
-    return steps;
+  capture(): Chunk[] {
+    const own = this.#own;
+    const identity = own && { log: own.log, revisions: this.revisions.state, lamport: this.logs.lamport };
+    return captureLogs(identity, this.logs, this.#staged);
   }
 }
 

@@ -1,24 +1,32 @@
+import type { Storage } from '../../storage/storage.ts';
 import { compareStamps } from '../types.ts';
-import type { Stamp } from '../types.ts';
+import type { LogRecord } from '../types.ts';
+
+interface SortedRun {
+  readonly ids: readonly number[];
+  at: number;
+  /** The record at `at`. */
+  next: LogRecord;
+}
 
 /**
- * Returns items one at a time in the order of their stamps, merging short sorted runs with a heap. Sorting
- * everything at once would block for as long as there are many items.
+ * Returns records one at a time in the order of their stamps, merging short sorted runs with a heap. Sorting
+ * everything at once would block for as long as there are many. It keeps only their ids.
  */
-export class StampOrder<T> {
-  readonly #stampOf: (item: T) => Stamp;
-  /** A binary heap, ordered by the next item of each run. */
-  readonly #heap: { readonly run: readonly T[]; at: number }[] = [];
+export class StampOrder {
+  readonly #storage: Storage;
+  /** A binary heap, ordered by the next record of each run. */
+  readonly #heap: SortedRun[] = [];
 
-  constructor(stampOf: (item: T) => Stamp) {
-    this.#stampOf = stampOf;
+  constructor(storage: Storage) {
+    this.#storage = storage;
   }
 
   /** Adds a run and sorts it, so it should be short. */
-  add(items: readonly T[]): void {
-    if (items.length === 0) return;
-    const run = [...items].sort((a, b) => compareStamps(this.#stampOf(a), this.#stampOf(b)));
-    this.#heap.push({ run, at: 0 });
+  add(records: readonly LogRecord[]): void {
+    if (records.length === 0) return;
+    const ids = records.toSorted(compareStamps).map(({ id }) => id);
+    this.#heap.push({ ids, at: 0, next: this.#storage.record(ids[0]!) });
     let child = this.#heap.length - 1;
     while (child > 0) {
       const parent = (child - 1) >> 1;
@@ -28,22 +36,28 @@ export class StampOrder<T> {
     }
   }
 
-  next(): T | undefined {
+  next(): LogRecord | undefined {
     const top = this.#heap[0];
     if (top === undefined) return undefined;
-    const item = top.run[top.at++];
-    if (top.at >= top.run.length) {
+    const { next } = top;
+    if (++top.at < top.ids.length) top.next = this.#storage.record(top.ids[top.at]!);
+    else {
       const last = this.#heap.pop()!;
       if (this.#heap.length > 0) this.#heap[0] = last;
     }
     this.#siftDown();
-    return item;
+    return next;
+  }
+
+  /** All records that have been added, in no particular order. Only valid before `next`. */
+  *all(): Generator<LogRecord, void> {
+    for (const { ids } of this.#heap) for (const id of ids) yield this.#storage.record(id);
   }
 
   #siftDown(): void {
     for (let parent = 0; ;) {
       let least = parent;
-      for (const child of [2 * parent + 1, 2 * parent + 2])
+      for (let child = 2 * parent + 1; child <= 2 * parent + 2; child++)
         if (child < this.#heap.length && this.#isLess(child, least)) least = child;
       if (least === parent) return;
       this.#swap(parent, least);
@@ -52,8 +66,7 @@ export class StampOrder<T> {
   }
 
   #isLess(a: number, b: number): boolean {
-    const [x, y] = [this.#heap[a]!, this.#heap[b]!];
-    return compareStamps(this.#stampOf(x.run[x.at]!), this.#stampOf(y.run[y.at]!)) < 0;
+    return compareStamps(this.#heap[a]!.next, this.#heap[b]!.next) < 0;
   }
 
   #swap(a: number, b: number): void {

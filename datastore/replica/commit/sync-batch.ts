@@ -10,97 +10,93 @@
  * 3. removed records are reported, including everything in retired logs, whose live records have been copied
  *    by then (protocol rule 12)
  *
+ * The updates are read from the disk one at a time, and of each record only its id is kept between the steps.
  * The outcome is the same as if `ReplicaState.applyUpdates` were called once with all updates.
  */
 import type { DocChanges } from '../log/doc-changes.ts';
 import type { LogDoc } from '../log/log-doc.ts';
-import type { LogUpdate } from '../log/log-update.ts';
+import type { LogUpdate, UpdateHead } from '../log/log-update.ts';
 import { cutDeletions } from '../log/log-walk.ts';
-import type { Logs, Move } from '../log/logs.ts';
+import type { Logs } from '../log/logs.ts';
 import { hasCurrentDeletion } from '../log/record.ts';
-import type { StoredRecord } from '../log/record.ts';
 import { isInSink, replaceCurrentCopy, reportCollected, reportCopy, reportMove } from '../log/relocations.ts';
 import type { Retirement } from '../log/retirements.ts';
+import { withUpdate } from './staged-updates.ts';
+import type { StagedUpdate } from './staged-updates.ts';
 import { StampOrder } from './stamp-order.ts';
 import { compareStamps } from '../types.ts';
-import type { LogId, RecordSink, RecordWrite } from '../types.ts';
+import type { LogId, LogRecord, RecordSink, RecordWrite } from '../types.ts';
 
 /** A step deletes at most this many structs, */
 const STEP_CLOCKS = 1_024;
 /** … or reports records with this many writes to the sink, but at least one record. */
 const STEP_WRITES = 8;
 
-export interface SyncBatch {
-  /** Emptied while they are applied: the documents have copies, and a batch may be as large as the store. */
-  readonly updates: LogUpdate[];
+/** What a batch does besides applying its updates. */
+export interface BatchEffects {
   readonly retired: ReadonlyMap<LogId, Retirement>;
   /** Logs that a repair replaces as a whole by what the updates contain of them (repair.ts). */
   readonly replaced: ReadonlySet<LogId>;
 }
 
-/** An update that contains only deletions. They come after all other updates of a log. */
-const hasOnlyDeletions = (update: LogUpdate): boolean => update.fromClock === update.toClock;
-
-interface DroppedWrites {
-  readonly record: StoredRecord;
-  readonly writes: readonly RecordWrite[];
+export interface SyncBatch extends BatchEffects {
+  readonly updates: readonly StagedUpdate[];
 }
+
+/** An update that contains only deletions. They come after all other updates of a log. */
+const hasOnlyDeletions = (update: UpdateHead): boolean => update.fromClock === update.toClock;
 
 interface Arrival {
-  readonly record: StoredRecord;
+  readonly record: LogRecord;
   /** The record's previous place in the same log, or `new`, or `copy` if it is known from another log. */
-  readonly from: StoredRecord | 'new' | 'copy';
+  readonly from: LogRecord | 'new' | 'copy';
 }
 
-const keyInLog = (log: LogId, record: StoredRecord): string => `${log}:${record.log}/${record.lamport}`;
+const keyInLog = (log: LogId, record: LogRecord): string => `${log}:${record.log}/${record.lamport}`;
 
 /** Collects what the updates of a batch have changed in the documents. */
 class BatchChanges {
-  /** The highest Lamport counter of a log that was known before the batch. */
-  readonly #knownBefore: (log: LogId) => number;
-  /** Records that have been added, with the log whose document contains them. */
-  readonly #added = new Map<StoredRecord, LogId>();
-  readonly #addedInOrder = new StampOrder<StoredRecord>((record) => record);
-  /** Records from before the batch that have left their segment. */
-  readonly #left = new Map<string, StoredRecord>();
-  readonly #leftInOrder = new StampOrder<{ readonly key: string; readonly record: StoredRecord }>(
-    ({ record }) => record,
-  );
+  readonly #logs: Logs;
+  /** The highest Lamport counter and the clock of each log before the batch. */
+  readonly #contextBefore: ReadonlyMap<LogId, number>;
+  readonly #before: ReadonlyMap<LogId, { readonly clock: number }>;
+  /** Records that have been added. Some may have been removed again. */
+  readonly #added: StampOrder;
+  /** The ids of the records from before the batch that have left their segment, and have not arrived again. */
+  readonly #left = new Map<string, number>();
 
-  constructor(knownBefore: (log: LogId) => number) {
-    this.#knownBefore = knownBefore;
+  constructor(logs: Logs) {
+    this.#logs = logs;
+    this.#contextBefore = new Map(logs.context);
+    this.#before = logs.vector();
+    this.#added = new StampOrder(logs.storage);
   }
 
   add(log: LogId, { added, removed }: Pick<DocChanges, 'added' | 'removed'>): void {
-    for (const record of added) this.#added.set(record, log);
-    this.#addedInOrder.add(added);
-    const left = removed
-      .filter((record) => !this.#added.delete(record))
-      .map((record) => ({ key: keyInLog(log, record), record }));
-    for (const { key, record } of left) this.#left.set(key, record);
-    this.#leftInOrder.add(left);
+    this.#added.add(added);
+    const clock = this.#before.get(log)?.clock ?? 0;
+    for (const record of removed) if (record.clock < clock) this.#left.set(keyInLog(log, record), record.id);
   }
 
-  /** All records that were added and are still there, in no particular order. */
-  get added(): Iterable<StoredRecord> {
-    return this.#added.keys();
+  /** All records that were added and are still there, in no particular order. Only valid before the arrivals. */
+  *added(): IterableIterator<LogRecord> {
+    for (const record of this.#added.all()) if (record.container !== null) yield record;
   }
 
-  /** All records that have been moved or removed. Only valid before the arrivals. */
-  get left(): Iterable<StoredRecord> {
-    return this.#left.values();
+  /** The records that have been moved or removed. After the arrivals: only the removed ones. */
+  *left(): IterableIterator<LogRecord> {
+    for (const id of this.#left.values()) yield this.#logs.storage.record(id);
   }
 
   /** All records that were added and are still there, in the order of stamps. */
   *arrivals(): IterableIterator<Arrival> {
-    let previous: StoredRecord | null = null;
-    for (let record = this.#addedInOrder.next(); record !== undefined; record = this.#addedInOrder.next()) {
-      const log = this.#added.get(record);
+    const { storage, retired } = this.#logs;
+    let previous: LogRecord | null = null;
+    for (let record = this.#added.next(); record !== undefined; record = this.#added.next()) {
+      const log = record.container?.log;
       if (log === undefined) continue;
-      if (
-        record.lamport > this.#knownBefore(record.log) &&
-        (previous === null || compareStamps(previous, record) !== 0)
-      ) {
+      const known = this.#contextBefore.get(record.log) ?? retired.get(record.log)?.lamport ?? 0;
+      if (record.lamport > known && (previous === null || compareStamps(previous, record) !== 0)) {
         previous = record;
         yield { record, from: 'new' };
         continue;
@@ -108,14 +104,7 @@ class BatchChanges {
       const key = keyInLog(log, record);
       const from = this.#left.get(key);
       this.#left.delete(key);
-      yield { record, from: from ?? 'copy' };
-    }
-  }
-
-  /** Records that have left their log, in the order of stamps. Only valid after all arrivals. */
-  *removals(): IterableIterator<StoredRecord> {
-    for (let left = this.#leftInOrder.next(); left !== undefined; left = this.#leftInOrder.next()) {
-      if (this.#left.get(left.key) === left.record) yield left.record;
+      yield { record, from: from === undefined ? 'copy' : storage.record(from) };
     }
   }
 }
@@ -130,64 +119,74 @@ export function* applySyncBatch(
   logs: Logs,
   sink: RecordSink,
   batch: SyncBatch,
-  assignRevision: (record: StoredRecord) => number,
+  assignRevision: (record: LogRecord) => number,
 ): Generator<void, number[]> {
   logs.retired.announce(batch.retired);
-  const contextBefore = new Map(logs.context);
-  const changes = new BatchChanges((log) => contextBefore.get(log) ?? logs.retired.get(log)?.lamport ?? 0);
+  const { storage } = logs;
+  const changes = new BatchChanges(logs);
   // A log may have been retired since the batch was received.
-  const updates = batch.updates.splice(0).filter(({ log }) => !logs.retired.has(log));
+  const updates = batch.updates.filter(({ log }) => !logs.retired.has(log));
   const updated = new Set(updates.map(({ log }) => log));
   const replacements = new Map([...batch.replaced].map((log) => [log, logs.createDetached(log)]));
   yield* applyToDocs(logs, updates, replacements, changes);
   yield* replaceDocs(logs, replacements, changes);
   for (const log of updated) logs.noteLamport(log, logs.open(log).lamport);
-  logs.invalidateIndex();
   const leaving = yield* leavingDeletions(logs, batch, changes);
-  yield* reportCollected(sink, changes.added, leaving, (record) => logs.findCopy(record, batch.retired));
+  yield* reportCollected(sink, changes.added(), leaving, (record) => logs.findCopy(record, batch.retired));
 
   let writes = 0;
-  const isStepOver = (record: StoredRecord): boolean => {
-    writes += record.writes.length;
+  const isStepOver = (record: LogRecord): boolean => {
+    writes += record.writeCount;
     if (writes < STEP_WRITES) return false;
     writes = 0;
     return true;
   };
   const revisions: number[] = [];
-  const moved: Move[] = [];
+  /** Pairs of ids: from, to. */
+  const moved: number[] = [];
   for (const { record, from } of changes.arrivals()) {
     // A record that was missing in a replaced log looks like a copy, because its stamp is below the known
     // ones.
     const wasMissing = from === 'copy' && replacements.has(record.container!.log) && !isInSink(sink, record);
     if (from === 'new' || wasMissing) revisions.push(assignRevision(record));
     else if (from === 'copy') reportCopy(sink, record);
-    else moved.push([from, record]);
+    else moved.push(from.id, record.id);
     // A merge can take longer than a whole slice.
-    if (isStepOver(record) || record.writes.some((write) => write.hasMergeMetadata === true)) yield;
+    if (isStepOver(record) || record.writes.some((write) => write.hasMergeMetadata)) yield;
   }
 
-  const dropped = new StampOrder<DroppedWrites>(({ record }) => record);
-  for (const [from, to] of moved) {
-    const lost = reportMove(sink, from, to);
-    if (lost.length > 0) dropped.add([{ record: from, writes: lost }]);
+  const dropped = new StampOrder(storage);
+  const run: LogRecord[] = [];
+  const drop = (record: LogRecord): void => {
+    if (run.push(record) === STEP_CLOCKS) dropped.add(run.splice(0));
+  };
+  /** For the moved records that have lost writes. */
+  const lostWrites = new Map<number, readonly RecordWrite[]>();
+  for (let at = 0; at < moved.length; at += 2) {
+    const from = storage.record(moved[at]!);
+    const lost = reportMove(sink, from, storage.record(moved[at + 1]!));
+    if (lost.length > 0) {
+      lostWrites.set(from.id, lost);
+      drop(from);
+    }
     if (isStepOver(from)) yield;
   }
-  for (const record of changes.removals()) {
-    dropped.add([{ record, writes: record.writes }]);
+  for (const record of changes.left()) {
+    drop(record);
     if (isStepOver(record)) yield;
   }
+  dropped.add(run);
   // The records of retired logs take their place in the same order: a deletion must be dropped after the
   // writes that it had superseded.
   for (const log of batch.retired.keys()) {
     for (const { records } of logs.docs.get(log)?.segments.values() ?? []) {
-      dropped.add(records.map((record) => ({ record, writes: record.writes })));
+      dropped.add(records);
       yield;
     }
   }
-  for (let next = dropped.next(); next !== undefined; next = dropped.next()) {
-    const { record, writes: gone } = next;
+  for (let record = dropped.next(); record !== undefined; record = dropped.next()) {
     replaceCurrentCopy(sink, record, (one) => logs.findCopy(one, batch.retired));
-    sink.dropped(record, gone);
+    sink.dropped(record, lostWrites.get(record.id) ?? record.writes);
     if (isStepOver(record)) yield;
   }
   for (const [log, retirement] of batch.retired) {
@@ -197,20 +196,18 @@ export function* applySyncBatch(
   return revisions;
 }
 
-/** The records with a current deletion that leave their place, by themselves or with their retired log. */
+/** The ids of the records with a current deletion that leave their place, by themselves or with their retired log. */
 function* leavingDeletions(
   logs: Logs,
   { retired }: SyncBatch,
   changes: BatchChanges,
-): Generator<void, Set<StoredRecord>> {
-  const groups = [changes.left];
-  for (const log of retired.keys())
-    for (const { records } of logs.docs.get(log)?.segments.values() ?? []) groups.push(records);
-  const leaving = new Set<StoredRecord>();
+): Generator<void, Set<number>> {
+  const segments = [...retired.keys()].flatMap((log) => [...(logs.docs.get(log)?.segments.values() ?? [])]);
+  const leaving = new Set<number>();
   let visited = 0;
-  for (const records of groups)
+  for (const { records } of [{ records: changes.left() }, ...segments])
     for (const record of records) {
-      if (hasCurrentDeletion(record)) leaving.add(record);
+      if (hasCurrentDeletion(record)) leaving.add(record.id);
       if (++visited % STEP_CLOCKS === 0) yield;
     }
   return leaving;
@@ -221,21 +218,24 @@ function* leavingDeletions(
  */
 function* applyToDocs(
   logs: Logs,
-  updates: LogUpdate[],
+  updates: readonly StagedUpdate[],
   replacements: ReadonlyMap<LogId, LogDoc>,
   changes: BatchChanges,
 ): Generator<void, void> {
-  const deletions = updates.filter(hasOnlyDeletions);
-  const stack = [...deletions.reverse(), ...updates.filter((update) => !hasOnlyDeletions(update)).reverse()];
-  updates.length = 0;
-  for (let update = stack.pop(); update !== undefined; update = stack.pop()) {
-    const doc = replacements.get(update.log) ?? logs.open(update.log);
-    const parts = hasOnlyDeletions(update)
-      ? cutDeletions(doc.client, update.update, STEP_CLOCKS)
-      : [update.update];
-    for (const part of parts) {
-      const docChanges = doc.apply({ ...update, update: part });
-      if (!replacements.has(doc.log)) changes.add(doc.log, docChanges);
+  const apply = (doc: LogDoc, update: LogUpdate): void => {
+    const docChanges = doc.apply(update);
+    if (!replacements.has(doc.log)) changes.add(doc.log, docChanges);
+  };
+  const docOf = ({ log }: UpdateHead): LogDoc => replacements.get(log) ?? logs.open(log);
+  for (const staged of updates.filter((update) => !hasOnlyDeletions(update))) {
+    withUpdate(staged, (update) => apply(docOf(staged), update));
+    yield;
+  }
+  for (const staged of updates.filter(hasOnlyDeletions)) {
+    const deletions = withUpdate(staged, (update) => update);
+    const doc = docOf(staged);
+    for (const update of cutDeletions(doc.client, deletions.update, STEP_CLOCKS)) {
+      apply(doc, { ...deletions, update });
       yield;
     }
   }
@@ -249,11 +249,11 @@ function* replaceDocs(
   for (const doc of replacements.values()) {
     const before = logs.replace(doc);
     for (const { records } of doc.segments.values()) {
-      changes.add(doc.log, { added: [...records], removed: [] });
+      changes.add(doc.log, { added: records, removed: [] });
       yield;
     }
     for (const { records } of before?.segments.values() ?? []) {
-      changes.add(doc.log, { added: [], removed: [...records] });
+      changes.add(doc.log, { added: [], removed: records });
       yield;
     }
     before?.destroy();

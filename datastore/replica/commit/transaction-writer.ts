@@ -134,7 +134,8 @@ export class TransactionWriter {
     const isStored = (continues || !revisions.striding) && writes.some((w) => w.space === Space.client);
     const stored = !isStored ? 0 : continues ? transactionRevision : revisions.next(lamport);
     const stamp = { lamport, log: ownLog.log };
-    const record = this.#recordWriter.encode(stamp, stored, logs.context, this.#withMergeMetadata(writes));
+    const encoded = this.#recordWriter.encode(stamp, stored, logs.context, this.#withMergeMetadata(writes));
+    const record = logs.storage.addRecord(encoded);
     logs.noteLamport(ownLog.log, lamport);
     const revision = state.assignRevision(record, continues ? transactionRevision : undefined, true);
     return { record, revision };

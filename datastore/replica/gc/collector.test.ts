@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
 import type { LogDoc } from '../log/log-doc.ts';
-import type { StoredRecord } from '../log/record.ts';
+import type { LogRecord } from '../types.ts';
 import { Retirements } from '../log/retirements.ts';
 import { defaultLayout } from '../log/segment.ts';
 import { logId } from '../types.ts';
@@ -10,7 +10,7 @@ import { UnsentKeys } from './unsent-keys.ts';
 
 test('the search for removable deletions pauses within a segment that has very many', () => {
   const write = { valueLength: -1 } as RecordWrite;
-  const record = { log: logId(0, 1), lamport: 5, currentWrites: 1_000, cost: 1 } as unknown as StoredRecord;
+  const record = { log: logId(0, 1), lamport: 5, currentWrites: 1_000, cost: 1 } as unknown as LogRecord;
   const records = Array.from({ length: 50 }, () => ({ ...record, writes: Array(1_000).fill(write) }));
   const segment = { sealed: true, tombstones: 50_000, cost: 50, records };
   const log = { segments: new Map([[0, segment]]), garbage: { due: false } } as unknown as LogDoc;

@@ -12,17 +12,15 @@
  *   deletions are searched in turn.
  */
 import type { LogDoc } from '../log/log-doc.ts';
-import { costOfSubset, decodeRecord, encodeSubset, writeBytes } from '../log/record.ts';
-import type { StoredRecord } from '../log/record.ts';
+import { encodeSubset, parseRecord } from '../log/record.ts';
 import type { LogLayout, Segment, SegmentPrefix } from '../log/segment.ts';
-import type { Retirements } from '../log/retirements.ts';
-import type { LogId, RecordSink, RecordWrite, Stamp } from '../types.ts';
+import type { LogId, LogRecord, RecordSink, RecordWrite, Stamp } from '../types.ts';
 import type { UnsentKeys } from './unsent-keys.ts';
 
 export interface RewrittenRecord {
-  readonly from: StoredRecord;
+  readonly from: LogRecord;
   /** The record as it is appended, perhaps with fewer writes; null if nothing of it must be kept. */
-  readonly to: StoredRecord | null;
+  readonly to: LogRecord | null;
 }
 
 /** Pieces of segments to delete, and what becomes of their records. */
@@ -47,7 +45,10 @@ const LOOKED_AT_PER_NEW = 4;
 /** The search for removable deletions looks at this many writes at once. One record may have a thousand. */
 const SEARCHED_WRITES = 4_096;
 
-type KeyspaceView = Pick<RecordSink, 'isCurrent' | 'isTombstoneRemovable' | 'currentCopy' | 'moved'>;
+type KeyspaceView = Pick<
+  RecordSink,
+  'storage' | 'isCurrent' | 'isTombstoneRemovable' | 'currentCopy' | 'moved'
+>;
 
 export interface CollectorPorts {
   readonly sink: KeyspaceView;
@@ -55,7 +56,6 @@ export interface CollectorPorts {
   readonly unsent: UnsentKeys;
   /** True if a current member writes the log. */
   readonly isMember: (log: LogId) => boolean;
-  readonly retired: Retirements;
   readonly layout: LogLayout;
 }
 
@@ -72,9 +72,9 @@ interface SegmentSearch {
 
 const isPut = ({ valueLength }: RecordWrite): boolean => valueLength >= 0;
 
-function costOf(record: StoredRecord, writes: readonly RecordWrite[]): number {
-  const bytes = writes.reduce((sum, write) => sum + writeBytes(record, write), 0);
-  return costOfSubset(record, writes.length, bytes);
+function costOf(record: LogRecord, writes: readonly RecordWrite[]): number {
+  const bytes = writes.reduce((sum, write) => sum + write.length, 0);
+  return record.costOfSubset(writes.length, bytes);
 }
 
 export class Collector {
@@ -120,7 +120,7 @@ export class Collector {
     return {
       prefixes,
       records: prefixes.flatMap(({ segment, count }) =>
-        segment.records.slice(0, count).map((record) => this.rewrite(record)),
+        segment.first(count).map((record) => this.rewrite(record)),
       ),
     };
   }
@@ -129,9 +129,9 @@ export class Collector {
     for (const segment of this.#removable) {
       let count = 0;
       if (segment.sealed)
-        for (let left = writes; left > 0 && count < segment.records.length; count++)
-          left -= segment.records[count]!.writes.length;
-      if (count === segment.records.length || count === 0) this.#removable.delete(segment);
+        for (let left = writes; left > 0 && count < segment.length; count++)
+          left -= segment.at(count).writeCount;
+      if (count === segment.length || count === 0) this.#removable.delete(segment);
       if (count > 0) return [{ segment, count }];
     }
     return [];
@@ -168,11 +168,11 @@ export class Collector {
 
   /** @returns how many of the writes are left; 0 or less: the segment has not been searched to its end */
   #continueSearch(search: SegmentSearch, writes: number): number {
-    const { records } = search.segment;
+    const { segment } = search;
     let left = writes;
-    while (search.at < records.length) {
+    while (search.at < segment.length) {
       if (left <= 0) return left;
-      const record = records[search.at++]!;
+      const record = segment.at(search.at++);
       const writes = record.currentWrites === 0 ? [] : record.writes;
       left -= writes.length;
       const kept = writes.filter((write) => this.mustKeep(record, write));
@@ -182,7 +182,7 @@ export class Collector {
     return Math.max(1, left);
   }
 
-  mustKeep(record: StoredRecord, write: RecordWrite): boolean {
+  mustKeep(record: LogRecord, write: RecordWrite): boolean {
     const { sink, isStable, unsent } = this.#ports;
     if (!sink.isCurrent(record, write) && !this.#becomesCurrentCopy(record, write)) return false;
     if (write.valueLength >= 0) return true;
@@ -195,11 +195,11 @@ export class Collector {
    * member's log yields to any member's copy, otherwise the removed log would never become empty. If both
    * copies are in the same log, either will do.
    */
-  #becomesCurrentCopy(record: StoredRecord, write: RecordWrite): boolean {
+  #becomesCurrentCopy(record: LogRecord, write: RecordWrite): boolean {
     const { sink, isMember } = this.#ports;
     const own = record.container?.log;
     if (own === undefined || record.log === own) return false;
-    const current = sink.currentCopy(record, write) as StoredRecord | null;
+    const current = sink.currentCopy(record, write);
     const other = current?.container?.log;
     if (
       current === null ||
@@ -212,9 +212,11 @@ export class Collector {
   }
 
   /** What must be kept of a record, as a new record to append. */
-  rewrite(from: StoredRecord): RewrittenRecord {
+  rewrite(from: LogRecord): RewrittenRecord {
     const { sink, unsent } = this.#ports;
     const kept: RecordWrite[] = [];
+    // Most records have been superseded in the log of their author.
+    if (from.currentWrites === 0 && from.log === from.container?.log) return { from, to: null };
     for (const write of from.writes) {
       if (this.mustKeep(from, write)) kept.push(write);
       else if (write.valueLength < 0 && sink.isCurrent(from, write)) unsent.forget(write);
@@ -225,16 +227,16 @@ export class Collector {
   /**
    * A record of a removed log, as a new record to append; null if nothing of it must be kept. A copy has all
    * current writes, even deletions that could be dropped: the original stays, and may be copied again when
-   * they are not stable. Snapshots and new members read only one copy of a record.
+   * they are not stable. New members read only one copy of a record.
    */
-  copy(from: StoredRecord): StoredRecord | null {
+  copy(from: LogRecord): LogRecord | null {
     if (!from.writes.some((write) => this.mustKeep(from, write))) return null;
     const current = from.writes.filter((write) => this.#ports.sink.currentCopy(from, write) !== null);
     return this.#withWrites(from, current);
   }
 
-  #withWrites(from: StoredRecord, writes: readonly RecordWrite[]): StoredRecord {
+  #withWrites(from: LogRecord, writes: readonly RecordWrite[]): LogRecord {
     const bytes = writes.length === from.writes.length ? from.bytes : encodeSubset(from, writes);
-    return decodeRecord(bytes, this.#ports.retired);
+    return this.#ports.sink.storage.addRecord(parseRecord(bytes));
   }
 }

@@ -2,7 +2,7 @@ import { expect, test } from '@jest/globals';
 import { Collector } from './collector.ts';
 import { UnsentKeys } from './unsent-keys.ts';
 import { reportRelocations } from '../log/relocations.ts';
-import type { StoredRecord } from '../log/record.ts';
+import type { LogRecord } from '../types.ts';
 import { Retirements } from '../log/retirements.ts';
 import { defaultLayout } from '../log/segment.ts';
 import { logId, slotOf } from '../types.ts';
@@ -15,8 +15,8 @@ test('before the current copy of a record is dropped, another copy becomes the c
     moved: () => told.push('moved'),
     dropped: () => told.push('dropped'),
   } as unknown as RecordSink;
-  const record = (live: number): StoredRecord =>
-    ({ log: logId(0, 1), lamport: 5, currentWrites: live, writes: [] }) as unknown as StoredRecord;
+  const record = (live: number): LogRecord =>
+    ({ log: logId(0, 1), lamport: 5, currentWrites: live, writes: [] }) as unknown as LogRecord;
   reportRelocations(sink, { copied: [], moved: [], removed: [record(1)] }, () => record(0));
   expect(told.splice(0)).toEqual(['moved', 'dropped']);
   // Not if the record has no current write, or if there is no other copy of a deletion.
@@ -26,22 +26,22 @@ test('before the current copy of a record is dropped, another copy becomes the c
 });
 
 test('the copy in the log of the lowest current member is kept', () => {
-  const at = (slot: number): StoredRecord =>
+  const at = (slot: number): LogRecord =>
     ({
       log: logId(9, 1),
       lamport: 5,
       currentWrites: 1,
       container: { log: logId(slot, 1) },
-    }) as unknown as StoredRecord;
+    }) as unknown as LogRecord;
   const write = { valueLength: 1 } as RecordWrite;
   /** Which of two copies must be kept, if the first is the current one. */
   const kept = (first: number, second: number, members: readonly number[]): number[] => {
     const copies = [at(first), at(second)];
     let current = copies[0]!;
     const sink = {
-      isCurrent: (record: StoredRecord) => record === current,
+      isCurrent: (record: LogRecord) => record === current,
       currentCopy: () => current,
-      moved: (_: StoredRecord, to: StoredRecord) => (current = to),
+      moved: (_: LogRecord, to: LogRecord) => (current = to),
       isTombstoneRemovable: () => true,
     } as unknown as RecordSink;
     const collector = new Collector({

@@ -11,28 +11,27 @@ import type { Collector } from './collector.ts';
 import type { Report } from '../log/frame.ts';
 import type { LogDoc } from '../log/log-doc.ts';
 import type { Logs, Move } from '../log/logs.ts';
-import type { StoredRecord } from '../log/record.ts';
 import type { Retirement } from '../log/retirements.ts';
 import type { Segment } from '../log/segment.ts';
-import type { LogId, RecordSink } from '../types.ts';
+import type { LogId, LogRecord, RecordSink } from '../types.ts';
 import type { Vector } from '../log/vector.ts';
 
 /** Progress of one log that is being adopted. */
 interface Adoption {
   /** Clock of the log when the walk began. If the log grows, the walk starts again. */
   readonly clock: number;
-  readonly records: Iterator<StoredRecord>;
+  readonly records: Iterator<LogRecord>;
   /** All live records have been copied. */
   walked: boolean;
   /** What this replica durably held once the copies were durable; null before that. */
   heldWithCopies: Vector | null;
 }
 
-function* liveRecords(segments: Iterable<Segment>): IterableIterator<StoredRecord> {
-  for (const { liveCost, records } of segments) {
-    if (liveCost === 0) continue;
-    for (const record of records) if (record.currentWrites > 0) yield record;
-  }
+function* liveRecords(segments: Iterable<Segment>): IterableIterator<LogRecord> {
+  // By index, because the log may change between two records.
+  for (const segment of segments)
+    for (let at = 0; at < segment.length && segment.liveCost > 0; at++)
+      if (segment.at(at).currentWrites > 0) yield segment.at(at);
 }
 
 export class LogAdoption {
@@ -95,7 +94,7 @@ export class LogAdoption {
           break;
         }
         const record = next.value;
-        const existing = own.copies.get(record.log)?.get(record.lamport);
+        const existing = own.copyOf(record);
         if (existing !== undefined) {
           this.#sink.moved(record, existing);
           continue;
@@ -104,7 +103,7 @@ export class LogAdoption {
         if (to === null) continue;
         copies.push([record, to]);
         writes += to.writes.length;
-        bytes += to.bytes.length;
+        bytes += to.length;
       }
     }
     return copies;
@@ -148,17 +147,10 @@ export class LogAdoption {
    * Its adoption then starts again.
    */
   #isFullyCopied(log: LogId): boolean {
-    for (const { liveCost, records } of this.#logs.docs.get(log)?.segments.values() ?? []) {
-      if (liveCost === 0) continue;
-      for (const record of records) {
-        if (
-          record.currentWrites === 0 ||
-          !record.writes.some((write) => this.#collector.mustKeep(record, write))
-        )
-          continue;
-        this.#adoptions.delete(log);
-        return false;
-      }
+    for (const record of liveRecords(this.#logs.docs.get(log)?.segments.values() ?? [])) {
+      if (!record.writes.some((write) => this.#collector.mustKeep(record, write))) continue;
+      this.#adoptions.delete(log);
+      return false;
     }
     return true;
   }

@@ -43,8 +43,9 @@ export class UnsentKeys {
   }
 
   /** Call it before a new record is applied to the sink. @param own it is being written here */
-  beforeRecord({ log, lamport, writes }: LogRecord, own: boolean): void {
+  beforeRecord(record: LogRecord, own: boolean): void {
     if (!this.#isCutOff) return;
+    const { log, lamport, writes } = record;
     // What has come over a link may still be applied after the link has ended.
     if (!own) return writes.forEach((write) => this.forget(write));
     if (!this.#isAwaited()) return;
@@ -69,7 +70,7 @@ export class UnsentKeys {
     // A marker goes with the deletion that it marks. If others know the lease, they need it for a rescue.
     const [first, marked] = record.writes;
     return (
-      write === first &&
+      write.id === first?.id &&
       marked?.space === Space.system &&
       write.space === Space.system &&
       this.#markers.has(write.key) &&

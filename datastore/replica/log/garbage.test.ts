@@ -4,7 +4,7 @@ import { Collector } from '../gc/collector.ts';
 import type { CollectorPorts } from '../gc/collector.ts';
 import { LogDoc } from './log-doc.ts';
 import { RecordWriter } from './record.ts';
-import type { StoredRecord } from './record.ts';
+import type { LogRecord } from '../types.ts';
 import type { SegmentPrefix } from './segment.ts';
 import { logId } from '../types.ts';
 
@@ -15,7 +15,7 @@ let doc: LogDoc;
 let lamport = 0;
 
 /** Appends a full segment of live records. */
-function segment(valueBytes = 1): StoredRecord[] {
+function segment(valueBytes = 1): LogRecord[] {
   const records = Array.from({ length: SEGMENT }, (_, i) =>
     writer.encode({ lamport: ++lamport, log }, 0, new Map(), [
       { space: 0, key: `k${i}`, value: Buffer.alloc(valueBytes), lease: 0n },
@@ -25,7 +25,7 @@ function segment(valueBytes = 1): StoredRecord[] {
   for (const record of records) record.countCurrent(record.writes[0]!, 1);
   return records;
 }
-const supersede = (records: readonly StoredRecord[]): void => {
+const supersede = (records: readonly LogRecord[]): void => {
   for (const record of records) if (record.currentWrites > 0) record.countCurrent(record.writes[0]!, -1);
 };
 const numbers = (prefixes: readonly SegmentPrefix[]): (readonly [number, number])[] =>

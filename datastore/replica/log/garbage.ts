@@ -28,7 +28,7 @@ const REST_MIN = 16;
  */
 const COPIED_WRITES_MAX = 512;
 
-/** Costs are in bytes; see `StoredRecord.cost`. */
+/** Costs are in bytes; see `LogRecord.cost`. */
 interface Costs {
   readonly cost: number;
   readonly liveCost: number;
@@ -140,19 +140,20 @@ function choosePrefix(
 ): { count: number; writes: number; copies: number; cost: number; liveCost: number } {
   const prefix = { count: 0, writes: 0, copies: 0, cost: 0, liveCost: 0 };
   let best = prefix;
-  for (const record of segment.records) {
+  while (prefix.count < segment.length) {
     if (prefix.writes >= writes || prefix.liveCost >= copyCost || prefix.copies >= copies) break;
-    prefix.count++;
-    prefix.writes += record.writes.length;
+    const record = segment.at(prefix.count++);
+    prefix.writes += record.writeCount;
     // The cost of a record includes the time for its first write. Deletions are mostly dropped, not copied.
-    prefix.copies += Math.max(0, record.currentWrites - tombstonesOf(record) - 1);
+    if (record.currentWrites > 1)
+      prefix.copies += Math.max(0, record.currentWrites - tombstonesOf(record) - 1);
     prefix.cost += record.cost;
     prefix.liveCost += record.liveCost;
     if (record.liveCost < record.cost && gainOf(prefix) >= gainOf(best)) best = { ...prefix };
   }
   // Keeping a segment for a few records would cost more than copying them.
-  const rest = segment.records.length - best.count;
-  return gainOf(best) > 0 && (rest >= REST_MIN || prefix.count < segment.records.length) ? best : prefix;
+  const rest = segment.length - best.count;
+  return gainOf(best) > 0 && (rest >= REST_MIN || prefix.count < segment.length) ? best : prefix;
 }
 
 /** Positive if fewer than two records are copied for each one that is dropped. */

@@ -1,23 +1,14 @@
-import { readVarUint8Array } from 'lib0/decoding';
 import * as Y from 'yjs';
 import { MalformedError } from '../../base/bytes.ts';
+import type { ClockRange, ParsedRecord } from '../../storage/types.ts';
 import { MARKER } from './doc-changes.ts';
-import { contentOf } from './items.ts';
-import type { ClockRange, Struct } from './items.ts';
+import { contentOf, ViewDecoder } from './items.ts';
+import type { Struct } from './items.ts';
 import { ROOT } from './log-doc.ts';
 import type { LogDoc } from './log-doc.ts';
 import type { LogUpdate } from './log-update.ts';
-import { decodeRecord } from './record.ts';
-import type { StoredRecord } from './record.ts';
-import type { Retirements } from './retirements.ts';
+import { decodeRecord, parseRecord } from './record.ts';
 import { incarnationOf, logName } from '../types.ts';
-
-/** Decodes records as views into the update. Yjs would allocate a buffer for each, only to be inspected. */
-class ViewDecoder extends Y.UpdateDecoderV1 {
-  override readBuf(): Uint8Array {
-    return readVarUint8Array(this.restDecoder);
-  }
-}
 
 /** Finds a struct by its clock; undefined: it is not here yet. */
 type Lookup = (clock: number) => Struct | Y.Skip | undefined;
@@ -43,6 +34,8 @@ function isInPlace(item: Y.Item, find: Lookup): boolean {
   const neighbour = item.origin ?? item.rightOrigin;
   if (parent === null && neighbour !== null) {
     const other = find(neighbour.clock);
+    // The records in a document look deleted.
+    if (other instanceof Y.Item && other.parent instanceof Y.Array) return content instanceof Y.ContentBinary;
     return !(other instanceof Y.Item) || other.deleted || isSameKind(other.content, content);
   }
   if (content instanceof Y.ContentType) {
@@ -79,7 +72,7 @@ function lookupIn(structs: readonly (Struct | Y.Skip)[], doc: LogDoc | undefined
       : structs[Y.findIndexSS(structs as Struct[], Math.min(clock, structs.at(-1)!.id.clock))];
 }
 
-function writesKeyTwice({ writes }: StoredRecord): boolean {
+function writesKeyTwice({ writes }: ParsedRecord): boolean {
   if (writes.length < 2) return false;
   return new Set(writes.map(({ space, key }) => `${space}${key}`)).size < writes.length;
 }
@@ -89,14 +82,9 @@ function writesKeyTwice({ writes }: StoredRecord): boolean {
  * @throws MalformedError unless the update is one contiguous run of structs by the log's owner that ends at
  *   `toClock` and contains only valid records
  * @param doc the log as it is here, if it is
- * @param retired for the contexts of these records, which do not list retired logs
  * @returns the highest Lamport counter in it
  */
-export function inspectUpdate(
-  { log, fromClock, toClock, lamport, update }: LogUpdate,
-  doc?: LogDoc,
-  retired?: Retirements,
-): number {
+export function inspectUpdate({ log, fromClock, toClock, lamport, update }: LogUpdate, doc?: LogDoc): number {
   const fail = (what: string): never => {
     throw new MalformedError(`update of ${logName(log)}: ${what}`);
   };
@@ -121,7 +109,7 @@ export function inspectUpdate(
     at += struct.length;
     const bytes = contentOf(struct);
     if (bytes === null) continue;
-    const record = decodeRecord(bytes, retired);
+    const record = decodeRecord(bytes);
     if (writesKeyTwice(record)) fail('contains a record that writes a key twice');
     if (record.log === log && record.lamport > lamport)
       fail('contains a record above the stated Lamport counter');
@@ -141,11 +129,11 @@ export function inspectUpdate(
 
 /** The clocks that a valid update deletes. */
 export const deletedRanges = ({ log, update }: LogUpdate): readonly ClockRange[] =>
-  Y.decodeUpdate(update).ds.clients.get(incarnationOf(log)) ?? [];
+  Y.decodeUpdateV2(update, ViewDecoder).ds.clients.get(incarnationOf(log)) ?? [];
 
 /** The records in a valid update. */
-export const recordsIn = (update: Uint8Array, retired?: Retirements): StoredRecord[] =>
-  Y.decodeUpdate(update).structs.flatMap((struct) => {
+export const recordsIn = (update: Uint8Array): ParsedRecord[] =>
+  Y.decodeUpdateV2(update, ViewDecoder).structs.flatMap((struct) => {
     const bytes = contentOf(struct);
-    return bytes === null ? [] : [decodeRecord(bytes, retired)];
+    return bytes === null ? [] : [parseRecord(bytes)];
   });

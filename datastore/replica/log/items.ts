@@ -1,73 +1,89 @@
-/** Access to the binary items of a Yjs document. Each of them is a record. */
+/** Access to the structs of a Yjs document. Each binary item is a record. */
+import { createDecoder, readVarUint8Array } from 'lib0/decoding';
 import * as Y from 'yjs';
+import type { ClockRange } from '../../storage/types.ts';
 
 export type Struct = Y.Item | Y.GC;
-
-export interface ClockRange {
-  readonly clock: number;
-  readonly len: number;
-}
-
-/** `itemsFrom` searches this many of the newest structs, and those appended, before it falls back to Yjs. */
-const NEWEST_STRUCTS = 16;
-/** Smaller records are copied in no time. */
-const UNCOPIED_BYTES_MIN = 65_536;
-const NO_BYTES = new Uint8Array(0);
 
 /** The content of a struct; null if it was deleted or is not binary. */
 export const contentOf = (struct: Struct | Y.Skip): Uint8Array | null =>
   struct instanceof Y.Item && struct.content instanceof Y.ContentBinary ? struct.content.content : null;
 
-/** The structs in ranges of clocks that have not been deleted. The ranges may reach beyond the last one. */
-export function* existingStructs(structs: Struct[], ranges: readonly ClockRange[]): IterableIterator<Struct> {
+/** Visits the structs that overlap a range of clocks, which may reach beyond the last one. */
+export function forEachStruct(
+  structs: Struct[],
+  { clock, len }: ClockRange,
+  visit: (struct: Struct) => void,
+): void {
   const last = structs.at(-1);
-  for (const { clock, len } of ranges) {
-    if (last === undefined || clock >= last.id.clock + last.length) continue;
-    for (let i = Y.findIndexSS(structs, clock); i < structs.length && structs[i]!.id.clock < clock + len; i++)
-      if (!structs[i]!.deleted) yield structs[i]!;
+  if (last === undefined || clock >= last.id.clock + last.length) return;
+  for (let i = Y.findIndexSS(structs, clock); i < structs.length && structs[i]!.id.clock < clock + len; i++)
+    visit(structs[i]!);
+}
+
+/** Sorts ranges and joins those that touch or overlap. */
+export function mergeRanges(ranges: readonly ClockRange[]): ClockRange[] {
+  const out: { clock: number; len: number }[] = [];
+  for (const { clock, len } of [...ranges].sort((a, b) => a.clock - b.clock)) {
+    const last = out.at(-1);
+    if (last !== undefined && last.clock + last.len >= clock)
+      last.len = Math.max(last.len, clock + len - last.clock);
+    else out.push({ clock, len });
+  }
+  return out;
+}
+
+/** Decodes records as views into the update, where Yjs would copy each. */
+export class ViewDecoder extends Y.UpdateDecoderV1 {
+  /** The deletions in the update. Yjs reports only those of structs that it has not deleted yet. */
+  readonly deleted: ClockRange[] = [];
+  #clock = 0;
+
+  override readBuf(): Uint8Array {
+    return readVarUint8Array(this.restDecoder);
+  }
+
+  override readDsClock(): number {
+    return (this.#clock = super.readDsClock());
+  }
+
+  override readDsLen(): number {
+    const len = super.readDsLen();
+    this.deleted.push({ clock: this.#clock, len });
+    return len;
   }
 }
 
-/** Whether a record is large, and keeping it holds hardly any other memory. */
-const isKeptUncopied = ({ length, buffer }: Uint8Array): boolean =>
-  length > UNCOPIED_BYTES_MIN && buffer.byteLength - length < length / 64;
+/** Applies an update within a transaction. @returns its deletions */
+export function applyWithViews(doc: Y.Doc, update: Uint8Array): readonly ClockRange[] {
+  const decoder = new ViewDecoder(createDecoder(update));
+  // Despite its name, the function reads the version of the decoder that it is given.
+  Y.readUpdateV2(decoder.restDecoder, doc, null, decoder);
+  return decoder.deleted;
+}
 
-/**
- * Appends items within a transaction. Yjs copies what it is given, so it gets a placeholder for a large item.
- * @param structs returns all structs of the document, in the order of their clocks
- * @returns the items as the document holds them
- */
+/** Appends items to an array without copying them. @returns the new structs */
 export function pushItems(
+  transaction: Y.Transaction,
   array: Y.Array<Uint8Array>,
-  items: readonly Uint8Array[],
-  structs: () => readonly Struct[],
-): Uint8Array[] {
-  array.push(items.map((bytes) => (isKeptUncopied(bytes) ? NO_BYTES : bytes)));
-  const all = structs();
-  return items.map((bytes, i) => {
-    const binary = (all[all.length - items.length + i] as Y.Item).content as Y.ContentBinary;
-    if (isKeptUncopied(bytes)) binary.content = bytes;
-    return binary.content;
+  contents: readonly Uint8Array[],
+): Y.Item[] {
+  const { clientID, store } = transaction.doc;
+  let left = array._start;
+  while (left?.right) left = left.right;
+  return contents.map((bytes) => {
+    const id = Y.createID(clientID, Y.getState(store, clientID));
+    const item = new Y.Item(
+      id,
+      left,
+      left?.lastId ?? null,
+      null,
+      null,
+      array,
+      null,
+      new Y.ContentBinary(bytes),
+    );
+    item.integrate(transaction, 0);
+    return (left = item);
   });
-}
-
-/**
- * The items of an array from an index to its end. They are usually the newest structs of the document,
- * whereas Yjs would walk the whole array to find them.
- * @param structs all structs of the document, in the order of their clocks
- */
-export function itemsFrom(
-  array: Y.Array<Uint8Array>,
-  start: number,
-  structs: readonly Struct[],
-): readonly Uint8Array[] {
-  const items: Uint8Array[] = [];
-  const count = array.length - start;
-  const oldest = Math.max(0, structs.length - NEWEST_STRUCTS - (start > 0 ? count : 0));
-  for (let i = structs.length - 1; i >= oldest && items.length < count; i--) {
-    const struct = structs[i]!;
-    const bytes = struct instanceof Y.Item && struct.parent === array ? contentOf(struct) : null;
-    if (bytes !== null) items.push(bytes);
-  }
-  return items.length === count ? items.reverse() : array.slice(start);
 }

@@ -1,5 +1,3 @@
-import { crcOf } from './record.ts';
-
 /** The records of a log as one number: two sums over their CRCs, which do not depend on their order. */
 export class LogDigest {
   #sum = 0;
@@ -10,8 +8,7 @@ export class LogDigest {
   }
 
   /** @param sign 1: the record is added; -1: it is removed */
-  update(record: Uint8Array, sign: 1 | -1): void {
-    const crc = crcOf(record);
+  update(crc: number, sign: 1 | -1): void {
     this.#sum = (this.#sum + sign * (crc >>> 5)) | 0;
     this.#xor ^= Math.imul(crc, 0x9e37_79b1);
   }

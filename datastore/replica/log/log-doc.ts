@@ -6,6 +6,10 @@
  * A record is a `Uint8Array` (see record.ts). In each group the key `!` is a marker, which a transaction sets
  * if it deletes records without adding any.
  *
+ * The document is hollow: it keeps its structure and the place of each record, but the records themselves are
+ * in the storage engine. Each is deleted from the document by the transaction that adds it, and Yjs joins every
+ * run of them into one struct. These deletions never leave the process: the segments say which records exist.
+ *
  * Segments are grouped because Yjs keeps the map entry of every deleted segment for ever. When a group is
  * deleted, the entries of all its segments shrink to one struct.
  *
@@ -21,26 +25,26 @@
 import * as Y from 'yjs';
 import { assert } from '../assert.ts';
 import { MalformedError } from '../../base/bytes.ts';
+import type { Reader, Writer } from '../../base/bytes.ts';
+import type { Storage } from '../../storage/storage.ts';
+import type { ClockRange } from '../../storage/types.ts';
 import { DocChanges, MARKER } from './doc-changes.ts';
 import type { SegmentGroup } from './doc-changes.ts';
 import type { Garbage } from './garbage.ts';
-import { contentOf, existingStructs, pushItems } from './items.ts';
-import type { ClockRange, Struct } from './items.ts';
+import { applyWithViews, contentOf, forEachStruct, mergeRanges, pushItems } from './items.ts';
+import type { Struct } from './items.ts';
 import { LogContents } from './log-contents.ts';
 import type { LogUpdate } from './log-update.ts';
 import { encodeUpdate, LogWalk } from './log-walk.ts';
-import { countWrites } from './record.ts';
-import type { StoredRecord } from './record.ts';
-import { Retirements } from './retirements.ts';
-import { defaultLayout } from './segment.ts';
+import { defaultLayout, isFull } from './segment.ts';
 import type { LogLayout, Segment, SegmentPrefix } from './segment.ts';
 import { incarnationOf, logName } from '../types.ts';
-import type { LogId } from '../types.ts';
+import type { LogId, LogRecord, Stamp } from '../types.ts';
 
 /** Name of the map that contains everything. */
 export const ROOT = 's';
 
-const isWholeSegment = ({ segment, count }: SegmentPrefix): boolean => count === segment.records.length;
+const isWholeSegment = ({ segment, count }: SegmentPrefix): boolean => count === segment.length;
 
 export class LogDoc {
   readonly log: LogId;
@@ -57,22 +61,16 @@ export class LogDoc {
   /** The segment that new records go to. */
   #openSegment: Segment | null = null;
   #owned = false;
-  /** The events of the last remote transaction. */
-  #events: Y.YEvent<never>[] = [];
+  readonly #walks = new Set<LogWalk>();
   readonly #layout: LogLayout;
-  readonly #retired: Retirements;
 
-  constructor(log: LogId, layout: LogLayout = defaultLayout, retired = new Retirements()) {
+  constructor(log: LogId, storage: Storage, layout: LogLayout = defaultLayout) {
     this.log = log;
     this.#layout = layout;
-    this.#retired = retired;
-    this.#contents = new LogContents(log, layout);
+    this.#contents = new LogContents(log, storage, layout);
     // The document has a single client, so the incarnation is unique enough.
     this.client = incarnationOf(log);
     this.#root = this.#doc.getMap<SegmentGroup>(ROOT);
-    this.#root.observeDeep((events, transaction) => {
-      if (!transaction.local) this.#events = events as unknown as Y.YEvent<never>[];
-    });
   }
 
   get segments(): ReadonlyMap<number, Segment> {
@@ -83,9 +81,14 @@ export class LogDoc {
     return this.#contents.garbage;
   }
 
-  /** Copies of other logs' records in this log, by log and Lamport counter. */
-  get copies(): ReadonlyMap<LogId, ReadonlyMap<number, StoredRecord>> {
-    return this.#contents.copies;
+  /** This log's copy of another log's record. */
+  copyOf({ log, lamport }: Stamp): LogRecord | undefined {
+    const id = this.#contents.copies.get(log)?.get(lamport);
+    return id === undefined ? undefined : this.#contents.storage.record(id);
+  }
+
+  hasCopiesOf(log: LogId): boolean {
+    return this.#contents.copies.has(log);
   }
 
   /** Number of records. */
@@ -127,11 +130,10 @@ export class LogDoc {
   }
 
   /**
-   * Appends records and removes segments, or their first records, in one transaction. Afterwards the records'
-   * `bytes` are the document's own.
+   * Appends records and removes segments, or their first records, in one transaction.
    * @param lamport the highest Lamport counter that the owner has used
    */
-  write(records: readonly StoredRecord[], remove: readonly SegmentPrefix[], lamport: number): LogUpdate {
+  write(records: readonly LogRecord[], remove: readonly SegmentPrefix[], lamport: number): LogUpdate {
     assert(
       this.#owned && this.#doc.clientID === this.client,
       `only its owner may write to ${logName(this.log)}`,
@@ -142,39 +144,24 @@ export class LogDoc {
     );
     const fromClock = this.clock;
     const appendedTo: Segment[] = [];
-    const { deleteSet } = this.#doc.transact((transaction) => {
+    const update = this.#doc.transact((transaction) => {
       for (let at = 0; at < records.length;) {
         const segment = this.#segmentForAppend();
-        const start = segment.records.length;
-        while (at < records.length && !segment.full) this.#contents.addRecord(segment, records[at++]!);
-        const run = segment.records.slice(start);
-        const items = run.map((record) => record.bytes);
-        // The records refer to the document's bytes, or each value would be in memory twice.
-        const stored = pushItems(segment.array, items, () => this.#structs);
-        for (let i = 0; i < run.length; i++) run[i]!.bytes = stored[i]!;
+        at = this.#append(transaction, segment, records, at);
         appendedTo.push(segment);
       }
       if (records.length === 0) this.#groupFor(this.#contents.nextSegment).set(MARKER, fromClock);
-      for (const prefix of remove) {
-        if (isWholeSegment(prefix)) this.#deleteFromDoc(prefix.segment);
-        else prefix.segment.array.delete(0, prefix.count);
-      }
-      return transaction;
+      const removed = remove.flatMap((prefix) => this.#remove(prefix));
+      const deleted = this.#reportDeletions(transaction, removed);
+      return this.#encodeAndHollow(transaction, fromClock, records, deleted);
     });
     for (const segment of appendedTo) {
       if (!segment.full) continue;
       this.garbage.seal(segment);
       if (segment === this.#openSegment) this.#openSegment = null;
     }
-    for (const prefix of remove) {
-      if (isWholeSegment(prefix)) this.#contents.removeSegment(prefix.segment);
-      else
-        for (const record of prefix.segment.removeFirst(prefix.count)) this.#contents.recordRemoved(record);
-    }
     this.#readClock();
     assert(this.clock > fromClock, 'every transaction moves the clock');
-    const added = this.#structs.slice(Y.findIndexSS(this.#structs, fromClock));
-    const update = encodeUpdate(this.client, fromClock, added, deleteSet.clients.get(this.client) ?? []);
     this.lamport = Math.max(this.lamport, lamport);
     return { log: this.log, fromClock, toClock: this.clock, lamport: this.lamport, update };
   }
@@ -186,24 +173,16 @@ export class LogDoc {
    * below `clock`.
    * @throws MalformedError if it cannot be decoded, or does not lead to the clock that it states
    */
-  apply({ fromClock, toClock, lamport, update }: LogUpdate): DocChanges {
+  apply({ fromClock, toClock, lamport, update }: LogUpdate): Pick<DocChanges, 'added' | 'removed'> {
     assert(!this.#owned, `only its owner may write to ${logName(this.log)}`);
     assert(fromClock <= this.clock, 'updates are applied without gaps');
-    this.#events = [];
-    try {
-      Y.applyUpdate(this.#doc, update);
-    } catch (error) {
-      throw new MalformedError(`update of ${logName(this.log)}: ${String(error)}`);
-    }
+    const changes = this.#doc.transact((transaction) => this.#applyAndHollow(transaction, update));
     const expected = Math.max(this.clock, toClock);
     this.#readClock();
     if (this.clock !== expected)
       throw new MalformedError(
         `update of ${logName(this.log)} leads to clock ${this.clock}, not ${expected}`,
       );
-    const changes = new DocChanges(this.#root, this.#structs, this.#contents, this.#retired);
-    changes.read(this.#events);
-    this.#events = [];
     this.lamport = Math.max(this.lamport, lamport);
     return changes;
   }
@@ -214,37 +193,63 @@ export class LogDoc {
    */
   countDeletions(ranges: readonly ClockRange[], max: number): number {
     let count = 0;
-    for (const struct of existingStructs(this.#structs, ranges)) {
-      const record = contentOf(struct);
-      count += record === null ? struct.length : countWrites(record);
-      if (count >= max) break;
-    }
+    for (const range of ranges)
+      forEachStruct(this.#structs, range, (struct) => {
+        const segment = count < max ? this.#contents.segmentWith(struct) : undefined;
+        if (segment === undefined) return void (count += struct.deleted ? 0 : struct.length);
+        const clock = Math.max(range.clock, struct.id.clock);
+        const len = Math.min(range.clock + range.len, struct.id.clock + struct.length) - clock;
+        for (let [at, end] = segment.indexesOf({ clock, len }); at < end; at++)
+          count += segment.at(at).writeCount;
+      });
     return count;
   }
 
   // ---- encoding
 
-  /** Everything that a document with this clock lacks, including deletions. */
-  updateSince(clock: number): LogUpdate {
-    const update =
-      clock === 0
-        ? Y.encodeStateAsUpdate(this.#doc)
-        : Y.encodeStateAsUpdate(this.#doc, Y.encodeStateVector(new Map([[this.client, clock]])));
-    return {
-      log: this.log,
-      fromClock: Math.min(clock, this.clock),
-      toClock: this.clock,
-      lamport: this.lamport,
-      update,
+  /** Everything that a document with this clock lacks, in pieces, while this one continues to change. */
+  walk(fromClock: number): LogWalk {
+    const log = {
+      client: this.client,
+      contents: this.#contents,
+      structs: () => this.#structs,
+      walks: this.#walks,
+    };
+    return new LogWalk(log, Math.min(fromClock, this.clock));
+  }
+
+  /**
+   * For a checkpoint only: a peer would take the hollow document for the deletion of all records.
+   * @returns a function that writes the log as it is now
+   */
+  capture(): (w: Writer) => void {
+    const { nextSegment } = this.#contents;
+    const hollow = Y.encodeStateAsUpdate(this.#doc);
+    const lists = [...this.segments.values()].map((segment) => [segment, segment.capture()] as const);
+    return (w) => {
+      w.bytes(hollow).varuint(nextSegment).varuint(lists.length);
+      for (const [{ group, number }, writeList] of lists) writeList(w.varuint(group).varuint(number));
     };
   }
 
-  /** The same in pieces, while the document continues to change. */
-  walk(fromClock: number): LogWalk {
-    return new LogWalk(this.#doc, this.client, Math.min(fromClock, this.clock));
+  /** Reads what `capture` has written into this empty document. */
+  load(r: Reader, lamport: number): void {
+    const contents = this.#contents;
+    Y.applyUpdate(this.#doc, r.bytes());
+    contents.nextSegment = r.varuint();
+    for (let left = r.count(3); left > 0; left--) {
+      const [group, number] = [r.varuint(), r.varuint()];
+      const array = this.#root.get(String(group))!.get(String(number)) as Y.Array<Uint8Array>;
+      const segment = contents.addSegment(group, number, array);
+      for (const record of contents.storage.readList(r)) contents.addRecord(segment, record, record.clock);
+    }
+    this.#readClock();
+    this.lamport = lamport;
   }
 
+  /** Releases the records. */
   destroy(): void {
+    for (const segment of [...this.segments.values()]) this.#contents.removeSegment(segment);
     this.#doc.destroy();
   }
 
@@ -262,6 +267,69 @@ export class LogDoc {
 
   get #structs(): Struct[] {
     return (this.#doc.store.clients.get(this.client) ?? []) as Struct[];
+  }
+
+  /** Appends records until the segment is full. @returns the index of the first that is left */
+  #append(transaction: Y.Transaction, segment: Segment, records: readonly LogRecord[], from: number): number {
+    let to = from;
+    for (let { length, bytes } = segment; to < records.length && !isFull(this.#layout, length++, bytes);)
+      bytes += records[to++]!.length;
+    const run = records.slice(from, to);
+    const items = pushItems(
+      transaction,
+      segment.array,
+      run.map(({ bytes }) => bytes),
+    );
+    for (const [i, record] of run.entries()) this.#contents.addRecord(segment, record, items[i]!.id.clock);
+    return to;
+  }
+
+  #remove(prefix: SegmentPrefix): LogRecord[] {
+    if (!isWholeSegment(prefix)) return this.#contents.removeRecords(prefix.segment, 0, prefix.count);
+    this.#deleteFromDoc(prefix.segment);
+    return this.#contents.removeSegment(prefix.segment);
+  }
+
+  /** Tells the walks what a transaction has really deleted, before it hollows its records. @returns that */
+  #reportDeletions({ deleteSet }: Y.Transaction, removed: readonly LogRecord[]): ClockRange[] {
+    const structure = deleteSet.clients.get(this.client) ?? [];
+    const deleted = mergeRanges([...structure, ...removed.map(({ clock }) => ({ clock, len: 1 }))]);
+    for (const walk of this.#walks) for (const range of deleted) walk.noteDeleted(range);
+    return deleted;
+  }
+
+  #encodeAndHollow(
+    transaction: Y.Transaction,
+    fromClock: number,
+    records: readonly LogRecord[],
+    deleted: readonly ClockRange[],
+  ): Uint8Array {
+    const added = this.#structs.slice(Y.findIndexSS(this.#structs, fromClock));
+    const ends: number[] = [];
+    const update = encodeUpdate(this.client, fromClock, added, deleted, ends);
+    let next = 0;
+    for (const [i, struct] of added.entries()) {
+      if (contentOf(struct) === null) continue;
+      const record = records[next++]!;
+      this.#contents.storage.expectIn(update, ends[i]! - record.length, record);
+      (struct as Y.Item).delete(transaction);
+    }
+    return update;
+  }
+
+  #applyAndHollow(transaction: Y.Transaction, update: Uint8Array): DocChanges {
+    let stated: readonly ClockRange[];
+    try {
+      stated = applyWithViews(this.#doc, update);
+    } catch (error) {
+      throw new MalformedError(`update of ${logName(this.log)}: ${String(error)}`);
+    }
+    const changes = new DocChanges(this.#structs, this.#contents);
+    changes.readDeletions(stated, transaction.deleteSet.clients.get(this.client) ?? []);
+    changes.readAdditions(this.clock, update);
+    if (this.#walks.size > 0) this.#reportDeletions(transaction, changes.removed);
+    for (const item of changes.items) item.delete(transaction);
+    return changes;
   }
 
   #segmentForAppend(): Segment {

@@ -1,11 +1,15 @@
 import type { LogId } from '../types.ts';
 
-/** One Yjs update (V1) of one log. It leads from one clock to another. */
-export interface LogUpdate {
+/** An update of one log leads from one clock to another. */
+export interface UpdateHead {
   readonly log: LogId;
   readonly fromClock: number;
   readonly toClock: number;
   /** The highest Lamport counter that the log's owner had used by then. */
   readonly lamport: number;
+}
+
+/** One Yjs update (V1) of one log. */
+export interface LogUpdate extends UpdateHead {
   readonly update: Uint8Array;
 }

@@ -1,19 +1,22 @@
 /**
- * Encodes a log document in pieces while it continues to change. Each piece is a V1 update with a contiguous
- * range of structs. At the end come all deletions, including those made during the walk. Together they
- * correspond to what `Y.encodeStateAsUpdate` would return at the end.
+ * Encodes a log in pieces while it continues to change. Each piece is a V1 update with a contiguous range of
+ * structs. At the end come all deletions, including those made during the walk. Together they correspond to
+ * what `Y.encodeStateAsUpdate` would return at the end, if the document had kept its records.
  *
- * Yjs itself can only encode everything from a clock on, with all deletions, in one call that blocks for as
- * long as the document is large. So the frame of each update is written here, in Yjs's V1 format (clients,
- * structs, client, clock, structs, delete set), and each struct writes itself.
+ * The document has only their places (log-doc.ts), so the walk puts them back from the disk. The frame of each
+ * update is written here, in Yjs's V1 format (clients, structs, client, clock, structs, delete set), and each
+ * struct writes itself.
  */
 import * as encoding from 'lib0/encoding';
 import * as Y from 'yjs';
 import { encodedBytes, encoderFor } from '../../base/encoder.ts';
-import type { ClockRange, Struct } from './items.ts';
+import type { ClockRange } from '../../storage/types.ts';
+import { contentOf, mergeRanges } from './items.ts';
+import type { Struct } from './items.ts';
+import type { LogContents } from './log-contents.ts';
 
-/** Below the peer's clock, one call skips this many structs. */
-const SKIP_STRUCTS = 8_192;
+/** Below the peer's clock, one call skips this many runs of structs. */
+const SKIPPED_RUNS = 2_048;
 /** Approximate size of an encoded struct without its content. */
 const STRUCT_BYTES = 24;
 
@@ -24,80 +27,108 @@ export interface LogPiece {
   readonly update: Uint8Array | null;
 }
 
-const sizeOf = (struct: Struct): number =>
-  STRUCT_BYTES +
-  (struct instanceof Y.Item && struct.content instanceof Y.ContentBinary ? struct.content.content.length : 0);
+export interface WalkedLog {
+  readonly client: number;
+  readonly contents: LogContents;
+  /** All structs of the document, in the order of their clocks. */
+  structs(): Struct[];
+  /** The walks that are under way. */
+  readonly walks: Set<LogWalk>;
+}
+
+const sizeOf = (struct: Struct): number => STRUCT_BYTES + (contentOf(struct)?.length ?? 0);
+
+/** The item at one of the clocks that Yjs has joined into `run`. */
+function itemIn(run: Y.Item, clock: number, content: Y.Item['content']): Y.Item {
+  const { id, rightOrigin, parent, parentSub } = run;
+  const origin = clock === id.clock ? run.origin : Y.createID(id.client, clock - 1);
+  return new Y.Item(
+    Y.createID(id.client, clock),
+    null,
+    origin,
+    null,
+    rightOrigin,
+    parent,
+    parentSub,
+    content,
+  );
+}
 
 export class LogWalk {
-  readonly #doc: Y.Doc;
-  readonly #client: number;
+  readonly #log: WalkedLog;
   /** The peer has all structs below this clock. */
   readonly #from: number;
   #at = 0;
   /** Deleted ranges that the walk has met, and those deleted since it began. */
   readonly #deleted: ClockRange[] = [];
-  readonly #onTransaction: (transaction: Y.Transaction) => void;
 
-  constructor(doc: Y.Doc, client: number, from: number) {
-    this.#doc = doc;
-    this.#client = client;
+  constructor(log: WalkedLog, from: number) {
+    this.#log = log;
     this.#from = from;
-    this.#onTransaction = ({ deleteSet }) => {
-      for (const { clock, len } of deleteSet.clients.get(client) ?? []) this.#deleted.push({ clock, len });
-    };
-    doc.on('afterTransaction', this.#onTransaction);
+    log.walks.add(this);
   }
 
   get atEnd(): boolean {
-    return this.#at >= Y.getState(this.#doc.store, this.#client);
+    const last = this.#log.structs().at(-1);
+    return last === undefined || this.#at >= last.id.clock + last.length;
   }
 
   /** Encodes the next piece of about `bytes` bytes, but at least one struct unless the walk is at the end. */
   next(bytes: number): LogPiece {
-    const structs = (this.#doc.store.clients.get(this.#client) ?? []) as Struct[];
     const fromClock = this.#at;
-    if (this.atEnd) return { fromClock, toClock: fromClock, update: null };
-    const first = Y.findIndexSS(structs, fromClock);
-    if (fromClock < this.#from) return this.#skip(structs, first);
-    let end = first;
-    let size = 0;
-    for (; end < structs.length && size < bytes; end++) {
-      size += sizeOf(structs[end]!);
-      this.#noteIfDeleted(structs[end]!);
+    if (fromClock < this.#from || this.atEnd) {
+      // Of the structs that the peer has, only the deletions matter.
+      for (let runs = 0; runs < SKIPPED_RUNS && this.#at < this.#from; runs++) this.#pass(this.#from);
+      return { fromClock, toClock: this.#at, update: null };
     }
-    const last = structs[end - 1]!;
-    this.#at = last.id.clock + last.length;
-    const update = encodeUpdate(this.#client, fromClock, structs.slice(first, end), []);
-    return { fromClock, toClock: this.#at, update };
+    const structs: Struct[] = [];
+    for (let size = 0; size < bytes && !this.atEnd; size += sizeOf(structs.at(-1)!))
+      structs.push(this.#take());
+    return { fromClock, toClock: this.#at, update: encodeUpdate(this.#log.client, fromClock, structs, []) };
   }
 
   /** All deletions so far, as an update without structs. */
   deletions(): Uint8Array {
-    return encodeDeletions(this.#client, mergeRanges(this.#deleted));
+    return encodeDeletions(this.#log.client, mergeRanges(this.#deleted));
+  }
+
+  noteDeleted(range: ClockRange): void {
+    const last = this.#deleted.at(-1);
+    if (last === undefined || last.clock + last.len !== range.clock) this.#deleted.push(range);
+    else this.#deleted[this.#deleted.length - 1] = { clock: last.clock, len: last.len + range.len };
   }
 
   close(): void {
-    this.#doc.off('afterTransaction', this.#onTransaction);
+    this.#log.walks.delete(this);
   }
 
-  /** Of the structs that the peer has, only the deletions matter. */
-  #skip(structs: readonly Struct[], first: number): LogPiece {
-    const fromClock = this.#at;
-    for (let i = first; i < structs.length && i < first + SKIP_STRUCTS && this.#at < this.#from; i++) {
-      const struct = structs[i]!;
-      this.#noteIfDeleted(struct);
-      this.#at = Math.min(struct.id.clock + struct.length, this.#from);
-    }
-    return { fromClock, toClock: this.#at, update: null };
+  get #struct(): Struct {
+    const structs = this.#log.structs();
+    return structs[Y.findIndexSS(structs, this.#at)]!;
   }
 
-  #noteIfDeleted(struct: Struct): void {
-    if (!struct.deleted) return;
-    const { clock } = struct.id;
-    const last = this.#deleted.at(-1);
-    if (last !== undefined && last.clock + last.len === clock)
-      this.#deleted[this.#deleted.length - 1] = { clock: last.clock, len: last.len + struct.length };
-    else this.#deleted.push({ clock, len: struct.length });
+  /** The next struct as the log's owner has written it, or as far as it is deleted. */
+  #take(): Struct {
+    const struct = this.#struct;
+    const clock = this.#at;
+    const segment = this.#log.contents.segmentWith(struct);
+    const record = segment?.recordAt(clock) ?? null;
+    if (record !== null) return itemIn(struct as Y.Item, this.#at++, new Y.ContentBinary(record.bytes));
+    this.#pass(Infinity);
+    return segment === undefined
+      ? struct
+      : itemIn(struct as Y.Item, clock, new Y.ContentDeleted(this.#at - clock));
+  }
+
+  /** Moves past the next run of records, or of anything else, but not beyond `limit`. */
+  #pass(limit: number): void {
+    const struct = this.#struct;
+    const clock = this.#at;
+    const end = Math.min(limit, struct.id.clock + struct.length);
+    const run = this.#log.contents.segmentWith(struct)?.runFrom(clock) ?? null;
+    const isRecords = run?.clock === clock;
+    this.#at = Math.min(end, isRecords ? clock + run.len : (run?.clock ?? end));
+    if (!isRecords && struct.deleted) this.noteDeleted({ clock, len: this.#at - clock });
   }
 }
 
@@ -105,12 +136,14 @@ export class LogWalk {
  * A V1 update, as Yjs encodes it. But Yjs copies each record twice, and this function once.
  * @param structs without gaps. The first one contains `fromClock`
  * @param deleted sorted, and without ranges that touch
+ * @param ends gets the offset at which each struct ends
  */
 export function encodeUpdate(
   client: number,
   fromClock: number,
   structs: readonly Struct[],
   deleted: readonly ClockRange[],
+  ends?: number[],
 ): Uint8Array {
   const size = structs.reduce((sum, struct) => sum + sizeOf(struct), STRUCT_BYTES * (2 + deleted.length));
   const encoder = new Y.UpdateEncoderV1();
@@ -120,7 +153,10 @@ export function encodeUpdate(
     encoding.writeVarUint(rest, structs.length);
     encoder.writeClient(client);
     encoding.writeVarUint(rest, fromClock);
-    for (const struct of structs) struct.write(encoder, Math.max(0, fromClock - struct.id.clock));
+    for (const struct of structs) {
+      struct.write(encoder, Math.max(0, fromClock - struct.id.clock));
+      ends?.push(encoding.length(rest));
+    }
   }
   encoding.writeVarUint(rest, deleted.length === 0 ? 0 : 1);
   if (deleted.length > 0) {
@@ -164,16 +200,4 @@ export function* cutDeletions(
     }
   }
   if (part.length > 0) yield encodeDeletions(client, part);
-}
-
-/** Sorts ranges and joins those that touch or overlap. */
-function mergeRanges(ranges: readonly ClockRange[]): ClockRange[] {
-  const out: { clock: number; len: number }[] = [];
-  for (const { clock, len } of [...ranges].sort((a, b) => a.clock - b.clock)) {
-    const last = out.at(-1);
-    if (last !== undefined && last.clock + last.len >= clock)
-      last.len = Math.max(last.len, clock + len - last.clock);
-    else out.push({ clock, len });
-  }
-  return out;
 }

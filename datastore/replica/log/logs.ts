@@ -1,15 +1,16 @@
 /** All logs that this replica holds, and the final positions of retired ones. */
+import type { Storage } from '../../storage/storage.ts';
 import type { Frame } from './frame.ts';
 import { FrameKind } from './frame.ts';
 import { inspectUpdate } from './inspect.ts';
 import { LogDoc } from './log-doc.ts';
 import type { LogUpdate } from './log-update.ts';
-import type { StoredRecord } from './record.ts';
+import { decodeContext } from './record.ts';
 import { Retirements } from './retirements.ts';
 import type { Retirement } from './retirements.ts';
 import type { LogLayout } from './segment.ts';
 import { compareStamps, logName, slotOf } from '../types.ts';
-import type { LogId } from '../types.ts';
+import type { LogId, LogRecord } from '../types.ts';
 import type { LogPosition, Vector } from './vector.ts';
 
 /**
@@ -35,18 +36,21 @@ export class CounterAheadError extends Error {
 }
 
 /** A record that is in another place now, with the same stamp. */
-export type Move = readonly [from: StoredRecord, to: StoredRecord];
+export type Move = readonly [from: LogRecord, to: LogRecord];
 
 /** What updates have changed. All lists but `moved` and `removed` are in the order of stamps. */
 export interface LogChanges {
   /** Records whose stamps are new here. */
-  readonly added: readonly StoredRecord[];
+  readonly added: readonly LogRecord[];
   /** Further copies, in other logs, of records that are known. */
-  readonly copied: readonly StoredRecord[];
+  readonly copied: readonly LogRecord[];
   /** Records that have moved to another segment of the same log. */
   readonly moved: readonly Move[];
-  readonly removed: readonly StoredRecord[];
+  readonly removed: readonly LogRecord[];
 }
+
+/** Finds a record by its stamp, if a log has it. */
+export type FindRecord = (log: LogId, lamport: number) => LogRecord | undefined;
 
 /** The logs as other folders see them. */
 export interface ReadonlyLogs {
@@ -54,11 +58,11 @@ export interface ReadonlyLogs {
   readonly retired: Retirements;
   readonly formerOwn: ReadonlySet<LogId>;
   readonly lamport: number;
-  find(log: LogId, lamport: number): StoredRecord | undefined;
+  index(): FindRecord;
   covers(held: Vector, mine: Vector): boolean;
 }
 
-const stampKey = (record: StoredRecord): string => `${record.log}/${record.lamport}`;
+const stampKey = (record: LogRecord): string => `${record.log}/${record.lamport}`;
 
 export class Logs implements ReadonlyLogs {
   readonly docs = new Map<LogId, LogDoc>();
@@ -79,11 +83,12 @@ export class Logs implements ReadonlyLogs {
   /** Whether a Lamport counter from a peer is within the speed limit. */
   acceptsLamport: (lamport: number) => boolean = () => true;
   readonly #layout: LogLayout;
-  /** All records by stamp; null after a change. */
-  #index: Map<LogId, Map<number, StoredRecord>> | null = null;
+  readonly storage: Storage;
 
-  constructor(layout: LogLayout) {
+  constructor(storage: Storage, layout: LogLayout) {
+    this.storage = storage;
     this.#layout = layout;
+    storage.decodeContextsWith((bytes) => decodeContext(bytes, this.retired));
   }
 
   // ---- what is held
@@ -183,8 +188,7 @@ export class Logs implements ReadonlyLogs {
    */
   inspect(update: LogUpdate, isRepair = false): void {
     const doc = isRepair ? undefined : this.docs.get(update.log);
-    if (!this.acceptsLamport(inspectUpdate(update, doc, this.retired)))
-      throw new CounterAheadError(update.log);
+    if (!this.acceptsLamport(inspectUpdate(update, doc))) throw new CounterAheadError(update.log);
   }
 
   /** @throws StaleDiskError if the frame shows that this disk once held more than it does now */
@@ -205,21 +209,21 @@ export class Logs implements ReadonlyLogs {
     // Only the entries that will change are saved, because the whole context grows with the cluster.
     const contextBefore = new Map<LogId, number | undefined>();
     for (const { log } of updates) contextBefore.set(log, this.context.get(log));
-    const isKnown = ({ log, lamport }: StoredRecord): boolean => {
+    const isKnown = ({ log, lamport }: LogRecord): boolean => {
       const context = contextBefore.has(log) ? contextBefore : this.context;
       return lamport <= (context.get(log) ?? this.retired.get(log)?.lamport ?? 0);
     };
-    const added = new Map<string, StoredRecord>();
-    const copied = new Set<StoredRecord>();
+    const added = new Map<string, LogRecord>();
+    const copied = new Map<number, LogRecord>();
     const moved: Move[] = [];
-    const removed: StoredRecord[] = [];
+    const removed: LogRecord[] = [];
     for (const update of updates) {
       const doc = this.open(update.log);
       const changes = doc.apply(update);
-      const left = new Map<string, StoredRecord>();
+      const left = new Map<string, LogRecord>();
       for (const record of changes.removed) {
-        if (added.get(stampKey(record)) === record) added.delete(stampKey(record));
-        else if (!copied.delete(record)) left.set(stampKey(record), record);
+        if (record.is(added.get(stampKey(record)))) added.delete(stampKey(record));
+        else if (!copied.delete(record.id)) left.set(stampKey(record), record);
       }
       for (const record of changes.added) {
         const stamp = stampKey(record);
@@ -228,22 +232,21 @@ export class Logs implements ReadonlyLogs {
           moved.push([from, record]);
           left.delete(stamp);
         } else if (!isKnown(record) && !added.has(stamp)) added.set(stamp, record);
-        else copied.add(record);
+        else copied.set(record.id, record);
       }
       for (const record of left.values()) removed.push(record);
       this.noteLamport(doc.log, doc.lamport);
     }
     // A new record may have arrived in two logs, and its first place may be gone again. Then the other is
     // new.
-    for (const record of copied) {
+    for (const record of copied.values()) {
       if (isKnown(record) || added.has(stampKey(record))) continue;
       added.set(stampKey(record), record);
-      copied.delete(record);
+      copied.delete(record.id);
     }
-    this.invalidateIndex();
     return {
       added: [...added.values()].sort(compareStamps),
-      copied: [...copied].sort(compareStamps),
+      copied: [...copied.values()].sort(compareStamps),
       moved,
       removed,
     };
@@ -253,23 +256,14 @@ export class Logs implements ReadonlyLogs {
 
   /** An empty document for a log, which is not among `docs`. */
   createDetached(log: LogId): LogDoc {
-    return new LogDoc(log, this.#layout, this.retired);
+    return new LogDoc(log, this.storage, this.#layout);
   }
 
   /** Replaces the document of a log. @returns the old one, which the caller must destroy */
   replace(doc: LogDoc): LogDoc | undefined {
     const before = this.docs.get(doc.log);
     this.docs.set(doc.log, doc);
-    this.invalidateIndex();
     return before;
-  }
-
-  /** Loads a document from a snapshot. */
-  load(log: LogId, { clock, lamport }: LogPosition, update: Uint8Array): LogDoc {
-    const doc = this.open(log);
-    doc.apply({ log, fromClock: 0, toClock: clock, lamport, update });
-    this.noteLamport(log, lamport);
-    return doc;
   }
 
   /** Drops the document of a log and remembers its final position. The sink has been told already. */
@@ -280,11 +274,10 @@ export class Logs implements ReadonlyLogs {
     this.retired.add(log, retirement);
     this.lamport = Math.max(this.lamport, retirement.at);
     this.retired.trim((one) => this.#hasRecordsOf(one));
-    this.invalidateIndex();
   }
 
   #hasRecordsOf(log: LogId): boolean {
-    for (const doc of this.docs.values()) if (doc.log === log || doc.copies.has(log)) return true;
+    for (const doc of this.docs.values()) if (doc.log === log || doc.hasCopiesOf(log)) return true;
     return false;
   }
 
@@ -295,47 +288,36 @@ export class Logs implements ReadonlyLogs {
    * @param ending logs that are about to be retired, whose copies do not count
    */
   findCopy(
-    record: StoredRecord,
+    record: LogRecord,
     ending: { has(log: LogId): boolean } = new Set<LogId>(),
-  ): StoredRecord | undefined {
-    let found: StoredRecord | undefined;
+  ): LogRecord | undefined {
+    let found: LogRecord | undefined;
     for (const doc of this.docs.values()) {
-      const copy = doc.copies.get(record.log)?.get(record.lamport);
-      if (copy === undefined || copy === record || ending.has(doc.log)) continue;
+      const copy = doc.copyOf(record);
+      if (copy === undefined || copy.is(record) || ending.has(doc.log)) continue;
       if (found === undefined || doc.log < found.container!.log) found = copy;
     }
     return found;
   }
 
   /**
-   * The record with a stamp, if a document contains it. The first call after a change builds an index of all
-   * records, so this is only for loading and encoding snapshots.
+   * Indexes all records, to find one by its stamp. For loading the snapshots of earlier releases, and valid
+   * until the logs change.
    */
-  find(log: LogId, lamport: number): StoredRecord | undefined {
-    this.#index ??= this.#buildIndex();
-    return this.#index.get(log)?.get(lamport);
-  }
-
-  /** The documents have changed. */
-  invalidateIndex(): void {
-    this.#index = null;
-  }
-
-  #buildIndex(): Map<LogId, Map<number, StoredRecord>> {
-    const index = new Map<LogId, Map<number, StoredRecord>>();
-    for (const doc of this.docs.values()) {
-      for (const segment of doc.segments.values()) {
-        for (const record of segment.records) {
-          let log = index.get(record.log);
-          if (log === undefined) index.set(record.log, (log = new Map()));
+  index(): FindRecord {
+    const index = new Map<LogId, Map<number, number>>();
+    const find: FindRecord = (log, lamport) => {
+      const id = index.get(log)?.get(lamport);
+      return id === undefined ? undefined : this.storage.record(id);
+    };
+    for (const doc of this.docs.values())
+      for (const { records } of doc.segments.values())
+        for (const { log, lamport, id, writeCount } of records) {
+          if (!index.has(log)) index.set(log, new Map());
           // Of several copies take the one with the most writes: every copy has the current writes, but not
           // necessarily the superseded ones that history still needs.
-          const other = log.get(record.lamport);
-          if (other === undefined || other.writes.length < record.writes.length)
-            log.set(record.lamport, record);
+          if ((find(log, lamport)?.writeCount ?? -1) < writeCount) index.get(log)!.set(lamport, id);
         }
-      }
-    }
-    return index;
+    return find;
   }
 }

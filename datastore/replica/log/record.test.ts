@@ -1,7 +1,7 @@
 import { describe, expect, jest, test } from '@jest/globals';
 import fc from 'fast-check';
 import { MalformedError, Writer } from '../../base/bytes.ts';
-import { crcOf, decodeRecord, encodeSubset, mergeMetadataOf, RecordWriter } from './record.ts';
+import { crcOf, decodeRecord, encodeSubset, RecordWriter } from './record.ts';
 import { logId } from '../types.ts';
 import type { Write } from '../types.ts';
 
@@ -66,7 +66,7 @@ describe('records', () => {
       decodeRecord(encodeSubset(record, record.writes)),
     ]) {
       expect(
-        r.writes.map((w) => [mergeMetadataOf(r, w) === null ? null : hex(mergeMetadataOf(r, w)!), w.merged]),
+        r.writes.map((w) => [w.mergeMetadata === null ? null : hex(w.mergeMetadata!), w.merged]),
       ).toEqual([
         ['0908', false],
         [null, true],

@@ -25,8 +25,9 @@
 import { crc32 } from 'node:zlib';
 import { assert } from '../assert.ts';
 import { MalformedError, Reader, Writer } from '../../base/bytes.ts';
+import { WriteFlag } from '../../storage/types.ts';
+import type { ParsedRecord, ParsedWrite } from '../../storage/types.ts';
 import { Retirements } from './retirements.ts';
-import { DELETE, MERGE_METADATA, LEASE, MERGED, StoredWrite, SYSTEM } from './stored-write.ts';
 import { incarnationOf, logId, slotOf, Space } from '../types.ts';
 import type { Context, LogId, LogRecord, RecordWrite, Stamp, Write } from '../types.ts';
 
@@ -36,94 +37,11 @@ const HAS_RETIREMENT = 2;
 const CRC_BYTES = 4;
 /** No head, entry of the context or write has more bytes of flags and numbers. */
 const NUMBERS_BYTES_MAX = 40;
-/** Those of a write with a lease. */
-const NUMBERS_BYTES_USUAL = 12;
-const SMALL_CONTEXT_LOGS = 8;
-
-/** Memory that a record uses besides its bytes, for objects in Yjs and in the index. */
-const RECORD_OVERHEAD_BYTES = 256;
-
-/** The segment that contains a record; an interface, because segment.ts imports this file. */
-export interface RecordContainer {
-  /** The log that the segment belongs to. */
-  readonly log: LogId;
-  /** The `liveCost` of one of its records has changed. */
-  liveCostChanged(difference: number): void;
-}
-
-export class StoredRecord implements LogRecord {
-  readonly lamport: number;
-  readonly log: LogId;
-  readonly originRevision: number;
-  bytes: Uint8Array;
-  writes: RecordWrite[];
-  /** null while the record is in no document. */
-  container: RecordContainer | null = null;
-  #currentWrites = 0;
-  /** The size of these writes. Counted only if the record has several. */
-  #currentBytes = 0;
-  #context: RecordContext | null = null;
-  readonly #retired: Retirements;
-
-  constructor(
-    stamp: Stamp,
-    originRevision: number,
-    bytes: Uint8Array,
-    writes: RecordWrite[],
-    retired: Retirements,
-  ) {
-    this.lamport = stamp.lamport;
-    this.log = stamp.log;
-    this.originRevision = originRevision;
-    this.bytes = bytes;
-    this.writes = writes;
-    this.#retired = retired;
-  }
-
-  get currentWrites(): number {
-    return this.#currentWrites;
-  }
-
-  countCurrent(write: RecordWrite, change: 1 | -1): void {
-    const before = this.liveCost;
-    this.#currentWrites += change;
-    if (this.writes.length > 1) this.#currentBytes += change * writeBytes(this, write);
-    this.container?.liveCostChanged(this.liveCost - before);
-  }
-
-  /** Approximate memory use in bytes. */
-  get cost(): number {
-    return this.bytes.length + RECORD_OVERHEAD_BYTES;
-  }
-
-  /** The cost that remains if the record is rewritten with only its current writes. */
-  get liveCost(): number {
-    return costOfSubset(this, this.#currentWrites, this.#currentBytes);
-  }
-
-  context(): RecordContext {
-    const context = this.#context ?? decodeContext(this.bytes, this.#retired);
-    // Every overwrite of another replica's key needs the context once, and as a Map it is larger than most
-    // records. It is kept only if decoding it again and again could take long.
-    if (context.size > SMALL_CONTEXT_LOGS || this.writes.length > 1) this.#context = context;
-    return context;
-  }
-}
+const ALL_WRITE_FLAGS = 31;
 
 /** Whether the sink may have to forget a deletion in this record when the record leaves its place. */
-export const hasCurrentDeletion = (record: StoredRecord): boolean =>
+export const hasCurrentDeletion = (record: LogRecord): boolean =>
   record.currentWrites > 0 && record.writes.some(({ valueLength }) => valueLength < 0);
-
-/** The size of a write in its record, without flags and numbers. */
-export const writeBytes = (record: Pick<LogRecord, 'bytes'>, write: RecordWrite): number =>
-  write.key.length + Math.max(0, write.valueLength) + (mergeMetadataOf(record, write)?.length ?? 0);
-
-/** About what a record costs with only some of its writes. @param bytes the sum of their `writeBytes` */
-export function costOfSubset(record: StoredRecord, writes: number, bytes: number): number {
-  if (writes === 0) return 0;
-  if (writes === record.writes.length) return record.cost;
-  return Math.min(record.cost, RECORD_OVERHEAD_BYTES + writes * NUMBERS_BYTES_USUAL + bytes);
-}
 
 /** The context of a record. Look-ups of retired logs, which it does not list, work as well. */
 export class RecordContext extends Map<LogId, number> {
@@ -141,7 +59,7 @@ export class RecordContext extends Map<LogId, number> {
   }
 }
 
-/** Encodes new records into a shared slab of memory, until the Yjs document has its own copy of the bytes. */
+/** Encodes new records into a shared slab of memory, where they stay until they are durable. */
 export class RecordWriter {
   readonly #retired: Retirements;
   readonly #writer = new Writer(64 * 1024);
@@ -157,26 +75,24 @@ export class RecordWriter {
    * @param originRevision 0 if it follows from the stamp or there is none
    * @param held the highest Lamport counter held of every log; the stamp's own log is ignored
    */
-  encode(stamp: Stamp, originRevision: number, held: Context, writes: readonly Write[]): StoredRecord {
+  encode(stamp: Stamp, originRevision: number, held: Context, writes: readonly Write[]): ParsedRecord {
     // A large record gets memory of its own, in which it stays: each copy takes a millisecond for a megabyte.
     const capacity = capacityFor(held, writes);
     const isLarge = capacity > this.#slabBytes;
     const w = isLarge ? new Writer(capacity) : this.#writer.reset();
     writeHead(w, stamp, originRevision, held, this.#retired.newest);
-    const decoded = writeWrites(
-      w,
-      writes,
-      (write) => write.value,
-      (write) => write.mergeMetadata,
-    );
-    w.u32(crc32(w.view()));
-    return new StoredRecord(
-      stamp,
-      originOf(stamp, originRevision, decoded),
-      isLarge ? w.view() : this.#keep(w.view()),
-      decoded,
-      this.#retired,
-    );
+    const parsed = writeWrites(w, writes);
+    const crc = crc32(w.view());
+    const bytes = isLarge ? w.u32(crc).view() : this.#keep(w.u32(crc).view());
+    const { lamport, log } = stamp;
+    return {
+      lamport,
+      log,
+      originRevision: originOf(stamp, originRevision, parsed),
+      bytes,
+      crc,
+      writes: parsed,
+    };
   }
 
   #keep(bytes: Uint8Array): Uint8Array {
@@ -200,17 +116,18 @@ function capacityFor(held: Context, writes: readonly Write[]): number {
 }
 
 /** The same record with only some of its writes. */
-export function encodeSubset(record: StoredRecord, writes: readonly RecordWrite[]): Uint8Array<ArrayBuffer> {
+export function encodeSubset(record: LogRecord, writes: readonly RecordWrite[]): Uint8Array<ArrayBuffer> {
   const origin = record.bytes[1]! & HAS_REVISION ? record.originRevision : 0;
-  const w = new Writer(writes.reduce((sum, x) => sum + writeBytes(record, x) + NUMBERS_BYTES_MAX, 1_024));
-  writeHead(w, record, origin, record.context(), record.context().newest);
-  writeWrites(
-    w,
-    writes,
-    (x) => (x.valueLength < 0 ? null : record.bytes.subarray(x.valueOffset, x.valueOffset + x.valueLength)),
-    (x) => mergeMetadataOf(record, x) ?? undefined,
-  );
+  const w = new Writer(writes.reduce((sum, { length }) => sum + length + NUMBERS_BYTES_MAX, 1_024));
+  const context = decodeContext(record.bytes);
+  writeHead(w, record, origin, context, context.newest);
+  writeWrites(w, writes.map(writeOf));
   return w.u32(crc32(w.view())).take();
+}
+
+function writeOf({ space, key, valueLength, value, lease, merged, mergeMetadata }: RecordWrite): Write {
+  const write = { space, key, value: valueLength < 0 ? null : value, lease, merged };
+  return mergeMetadata === null ? write : { ...write, mergeMetadata };
 }
 
 function writeHead(w: Writer, stamp: Stamp, originRevision: number, held: Context, newest: number): void {
@@ -231,51 +148,29 @@ function writeHead(w: Writer, stamp: Stamp, originRevision: number, held: Contex
   }
 }
 
-function writeWrites<W extends Pick<Write, 'space' | 'key' | 'lease' | 'merged'>>(
-  w: Writer,
-  writes: readonly W[],
-  valueOf: (write: W) => Uint8Array | null,
-  infoOfWrite: (write: W) => Uint8Array | undefined,
-): RecordWrite[] {
+function writeWrites(w: Writer, writes: readonly Write[]): ParsedWrite[] {
   w.varuint(writes.length);
-  return writes.map((write) => {
-    const { space, key, lease } = write;
-    const value = valueOf(write);
-    const info = infoOfWrite(write);
+  return writes.map(({ space, key, value, lease, mergeMetadata, merged }) => {
     const flags =
-      (value === null ? DELETE : 0) |
-      (lease !== 0n ? LEASE : 0) |
-      (space === Space.system ? SYSTEM : 0) |
-      (info !== undefined ? MERGE_METADATA : 0) |
-      (write.merged === true ? MERGED : 0);
+      (value === null ? WriteFlag.deletion : 0) |
+      (lease !== 0n ? WriteFlag.lease : 0) |
+      (space === Space.system ? WriteFlag.system : 0) |
+      (mergeMetadata !== undefined ? WriteFlag.mergeMetadata : 0) |
+      (merged === true ? WriteFlag.merged : 0);
     w.u8(flags).latin1(key);
     if (lease !== 0n) w.i64(lease);
     if (value !== null) w.bytes(value);
     const valueLength = value === null ? -1 : value.length;
     const valueOffset = w.length - Math.max(0, valueLength);
-    if (info !== undefined) w.bytes(info);
-    return new StoredWrite(flags, key, lease, valueOffset, valueLength);
+    if (mergeMetadata !== undefined) w.bytes(mergeMetadata);
+    const metadataLength = mergeMetadata?.length ?? 0;
+    const metadataOffset = w.length - metadataLength;
+    return { flags, space, key, lease, valueOffset, valueLength, metadataOffset, metadataLength };
   });
 }
 
-/** The merge metadata of a write, as a view into its record; null if there is none. */
-export function mergeMetadataOf(
-  { bytes }: Pick<LogRecord, 'bytes'>,
-  { hasMergeMetadata: hasInfo, valueOffset, valueLength }: RecordWrite,
-): Uint8Array | null {
-  if (hasInfo !== true) return null;
-  // Decoded without a Reader, because this is called for every write of an object.
-  let at = valueOffset + Math.max(0, valueLength);
-  let length = 0;
-  for (let scale = 1; ; scale *= 128) {
-    const byte = bytes[at++]!;
-    length += (byte & 0x7f) * scale;
-    if (byte < 0x80) return bytes.subarray(at, at + length);
-  }
-}
-
 /** The revision that the author's replica gave a record (protocol rule 15). */
-function originOf(stamp: Stamp, written: number, writes: readonly RecordWrite[]): number {
+function originOf(stamp: Stamp, written: number, writes: readonly ParsedWrite[]): number {
   if (written > 0) return written;
   for (const write of writes)
     if (write.space === Space.client) return stamp.lamport * 512 + slotOf(stamp.log) * 2;
@@ -285,14 +180,22 @@ function originOf(stamp: Stamp, written: number, writes: readonly RecordWrite[])
 const noneRetired = new Retirements();
 
 /**
+ * As `parseRecord`, after checking the CRC.
+ * @throws MalformedError
+ */
+export function decodeRecord(bytes: Uint8Array): ParsedRecord {
+  if (bytes.length < CRC_BYTES) throw new MalformedError('record too short');
+  if (crc32(bytes.subarray(0, -CRC_BYTES)) !== crcOf(bytes))
+    throw new MalformedError('record with a wrong CRC');
+  return parseRecord(bytes);
+}
+
+/**
  * Decodes everything but the context, which is decoded on demand. Values are not copied.
  * @throws MalformedError
  */
-export function decodeRecord(bytes: Uint8Array, retired: Retirements = noneRetired): StoredRecord {
-  const end = bytes.length - CRC_BYTES;
-  if (end < 0) throw new MalformedError('record too short');
-  if (crc32(bytes.subarray(0, end)) !== crcOf(bytes)) throw new MalformedError('record with a wrong CRC');
-  const r = new Reader(bytes, 0, end);
+export function parseRecord(bytes: Uint8Array): ParsedRecord {
+  const r = new Reader(bytes, 0, bytes.length - CRC_BYTES);
   const { stamp, flags } = readHead(r);
   const written = flags & HAS_REVISION ? r.varuint() : 0;
   readNewest(r, flags, stamp.lamport);
@@ -301,24 +204,11 @@ export function decodeRecord(bytes: Uint8Array, retired: Retirements = noneRetir
     const behind = r.varuint();
     if (behind === 0 || behind >= stamp.lamport) throw new MalformedError('context of a record');
   }
-  // Allocated at its final size, because an array that grows reserves room for 16 more elements.
-  const writes = new Array<RecordWrite>(r.count(2));
+  const writes = new Array<ParsedWrite>(r.count(2));
   for (let i = 0; i < writes.length; i++) writes[i] = readWrite(r);
   r.end();
-  return new StoredRecord(stamp, originOf(stamp, written, writes), bytes, writes, retired);
-}
-
-/** The number of writes in an encoded record. */
-export function countWrites(bytes: Uint8Array): number {
-  const r = new Reader(bytes, 0, bytes.length - CRC_BYTES);
-  const { stamp, flags } = readHead(r);
-  if (flags & HAS_REVISION) r.varuint();
-  readNewest(r, flags, stamp.lamport);
-  for (let n = r.count(6); n > 0; n--) {
-    r.skip(5);
-    r.varuint();
-  }
-  return r.count(2);
+  const { lamport, log } = stamp;
+  return { lamport, log, originRevision: originOf(stamp, written, writes), bytes, crc: crcOf(bytes), writes };
 }
 
 function readHead(r: Reader): { stamp: Stamp; flags: number } {
@@ -340,20 +230,21 @@ function readNewest(r: Reader, flags: number, lamport: number): number {
   return lamport - behind;
 }
 
-function readWrite(r: Reader): RecordWrite {
+function readWrite(r: Reader): ParsedWrite {
   const flags = r.u8();
-  if (flags > (DELETE | LEASE | SYSTEM | MERGE_METADATA | MERGED))
-    throw new MalformedError('flags of a write');
+  if (flags > ALL_WRITE_FLAGS) throw new MalformedError('flags of a write');
+  const space = flags & WriteFlag.system ? Space.system : Space.client;
   const key = r.latin1();
-  const lease = flags & LEASE ? r.i64() : 0n;
-  const valueLength = flags & DELETE ? -1 : r.varuint();
+  const lease = flags & WriteFlag.lease ? r.i64() : 0n;
+  const valueLength = flags & WriteFlag.deletion ? -1 : r.varuint();
   const valueOffset = r.skip(Math.max(0, valueLength));
-  if (flags & MERGE_METADATA) r.skip(r.varuint());
-  return new StoredWrite(flags, key, lease, valueOffset, valueLength);
+  const metadataLength = flags & WriteFlag.mergeMetadata ? r.varuint() : 0;
+  const metadataOffset = r.skip(metadataLength);
+  return { flags, space, key, lease, valueOffset, valueLength, metadataOffset, metadataLength };
 }
 
 /** The context of a record, including the record itself. The CRC has been checked before. */
-function decodeContext(bytes: Uint8Array, retired: Retirements): RecordContext {
+export function decodeContext(bytes: Uint8Array, retired: Retirements = noneRetired): RecordContext {
   const r = new Reader(bytes, 0, bytes.length - CRC_BYTES);
   const { stamp, flags } = readHead(r);
   if (flags & HAS_REVISION) r.varuint();

@@ -4,11 +4,10 @@
  * of them, the current copy, and must be told before that copy disappears.
  */
 import type { LogChanges } from './logs.ts';
-import type { StoredRecord } from './record.ts';
 import { compareStamps } from '../types.ts';
 import type { LogRecord, RecordSink, RecordWrite } from '../types.ts';
 
-type FindCopy = (record: StoredRecord) => StoredRecord | undefined;
+type FindCopy = (record: LogRecord) => LogRecord | undefined;
 
 /**
  * Reports copies, then moves, then removals, each in the order of stamps. The order is the same when the
@@ -34,30 +33,29 @@ export function reportRelocations(
 
 /**
  * Tells the sink in advance which deletions are about to be dropped.
- * @param leaving the records that have left their place, of those for which `hasCurrentDeletion` is true
+ * @param leaving the ids of the records that have left their place, of those for which `hasCurrentDeletion` is true
  */
 export function reportCollected(
   sink: RecordSink,
   arriving: Iterable<LogRecord>,
-  leaving: ReadonlySet<LogRecord>,
+  leaving: ReadonlySet<number>,
   findCopy: FindCopy,
 ): Iterable<void> {
   if (leaving.size === 0) return [];
   const isLeaving = (record: LogRecord, { space, key }: RecordWrite): boolean =>
-    leaving.has(record) &&
-    findCopy(record as StoredRecord)?.writes.some((copy) => copy.space === space && copy.key === key) !==
-      true;
+    leaving.has(record.id) &&
+    findCopy(record)?.writes.some((copy) => copy.space === space && copy.key === key) !== true;
   return sink.forgetCollected?.(arriving, isLeaving) ?? [];
 }
 
 /** A record is in another place of its log. @returns the writes that it has lost, which must be dropped */
-export function reportMove(sink: RecordSink, from: StoredRecord, to: StoredRecord): RecordWrite[] {
+export function reportMove(sink: RecordSink, from: LogRecord, to: LogRecord): RecordWrite[] {
   sink.moved(from, to);
   // An owner keeps the order of the writes.
   let kept = 0;
-  const lost = from.writes.filter(({ space, key }) => {
+  const lost = from.writes.filter(({ space, keyId }) => {
     const next = to.writes[kept];
-    if (next?.key !== key || next.space !== space) return true;
+    if (next?.keyId !== keyId || next.space !== space) return true;
     kept++;
     return false;
   });
@@ -68,7 +66,7 @@ export function reportMove(sink: RecordSink, from: StoredRecord, to: StoredRecor
   return writesMissingIn(to, from.writes);
 }
 
-function writesMissingIn(record: StoredRecord, writes: readonly RecordWrite[]): RecordWrite[] {
+function writesMissingIn(record: LogRecord, writes: readonly RecordWrite[]): RecordWrite[] {
   const present = new Set(record.writes.map(({ space, key }) => space + key));
   return writes.filter(({ space, key }) => !present.has(space + key));
 }
@@ -85,18 +83,18 @@ export function reportCopy(sink: RecordSink, record: LogRecord): void {
   sink.copied(record);
   for (const write of record.writes) {
     const other = sink.currentCopy(record, write);
-    if (other !== null && other !== record) sink.moved(other, record);
+    if (other !== null && !other.is(record)) sink.moved(other, record);
   }
 }
 
 /**
  * Makes another copy the current one before `record` is dropped. Which copy is current may differ after a
- * snapshot has been loaded, so the one that is dropped may be it. Only a deletion that is no longer needed
+ * checkpoint has been loaded, so the one that is dropped may be it. Only a deletion that is no longer needed
  * has no other copy.
  */
 export function replaceCurrentCopy(
   sink: Pick<RecordSink, 'moved'>,
-  record: StoredRecord,
+  record: LogRecord,
   findCopy: FindCopy,
 ): void {
   const copy = record.currentWrites > 0 ? findCopy(record) : undefined;

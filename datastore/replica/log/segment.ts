@@ -1,10 +1,13 @@
 /** One segment of a log, as this replica indexes it: its records in order, and how much of them is live. */
 import type * as Y from 'yjs';
+import type { Writer } from '../../base/bytes.ts';
 import { limits } from '../../base/limits.ts';
-import { assert } from '../assert.ts';
-import type { RecordContainer, StoredRecord } from './record.ts';
+import type { RecordList } from '../../storage/record-list.ts';
+import type { RecordContainer } from '../../storage/records.ts';
+import type { Storage } from '../../storage/storage.ts';
+import type { ClockRange } from '../../storage/types.ts';
 import { Space } from '../types.ts';
-import type { LogId } from '../types.ts';
+import type { LogId, LogRecord } from '../types.ts';
 
 /** How the owner of a log divides it. Other replicas accept any layout. */
 export interface LogLayout {
@@ -38,7 +41,7 @@ export const isFull = (layout: LogLayout, records: number, bytes: number): boole
 export interface SegmentObserver {
   /** The cost of the live records has changed by `difference`. */
   liveCostChanged(segment: Segment, difference: number): void;
-  /** Records of this cost have been removed from the beginning. */
+  /** Records of this cost have been removed. */
   recordsRemoved(segment: Segment, cost: number, liveCost: number): void;
 }
 
@@ -48,13 +51,20 @@ export interface SegmentPrefix {
   readonly count: number;
 }
 
+/** What the segments of a log have in common. */
+export interface SegmentOwner {
+  readonly log: LogId;
+  readonly storage: Storage;
+  readonly layout: LogLayout;
+  readonly garbage: SegmentObserver;
+}
+
 export class Segment implements RecordContainer {
   readonly log: LogId;
   readonly group: number;
   readonly number: number;
   readonly array: Y.Array<Uint8Array>;
-  readonly records: StoredRecord[] = [];
-  /** Cost of all records (see `StoredRecord.cost`), and of their current writes. */
+  /** Cost of all records (see `LogRecord.cost`), and of their current writes. */
   cost = 0;
   liveCost = 0;
   bytes = 0;
@@ -64,27 +74,37 @@ export class Segment implements RecordContainer {
   tombstoneBytes = 0;
   /** Maintained by `Garbage`; -1 until the segment is sealed. */
   rank = -1;
+  readonly #list: RecordList;
   readonly #observer: SegmentObserver;
   readonly #layout: LogLayout;
 
   constructor(
-    log: LogId,
+    { log, storage, layout, garbage }: SegmentOwner,
     group: number,
     number: number,
     array: Y.Array<Uint8Array>,
-    layout: LogLayout,
-    observer: SegmentObserver,
   ) {
     this.log = log;
     this.group = group;
-    this.#layout = layout;
     this.number = number;
     this.array = array;
-    this.#observer = observer;
+    this.#list = storage.createList(this);
+    this.#layout = layout;
+    this.#observer = garbage;
+  }
+
+  /** The number of records. */
+  get length(): number {
+    return this.#list.length;
+  }
+
+  /** All records, as a new array. */
+  get records(): LogRecord[] {
+    return this.#list.slice();
   }
 
   get full(): boolean {
-    return isFull(this.#layout, this.records.length, this.bytes);
+    return isFull(this.#layout, this.length, this.bytes);
   }
 
   /** True if this replica owns the log and appends nothing more to the segment. */
@@ -92,33 +112,52 @@ export class Segment implements RecordContainer {
     return this.rank >= 0;
   }
 
-  add(record: StoredRecord): void {
-    this.records.push(record);
-    this.bytes += record.bytes.length;
+  at(index: number): LogRecord {
+    return this.#list.at(index);
+  }
+
+  first(count: number): LogRecord[] {
+    return this.#list.slice(0, count);
+  }
+
+  recordAt(clock: number): LogRecord | null {
+    const index = this.#list.indexOf(clock);
+    const record = index < this.length ? this.at(index) : null;
+    return record?.clock === clock ? record : null;
+  }
+
+  /** The indexes at which the records in a range begin and end. */
+  indexesOf({ clock, len }: ClockRange): [number, number] {
+    return [this.#list.indexOf(clock), this.#list.indexOf(clock + len)];
+  }
+
+  /** See `RecordList`. */
+  runFrom(clock: number): ClockRange | null {
+    return this.#list.runFrom(clock);
+  }
+
+  /** See `RecordList`. */
+  capture(): (w: Writer) => void {
+    return this.#list.capture();
+  }
+
+  add(record: LogRecord, clock: number): void {
+    this.#list.push(record, clock);
+    this.bytes += record.length;
     this.cost += record.cost;
     this.liveCost += record.liveCost;
     this.#countTombstones(record, 1);
-    record.container = this;
-  }
-
-  /** Keeps only the records for which `stays` is true. @returns the removed ones */
-  retain(stays: (record: StoredRecord) => boolean): StoredRecord[] {
-    assert(!this.sealed, 'an owner removes records only from the beginning of a segment');
-    const all = this.records.splice(0);
-    this.cost = this.liveCost = this.bytes = this.tombstones = this.tombstoneBytes = 0;
-    for (const record of all) if (stays(record)) this.add(record);
-    return all.filter((record) => !stays(record));
   }
 
   /** @returns the removed records */
-  removeFirst(count: number): StoredRecord[] {
-    const removed = this.records.splice(0, count);
+  remove(from: number, to: number): LogRecord[] {
+    const removed = this.#list.remove(from, to);
     let cost = 0;
     let liveCost = 0;
     for (const record of removed) {
       cost += record.cost;
       liveCost += record.liveCost;
-      this.bytes -= record.bytes.length;
+      this.bytes -= record.length;
       this.#countTombstones(record, -1);
     }
     this.cost -= cost;
@@ -127,22 +166,27 @@ export class Segment implements RecordContainer {
     return removed;
   }
 
+  /** The segment is empty, and has left its log. */
+  close(): void {
+    this.#list.close();
+  }
+
   liveCostChanged(difference: number): void {
     this.liveCost += difference;
     if (this.rank >= 0) this.#observer.liveCostChanged(this, difference);
   }
 
-  #countTombstones({ writes }: StoredRecord, change: 1 | -1): void {
-    for (const { space, key, valueLength } of writes) {
-      if (valueLength >= 0) continue;
+  #countTombstones({ writes }: LogRecord, change: 1 | -1): void {
+    for (const write of writes) {
+      if (write.valueLength >= 0) continue;
       this.tombstones += change;
-      // The key is in the record, and is a string. The two system keys of an expiry share one record.
-      this.tombstoneBytes += change * ((space === Space.client ? 1_536 : 768) + 2 * key.length);
+      // The two system keys of an expiry share one record.
+      this.tombstoneBytes += change * ((write.space === Space.client ? 1_536 : 768) + 2 * write.keyLength);
     }
   }
 }
 
-export function tombstonesOf({ writes }: StoredRecord): number {
+export function tombstonesOf({ writes }: LogRecord): number {
   let count = 0;
   for (const write of writes) if (write.valueLength < 0) count++;
   return count;

@@ -37,6 +37,11 @@ export interface PeerSyncParts {
   failed(error: unknown): void;
 }
 
+interface SentRanges {
+  readonly sender: LogId;
+  readonly updates: readonly Pick<LogUpdate, 'log' | 'toClock'>[];
+}
+
 export class PeerSync {
   readonly #parts: PeerSyncParts;
   readonly #reportListeners = new Set<() => void>();
@@ -257,11 +262,13 @@ export class PeerSync {
     const updates = logs.admit(frame, state.ownLog, true);
     if (!Array.isArray(updates)) return updates;
     const { newest } = logs.retired;
+    // Without the bytes, which leave memory when they have been staged.
+    const ends = { sender: frame.sender, updates: updates.map(({ log, toClock }) => ({ log, toClock })) };
     return {
       updates,
       replaced: new Set(),
       checks: [],
-      isStillAdmitted: () => !removed.has(frame.sender) && !this.#extendsRemovedLog({ ...frame, updates }),
+      isStillAdmitted: () => !removed.has(frame.sender) && !this.#extendsRemovedLog(ends),
       retired: new Map([...frame.retired].filter(([, { at }]) => at > newest)),
     };
   }
@@ -292,7 +299,7 @@ export class PeerSync {
    * What this replica salvages from its own quarantined data directory is accepted, too. It reaches the
    * others only once they list this replica's log.
    */
-  #extendsRemovedLog({ sender, updates }: Frame): boolean {
+  #extendsRemovedLog({ sender, updates }: SentRanges): boolean {
     const { state, stability, removed } = this.#parts;
     const { logs } = state;
     const own = state.ownLog.log;

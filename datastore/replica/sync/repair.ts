@@ -14,9 +14,8 @@ import type { LogDoc } from '../log/log-doc.ts';
 import type { LogUpdate } from '../log/log-update.ts';
 import type { Logs } from '../log/logs.ts';
 import { StaleDiskError } from '../log/logs.ts';
-import type { StoredRecord } from '../log/record.ts';
 import { compareStamps, logName } from '../types.ts';
-import type { LogId, RecordWrite } from '../types.ts';
+import type { LogId, LogRecord, RecordWrite } from '../types.ts';
 
 /**
  * The sender's own log if the copy here is damaged, otherwise null. Only valid once the rest of the frame has
@@ -33,7 +32,7 @@ export function findDamagedLog(logs: Logs, frame: Frame, own: LogId): LogId | nu
 /** A step ends after a record with this many writes: a segment can have hundreds of such records. */
 const MANY_WRITES = 32;
 
-const stampKey = (record: StoredRecord): string => `${record.log}/${record.lamport}`;
+const stampKey = (record: LogRecord): string => `${record.log}/${record.lamport}`;
 
 /**
  * Checks step by step whether a log can be replaced in place.
@@ -46,6 +45,18 @@ export function* checkReplacement(
   updates: readonly LogUpdate[],
 ): IterableIterator<void> {
   const replacement = logs.createDetached(log);
+  try {
+    yield* compareWith(logs.docs.get(log), replacement, updates);
+  } finally {
+    replacement.destroy();
+  }
+}
+
+function* compareWith(
+  doc: LogDoc | undefined,
+  replacement: LogDoc,
+  updates: readonly LogUpdate[],
+): IterableIterator<void> {
   // Updates that contain only deletions come last, as in a sync batch.
   for (const update of [...updates].sort(
     (a, b) => Number(a.fromClock === a.toClock) - Number(b.fromClock === b.toClock),
@@ -53,9 +64,9 @@ export function* checkReplacement(
     replacement.apply(update);
     yield;
   }
-  const theirs = new Map<string, StoredRecord>();
+  const theirs = new Map<string, LogRecord>();
   /** The record with the highest stamp for each key. */
-  const newest = new Map<string, StoredRecord>();
+  const newest = new Map<string, LogRecord>();
   for (const { records } of replacement.segments.values()) {
     for (const record of records) {
       theirs.set(stampKey(record), record);
@@ -68,18 +79,19 @@ export function* checkReplacement(
     }
     yield;
   }
-  yield* compareRecords(logs.docs.get(log), theirs, newest);
-  replacement.destroy();
+  yield* compareRecords(doc, theirs, newest);
 }
 
 function* compareRecords(
   doc: LogDoc | undefined,
-  theirs: ReadonlyMap<string, StoredRecord>,
-  newest: ReadonlyMap<string, StoredRecord>,
+  theirs: ReadonlyMap<string, LogRecord>,
+  newest: ReadonlyMap<string, LogRecord>,
 ): IterableIterator<void> {
   if (doc === undefined) return;
-  for (const { records } of doc.segments.values()) {
-    for (const record of records) {
+  for (const segment of doc.segments.values()) {
+    // By index, because the log may change between two steps.
+    for (let at = 0; at < segment.length; at++) {
+      const record = segment.at(at);
       const other = theirs.get(stampKey(record));
       const otherWrites = new Map(other?.writes.map((write) => [write.space + write.key, write]));
       for (const write of record.writes) {
@@ -88,7 +100,7 @@ function* compareRecords(
         const isRepairable =
           same === undefined
             ? !isLiveValue(record, write) || compareStamps(successor, record) > 0
-            : hasSameValue(record, write, other!, same);
+            : hasSameValue(write, same);
         if (!isRepairable)
           throw new StaleDiskError(
             doc.log,
@@ -101,16 +113,8 @@ function* compareRecords(
   }
 }
 
-const isLiveValue = (record: StoredRecord, write: RecordWrite): boolean =>
+const isLiveValue = (record: LogRecord, write: RecordWrite): boolean =>
   record.currentWrites > 0 && write.valueLength >= 0;
 
-function hasSameValue(a: StoredRecord, x: RecordWrite, b: StoredRecord, y: RecordWrite): boolean {
-  if (x.valueLength !== y.valueLength || x.lease !== y.lease) return false;
-  if (x.valueLength < 0) return true;
-  return (
-    Buffer.compare(
-      a.bytes.subarray(x.valueOffset, x.valueOffset + x.valueLength),
-      b.bytes.subarray(y.valueOffset, y.valueOffset + y.valueLength),
-    ) === 0
-  );
-}
+const hasSameValue = (x: RecordWrite, y: RecordWrite): boolean =>
+  x.valueLength === y.valueLength && x.lease === y.lease && Buffer.compare(x.value, y.value) === 0;

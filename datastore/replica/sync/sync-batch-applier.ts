@@ -30,8 +30,7 @@ import type { LogUpdate } from '../log/log-update.ts';
 import type { Retirement } from '../log/retirements.ts';
 import type { LogLayout } from '../log/segment.ts';
 import type { LogId, RecordSink } from '../types.ts';
-import { applySyncBatch } from '../commit/sync-batch.ts';
-import type { SyncBatch } from '../commit/sync-batch.ts';
+import type { BatchEffects } from '../commit/sync-batch.ts';
 
 /** Approximate size of a `batchPart` entry. */
 const PART_BYTES = 1_048_576;
@@ -55,7 +54,9 @@ const QUIET_ROUNDS = 3;
 export type ApplyResult = 'applied' | 'known' | 'gap' | 'waiting';
 
 /** A batch that may be applied if none of `checks` throws. They are iterated step by step. */
-export interface AdmittedBatch extends SyncBatch {
+export interface AdmittedBatch extends BatchEffects {
+  /** Emptied when they have been staged: a batch may be as large as the store. */
+  readonly updates: LogUpdate[];
   readonly checks: readonly Iterable<void>[];
   /** Asked just before the batch is applied: the members may have changed while it was staged. */
   readonly isStillAdmitted?: () => boolean;
@@ -118,12 +119,12 @@ export class SyncBatchApplier {
   retireLogs(which: () => ReadonlyMap<LogId, Retirement>): Promise<void> {
     return this.#afterOthers(async () => {
       // The journal may contain parts of a batch that a crash cut off. They must not become part of this one.
-      await this.#ports.submit({ kind: 'batchPart', first: true, updates: [] });
+      await this.#stage([]);
       try {
         do await this.#quiesce();
         while (this.#isBusy);
         const retired = which();
-        if (retired.size > 0) await this.#apply({ updates: [], retired, replaced: new Set() });
+        if (retired.size > 0) await this.#apply({ retired, replaced: new Set() });
       } finally {
         this.#resumeWrites();
       }
@@ -189,16 +190,19 @@ export class SyncBatchApplier {
   async #stageAndApply(batch: AdmittedBatch, sender: LogId): Promise<boolean> {
     const pause = slicesOf(this.#ports.clock).pauses();
     for (const check of batch.checks) for (const _ of check) await pause();
+    const ends = new Map(batch.updates.map(({ log, toClock }) => [log, toClock]));
     await this.#stage(batch.updates);
     try {
       // Something may have been applied between the end of `#quiesce` and this turn.
       do await this.#quiesce();
       while (this.#isBusy);
       // If the owner has written more since, leave the log to the next repair.
-      if (!this.#replacementsAreCurrent(batch)) return false;
+      const { docs } = this.#state.logs;
+      if ([...batch.replaced].some((log) => docs.get(log)?.clock !== (ends.get(log) ?? 0))) return false;
       if (batch.isStillAdmitted?.() === false) return false;
       await this.#apply(batch, sender);
     } finally {
+      this.#state.discardStaged();
       this.#resumeWrites();
     }
     await this.#ports.flushed();
@@ -206,30 +210,18 @@ export class SyncBatchApplier {
     return true;
   }
 
-  #replacementsAreCurrent({ replaced, updates }: SyncBatch): boolean {
-    const { docs } = this.#state.logs;
-    for (const log of replaced) {
-      let end = 0;
-      for (const update of updates) if (update.log === log) end = Math.max(end, update.toClock);
-      if (docs.get(log)?.clock !== end) return false;
-    }
-    return true;
-  }
-
   /** Writes the updates to the journal in parts, so that other entries are not delayed. */
-  async #stage(updates: readonly LogUpdate[]): Promise<void> {
-    if (updates.length === 0) await this.#ports.submit({ kind: 'batchPart', first: true, updates: [] });
-    let part: LogUpdate[] = [];
-    let bytes = 0;
-    for (let i = 0, first = true; i < updates.length; i++) {
-      part.push(updates[i]!);
-      bytes += updates[i]!.update.length;
-      if (bytes < PART_BYTES && i + 1 < updates.length) continue;
+  async #stage(updates: LogUpdate[]): Promise<void> {
+    let first = true;
+    do {
+      let count = 0;
+      for (let bytes = 0; bytes < PART_BYTES && count < updates.length;)
+        bytes += updates[count++]!.update.length;
+      const part = updates.splice(0, count);
+      this.#state.stage(first, part);
       await this.#ports.submit({ kind: 'batchPart', first, updates: part });
       first = false;
-      part = [];
-      bytes = 0;
-    }
+    } while (updates.length > 0);
   }
 
   #isSmall({ updates, retired, replaced }: AdmittedBatch): boolean {
@@ -252,7 +244,7 @@ export class SyncBatchApplier {
   #updatesLargeObjects(updates: readonly LogUpdate[]): boolean {
     let bytes = 0;
     for (const { update } of updates)
-      for (const record of recordsIn(update, this.#state.logs.retired)) {
+      for (const record of recordsIn(update)) {
         const before = bytes;
         for (const write of record.writes)
           bytes += this.#ports.sink.mergeBytes?.(write, write.valueLength) ?? 0;
@@ -285,20 +277,18 @@ export class SyncBatchApplier {
   }
 
   /** Resolves when the batch is applied, which is before it is durable. */
-  #apply(batch: SyncBatch, sender: LogId | null = null): Promise<void> {
+  #apply(batch: BatchEffects, sender: LogId | null = null): Promise<void> {
     this.#ports.batchStarted();
     const applied = this.#writeQueue.apply(this.#steps(batch, sender));
     this.#resumeWrites();
     return applied;
   }
 
-  *#steps(batch: SyncBatch, sender: LogId | null): Generator<void, void> {
+  *#steps(batch: BatchEffects, sender: LogId | null): Generator<void, void> {
     const { retired, replaced } = batch;
     let revisions: number[];
     try {
-      revisions = yield* applySyncBatch(this.#state.logs, this.#ports.sink, batch, (record) =>
-        this.#state.assignRevision(record),
-      );
+      revisions = yield* this.#state.applyStaged(batch);
     } catch (error) {
       // The journal contains no end of the batch, so after recovery none of it has been applied.
       throw failureOfUpdate(error, sender);

@@ -48,12 +48,7 @@ export async function openSimStore(
     merging: defaultMergerOptions,
     onConflict,
   };
-  const store = await openStore(
-    { clock, random, disk, net, names: new MemoryNames() },
-    options,
-    silent,
-    null,
-  );
+  const store = await openStore({ clock, random, disk, net, names: new MemoryNames() }, options, silent);
   await store.becomeReady(false);
   return { store, kv: storeKv(store), disk, clock };
 }

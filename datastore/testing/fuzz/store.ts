@@ -40,5 +40,5 @@ export function openFuzzStore(
     journalSizes: { firstStepBytes: 65_536, stepBytes: 262_144, sliceBytes: 65_536, reserveFileBytes: 0 },
     onFatal,
   };
-  return openStore({ ...host, net, names: new MemoryNames() }, options, silent, null);
+  return openStore({ ...host, net, names: new MemoryNames() }, options, silent);
 }

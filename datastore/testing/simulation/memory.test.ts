@@ -4,7 +4,7 @@
  */
 import { afterEach, expect, test } from '@jest/globals';
 import { limits } from '../../base/limits.ts';
-import type { StoredRecord } from '../../replica/log/record.ts';
+import type { LogRecord } from '../../replica/types.ts';
 import { defaultLayout } from '../../replica/log/segment.ts';
 import type { Store } from '../../store/store.ts';
 import { putRequest } from './clients/requests.ts';
@@ -23,12 +23,12 @@ const setSegmentSize = (segmentRecords: number): void =>
   void Object.assign(defaultLayout, { segmentRecords });
 afterEach(() => setSegmentSize(limits.segment_records));
 
-const recordsOf = ({ replica }: Store): StoredRecord[] =>
+const recordsOf = ({ replica }: Store): LogRecord[] =>
   [...replica.logs.docs.values()].flatMap(({ segments }) =>
     [...segments.values()].flatMap(({ records }) => records),
   );
 
-const recordOf = (store: Store, key: string): StoredRecord =>
+const recordOf = (store: Store, key: string): LogRecord =>
   recordsOf(store).find(({ writes }) => writes[0]?.key === key)!;
 
 const highest = ({ nodes }: ScriptedCluster, figure: (store: Store) => number): number =>

@@ -12,6 +12,7 @@ import type { PlantedBug } from './cluster/planted-bug.ts';
 function withFiles(disk: Disk, change: (file: DiskFile) => DiskFile): Disk {
   return {
     open: async (path, mode) => change(await disk.open(path, mode)),
+    openReader: (path) => disk.openReader(path),
     list: (dir) => disk.list(dir),
     exists: (path) => disk.exists(path),
     makeDir: (path) => disk.makeDir(path),

@@ -3,7 +3,7 @@
  * each key at each of them. It outlives restarts. Every read, watch and restart is compared with it.
  */
 import type { KeyChange, KeyRange, KeyValue } from '../../../keyspace/types.ts';
-import type { KeyVersion as StoredVersion } from '../../../keyspace/version.ts';
+import type { KeyVersion as StoredVersion } from '../../../storage/key-version.ts';
 import { check } from './violation.ts';
 
 export interface SeenVersion {

@@ -3,6 +3,8 @@
  * restart changes no history either (restart-check.ts), nothing but a client's write undoes a merge that all
  * replicas have shown.
  */
+import { parseRecord } from '../../../replica/log/record.ts';
+import { WriteFlag } from '../../../storage/types.ts';
 import type { Store } from '../../../store/store.ts';
 import type { Counters } from '../counters.ts';
 import { textOf } from './history.ts';
@@ -11,8 +13,8 @@ import { check } from './violation.ts';
 export function checkMergeRecords(name: string, { replica, keyspace }: Store, counters: Counters): void {
   keyspace.sink.beforeRecord((record) => {
     if (record.log !== replica.log) return;
-    for (const { key, merged, valueOffset, valueLength } of record.writes) {
-      if (merged !== true) continue;
+    for (const { key, flags, valueOffset, valueLength } of parseRecord(record.bytes).writes) {
+      if ((flags & WriteFlag.merged) === 0) continue;
       const shown = textOf(keyspace.get(key, keyspace.appliedRevision)?.value ?? null);
       const value = valueLength < 0 ? null : record.bytes.subarray(valueOffset, valueOffset + valueLength);
       check(

@@ -130,9 +130,9 @@ export class Observer {
         this.#heads.set(`${Space.client}${key}`, { lamport: record.lamport, log: record.log });
       if (live !== null) this.#live.add(`${Space.client}${key}`);
     }
-    for (const [key, { record }] of keyspace.system.heads) {
+    for (const { record, write } of keyspace.system.heads.values()) {
       if (record !== null)
-        this.#heads.set(`${Space.system}${key}`, { lamport: record.lamport, log: record.log });
+        this.#heads.set(`${Space.system}${write!.key}`, { lamport: record.lamport, log: record.log });
     }
     const { registry } = this.#options;
     for (const stamp of this.#heads.values()) {

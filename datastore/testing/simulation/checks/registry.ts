@@ -3,8 +3,9 @@
  * Nothing is collected here. The state of a replica must follow from the records that it holds: each key has
  * the write with the highest stamp, deletions included.
  */
+import { parseRecord } from '../../../replica/log/record.ts';
+import { WriteFlag } from '../../../storage/types.ts';
 import { decodeRecord, recordKey } from '../../../lease/record.ts';
-import { mergeMetadataOf } from '../../../replica/log/record.ts';
 import { compareStamps, inContext, logName, slotOf, Space } from '../../../replica/types.ts';
 import type { Context, LogId, LogRecord, Stamp } from '../../../replica/types.ts';
 import { check } from './violation.ts';
@@ -90,15 +91,20 @@ export class Registry {
       context: record.context(),
       originRevision: record.originRevision,
       memberLogs: [],
-      writes: record.writes.map((write) => ({
+      // From the bytes, because the records of earlier releases have other classes.
+      writes: parseRecord(record.bytes).writes.map((write) => ({
         name: nameOf(write),
         value:
           write.valueLength < 0
             ? null
             : Buffer.from(record.bytes.slice(write.valueOffset, write.valueOffset + write.valueLength)),
         lease: write.lease,
-        mergeMetadata: copyOf(mergeMetadataOf(record, write)),
-        merged: write.merged === true,
+        mergeMetadata: copyOf(
+          write.flags & WriteFlag.mergeMetadata
+            ? record.bytes.subarray(write.metadataOffset, write.metadataOffset + write.metadataLength)
+            : null,
+        ),
+        merged: (write.flags & WriteFlag.merged) !== 0,
       })),
       bytes: record.bytes.slice(),
       durable: false,

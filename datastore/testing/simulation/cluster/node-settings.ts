@@ -64,11 +64,13 @@ export const storeOptions: Partial<StoreOptions> = {
     recordBytes: 700,
   },
   journalSizes: {
+    fileBytes: 49_152,
     firstStepBytes: 32_768,
     stepBytes: 65_536,
     sliceBytes: 32_768,
     reserveBytes: 8_192,
     reserveFileBytes: 16_384,
-    snapshotMinBytes: 40_000,
+    checkpointMinBytes: 40_000,
   },
+  cacheBytes: 4_096,
 };

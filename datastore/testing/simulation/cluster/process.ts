@@ -98,7 +98,8 @@ export class SimProcess {
         ...options,
       },
       log,
-      null,
+      // The releases up to 0.4 start no process for snapshots then.
+      ...([null] as unknown as []),
     );
     this.store = store;
     this.drainController = new DrainController({

@@ -2,6 +2,7 @@
  * False messages at the peer port, from a member and from a stranger. None of them may end a process, move
  * the revision counter, or lose a write (protocol rule 25).
  */
+import { Storage } from '../../../storage/storage.ts';
 import { limits } from '../../../base/limits.ts';
 import { decodeMessage, encodeMessage } from '../../../gossip/wire.ts';
 import { encodeConfiguration } from '../../../membership/codec.ts';
@@ -28,11 +29,12 @@ function pushed(sender: LogId, contents: Partial<Frame>): Uint8Array {
 
 /** If a replica applies it, its observer finds a record that no replica has committed. */
 function forgedUpdate(lamport: number): Frame['updates'][number] {
-  const doc = new LogDoc(FORGED_LOG);
+  const storage = new Storage();
+  const doc = new LogDoc(FORGED_LOG, storage);
   doc.takeOwnership();
   const write = { space: Space.client, key: 'forged', value: new Uint8Array(1), lease: 0n };
   const record = new RecordWriter().encode({ lamport, log: FORGED_LOG }, 0, new Map(), [write]);
-  return doc.write([record], [], lamport);
+  return doc.write([storage.addRecord(record)], [], lamport);
 }
 
 const FAR = { clock: 2 ** 30, lamport: 1 };
