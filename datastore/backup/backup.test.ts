@@ -8,7 +8,7 @@ import { planDatabase } from '../bbolt/writer.ts';
 import { runAtOnce } from '../host/time-slices.ts';
 import { StillClock } from '../journal/testing.ts';
 import { Keyspace } from '../keyspace/keyspace.ts';
-import { del, put, TestClock, TestRecord } from '../keyspace/testing/records.ts';
+import { del, put, recordIn, TestClock } from '../keyspace/testing/records.ts';
 import type { KeyValue } from '../keyspace/types.ts';
 import type { KeyspaceView } from '../keyspace/view.ts';
 import { Backups } from './backup.ts';
@@ -65,10 +65,10 @@ test('it is reported if the chunks of a backup are not read any more', async () 
 
 test('a key whose lease has expired meanwhile is in the backup with a lease', () => {
   const keyspace = new Keyspace({ clock: new StillClock() });
-  keyspace.sink.applyRecord(new TestRecord(1, 1, [put('k', 'v', 5n)]), 2);
+  keyspace.sink.applyRecord(recordIn(keyspace, 1, 1, [put('k', 'v', 5n)]), 2);
   keyspace.sink.durable(2);
   const view = keyspace.compactor.openView();
-  keyspace.sink.applyRecord(new TestRecord(2, 1, [del('k')]), 3);
+  keyspace.sink.applyRecord(recordIn(keyspace, 2, 1, [del('k')]), 3);
   const buckets = collectContents(keyspace, view);
   const leases = buckets.find(({ name }) => name === Bucket.leases)!;
   const plan = runAtOnce(planDatabase(buckets));

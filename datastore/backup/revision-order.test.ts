@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
 import { Keyspace } from '../keyspace/keyspace.ts';
-import { del, put, random, TestClock, TestRecord } from '../keyspace/testing/records.ts';
+import { del, put, random, recordIn, TestClock } from '../keyspace/testing/records.ts';
 import { logId } from '../replica/types.ts';
 import type { Write } from '../replica/types.ts';
 import { RevisionOrder } from './revision-order.ts';
@@ -14,7 +14,10 @@ function fixture() {
   const rand = random(5);
   let lamport = 0;
   const commit = (writes: Write[]): void => {
-    keyspace.sink.applyRecord(new TestRecord(++lamport, logId(1, 7), writes), keyspace.appliedRevision + 1);
+    keyspace.sink.applyRecord(
+      recordIn(keyspace, ++lamport, logId(1, 7), writes),
+      keyspace.appliedRevision + 1,
+    );
     keyspace.sink.durable(keyspace.appliedRevision);
   };
   const change = (): void => {

@@ -2,7 +2,7 @@ import { expect, test } from '@jest/globals';
 import { logId } from '../replica/types.ts';
 import { KeyMap } from './key-map.ts';
 import { Keyspace } from './keyspace.ts';
-import { put, TestClock, TestRecord } from './testing/records.ts';
+import { put, recordIn, TestClock } from './testing/records.ts';
 
 test('holds short and long keys', () => {
   const map = new KeyMap<number>();
@@ -23,7 +23,7 @@ test('a keyspace with many keys of the same great length answers', async () => {
   const key = (i: number): string => String(i).padStart(16_384, 'k');
   // In a plain Map each look-up compares all of these keys, which takes minutes.
   for (let i = 0; i < 8_000; i++) {
-    keyspace.sink.applyRecord(new TestRecord(i + 1, logId(1, 7), [put(key(i), 'v', 9n)]), i + 2);
+    keyspace.sink.applyRecord(recordIn(keyspace, i + 1, logId(1, 7), [put(key(i), 'v', 9n)]), i + 2);
     if (i % 100 === 0) await new Promise<void>((resolve) => setImmediate(resolve));
   }
   expect(keyspace.get(key(7_999), 8_001)).not.toBeNull();

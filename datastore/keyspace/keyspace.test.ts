@@ -4,7 +4,7 @@ import type { Conflict } from './conflict.ts';
 import { checkInvariants } from './invariants.ts';
 import { Keyspace } from './keyspace.ts';
 import { encodeKeyspace, KeyspaceLoader } from './snapshot.ts';
-import { del, put, random, system, TestClock, TestRecord } from './testing/records.ts';
+import { del, put, random, system, recordIn, TestClock } from './testing/records.ts';
 import type { KeyChange, KeyValue } from './types.ts';
 
 const A = logId(1, 7);
@@ -27,8 +27,8 @@ const describeChange = ({ type, kv, prev, revision }: KeyChange): string =>
 
 describe('concurrent writes', () => {
   test('the higher stamp wins in either order of arrival, and one conflict is reported', () => {
-    const low = () => new TestRecord(5, A, [put('k', 'low')]);
-    const high = () => new TestRecord(5, B, [put('k', 'high')]);
+    const low = () => recordIn(keyspace, 5, A, [put('k', 'low')]);
+    const high = () => recordIn(keyspace, 5, B, [put('k', 'high')]);
     for (const [first, second, changed] of [
       [low(), high(), true],
       [high(), low(), false],
@@ -55,18 +55,18 @@ describe('concurrent writes', () => {
 
   test('a deletion wins by its stamp like any other write', () => {
     const { keyspace, conflicts } = make();
-    keyspace.sink.applyRecord(new TestRecord(5, A, [put('k', 'x')]), 2);
-    expect(keyspace.sink.applyRecord(new TestRecord(4, B, [del('k')]), 3)).toBe(false);
-    expect(keyspace.sink.applyRecord(new TestRecord(6, B, [del('k')]), 3)).toBe(true);
+    keyspace.sink.applyRecord(recordIn(keyspace, 5, A, [put('k', 'x')]), 2);
+    expect(keyspace.sink.applyRecord(recordIn(keyspace, 4, B, [del('k')]), 3)).toBe(false);
+    expect(keyspace.sink.applyRecord(recordIn(keyspace, 6, B, [del('k')]), 3)).toBe(true);
     expect(keyspace.get('k', 3)).toBeNull();
     expect(conflicts.length).toBe(2);
   });
 
   test('a write whose author had seen the other is no conflict', () => {
     const { keyspace, conflicts } = make();
-    keyspace.sink.applyRecord(new TestRecord(5, A, [put('k', 'x')]), 2);
-    keyspace.sink.applyRecord(new TestRecord(6, B, [put('k', 'y')], new Map([[A, 5]])), 3);
-    keyspace.sink.applyRecord(new TestRecord(7, B, [put('k', 'z')]), 4);
+    keyspace.sink.applyRecord(recordIn(keyspace, 5, A, [put('k', 'x')]), 2);
+    keyspace.sink.applyRecord(recordIn(keyspace, 6, B, [put('k', 'y')], new Map([[A, 5]])), 3);
+    keyspace.sink.applyRecord(recordIn(keyspace, 7, B, [put('k', 'z')]), 4);
     expect(conflicts).toEqual([]);
     expect(keyspace.get('k', 4)).toMatchObject({ version: 3, createRevision: 2, modRevision: 4 });
   });
@@ -74,7 +74,7 @@ describe('concurrent writes', () => {
   test('any order of arrival leads to the same values', () => {
     const rand = random(11);
     const records = Array.from({ length: 60 }, (_, i) => [
-      new TestRecord(1 + Math.floor(i / 2), i % 2 === 0 ? A : B, [
+      recordIn(keyspace, 1 + Math.floor(i / 2), i % 2 === 0 ? A : B, [
         rand(3) === 0 ? del('k' + rand(4)) : put('k' + rand(4), String(i)),
       ]),
     ]).flat();
@@ -98,8 +98,8 @@ describe('concurrent writes', () => {
 describe('records in logs', () => {
   test('a tombstone is removable when no log stores another write of its key', () => {
     const { keyspace, clock } = make();
-    const first = new TestRecord(1, A, [put('k', 'x')]);
-    const tombstone = new TestRecord(2, A, [del('k')]);
+    const first = recordIn(keyspace, 1, A, [put('k', 'x')]);
+    const tombstone = recordIn(keyspace, 2, A, [del('k')]);
     keyspace.sink.applyRecord(first, 2);
     keyspace.sink.applyRecord(tombstone, 3);
     expect(keyspace.sink.isCurrent(first, first.writes[0]!)).toBe(false);
@@ -119,16 +119,16 @@ describe('records in logs', () => {
 
   test('dropping a live value breaks an invariant', () => {
     const { keyspace } = make();
-    const record = new TestRecord(1, A, [put('k', 'x')]);
+    const record = recordIn(keyspace, 1, A, [put('k', 'x')]);
     keyspace.sink.applyRecord(record, 2);
     expect(() => keyspace.sink.dropped(record, record.writes)).toThrow('invariant');
   });
 
   test('a moved record keeps its current writes and leaves superseded ones behind', () => {
     const { keyspace } = make();
-    const from = new TestRecord(1, A, [put('a', '1'), put('b', '2'), system('s', '3')]);
+    const from = recordIn(keyspace, 1, A, [put('a', '1'), put('b', '2'), system('s', '3')]);
     keyspace.sink.applyRecord(from, 2);
-    keyspace.sink.applyRecord(new TestRecord(2, A, [put('a', '4')]), 3);
+    keyspace.sink.applyRecord(recordIn(keyspace, 2, A, [put('a', '4')]), 3);
     const to = from.copy((write) => write.key !== 'a');
     keyspace.sink.moved(from, to);
     keyspace.sink.dropped(
@@ -151,11 +151,11 @@ test('system keys have a current value, but no revisions and no history', () => 
   keyspace.system.onChange((key, bytes, revision) =>
     calls.push(`${key}=${bytes === null ? '-' : Buffer.from(bytes).toString()}@${revision}`),
   );
-  expect(keyspace.sink.applyRecord(new TestRecord(1, A, [system('lease', 'x')]), 2)).toBe(false);
-  expect(keyspace.sink.applyRecord(new TestRecord(2, A, [system('lease', null), put('k', 'v')]), 2)).toBe(
+  expect(keyspace.sink.applyRecord(recordIn(keyspace, 1, A, [system('lease', 'x')]), 2)).toBe(false);
+  expect(keyspace.sink.applyRecord(recordIn(keyspace, 2, A, [system('lease', null), put('k', 'v')]), 2)).toBe(
     true,
   );
-  expect(keyspace.sink.applyRecord(new TestRecord(1, B, [system('lease', 'late')]), 3)).toBe(false);
+  expect(keyspace.sink.applyRecord(recordIn(keyspace, 1, B, [system('lease', 'late')]), 3)).toBe(false);
   expect(calls).toEqual(['lease=x@1', 'lease=-@1']);
   expect(keyspace.range({ range: { start: '\0', end: '\0' }, limit: 0, countOnly: true }, 2).count).toBe(1);
 });
@@ -166,9 +166,9 @@ test('a change becomes visible when it is durable', () => {
   keyspace.onVisible((changes, revision) =>
     calls.push(`${revision}: ${[...changes].map(describeChange).join(', ')}`),
   );
-  keyspace.sink.applyRecord(new TestRecord(1, A, [put('a', '1', 9n), put('b', '2')]), 2);
+  keyspace.sink.applyRecord(recordIn(keyspace, 1, A, [put('a', '1', 9n), put('b', '2')]), 2);
   expect([...keyspace.leases.keysOf(9n)]).toEqual(['a']);
-  keyspace.sink.applyRecord(new TestRecord(2, A, [del('a')]), 3);
+  keyspace.sink.applyRecord(recordIn(keyspace, 2, A, [del('a')]), 3);
   expect(value(keyspace, 'a')).toBeNull();
   expect([...keyspace.leases.keysOf(9n)]).toEqual([]);
   keyspace.sink.durable(2);
@@ -185,7 +185,7 @@ describe('compaction', () => {
     const { keyspace, clock } = make();
     let revision = 1;
     for (let i = 0; i < 1000; i++)
-      keyspace.sink.applyRecord(new TestRecord(i + 1, A, [put('k' + (i % 10), String(i))]), ++revision);
+      keyspace.sink.applyRecord(recordIn(keyspace, i + 1, A, [put('k' + (i % 10), String(i))]), ++revision);
     keyspace.sink.durable(revision);
     keyspace.sink.compacted(900);
     expect(() => keyspace.range({ range: { start: 'k0' }, limit: 0, countOnly: false }, 899)).toThrow(
@@ -208,7 +208,7 @@ describe('compaction', () => {
   test('an iterator throws when a compaction overtakes it', () => {
     const { keyspace, clock } = make();
     for (let i = 0; i < 10; i++)
-      keyspace.sink.applyRecord(new TestRecord(i + 1, A, [put('k', String(i))]), i + 2);
+      keyspace.sink.applyRecord(recordIn(keyspace, i + 1, A, [put('k', String(i))]), i + 2);
     keyspace.sink.durable(11);
     const changes = keyspace.changes(2);
     expect(changes.next().value.revision).toBe(2);
@@ -220,7 +220,7 @@ describe('compaction', () => {
   test('a compaction can start before the previous one is finished', async () => {
     const { keyspace, clock } = make();
     for (let i = 0; i < 1000; i++)
-      keyspace.sink.applyRecord(new TestRecord(i + 1, A, [put('k' + i, 'x')]), i + 2);
+      keyspace.sink.applyRecord(recordIn(keyspace, i + 1, A, [put('k' + i, 'x')]), i + 2);
     keyspace.sink.durable(1001);
     clock.stepMs = 10;
     keyspace.sink.compacted(600);
@@ -242,7 +242,8 @@ test('the count at an older revision is the number of keys that a read returns t
     const keys = new Set(Array.from({ length: 1 + below(3) }, key));
     if (
       keyspace.sink.applyRecord(
-        new TestRecord(
+        recordIn(
+          keyspace,
           step,
           A,
           [...keys].map((one) => (below(3) === 0 ? del(one) : put(one, String(step)))),
@@ -275,7 +276,7 @@ test('the count at an older revision is the number of keys that a read returns t
 
 test('a local write hides a replicated one, and new local keys start at a high version', () => {
   const { keyspace } = make({ localVersionBase: () => 5000 });
-  const remote = new TestRecord(1, B, [put('compact_rev_key', 'theirs')]);
+  const remote = recordIn(keyspace, 1, B, [put('compact_rev_key', 'theirs')]);
   keyspace.sink.applyRecord(remote, 2);
   keyspace.sink.applyLocal([put('compact_rev_key', '7')], 3);
   expect(keyspace.get('compact_rev_key', 3)).toMatchObject({ version: 2, createRevision: 2 });
@@ -290,8 +291,8 @@ test('a local write hides a replicated one, and new local keys start at a high v
 
 test('the snapshot format is unchanged: recorded bytes are written and read', () => {
   const { keyspace } = make();
-  keyspace.sink.applyRecord(new TestRecord(3, A, [put('k\xff', 'value', 5n)], new Map(), 2), 2);
-  const stored = new TestRecord(4, A, [del('k\xff'), system('s', 'y')]);
+  keyspace.sink.applyRecord(recordIn(keyspace, 3, A, [put('k\xff', 'value', 5n)], new Map(), 2), 2);
+  const stored = recordIn(keyspace, 4, A, [del('k\xff'), system('s', 'y')]);
   keyspace.sink.applyRecord(stored, 3);
   const find = (_: number, lamport: number) => (lamport === 4 ? stored : undefined);
   const recorded = [

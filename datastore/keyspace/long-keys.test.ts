@@ -3,7 +3,7 @@ import { expect, jest, test } from '@jest/globals';
 import { limits } from '../base/limits.ts';
 import { logId } from '../replica/types.ts';
 import { Keyspace } from './keyspace.ts';
-import { del, put, TestClock, TestRecord } from './testing/records.ts';
+import { del, put, recordIn, TestClock } from './testing/records.ts';
 
 const LOG = logId(1, 7);
 const KEYS = Array.from({ length: 20 }, (_, i) => String(i).padStart(20_000, 'k'));
@@ -14,7 +14,7 @@ function withLongKeys() {
   const keyspace = new Keyspace({ clock });
   const writes = [KEYS.map((key) => put(key, 'v')), KEYS.slice(0, 5).map(del)];
   for (const [i, each] of writes.entries())
-    keyspace.sink.applyRecord(new TestRecord(i + 1, LOG, each, new Map([[LOG, i]])), i + 2);
+    keyspace.sink.applyRecord(recordIn(keyspace, i + 1, LOG, each, new Map([[LOG, i]])), i + 2);
   return { clock, keyspace };
 }
 

@@ -3,7 +3,7 @@ import { expect, jest, test } from '@jest/globals';
 import { runAtOnce } from '../host/time-slices.ts';
 import { logId } from '../replica/types.ts';
 import { Keyspace } from './keyspace.ts';
-import { put, TestClock, TestRecord } from './testing/records.ts';
+import { put, recordIn, TestClock } from './testing/records.ts';
 import { versionBytes } from '../storage/version-table.ts';
 
 const LOG = logId(1, 7);
@@ -16,7 +16,7 @@ test.each([1, 10])('a compaction frees the many versions of %i keys in steps', (
   const last = VERSIONS / count + 1;
   const apply = (from: number, to: number): void => {
     for (let at = from; at <= to; at++)
-      keyspace.sink.applyRecord(new TestRecord(at, LOG, writes, new Map()), at);
+      keyspace.sink.applyRecord(recordIn(keyspace, at, LOG, writes, new Map()), at);
     keyspace.sink.durable(to);
   };
   apply(2, last - 10);

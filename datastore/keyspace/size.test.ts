@@ -4,7 +4,7 @@ import { logId } from '../replica/types.ts';
 import { recountBytes } from './invariants.ts';
 import { Keyspace } from './keyspace.ts';
 import { encodeKeyspace, KeyspaceLoader } from './snapshot.ts';
-import { del, put, random, TestClock, TestRecord } from './testing/records.ts';
+import { del, put, random, recordIn, TestClock } from './testing/records.ts';
 
 const LOG = logId(1, 7);
 
@@ -20,7 +20,7 @@ test('the size of a keyspace equals a recount after writes, compactions and rest
       if (kind < 16) {
         const key = `k${below(8)}`;
         const write = below(4) === 0 ? del(key) : put(key, '.'.repeat(below(200)));
-        const record = new TestRecord(step, LOG, [write], new Map([[LOG, step - 1]]));
+        const record = recordIn(keyspace, step, LOG, [write], new Map([[LOG, step - 1]]));
         records.set(step, record);
         if (keyspace.sink.applyRecord(record, revision + 1)) revision++;
         keyspace.sink.durable(keyspace.appliedRevision);

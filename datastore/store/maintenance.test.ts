@@ -2,7 +2,7 @@ import { expect, test } from '@jest/globals';
 import { crc32 } from 'node:zlib';
 import type { Journal } from '../journal/types.ts';
 import { Keyspace } from '../keyspace/keyspace.ts';
-import { put, TestRecord } from '../keyspace/testing/records.ts';
+import { put, recordIn } from '../keyspace/testing/records.ts';
 import { logId } from '../replica/types.ts';
 import { ManualClock } from '../testing/manual-clock.ts';
 import type { Alarms } from './alarms.ts';
@@ -40,7 +40,7 @@ test('the hash of an empty store is not 0, which the JSON gateway would leave ou
 test('large values are hashed in several turns, with the same result', async () => {
   const keyspace = new Keyspace({ clock: new ManualClock() });
   const writes = ['a', 'b', 'c', 'd'].map((key) => put(key, key.repeat(1_048_576)));
-  keyspace.sink.applyRecord(new TestRecord(1, logId(1, 7), writes), 2);
+  keyspace.sink.applyRecord(recordIn(keyspace, 1, logId(1, 7), writes), 2);
   let turns = 1;
   const clock = { soon: (fn: () => void) => (turns++, fn()) };
   const digest = await logicalDigest(clock, keyspace, 2, () => false);

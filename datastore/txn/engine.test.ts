@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
 import { answerWith, errNoSpace, errUnavailable } from '../base/errors.ts';
 import { Keyspace } from '../keyspace/keyspace.ts';
-import { put, TestClock, TestRecord } from '../keyspace/testing/records.ts';
+import { put, recordIn, TestClock } from '../keyspace/testing/records.ts';
 import { Engine, ForeignRevisionError } from './engine.ts';
 import { sequential, striding, TestCommitter } from './testing/committer.ts';
 import { compare, deleteRequest, op, putRequest, rangeRequest, txnRequest } from './testing/requests.ts';
@@ -108,7 +108,7 @@ describe('foreign revisions', () => {
       [sequential, false],
     ] as const) {
       const { kv, keyspace } = make({}, policy);
-      keyspace.sink.applyRecord(new TestRecord(9, 77, [put('a', '1')], new Map(), 7777), 2);
+      keyspace.sink.applyRecord(recordIn(keyspace, 9, 77, [put('a', '1')], new Map(), 7777), 2);
       keyspace.sink.durable(2);
       expect(await kv.txn(txnRequest([compare('a', 'mod', 'equal', 7777)], []))).toMatchObject({
         succeeded: expected,

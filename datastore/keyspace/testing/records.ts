@@ -1,69 +1,55 @@
 /** For tests: records without a log, and a clock that runs scheduled work only when told to. */
-import { Writer } from '../../base/bytes.ts';
+import { Reader, Writer } from '../../base/bytes.ts';
+import { decodeContext, encodeSubset, parseRecord, RecordWriter } from '../../replica/log/record.ts';
 import type { Context, LogId, LogRecord, RecordWrite, Write } from '../../replica/types.ts';
 import { Space } from '../../replica/types.ts';
+import { writeRows } from '../../storage/row-numbers.ts';
+import type { ParsedRecord } from '../../storage/types.ts';
+import { encodeKeyspace, loadKeyspace } from '../checkpoint.ts';
+import type { Keyspace } from '../keyspace.ts';
 
-export class TestRecord implements LogRecord {
-  readonly lamport: number;
-  readonly log: LogId;
-  readonly originRevision: number;
-  bytes: Uint8Array;
-  writes: RecordWrite[];
-  currentWrites = 0;
-  readonly #context: Context;
+const writer = new RecordWriter();
 
-  constructor(
-    lamport: number,
-    log: LogId,
-    writes: readonly Write[],
-    context: Context = new Map(),
-    originRevision = 0,
-  ) {
-    this.lamport = lamport;
-    this.log = log;
-    this.originRevision = originRevision;
-    this.#context = new Map([...context, [log, lamport]]);
-    const w = new Writer();
-    this.writes = writes.map((write) => {
-      const valueOffset = w.length;
-      if (write.value !== null) w.raw(write.value);
-      const plain = {
-        space: write.space,
-        key: write.key,
-        lease: write.lease,
-        valueOffset,
-        valueLength: write.value === null ? -1 : write.value.length,
-      };
-      if (write.mergeMetadata === undefined && write.merged !== true) return plain;
-      if (write.mergeMetadata !== undefined) w.bytes(write.mergeMetadata);
-      return { ...plain, hasMergeMetadata: write.mergeMetadata !== undefined, merged: write.merged === true };
-    });
-    this.bytes = w.take();
-  }
+/** A record that is not stored anywhere yet. @param originRevision 0: it follows from the stamp */
+export const encodeRecord = (
+  lamport: number,
+  log: LogId,
+  writes: readonly Write[],
+  context: Context = new Map(),
+  originRevision = 0,
+): ParsedRecord => writer.encode({ lamport, log }, originRevision, context, writes);
 
-  countCurrent(_write: RecordWrite, change: 1 | -1): void {
-    this.currentWrites += change;
-  }
+/** Stores a record for a keyspace that has no replica, until it is released. It is not applied. */
+export function storeRecord({ state: { storage } }: Keyspace, record: ParsedRecord): LogRecord {
+  storage.decodeContextsWith(decodeContext);
+  return storage.addRecord(record);
+}
 
-  context(): Context {
-    return this.#context;
-  }
+/** Encodes a record and stores it. */
+export const recordIn = (keyspace: Keyspace, ...record: Parameters<typeof encodeRecord>): LogRecord =>
+  storeRecord(keyspace, encodeRecord(...record));
 
-  /** The same record in new bytes, with the writes that `keep` selects. */
-  copy(keep: (write: RecordWrite) => boolean = () => true): TestRecord {
-    const writes = this.writes.filter(keep).map((write) => ({
-      space: write.space,
-      key: write.key,
-      lease: write.lease,
-      value:
-        write.valueLength < 0
-          ? null
-          : this.bytes.slice(write.valueOffset, write.valueOffset + write.valueLength),
-      ...(write.mergeMetadata === null ? {} : { mergeMetadata: write.mergeMetadata! }),
-      ...(write.merged === true ? { merged: true } : {}),
-    }));
-    return new TestRecord(this.lamport, this.log, writes, this.#context, this.originRevision);
-  }
+/** Stores the same record in new bytes, with only these of its writes. */
+export const copyRecord = (
+  keyspace: Keyspace,
+  record: LogRecord,
+  writes: readonly RecordWrite[] = record.writes,
+): LogRecord => storeRecord(keyspace, parseRecord(encodeSubset(record, writes)));
+
+/**
+ * A restart: loads a checkpoint of one keyspace into an empty one.
+ * @param records those that logs would hold @returns the same records in the new keyspace
+ */
+export function restart(from: Keyspace, empty: Keyspace, records: readonly LogRecord[]): LogRecord[] {
+  const { storage } = empty.state;
+  storage.decodeContextsWith(decodeContext);
+  for (const chunk of from.state.storage.capture(0)) storage.load(chunk().subarray(1));
+  storage.finishLoading();
+  const ids = records.map(({ id }) => id);
+  const loaded = storage.readList(new Reader(writeRows(new Writer(), ids).view()));
+  loadKeyspace(empty, encodeKeyspace(from));
+  storage.sweep();
+  return loaded;
 }
 
 export const text = (value: string): Uint8Array => new Uint8Array(Buffer.from(value));

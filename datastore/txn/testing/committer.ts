@@ -1,16 +1,16 @@
 /** For tests: a replica without logs and disk. It calls the keyspace like the real one. */
 import { limits } from '../../base/limits.ts';
 import type { Keyspace } from '../../keyspace/keyspace.ts';
-import { TestRecord } from '../../keyspace/testing/records.ts';
+import { recordIn } from '../../keyspace/testing/records.ts';
 import { WriteQueue } from '../../replica/commit/write-queue.ts';
-import type { Write } from '../../replica/types.ts';
+import type { LogRecord, Write } from '../../replica/types.ts';
 import type { RevisionKind } from '../../replica/commit/revisions.ts';
 import type { Committer, RevisionPolicy } from '../types.ts';
 
 export class TestCommitter implements Committer {
   readonly #keyspace: Keyspace;
   readonly #log: number;
-  readonly records: TestRecord[] = [];
+  readonly records: LogRecord[] = [];
   /** The Lamport counter of the last record. */
   lamport = 0;
   /** False: writes become durable only when `flush` is called. */
@@ -40,7 +40,7 @@ export class TestCommitter implements Committer {
   write(writes: readonly Write[], local: readonly Write[]): Promise<void> {
     const revision = this.nextRevision();
     if (writes.length > 0) {
-      const record = new TestRecord(++this.lamport, this.#log, writes, new Map(), revision);
+      const record = recordIn(this.#keyspace, ++this.lamport, this.#log, writes, new Map(), revision);
       this.records.push(record);
       this.#keyspace.sink.applyRecord(record, revision);
     }
