@@ -8,8 +8,7 @@
  *
  * This class connects the parts. Those that other folders need are public properties.
  */
-import type { Clock, Timer } from '../host/host.ts';
-import { afterAbout } from '../host/timer-grid.ts';
+import type { Clock } from '../host/host.ts';
 import { DiskFullError } from '../journal/types.ts';
 import type { Journal } from '../journal/types.ts';
 import { Captures } from './commit/captures.ts';
@@ -31,6 +30,7 @@ import { WriteQueue } from './commit/write-queue.ts';
 import { TransactionWriter } from './commit/transaction-writer.ts';
 import type { Commit } from './commit/transaction-writer.ts';
 import { Collector } from './gc/collector.ts';
+import { IdleCollection } from './gc/idle-collection.ts';
 import { LogAdoption } from './gc/log-adoption.ts';
 import { RemovedLogs } from './gc/removed-logs.ts';
 import { Stability } from './gc/stability.ts';
@@ -58,9 +58,6 @@ export interface ReplicaOptions {
   readonly onFatal?: (error: unknown) => void;
 }
 
-/** Interval of garbage collection and log adoption in an idle replica. */
-const TICK_MS = 1_000;
-
 export class Replica {
   readonly durable: DurableState;
   readonly stability: Stability;
@@ -71,20 +68,17 @@ export class Replica {
   readonly revisionAdvancer: RevisionAdvancer;
   readonly writeQueue: WriteQueue;
   readonly writer: TransactionWriter;
-  readonly #clock: Clock;
   readonly #sink: RecordSink;
   readonly #state: ReplicaState;
   readonly #removed: RemovedLogs;
   readonly #queue: CommitQueue;
   readonly #groupCommit: GroupCommit;
-  readonly #collector: Collector;
-  readonly #retirer: LogRetirer;
+  readonly #idleCollection: IdleCollection;
   readonly #batches: SyncBatchApplier;
   readonly #captures = new Captures(() => this.writeQueue);
   readonly #logStarter: LogStarter;
   #writesSuspended = false;
   #incomplete = false;
-  #tick: Timer | null = null;
 
   constructor({ clock, sink, onFatal, layout = defaultLayout }: ReplicaOptions) {
     const submit = (entry: JournalEntry): Promise<void> => this.#submit(entry);
@@ -94,7 +88,6 @@ export class Replica {
     const { logs } = state;
     this.counterLimit = new CounterLimit(clock);
     logs.acceptsLamport = (lamport) => this.counterLimit.accepts(lamport);
-    this.#clock = clock;
     this.#sink = sink;
     this.#state = state;
     const stability = new Stability({
@@ -118,17 +111,17 @@ export class Replica {
       isMember: (log) => stability.isMember(log),
       layout,
     });
-    this.#collector = collector;
     const adoption = new LogAdoption(logs, sink, collector);
     const queue = new CommitQueue(sink, collector, adoption);
     this.#queue = queue;
     const requestCommit = (): void => void this.#groupCommit.request();
+    const mayCollect = (): boolean => !this.#reportsIgnored && this.writeQueue.partlyApplied === null;
     const cycle = new CommitCycle({
       ...{ state, durable, queue, collector, adoption },
       outbox: this.outbox,
       captures: this.#captures,
       isWhole: () => this.writeQueue.partlyApplied === null,
-      mayCollect: () => !this.#reportsIgnored && this.writeQueue.partlyApplied === null,
+      mayCollect,
       requestCommit,
     });
     this.#groupCommit = new GroupCommit(
@@ -175,7 +168,12 @@ export class Replica {
     const starting = { state, queue, collector, writeQueue, revisionAdvancer, submit, flushed };
     this.#logStarter = new LogStarter(starting);
     this.sync = new PeerSync({ ...parts, writeQueue, clock, reportsIgnored, submit, flushed, failed });
-    this.#retirer = new LogRetirer({ ...parts, adoption, requestCommit });
+    const retirer = new LogRetirer({ ...parts, adoption, requestCommit });
+    this.#idleCollection = new IdleCollection({
+      ...{ clock, collector, requestCommit },
+      collectableLog: () => (state.initialised && mayCollect() ? state.ownLog : null),
+      retireLogs: () => retirer.run(),
+    });
   }
 
   // ---- parts
@@ -210,7 +208,7 @@ export class Replica {
     this.#state.finishRecovery();
     this.durable.advance(this.durable.capture());
     this.#groupCommit.start(journal);
-    this.#tick = afterAbout(this.#clock, TICK_MS, () => this.#onTick());
+    this.#idleCollection.start();
   }
 
   /**
@@ -218,12 +216,12 @@ export class Replica {
    * that have not been acknowledged.
    */
   async stop(): Promise<void> {
-    this.#tick?.cancel();
+    this.#idleCollection.stop();
     this.writeQueue.finishNow();
     try {
       await this.untilBlocked(this.flushed());
     } finally {
-      this.#tick?.cancel();
+      this.#idleCollection.stop();
       this.#groupCommit.stop();
       this.#captures.cancel(new Error('the replica has stopped'));
     }
@@ -401,16 +399,5 @@ export class Replica {
   #submit(entry: JournalEntry): Promise<void> {
     this.#queue.addEntry(encodeEntry(entry));
     return this.#groupCommit.request();
-  }
-
-  /** Keeps garbage collection and log adoption going while no client writes. */
-  #onTick(): void {
-    this.#tick = afterAbout(this.#clock, TICK_MS, () => this.#onTick());
-    if (!this.initialised || this.#reportsIgnored || this.writeQueue.partlyApplied !== null) return;
-    const { ownLog } = this.#state;
-    this.#retirer.run();
-    ownLog.garbage.tick();
-    this.#collector.findRemovableTombstones(ownLog, 4);
-    if (this.#collector.hasWork(ownLog)) void this.#groupCommit.request();
   }
 }
