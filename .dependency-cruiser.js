@@ -34,6 +34,7 @@ export const layers = {
     ['gc'],
     ['commit'],
     ['sync'],
+    ['parts\\.ts'],
     ['replica\\.ts'],
   ],
   'datastore/merge': [

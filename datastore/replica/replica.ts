@@ -6,174 +6,61 @@
  * is visible, the caller is told, and the peers are sent a frame. Frames from peers take the same way through
  * the journal. docs/replication-protocol.md shows both flows.
  *
- * This class connects the parts. Those that other folders need are public properties.
+ * parts.ts connects the parts. Those that other folders need are public properties.
  */
-import type { Clock } from '../host/host.ts';
-import { DiskFullError } from '../journal/types.ts';
 import type { Journal } from '../journal/types.ts';
-import { Captures } from './commit/captures.ts';
-import { CommitCycle } from './commit/commit-cycle.ts';
-import { CounterLimit } from './commit/counter-limit.ts';
-import { DurableState } from './commit/durable-state.ts';
-import { GroupCommit } from './commit/group-commit.ts';
-import { encodeEntry } from './commit/journal-entry.ts';
-import type { JournalEntry } from './commit/journal-entry.ts';
-import { LogStarter } from './commit/log-starter.ts';
+import type { CounterLimit } from './commit/counter-limit.ts';
+import type { DurableState } from './commit/durable-state.ts';
+import type { GroupCommit } from './commit/group-commit.ts';
 import type { ReplicaIdentity } from './commit/log-starter.ts';
-import { Outbox } from './commit/outbox.ts';
-import { CommitQueue } from './commit/queue.ts';
-import { ReplicaState } from './commit/replica-state.ts';
-import type { Recovery } from './commit/replica-state.ts';
-import { RevisionAdvancer } from './commit/revision-advancer.ts';
+import type { Outbox } from './commit/outbox.ts';
+import type { Recovery, ReplicaState } from './commit/replica-state.ts';
+import type { RevisionAdvancer } from './commit/revision-advancer.ts';
 import type { Revisions } from './commit/revisions.ts';
-import { WriteQueue } from './commit/write-queue.ts';
-import { TransactionWriter } from './commit/transaction-writer.ts';
-import type { Commit } from './commit/transaction-writer.ts';
-import { Collector } from './gc/collector.ts';
-import { IdleCollection } from './gc/idle-collection.ts';
-import { LogAdoption } from './gc/log-adoption.ts';
-import { RemovedLogs } from './gc/removed-logs.ts';
-import { Stability } from './gc/stability.ts';
-import type { MemberLog } from './gc/stability.ts';
-import { UnsentKeys } from './gc/unsent-keys.ts';
+import type { Commit, TransactionWriter } from './commit/transaction-writer.ts';
+import type { WriteQueue } from './commit/write-queue.ts';
+import type { MemberLog, Stability } from './gc/stability.ts';
+import type { UnsentKeys } from './gc/unsent-keys.ts';
 import type { ReadonlyLogs } from './log/logs.ts';
-import { defaultLayout } from './log/segment.ts';
-import type { LogLayout } from './log/segment.ts';
-import { LogRetirer } from './sync/log-retirer.ts';
-import { PeerSync } from './sync/peer-sync.ts';
-import { SyncBatchApplier } from './sync/sync-batch-applier.ts';
-import type { LogId, RecordSink, Stamp, Write } from './types.ts';
+import { ReplicaParts } from './parts.ts';
+import type { ReplicaOptions } from './parts.ts';
+import type { PeerSync } from './sync/peer-sync.ts';
+import type { LogId, Stamp, Write } from './types.ts';
 
 export { CounterAheadError, StaleDiskError } from './log/logs.ts';
 export type { ReplicaIdentity } from './commit/log-starter.ts';
 export type { Commit } from './commit/transaction-writer.ts';
+export type { ReplicaOptions } from './parts.ts';
 export type { ApplyResult } from './sync/sync-batch-applier.ts';
-
-export interface ReplicaOptions {
-  readonly clock: Clock;
-  readonly sink: RecordSink;
-  /** Tests use small segments. */
-  readonly layout?: LogLayout;
-  /** The journal failed or an invariant is broken. The process must stop. */
-  readonly onFatal?: (error: unknown) => void;
-}
 
 export class Replica {
   readonly durable: DurableState;
   readonly stability: Stability;
   readonly unsent: UnsentKeys;
   readonly sync: PeerSync;
-  readonly outbox = new Outbox();
+  readonly outbox: Outbox;
   readonly counterLimit: CounterLimit;
   readonly revisionAdvancer: RevisionAdvancer;
   readonly writeQueue: WriteQueue;
   readonly writer: TransactionWriter;
-  readonly #sink: RecordSink;
+  readonly #parts: ReplicaParts;
   readonly #state: ReplicaState;
-  readonly #removed: RemovedLogs;
-  readonly #queue: CommitQueue;
   readonly #groupCommit: GroupCommit;
-  readonly #idleCollection: IdleCollection;
-  readonly #batches: SyncBatchApplier;
-  readonly #captures = new Captures(() => this.writeQueue);
-  readonly #logStarter: LogStarter;
-  #writesSuspended = false;
-  #incomplete = false;
 
-  constructor({ clock, sink, onFatal, layout = defaultLayout }: ReplicaOptions) {
-    const submit = (entry: JournalEntry): Promise<void> => this.#submit(entry);
-    const flushed = (): Promise<void> => this.flushed();
-    this.unsent = new UnsentKeys(sink, () => this.stability.members.length > 1 && !this.#incomplete);
-    const state = new ReplicaState(sink, layout, this.unsent);
-    const { logs } = state;
-    this.counterLimit = new CounterLimit(clock);
-    logs.acceptsLamport = (lamport) => this.counterLimit.accepts(lamport);
-    this.#sink = sink;
-    this.#state = state;
-    const stability = new Stability({
-      own: () => this.log,
-      durable: () => this.durable.point,
-      covers: (held) => this.durable.covers(held),
-      retired: logs.retired,
-    });
-    this.stability = stability;
-    const durable = new DurableState(state, stability, {
-      revisionDurable: (revision) => sink.durable(revision),
-      holdingsChanged: () => this.sync.reportChanged(),
-    });
-    this.durable = durable;
-    const removed = new RemovedLogs(stability, logs.retired);
-    this.#removed = removed;
-    const collector = new Collector({
-      sink,
-      isStable: (stamp) => stability.isStable(stamp),
-      unsent: this.unsent,
-      isMember: (log) => stability.isMember(log),
-      layout,
-    });
-    const adoption = new LogAdoption(logs, sink, collector);
-    const queue = new CommitQueue(sink, collector, adoption);
-    this.#queue = queue;
-    const requestCommit = (): void => void this.#groupCommit.request();
-    const mayCollect = (): boolean => !this.#reportsIgnored && this.writeQueue.partlyApplied === null;
-    const cycle = new CommitCycle({
-      ...{ state, durable, queue, collector, adoption },
-      outbox: this.outbox,
-      captures: this.#captures,
-      isWhole: () => this.writeQueue.partlyApplied === null,
-      mayCollect,
-      requestCommit,
-    });
-    this.#groupCommit = new GroupCommit(
-      clock,
-      () => cycle.prepareGroup(),
-      (error) => {
-        this.#captures.cancel(error);
-        onFatal?.(error);
-      },
-      () => {
-        this.#captures.cancel(new DiskFullError());
-        this.#batches.diskBecameFull();
-      },
-    );
-    const failed = (error: unknown): void => this.#groupCommit.fail(error);
-    const writeQueue = (this.writeQueue = new WriteQueue(clock, failed));
-    this.#batches = new SyncBatchApplier(
-      state,
-      writeQueue,
-      {
-        clock,
-        sink,
-        submit,
-        flushed,
-        busy: () => queue.records > 0 || !this.#groupCommit.idle,
-        diskFull: () => this.#groupCommit.diskFull,
-        batchStarted: () => this.durable.batchStarted(),
-        batchEnded: () => this.durable.batchEnded(),
-        failed,
-        logRepaired: (log) => this.sync.logRepaired(log),
-      },
-      layout,
-    );
-    const parts = { state, durable, stability, removed, batches: this.#batches };
-    const { counterLimit } = this;
-    const groupCommit = this.#groupCommit;
-    const writesSuspended = (): boolean => this.#writesSuspended;
-    const reportsIgnored = (): boolean => this.#reportsIgnored;
-    const revisionAdvancer = new RevisionAdvancer({ state, writeQueue, counterLimit, submit, flushed });
-    this.revisionAdvancer = revisionAdvancer;
-    const advanceLamport = (lamport: number): void => revisionAdvancer.advanceLamport(lamport);
-    const writing = { sink, layout, queue, groupCommit, writeQueue, advanceLamport, writesSuspended };
-    this.writer = new TransactionWriter({ ...parts, ...writing, reportsIgnored });
-    const starting = { state, queue, collector, writeQueue, revisionAdvancer, submit, flushed };
-    this.#logStarter = new LogStarter(starting);
-    this.sync = new PeerSync({ ...parts, writeQueue, clock, reportsIgnored, submit, flushed, failed });
-    const retirer = new LogRetirer({ ...parts, adoption, requestCommit });
-    this.#idleCollection = new IdleCollection({
-      ...{ clock, collector, requestCommit },
-      collectableLog: () => (state.initialised && mayCollect() ? state.ownLog : null),
-      retireLogs: () => retirer.run(),
-    });
+  constructor(options: ReplicaOptions) {
+    const parts = new ReplicaParts(options);
+    this.durable = parts.durable;
+    this.stability = parts.stability;
+    this.unsent = parts.unsent;
+    this.sync = parts.sync;
+    this.outbox = parts.outbox;
+    this.counterLimit = parts.counterLimit;
+    this.revisionAdvancer = parts.revisionAdvancer;
+    this.writeQueue = parts.writeQueue;
+    this.writer = parts.writer;
+    this.#parts = parts;
+    this.#state = parts.state;
+    this.#groupCommit = parts.groupCommit;
   }
 
   // ---- parts
@@ -200,7 +87,7 @@ export class Replica {
 
   /** Gives an empty disk its identity. This is the first entry of the journal. */
   initialise(identity: ReplicaIdentity): Promise<void> {
-    return this.#logStarter.initialise(identity);
+    return this.#parts.logStarter.initialise(identity);
   }
 
   /** Called when the journal has been replayed. Everything applied so far is durable. */
@@ -208,7 +95,7 @@ export class Replica {
     this.#state.finishRecovery();
     this.durable.advance(this.durable.capture());
     this.#groupCommit.start(journal);
-    this.#idleCollection.start();
+    this.#parts.idleCollection.start();
   }
 
   /**
@@ -216,14 +103,14 @@ export class Replica {
    * that have not been acknowledged.
    */
   async stop(): Promise<void> {
-    this.#idleCollection.stop();
+    this.#parts.idleCollection.stop();
     this.writeQueue.finishNow();
     try {
       await this.untilBlocked(this.flushed());
     } finally {
-      this.#idleCollection.stop();
+      this.#parts.idleCollection.stop();
       this.#groupCommit.stop();
-      this.#captures.cancel(new Error('the replica has stopped'));
+      this.#parts.captures.cancel(new Error('the replica has stopped'));
     }
   }
 
@@ -234,7 +121,7 @@ export class Replica {
    * @param incarnation random, 32 bits
    */
   reincarnate(incarnation: number): Promise<void> {
-    return this.#logStarter.reincarnate(incarnation);
+    return this.#parts.logStarter.reincarnate(incarnation);
   }
 
   /**
@@ -250,7 +137,7 @@ export class Replica {
     evicted: readonly number[] = [],
   ): void {
     this.stability.setMembers(members, configNumber);
-    this.#removed.set(removed, evicted);
+    this.#parts.removed.set(removed, evicted);
     this.#state.revisions.setMembers([...members.map((m) => m.slot), ...evicted]);
     // The configuration appears in reports once everything before it is durable.
     if (this.#state.recovered) void this.#groupCommit.request();
@@ -260,7 +147,7 @@ export class Replica {
   async capture<T>(capture: () => T, cut: () => void): Promise<T> {
     this.#groupCommit.checkRunning();
     void this.#groupCommit.request();
-    return this.#captures.request(capture, cut);
+    return this.#parts.captures.request(capture, cut);
   }
 
   // ---- state
@@ -298,12 +185,12 @@ export class Replica {
    * must not write to its log, and peers ignore its reports.
    */
   get writesSuspended(): boolean {
-    return this.#writesSuspended;
+    return this.#parts.writesSuspended;
   }
 
   set writesSuspended(suspended: boolean) {
-    if (suspended === this.#writesSuspended) return;
-    this.#writesSuspended = suspended;
+    if (suspended === this.#parts.writesSuspended) return;
+    this.#parts.writesSuspended = suspended;
     this.sync.reportChanged();
   }
 
@@ -313,12 +200,12 @@ export class Replica {
    * writes is still there when they arrive.
    */
   get incomplete(): boolean {
-    return this.#incomplete;
+    return this.#parts.incomplete;
   }
 
   set incomplete(incomplete: boolean) {
-    if (incomplete === this.#incomplete) return;
-    this.#incomplete = incomplete;
+    if (incomplete === this.#parts.incomplete) return;
+    this.#parts.incomplete = incomplete;
     this.sync.reportChanged();
   }
 
@@ -373,8 +260,8 @@ export class Replica {
   /** Forgets the history up to and including `revision`, on this replica only. */
   compact(revision: number): Promise<void> {
     this.writeQueue.finishNow();
-    this.#sink.compacted(revision);
-    return this.#submit({ kind: 'compact', revision });
+    this.#parts.sink.compacted(revision);
+    return this.#parts.submit({ kind: 'compact', revision });
   }
 
   /**
@@ -383,21 +270,10 @@ export class Replica {
    */
   note(name: string, body: Uint8Array): Promise<void> {
     this.#state.applyNote(name, body);
-    return this.#submit({ kind: 'note', name, body });
+    return this.#parts.submit({ kind: 'note', name, body });
   }
 
   onNote(name: string, handler: (body: Uint8Array) => void): void {
     this.#state.onNote(name, handler);
-  }
-
-  // ---- inside
-
-  get #reportsIgnored(): boolean {
-    return this.#writesSuspended || this.#incomplete;
-  }
-
-  #submit(entry: JournalEntry): Promise<void> {
-    this.#queue.addEntry(encodeEntry(entry));
-    return this.#groupCommit.request();
   }
 }
