@@ -1,12 +1,13 @@
 /**
- * Measures the figures of docs/performance.md and of the README, beside etcd. Needs root, because each site
- * has its own hosts file.
+ * Measures the figures of docs/performance.md and of the README, beside etcd. Needs root, for hosts files,
+ * loop devices and cgroups.
  *
- *   npm run bench -- [--only kubernetes,partition,throughput,footprint] [--rounds 3] [--scale 1]
- *     [--earlier CHECKOUT] [--write]
+ *   npm run bench -- [--only NAMES] [--rounds 3] [--scale 1] [--earlier CHECKOUT] [--profile DIR] [--write]
  *
+ * --only     parts, or steps of them, with commas between; see PARTS. `million` runs only if it is named
  * --scale    multiplies the numbers of operations, pods, watchers and objects, for a short trial
  * --earlier  also measures puts and ranges of the EdgeStore in that checkout, which has its node_modules
+ * --profile  every replica that is stopped, and not killed, leaves a CPU profile in that directory
  * --write    puts the tables into the two pages, and the plots into docs/plots/ instead of dist/reports/
  */
 import { cpus, totalmem } from 'node:os';
@@ -15,41 +16,75 @@ import { parseArgs } from 'node:util';
 import { EDGESTORE_VERSION } from '../../datastore/config/version.ts';
 import { etcdLauncher } from '../support/etcd.ts';
 import { TempDir } from '../support/temp.ts';
-import { footprint } from './figures/footprint.ts';
+import { divided } from './figures/divided.ts';
+import { footprint, FOOTPRINT_STEPS, million } from './figures/footprint.ts';
+import { heartbeats } from './figures/heartbeats.ts';
 import { kubernetes } from './figures/kubernetes.ts';
+import { lists } from './figures/lists.ts';
 import { publish } from './figures/pages.ts';
-import type { Part } from './figures/part.ts';
+import type { Findings, Part } from './figures/part.ts';
 import { partition } from './figures/partition.ts';
-import { throughput } from './figures/throughput.ts';
+import { replicas } from './figures/replicas.ts';
+import { throughput, THROUGHPUT_STEPS } from './figures/throughput.ts';
 import { releaseLauncher } from './release-launcher.ts';
 
-const PARTS: Readonly<Record<string, Part>> = { kubernetes, partition, throughput, footprint };
+interface Entry {
+  readonly run: Part;
+  readonly steps?: readonly string[];
+  /** It is nearly idle and measures no times, so it runs beside the parts that follow. */
+  readonly isIdle?: boolean;
+  readonly isOptional?: boolean;
+}
+
+const PARTS: Readonly<Record<string, Entry>> = {
+  heartbeats: { run: heartbeats, isIdle: true },
+  partition: { run: partition },
+  kubernetes: { run: kubernetes },
+  footprint: { run: footprint, steps: FOOTPRINT_STEPS },
+  throughput: { run: throughput, steps: THROUGHPUT_STEPS },
+  lists: { run: lists },
+  replicas: { run: replicas },
+  divided: { run: divided },
+  million: { run: million, isOptional: true },
+};
 
 const { values } = parseArgs({
   options: {
-    only: { type: 'string', default: Object.keys(PARTS).join() },
+    only: { type: 'string' },
     rounds: { type: 'string', default: '3' },
     scale: { type: 'string', default: '1' },
     earlier: { type: 'string' },
+    profile: { type: 'string' },
     write: { type: 'boolean', default: false },
   },
 });
 const [rounds, scale] = [Number(values.rounds), Number(values.scale)];
 if (!(Number.isInteger(rounds) && rounds >= 1)) throw new Error('--rounds must be a whole number above 0');
 if (!(scale > 0)) throw new Error('--scale must be above 0');
-const parts = values.only.split(',').map((name) => {
-  if (Object.hasOwn(PARTS, name)) return PARTS[name]!;
-  throw new Error(`unknown part '${name}'; the parts are: ${Object.keys(PARTS).join(', ')}`);
-});
+const entries = Object.entries(PARTS);
+const named =
+  values.only?.split(',') ?? entries.flatMap(([name, { isOptional }]) => (isOptional ? [] : name));
+const known = entries.flatMap(([name, { steps = [] }]) => [name, ...steps]);
+for (const name of named) {
+  if (!known.includes(name)) throw new Error(`unknown name '${name}'; --only takes: ${known.join(', ')}`);
+  if (values.write && !Object.hasOwn(PARTS, name))
+    throw new Error(`--write replaces whole tables, and '${name}' is only a step of a part`);
+}
+const wanted = new Set(named.flatMap((name) => [name, ...(PARTS[name]?.steps ?? [])]));
+const parts = entries.filter(([name, { steps = [] }]) => [name, ...steps].some((one) => wanted.has(one)));
 
 await using presentDir = TempDir.create('bench-program');
 await using earlierDir = TempDir.create('bench-earlier');
+const release = releaseLauncher(presentDir);
+const profiling =
+  values.profile === undefined ? [] : ['--cpu-prof', `--cpu-prof-dir=${resolve(values.profile)}`];
 const options = {
   etcd: etcdLauncher(),
-  edgestore: releaseLauncher(presentDir),
+  edgestore: { ...release, args: [...profiling, ...release.args] },
   earlier: values.earlier === undefined ? null : releaseLauncher(earlierDir, resolve(values.earlier)),
   rounds,
   scaled: (count: number): number => Math.max(1, Math.round(count * scale)),
+  wants: (step: string): boolean => wanted.has(step),
 };
 
 const cores = `${cpus().length} cores (${cpus()[0]!.model.trim()})`;
@@ -58,4 +93,17 @@ const trial =
   scale === 1 && rounds >= 3 ? '' : ` **A short trial**: \`--rounds ${rounds} --scale ${scale}\`.`;
 const setting = `EdgeStore ${EDGESTORE_VERSION} beside etcd 3.7.3, on ${machine}.${trial}`;
 await publish({ text: { setting } }, values.write);
-for (const part of parts) await publish(await part(options), values.write);
+
+/** A part that fails does not cost the figures of the others. */
+function report(name: string, error: unknown): null {
+  console.error(`the part '${name}' has failed:`, error);
+  process.exitCode = 1;
+  return null;
+}
+const idle: Promise<Findings | null>[] = [];
+for (const [name, { run, isIdle }] of parts) {
+  const findings = run(options).catch((error: unknown) => report(name, error));
+  if (isIdle) idle.push(findings);
+  else await publish((await findings) ?? { text: {} }, values.write);
+}
+for (const findings of idle) await publish((await findings) ?? { text: {} }, values.write);

@@ -84,6 +84,12 @@ const watches: Workload['start'] = async (endpoints, served) => {
   return clients;
 };
 
+export const WRITES: Workload = {
+  name: 'Writes',
+  description: `Each of ${CLIENTS} clients overwrites its own key with ${VALUE_BYTES} B.`,
+  start: writes,
+};
+
 export const workloads: readonly Workload[] = [
   {
     name: 'Serializable reads',
@@ -102,9 +108,5 @@ export const workloads: readonly Workload[] = [
       'The latency is that from a put until its last event; then the next put follows.',
     start: watches,
   },
-  {
-    name: 'Writes',
-    description: `Each of ${CLIENTS} clients overwrites its own key with ${VALUE_BYTES} B.`,
-    start: writes,
-  },
+  WRITES,
 ];

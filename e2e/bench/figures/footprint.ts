@@ -1,52 +1,154 @@
-/** The memory of one member, and the time that it takes to start. */
+/** The memory of one member, the time that it takes to start, and what overwrites cost its disk. */
 import { setTimeout as sleep } from 'node:timers/promises';
+import { Cluster } from '../../support/member.ts';
 import type { EtcdLike } from '../../support/member.ts';
-import { memoryMiB, peakMiB } from '../footprint/memory.ts';
-import { put, withServer } from '../footprint/server.ts';
+import { TempDir } from '../../support/temp.ts';
+import { Device } from '../flash/device.ts';
+import { anonymousMiB, memoryMiB, peakMiB } from '../footprint/memory.ts';
+import { Objects } from '../footprint/objects.ts';
 import { median } from '../table.ts';
 import { comparisonTable, figure } from './pages.ts';
 import type { Comparison } from './pages.ts';
+import { progress } from './part.ts';
 import type { BenchOptions, Findings } from './part.ts';
 
-const OBJECTS = 100_000;
-/** A replica returns unused memory when it has been idle for a while. */
-const IDLE_MS = 30_000;
+export const FOOTPRINT_STEPS = ['memory', 'start', 'overwrites'];
 
-async function measure(members: readonly EtcdLike[], { rounds, scaled }: BenchOptions): Promise<Findings> {
-  const objects = scaled(OBJECTS);
-  /** The two systems work in turn, but are idle together. */
-  const row = async (title: string, unit: string, of: (member: EtcdLike) => number | Promise<number>) =>
-    [title, await of(members[0]!), await of(members[1]!), unit] satisfies Comparison;
-  const idle = async (title: string): Promise<Comparison> => {
-    await sleep(IDLE_MS);
-    return row(title, 'MiB', ({ pid }) => memoryMiB(pid!));
-  };
-  const restartSeconds = async (member: EtcdLike): Promise<number> => {
-    const seconds: number[] = [];
-    while (seconds.length < rounds) {
-      await member.kill();
-      const startMs = performance.now();
-      await member.start();
-      seconds.push((performance.now() - startMs) / 1_000);
-    }
-    return median(seconds);
-  };
-  for (const member of members) await member.start();
-  const emptyStart = await row('start, empty', 's', restartSeconds);
-  const empty = await idle('memory, empty');
-  const peak = await row('the peak while they are written', 'MiB', (member) =>
-    peakMiB(member.pid!, () => put(member, objects, objects, 1_024)),
-  );
-  const full = await idle(`memory with ${figure(objects)} objects of 1 KiB`);
-  const fullStart = await row('start with these objects, after `kill -9`', 's', restartSeconds);
-  const [title, theirs, ours] = full;
-  return {
-    text: {
-      footprint: comparisonTable([empty, full, peak, emptyStart, fullStart]),
-      'footprint-short': `The ${title} is ${figure(ours, 'MiB')}, and etcd's ${figure(theirs, 'MiB')}.`,
-    },
-  };
+const OBJECTS = 100_000;
+const MANY_OBJECTS = 1_000_000;
+const VALUE_BYTES = 1_024;
+const OVERWRITES = 200_000;
+const COMPACTIONS = 4;
+/** Both systems return unused memory when they have been idle for a while. */
+const IDLE_MS = 30_000;
+const EMPTY_IDLE_MS = 10_000;
+/** etcd's file for a million objects can exceed the default. */
+const QUOTA = `--quota-backend-bytes=${8 * 2 ** 30}`;
+
+interface Store {
+  readonly member: EtcdLike;
+  readonly objects: Objects;
 }
 
-export const footprint = (options: BenchOptions): Promise<Findings> =>
-  withServer(options.etcd, (etcd) => withServer(options.edgestore, (ours) => measure([etcd, ours], options)));
+/** etcd and EdgeStore, not started yet. */
+async function createStores(
+  stack: AsyncDisposableStack,
+  options: BenchOptions,
+  count: number,
+): Promise<Store[]> {
+  const dir = stack.use(TempDir.create('footprint'));
+  const stores: Store[] = [];
+  for (const launcher of [options.etcd, options.edgestore]) {
+    const cluster = stack.use(
+      await Cluster.create(launcher, { dir, flags: [QUOTA], readyTimeoutMs: 300_000 }),
+    );
+    stores.push({ member: cluster.members[0]!, objects: new Objects(count, VALUE_BYTES) });
+  }
+  return stores;
+}
+
+/** A table, whose rows the two systems measure in turn. */
+class Table {
+  readonly rows: Comparison[] = [];
+  readonly #stores: readonly Store[];
+
+  constructor(stores: readonly Store[]) {
+    this.#stores = stores;
+  }
+
+  async add(
+    title: string,
+    unit: string,
+    of: (store: Store) => number | Promise<number>,
+  ): Promise<Comparison> {
+    const row: Comparison = [title, await of(this.#stores[0]!), await of(this.#stores[1]!), unit];
+    progress(`${title}: etcd ${figure(row[1], unit)}, EdgeStore ${figure(row[2], unit)}`);
+    this.rows.push(row);
+    return row;
+  }
+}
+
+async function restartSeconds({ member }: Store, rounds: number): Promise<number> {
+  const seconds: number[] = [];
+  while (seconds.length < rounds) {
+    await member.kill();
+    const startMs = performance.now();
+    await member.start();
+    seconds.push((performance.now() - startMs) / 1_000);
+  }
+  return median(seconds);
+}
+
+const anonymous = ({ member }: Store): number => anonymousMiB(member.pid!);
+
+/** Fills the stores. @returns the row of their memory, if it was measured */
+async function addLoaded(
+  table: Table,
+  stores: readonly Store[],
+  options: BenchOptions,
+): Promise<Comparison | null> {
+  const { rounds, scaled, wants } = options;
+  for (const { member, objects } of stores) await objects.create(member.endpoint);
+  const size = `${figure(stores[0]!.objects.count)} objects`;
+  if (wants('memory')) await sleep(scaled(IDLE_MS));
+  const memory = wants('memory') ? await table.add(`anonymous memory, ${size}`, 'MiB', anonymous) : null;
+  if (wants('start'))
+    await table.add(`start after \`kill -9\`, ${size}`, 's', (one) => restartSeconds(one, rounds));
+  return memory;
+}
+
+export async function footprint(options: BenchOptions): Promise<Findings> {
+  const { rounds, scaled, wants } = options;
+  await using stack = new AsyncDisposableStack();
+  const stores = await createStores(stack, options, scaled(OBJECTS));
+  const devices = new Map(stores.map((store) => [store, stack.use(new Device(store.member.dataDir))]));
+  const table = new Table(stores);
+  for (const { member } of stores) {
+    // Before its device is unmounted.
+    stack.defer(async () => void (await member.stop()));
+    await member.start();
+  }
+  if (wants('start')) await table.add('start, empty', 's', (store) => restartSeconds(store, rounds));
+  if (wants('memory')) {
+    await sleep(scaled(EMPTY_IDLE_MS));
+    await table.add('all memory, empty', 'MiB', ({ member }) => memoryMiB(member.pid!));
+    await table.add('anonymous memory, empty', 'MiB', anonymous);
+  }
+  const loaded = await addLoaded(table, stores, options);
+  if (wants('overwrites')) {
+    const batch = scaled(OVERWRITES / COMPACTIONS);
+    const bytes = new Map<Store, number>();
+    await table.add('peak of anonymous memory under overwrites', 'MiB', async (store) => {
+      const { member, objects } = store;
+      const device = devices.get(store)!;
+      const before = await device.counters();
+      const peak = await peakMiB(member.pid!, async () => {
+        for (let i = 0; i < COMPACTIONS; i++) await objects.overwrite(member.endpoint, batch);
+      });
+      bytes.set(store, (await device.counters()).bytes - before.bytes);
+      return peak;
+    });
+    await table.add(
+      'bytes to the disk for each overwrite',
+      '',
+      (one) => bytes.get(one)! / (batch * COMPACTIONS),
+    );
+  }
+  const text = { footprint: comparisonTable(table.rows) };
+  if (loaded === null) return { text };
+  const [, theirs, ours] = loaded;
+  const short =
+    `With ${figure(scaled(OBJECTS))} objects of 1 KiB, a replica has ${figure(ours, 'MiB')} of anonymous ` +
+    `memory, and etcd ${figure(theirs, 'MiB')}.`;
+  return { text: { ...text, 'footprint-short': short } };
+}
+
+/** Takes about five minutes, and 4 GB of disk. */
+export async function million(options: BenchOptions): Promise<Findings> {
+  await using stack = new AsyncDisposableStack();
+  const stores = await createStores(stack, options, options.scaled(MANY_OBJECTS));
+  for (const { member } of stores) await member.start();
+  const table = new Table(stores);
+  await addLoaded(table, stores, { ...options, rounds: 1, wants: () => true });
+  return { text: { million: comparisonTable(table.rows) } };
+}

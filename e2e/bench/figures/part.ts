@@ -9,6 +9,8 @@ export interface BenchOptions {
   readonly rounds: number;
   /** Applies --scale. */
   readonly scaled: (count: number) => number;
+  /** Whether --only has named this step of a part, or the whole part. */
+  readonly wants: (step: string) => boolean;
 }
 
 export interface Findings {

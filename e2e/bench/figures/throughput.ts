@@ -14,14 +14,27 @@ import { timesToAllWatchers } from './watchers.ts';
 /** Numbers of operations, by the id of the case. */
 type Totals = Readonly<Record<string, number>>;
 
-const LOADS: readonly { readonly setup: string; readonly warmUp: Totals; readonly measured: Totals }[] = [
+interface Load {
+  /** Its name for --only. */
+  readonly step: string;
+  readonly setup: string;
+  readonly warmUp: Totals;
+  readonly measured: Totals;
+}
+
+const LOADS: readonly Load[] = [
+  { step: 'puts', setup: '1', warmUp: { 'put-1000': 20_000 }, measured: { 'put-1000': 30_000 } },
   {
+    step: 'ranges',
     setup: '1',
-    warmUp: { 'put-1000': 20_000, 'range-1000': 10_000, 'range-1': 3_000 },
-    measured: { 'put-1000': 30_000, 'range-1000': 30_000, 'range-1': 4_000, watch: 300 },
+    warmUp: { 'range-1000': 10_000, 'range-1': 3_000 },
+    measured: { 'range-1000': 30_000, 'range-1': 3_000 },
   },
-  { setup: '3', warmUp: { 'put-1000': 15_000 }, measured: { 'put-1000': 15_000 } },
+  { step: 'events', setup: '1', warmUp: { watch: 150 }, measured: { watch: 300 } },
+  { step: 'puts-3', setup: '3', warmUp: { 'put-1000': 15_000 }, measured: { 'put-1000': 15_000 } },
+  { step: 'puts-5', setup: '5', warmUp: { 'put-1000': 15_000 }, measured: { 'put-1000': 15_000 } },
 ];
+export const THROUGHPUT_STEPS = [...LOADS.map(({ step }) => step), 'watchers'];
 const WATCHERS = 100_000;
 
 /** The title, the setup, the case, and what is shown of it. */
@@ -35,47 +48,65 @@ const ROWS: readonly Row[] = [
   ['their 99th percentile', '1', 'put-1000', 'p99Ms'],
   PUTS_OF_THREE,
   P99_OF_THREE,
+  ['puts/s, 1,000 clients, five members', '5', 'put-1000', 'opsPerSecond'],
+  ['their 99th percentile', '5', 'put-1000', 'p99Ms'],
   READS,
   ['linearizable reads/s, one client', '1', 'range-1', 'opsPerSecond'],
   ['events/s, 1,000 watchers of one key', '1', 'watch', 'opsPerSecond'],
 ];
 
+async function fanOut({ etcd, edgestore, scaled }: BenchOptions): Promise<Comparison> {
+  const watchers = scaled(WATCHERS);
+  const [theirs = NaN] = await timesToAllWatchers(etcd, [watchers]);
+  const [ours = NaN] = await timesToAllWatchers(edgestore, [watchers]);
+  return [`until ${figure(watchers)} watchers have an event`, theirs, ours, 'ms'];
+}
+
 export async function throughput(options: BenchOptions): Promise<Findings> {
-  const { etcd, edgestore, earlier, rounds, scaled } = options;
+  const { etcd, edgestore, earlier, rounds, scaled, wants } = options;
   const casesOf = (totals: Totals): BenchCase[] =>
     Object.entries(totals).map(([id, total]) => ({
       ...CASES.find((each) => each.id === id)!,
       total: scaled(total),
     }));
   const samples = new Map([etcd, edgestore, earlier ?? []].flat().map((each) => [each, [] as Sample[]]));
-  for (let round = 0; round < rounds; round++)
-    for (const { setup: id, warmUp, measured } of LOADS)
+  for (const setup of SETUPS) {
+    const loads = LOADS.filter((load) => load.setup === setup.id && wants(load.step));
+    if (loads.length === 0) continue;
+    const warmUp = loads.flatMap((load) => casesOf(load.warmUp));
+    const measured = loads.flatMap((load) => casesOf(load.measured));
+    // Several members take long to start and to warm up, so one cluster serves all their rounds.
+    const [clusters, repetitions] = setup.members === 1 ? [rounds, 1] : [1, rounds];
+    const cases = Array.from({ length: repetitions }, () => measured).flat();
+    for (let cluster = 0; cluster < clusters; cluster++)
       for (const [launcher, own] of samples) {
-        if (launcher === earlier && id !== '1') continue;
-        const setup = SETUPS.find((each) => each.id === id)!;
-        await runRound(launcher, setup, casesOf(warmUp), casesOf(measured), 1, (sample) => {
+        if (launcher === earlier && setup.members > 1) continue;
+        await runRound(launcher, setup, warmUp, cases, 1, (sample) => {
           own.push(sample);
           const name = launcher === earlier ? 'earlier' : launcher.kind;
-          progress(`${name}, setup ${id}, ${sample.measured.id}: ${figure(sample.opsPerSecond)}/s`);
+          const result = `${figure(sample.opsPerSecond)}/s, p99 ${figure(sample.p99Ms, 'ms')}`;
+          progress(`${name}, setup ${setup.id}, ${sample.measured.id}: ${result}`);
         });
       }
+  }
 
-  const valueOf = (launcher: Launcher, [, setupId, id, value]: Row): number => {
-    const found = samples
+  const valuesOf = (launcher: Launcher, [, setupId, id, value]: Row): number[] =>
+    samples
       .get(launcher)!
-      .filter(({ setup, measured }) => setup.id === setupId && measured.id === id);
-    return median(found.map((sample) => sample[value]));
-  };
+      .filter(({ setup, measured }) => setup.id === setupId && measured.id === id)
+      .map((sample) => sample[value]);
   const compare = (base: Launcher, rows: readonly Row[]): Comparison[] =>
-    rows.map((row) => [row[0], valueOf(base, row), valueOf(edgestore, row), row[3] === 'p99Ms' ? 'ms' : '']);
-  const watchers = scaled(WATCHERS);
-  const [theirs = NaN] = await timesToAllWatchers(etcd, [watchers]);
-  const [ours = NaN] = await timesToAllWatchers(edgestore, [watchers]);
-  const fanOut: Comparison = [`until ${figure(watchers)} watchers have an event`, theirs, ours, 'ms'];
+    rows
+      .filter((row) => valuesOf(base, row).length > 0)
+      .map((row) => {
+        const unit = row[3] === 'p99Ms' ? 'ms' : '';
+        return [row[0], median(valuesOf(base, row)), median(valuesOf(edgestore, row)), unit];
+      });
+  const fanOuts = wants('watchers') ? [await fanOut(options)] : [];
   const ofOneMember = ROWS.filter(([, setup]) => setup === '1');
   return {
     text: {
-      throughput: comparisonTable([...compare(etcd, ROWS), fanOut]),
+      throughput: comparisonTable([...compare(etcd, ROWS), ...fanOuts]),
       'throughput-short': comparisonTable(compare(etcd, [PUTS, PUTS_OF_THREE, P99_OF_THREE, READS])),
       ...(earlier === null ? {} : { earlier: comparisonTable(compare(earlier, ofOneMember), 'earlier') }),
     },

@@ -50,7 +50,7 @@ const setups: Setup[] = [
       { name: 'kine, synchronous=FULL', start: kine('FULL'), sites: alone },
       { name: 'EdgeStore', start: edgestore(), sites: alone, timeLapse: true },
       { name: 'EdgeStore, ordinary link', start: edgestore(), sites: both },
-      { name: 'EdgeStore, metered link', start: edgestore('--peer-bandwidth=10M'), sites: both },
+      { name: 'EdgeStore, metered link', start: edgestore(['--peer-bandwidth=10M']), sites: both },
     ];
   }),
   { name: 'EdgeStore', start: edgestore(), sites: [SMALL_SITE] },

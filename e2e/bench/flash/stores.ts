@@ -26,6 +26,7 @@ async function metric(endpoint: string, name: string): Promise<number> {
   return series.find((one) => one.name === name)?.value ?? 0;
 }
 
+/** @param snapshotCounter the name of a metric */
 const cluster =
   (launcher: () => Launcher, snapshotCounter: string, flags: readonly string[]): StartStore =>
   async (stack, members) => {
@@ -41,8 +42,8 @@ const cluster =
 
 export const etcd = cluster(etcdLauncher, 'etcd_snap_fsync_duration_seconds_count', []);
 
-export const edgestore = (...flags: string[]): StartStore =>
-  cluster(edgestoreLauncher, 'edgestore_snapshot_duration_seconds_count', [
+export const edgestore = (flags: readonly string[] = [], launcher = edgestoreLauncher): StartStore =>
+  cluster(launcher, 'edgestore_snapshot_duration_seconds_count', [
     `--local-keys=${LOCAL_KEYS.join(',')}`,
     ...flags,
   ]);

@@ -9,30 +9,35 @@ function withChildren(pid: number): number[] {
   return [pid, ...children.flatMap(withChildren)];
 }
 
-/**
- * The proportional set size: memory that several processes use counts in parts. Program files count, too, so
- * no other process may run the same file.
- */
-export function memoryMiB(pid: number): number {
+function sumMiB(pid: number, field: RegExp): number {
   const sizes = withChildren(pid).map((one) =>
-    Number(/^Pss:\s+(\d+)/m.exec(readFileSync(`/proc/${one}/smaps_rollup`, 'utf8'))?.[1]),
+    Number(field.exec(readFileSync(`/proc/${one}/smaps_rollup`, 'utf8'))?.[1]),
   );
   return sizes.reduce((sum, kib) => sum + kib, 0) / 1_024;
 }
 
-/** The most memory that was seen during `work`, and for some seconds more, in which a snapshot may follow. */
+/**
+ * The proportional set size: memory that several processes use counts in parts. Program files count, too, so
+ * no other process may run the same file.
+ */
+export const memoryMiB = (pid: number): number => sumMiB(pid, /^Pss:\s+(\d+)/m);
+
+/** The memory that no file backs, which the kernel cannot take back. */
+export const anonymousMiB = (pid: number): number => sumMiB(pid, /^Pss_Anon:\s+(\d+)/m);
+
+/** The most anonymous memory during `work`, and for some seconds more, in which a checkpoint may follow. */
 export async function peakMiB(pid: number, work: () => Promise<unknown>): Promise<number> {
   let peak = 0;
   const timer = setInterval(() => {
     try {
-      peak = Math.max(peak, memoryMiB(pid));
+      peak = Math.max(peak, anonymousMiB(pid));
     } catch {
-      // A helper process has ended meanwhile.
+      // A process has ended meanwhile.
     }
   }, 250);
   try {
     await work();
-    await sleep(5_000);
+    await sleep(3_000);
   } finally {
     clearInterval(timer);
   }

@@ -1,0 +1,86 @@
+/** The writes of one kube-apiserver with one store, and with further stores for Events and for Leases. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { startDivided } from '../../kubernetes/divided-stores.ts';
+import type { KubeApi } from '../../kubernetes/kube-api.ts';
+import { CpuGroup, cpuSecondsOf } from '../capacity/cpu-group.ts';
+import { figure, markdownTable } from './pages.ts';
+import { progress } from './part.ts';
+import type { BenchOptions, Findings } from './part.ts';
+
+/**
+ * For each store. The apiserver needs several times a store's processor time for a write, so on a small
+ * machine only a small share lets the stores be the limit.
+ */
+const CORES = 0.05;
+const CLIENTS_PER_KIND = 10;
+/** Without a limit: V8 must have compiled the code before the measurement. */
+const WARM_UP_MS = 8_000;
+const SETTLE_MS = 1_000;
+const ROUND_MS = 3_000;
+
+const EVENTS = '/api/v1/namespaces/default/events';
+const LEASES = '/apis/coordination.k8s.io/v1/namespaces/default/leases';
+const CONFIG_MAPS = '/api/v1/namespaces/default/configmaps';
+
+/** The write with the number `n` of the client `name`. */
+type Write = (api: KubeApi, name: string, n: number) => Promise<unknown>;
+
+const KINDS: Readonly<Record<string, Write>> = {
+  ConfigMaps: (api, name, n) =>
+    n === 0
+      ? api.create(CONFIG_MAPS, { metadata: { name }, data: { text: 'v'.repeat(1_024) } })
+      : api.patch(`${CONFIG_MAPS}/${name}`, { data: { n: String(n) } }),
+  Events: (api, name, n) =>
+    api.create(EVENTS, {
+      metadata: { name: `${name}.${n}` },
+      involvedObject: { kind: 'Pod', namespace: 'default', name },
+      reason: 'Pulled',
+    }),
+  Leases: (api, name, n) =>
+    n === 0
+      ? api.create(LEASES, { metadata: { name }, spec: { holderIdentity: name } })
+      : api.patch(`${LEASES}/${name}`, { spec: { leaseTransitions: n } }),
+};
+
+/** @returns the writes per second of each kind */
+async function measure(isDivided: boolean, { edgestore, rounds }: BenchOptions): Promise<number[]> {
+  await using stack = new AsyncDisposableStack();
+  const { plane, stores } = await startDivided(stack, edgestore, isDivided);
+  const pids = [...stores.values()].map(({ pid }) => pid!);
+  const groups = pids.map((pid) => stack.use(new CpuGroup(pid)));
+  const written = Object.keys(KINDS).map(() => 0);
+  const end = new AbortController();
+  const clients = Object.values(KINDS).flatMap((write, kind) =>
+    Array.from({ length: CLIENTS_PER_KIND }, async (_, client) => {
+      for (let n = 0; !end.signal.aborted; n++) {
+        await write(plane.api, `client-${client}`, n);
+        written[kind]!++;
+      }
+    }),
+  );
+  async function sample(): Promise<number[]> {
+    await sleep(WARM_UP_MS);
+    for (const group of groups) group.limit(CORES);
+    await sleep(SETTLE_MS);
+    const [before, cpuBefore, startMs] = [[...written], pids.map(cpuSecondsOf), performance.now()];
+    await sleep(rounds * ROUND_MS);
+    const seconds = (performance.now() - startMs) / 1_000;
+    end.abort();
+    const cores = pids.map((pid, i) => figure((cpuSecondsOf(pid) - cpuBefore[i]!) / seconds));
+    progress(`the stores have used ${cores.join(', ')} cores`);
+    return written.map((count, kind) => (count - before[kind]!) / seconds);
+  }
+  const [rates] = await Promise.all([sample(), ...clients]);
+  return rates;
+}
+
+export async function divided(options: BenchOptions): Promise<Findings> {
+  const withTotal = (rates: number[]): number[] => [...rates, rates.reduce((sum, rate) => sum + rate)];
+  const one = withTotal(await measure(false, options));
+  const three = withTotal(await measure(true, options));
+  const rows = [...Object.keys(KINDS), 'all'].map((kind, i) => {
+    return [kind, figure(one[i]!), figure(three[i]!), (three[i]! / one[i]!).toFixed(2)];
+  });
+  const head = [`writes/s, ${CORES} of a core for each store`, 'one store', 'three', 'ratio'];
+  return { text: { divided: markdownTable(head, rows) } };
+}

@@ -1,0 +1,48 @@
+/** What reaches the disk under an idle Kubernetes. `npm run bench:flash` has more setups. */
+import { openCalls } from '../calls.ts';
+import { edgestore, etcd } from '../flash/stores.ts';
+import type { StartStore } from '../flash/stores.ts';
+import { CYCLE_S, Workload } from '../flash/workload.ts';
+import { comparisonTable } from './pages.ts';
+import type { BenchOptions, Findings } from './part.ts';
+
+const NODES = 3;
+const DAY_S = 86_400;
+/** For the etcd leases of the warm-up to expire. */
+const SETTLE_S = 20;
+
+interface Day {
+  readonly gigabytes: number;
+  readonly flushes: number;
+}
+
+async function measure(start: StartStore, { scaled }: BenchOptions): Promise<Day> {
+  await using stack = new AsyncDisposableStack();
+  const { endpoint, device } = (await start(stack, 1))[0]!;
+  const site = { name: 'main', nodes: NODES, leaders: true };
+  const workload = stack.use(new Workload(await openCalls(endpoint), site));
+  // So that the compaction in the sample has old versions to remove.
+  await workload.inTimeLapse(2 * CYCLE_S);
+  await workload.inRealTime(scaled(SETTLE_S));
+  const seconds = scaled(CYCLE_S);
+  const before = await device.counters();
+  await workload.inRealTime(seconds);
+  const after = await device.counters();
+  return {
+    gigabytes: ((after.bytes - before.bytes) / 1e9) * (DAY_S / seconds),
+    flushes: (after.flushes - before.flushes) * (DAY_S / seconds),
+  };
+}
+
+export async function heartbeats(options: BenchOptions): Promise<Findings> {
+  const release = edgestore([], () => options.edgestore);
+  const [theirs, ours] = await Promise.all([measure(etcd, options), measure(release, options)]);
+  return {
+    text: {
+      heartbeats: comparisonTable([
+        ['written in a day', theirs.gigabytes, ours.gigabytes, 'GB'],
+        ['flushes in a day', theirs.flushes, ours.flushes],
+      ]),
+    },
+  };
+}

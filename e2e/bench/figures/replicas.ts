@@ -1,0 +1,35 @@
+/** The puts of five replicas against those of one, as if each had a small machine of its own. */
+import { Cluster } from '../../support/member.ts';
+import { TempDir } from '../../support/temp.ts';
+import { measureCapacity } from '../capacity/measure.ts';
+import { CORES } from '../capacity/report.ts';
+import { WRITES } from '../capacity/workloads.ts';
+import { figure } from './pages.ts';
+import { progress } from './part.ts';
+import type { BenchOptions, Findings } from './part.ts';
+
+const ROUND_S = 3;
+
+async function putsPerSecond(members: number, { edgestore, rounds }: BenchOptions): Promise<number> {
+  await using dir = TempDir.create('replicas');
+  await using cluster = await Cluster.create(edgestore, { dir, members });
+  await cluster.start();
+  const { perSecond, replicaCores, lagSeconds } = await measureCapacity(cluster, WRITES, rounds * ROUND_S);
+  progress(
+    `${members} replicas: ${figure(perSecond)} puts/s, ${figure(replicaCores)} cores each, ` +
+      `${figure(lagSeconds, 's')} behind at the end`,
+  );
+  return perSecond;
+}
+
+export async function replicas(options: BenchOptions): Promise<Findings> {
+  const one = await putsPerSecond(1, options);
+  const five = await putsPerSecond(5, options);
+  return {
+    text: {
+      replicas:
+        `With ${CORES} of a core each, one replica takes ${figure(one)} puts a second, and five take ` +
+        `${figure(five)}: ${(five / one).toFixed(2)} times as many.`,
+    },
+  };
+}
