@@ -10,19 +10,14 @@ import type { DiskSpace } from './disk-space.ts';
 import { snapshotPath, temporaryPath } from './folder.ts';
 import { drawSalt } from './format.ts';
 import type { RetainedFiles } from './retained-files.ts';
+import type { FileEnd, When } from './rotations.ts';
 import type { JournalSizes } from './sizes.ts';
 import { openSnapshot, writeSnapshot } from './snapshot-file.ts';
+import { DiskFullError } from './types.ts';
 import type { Checkpoint, FileId, JournaledState, JournalObserver } from './types.ts';
 
 /** A file is cleaned if less than this share of it is needed: usually, on a full disk, and by `defragment`. */
 const LiveShare = { usual: 1 / 2, full: 7 / 8, all: Infinity } as const;
-
-/** Where a journal file has ended. */
-export interface FileEnd {
-  readonly number: number;
-  /** Of the first record after it. */
-  readonly sequence: number;
-}
 
 export interface CheckpointerParts {
   readonly host: Host;
@@ -35,10 +30,9 @@ export interface CheckpointerParts {
   readonly space: DiskSpace;
   /** Aborted when the journal closes or fails. */
   readonly signal: AbortSignal;
-  /** Prepares a new file. It gets the appends that follow when `when` calls `cut`. */
-  endFile(when: (cut: () => void) => Promise<void>): Promise<FileEnd>;
+  endFile(when: When): Promise<FileEnd>;
   /** Ends the current file, unless it has no records. */
-  completeFile(): Promise<void>;
+  completeFile(): Promise<unknown>;
   diskBytes(): number;
   /** Files have been removed. */
   onFreed(): void;
@@ -53,6 +47,8 @@ export class Checkpointer {
   #dueAtBytes = 0;
   /** After an attempt that freed nothing, no checkpoint is made to free space before this time; monotonic. */
   #nextForSpaceMs = -Infinity;
+  /** What the last such checkpoint could not free. Another one for the same would only wear out the disk. */
+  #scatteredBytes = 0;
 
   constructor(parts: CheckpointerParts) {
     this.#parts = parts;
@@ -102,16 +98,21 @@ export class Checkpointer {
    * a compaction, this is how a full disk gets room again.
    */
   async freeSpace(): Promise<void> {
-    const { host, space, diskBytes, completeFile, signal } = this.#parts;
+    const { host, space, machine, sizes, diskBytes, completeFile, signal } = this.#parts;
+    const unusedBytes = (): number => diskBytes() - machine.sizes.liveBytes - machine.sizes.indexBytes;
     const begunMs = host.clock.monotonicMs();
     if (this.#jobs > 0 || begunMs < this.#nextForSpaceMs) return;
+    if (unusedBytes() < this.#scatteredBytes + sizes.firstStepBytes) return;
     if (!(await space.isCheckpointWorthwhile(diskBytes())) || this.#jobs > 0 || signal.aborted) return;
     await this.#enqueue(async () => {
       const before = diskBytes();
       try {
         await space.makeRoomForCheckpoint();
         await completeFile();
-        await this.#make(LiveShare.full);
+        const unusedBefore = unusedBytes();
+        const areMoreLeft = await this.#make(LiveShare.full);
+        // Deletions that were made meanwhile have not had their chance.
+        if (!areMoreLeft) this.#scatteredBytes = Math.min(unusedBefore, unusedBytes());
       } finally {
         const nowMs = host.clock.monotonicMs();
         if (diskBytes() >= before)
@@ -141,11 +142,14 @@ export class Checkpointer {
     const { host, files, machine, space, observer, log, endFile, onFreed } = this.#parts;
     const begunMs = host.clock.monotonicMs();
     await space.makeRoomForCheckpoint();
+    const roomBytes = await space.roomForCopies();
+    // A part of them would free nothing, and take the space that deletions need.
+    if (!space.fitsMemory(roomBytes)) throw new DiskFullError();
     const areMoreLeft = await machine.clean({
       files: new Map([...files.complete].filter(([file]) => only?.has(file) ?? true)),
       liveShare,
       fileBytes: this.#parts.sizes.fileBytes,
-      roomBytes: await space.roomForCopies(),
+      roomBytes,
       pause: this.#pauses(),
       createFile: () => files.createRecordFile(),
     });
@@ -155,7 +159,7 @@ export class Checkpointer {
     const bytes = await this.#write(captured, end);
     for (const file of unneeded) machine.forgetFile(file);
     await files.adopt(end.number, bytes, unneeded);
-    this.#dueAtBytes = 0;
+    this.#dueAtBytes = this.#scatteredBytes = 0;
     onFreed();
     const seconds = (host.clock.monotonicMs() - begunMs) / 1_000;
     observer?.checkpoint(seconds, bytes);

@@ -31,7 +31,7 @@ function check(recovered: readonly string[], ledger: AppendLedger, where: string
 }
 
 /**
- * Appends entries of several sizes, alone, together and during snapshots. Returns early if the disk crashes.
+ * Appends entries of several sizes, alone, together and during checkpoints. Returns early if the disk crashes.
  */
 async function work(
   journal: Journal,
@@ -51,7 +51,7 @@ async function work(
     for (let round = 0; round < rounds; round++) {
       await append(1);
       await Promise.all([append(2), append(1), append(3)]);
-      if (round % 3 === 1) await Promise.all([journal.snapshot(), append(1), append(1)]);
+      if (round % 3 === 1) await Promise.all([journal.checkpoint(), append(1), append(1)]);
     }
     await journal.close();
   } catch (error) {
@@ -68,7 +68,7 @@ async function live(
   where: string,
 ): Promise<void> {
   try {
-    const { journal, machine } = await world.open();
+    const { journal, machine } = await world.open({ sizes: { fileBytes: 16_384 } });
     check(machine.list, ledger, where);
     await work(journal, ledger, random, rounds);
     await journal.close();
@@ -86,7 +86,7 @@ async function run(crashAt: number, seed: number): Promise<number> {
   const ledger: AppendLedger = { appended: [], acknowledged: 0 };
   const lose = (): void => (random.chance(0.3) ? world.disk.processLoss() : world.disk.powerLoss());
   const where = `crash at operation ${crashAt}, seed ${seed}`;
-  await live(world, ledger, random.fork('work'), 8, where);
+  await live(world, ledger, random.fork('work'), 11, where);
   const calls = world.disk.calls;
   lose();
   // A second crash soon after, often during recovery.

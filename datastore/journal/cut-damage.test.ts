@@ -1,16 +1,16 @@
 import { expect, test } from '@jest/globals';
 import { cutDamage } from './cut-damage.ts';
 import { DamagedError } from './errors.ts';
-import { entry, makeWorld } from './testing.ts';
+import { entry, failingMachine, makeWorld } from './testing.ts';
 import type { JournalWorld } from './testing.ts';
 
-/** Three journal files with entries 0 to 29, of which none is covered by a snapshot. */
+/** Three journal files with entries 0 to 29, of which none is covered by a checkpoint. */
 async function makeFiles(seed: number): Promise<JournalWorld> {
   const world = makeWorld(seed);
-  const { journal } = await world.open({ makeSnapshot: () => Promise.reject(new Error('no snapshots')) });
+  const { journal } = await world.open({}, failingMachine());
   for (let i = 0; i < 30; i++) {
     await journal.append([entry(`entry ${i};`)]);
-    if (i % 10 === 9) await journal.snapshot().catch(() => {});
+    if (i % 10 === 9) await journal.checkpoint().catch(() => {});
   }
   await journal.close();
   return world;
@@ -39,11 +39,11 @@ test.each([
   expect((await world.disk.list('d')).some((name) => name.endsWith('.damaged'))).toBe(true);
 });
 
-test('after damage in the snapshot, the directory is empty but keeps its files', async () => {
+test('after damage in the checkpoint, the directory is empty but keeps its files', async () => {
   const world = makeWorld(9);
   const { journal } = await world.open();
   await journal.append([entry('one')]);
-  await journal.snapshot();
+  await journal.checkpoint();
   await journal.append([entry('two')]);
   await journal.close();
   const path = 'd/0000000000000001.snapshot';
@@ -55,11 +55,26 @@ test('after damage in the snapshot, the directory is empty but keeps its files',
   expect(await world.disk.exists(`${path}.damaged`)).toBe(true);
 });
 
-test('after damage in the header of the file after the snapshot, the snapshot can be read', async () => {
+test.each(['0000000000000001.records', '0000000000000001.journal'])(
+  'without %s, in which the checkpoint has records, the directory is empty but keeps its files',
+  async (name) => {
+    const world = makeWorld(10);
+    const { journal } = await world.open();
+    await journal.append([entry('one')]);
+    await journal.checkpoint();
+    await journal.append([entry('two')]);
+    await journal.close();
+    await cutDamage(world.disk, new DamagedError(`d/${name}`, 0, 'the file is missing'));
+    expect(await world.recovered()).toEqual([]);
+    expect(await world.disk.exists('d/0000000000000002.journal.damaged')).toBe(true);
+  },
+);
+
+test('after damage in the header of the file after the checkpoint, the checkpoint can be read', async () => {
   const world = makeWorld(8);
   const { journal } = await world.open();
   await journal.append([entry('one')]);
-  await journal.snapshot();
+  await journal.checkpoint();
   await journal.append([entry('two')]);
   await journal.close();
   const path = 'd/0000000000000002.journal';

@@ -16,12 +16,12 @@ export async function cutDamage(disk: Disk, { file, offset }: DamagedError): Pro
   const name = file.slice(dir.length + 1);
   const { journals, snapshots } = await readFolder(disk, dir);
   const setAside = (path: string): Promise<void> => disk.rename(path, `${path}.damaged`);
-  if (name.endsWith('.snapshot')) {
-    // Nothing can be read without the snapshot. The later files go first: they need it.
+  const damaged = Number.parseInt(name, 10);
+  if (!name.endsWith('.journal') || damaged <= (snapshots.at(-1) ?? 0)) {
+    // Nothing can be read without the checkpoint and its older files. The later files go first: they need it.
     for (const number of journals.toReversed()) await setAside(journalPath(dir, number));
     for (const number of snapshots) await setAside(snapshotPath(dir, number));
   } else {
-    const damaged = Number.parseInt(name, 10);
     for (const number of journals.toReversed())
       if (number > damaged) await setAside(journalPath(dir, number));
     if (offset >= FILE_HEADER_BYTES) await moveEnd(disk, file, offset);

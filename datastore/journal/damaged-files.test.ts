@@ -6,7 +6,7 @@ import { crc32 } from 'node:zlib';
 import type { LogFields, Logger } from '../host/log.ts';
 import { silent } from '../host/log.ts';
 import { FILE_HEADER_BYTES, Magic, decodeFileHeader, encodeFileHeader, encodeRecord } from './format.ts';
-import { entry, makeWorld } from './testing.ts';
+import { entry, failingMachine, makeWorld } from './testing.ts';
 import type { JournalWorld } from './testing.ts';
 
 const path = (number: number, kind = 'journal'): string => `d/${String(number).padStart(16, '0')}.${kind}`;
@@ -22,17 +22,14 @@ async function fiveRecords(seed = 1): Promise<JournalWorld> {
 const recordAt = (index: number): number => FILE_HEADER_BYTES + index * 48;
 const all = [0, 1, 2, 3, 4].map((i) => `entry ${i}`);
 
-/** A journal of two complete files and a third. Snapshots fail, so that all files are kept. */
+/** A journal of two complete files and a third. Checkpoints fail, so that all files are kept. */
 async function threeFiles(): Promise<JournalWorld> {
   const world = makeWorld(2);
-  const makeSnapshot = async (): Promise<void> => {
-    throw new Error('snapshot failed');
-  };
-  const { journal } = await world.open({ makeSnapshot });
+  const { journal } = await world.open({}, failingMachine());
   for (let file = 0; file < 2; file++) {
     await journal.append([entry(`a${file}`)]);
     await journal.append([entry(`b${file}`)]);
-    await expect(journal.snapshot()).rejects.toThrow('snapshot failed');
+    await expect(journal.checkpoint()).rejects.toThrow('the checkpoint has failed');
   }
   await journal.append([entry('last')]);
   await journal.close();
@@ -241,12 +238,12 @@ describe('a journal of a newer version is not opened', () => {
   });
 });
 
-describe('snapshots', () => {
-  async function withSnapshot(): Promise<JournalWorld> {
+describe('checkpoints', () => {
+  async function withCheckpoint(): Promise<JournalWorld> {
     const world = makeWorld(6);
     const { journal } = await world.open();
     await journal.append(all.map(entry));
-    await journal.snapshot();
+    await journal.checkpoint();
     await journal.append([entry('after')]);
     await journal.close();
     expect((await world.disk.list('d')).sort()).toEqual(
@@ -255,8 +252,8 @@ describe('snapshots', () => {
     return world;
   }
 
-  test('any truncation and any flipped bit of a snapshot is detected', async () => {
-    const world = await withSnapshot();
+  test('any truncation and any flipped bit of a checkpoint is detected', async () => {
+    const world = await withCheckpoint();
     const good = world.disk.peek(path(1, 'snapshot'));
     for (let length = 0; length < good.length; length++) {
       world.disk.poke(path(1, 'snapshot'), good.slice(0, length));
@@ -273,8 +270,8 @@ describe('snapshots', () => {
     expect(await world.recovered()).toEqual([...all, 'after']);
   });
 
-  test('a missing snapshot is detected, and so is a missing file after it', async () => {
-    const world = await withSnapshot();
+  test('a missing checkpoint is detected, and so is a missing file after it', async () => {
+    const world = await withCheckpoint();
     const snapshot = world.disk.peek(path(1, 'snapshot'));
     await world.disk.remove(path(1, 'snapshot'));
     await expect(world.open()).rejects.toThrow(`${path(1)} is damaged at offset 0: the file is missing`);
@@ -283,11 +280,12 @@ describe('snapshots', () => {
     await expect(world.open()).rejects.toThrow(`${path(2)} is damaged at offset 0: the file is missing`);
   });
 
-  test('unfinished files, and those that the snapshot covers, are removed', async () => {
-    const world = await withSnapshot();
+  test('unfinished files, and those that the checkpoint covers, are removed', async () => {
+    const world = await withCheckpoint();
     world.disk.poke(path(1), entry('anything'));
     world.disk.poke(`${path(3, 'snapshot')}.tmp`, entry('anything'));
     world.disk.poke(`${path(3)}.tmp`, entry('anything'));
+    world.disk.poke(path(1, 'records'), entry('anything'));
     world.disk.poke('d/other', entry('not ours'));
     expect(await world.recovered()).toEqual([...all, 'after']);
     expect((await world.disk.list('d')).sort()).toEqual([

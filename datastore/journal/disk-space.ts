@@ -73,6 +73,13 @@ export class DiskSpace {
     return (await this.#look()) - state.sizes.indexBytes - sizes.firstStepBytes;
   }
 
+  /** Whether the records that are only in memory fit. @param roomBytes from `roomForCopies` */
+  fitsMemory(roomBytes: number): boolean {
+    const { state, sizes } = this.#options;
+    // A few always get their chance: a new journal file can do with less than its usual size.
+    return state.memoryBytes <= Math.max(0, roomBytes) + sizes.firstStepBytes / 2;
+  }
+
   /** Whether the journal may use this many more bytes of the disk. */
   async roomFor(bytes: number): Promise<Room> {
     const left = (await this.#look()) - bytes;
@@ -92,7 +99,8 @@ export class DiskSpace {
     if (usedBytes - keptBytes < Math.max(Math.min(keptBytes / 4, fileBytes), 2 * firstStepBytes))
       return false;
     // Files without needed records are freed without copying anything.
-    return (await this.roomForCopies()) + (this.#reserved ? reserveFileBytes : 0) >= 0;
+    const roomBytes = (await this.roomForCopies()) + (this.#reserved ? reserveFileBytes : 0);
+    return roomBytes >= 0 && this.fitsMemory(roomBytes);
   }
 
   /** Removes the reserve if a checkpoint needs its space. */

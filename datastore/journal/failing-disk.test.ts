@@ -1,8 +1,7 @@
 /** The journal on a disk that is full or fails. */
 import { describe, expect, test } from '@jest/globals';
-import { silent } from '../host/log.ts';
 import type { MemoryDiskOptions } from '../testing/memory-disk.ts';
-import { entry, makeWorld, settle } from './testing.ts';
+import { entry, failingMachine, makeWorld, settle } from './testing.ts';
 import { DiskFullError } from './types.ts';
 import type { Journal } from './types.ts';
 
@@ -88,22 +87,22 @@ describe('a full disk', () => {
     expect(await world.recovered()).toEqual([...list, again]);
   });
 
-  test('without space for a new file a snapshot is rejected, and nothing changes', async () => {
+  test('without space for a new file a checkpoint is rejected, and nothing changes', async () => {
     const world = makeWorld(4, { capacityBytes: 60_000 });
     const { journal } = await world.open();
     const list: string[] = [];
     await fill(journal, list);
-    await expect(journal.snapshot()).rejects.toThrow(DiskFullError);
+    await expect(journal.checkpoint()).rejects.toThrow(DiskFullError);
     expect(await world.disk.list('d')).toEqual(['0000000000000001.journal']);
     await expect(journal.append([new Uint8Array(600)])).rejects.toThrow(DiskFullError);
     world.disk.options.capacityBytes = 1_000_000;
-    await journal.snapshot();
+    await journal.checkpoint();
     await journal.append([entry('after')]);
     await journal.close();
     expect(await world.recovered()).toEqual([...list, 'after']);
   });
 
-  test('without space for the snapshot the files are kept; a later one needs no other new file', async () => {
+  test('without space for the checkpoint the files are kept; a later one needs no other new file', async () => {
     const world = makeWorld(5, { capacityBytes: 70_000 });
     const { journal } = await world.open();
     const list: string[] = [];
@@ -112,12 +111,12 @@ describe('a full disk', () => {
       await journal.append([entry(list.at(-1)!)]);
       await settle();
     }
-    await expect(journal.snapshot()).rejects.toMatchObject({ code: 'ENOSPC' });
-    await expect(journal.snapshot()).rejects.toMatchObject({ code: 'ENOSPC' });
+    await expect(journal.checkpoint()).rejects.toMatchObject({ code: 'ENOSPC' });
+    await expect(journal.checkpoint()).rejects.toMatchObject({ code: 'ENOSPC' });
     expect((await world.disk.list('d')).filter((name) => name.endsWith('.journal'))).toHaveLength(2);
     expect(await world.recovered().catch((error: Error) => error.message)).toContain('is held by');
     world.disk.options.capacityBytes = 1_000_000;
-    await journal.snapshot();
+    await journal.checkpoint();
     expect((await world.disk.list('d')).sort()).toEqual([
       '0000000000000001.snapshot',
       '0000000000000002.journal',
@@ -181,7 +180,7 @@ describe('a disk that fails', () => {
     failing.kind = '';
     await expect(second).rejects.toMatchObject({ code: 'EIO' });
     await expect(journal.append([entry('four')])).rejects.toBe(told[0]);
-    await expect(journal.snapshot()).rejects.toBe(told[0]);
+    await expect(journal.checkpoint()).rejects.toBe(told[0]);
     expect(told).toHaveLength(1);
     await journal.close();
     expect((await world.recovered())[0]).toBe('one');
@@ -221,7 +220,7 @@ describe('a disk that fails', () => {
     const { journal } = await world.open({ onFatal: (error) => void told.push(error) });
     await journal.append([entry('one')]);
     failing.kind = kind;
-    await expect(journal.snapshot()).rejects.toMatchObject({ code: 'EIO' });
+    await expect(journal.checkpoint()).rejects.toMatchObject({ code: 'EIO' });
     expect(told).toHaveLength(1);
     failing.kind = '';
     await expect(journal.append([entry('two')])).rejects.toBe(told[0]);
@@ -230,14 +229,11 @@ describe('a disk that fails', () => {
     expect(await world.recovered()).toEqual(['one']);
   });
 
-  test('a failed snapshot does not affect the journal', async () => {
+  test('a failed checkpoint does not affect the journal', async () => {
     const world = makeWorld(12);
-    const { journal } = await world.open({
-      log: silent,
-      makeSnapshot: () => Promise.reject(new Error('the worker died')),
-    });
+    const { journal } = await world.open({}, failingMachine());
     await journal.append([entry('one')]);
-    await expect(journal.snapshot()).rejects.toThrow('the worker died');
+    await expect(journal.checkpoint()).rejects.toThrow('the checkpoint has failed');
     await journal.append([entry('two')]);
     await journal.close();
     expect(await world.recovered()).toEqual(['one', 'two']);
@@ -250,10 +246,10 @@ interface AppendOutcomes {
   readonly failed: string[];
 }
 
-/** Runs appends and snapshots, and sorts the appends by their outcome. */
+/** Runs appends and checkpoints, and sorts the appends by their outcome. */
 async function workload(world: ReturnType<typeof makeWorld>): Promise<AppendOutcomes> {
   const outcome: AppendOutcomes = { taken: [], refused: [], failed: [] };
-  const { journal } = await world.open();
+  const { journal } = await world.open({ sizes: { fileBytes: 12_288 } });
   for (let i = 0; i < 12; i++) {
     const append = async (text: string): Promise<void> => {
       try {
@@ -264,7 +260,7 @@ async function workload(world: ReturnType<typeof makeWorld>): Promise<AppendOutc
       }
     };
     await Promise.all([append(`${i}.a`.padEnd(i * 300, '.')), append(`${i}.b`), append(`${i}.c`)]);
-    if (i % 5 === 4) await journal.snapshot().catch(() => {});
+    if (i % 5 === 4) await journal.checkpoint().catch(() => {});
     await settle();
   }
   await journal.close();

@@ -13,7 +13,6 @@ import {
   readSequence,
   recordBytes,
 } from './format.ts';
-import { buildSnapshot } from './build-snapshot.ts';
 import { openJournal } from './journal.ts';
 import { silent } from '../host/log.ts';
 
@@ -36,27 +35,33 @@ const recorded = {
     'ffffffffba7af95f03000000000000000a00000000000000',
 };
 
+/** Earlier releases refuse it because of its version. */
+const recordedCheckpoint =
+  '45444745534e415002000000ea62c52f01000000000000000300000000000000' +
+  '00000000000000000000000000000000000000000000000000000000c7b3af7e' +
+  '05000000b62a234068656c6c6f00000000b62a23400500000011140da0776f726c64' +
+  'fffffffff5a80c7603000000000000000a00000000000000';
+
 async function write(): Promise<{ journal: string; snapshot: string }> {
   const world = makeWorld(7);
   const { journal } = await world.open();
   await journal.append([entry('hello'), entry('')]);
   await journal.append([entry('world')]);
   const first = hex(world.disk.peek('d/0000000000000001.journal').subarray(0, 64 + 48 + 48));
-  await journal.snapshot();
+  await journal.checkpoint();
   await journal.close();
   return { journal: first, snapshot: hex(world.disk.peek('d/0000000000000001.snapshot')) };
 }
 
 describe('recorded bytes', () => {
-  test('the journal is written as in version 1', async () => {
-    expect(await write()).toEqual(recorded);
+  test('the journal is written as in version 1, and a checkpoint as a snapshot of version 2', async () => {
+    expect(await write()).toEqual({ journal: recorded.journal, snapshot: recordedCheckpoint });
   });
 
   test('files of version 1 are read', async () => {
     const world = makeWorld(8);
     world.disk.poke('d/0000000000000001.journal', Buffer.from(recorded.journal, 'hex'));
     expect(await world.recovered()).toEqual(['hello', '', 'world']);
-    const { disk, clock } = world;
     world.disk.poke('e/0000000000000001.journal', Buffer.from(recorded.journal, 'hex'));
     world.disk.poke('e/0000000000000001.snapshot', Buffer.from(recorded.snapshot, 'hex'));
     const next = Buffer.from(
@@ -64,9 +69,7 @@ describe('recorded bytes', () => {
     );
     world.disk.poke('e/0000000000000002.journal', next);
     const machine = new ListMachine();
-    const makeSnapshot = async (job: { dir: string; upToFile: number }): Promise<void> =>
-      void (await buildSnapshot({ disk, clock }, job, new ListMachine()));
-    const journal = await openJournal(world.host, 'e', machine, { log: silent, makeSnapshot });
+    const journal = await openJournal(world.host, 'e', machine, { log: silent });
     await journal.close();
     expect(machine.list).toEqual(['hello', '', 'world']);
   });

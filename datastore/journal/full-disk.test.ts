@@ -1,26 +1,18 @@
-/** A disk that the journal itself fills: it keeps room for the next snapshot, and recovers by it. */
+/** A disk that the journal itself fills: it keeps room for the next checkpoint, and recovers by it. */
 import { expect, test } from '@jest/globals';
-import { buildSnapshot } from './build-snapshot.ts';
 import type { JournalOptions } from './journal.ts';
 import { replay } from './replay.ts';
-import { entry, makeWorld, settle } from './testing.ts';
+import { entry, ListMachine, makeWorld, settle } from './testing.ts';
 import type { JournalWorld } from './testing.ts';
-import type { Journal, JournaledState } from './types.ts';
+import { DiskFullError } from './types.ts';
+import type { Journal } from './types.ts';
 
 /** Entries `+TEXT` add a value, and the entry `clear` removes all, as deletions and a compaction do. */
-class SetMachine implements JournaledState {
-  list: string[] = [];
-  async loadSnapshot(chunks: AsyncIterable<Uint8Array>): Promise<void> {
-    for await (const chunk of chunks) this.list.push(Buffer.from(chunk).toString('latin1'));
-  }
-  applyEntryInSteps(bytes: Uint8Array): Iterable<void> {
-    const text = Buffer.from(bytes).toString('latin1');
-    if (text === 'clear') this.list = [];
-    else this.list.push(text);
+class SetMachine extends ListMachine {
+  override applyEntryInSteps(bytes: Uint8Array): Iterable<void> {
+    super.applyEntryInSteps(bytes);
+    if (this.list.at(-1) === 'clear') this.list.length = 0;
     return [];
-  }
-  *encodeSnapshot(): Iterable<Uint8Array> {
-    for (const text of this.list) yield entry(text);
   }
 }
 
@@ -33,17 +25,11 @@ interface OpenStore {
   clear(): Promise<void>;
 }
 
-async function openWithEstimate(world: JournalWorld, more: Partial<JournalOptions> = {}): Promise<OpenStore> {
+async function openSet(world: JournalWorld, more: Partial<JournalOptions> = {}): Promise<OpenStore> {
   const state = new SetMachine();
-  const { journal } = await world.open({
-    estimateSnapshotBytes: () => state.list.reduce((sum, text) => sum + text.length + 16, 100),
-    makeSnapshot: async (job, signal) =>
-      void (await buildSnapshot(world.host, job, new SetMachine(), signal)),
-    ...more,
-  });
+  const { journal } = await world.open(more, state);
   const append = async (text: string): Promise<void> => {
     await journal.append([entry(text)]);
-    state.applyEntryInSteps(entry(text));
     await settle();
   };
   return {
@@ -77,7 +63,7 @@ test('after deletions a full disk has space again, without a restart and without
     with: () => log,
   };
   const world = makeWorld(1, { capacityBytes: 300_000 });
-  const store = await openWithEstimate(world, { log: log as never });
+  const store = await openSet(world, { log: log as never });
   expect(await store.fill()).toBeGreaterThan(150);
   expect(store.journal.shortage).toMatchObject({ path: 'd' });
   await pass(world);
@@ -94,21 +80,21 @@ test('after deletions a full disk has space again, without a restart and without
   expect(about[1]).toBe('disk has space again');
 });
 
-test('a failed snapshot leaves no file behind', async () => {
+test('a failed checkpoint leaves no file behind', async () => {
   const world = makeWorld(2, { capacityBytes: 70_000 });
   const { journal } = await world.open();
   while (world.disk.usedBytes < 50_000) {
     await journal.append([entry('.'.repeat(500))]);
     await settle();
   }
-  await expect(journal.snapshot()).rejects.toMatchObject({ code: 'ENOSPC' });
+  await expect(journal.checkpoint()).rejects.toMatchObject({ code: 'ENOSPC' });
   expect((await world.disk.list('d')).filter((name) => name.endsWith('.tmp'))).toEqual([]);
   await journal.close();
 });
 
-test('the reserve makes room for a snapshot when something else has filled the disk', async () => {
+test('the reserve makes room for a checkpoint when something else has filled the disk', async () => {
   const world = makeWorld(3);
-  const store = await openWithEstimate(world, { sizes: { reserveFileBytes: 40_000 } });
+  const store = await openSet(world, { sizes: { reserveFileBytes: 40_000 } });
   for (let i = 0; i < 100; i++) await store.add('.'.repeat(500));
   await pass(world);
   expect(await world.disk.list('d')).toContain('reserve');
@@ -126,14 +112,54 @@ test('the reserve makes room for a snapshot when something else has filled the d
   expect(machine.list).toEqual(['again']);
 });
 
+test('a checkpoint that has freed nothing is not repeated until there is more to free', async () => {
+  const world = makeWorld(5, { capacityBytes: 300_000 });
+  let nowMs = 0;
+  world.clock.monotonicMs = () => nowMs;
+  let checkpoints = 0;
+  // A little of every file is no longer needed: too little to clean any.
+  const machine = new ListMachine();
+  let liveBytes = 100_000;
+  Object.defineProperty(machine, 'sizes', { get: () => ({ indexBytes: 100, liveBytes }) });
+  machine.capture = (cut) => {
+    cut();
+    const needed = new Map(Array.from({ length: 1_000 }, (_, file) => [file, 1]));
+    return Promise.resolve({ chunks: [], needed });
+  };
+  const observer = { fsync() {}, commit() {}, checkpoint: () => void checkpoints++ };
+  const { journal } = await world.open({ observer }, machine);
+  while (!journal.low) await journal.append([entry('.'.repeat(500))]).then(settle);
+  const wait = async (): Promise<number> => {
+    const before = checkpoints;
+    nowMs += 60_000;
+    await pass(world);
+    return checkpoints - before;
+  };
+  await wait();
+  world.disk.options.capacityBytes = world.disk.usedBytes + 20_000;
+  expect(await wait()).toBe(0);
+  liveBytes = 50_000;
+  expect(await wait()).toBe(1);
+  await journal.close();
+});
+
+test('records in memory that do not fit on the disk do not take the space for deletions', async () => {
+  const world = makeWorld(6, { capacityBytes: 100_000 });
+  const { journal, machine } = await world.open();
+  machine.memoryBytes = 200_000;
+  machine.clean = () => Promise.reject(new Error('has begun to write them'));
+  await expect(journal.checkpoint()).rejects.toThrow(DiskFullError);
+  await journal.close();
+});
+
 test('a start on a full disk gives back space that was allocated ahead', async () => {
   const world = makeWorld(4);
-  const first = await openWithEstimate(world, { sizes: { stepBytes: 65_536 } });
+  const first = await openSet(world, { sizes: { stepBytes: 65_536 } });
   for (let i = 0; i < 100; i++) await first.add('.'.repeat(500));
   await first.clear();
   await first.journal.close();
   world.disk.options.capacityBytes = world.disk.usedBytes;
-  const second = await openWithEstimate(world, { sizes: { stepBytes: 65_536 } });
+  const second = await openSet(world, { sizes: { stepBytes: 65_536 } });
   expect(world.disk.usedBytes).toBeLessThan(world.disk.options.capacityBytes - 20_000);
   await second.add('again');
   await pass(world);

@@ -8,6 +8,7 @@ import { nodeDisk } from '../host/node-disk.ts';
 import { createHost } from '../host/node-host.ts';
 import { silent } from '../host/log.ts';
 import { openJournal } from './journal.ts';
+import { ListMachine } from './testing.ts';
 
 const parent = process.argv[2] ?? '/tmp';
 const seconds = Number(process.argv[3] ?? 3);
@@ -46,18 +47,16 @@ async function compareSyncs(bytes: number): Promise<void> {
 async function appends(clients: number, bytes: number): Promise<void> {
   const fsyncs: number[] = [];
   let written = 0;
-  const journal = await openJournal(createHost(), `${dir}/${clients}`, neverRead, {
+  const journal = await openJournal(createHost(), `${dir}/${clients}`, new ListMachine(), {
     log: silent,
-    makeSnapshot: async () => {
-      throw new Error('not here');
-    },
+    sizes: { checkpointMinBytes: Infinity },
     observer: {
       fsync: (took, length) => {
         fsyncs.push(took * 1_000);
         written += length;
       },
       commit: () => {},
-      snapshot: () => {},
+      checkpoint: () => {},
     },
   });
   const latencies: number[] = [];
@@ -84,12 +83,6 @@ async function appends(clients: number, bytes: number): Promise<void> {
   );
   report('    of which the disk', fsyncs);
 }
-
-const neverRead = {
-  loadSnapshot: async () => {},
-  applyEntryInSteps: () => [],
-  encodeSnapshot: () => [],
-};
 
 for (const bytes of [400, 4_096, 100_000]) await compareSyncs(bytes);
 for (const clients of [1, 10, 100, 1_000]) {

@@ -45,19 +45,29 @@ export function journalContract(name: string, make: () => JournalUnderTest): voi
       expect(() => void journal.append([])).toThrow('no entries');
     });
 
-    test('a snapshot loses nothing; the statistics count what has come after it', async () => {
+    test('a checkpoint loses nothing; the statistics count what has come after it', async () => {
       const under = make();
       const { journal } = await under.open();
       await journal.append([entry('one'), entry('two')]);
       expect(journal.stats.entries).toBe(2);
       const before = journal.stats.sinceCheckpointBytes;
-      await journal.snapshot();
+      await journal.checkpoint();
       expect(journal.stats.entries).toBe(0);
       expect(journal.stats.sinceCheckpointBytes).toBeLessThan(before);
       await journal.append([entry('three')]);
       expect(journal.stats.entries).toBe(1);
       under.crash();
       expect((await under.open()).recovered).toEqual(['one', 'two', 'three']);
+    });
+
+    test('defragmenting loses nothing', async () => {
+      const under = make();
+      const { journal } = await under.open();
+      await journal.append([entry('one')]);
+      await journal.defragment();
+      await journal.append([entry('two')]);
+      under.crash();
+      expect((await under.open()).recovered).toEqual(['one', 'two']);
     });
 
     test('without space an append is rejected and not in the journal; later ones may succeed', async () => {
@@ -80,7 +90,7 @@ export function journalContract(name: string, make: () => JournalUnderTest): voi
       await last;
       await journal.close();
       await expect(journal.append([entry('late')])).rejects.toThrow('closed');
-      await expect(journal.snapshot()).rejects.toThrow('closed');
+      await expect(journal.checkpoint()).rejects.toThrow('closed');
       expect((await under.open()).recovered).toEqual(['last']);
     });
   });

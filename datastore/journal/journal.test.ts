@@ -1,7 +1,10 @@
 import { describe, expect, test } from '@jest/globals';
-import { buildSnapshot } from './build-snapshot.ts';
+import { silent } from '../host/log.ts';
+import { pathOfFile } from './folder.ts';
 import { journalContract } from './journal.contract.ts';
-import { ListMachine, entry, makeWorld, settle } from './testing.ts';
+import { replay } from './replay.ts';
+import { ListMachine, entry, failingMachine, makeWorld, settle } from './testing.ts';
+import type { Address } from './types.ts';
 
 journalContract('openJournal', () => {
   const world = makeWorld(20);
@@ -85,7 +88,7 @@ describe('append', () => {
     await last;
     await journal.close();
     await expect(journal.append([entry('late')])).rejects.toThrow('closed');
-    await expect(journal.snapshot()).rejects.toThrow('closed');
+    await expect(journal.checkpoint()).rejects.toThrow('closed');
     expect(await world.recovered()).toEqual(['last']);
   });
 
@@ -107,7 +110,7 @@ describe('append', () => {
 });
 
 describe('recovery', () => {
-  test('appends are recovered after a power loss, with and without a snapshot', async () => {
+  test('appends are recovered after a power loss, with and without a checkpoint', async () => {
     const world = makeWorld(6);
     const written: string[] = [];
     for (let life = 0; life < 6; life++) {
@@ -116,7 +119,7 @@ describe('recovery', () => {
       for (let i = 0; i < 20; i++) {
         written.push(`${life}.${i}`.repeat(100));
         await journal.append([entry(written.at(-1)!)]);
-        if (life % 2 === 1 && i === 10) await journal.snapshot();
+        if (life % 2 === 1 && i === 10) await journal.checkpoint();
       }
       if (life % 3 === 0) await journal.close();
       world.disk.powerLoss();
@@ -142,33 +145,82 @@ describe('recovery', () => {
   });
 });
 
-describe('snapshots', () => {
-  test('are made automatically, each after as many bytes as the last one had', async () => {
+describe('files', () => {
+  test('end at their size, and are all replayed', async () => {
+    const world = makeWorld(16);
+    const { journal, machine } = await world.open({ sizes: { fileBytes: 16_384 } });
+    for (let i = 0; i < 200; i++) await journal.append([entry(`${i}`.padEnd(300))]).then(settle);
+    const sizes = (await world.disk.list('d')).map((name) => world.disk.peek(`d/${name}`).length);
+    expect(sizes.length).toBeGreaterThan(4);
+    expect(Math.max(...sizes)).toBeLessThanOrEqual(16_384);
+    expect(journal.stats).toMatchObject({ diskBytes: world.disk.usedBytes, entries: 200 });
+    world.disk.powerLoss();
+    expect(await world.recovered()).toEqual(machine.list);
+  });
+
+  test('have each entry at the address that its append and the replay give', async () => {
+    const world = makeWorld(17);
+    const { journal } = await world.open({ sizes: { fileBytes: 16_384 } });
+    const texts = Array.from({ length: 120 }, (_, i) => `${i}`.padEnd(i * 5, '.'));
+    const addresses: Address[] = [];
+    for (let i = 0; i < texts.length; i += 4) {
+      const appends = [[0], [1, 2], [3]].map((all) => journal.append(all.map((n) => entry(texts[i + n]!))));
+      addresses.push(...(await Promise.all(appends)).flat());
+      await settle();
+    }
+    await journal.close();
+    const found = addresses.map(({ file, offset }, i) =>
+      Buffer.from(world.disk.peek(pathOfFile('d', file))).toString(
+        'latin1',
+        offset,
+        offset + texts[i]!.length,
+      ),
+    );
+    expect(found).toEqual(texts);
+    const replayed: Address[] = [];
+    await replay(world.host, 'd', {
+      loadCheckpoint: () => Promise.reject(new Error('there is none')),
+      applyEntryInSteps: (_, address) => (replayed.push(address), []),
+    });
+    expect(replayed).toEqual(addresses);
+  });
+});
+
+describe('checkpoints', () => {
+  test('are made automatically, each after several times as many bytes as the last one had', async () => {
     const world = makeWorld(8);
     const made: number[] = [];
     const { journal } = await world.open({
-      sizes: { checkpointMinBytes: 10_000 },
-      observer: { fsync() {}, commit() {}, snapshot: () => void made.push(count) },
+      sizes: { checkpointMinBytes: 4_000 },
+      observer: { fsync() {}, commit() {}, checkpoint: () => void made.push(count) },
     });
     let count = 0;
     for (; count < 400; count++) {
       await journal.append([entry('s'.repeat(200))]);
       await settle();
     }
-    // The state is everything ever written, so the distance doubles: 10,000 bytes, 20,000, …
-    expect(made.length).toBeGreaterThanOrEqual(3);
-    expect(made.length).toBeLessThanOrEqual(5);
+    // The state is everything ever written, so the distance grows.
+    expect(made).toHaveLength(3);
+    expect(made[2]! - made[1]!).toBeGreaterThan(2 * made[1]!);
     await journal.close();
     expect(await world.recovered()).toHaveLength(400);
+  });
+
+  test('are made at the start, without an append, if much has been loaded into memory', async () => {
+    const world = makeWorld(18);
+    const machine = new ListMachine();
+    machine.memoryBytes = 10_000;
+    const { journal } = await world.open({ sizes: { checkpointMinBytes: 10_000 } }, machine);
+    await settle();
+    expect(await world.disk.list('d')).toContain('0000000000000001.snapshot');
+    await journal.close();
   });
 
   test('are not tried again at once after a failure', async () => {
     const world = makeWorld(9);
     let tries = 0;
-    const { journal } = await world.open({
-      sizes: { checkpointMinBytes: 10_000 },
-      makeSnapshot: () => (tries++, Promise.reject(new Error('no'))),
-    });
+    const log = { ...silent, error: () => void tries++ };
+    const { journal } = await world.open({ log, sizes: { checkpointMinBytes: 10_000 } }, failingMachine());
     for (let i = 0; i < 100; i++) {
       await journal.append([entry('s'.repeat(200))]);
       await settle();
@@ -178,68 +230,93 @@ describe('snapshots', () => {
     await journal.close();
   });
 
-  test('are made one at a time, and only if there is something new', async () => {
+  test('are made one at a time', async () => {
     const world = makeWorld(10);
-    let builds = 0;
-    const { journal } = await world.open({
-      makeSnapshot: async (job) => {
-        builds++;
-        await buildSnapshot(world.host, job, new ListMachine());
-      },
-    });
-    await journal.snapshot();
-    expect(builds).toBe(0);
+    const steps: string[] = [];
+    const observer = { fsync() {}, commit() {}, checkpoint: () => void steps.push('end') };
+    const { journal, machine } = await world.open({ observer });
+    machine.clean = () => (steps.push('begin'), Promise.resolve(false));
     await journal.append([entry('one')]);
-    await Promise.all([journal.snapshot(), journal.snapshot()]);
-    await journal.snapshot();
-    expect(builds).toBe(1);
+    await Promise.all([journal.checkpoint(), journal.checkpoint()]);
+    expect(steps).toEqual(['begin', 'end', 'begin', 'end']);
+    expect(await world.disk.list('d')).toHaveLength(2);
     await journal.close();
+    expect(await world.recovered()).toEqual(['one']);
   });
 
   test('do not block appends, which the statistics count as new', async () => {
     const world = makeWorld(11);
-    let finish = (): void => {};
-    const { journal } = await world.open({
-      makeSnapshot: async (job) => {
-        await new Promise<void>((resolve) => (finish = resolve));
-        await buildSnapshot(world.host, job, new ListMachine());
-      },
-    });
+    const { journal, machine } = await world.open();
+    const { promise: finished, resolve: finish } = Promise.withResolvers<void>();
+    machine.beforeWrite = () =>
+      void (world.disk.options.delay = (kind) => (kind === 'rename' ? finished : Promise.resolve()));
     await journal.append([entry('one')]);
-    const snapshot = journal.snapshot();
+    const checkpoint = journal.checkpoint();
     await settle();
     await journal.append([entry('two'), entry('three')]);
     expect(journal.stats.entries).toBe(3);
     finish();
-    await snapshot;
+    await checkpoint;
     expect(journal.stats.entries).toBe(2);
     expect(journal.stats.diskBytes).toBe(world.disk.usedBytes);
     await journal.close();
     expect(await world.recovered()).toEqual(['one', 'two', 'three']);
   });
 
-  test('are aborted when the journal closes', async () => {
+  test('are aborted when the journal closes, even if the state is never captured', async () => {
     const world = makeWorld(12);
-    const { journal } = await world.open({
-      makeSnapshot: (_job, signal) =>
-        new Promise((_, reject) => signal.addEventListener('abort', () => reject(signal.reason as Error))),
-    });
+    const { journal, machine } = await world.open();
+    // As with a replica that fails before it has started.
+    machine.capture = () => new Promise(() => {});
     await journal.append([entry('one')]);
-    const snapshot = journal.snapshot();
-    snapshot.catch(() => {});
+    const checkpoint = journal.checkpoint();
+    checkpoint.catch(() => {});
     await settle();
     await journal.close();
-    await expect(snapshot).rejects.toThrow('closing');
+    await expect(checkpoint).rejects.toThrow('closed');
+    expect(await world.disk.list('d')).toEqual(['0000000000000001.journal']);
     expect(await world.recovered()).toEqual(['one']);
   });
 
-  test('replace no files if the new snapshot does not exist', async () => {
+  test('leave no unfinished file, at whatever moment the journal closes', async () => {
+    for (let turns = 0; turns < 300; turns++) {
+      const world = makeWorld(19);
+      const { journal } = await world.open();
+      await journal.append([entry('one')]);
+      journal.checkpoint().catch(() => {});
+      for (let i = 0; i < turns; i++) await Promise.resolve();
+      await journal.close();
+      expect((await world.disk.list('d')).filter((name) => name.endsWith('.tmp'))).toEqual([]);
+      expect(await world.recovered()).toEqual(['one']);
+    }
+  });
+
+  test('replace no files if the new one cannot be read', async () => {
     const world = makeWorld(13);
-    const { journal } = await world.open({ makeSnapshot: async () => {} });
+    const { journal, machine } = await world.open();
+    machine.beforeWrite = () => world.disk.poke('d/0000000000000001.snapshot.tmp', entry('damaged'));
     await journal.append([entry('one')]);
-    await expect(journal.snapshot()).rejects.toMatchObject({ code: 'ENOENT' });
+    await expect(journal.checkpoint()).rejects.toThrow('is damaged');
     await journal.close();
     expect(await world.recovered()).toEqual(['one']);
+  });
+
+  test('remove all that they replace, even if one of these files is gone, or was left by a failure', async () => {
+    const world = makeWorld(21);
+    const { journal, machine } = await world.open();
+    await journal.append([entry('one')]);
+    machine.beforeWrite = () =>
+      void (world.disk.options.fault = ({ kind }) => (kind === 'syncDir' ? 'EIO' : undefined));
+    await expect(journal.checkpoint()).rejects.toMatchObject({ code: 'EIO' });
+    machine.beforeWrite = world.disk.options.fault = () => undefined;
+    await journal.append([entry('two')]);
+    await world.disk.remove('d/0000000000000001.journal');
+    await journal.checkpoint();
+    expect((await world.disk.list('d')).sort()).toEqual([
+      '0000000000000002.snapshot',
+      '0000000000000003.journal',
+    ]);
+    await journal.close();
   });
 });
 

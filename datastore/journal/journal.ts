@@ -3,7 +3,6 @@ import type { Logger } from '../host/log.ts';
 import { AppendQueue } from './append-queue.ts';
 import type { PendingAppend } from './append-queue.ts';
 import { Checkpointer } from './checkpointer.ts';
-import type { FileEnd } from './checkpointer.ts';
 import { DiskSpace } from './disk-space.ts';
 import { journalFileId, journalPath } from './folder.ts';
 import { drawSalt, encodeRecord, RECORD_HEADER_BYTES, recordBytes } from './format.ts';
@@ -12,6 +11,8 @@ import type { FileContext, PreparedFile } from './journal-file.ts';
 import { replay } from './replay.ts';
 import type { Replay } from './replay.ts';
 import { RetainedFiles } from './retained-files.ts';
+import { Rotations } from './rotations.ts';
+import type { FileEnd } from './rotations.ts';
 import { defaultSizes } from './sizes.ts';
 import type { JournalSizes } from './sizes.ts';
 import { DiskFullError } from './types.ts';
@@ -54,6 +55,8 @@ export async function openJournal(
     const recovered = await replay(host, dir, machine);
     const journal = new DiskJournal(host, dir, options, lock, recovered, machine);
     await journal.start(recovered);
+    // The snapshot of an earlier release has been loaded into memory, even if no client writes.
+    journal.checkpointIfDue();
     return journal;
   } catch (error) {
     await lock.unlock();
@@ -82,8 +85,7 @@ class DiskJournal implements Journal {
   /** The sequence number of the next record. */
   #sequence: number;
   readonly #checkpointer: Checkpointer;
-  /** Resolves when no change to a new file is left. They are made one after the other. */
-  #rotations: Promise<unknown> = Promise.resolve();
+  readonly #rotations: Rotations;
   /** The size at which the current file is complete. */
   #completeAtBytes: number;
   /** The value of `low` that has been logged last. */
@@ -125,11 +127,20 @@ class DiskJournal implements Journal {
       state: machine,
     });
     this.#completeAtBytes = this.#usualFileBytes;
+    this.#rotations = new Rotations({
+      signal: this.#abort.signal,
+      prepare: () => prepareFile(this.#context, this.#file.number + 1),
+      rotate: (prepared) =>
+        new Promise((resolve, reject) => {
+          this.#rotation = { prepared, resolve, reject };
+          this.#write();
+        }),
+    });
     this.#checkpointer = new Checkpointer({
       ...{ host, dir, machine, log: options.log, observer: options.observer },
       ...{ sizes: this.#sizes, files: this.#files, space: this.#space, signal: this.#abort.signal },
-      endFile: (when) => this.#endFile(when),
-      completeFile: () => this.#completeFile(),
+      endFile: (when) => this.#rotations.endAt(when, () => this.#unusedEnd()),
+      completeFile: () => this.#rotations.endIf(() => !this.#files.isEmpty(this.#file.number)),
       diskBytes: () => this.stats.diskBytes,
       onFreed: () => {
         this.#file.lookForSpace();
@@ -203,6 +214,10 @@ class DiskJournal implements Journal {
     return this.#checkpointer.checkpoint();
   }
 
+  checkpointIfDue(): void {
+    this.#checkpointer.startIfDue();
+  }
+
   defragment(): Promise<void> {
     return this.#checkpointer.defragment();
   }
@@ -213,7 +228,7 @@ class DiskJournal implements Journal {
     this.#abort.abort(new Error('journal is closed'));
     await this.#idle;
     await this.#checkpointer.idle;
-    await this.#rotations;
+    await this.#rotations.idle;
     await this.#space.close();
     await this.#idle;
     try {
@@ -276,7 +291,7 @@ class DiskJournal implements Journal {
     this.#logShortage();
     this.#completeFileIfDue();
     // Later, when the callers have taken the addresses: until then these records count as being in no file.
-    queueMicrotask(() => this.#checkpointer.startIfDue());
+    queueMicrotask(() => this.checkpointIfDue());
   }
 
   /** Returns a buffer that is reused by the next write. A very large one is not kept. */
@@ -322,45 +337,16 @@ class DiskJournal implements Journal {
     // On a full disk, the space that this file has ahead is needed for deletions.
     if (tail < this.#completeAtBytes || low) return;
     this.#completeAtBytes = Infinity;
-    this.#afterRotations(async () => {
-      if (this.#file.number === number) await this.#rotateWhen((cut) => Promise.resolve(cut()));
-    }).catch(() => (this.#completeAtBytes = tail + this.#sizes.firstStepBytes));
+    this.#rotations
+      .endIf(() => this.#file.number === number)
+      .catch(() => (this.#completeAtBytes = tail + this.#sizes.firstStepBytes));
   }
 
-  async #completeFile(): Promise<void> {
-    if (!this.#files.isEmpty(this.#file.number)) await this.#endFile((cut) => Promise.resolve(cut()));
-  }
-
-  #endFile(when: (cut: () => void) => Promise<void>): Promise<FileEnd> {
-    return this.#afterRotations(() => this.#rotateWhen(when));
-  }
-
-  #afterRotations<T>(rotate: () => Promise<T>): Promise<T> {
-    const done = this.#rotations.then(rotate);
-    this.#rotations = done.catch(() => {});
-    return done;
-  }
-
-  /** See `CheckpointerParts.endFile`. */
-  async #rotateWhen(when: (cut: () => void) => Promise<void>): Promise<FileEnd> {
-    const { signal } = this.#abort;
-    signal.throwIfAborted();
-    const prepared = await prepareFile(this.#context, this.#file.number + 1);
-    const { promise, resolve, reject } = Promise.withResolvers<FileEnd>();
-    promise.catch(() => {}); // awaited below, unless `when` fails
-    const cut = (): void => {
-      if (signal.aborted) return reject(signal.reason);
-      this.#rotation = { prepared, resolve, reject };
-      this.#write();
-    };
-    try {
-      signal.throwIfAborted();
-      await when(cut);
-    } catch (error) {
-      await prepared.discard().catch(() => {});
-      throw error;
-    }
-    return promise;
+  /** The end of the file before this one, if neither a record nor a checkpoint has come after it. */
+  #unusedEnd(): FileEnd | null {
+    const { number } = this.#file;
+    const isUnused = this.#files.isEmpty(number) && number - 1 > this.#files.checkpointNumber;
+    return isUnused ? { number: number - 1, sequence: this.#sequence } : null;
   }
 
   /** Logs once that the disk is full, and once that it has space again. */

@@ -7,7 +7,6 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { silent } from '../host/log.ts';
 import { createHost } from '../host/node-host.ts';
-import { buildSnapshot } from './build-snapshot.ts';
 import { openJournal } from './journal.ts';
 import { ListMachine } from './testing.ts';
 
@@ -25,27 +24,19 @@ const url = (name: string): string => JSON.stringify(new URL(name, import.meta.u
 
 /**
  * Starts a process that appends one number after another, prints each when it is acknowledged, and makes
- * snapshots.
+ * checkpoints.
  */
 function startWriter(): { child: ChildProcess; acknowledged: () => number } {
   const program = `
     const { openJournal } = await import(${url('./journal.ts')});
-    const { buildSnapshot } = await import(${url('./build-snapshot.ts')});
+    const { ListMachine } = await import(${url('./testing.ts')});
     const { createHost } = await import(${url('../host/node-host.ts')});
     const { silent } = await import(${url('../host/log.ts')});
-    class TextList {
-      list = [];
-      async loadSnapshot(chunks) {
-        for await (const chunk of chunks) this.list.push(String(Buffer.from(chunk)));
-      }
-      *applyEntryInSteps(entry) { this.list.push(String(Buffer.from(entry))); }
-      encodeSnapshot() { return this.list.map((text) => Buffer.from(text)); }
-    }
     const host = createHost();
-    const machine = new TextList();
-    const makeSnapshot = (job, signal) => buildSnapshot(host, job, new TextList(), signal);
-    const options = { log: silent, makeSnapshot, sizes: { checkpointMinBytes: 20_000 } };
-    const journal = await openJournal(host, ${JSON.stringify(dir)}, machine, options);
+    const machine = new ListMachine();
+    const sizes = { checkpointMinBytes: 5_000, fileBytes: 6_000, firstStepBytes: 4_096 };
+    const journal = await openJournal(host, ${JSON.stringify(dir)}, machine, { log: silent, sizes });
+    machine.follow(journal);
     for (let i = machine.list.length; ; i++) {
       await journal.append([Buffer.from(String(i))]);
       process.stdout.write(i + '\\n');
@@ -73,13 +64,11 @@ test('kill -9 loses no acknowledged entry', async () => {
     child.kill('SIGKILL');
     await gone;
     const machine = new ListMachine();
-    const makeSnapshot = async (job: { dir: string; upToFile: number }): Promise<void> =>
-      void (await buildSnapshot(host, job, new ListMachine()));
-    const journal = await openJournal(host, dir, machine, { log: silent, makeSnapshot });
+    const journal = await openJournal(host, dir, machine, { log: silent });
     expect(acknowledged()).toBeGreaterThanOrEqual(start);
     expect(machine.list.length).toBeGreaterThan(acknowledged());
     expect(machine.list).toEqual(machine.list.map((_, i) => String(i)));
-    if (life === 1) await journal.snapshot();
+    if (life === 1) await journal.checkpoint();
     await journal.close();
   }
 });
@@ -87,7 +76,7 @@ test('kill -9 loses no acknowledged entry', async () => {
 test('a second process gets an error with the pid of the first', async () => {
   const { child, acknowledged } = startWriter();
   await waitFor(() => acknowledged() >= 0 || child.exitCode !== null);
-  const options = { log: silent, makeSnapshot: async () => {} };
+  const options = { log: silent };
   await expect(openJournal(createHost(), dir, new ListMachine(), options)).rejects.toThrow(
     `is held by process ${child.pid} on `,
   );

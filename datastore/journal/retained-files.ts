@@ -1,5 +1,5 @@
 import type { Disk } from '../host/host.ts';
-import { journalFileId, pathOfFile, recordFileId, snapshotPath } from './folder.ts';
+import { journalFileId, pathOfFile, readFolder, recordFileId, snapshotPath } from './folder.ts';
 import type { JournalFile } from './journal-file.ts';
 import { RecordFileWriter } from './record-file.ts';
 import type { Replay } from './replay.ts';
@@ -39,6 +39,10 @@ export class RetainedFiles {
       this.#journals.set(number, { recordBytes: end, entries });
     for (const { number, sizeBytes } of recovered.files.slice(0, -1))
       this.complete.set(journalFileId(number), sizeBytes);
+  }
+
+  get checkpointNumber(): number {
+    return this.#checkpointNumber;
   }
 
   get checkpointBytes(): number {
@@ -93,20 +97,26 @@ export class RetainedFiles {
     const covered = journals.filter((number) => number <= this.#checkpointNumber);
     for (const file of [...covered.map(journalFileId), ...records.map(recordFileId)])
       if (!this.complete.has(file)) await this.#disk.remove(pathOfFile(this.#dir, file));
-    for (const number of snapshots)
-      if (number < this.#checkpointNumber) await this.#disk.remove(snapshotPath(this.#dir, number));
+    await this.#removeReplaced(snapshots);
   }
 
   /** Replaces the checkpoint by a newer one, which is durable, and removes the files that it does not need. */
   async adopt(number: number, bytes: number, unneeded: readonly FileId[]): Promise<void> {
-    const replaced = this.#checkpointBytes > 0 ? this.#checkpointNumber : null;
     this.#checkpointNumber = number;
     this.#checkpointBytes = bytes;
     for (const file of this.#journals.keys()) if (file <= number) this.#journals.delete(file);
+    // A checkpoint that has failed at its very end may have left its file, too.
+    await this.#removeReplaced((await readFolder(this.#disk, this.#dir)).snapshots);
     for (const file of unneeded) {
+      await this.#disk.remove(pathOfFile(this.#dir, file)).catch((error: NodeJS.ErrnoException) => {
+        if (error.code !== 'ENOENT') throw error;
+      });
       this.complete.delete(file);
-      await this.#disk.remove(pathOfFile(this.#dir, file));
     }
-    if (replaced !== null) await this.#disk.remove(snapshotPath(this.#dir, replaced));
+  }
+
+  async #removeReplaced(snapshots: readonly number[]): Promise<void> {
+    for (const number of snapshots)
+      if (number < this.#checkpointNumber) await this.#disk.remove(snapshotPath(this.#dir, number));
   }
 }

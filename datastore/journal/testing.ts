@@ -4,18 +4,39 @@ import { silent } from '../host/log.ts';
 import { MemoryDisk } from '../testing/memory-disk.ts';
 import type { MemoryDiskOptions } from '../testing/memory-disk.ts';
 import { SimRandom } from '../testing/sim-random.ts';
-import { buildSnapshot } from './build-snapshot.ts';
 import type { JournalSizes } from './sizes.ts';
 import { openJournal } from './journal.ts';
 import type { JournalOptions } from './journal.ts';
-import type { Journal, JournaledState } from './types.ts';
+import type { Checkpoint, Journal, JournaledState, StateSizes } from './types.ts';
 
-/** The simplest state: the list of all entries, as text. */
+/** The simplest state: the list of all entries, as text. Its checkpoints need no other file. */
 export class ListMachine implements JournaledState {
   readonly list: string[] = [];
+  memoryBytes = 0;
+  /** Called when a checkpoint is about to be written. It may throw. */
+  beforeWrite = (): void => {};
+  #appending = 0;
+  #whenDurable: (() => void) | undefined;
 
-  async loadSnapshot(chunks: AsyncIterable<Uint8Array>): Promise<void> {
-    if (this.list.length > 0) throw new Error('loadSnapshot after an entry');
+  /** From now on, the entries that are appended to the journal are applied when they are durable. */
+  follow(journal: Journal): Journal {
+    const append = journal.append.bind(journal);
+    journal.append = (entries) => {
+      const written = append(entries);
+      this.#appending++;
+      void written
+        .then(
+          () => entries.forEach((each) => this.applyEntryInSteps(each)),
+          () => {},
+        )
+        .then(() => --this.#appending === 0 && this.#whenDurable?.());
+      return written;
+    };
+    return journal;
+  }
+
+  async loadCheckpoint(chunks: AsyncIterable<Uint8Array>): Promise<void> {
+    if (this.list.length > 0) throw new Error('loadCheckpoint after an entry');
     for await (const chunk of chunks) this.list.push(Buffer.from(chunk).toString('latin1'));
   }
 
@@ -24,9 +45,37 @@ export class ListMachine implements JournaledState {
     return [];
   }
 
-  encodeSnapshot(): Iterable<Uint8Array> {
-    return this.list.map((text) => Buffer.from(text, 'latin1'));
+  get sizes(): StateSizes {
+    return { indexBytes: this.list.reduce((sum, text) => sum + text.length + 16, 100), liveBytes: 0 };
   }
+
+  clean(): Promise<boolean> {
+    return Promise.resolve(false);
+  }
+
+  capture(cut: () => void): Promise<Checkpoint> {
+    return new Promise((resolve) => {
+      this.#whenDurable = () => {
+        this.#whenDurable = undefined;
+        const chunks = this.list.map(entry);
+        cut();
+        const iterate = (): Iterator<Uint8Array> => (this.beforeWrite(), chunks.values());
+        resolve({ chunks: { [Symbol.iterator]: iterate }, needed: new Map() });
+      };
+      if (this.#appending === 0) this.#whenDurable();
+    });
+  }
+
+  forgetFile(): void {}
+}
+
+/** A state whose checkpoints fail, after their journal file has ended. */
+export function failingMachine(): ListMachine {
+  const machine = new ListMachine();
+  machine.beforeWrite = () => {
+    throw new Error('the checkpoint has failed');
+  };
+  return machine;
 }
 
 /** Small sizes, so that files grow in a short test. */
@@ -63,7 +112,10 @@ export interface JournalWorld {
   readonly clock: StillClock;
   readonly host: Host;
   /** Opens the journal in directory `d`. `machine` holds what was recovered. */
-  open(options?: Partial<JournalOptions>): Promise<{ journal: Journal; machine: ListMachine }>;
+  open(
+    options?: Partial<JournalOptions>,
+    machine?: ListMachine,
+  ): Promise<{ journal: Journal; machine: ListMachine }>;
   /** What would be recovered now. */
   recovered(): Promise<string[]>;
 }
@@ -75,15 +127,14 @@ export function makeWorld(seed: number, diskOptions: Omit<MemoryDiskOptions, 'ra
   const host: Host = { disk, clock, random, net: undefined as never, names: undefined as never };
   const open = async (
     options: Partial<JournalOptions> = {},
+    machine = new ListMachine(),
   ): Promise<{ journal: Journal; machine: ListMachine }> => {
-    const machine = new ListMachine();
     const journal = await openJournal(host, 'd', machine, {
       log: silent,
-      makeSnapshot: async (job, signal) => void (await buildSnapshot(host, job, new ListMachine(), signal)),
       ...options,
       sizes: { ...smallSizes, ...options.sizes },
     });
-    return { journal, machine };
+    return { journal: machine.follow(journal), machine };
   };
   return {
     disk,
