@@ -15,6 +15,7 @@ import type { FilesOptions } from './files.ts';
 import { KeyTable } from './key-table.ts';
 import { Keys } from './keys.ts';
 import { RecordList } from './record-list.ts';
+import { recount } from './recount.ts';
 import { LogRecord, Records } from './records.ts';
 import type { RecordContainer, RecordWrite } from './records.ts';
 import type { Chunk } from './table.ts';
@@ -153,6 +154,11 @@ export class Storage {
   /** The number of records that are stored. */
   get records(): number {
     return this.#records.rows.size;
+  }
+
+  /** For tests; see recount.ts. */
+  recount(): string[] {
+    return recount(this.#records, this.#versions);
   }
 
   // ---- files

@@ -92,6 +92,12 @@ export class MemoryDisk implements Disk {
     return sum;
   }
 
+  /** The size of each file in a directory, by name, without a call of the disk. */
+  sizesIn(dir: string): Map<string, number> {
+    const files = [...this.#live].filter(([path]) => folderOf(path) === dir);
+    return new Map(files.map(([path, { live }]) => [path.slice(dir.length + 1), live.length]));
+  }
+
   /** As kill -9: the process ends, and everything that it wrote is kept, synced or not. */
   processLoss(): void {
     this.#life++;

@@ -3,12 +3,14 @@ import { inContext, logName, Space } from '../../replica/types.ts';
 import type { LogId } from '../../replica/types.ts';
 import { localKeys } from '../../store/compact-key.ts';
 import { logicalDigest } from '../../store/hash.ts';
+import { engineProblems } from './checks/engine.ts';
 import { stampName } from './checks/registry.ts';
 import type { KeyName, KnownRecord } from './checks/registry.ts';
 import { check } from './checks/violation.ts';
 import { rangeRequest } from './clients/requests.ts';
 import type { WatchClient } from './clients/watch-client.ts';
 import type { SimCluster } from './cluster/cluster.ts';
+import { DATA_DIR } from './cluster/node-settings.ts';
 
 const WATCH_MS = 5_000;
 const DIGEST_MS = 10_000;
@@ -151,6 +153,20 @@ export async function checkAtRest(cluster: SimCluster, watchers: readonly WatchC
     () => `requests that have ended still take memory: ${leftovers().join('; ')}`,
   );
   cluster.counters.add('check memory at rest');
+}
+
+/** The storage engines keep nothing that is not needed. A checkpoint may be under way at first. */
+export async function checkEngines(cluster: SimCluster): Promise<void> {
+  const problems = (): string[] =>
+    cluster.serving.flatMap(({ name, process, disk }) =>
+      engineProblems(process!.store!, disk.files, DATA_DIR).map((problem) => `${name}: ${problem}`),
+    );
+  await cluster.waitUntil(
+    () => problems().length === 0,
+    REST_MS,
+    () => problems().join('; '),
+  );
+  cluster.counters.add('check engine');
 }
 
 /** Nothing holds up garbage collection: all writes are stable, and only the logs of members are left. */

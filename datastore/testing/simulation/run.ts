@@ -26,6 +26,7 @@ import {
   checkAtRest,
   checkCollected,
   checkDigests,
+  checkEngines,
   checkLeasesExpired,
   checkNothingLost,
   checkReplicas,
@@ -153,6 +154,7 @@ async function run(cluster: SimCluster, loneSiteShare: number): Promise<void> {
   await checkAtRest(cluster, watchers);
   await removeMembersThatNeverStarted(cluster);
   await checkCollected(cluster);
+  await checkEngines(cluster);
 }
 
 async function checkAll(cluster: SimCluster, watchers: readonly WatchClient[]): Promise<void> {

@@ -1,5 +1,6 @@
 /** The settings with which the program runs on a simulated machine. */
 import type { Settings } from '../../../config/settings.ts';
+import type { LogLayout } from '../../../replica/log/segment.ts';
 import type { StoreOptions } from '../../../store/types.ts';
 import type { SimOptions } from './options.ts';
 
@@ -51,26 +52,47 @@ export function settingsOf(config: NodeConfig, options: SimOptions, joining: boo
   return settings as Settings;
 }
 
-/** Small sizes, so that garbage collection and snapshots happen within a short run. */
-export const storeOptions: Partial<StoreOptions> = {
-  logLayout: {
-    segmentRecords: 8,
-    segmentBytes: 4_096,
-    groupSegments: 4,
-    pieceRecords: 3,
-    pieceBytes: 512,
-    // An expiry begins with two writes of its own. Its keys can be rescued only if that record has one, too.
-    recordWrites: 3,
-    recordBytes: 700,
-  },
-  journalSizes: {
-    fileBytes: 49_152,
-    firstStepBytes: 32_768,
-    stepBytes: 65_536,
-    sliceBytes: 32_768,
-    reserveBytes: 8_192,
-    reserveFileBytes: 16_384,
-    checkpointMinBytes: 40_000,
-  },
-  cacheBytes: 4_096,
+/** Small sizes, so that garbage collection happens within a short run. */
+const logLayout: LogLayout = {
+  segmentRecords: 8,
+  segmentBytes: 4_096,
+  groupSegments: 4,
+  pieceRecords: 3,
+  pieceBytes: 512,
+  // An expiry begins with two writes of its own. Its keys can be rescued only if that record has one, too.
+  recordWrites: 3,
+  recordBytes: 700,
 };
+
+const small = {
+  fileBytes: 49_152,
+  firstStepBytes: 32_768,
+  stepBytes: 65_536,
+  sliceBytes: 32_768,
+  reserveBytes: 8_192,
+  reserveFileBytes: 16_384,
+  checkpointMinBytes: 40_000,
+};
+
+/** Tiny files end and are cleaned all the time, and every value is read from them. Large ones never end. */
+const ENGINES = {
+  tiny: {
+    sizes: {
+      ...small,
+      fileBytes: 8_192,
+      firstStepBytes: 4_096,
+      reserveBytes: 1_024,
+      checkpointMinBytes: 6_000,
+    },
+    cacheBytes: 0,
+  },
+  small: { sizes: small, cacheBytes: 4_096 },
+  large: { sizes: { ...small, fileBytes: 16_777_216, checkpointMinBytes: 400_000 }, cacheBytes: 262_144 },
+} as const;
+
+export function storeOptionsOf({ engine }: SimOptions): Partial<StoreOptions> {
+  const { sizes, cacheBytes } = ENGINES[engine];
+  // The releases up to 0.4 have this name for it.
+  const journalSizes = { ...sizes, snapshotMinBytes: sizes.checkpointMinBytes };
+  return { logLayout, journalSizes, cacheBytes };
+}

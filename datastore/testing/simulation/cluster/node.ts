@@ -2,7 +2,7 @@
  * One machine of a simulated cluster: a disk, and the process that runs on it now. Faults can kill the
  * process, or destroy, restore and clone the disk.
  */
-import type { Disk, Host } from '../../../host/host.ts';
+import type { Host } from '../../../host/host.ts';
 import type { Conflict } from '../../../keyspace/conflict.ts';
 import { RemovedError, StaleDataError } from '../../../lifecycle/errors.ts';
 import type { Configuration } from '../../../membership/configuration.ts';
@@ -25,9 +25,9 @@ import type { DiskContent } from '../checks/restart-check.ts';
 import { check, Violation } from '../checks/violation.ts';
 import { fenceClone } from './clone-fence.ts';
 import { NodeDisk } from './node-disk.ts';
-import { DATA_DIR, settingsOf, storeOptions } from './node-settings.ts';
+import { DATA_DIR, settingsOf, storeOptionsOf } from './node-settings.ts';
 import type { NodeConfig } from './node-settings.ts';
-import { networkOf, SimProcess } from './process.ts';
+import { diskOf, networkOf, SimProcess } from './process.ts';
 import { present } from './program.ts';
 import type { Program } from './program.ts';
 import { noteUnsalvagedWrites } from './unsalvaged-writes.ts';
@@ -352,7 +352,7 @@ export class SimNode {
     const simulation = this.#simulation;
     const { bug, trace } = simulation;
     const random = this.#random.fork(`life ${process.number}`);
-    const disk: Disk = bug.disk?.(this.disk.files) ?? this.disk.files;
+    const disk = diskOf(process, bug.disk?.(this.disk.files) ?? this.disk.files);
     const host: Host = {
       clock: process.clock,
       random,
@@ -364,6 +364,7 @@ export class SimNode {
     const log = traceLogger(trace, this.host);
     const { program } = process;
     const table = simulation.options.defaultTable === true ? defaultMergerOptions : simulation.merging;
+    const merging = program === present ? table : simulation.earlierMerging;
     if (stale !== null) await program.quarantineDataDir(disk, DATA_DIR, stale.peerURLs);
     const quarantined = await program.finishQuarantine(disk, DATA_DIR);
     const settings = settingsOf(this.#config, simulation.options, this.#joining || quarantined);
@@ -377,7 +378,7 @@ export class SimNode {
       settings,
       host,
       log,
-      { ...storeOptions, merging: program === present ? table : simulation.earlierMerging, onConflict },
+      { ...storeOptionsOf(simulation.options), merging, onConflict },
       onFatal,
     );
     if (process.dead) return;

@@ -17,6 +17,8 @@ export interface SimOptions {
   readonly grpc: boolean;
   /** Whether time passes within a turn of the event loop, and the limits are those of small-limits.ts. */
   readonly smallLimits: boolean;
+  /** The sizes of the journal's files and of the cache (node-settings.ts). */
+  readonly engine: 'tiny' | 'small' | 'large';
   /** --peer-bandwidth */
   readonly peerBandwidths: readonly PeerBandwidth[];
   /**
@@ -34,6 +36,7 @@ export const defaultOptions: SimOptions = {
   peerSecret: false,
   grpc: false,
   smallLimits: false,
+  engine: 'small',
   peerBandwidths: [],
 };
 
@@ -49,5 +52,6 @@ export function drawOptions(random: SimRandom): SimOptions {
     peerBandwidths: random.chance(0.15)
       ? [{ name: random.pick(['*', 'r0', 'r1']), bytesPerS: random.pick([20_000, 1_000_000]) }]
       : [],
+    engine: random.pick(['tiny', 'tiny', 'small', 'small', 'large'] as const),
   };
 }

@@ -4,7 +4,7 @@
  */
 import type { ApiServer } from '../../../api/server.ts';
 import type { Settings } from '../../../config/settings.ts';
-import type { Host, Network } from '../../../host/host.ts';
+import type { Disk, Host, Network } from '../../../host/host.ts';
 import type { Logger } from '../../../host/log.ts';
 import type { DrainController } from '../../../lifecycle/drain.ts';
 import { Removal } from '../../../lifecycle/removal.ts';
@@ -192,10 +192,24 @@ function keeperAwayMs(
   return replication.keeperAwayMs?.(slot) ?? replication.awayMs(slot);
 }
 
+const fail = (): Promise<never> =>
+  Promise.reject(Object.assign(new Error('the process is dead'), { code: 'ECRASHED' }));
+
+/**
+ * The disk as a process uses it. A killed process runs on if it handles the error of the call that it was
+ * waiting for, so all its later calls must fail, too. Checks may still read its records.
+ */
+export function diskOf(process: SimProcess, disk: Disk): Disk {
+  return new Proxy(disk, {
+    get(_, name: keyof Disk) {
+      const call = disk[name] as (...args: unknown[]) => unknown;
+      return process.dead && name !== 'openReader' ? fail : call.bind(disk);
+    },
+  });
+}
+
 /** The network as a process uses it. Once the process is dead, every call fails. */
 export function networkOf(process: SimProcess, net: Network): Network {
-  const fail = (): Promise<never> =>
-    Promise.reject(Object.assign(new Error('the process is dead'), { code: 'ECRASHED' }));
   return {
     dial: (url, _address, onAnswer) =>
       process.dead

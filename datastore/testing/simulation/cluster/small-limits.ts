@@ -18,6 +18,7 @@ const SMALL: readonly LimitValues[] = [
   },
   { adoption_writes: 2, adoption_bytes: 400 },
   { journal_batch_bytes: 600 },
+  { checkpoint_factor: 0.1 },
   { watch_buffer_bytes: 256, watch_message_bytes: 200, watch_batch_bytes: 1_024 },
   { watch_slice_changes: 2, watch_batch_changes: 3, watch_slice_watchers: 2 },
   { watch_fan_out_ms: 0 },
