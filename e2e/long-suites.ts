@@ -338,6 +338,20 @@ export const longSuites: readonly Suite[] = [
     { tools: ['etcd'], long: true },
   ),
   suite(
+    'robustness/large-store',
+    '2 GiB of values in 512 MiB of memory: overwrites, lists, kill -9, a backup, and a second replica',
+    ['e2e/robustness/large-store/main.ts'],
+    30,
+    { tools: ['etcd'], root: true, long: true },
+  ),
+  suite(
+    'docs/divided-stores',
+    'One kube-apiserver keeps Events and Leases in stores of their own, as the sizing page says',
+    ['e2e/guides/divided-stores.ts'],
+    5,
+    { tools: ['k8s'], long: true },
+  ),
+  suite(
     'robustness/catchup',
     'How long replicas block their event loops when one joins with 100,000 keys',
     ['e2e/robustness/catchup/main.ts'],

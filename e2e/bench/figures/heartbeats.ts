@@ -1,6 +1,6 @@
 /** What reaches the disk under an idle Kubernetes. `npm run bench:flash` has more setups. */
 import { openCalls } from '../calls.ts';
-import { edgestore, etcd } from '../flash/stores.ts';
+import { edgestore, etcd, metric } from '../flash/stores.ts';
 import type { StartStore } from '../flash/stores.ts';
 import { CYCLE_S, Workload } from '../flash/workload.ts';
 import { comparisonTable } from './pages.ts';
@@ -10,6 +10,7 @@ const NODES = 3;
 const DAY_S = 86_400;
 /** For the etcd leases of the warm-up to expire. */
 const SETTLE_S = 20;
+const JOURNAL_BYTES = 'etcd_disk_wal_write_bytes_total';
 
 interface Day {
   readonly gigabytes: number;
@@ -23,14 +24,23 @@ async function measure(start: StartStore, { scaled }: BenchOptions): Promise<Day
   const workload = stack.use(new Workload(await openCalls(endpoint), site));
   // So that the compaction in the sample has old versions to remove.
   await workload.inTimeLapse(2 * CYCLE_S);
-  await workload.inRealTime(scaled(SETTLE_S));
+  await workload.inRealTime(SETTLE_S);
   const seconds = scaled(CYCLE_S);
-  const before = await device.counters();
+  const counters = async () => ({
+    ...(await device.counters()),
+    used: device.usedBytes,
+    journal: await metric(endpoint, JOURNAL_BYTES),
+  });
+  const before = await counters();
   await workload.inRealTime(seconds);
-  const after = await device.counters();
+  const after = await counters();
+  const grown = (name: keyof typeof after): number => after[name] - before[name];
+  // EdgeStore fills its journal with zeros in steps, of which the sample has one or none. In the long run it
+  // writes one zero for each byte of the journal, so those count instead.
+  const bytes = grown('bytes') + (start === etcd ? 0 : grown('journal') - Math.max(0, grown('used')));
   return {
-    gigabytes: ((after.bytes - before.bytes) / 1e9) * (DAY_S / seconds),
-    flushes: (after.flushes - before.flushes) * (DAY_S / seconds),
+    gigabytes: (bytes / 1e9) * (DAY_S / seconds),
+    flushes: grown('flushes') * (DAY_S / seconds),
   };
 }
 

@@ -1,6 +1,6 @@
 /** An ext4 file system on a loop device of its own, whose counters show everything that reaches the disk. */
 import { execFileSync, spawnSync } from 'node:child_process';
-import { mkdirSync, readFileSync, rmSync } from 'node:fs';
+import { mkdirSync, readFileSync, rmSync, statfsSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { run } from '../../support/process.ts';
 
@@ -41,6 +41,12 @@ export class Device implements Disposable {
     if (code !== 0) throw new Error(`sync: ${stderr}`);
     const fields = readFileSync(this.#stat, 'utf8').trim().split(/\s+/).map(Number);
     return { bytes: fields[WRITTEN_SECTORS]! * SECTOR_BYTES, flushes: fields[FLUSHES]! };
+  }
+
+  /** The space that files take. */
+  get usedBytes(): number {
+    const { blocks, bfree, bsize } = statfsSync(this.#path);
+    return (blocks - bfree) * bsize;
   }
 
   /** The kernel releases the loop device with the last open file. */

@@ -21,7 +21,7 @@ export interface Server {
 /** Starts one server for each site. `stack` stops them and removes their devices. */
 export type StartStore = (stack: AsyncDisposableStack, sites: number) => Promise<Server[]>;
 
-async function metric(endpoint: string, name: string): Promise<number> {
+export async function metric(endpoint: string, name: string): Promise<number> {
   const series = parseExposition(await (await fetch(`${endpoint}/metrics`)).text());
   return series.find((one) => one.name === name)?.value ?? 0;
 }

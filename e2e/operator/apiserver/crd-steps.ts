@@ -1,7 +1,7 @@
 /** The CRD: what the apiserver refuses, accepts and prunes. */
 import assert from 'node:assert/strict';
 import { readFileSync, readdirSync } from 'node:fs';
-import { load } from 'js-yaml';
+import { loadAll } from 'js-yaml';
 import { API_VERSION, KIND, customResourceDefinition } from '../../../operator/resource/edgestore.ts';
 import type { KubeApi, KubeObject } from '../../kubernetes/kube-api.ts';
 import { ROOT } from '../../support/edgestore.ts';
@@ -107,11 +107,12 @@ export async function crdSteps(api: KubeApi): Promise<void> {
   }
   for (const file of readdirSync(`${ROOT}/crds/samples`)) {
     await step(`accepted: the sample ${file}`, async () => {
-      const sample = load(readFileSync(`${ROOT}/crds/samples/${file}`, 'utf8')) as KubeObject;
-      const path = stores.path.replace(/edgestores$/, `${String(sample.kind).toLowerCase()}s`);
-      const created = (await api.create(`${path}?fieldValidation=Strict`, sample)) as KubeObject;
-      assert.equal(created.metadata.name, sample.metadata.name, JSON.stringify(created));
-      await api.remove(`${path}/${created.metadata.name}`);
+      for (const sample of loadAll(readFileSync(`${ROOT}/crds/samples/${file}`, 'utf8')) as KubeObject[]) {
+        const path = stores.path.replace(/edgestores$/, `${String(sample.kind).toLowerCase()}s`);
+        const created = (await api.create(`${path}?fieldValidation=Strict`, sample)) as KubeObject;
+        assert.equal(created.metadata.name, sample.metadata.name, JSON.stringify(created));
+        await api.remove(`${path}/${created.metadata.name}`);
+      }
     });
   }
 

@@ -86,7 +86,7 @@ export class Rpc {
       }),
     );
   }
-  range(key: string, end: string, revision = 0): Promise<pb.RangeResponse> {
+  range(key: string, end: string, revision = 0, limit = 0): Promise<pb.RangeResponse> {
     return this.#unary(
       'KV/Range',
       pb.RangeRequest,
@@ -95,6 +95,7 @@ export class Rpc {
         key: Buffer.from(key),
         range_end: Buffer.from(end),
         revision: BigInt(revision),
+        limit: BigInt(limit),
       }),
     );
   }
