@@ -156,6 +156,8 @@ export const gossipLimits = {
   full_sync_interval_ms: 60_000,
   /** One piece of an anti-entropy response. */
   answer_chunk_bytes: 65_536,
+  /** Received pieces go to a temporary file whenever there are this many bytes of them. */
+  spool_bytes: 2 * 1_048_576,
   /** With more unsent bytes than this to a peer, the response to it pauses. */
   answer_buffer_bytes: 1_048_576,
   /** Interval at which a paused response or a dropped queue checks whether the link has drained. */

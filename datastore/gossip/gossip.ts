@@ -182,6 +182,7 @@ export class Gossip {
     const linked = this.#peers.linked.map((peer) => peer.link!.session);
     const sessions = [...this.#handshakes.stop(), ...linked];
     for (const peer of this.#peers.values()) peer.stop(closeReasons.stopping);
+    this.#links.stop();
     // Closing a listener breaks its links at once, whether everything has been sent or not.
     const { clock } = this.#options;
     const deadline = clock.monotonicMs() + limits.stop_ms;

@@ -41,7 +41,7 @@ export class LinkFactory {
   readonly #bootstrap: Bootstrap;
   /** By the name of the peer. */
   readonly #lastRepairs = new Map<string, RepairRequest>();
-  readonly #unfinished = new UnfinishedResponse();
+  readonly #unfinished = new UnfinishedResponse(() => this.#options.createSpool?.());
 
   constructor(
     options: GossipOptions,
@@ -55,6 +55,11 @@ export class LinkFactory {
     this.#intake = intake;
     this.#antiEntropy = antiEntropy;
     this.#bootstrap = bootstrap;
+  }
+
+  /** Call it after all links have ended. */
+  stop(): void {
+    this.#unfinished.discard();
   }
 
   /** @param allLinked whether every peer has a link, on which it pushes its frames */

@@ -1,3 +1,4 @@
+import type { Spool } from './spool.ts';
 import type { PeerBandwidth } from '../config/peer-bandwidth.ts';
 import type { Clock, Network, Random } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
@@ -46,6 +47,8 @@ export interface GossipOptions {
   readonly linearizableReads?: LinearizableReads;
   /** Which links are metered. Default: none, unless the peer says so. */
   readonly peerBandwidths?: readonly PeerBandwidth[];
+  /** Makes a file for a long anti-entropy response. Default: it stays in memory. */
+  readonly createSpool?: () => Spool;
   /** The memory for one anti-entropy response. Default: no limit. */
   readonly responseBytesMax?: number;
   /** Whether to request no data for now: a response could fill a line that other handshakes need. */

@@ -16,6 +16,7 @@ export class PacedInput {
   #inflatedBytes = 0;
   /** null unless the link is paused. */
   #waiting: (() => void)[] | null = null;
+  #hold: Promise<void> | null = null;
 
   constructor(link: Pick<Link, 'setPaused'>, clock: Pick<Clock, 'soon'>) {
     this.#link = link;
@@ -29,14 +30,29 @@ export class PacedInput {
       return;
     }
     event();
-    if (this.#inflatedBytes < limits.inflated_turn_bytes) return;
+    if (!this.#mustPause) return;
     this.#waiting = [];
     this.#link.setPaused?.(true);
-    this.#clock.soon(() => this.#continue());
+    this.#continueLater();
+  }
+
+  /** Called while a message is handled: the next one waits for the promise, which must not reject. */
+  holdUntil(ready: Promise<void>): void {
+    this.#hold = ready;
   }
 
   countInflated(message: Uint8Array): void {
     this.#inflatedBytes += MESSAGE_BYTES + message.length;
+  }
+
+  get #mustPause(): boolean {
+    return this.#hold !== null || this.#inflatedBytes >= limits.inflated_turn_bytes;
+  }
+
+  #continueLater(): void {
+    if (this.#hold === null) this.#clock.soon(() => this.#continue());
+    else void this.#hold.then(() => this.#continue());
+    this.#hold = null;
   }
 
   #continue(): void {
@@ -44,7 +60,7 @@ export class PacedInput {
     const waiting = this.#waiting!;
     while (waiting.length > 0) {
       waiting.shift()!();
-      if (this.#inflatedBytes >= limits.inflated_turn_bytes) return this.#clock.soon(() => this.#continue());
+      if (this.#mustPause) return this.#continueLater();
     }
     this.#waiting = null;
     this.#link.setPaused?.(false);

@@ -36,7 +36,7 @@ export interface PullEvents {
   isPeerReady(): boolean;
   /** See `GossipOptions.holdsPulls`. */
   isHeld(): boolean;
-  /** The response does not fit into memory. */
+  /** The response fits neither on the disk nor into memory. */
   tooLarge(): void;
   mismatch(): void;
 }
@@ -191,7 +191,7 @@ export class Pull {
     this.#stats.pulls++;
     this.#framesBefore = this.#stats.framesReceived;
     this.#isFull = full;
-    this.#response = full ? new ResponsePieces() : this.#unfinished.take();
+    this.#response = this.#unfinished.take(full);
     const { clocks } = this.#response;
     this.#session.send({
       type: 'vector',
@@ -215,7 +215,9 @@ export class Pull {
     this.#response = new ResponsePieces();
     if (response.pieces.length === 0) return this.#finish('known', chunk.mismatch);
     this.#applying = true;
+    response.end();
     void this.#events.apply(response).then((result) => {
+      response.discard();
       this.#applying = false;
       if (result !== null && !this.#stopped) this.#finish(result, chunk.mismatch);
     });
@@ -231,11 +233,14 @@ export class Pull {
       this.#session.close(closeReasons.malformed);
       return false;
     }
-    if (this.#response.bytes <= this.#bytesMax) return true;
-    this.#log.error('peer holds more than fits into the memory of this replica', {
+    const { backlog, memoryBytes } = this.#response;
+    if (backlog !== null) this.#session.input.holdUntil(backlog);
+    if (memoryBytes <= this.#bytesMax) return true;
+    this.#log.error('peer holds more than fits on the disk or into the memory of this replica', {
       bytesMax: this.#bytesMax,
     });
     this.#events.tooLarge();
+    this.#response.discard();
     this.#response = new ResponsePieces();
     this.#session.close(closeReasons.responseTooLarge);
     return false;
@@ -245,7 +250,8 @@ export class Pull {
     if (this.#stopped) return;
     this.#stopped = true;
     this.#timer?.cancel();
-    if (!this.#isFull) this.#unfinished.keep(this.#response);
+    if (this.#isFull) this.#response.discard();
+    else this.#unfinished.keep(this.#response);
     this.#response = new ResponsePieces();
     if (this.#state !== 'idle') this.#turns.finished(this);
   }

@@ -1,16 +1,45 @@
+import { crc32 } from 'node:zlib';
 import { limits } from '../base/limits.ts';
 import { MalformedError, Reader, Writer } from '../base/bytes.ts';
 import { decodeFrame, FrameKind } from '../replica/log/frame.ts';
 import type { Frame } from '../replica/log/frame.ts';
+import type { LogUpdate, UpdateHead } from '../replica/log/log-update.ts';
 import { CounterAheadError, StaleDiskError } from '../replica/replica.ts';
 import type { Replica } from '../replica/replica.ts';
 import type { LogId } from '../replica/types.ts';
 import { readDigests, readVector, writeDigests, writeVector } from '../replica/log/vector.ts';
 import type { Vector } from '../replica/log/vector.ts';
 import type { OutboxFrame, WithheldWrites } from '../replica/commit/outbox.ts';
+import type { ResponsePiece } from './response-pieces.ts';
+import type { SpooledPiece } from './spool.ts';
 import type { FrameOutcome, ReplicaPort, ResponseSource } from './types.ts';
 
 const NOTHING = new Uint8Array(0);
+
+/** The updates of the frame are not kept in memory: they are read again when they are needed. */
+function decodeSpooled(piece: SpooledPiece): Frame {
+  const bytes = piece.read();
+  const frame = decodeFrame(bytes);
+  const updates = frame.updates.map(({ update, ...head }) =>
+    readLater(head, piece, update.byteOffset - bytes.byteOffset, update.length, crc32(update)),
+  );
+  return { ...frame, updates };
+}
+
+const readLater = (
+  head: UpdateHead,
+  piece: SpooledPiece,
+  from: number,
+  length: number,
+  crc: number,
+): LogUpdate => ({
+  ...head,
+  get update() {
+    const bytes = piece.read(from, length);
+    if (crc32(bytes) !== crc) throw new Error('the disk has changed a part of a response');
+    return bytes;
+  },
+});
 
 /** Gossip's port to a `Replica`: encodes and decodes frames, vectors and digests. */
 export class ReplicaAdapter implements ReplicaPort {
@@ -174,17 +203,22 @@ export class ReplicaAdapter implements ReplicaPort {
     return new Map(frame.updates.map(({ log, toClock }) => [log, toClock]));
   }
 
-  async receiveResponse(pieces: Uint8Array[], from: LogId, earlier = 0): Promise<FrameOutcome> {
+  async receiveResponse(pieces: ResponsePiece[], from: LogId, earlier = 0): Promise<FrameOutcome> {
     const delay = this.#beforeResponse();
     if (delay !== undefined) await delay;
     const own = this.#replica.log;
     const acks: [LogId, number][] = [];
-    const repair = pieces[0]?.[1] === FrameKind.repair;
+    const [first = NOTHING] = pieces;
+    const repair = (first instanceof Uint8Array ? first : first.read(0, 2))[1] === FrameKind.repair;
     const decoded = function* (this: ReplicaAdapter): Iterable<Frame> {
       for (let i = 0; i < pieces.length; i++) {
         const piece = pieces[i]!;
         pieces[i] = NOTHING;
-        const frame = this.#withoutUnprovenReports(this.#decoded.get(piece) ?? decodeFrame(piece));
+        const frame = this.#withoutUnprovenReports(
+          piece instanceof Uint8Array
+            ? (this.#decoded.get(piece) ?? decodeFrame(piece))
+            : decodeSpooled(piece),
+        );
         if (i >= earlier && frame.sender !== from) throw new MalformedError('response names another sender');
         if (this.#isStale(frame)) throw new StaleDiskError(own);
         for (const { log, held } of frame.reports) acks.push([log, held.get(own)?.clock ?? 0]);

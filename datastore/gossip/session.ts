@@ -75,6 +75,7 @@ export class Session {
   readonly #link: Link;
   readonly #clock: Clock;
   readonly #events: SessionEvents;
+  readonly input: PacedInput;
   #state: 'hello' | 'accepted' | 'closed' = 'hello';
   #heardMs: number;
   #framesMs = -Infinity;
@@ -86,7 +87,6 @@ export class Session {
   /** Messages that arrived before this side accepted the peer, which may take time. */
   #early: Message[] = [];
   readonly #incomplete: IncompleteMessages;
-  readonly #input: PacedInput;
   readonly #output: PacedOutput;
   readonly #packing = new Packing();
   readonly #bundles = new BundleCodec();
@@ -113,7 +113,7 @@ export class Session {
     this.#mine = mine;
     this.#incomplete = incomplete;
     this.#pings = new Pings(clock);
-    this.#input = new PacedInput(link, clock);
+    this.input = new PacedInput(link, clock);
     this.#output = new PacedOutput(slices, (part) => {
       if (this.stats !== null) this.stats.bytesSent += part.length;
       link.send(part);
@@ -128,10 +128,10 @@ export class Session {
   start(): void {
     this.#limitHandshake(limits.handshake_ms);
     if (!this.dialled) this.introduce();
-    this.#link.onMessage = (bytes) => this.#input.handle(() => this.#received(bytes));
+    this.#link.onMessage = (bytes) => this.input.handle(() => this.#received(bytes));
     this.#link.onClose = (code, text) => {
       this.endText = text;
-      this.#input.handle(() => this.#ended(closeReason(code), false));
+      this.input.handle(() => this.#ended(closeReason(code), false));
     };
   }
 
@@ -329,7 +329,7 @@ export class Session {
       case 'packed': {
         const whole = this.#packing.unpack(message);
         if (whole === null) return this.close(closeReasons.malformed);
-        this.#input.countInflated(whole);
+        this.input.countInflated(whole);
         return this.#decode(whole);
       }
       case 'bundle':
@@ -353,7 +353,7 @@ export class Session {
     }
     this.#bundled = new Set();
     for (const message of messages) {
-      this.#input.countInflated(message);
+      this.input.countInflated(message);
       if (this.#state !== 'closed') this.#decode(message, decodeWithoutChecksum);
     }
     this.#bundled = null;

@@ -1,4 +1,5 @@
 /** What gossip needs from the replica and the membership, and what it reports to them. */
+import type { ResponsePiece } from './response-pieces.ts';
 import type { ConfigurationSender } from '../membership/unconfirmed-configurations.ts';
 import type { OutboxFrame, WithheldWrites } from '../replica/commit/outbox.ts';
 import type { LogId } from '../replica/types.ts';
@@ -112,10 +113,9 @@ export interface ReplicaPort {
    * Takes all pieces of a response by the member that writes `from`, and empties the list. They are applied
    * as a whole or not at all, without blocking the event loop. Rejects with MalformedError.
    * @param earlier the number of pieces at the beginning that belong to responses that were cut off, and
-   *   may be
-   *   by other members
+   *   may be by other members
    */
-  receiveResponse(pieces: Uint8Array[], from: LogId, earlier?: number): Promise<FrameOutcome>;
+  receiveResponse(pieces: ResponsePiece[], from: LogId, earlier?: number): Promise<FrameOutcome>;
   /**
    * Up to which clock of each log a piece of a response leads. Empty if the piece is of no use without the
    * rest of its response.

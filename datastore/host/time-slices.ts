@@ -126,7 +126,7 @@ class TimeSlices {
 }
 
 /** Runs a generator to its end at once, for jobs that are known to be short. */
-export function runAtOnce<T>(steps: Iterator<undefined, T>): T {
+export function runAtOnce<T>(steps: Iterator<unknown, T>): T {
   for (;;) {
     const next = steps.next();
     if (next.done === true) return next.value;

@@ -28,6 +28,10 @@ export const pathOfFile = (dir: string, file: FileId): string =>
  */
 export const temporaryPath = (path: string): string => `${path}.tmp`;
 
+/** For a file that is removed as soon as it is open. */
+export const spoolPath = (dir: string, number: number): string =>
+  temporaryPath(`${dir}/${pad(number)}.spool`);
+
 /** Whether a file is a journal file, a record file or a snapshot, even an unfinished or a damaged one. */
 export const belongsToJournal = (name: string): boolean => /^\d{16}\.(journal|records|snapshot)/.test(name);
 
@@ -42,7 +46,7 @@ export async function readFolder(disk: Disk, dir: string): Promise<DataDirFiles>
     journals: numbers(/^(\d{16})\.journal$/),
     records: numbers(/^(\d{16})\.records$/),
     snapshots: numbers(/^(\d{16})\.snapshot$/),
-    temporary: names.filter((name) => /^\d{16}\.(journal|snapshot)\.tmp$/.test(name)),
+    temporary: names.filter((name) => /^\d{16}\.(journal|snapshot|spool)\.tmp$/.test(name)),
   };
 }
 

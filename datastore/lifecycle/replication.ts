@@ -9,6 +9,7 @@ import { Gossip } from '../gossip/gossip.ts';
 import type { MemberState } from '../gossip/member-state.ts';
 import { ReplicaAdapter } from '../gossip/replica-port.ts';
 import type { GossipAlarm, PeerStats } from '../gossip/types.ts';
+import { Spool } from '../gossip/spool.ts';
 import type { Host } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
 import { memoryBytes } from '../host/memory.ts';
@@ -57,6 +58,7 @@ export class Replication implements Service {
   readonly #settings: ReplicationSettings;
   readonly #store: Store;
   readonly #host: Host;
+  #spools = 0;
   readonly #log: Logger;
   readonly #verification: DiskVerification;
   readonly #salvage: Salvage;
@@ -328,7 +330,8 @@ export class Replication implements Service {
       ...(settings.seeds === undefined ? {} : { seeds: settings.seeds }),
       state: this.#initialState,
       persistReadiness: (reason) => (this.#becomingReady = this.#persistReadiness(reason === 'caught up')),
-      // What a response brings must fit into memory beside the present state.
+      createSpool: () => new Spool(this.#host.disk, settings.dataDir, ++this.#spools),
+      // For a response that the disk has no room for.
       responseBytesMax: memoryBytes() / 2,
       alarm: (alarm) => this.#onAlarm(alarm),
       onMemberLog: (slot, log) => this.#controller.learnMemberLog(slot, log),

@@ -53,12 +53,12 @@ export class ReplicaParts {
   readonly groupCommit: GroupCommit;
   readonly idleCollection: IdleCollection;
   readonly captures = new Captures(() => this.writeQueue);
+  readonly batches: SyncBatchApplier;
   readonly logStarter: LogStarter;
   /** See the properties of `Replica` with these names. */
   writesSuspended = false;
   incomplete = false;
   readonly #queue: CommitQueue;
-  readonly #batches: SyncBatchApplier;
 
   constructor({ clock, sink, onFatal, layout = defaultLayout }: ReplicaOptions) {
     const submit = (entry: JournalEntry): Promise<void> => this.submit(entry);
@@ -96,12 +96,14 @@ export class ReplicaParts {
     this.#queue = queue;
     const requestCommit = (): void => void this.groupCommit.request();
     const reportsIgnored = (): boolean => this.writesSuspended || this.incomplete;
-    const mayCollect = (): boolean => !reportsIgnored() && this.writeQueue.partlyApplied === null;
+    const isBatchPrepared = (): boolean => this.batches.preparing !== null;
+    const isWhole = (): boolean => this.writeQueue.partlyApplied === null && !isBatchPrepared();
+    const mayCollect = (): boolean => !reportsIgnored() && isWhole();
     const cycle = new CommitCycle({
       ...{ state, durable, queue, collector, adoption },
       outbox: this.outbox,
       captures: this.captures,
-      isWhole: () => this.writeQueue.partlyApplied === null,
+      isWhole,
       mayCollect,
       requestCommit,
     });
@@ -114,12 +116,12 @@ export class ReplicaParts {
       },
       () => {
         this.captures.cancel(new DiskFullError());
-        this.#batches.diskBecameFull();
+        this.batches.diskBecameFull();
       },
     );
     const failed = (error: unknown): void => this.groupCommit.fail(error);
     const writeQueue = (this.writeQueue = new WriteQueue(clock, failed));
-    this.#batches = new SyncBatchApplier(
+    this.batches = new SyncBatchApplier(
       state,
       writeQueue,
       {
@@ -129,21 +131,20 @@ export class ReplicaParts {
         flushed,
         busy: () => queue.records > 0 || !this.groupCommit.idle,
         diskFull: () => this.groupCommit.diskFull,
-        batchStarted: () => this.durable.batchStarted(),
-        batchEnded: () => this.durable.batchEnded(),
+        durable,
         failed,
         logRepaired: (log) => this.sync.logRepaired(log),
       },
       layout,
     );
-    const parts = { state, durable, stability, removed, batches: this.#batches };
+    const parts = { state, durable, stability, removed, batches: this.batches };
     const { counterLimit, groupCommit } = this;
     const writesSuspended = (): boolean => this.writesSuspended;
     const revisionAdvancer = new RevisionAdvancer({ state, writeQueue, counterLimit, submit, flushed });
     this.revisionAdvancer = revisionAdvancer;
     const advanceLamport = (lamport: number): void => revisionAdvancer.advanceLamport(lamport);
     const writing = { sink, layout, queue, groupCommit, writeQueue, advanceLamport, writesSuspended };
-    this.writer = new TransactionWriter({ ...parts, ...writing, reportsIgnored });
+    this.writer = new TransactionWriter({ ...parts, ...writing, reportsIgnored, isBatchPrepared });
     const starting = { state, queue, collector, writeQueue, revisionAdvancer, submit, flushed };
     this.logStarter = new LogStarter(starting);
     this.sync = new PeerSync({ ...parts, writeQueue, clock, reportsIgnored, submit, flushed, failed });

@@ -234,7 +234,7 @@ export class Replica {
 
   /** True if nothing is partly applied or waits for stable storage. */
   get idle(): boolean {
-    return this.#groupCommit.idle && this.writeQueue.changing === null;
+    return this.#groupCommit.idle && !this.#parts.batches.isApplying;
   }
 
   // ---- writes

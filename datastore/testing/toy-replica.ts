@@ -4,6 +4,7 @@
  * applied when.
  */
 import { crc32 } from 'node:zlib';
+import type { ResponsePiece } from '../gossip/response-pieces.ts';
 import type { LogId } from '../replica/types.ts';
 import type { MakeTestReplica, TestReplica } from './gossip-cluster.ts';
 import { MalformedError } from '../base/bytes.ts';
@@ -145,7 +146,8 @@ export class ToyReplica implements ReplicaPort, TestReplica {
     return new Map();
   }
 
-  receiveResponse(pieces: readonly Uint8Array[], from: LogId): Promise<FrameOutcome> {
+  receiveResponse(response: readonly ResponsePiece[], from: LogId): Promise<FrameOutcome> {
+    const pieces = response.map((piece) => (piece instanceof Uint8Array ? piece : piece.read()));
     return Promise.resolve().then(() => this.receiveFrame(Buffer.concat(pieces), from));
   }
 

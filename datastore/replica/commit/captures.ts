@@ -37,10 +37,11 @@ export class Captures {
   }
 
   /** A group has been prepared. @returns what to call when it is durable */
-  atGroup(): (() => void) | undefined {
+  atGroup(isWhole: boolean): (() => void) | undefined {
     const request = this.#request;
     if (request === null || this.#isTaken) return undefined;
     if (this.#writeQueue().partlyApplied !== null) return void (this.#release ??= this.#writeQueue().hold());
+    if (!isWhole) return void this.#resumeWrites();
     this.#isTaken = true;
     this.#resumeWrites();
     const finish = request.take();

@@ -37,7 +37,7 @@ export class CommitCycle {
     const prepared = queue.drain(state.initialised ? state.ownLog : null, mayCollect());
     if (isWhole()) storage.sweep();
     const point = durable.capture();
-    const finishCapture = captures.atGroup();
+    const finishCapture = captures.atGroup(isWhole());
     if (prepared === null) {
       // Nothing is being written, so everything applied is durable.
       if (point.configNumber !== durable.point.configNumber) durable.advance(point);

@@ -22,6 +22,11 @@ export interface DurableStateListener {
   holdingsChanged(): void;
 }
 
+function takeOver<V>(into: Map<LogId, V>, from: ReadonlyMap<LogId, V>, log: LogId): void {
+  if (from.has(log)) into.set(log, from.get(log)!);
+  else into.delete(log);
+}
+
 export class DurableState {
   readonly #state: ReplicaState;
   readonly #stability: Stability;
@@ -36,6 +41,8 @@ export class DurableState {
   };
   /** Set while the logs contain a part of a sync batch or large transaction: the state before it. */
   #beforeBatch: DurablePoint | null = null;
+  /** Set while the documents of these logs are ahead of the sink, and clients write: the state before that. */
+  #ahead: { readonly logs: ReadonlySet<LogId>; readonly before: DurablePoint } | null = null;
   /** Set while a large transaction is being applied: the revision before it. */
   #heldRevision: number | null = null;
 
@@ -82,17 +89,33 @@ export class DurableState {
   capture(): DurablePoint {
     if (this.#beforeBatch !== null) return this.#beforeBatch;
     const { logs, currentRevision } = this.#state;
-    const vector = logs.vector();
+    const [vector, digests] = [logs.vector(), logs.digests()];
+    const before = this.#ahead?.before;
+    for (const log of this.#ahead?.logs ?? []) {
+      takeOver(vector, before!.vector, log);
+      takeOver(digests, before!.digests, log);
+    }
     let sequence = logs.retired.clocks;
     for (const { clock } of vector.values()) sequence += clock;
     return {
       revision: this.#heldRevision ?? currentRevision,
       vector,
-      configNumber: this.#stability.configNumber,
+      // The batch was admitted under that configuration. A newer one may have removed its sender.
+      configNumber: before?.configNumber ?? this.#stability.configNumber,
       newestRetirement: logs.retired.newest,
       sequence,
-      digests: logs.digests(),
+      digests,
     };
+  }
+
+  /** A sync batch is applied to the documents of these logs. That does not count until `documentsApplied`. */
+  documentsAhead(logs: ReadonlySet<LogId>): void {
+    this.#ahead = { logs, before: this.capture() };
+  }
+
+  /** Call it after `batchStarted`. */
+  documentsApplied(): void {
+    this.#ahead = null;
   }
 
   batchStarted(): void {

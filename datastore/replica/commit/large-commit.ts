@@ -68,6 +68,8 @@ export interface LargeCommitPorts {
   stampAndApply(writes: readonly Write[], transactionRevision: number): AppliedRecord;
   /** True while this replica must not collect garbage. */
   reportsIgnored(): boolean;
+  /** The same, and no record may be freed. */
+  isBatchPrepared(): boolean;
   requestCommit(): void;
 }
 
@@ -76,7 +78,16 @@ export interface LargeCommitPorts {
  * @param local writes that are never sent to other replicas. They get the next revision.
  */
 export function* commitInSlices(
-  { state, durable, queue, partLimits, stampAndApply, reportsIgnored, requestCommit }: LargeCommitPorts,
+  {
+    state,
+    durable,
+    queue,
+    partLimits,
+    stampAndApply,
+    reportsIgnored,
+    isBatchPrepared,
+    requestCommit,
+  }: LargeCommitPorts,
   writes: readonly Write[],
   local: readonly Write[],
 ): Generator<void, void> {
@@ -103,11 +114,11 @@ export function* commitInSlices(
     yield;
   }
   const collection = queue.collectWith(transaction, state.ownLog);
-  while (!reportsIgnored() && collection.next().done !== true) yield;
+  while (!reportsIgnored() && !isBatchPrepared() && collection.next().done !== true) yield;
   durable.batchEnded();
   durable.releaseRevision();
   queue.addLargeTransaction(transaction);
   // The next group commit may find the next large transaction partly applied.
-  state.logs.storage.sweep();
+  if (!isBatchPrepared()) state.logs.storage.sweep();
   requestCommit();
 }

@@ -23,8 +23,8 @@ import type { SavedIdentity } from './checkpoint.ts';
 import type { StagedUpdate } from './staged-updates.ts';
 import { slotOf } from '../types.ts';
 import type { LogId, LogRecord, RecordSink, Write } from '../types.ts';
-import { applySyncBatch } from './sync-batch.ts';
-import type { BatchEffects } from './sync-batch.ts';
+import { applySyncBatch, prepareSyncBatch } from './sync-batch.ts';
+import type { BatchEffects, PreparedBatch } from './sync-batch.ts';
 
 /** What a start restores the state from, and a checkpoint saves. */
 export interface Recovery {
@@ -166,7 +166,7 @@ export class ReplicaState implements Recovery {
     return revision;
   }
 
-  /** Keeps a part of a sync batch, which has no effect until `applyStaged`. */
+  /** Keeps a part of a sync batch, which has no effect until `prepareStaged`. */
   stage(first: boolean, updates: readonly LogUpdate[]): void {
     if (first) this.discardStaged();
     for (const { update, ...head } of updates)
@@ -177,19 +177,27 @@ export class ReplicaState implements Recovery {
     for (const { blob } of this.#staged.splice(0)) blob.release();
   }
 
+  /** The logs that the staged parts change. */
+  get stagedLogs(): Set<LogId> {
+    return new Set(this.#staged.map(({ log }) => log));
+  }
+
+  /** Applies the staged parts to the documents, in steps. `applyPrepared` must follow. */
+  prepareStaged({ retired, replaced }: BatchEffects): Generator<void, PreparedBatch> {
+    return prepareSyncBatch(this.logs, { updates: this.#staged, retired, replaced });
+  }
+
   /**
-   * Applies the staged parts as one batch, in steps.
+   * Applies a batch to the sink, in steps.
    * @param recorded as for `applyUpdates`
    * @returns the revision of each new record
    */
-  *applyStaged({ retired, replaced }: BatchEffects, recorded?: readonly number[]): Generator<void, number[]> {
+  applyPrepared(batch: PreparedBatch, recorded?: readonly number[]): Generator<void, number[]> {
     let count = 0;
-    const batch = { updates: this.#staged, retired, replaced };
-    const revisions = yield* applySyncBatch(this.logs, this.#sink, batch, (record) =>
+    this.discardStaged();
+    return applySyncBatch(this.logs, this.#sink, batch, (record) =>
       this.assignRevision(record, recorded?.[count++]),
     );
-    this.discardStaged();
-    return revisions;
   }
 
   /** @param revision the next one; or the current one, for a further part of a large transaction */
@@ -236,7 +244,10 @@ export class ReplicaState implements Recovery {
     const { storage } = this.logs;
     const entry = decodeEntry(bytes);
     if (entry.kind !== 'batchEnd') this.#replayAtOnce(entry);
-    else assertSameRevisions(yield* this.applyStaged(entry, entry.revisions), entry.revisions);
+    else {
+      const batch = yield* this.prepareStaged(entry);
+      assertSameRevisions(yield* this.applyPrepared(batch, entry.revisions), entry.revisions);
+    }
     if ('updates' in entry && address !== undefined)
       for (const { update } of entry.updates)
         storage.place(

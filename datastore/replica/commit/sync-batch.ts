@@ -5,7 +5,7 @@
  * their logs when they rewrite segments. No order of the updates shows every cause before its effect. So the
  * batch is applied as a whole, but in steps, between which the replica does other work:
  *
- * 1. all updates are applied to the documents, deletions last
+ * 1. all updates are applied to the documents, deletions last. Clients may write meanwhile (`prepareSyncBatch`)
  * 2. new records are applied to the sink in the order of their stamps; copies and moved records are reported
  * 3. removed records are reported, including everything in retired logs, whose live records have been copied
  *    by then (protocol rule 12)
@@ -25,7 +25,7 @@ import { withUpdate } from './staged-updates.ts';
 import type { StagedUpdate } from './staged-updates.ts';
 import { StampOrder } from './stamp-order.ts';
 import { compareStamps } from '../types.ts';
-import type { LogId, LogRecord, RecordSink, RecordWrite } from '../types.ts';
+import type { Context, LogId, LogRecord, RecordSink, RecordWrite } from '../types.ts';
 
 /** A step deletes at most this many structs, */
 const STEP_CLOCKS = 1_024;
@@ -57,8 +57,7 @@ const keyInLog = (log: LogId, record: LogRecord): string => `${log}:${record.log
 /** Collects what the updates of a batch have changed in the documents. */
 class BatchChanges {
   readonly #logs: Logs;
-  /** The highest Lamport counter and the clock of each log before the batch. */
-  readonly #contextBefore: ReadonlyMap<LogId, number>;
+  /** The clock of each log before the batch. */
   readonly #before: ReadonlyMap<LogId, { readonly clock: number }>;
   /** Records that have been added. Some may have been removed again. */
   readonly #added: StampOrder;
@@ -67,7 +66,6 @@ class BatchChanges {
 
   constructor(logs: Logs) {
     this.#logs = logs;
-    this.#contextBefore = new Map(logs.context);
     this.#before = logs.vector();
     this.#added = new StampOrder(logs.storage);
   }
@@ -88,14 +86,17 @@ class BatchChanges {
     for (const id of this.#left.values()) yield this.#logs.storage.record(id);
   }
 
-  /** All records that were added and are still there, in the order of stamps. */
-  *arrivals(): IterableIterator<Arrival> {
+  /**
+   * All records that were added and are still there, in the order of stamps.
+   * @param contextBefore the highest Lamport counter of each log that was known before the batch
+   */
+  *arrivals(contextBefore: Context): IterableIterator<Arrival> {
     const { storage, retired } = this.#logs;
     let previous: LogRecord | null = null;
     for (let record = this.#added.next(); record !== undefined; record = this.#added.next()) {
       const log = record.container?.log;
       if (log === undefined) continue;
-      const known = this.#contextBefore.get(record.log) ?? retired.get(record.log)?.lamport ?? 0;
+      const known = contextBefore.get(record.log) ?? retired.get(record.log)?.lamport ?? 0;
       if (record.lamport > known && (previous === null || compareStamps(previous, record) !== 0)) {
         previous = record;
         yield { record, from: 'new' };
@@ -109,26 +110,44 @@ class BatchChanges {
   }
 }
 
+/** A batch that is in the documents, and not in the sink yet. */
+export interface PreparedBatch extends BatchEffects {
+  readonly changes: BatchChanges;
+  readonly updated: ReadonlySet<LogId>;
+  /** The new documents of the replaced logs. */
+  readonly replacements: ReadonlyMap<LogId, LogDoc>;
+}
+
 /**
- * Applies a batch, one step with each `next()`. Nothing else may change the logs or the sink before it is
- * done.
+ * Applies a batch to the documents, one step with each `next()`. Until `applySyncBatch` is done, nothing may
+ * change these logs, no garbage may be collected, and no record freed.
+ */
+export function* prepareSyncBatch(logs: Logs, batch: SyncBatch): Generator<void, PreparedBatch> {
+  const { retired, replaced } = batch;
+  const changes = new BatchChanges(logs);
+  // A log may have been retired since the batch was received.
+  const updates = batch.updates.filter(({ log }) => !logs.retired.has(log));
+  const replacements = new Map([...replaced].map((log) => [log, logs.createDetached(log)]));
+  yield* applyToDocs(logs, updates, replacements, changes);
+  return { retired, replaced, changes, updated: new Set(updates.map(({ log }) => log)), replacements };
+}
+
+/**
+ * Applies a prepared batch to the sink, one step with each `next()`. Nothing else may change the logs or the
+ * sink before it is done.
  * @param assignRevision applies a new record to the sink and returns its revision, 0 if it needed none
  * @returns the revisions of the new records
  */
 export function* applySyncBatch(
   logs: Logs,
   sink: RecordSink,
-  batch: SyncBatch,
+  batch: PreparedBatch,
   assignRevision: (record: LogRecord) => number,
 ): Generator<void, number[]> {
-  logs.retired.announce(batch.retired);
   const { storage } = logs;
-  const changes = new BatchChanges(logs);
-  // A log may have been retired since the batch was received.
-  const updates = batch.updates.filter(({ log }) => !logs.retired.has(log));
-  const updated = new Set(updates.map(({ log }) => log));
-  const replacements = new Map([...batch.replaced].map((log) => [log, logs.createDetached(log)]));
-  yield* applyToDocs(logs, updates, replacements, changes);
+  const { changes, updated, replacements } = batch;
+  const contextBefore = new Map(logs.context);
+  logs.retired.announce(batch.retired);
   yield* replaceDocs(logs, replacements, changes);
   for (const log of updated) logs.noteLamport(log, logs.open(log).lamport);
   const leaving = yield* leavingDeletions(logs, batch, changes);
@@ -144,7 +163,7 @@ export function* applySyncBatch(
   const revisions: number[] = [];
   /** Pairs of ids: from, to. */
   const moved: number[] = [];
-  for (const { record, from } of changes.arrivals()) {
+  for (const { record, from } of changes.arrivals(contextBefore)) {
     // A record that was missing in a replaced log looks like a copy, because its stamp is below the known
     // ones.
     const wasMissing = from === 'copy' && replacements.has(record.container!.log) && !isInSink(sink, record);
@@ -199,7 +218,7 @@ export function* applySyncBatch(
 /** The ids of the records with a current deletion that leave their place, by themselves or with their retired log. */
 function* leavingDeletions(
   logs: Logs,
-  { retired }: SyncBatch,
+  { retired }: BatchEffects,
   changes: BatchChanges,
 ): Generator<void, Set<number>> {
   const segments = [...retired.keys()].flatMap((log) => [...(logs.docs.get(log)?.segments.values() ?? [])]);

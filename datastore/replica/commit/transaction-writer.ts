@@ -42,6 +42,8 @@ export interface TransactionWriterParts {
   writesSuspended(): boolean;
   /** True while this replica must not collect garbage. */
   reportsIgnored(): boolean;
+  /** True while a sync batch is in the documents, and not in the sink yet. */
+  isBatchPrepared(): boolean;
 }
 
 export class TransactionWriter {
@@ -64,6 +66,7 @@ export class TransactionWriter {
       },
       stampAndApply: (writes, transactionRevision) => this.#stampAndApply(writes, transactionRevision),
       reportsIgnored: parts.reportsIgnored,
+      isBatchPrepared: parts.isBatchPrepared,
       requestCommit: () => void parts.groupCommit.request(),
     };
   }

@@ -4,6 +4,7 @@
  */
 import type { Clock } from '../../host/host.ts';
 import { limits } from '../../base/limits.ts';
+import { whenComplete } from '../../base/when-complete.ts';
 import { assert } from '../assert.ts';
 import { failureOfUpdate } from '../update-errors.ts';
 import type { DurableState } from '../commit/durable-state.ts';
@@ -87,8 +88,8 @@ export class PeerSync {
 
   /**
    * Applies the pieces of a response (`createResponse`) as one sync batch, completely or not at all, without
-   * blocking the replica for long. While it is being applied nothing of it is visible, client writes wait
-   * in the `WriteQueue`, and frames are answered with `waiting`.
+   * blocking the replica for long. While it is being applied nothing of it is visible, and frames are
+   * answered with `waiting`. In its last phase, client writes wait in the `WriteQueue`.
    * @param pieces may be decoded lazily
    * @param earlier how many of the pieces belong to responses that were cut off, perhaps of other peers
    * @param repair the pieces contain everything that the peer holds, requested because of a digest mismatch
@@ -196,7 +197,7 @@ export class PeerSync {
     newestRetirement = 0,
     withReports = true,
   ): SyncResponse {
-    const { clock, state, writeQueue, flushed } = this.#parts;
+    const { clock, state, writeQueue, batches, flushed } = this.#parts;
     const { logs } = state;
     const kind = theirs === null ? FrameKind.repair : FrameKind.antiEntropy;
     const part = (updates: readonly LogUpdate[]) => ({
@@ -219,7 +220,7 @@ export class PeerSync {
       {
         clock,
         docs: logs.docs,
-        whenWhole: writeQueue.whenWhole,
+        whenWhole: (read) => whenComplete(() => writeQueue.partlyApplied ?? batches.preparing, read),
         flushed,
         ownLog: () => state.ownLog.log,
         encode: (updates, isLast) =>

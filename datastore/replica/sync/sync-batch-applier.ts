@@ -1,15 +1,16 @@
 /**
  * Applies sync batches (protocol rule 5) without blocking the replica.
  *
- * A batch takes effect as a whole but may contain millions of records, so it is applied in four phases:
+ * A batch takes effect as a whole but may contain millions of records, so it is applied in five phases:
  *
  * 1. check    every update is decoded and validated, one time slice after the other
  * 2. stage    the updates go to the journal as `batchPart` entries, which have no effect by themselves
- * 3. quiesce  new writes wait until everything applied earlier is durable; those records were written without
+ * 3. prepare  they are read back and applied to the documents; clients still write, to another document
+ * 4. quiesce  new writes wait until everything applied earlier is durable; those records were written without
  *             knowledge of the batch, so they must precede it in the journal
- * 4. apply    documents and keyspace are changed in steps, with other work in between; nothing of the batch
- *             is visible or reported until its `batchEnd` entry is written, and after a crash recovery
- *             ignores parts without an end
+ * 5. apply    the keyspace is changed in steps, with other work in between; nothing of the batch is visible
+ *             or reported until its `batchEnd` entry is written, and after a crash recovery ignores parts
+ *             without an end
  *
  * A small batch is applied at once, like a frame. While clients write without a pause nearly every round of
  * anti-entropy brings one, with the updates that were on their way.
@@ -17,9 +18,10 @@
  * Batches are applied one after the other. Retiring logs (protocol rule 12) is a batch without updates.
  */
 import type { Clock } from '../../host/host.ts';
-import { slicesOf } from '../../host/time-slices.ts';
+import { runAtOnce, slicesOf } from '../../host/time-slices.ts';
 import { limits } from '../../base/limits.ts';
 import { failureOfUpdate } from '../update-errors.ts';
+import type { DurableState } from '../commit/durable-state.ts';
 import type { ReplicaState } from '../commit/replica-state.ts';
 import type { JournalEntry } from '../commit/journal-entry.ts';
 import type { WriteQueue } from '../commit/write-queue.ts';
@@ -30,7 +32,7 @@ import type { LogUpdate } from '../log/log-update.ts';
 import type { Retirement } from '../log/retirements.ts';
 import type { LogLayout } from '../log/segment.ts';
 import type { LogId, RecordSink } from '../types.ts';
-import type { BatchEffects } from '../commit/sync-batch.ts';
+import type { BatchEffects, PreparedBatch } from '../commit/sync-batch.ts';
 
 /** Approximate size of a `batchPart` entry. */
 const PART_BYTES = 1_048_576;
@@ -71,9 +73,7 @@ export interface SyncBatchPorts {
   busy(): boolean;
   /** True while the disk is full: the wait could be long, and writes must be refused rather than delayed. */
   diskFull(): boolean;
-  /** Nothing that is applied from now on may be visible until `batchEnded`. */
-  batchStarted(): void;
-  batchEnded(): void;
+  readonly durable: DurableState;
   /** The state is wrong: the replica must stop. */
   failed(error: unknown): void;
   /** A log has been replaced by its owner's copy. */
@@ -85,8 +85,10 @@ export class SyncBatchApplier {
   readonly #writeQueue: WriteQueue;
   readonly #ports: SyncBatchPorts;
   readonly #layout: LogLayout;
-  /** Ends the hold on the queue in phase 3; null in the other phases. */
+  /** Ends the hold on the queue in phase 4; null in the other phases. */
   #release: (() => void) | null = null;
+  /** Set in phases 3 and 4. */
+  #preparing: PromiseWithResolvers<void> | null = null;
   #last: Promise<unknown> = Promise.resolve();
 
   constructor(state: ReplicaState, writeQueue: WriteQueue, ports: SyncBatchPorts, layout: LogLayout) {
@@ -98,7 +100,12 @@ export class SyncBatchApplier {
 
   /** True while a batch or a large transaction is being applied, or a batch is about to be. */
   get isApplying(): boolean {
-    return this.#writeQueue.changing !== null || this.#release !== null;
+    return this.#writeQueue.changing !== null || this.#release !== null || this.#preparing !== null;
+  }
+
+  /** While documents are ahead of the keyspace, and clients write: resolves when that has ended. Else null. */
+  get preparing(): Promise<void> | null {
+    return this.#preparing?.promise ?? null;
   }
 
   /**
@@ -124,7 +131,8 @@ export class SyncBatchApplier {
         do await this.#quiesce();
         while (this.#isBusy);
         const retired = which();
-        if (retired.size > 0) await this.#apply({ retired, replaced: new Set() });
+        if (retired.size > 0)
+          await this.#apply(runAtOnce(this.#state.prepareStaged({ retired, replaced: new Set() })));
       } finally {
         this.#resumeWrites();
       }
@@ -193,16 +201,19 @@ export class SyncBatchApplier {
     const ends = new Map(batch.updates.map(({ log, toClock }) => [log, toClock]));
     await this.#stage(batch.updates);
     try {
-      // Something may have been applied between the end of `#quiesce` and this turn.
-      do await this.#quiesce();
-      while (this.#isBusy);
+      while (this.#writeQueue.changing !== null) await this.#writeQueue.changing;
       // If the owner has written more since, leave the log to the next repair.
       const { docs } = this.#state.logs;
       if ([...batch.replaced].some((log) => docs.get(log)?.clock !== (ends.get(log) ?? 0))) return false;
       if (batch.isStillAdmitted?.() === false) return false;
-      await this.#apply(batch, sender);
+      const prepared = await this.#prepare(batch, sender);
+      // Something may have been applied between the end of `#quiesce` and this turn.
+      do await this.#quiesce();
+      while (this.#isBusy);
+      await this.#apply(prepared, sender);
     } finally {
       this.#state.discardStaged();
+      this.#endPreparation();
       this.#resumeWrites();
     }
     await this.#ports.flushed();
@@ -214,22 +225,49 @@ export class SyncBatchApplier {
   async #stage(updates: LogUpdate[]): Promise<void> {
     let first = true;
     do {
-      let count = 0;
-      for (let bytes = 0; bytes < PART_BYTES && count < updates.length;)
-        bytes += updates[count++]!.update.length;
-      const part = updates.splice(0, count);
+      const part: LogUpdate[] = [];
+      // Copied, because the bytes of a long response are read anew each time that they are asked for.
+      for (
+        let bytes = 0;
+        bytes < PART_BYTES && part.length < updates.length;
+        bytes += part.at(-1)!.update.length
+      )
+        part.push({ ...updates[part.length]! });
+      updates.splice(0, part.length);
       this.#state.stage(first, part);
       await this.#ports.submit({ kind: 'batchPart', first, updates: part });
       first = false;
     } while (updates.length > 0);
   }
 
+  async #prepare(batch: BatchEffects, sender: LogId): Promise<PreparedBatch> {
+    const pause = slicesOf(this.#ports.clock).pauses();
+    this.#preparing = Promise.withResolvers();
+    this.#ports.durable.documentsAhead(this.#state.stagedLogs);
+    try {
+      for (const steps = this.#state.prepareStaged(batch); ; await pause()) {
+        const step = steps.next();
+        if (step.done === true) return step.value;
+      }
+    } catch (error) {
+      // Documents cannot be rolled back. The journal contains no end of the batch.
+      const failure = failureOfUpdate(error, sender);
+      this.#ports.failed(failure);
+      throw failure;
+    }
+  }
+
+  #endPreparation(): void {
+    this.#ports.durable.documentsApplied();
+    this.#preparing?.resolve();
+    this.#preparing = null;
+  }
+
   #isSmall({ updates, retired, replaced }: AdmittedBatch): boolean {
     if (retired.size + replaced.size > 0) return false;
     const { segmentBytes, segmentRecords } = this.#layout;
     let bytes = 0;
-    for (const { update } of updates) bytes += update.length;
-    if (bytes > segmentBytes * SMALL_SHARE) return false;
+    if (updates.some(({ update }) => (bytes += update.length) > segmentBytes * SMALL_SHARE)) return false;
     let deleted = 0;
     for (const update of updates) {
       const doc = this.#state.logs.docs.get(update.log);
@@ -277,23 +315,24 @@ export class SyncBatchApplier {
   }
 
   /** Resolves when the batch is applied, which is before it is durable. */
-  #apply(batch: BatchEffects, sender: LogId | null = null): Promise<void> {
-    this.#ports.batchStarted();
+  #apply(batch: PreparedBatch, sender: LogId | null = null): Promise<void> {
+    this.#ports.durable.batchStarted();
+    this.#endPreparation();
     const applied = this.#writeQueue.apply(this.#steps(batch, sender));
     this.#resumeWrites();
     return applied;
   }
 
-  *#steps(batch: BatchEffects, sender: LogId | null): Generator<void, void> {
+  *#steps(batch: PreparedBatch, sender: LogId | null): Generator<void, void> {
     const { retired, replaced } = batch;
     let revisions: number[];
     try {
-      revisions = yield* this.#state.applyStaged(batch);
+      revisions = yield* this.#state.applyPrepared(batch);
     } catch (error) {
       // The journal contains no end of the batch, so after recovery none of it has been applied.
       throw failureOfUpdate(error, sender);
     }
-    this.#ports.batchEnded();
+    this.#ports.durable.batchEnded();
     void this.#ports.submit({ kind: 'batchEnd', revisions, retired, replaced });
   }
 }

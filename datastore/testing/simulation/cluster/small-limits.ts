@@ -26,6 +26,7 @@ const SMALL: readonly LimitValues[] = [
   { lease_expire_batch: 1, merge_batch: 1 },
   { peer_buffer_bytes: 6_000, frame_wait_bytes: 1_000, push_batch_bytes: 500 },
   { answer_chunk_bytes: 700, answer_buffer_bytes: 1_500 },
+  { spool_bytes: 300 },
   { small_cluster_members: 2 },
   { unacked_entries: 4, conflict_entries: 8 },
   { shrinking_bytes_min: 500, shrinking_ticks: 3 },
