@@ -6,6 +6,7 @@ import { answerWith, Code, EtcdError } from '../base/errors.ts';
 import { limits } from '../base/limits.ts';
 import type { Clock, Timer } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
+import { DamagedError } from '../journal/errors.ts';
 import type { GrpcFrame, GrpcResponse, LongResponse } from './codec/grpc-frame.ts';
 import { type GrpcStatus, cancelledStatus, deadlineStatus, okStatus, statusOf } from './grpc/status.ts';
 import type { CallObserver, ClientInfo, Method, Receiver, StreamCall } from './grpc/types.ts';
@@ -218,7 +219,7 @@ export abstract class Call implements StreamCall {
     // A deletion has had its effect, and must be answered.
     const release = Buffer.isBuffer(response)
       ? null
-      : this.memory.reserve(response.length, this.method.name === 'Range');
+      : this.memory.reserve(response.heldBytes, this.method.name === 'Range');
     this.#env.observer.sent(this.method, response.length);
     this.#settle(okStatus);
     if (Buffer.isBuffer(response)) this.writeResponse(response);
@@ -228,8 +229,21 @@ export abstract class Call implements StreamCall {
   /** Encodes each part when the client has taken the one before. */
   #sendParts(response: LongResponse, index: number, done: () => void): void {
     if (this.#isClosed || index === response.parts.length) return done();
-    this.writePart(response, index);
-    this.onSent(() => this.#env.clock.soon(() => this.#sendParts(response, index + 1, done)));
+    const send = (): void => {
+      if (this.#isClosed) return done();
+      try {
+        this.writePart(response, index);
+      } catch (error) {
+        // A value is damaged, or was compacted and removed while the client read. The message stays incomplete.
+        this.#logIfUnexpected(error);
+        this.writeStatus(statusOf(error));
+        return done();
+      }
+      this.onSent(() => this.#env.clock.soon(() => this.#sendParts(response, index + 1, done)));
+    };
+    const reading = response.readAhead(index);
+    if (reading === undefined) send();
+    else void reading.then(send);
   }
 
   // ---- what services do: see `StreamCall`
@@ -270,11 +284,16 @@ export abstract class Call implements StreamCall {
   end(error?: unknown): void {
     if (this.#isSettled) return;
     if (error === undefined) return this.#finish(okStatus);
-    const { service, name } = this.method;
-    if (!(error instanceof EtcdError))
-      this.#env.log.error('call failed unexpectedly', { service, method: name, error });
-    else if (error.answerAfter !== null) this.#env.pending.add(this);
+    this.#logIfUnexpected(error);
+    if (error instanceof EtcdError && error.answerAfter !== null) this.#env.pending.add(this);
     answerWith(error, (answer) => this.#finish(statusOf(answer)));
+  }
+
+  /** Damage is logged once, when it is found. */
+  #logIfUnexpected(error: unknown): void {
+    if (error instanceof EtcdError || error instanceof DamagedError) return;
+    const { service, name } = this.method;
+    this.#env.log.error('call failed unexpectedly', { service, method: name, error });
   }
 
   #finish(status: GrpcStatus): void {

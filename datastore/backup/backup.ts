@@ -12,6 +12,8 @@ import type { Clock } from '../host/host.ts';
 import { slicesOf } from '../host/time-slices.ts';
 import type { TimeSlices } from '../host/time-slices.ts';
 import type { Keyspace } from '../keyspace/keyspace.ts';
+import type { KeyValue } from '../keyspace/types.ts';
+import { readAhead } from '../storage/read-ahead.ts';
 import { collectContents, withEmptyBuckets } from './contents.ts';
 
 /** A backup that is being sent. */
@@ -30,6 +32,8 @@ interface Place {
   /** When the backup begins to count as slow. Each chunk and the replica's own work postpone that. */
   slowFromMs: number;
   readonly end: () => void;
+  /** The keys whose values are written next, until they have been read. */
+  unread: readonly KeyValue[] | null;
 }
 
 export class Backups {
@@ -63,10 +67,11 @@ export class Backups {
       release();
       onEnded();
     };
-    const place = { host, slowFromMs: this.#clock.monotonicMs() + limits.backup_grace_ms, end };
+    const slowFromMs = this.#clock.monotonicMs() + limits.backup_grace_ms;
+    const place: Place = { host, slowFromMs, end, unread: null };
     this.#places.add(place);
     try {
-      const buckets = collectContents(this.#keyspace, view);
+      const buckets = collectContents(this.#keyspace, view, (kvs) => (place.unread = kvs));
       const plan = await this.#slices.run(this.#workFor(place, planDatabase(withEmptyBuckets(buckets))));
       return { revision, sizeBytes: plan.sizeBytes, chunks: this.#chunksOf(plan, place, onEnded), release };
     } catch (error) {
@@ -107,15 +112,28 @@ export class Backups {
     };
   }
 
+  async #readValues(place: Place): Promise<void> {
+    const begunMs = this.#clock.monotonicMs();
+    await readAhead(place.unread!);
+    place.unread = null;
+    place.slowFromMs += this.#clock.monotonicMs() - begunMs;
+  }
+
   async *#chunksOf(
     plan: PlannedDatabase,
     place: Place,
     onStalled: () => void,
   ): AsyncGenerator<Uint8Array, void> {
     const chunks = plan.chunks();
+    // The plan has needed only their lengths.
+    place.unread = null;
     for (;;) {
-      const chunk = await this.#slices.run(this.#workFor(place, nextChunk(chunks)));
+      const chunk = await this.#slices.run(this.#workFor(place, nextChunk(chunks, place)));
       if (chunk === null) return;
+      if (chunk === undefined) {
+        await this.#readValues(place);
+        continue;
+      }
       place.slowFromMs += (1_000 * chunk.length) / limits.backup_slow_bytes_per_second;
       const stalled = this.#clock.after(limits.backup_stall_ms, onStalled);
       try {
@@ -127,11 +145,15 @@ export class Backups {
   }
 }
 
-function* nextChunk(chunks: Iterator<Buffer | undefined, void>): Generator<undefined, Buffer | null> {
+/** @returns null at the end; undefined if values must be read first */
+function* nextChunk(
+  chunks: Iterator<Buffer | undefined, void>,
+  place: Place,
+): Generator<undefined, Buffer | null | undefined> {
   for (;;) {
     const next = chunks.next();
     if (next.done === true) return null;
-    if (next.value !== undefined) return next.value;
+    if (next.value !== undefined || place.unread !== null) return next.value;
     yield;
   }
 }

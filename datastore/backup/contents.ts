@@ -13,6 +13,7 @@ import { ETCD_API_LEVEL } from '../config/version.ts';
 import type { Keyspace } from '../keyspace/keyspace.ts';
 import type { KeyValue } from '../keyspace/types.ts';
 import type { KeyspaceView } from '../keyspace/view.ts';
+import { valueLengthOf } from '../keyspace/version.ts';
 import { decodeRecord, parseKey } from '../lease/record.ts';
 import { Bucket, MetaKey } from './buckets.ts';
 import { keyValueBytes, leaseBytes, writeKeyValue, writeLease } from './messages.ts';
@@ -21,19 +22,26 @@ import { revisionKey } from './revision-key.ts';
 import { RevisionOrder } from './revision-order.ts';
 import { accountsOf, userBuckets } from './users.ts';
 
+type OnNextKeys = (kvs: readonly KeyValue[]) => void;
+
 /**
  * Collects the contents of a backup. Leases, users and roles have no history, so they are copied now; the
  * keys are read from the view when they are written.
+ * @param onNext told of the keys that are listed next. The step ends then
  * @returns the buckets that are not empty
  */
-export function collectContents(keyspace: Keyspace, view: KeyspaceView): readonly BucketContents[] {
+export function collectContents(
+  keyspace: Keyspace,
+  view: KeyspaceView,
+  onNext: OnNextKeys = () => {},
+): readonly BucketContents[] {
   const { revision } = view;
   const users = userBuckets(accountsOf(keyspace.system));
   const leases = collectLeases(keyspace);
   // A batch that is not full is known to be the last one.
   const order = new RevisionOrder(view, Math.min(limits.backup_batch_keys, view.keysMax + 1));
   return [
-    { name: Bucket.keys, entries: () => keyEntries(order.list(), revision, leases) },
+    { name: Bucket.keys, entries: () => keyEntries(announced(order.list(), onNext), revision, leases) },
     { name: Bucket.leases, entries: () => leaseEntries(leases) },
     { name: Bucket.meta, entries: () => metaEntries(revision) },
     ...users,
@@ -45,6 +53,30 @@ export function withEmptyBuckets(filled: readonly BucketContents[]): BucketConte
   const names = new Set(filled.map(({ name }) => name));
   const empty = Object.values(Bucket).filter((name) => !names.has(name));
   return [...filled, ...empty.map((name) => ({ name, entries: () => [] }))];
+}
+
+/** The same list, with a step's end after each portion of it has been announced. */
+function* announced(
+  kvs: Iterable<KeyValue | undefined>,
+  onNext: OnNextKeys,
+): Generator<KeyValue | undefined, void> {
+  const portion: KeyValue[] = [];
+  let bytes = 0;
+  const announce = (): (KeyValue | undefined)[] => {
+    const next = portion.splice(0);
+    bytes = 0;
+    onNext(next);
+    return [undefined, ...next];
+  };
+  for (const kv of kvs) {
+    if (kv === undefined) yield;
+    else if (
+      portion.push(kv) >= limits.step_keys ||
+      (bytes += valueLengthOf(kv)) >= limits.response_part_bytes
+    )
+      yield* announce();
+  }
+  yield* announce();
 }
 
 type Leases = IdMap<BackupLease>;

@@ -11,19 +11,19 @@ import type { KeyspaceView } from '../keyspace/view.ts';
 
 export class RevisionOrder {
   readonly #view: KeyspaceView;
-  /** The batch, as a binary heap with the last key at its root. */
-  readonly #kvs: KeyValue[];
-  /** What `#kvs` are sorted by. Numbers next to each other in memory compare much faster than objects. */
+  /** The batch, as a binary heap with the last key at its root. Versions would take 20 times the memory. */
+  readonly #keyIds: Int32Array;
+  /** What `#keyIds` are sorted by. */
   readonly #revisions: Float64Array;
   /** Positions in the scan. They order the keys of one revision, so that each listing is the same. */
   readonly #positions: Uint32Array;
   /** The number of keys, if they all are in one batch, which is sorted. */
   #all: number | null = null;
 
-  /** @param batchKeys at least 1. Each takes 20 bytes */
+  /** @param batchKeys at least 1. Each takes 16 bytes */
   constructor(view: KeyspaceView, batchKeys: number) {
     this.#view = view;
-    this.#kvs = new Array<KeyValue>(batchKeys);
+    this.#keyIds = new Int32Array(batchKeys);
     this.#revisions = new Float64Array(batchKeys);
     this.#positions = new Uint32Array(batchKeys);
   }
@@ -39,7 +39,7 @@ export class RevisionOrder {
         position = this.#positions[0]!;
         for (let left = count; left > 1; yield) left = this.#sortSome(left);
       }
-      for (let i = 0; i < count; i++) yield this.#kvs[i]!;
+      for (let i = 0; i < count; i++) yield this.#view.versionOf(this.#keyIds[i]!);
       if (count < this.#revisions.length) return;
     }
   }
@@ -49,12 +49,12 @@ export class RevisionOrder {
     const capacity = this.#revisions.length;
     let count = 0;
     let position = 0;
-    yield* this.#view.scan((kv) => {
+    yield* this.#view.scan((kv, keyId) => {
       const revision = kv.modRevision;
       position++;
       if (revision < lastRevision || (revision === lastRevision && position <= lastPosition)) return;
-      if (count < capacity) this.#put(count++, kv, revision, position);
-      else if (revision < this.#revisions[0]!) this.#put(this.#removeRoot(count), kv, revision, position);
+      if (count < capacity) this.#put(count++, keyId, revision, position);
+      else if (revision < this.#revisions[0]!) this.#put(this.#removeRoot(count), keyId, revision, position);
     });
     return count;
   }
@@ -62,10 +62,15 @@ export class RevisionOrder {
   /** Moves the last keys behind the heap, in ascending order. @returns how many are left */
   #sortSome(count: number): number {
     for (let left = limits.step_keys; left > 0 && count > 1; left--) {
-      const root = this.#kvs[0]!;
+      const root = this.#keyIds[0]!;
       count--;
-      this.#put(this.#removeRoot(count), this.#kvs[count]!, this.#revisions[count]!, this.#positions[count]!);
-      this.#kvs[count] = root;
+      this.#put(
+        this.#removeRoot(count),
+        this.#keyIds[count]!,
+        this.#revisions[count]!,
+        this.#positions[count]!,
+      );
+      this.#keyIds[count] = root;
     }
     return count;
   }
@@ -83,10 +88,10 @@ export class RevisionOrder {
   }
 
   /** Puts a key at a free place, or as far above it as the key belongs. */
-  #put(at: number, kv: KeyValue, revision: number, position: number): void {
+  #put(at: number, keyId: number, revision: number, position: number): void {
     for (; at > 0 && this.#precedes((at - 1) >> 1, revision, position); at = (at - 1) >> 1)
       this.#move((at - 1) >> 1, at);
-    this.#kvs[at] = kv;
+    this.#keyIds[at] = keyId;
     this.#revisions[at] = revision;
     this.#positions[at] = position;
   }
@@ -97,7 +102,7 @@ export class RevisionOrder {
   }
 
   #move(from: number, to: number): void {
-    this.#kvs[to] = this.#kvs[from]!;
+    this.#keyIds[to] = this.#keyIds[from]!;
     this.#revisions[to] = this.#revisions[from]!;
     this.#positions[to] = this.#positions[from]!;
   }

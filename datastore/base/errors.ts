@@ -89,6 +89,10 @@ export const errTooLong = (what: string, limit: string): EtcdError =>
 /** @param limit with its unit */
 export const errTooManyPermissions = (holder: string, limit: string): EtcdError =>
   error(Code.INVALID_ARGUMENT, `${holder} would have too many permissions: at most ${limit} are allowed`)();
+export const errDamaged = error(
+  Code.DATA_LOSS,
+  'a stored value is damaged on the disk of this member, "edgestore status" says what to do',
+);
 export const errClientMemory = error(
   Code.RESOURCE_EXHAUSTED,
   'the memory for client requests is used up, try again later',

@@ -1,6 +1,8 @@
 /** The `Kv` of a store in this process. */
 import type { KeyChange, KeyValue } from '../keyspace/types.ts';
 import type { Keyspace } from '../keyspace/keyspace.ts';
+import { DamagedError } from '../journal/errors.ts';
+import { readAhead } from '../storage/read-ahead.ts';
 import { SortOrder, SortTarget } from '../txn/types.ts';
 import type { Compare, Kv as KvService, RangeRequest, RequestOp } from '../txn/types.ts';
 import { prefixEnd } from './kv.ts';
@@ -8,9 +10,9 @@ import type { Kv, KvEntry, KvWrite } from './kv.ts';
 
 const NO_BYTES = new Uint8Array();
 
-const entryOf = (kv: KeyValue): KvEntry => ({
+const entryOf = (kv: KeyValue, value = kv.value): KvEntry => ({
   key: kv.key,
-  value: kv.value,
+  value,
   modRevision: kv.modRevision,
   createRevision: kv.createRevision,
   lease: kv.lease,
@@ -46,10 +48,11 @@ const operationOf = ({ key, value, lease = 0n }: KvWrite): RequestOp =>
     : { type: 'put', request: { key, value, lease, prevKv: false, ignoreValue: false, ignoreLease: false } };
 
 export const storeKv = ({ kv, keyspace }: { readonly kv: KvService; readonly keyspace: Keyspace }): Kv => ({
-  // Values are views of stored bytes, so they cost no more than keys.
-  async list(prefix) {
+  async list(prefix, what) {
     const { revision, kvs } = await kv.read(rangeOf(prefix, prefixEnd(prefix)));
-    return { revision, entries: kvs.map(entryOf) };
+    if (what === 'keys') return { revision, entries: kvs.map((one) => entryOf(one, NO_BYTES)) };
+    await readAhead(kvs);
+    return { revision, entries: kvs.map((one) => entryOf(one)) };
   },
 
   async txn({ unchanged = [], writes = [], reads = [] }) {
@@ -64,13 +67,22 @@ export const storeKv = ({ kv, keyspace }: { readonly kv: KvService; readonly key
     return { succeeded, revision, entries: ranges.map(({ kvs: [one] }) => (one ? entryOf(one) : null)) };
   },
 
-  watch(prefix, afterRevision, onEvent) {
+  watch(prefix, afterRevision, onEvent, onEnd) {
     const report = (changes: Iterable<KeyChange>): void => {
       for (const { type, kv: changed } of changes)
         if (changed.key.startsWith(prefix))
           onEvent({ key: changed.key, entry: type === 'put' ? entryOf(changed) : null });
     };
     if (afterRevision < keyspace.visibleRevision) report(keyspace.changes(afterRevision + 1));
-    return keyspace.onVisible(report);
+    const stop = keyspace.onVisible((changes) => {
+      try {
+        report(changes);
+      } catch (error) {
+        if (!(error instanceof DamagedError)) throw error;
+        stop();
+        onEnd(error);
+      }
+    });
+    return stop;
   },
 });

@@ -10,6 +10,11 @@ export function memoryBytes(): number {
 /** V8's limit includes the young generation, in which nothing stays, and an empty replica needs some, too. */
 const UNUSABLE_HEAP_BYTES = 48 * 1_048_576;
 
+/** The most that clients' requests may take. Keys that a list has collected are on the heap. */
+export function clientMemoryBytesMax(): number {
+  return Math.floor(Math.min(memoryBytes() / 4, getHeapStatistics().heap_size_limit / 2));
+}
+
 /**
  * The memory that kept deletions may take: a third of the usable heap. When the member returns, they may be
  * copied once, and the last third is for all else. Half of the memory is left for buffers, such as those of

@@ -31,11 +31,16 @@ export class KeyspaceView {
   }
 
   /** Visits the version of each key, ascending, in steps. */
-  *scan(visit: (version: KeyVersion) => void): Generator<undefined, void> {
+  *scan(visit: (version: KeyVersion, keyId: number) => void): Generator<undefined, void> {
     for (let start: Key | undefined = ''; start !== undefined;) {
       start = this.#step(start, visit);
       yield;
     }
+  }
+
+  /** The version that a scan has visited, by the id of its key. */
+  versionOf(keyId: number): KeyVersion {
+    return this.#kept.get(keyId)?.version ?? this.#state.keys.byId(keyId).at(this.revision)!;
   }
 
   /** Use `Compactor.closeView`. */
@@ -45,14 +50,14 @@ export class KeyspaceView {
   }
 
   /** @returns where the next step starts */
-  #step(start: Key, visit: (version: KeyVersion) => void): Key | undefined {
+  #step(start: Key, visit: (version: KeyVersion, keyId: number) => void): Key | undefined {
     let next: Key | undefined;
     let left = limits.step_keys;
     this.#state.keys.walk(start, undefined, (entry) => {
       if (left-- === 0) next = entry.key;
       if (next !== undefined) return true;
       const version = this.#kept.get(entry.id)?.version ?? entry.at(this.revision);
-      if (version !== null) visit(version);
+      if (version !== null) visit(version, entry.id);
       return false;
     });
     return next;

@@ -8,7 +8,7 @@ import type { Logger } from '../host/log.ts';
 import { BcryptThread } from '../host/bcrypt.ts';
 import { IdleMemory } from '../host/idle-memory.ts';
 import { createHost } from '../host/node-host.ts';
-import { deletionBytes } from '../host/memory.ts';
+import { clientMemoryBytesMax, deletionBytes } from '../host/memory.ts';
 import type { DiscoveryService } from '../lifecycle/discovery-service.ts';
 import { DrainController } from '../lifecycle/drain.ts';
 import { explainFatalError } from '../lifecycle/errors.ts';
@@ -69,12 +69,18 @@ export async function startReplica(
 ): Promise<RunningReplica> {
   const services = new ServiceGroup();
   try {
-    return await start(services, settings, log, onFatal);
+    return await start(services, withinMemory(settings), log, onFatal);
   } catch (error) {
     // A failure to stop is only a consequence of `error`.
     await services.stop().catch(() => undefined);
     throw error;
   }
+}
+
+/** In a small container, clients get less memory than the profile says. */
+function withinMemory(settings: RunSettings): RunSettings {
+  const bytesMax = Math.max(clientMemoryBytesMax(), 4 * settings.maxRequestBytes);
+  return { ...settings, clientMemoryBytes: Math.min(settings.clientMemoryBytes, bytesMax) };
 }
 
 async function start(

@@ -1,6 +1,8 @@
 /** Reads records from the files of a data directory. No byte is returned before its checksum is verified. */
 import { crc32 } from 'node:zlib';
-import type { Disk, FileReader } from '../host/host.ts';
+import type { Clock, Disk, FileReader } from '../host/host.ts';
+import { slicesOf } from '../host/time-slices.ts';
+import type { TimeSlices } from '../host/time-slices.ts';
 import { DamagedError } from '../journal/errors.ts';
 import { pathOfFile } from '../journal/folder.ts';
 import type { Address, FileId } from '../journal/types.ts';
@@ -17,7 +19,9 @@ export interface FilesOptions {
   readonly disk: Pick<Disk, 'openReader'>;
   readonly dir: string;
   readonly cacheBytes: number;
-  /** Called before a read throws. */
+  /** Absent: reads are not timed, and readers never wait (read-ahead.ts). */
+  readonly clock?: Pick<Clock, 'soon' | 'monotonicMs'>;
+  /** Called when a record is first found damaged, before the read throws. */
   readonly onDamage?: (error: DamagedError) => void;
 }
 
@@ -28,6 +32,12 @@ const NEAR_BYTES = 8_192;
 const WINDOW_BYTES = 65_536;
 /** Small copies share an allocation of this size. */
 const SLAB_BYTES = 16_384;
+/** A read that blocks for longer has not come from the page cache. */
+const SLOW_READ_MS = 1;
+/** After it, the disk counts as slow for this many times as long, which leaves most of the time to others. */
+const SLOW_FACTOR = 8;
+/** Reads in the thread pool at a time. It has four threads, and also writes the journal and checkpoints. */
+const POOL_READS = 2;
 
 function isIntact(bytes: Uint8Array, { length, crc }: Extent): boolean {
   if (bytes.length !== length) return false;
@@ -38,6 +48,9 @@ function isIntact(bytes: Uint8Array, { length, crc }: Extent): boolean {
 }
 
 export class Files {
+  readonly slices: TimeSlices | undefined;
+  /** The offsets of the records whose last read has failed, by file. */
+  readonly damaged = new Map<FileId, Set<number>>();
   readonly #options: FilesOptions;
   readonly #readers = new Map<FileId, FileReader>();
   readonly #cache: Cache;
@@ -47,10 +60,40 @@ export class Files {
   #slab = new Uint8Array(0);
   #slabUsed = 0;
   #isClosed = false;
+  /** The last record that was too large for the cache. Its other values are usually read next. */
+  #large: (Address & { readonly bytes: WeakRef<Uint8Array> }) | null = null;
+  #slowUntilMs = 0;
+  #poolReads = 0;
+  readonly #waitingReads: (() => void)[] = [];
 
   constructor(options: FilesOptions) {
     this.#options = options;
     this.#cache = new Cache(options.cacheBytes);
+    this.slices = options.clock && slicesOf(options.clock);
+  }
+
+  /** Whether a read has lately blocked for long. */
+  get isSlow(): boolean {
+    if (this.#slowUntilMs > 0 && this.#nowMs() >= this.#slowUntilMs) this.#slowUntilMs = 0;
+    return this.#slowUntilMs > 0;
+  }
+
+  /** Whether the last read of a record has failed. */
+  isDamaged({ file, offset }: Address): boolean {
+    return this.damaged.get(file)?.has(offset) === true;
+  }
+
+  /** Calls `read` when the thread pool has room for it. */
+  async inTurn(read: () => Promise<void>): Promise<void> {
+    if (this.#poolReads < POOL_READS) this.#poolReads++;
+    else await new Promise<void>((resolve) => this.#waitingReads.push(resolve));
+    try {
+      await read();
+    } finally {
+      const next = this.#waitingReads.shift();
+      if (next === undefined) this.#poolReads--;
+      else next();
+    }
   }
 
   /** The bytes have just been written there, and will probably be read soon. */
@@ -69,10 +112,17 @@ export class Files {
   read(extent: Extent, from: number, to: number): Uint8Array {
     const cached = this.#cache.find(extent);
     if (cached >= 0) return this.#copy(this.#cache.ring.subarray(cached + from, cached + to));
+    const { file, offset } = extent;
+    const large = this.#large?.file === file && this.#large.offset === offset && this.#large.bytes.deref();
+    if (large) return this.#copy(large.subarray(from, to));
     const bytes = this.#readFromDisk(extent);
-    this.#cache.add(extent.file, extent.offset, bytes);
-    const isOwn = bytes.buffer !== this.#window.buffer && to - from > bytes.length / 2;
-    return isOwn ? bytes.subarray(from, to) : this.#copy(bytes.subarray(from, to));
+    if (this.damaged.size > 0) this.damaged.get(file)?.delete(offset);
+    this.#cache.add(file, offset, bytes);
+    if (bytes.buffer !== this.#window.buffer) {
+      if (to - from > bytes.length / 2) return bytes.subarray(from, to);
+      this.#large = { file, offset, bytes: new WeakRef(bytes) };
+    }
+    return this.#copy(bytes.subarray(from, to));
   }
 
   /**
@@ -87,12 +137,21 @@ export class Files {
     try {
       all = await this.#withReader(file, (reader) => reader.read(start, end - start));
     } catch (error) {
-      const damage = this.#damageOf(extents[0]!, error);
-      return extents.map(() => damage);
+      // One bad sector must not condemn its neighbours.
+      if (extents.length === 1 || !this.#readers.has(file))
+        return extents.map((extent) => this.#damageOf(extent, error));
+      const each: (Uint8Array | DamagedError)[] = [];
+      for (const extent of extents) {
+        if (!this.#readers.has(file)) throw error;
+        each.push(...(await this.readAll([extent])));
+      }
+      return each;
     }
     return extents.map((extent) => {
       const bytes = all.subarray(extent.offset - start, extent.offset - start + extent.length);
-      return isIntact(bytes, extent) ? bytes : this.#damageOf(extent);
+      if (!isIntact(bytes, extent)) return this.#damageOf(extent);
+      this.damaged.get(file)?.delete(extent.offset);
+      return bytes;
     });
   }
 
@@ -100,6 +159,7 @@ export class Files {
   forget(file: FileId): void {
     this.#readers.get(file)?.close();
     this.#readers.delete(file);
+    this.damaged.delete(file);
   }
 
   /** A response that is still being sent may read later. It then opens its file each time. */
@@ -123,10 +183,14 @@ export class Files {
     const into = fits ? this.#window.subarray(0, isNear ? WINDOW_BYTES : length) : new Uint8Array(length);
     last.length = 0;
     let got: number;
+    const begunMs = this.#nowMs();
     try {
       got = this.#withReader(file, (reader) => reader.readSync(into, offset));
     } catch (error) {
       throw this.#damageOf(extent, error);
+    } finally {
+      const tookMs = this.#nowMs() - begunMs;
+      if (tookMs > SLOW_READ_MS) this.#slowUntilMs = begunMs + (1 + SLOW_FACTOR) * tookMs;
     }
     last.file = file;
     last.offset = offset;
@@ -134,6 +198,10 @@ export class Files {
     const bytes = into.subarray(0, Math.min(got, length));
     if (!isIntact(bytes, extent)) throw this.#damageOf(extent);
     return bytes;
+  }
+
+  #nowMs(): number {
+    return this.#options.clock?.monotonicMs() ?? 0;
   }
 
   #withReader<T>(file: FileId, use: (reader: FileReader) => T): T {
@@ -153,7 +221,9 @@ export class Files {
     if (cause !== undefined && code !== 'EIO' && code !== 'ENOENT') throw cause as Error;
     const reason = code === undefined ? 'the CRC of a record is wrong' : `a record cannot be read (${code})`;
     const error = new DamagedError(pathOfFile(this.#options.dir, file), offset, reason);
-    if (!this.#isClosed) this.#options.onDamage?.(error);
+    if (this.#isClosed || this.isDamaged({ file, offset })) return error;
+    this.damaged.set(file, (this.damaged.get(file) ?? new Set<number>()).add(offset));
+    this.#options.onDamage?.(error);
     return error;
   }
 

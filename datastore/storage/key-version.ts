@@ -1,7 +1,7 @@
 import { errCompacted } from '../base/errors.ts';
 import type { LogId } from '../base/stamp.ts';
 import type { Place } from './blobs.ts';
-import type { Extent } from './files.ts';
+import type { Extent, Files } from './files.ts';
 import type { LogRecord, RecordWrite } from './records.ts';
 import { WriteFlag } from './types.ts';
 import type { Key } from './types.ts';
@@ -36,6 +36,8 @@ export class KeyVersion implements VersionNumbers {
   #place: Place = EMPTY;
   /** Where the value begins in its record. */
   #from = 0;
+  /** Read ahead for the next `value`, which gives it up: a long list must not keep all that it has sent. */
+  #loaded: Uint8Array | null = null;
 
   constructor(table: VersionTable, row: number, key: Key = table.keys.texts.get(table.keyOf(row))) {
     const { rows, records } = table;
@@ -65,6 +67,9 @@ export class KeyVersion implements VersionNumbers {
    */
   get value(): Uint8Array {
     if (this.#length <= 0) return EMPTY;
+    const loaded = this.#loaded;
+    this.#loaded = null;
+    if (loaded !== null) return loaded;
     return this.#table.records.blobs.read(this.#currentPlace(), this.#from, this.#from + this.#length);
   }
 
@@ -108,16 +113,30 @@ export class KeyVersion implements VersionNumbers {
     return this.#table.pin(this.#row);
   }
 
-  /** For the engine: the record that `value` would read from the disk; null if it needs no disk. */
-  get coldExtent(): Extent | null {
-    const place = this.#currentPlace();
-    return place instanceof Uint8Array || this.#table.records.blobs.files!.isCached(place) ? null : place;
+  /** Whether `value` has lately failed for anybody. It costs no read. */
+  get isDamaged(): boolean {
+    const place = this.#place;
+    return !(place instanceof Uint8Array) && this.files!.isDamaged(place);
   }
 
-  /** For the engine: keeps the value in memory. @param record the bytes at `coldExtent` */
-  preload(record: Uint8Array): void {
-    this.#place = record.slice(this.#from, this.#from + this.#length);
-    this.#from = 0;
+  /** For the engine. */
+  get files(): Files | null {
+    return this.#table.records.blobs.files;
+  }
+
+  /** For the engine: the record that `value` would read from the disk; null if it needs no disk. */
+  get coldExtent(): Extent | null {
+    if (this.#loaded !== null) return null;
+    const place = this.#currentPlace();
+    return place instanceof Uint8Array || this.files!.isCached(place) ? null : place;
+  }
+
+  /** For the engine: has the next `value` ready. @param record the bytes at an earlier `coldExtent` */
+  preload(record?: Uint8Array, extent?: Extent): void {
+    if (record === undefined) this.#loaded = this.value;
+    // A copy, since the record may be a small part of what was read.
+    else if (extent === this.#place)
+      this.#loaded = new Uint8Array(record.subarray(this.#from, this.#from + this.#length));
   }
 
   #locate(write: number): void {

@@ -7,6 +7,7 @@ import type { Clock } from '../host/host.ts';
 import type { Keyspace } from '../keyspace/keyspace.ts';
 import type { KeyValue } from '../keyspace/types.ts';
 import { valueLengthOf } from '../keyspace/version.ts';
+import { readAhead } from '../storage/read-ahead.ts';
 
 const PAGE_KEYS = 500;
 /** A page ends with the key that exceeds this. */
@@ -29,6 +30,7 @@ async function eachKey(
     let bytes = 0;
     const cut = kvs.findIndex((kv) => (bytes += kv.key.length + valueLengthOf(kv)) > PAGE_BYTES);
     if (cut >= 0) kvs.length = cut + 1;
+    await readAhead(kvs);
     for (const kv of kvs) visit(kv);
     if (cut >= 0) start = `${kvs[cut]!.key}\0`;
     else if (next !== null) start = next;

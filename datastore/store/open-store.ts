@@ -42,7 +42,7 @@ export async function openStore(host: Host, options: StoreOptions, log: Logger):
   const cacheBytes = options.cacheBytes ?? limits.record_cache_bytes;
   const machine = new StateMachine({
     clock: host.clock,
-    files: { disk: host.disk, dir: options.dataDir, cacheBytes },
+    files: { disk: host.disk, dir: options.dataDir, cacheBytes, clock: host.clock },
     merging,
     ...(logLayout === undefined ? {} : { logLayout }),
     onFatal,

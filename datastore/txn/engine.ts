@@ -15,7 +15,7 @@ import type { Key, Write } from '../replica/types.ts';
 import { Space } from '../replica/types.ts';
 import { Evaluation } from './evaluation.ts';
 import type { EvaluationPorts } from './evaluation.ts';
-import { asksForPredecessor, assembleRange, readLimit } from './range.ts';
+import { asksForPredecessor, assembleRange, readForSort, readLimit } from './range.ts';
 import type {
   Committer,
   DeleteRangeRequest,
@@ -131,11 +131,13 @@ export class Engine implements Kv {
     // Even few values can take long to sort.
     if (read !== null && request.sortTarget !== SortTarget.VALUE)
       return assembleRange(request, read.kvs, read.count, current);
-    const assembleLater = ({ kvs, count }: RangeRead, added = 0): Promise<RangeResult> =>
-      slices.later(() => {
+    const assembleLater = async ({ kvs, count }: RangeRead, added = 0): Promise<RangeResult> => {
+      if (request.sortTarget === SortTarget.VALUE) await readForSort(kvs);
+      return slices.later(() => {
         collected?.(added);
         return assembleRange(request, kvs, count, current);
       });
+    };
     if (read !== null) return assembleLater(read, read.kvs.length);
     const { range, revision, countOnly } = request;
     const steps = this.#keyspace.rangeInSteps(
@@ -187,11 +189,15 @@ export class Engine implements Kv {
     return done.then(() => result);
   }
 
-  async deleteRange(request: DeleteRangeRequest): Promise<DeleteRangeResult> {
+  async deleteRange(
+    request: DeleteRangeRequest,
+    _recheck?: Recheck,
+    collected?: OnCollected,
+  ): Promise<DeleteRangeResult> {
     validateDelete(request);
     return this.#committer.queue.enqueue(() => {
       this.#checkWritable(0);
-      const evaluation = this.#evaluation(this.#keyspace.appliedRevision, Infinity);
+      const evaluation = this.#evaluation(this.#keyspace.appliedRevision, Infinity, collected);
       return this.#commit(evaluation, evaluation.deleteRange(request));
     });
   }

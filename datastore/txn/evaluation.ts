@@ -91,9 +91,19 @@ export class Evaluation {
 
   /** A DeleteRange outside of a transaction. Nothing reads after it, so it need not track its writes. */
   *deleteRange(request: DeleteRangeRequest): Generator<undefined, DeleteRangeResult> {
-    const kvs = yield* this.#read(request.range);
-    for (const { key } of kvs) this.#collect({ space: Space.client, key, value: null, lease: 0n });
-    return this.#deleted(request, kvs);
+    const { end } = request.range;
+    const prevKvs: KeyValue[] = [];
+    let deleted = 0;
+    // Page by page: the versions of all keys would take several times the memory of their deletions.
+    for (let { start } = request.range; ; yield) {
+      const page = { range: { start, end }, limit: limits.step_keys, countOnly: false };
+      const { kvs, count } = yield* this.#readAt(page, this.#base);
+      for (const { key } of kvs) this.#collect({ space: Space.client, key, value: null, lease: 0n });
+      if (request.prevKv) prevKvs.push(...kvs);
+      deleted += kvs.length;
+      if (kvs.length === count) return this.#deleted(request, prevKvs, deleted);
+      start = `${kvs.at(-1)!.key}\0`;
+    }
   }
 
   /**
@@ -241,9 +251,13 @@ export class Evaluation {
     this.#written.set(key, null);
   }
 
-  #deleted({ range, prevKv }: DeleteRangeRequest, kvs: readonly KeyValue[]): DeleteRangeResult {
-    if (kvs.length === 0 && !this.#ports.isLocal(range.start)) this.deletedNothing = true;
-    return { type: 'delete', revision: this.revision, deleted: kvs.length, prevKvs: prevKv ? kvs : [] };
+  #deleted(
+    { range, prevKv }: DeleteRangeRequest,
+    kvs: readonly KeyValue[],
+    deleted = kvs.length,
+  ): DeleteRangeResult {
+    if (deleted === 0 && !this.#ports.isLocal(range.start)) this.deletedNothing = true;
+    return { type: 'delete', revision: this.revision, deleted, prevKvs: prevKv ? kvs : [] };
   }
 
   #write(write: Write): void {

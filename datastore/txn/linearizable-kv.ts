@@ -63,8 +63,14 @@ export class LinearizableKv implements Kv {
     return after(waits ? this.#barrier() : null, recheck, () => this.#kv.put(request));
   }
 
-  deleteRange(request: DeleteRangeRequest, recheck?: Recheck): Promise<DeleteRangeResult> {
-    return after(this.#orderedWrites ? this.#barrier() : null, recheck, () => this.#kv.deleteRange(request));
+  deleteRange(
+    request: DeleteRangeRequest,
+    recheck?: Recheck,
+    collected?: OnCollected,
+  ): Promise<DeleteRangeResult> {
+    return after(this.#orderedWrites ? this.#barrier() : null, recheck, () =>
+      this.#kv.deleteRange(request, undefined, collected),
+    );
   }
 
   txn(request: TxnRequest, recheck?: Recheck, collected?: OnCollected): Promise<TxnResult> {

@@ -5,6 +5,7 @@ import { errSortTooLarge } from '../base/errors.ts';
 import { limits } from '../base/limits.ts';
 import type { KeyValue } from '../keyspace/types.ts';
 import { valueLengthOf } from '../keyspace/version.ts';
+import { readAhead } from '../storage/read-ahead.ts';
 import type { RangeRequest, RangeResult } from './types.ts';
 import { SortOrder, SortTarget } from './types.ts';
 
@@ -45,8 +46,7 @@ export function assembleRange(
   const byValue = request.sortTarget === SortTarget.VALUE;
   let left = hasFilters(request) ? kvs.filter(passes(request)) : kvs;
   if (byValue) {
-    if (left.length > limits.value_sort_keys || valueBytes(left) > limits.value_sort_bytes)
-      throw errSortTooLarge();
+    if (!maySortByValue(left)) throw errSortTooLarge();
     left = left.map(plain);
   }
   const order = orderOf(request);
@@ -57,6 +57,13 @@ export function assembleRange(
   if (byValue && request.keysOnly) left = left.map((kv) => ({ ...kv, value: EMPTY }));
   return { type: 'range', revision, kvs: left, more, count, keysOnly: request.keysOnly && !byValue };
 }
+
+const maySortByValue = (kvs: readonly KeyValue[]): boolean =>
+  kvs.length <= limits.value_sort_keys && valueBytes(kvs) <= limits.value_sort_bytes;
+
+/** Reads the values that `assembleRange` will sort. */
+export const readForSort = (kvs: readonly KeyValue[]): Promise<void> | undefined =>
+  maySortByValue(kvs) ? readAhead(kvs) : undefined;
 
 export function valueBytes(kvs: readonly KeyValue[]): number {
   let bytes = 0;

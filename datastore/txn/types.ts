@@ -109,7 +109,11 @@ export interface Kv {
   /** As `range`. What takes long is done in slices between other work, all at the same revision. */
   read(request: RangeRequest, recheck?: Recheck, collected?: OnCollected): RangeResult | Promise<RangeResult>;
   put(request: PutRequest, recheck?: Recheck): Promise<PutResult>;
-  deleteRange(request: DeleteRangeRequest, recheck?: Recheck): Promise<DeleteRangeResult>;
+  deleteRange(
+    request: DeleteRangeRequest,
+    recheck?: Recheck,
+    collected?: OnCollected,
+  ): Promise<DeleteRangeResult>;
   txn(request: TxnRequest, recheck?: Recheck, collected?: OnCollected): Promise<TxnResult>;
   /** @param physical wait until memory has been freed */
   compact(revision: number, physical: boolean): Promise<{ revision: number }>;

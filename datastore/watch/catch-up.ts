@@ -6,10 +6,12 @@ import { limits } from '../base/limits.ts';
 import type { Clock } from '../host/host.ts';
 import type { TimeSlices } from '../host/time-slices.ts';
 import type { KeyChange } from '../keyspace/types.ts';
-import { deliver, encodedBytes } from './delivery.ts';
+import { readAhead } from '../storage/read-ahead.ts';
+import { deliver, encodedBytes, valuesOf } from './delivery.ts';
 import type { Recipients } from './delivery.ts';
 import type { WatchSource } from './source.ts';
 import { WatcherIndex } from './watcher-index.ts';
+import type { ChangesByRange } from './watcher-index.ts';
 import { covers, wants } from './watcher.ts';
 import type { HubStream, Watcher } from './watcher.ts';
 
@@ -25,6 +27,8 @@ export class CatchUp {
   readonly #slices: TimeSlices;
   /** Streams that may have watchers behind, in the order of their turns. */
   readonly #streams = new Set<HubStream>();
+  /** Streams whose portion waits for the disk. The others go on meanwhile. */
+  readonly #reading = new Set<HubStream>();
 
   constructor(hub: CatchUpHub, source: WatchSource, clock: Clock, slices: TimeSlices) {
     this.#hub = hub;
@@ -44,7 +48,7 @@ export class CatchUp {
     if (stream === undefined) return false;
     this.#streams.delete(stream);
     const [first] = stream.behind;
-    if (first === undefined || this.#hub.isFull(stream)) return true;
+    if (first === undefined || this.#reading.has(stream) || this.#hub.isFull(stream)) return true;
     this.#streams.add(stream);
     if (first.next < this.#source.compactedRevision) this.#hub.place(first);
     else this.#sendPortion(first);
@@ -59,6 +63,20 @@ export class CatchUp {
       watchers = [first];
       groups = new WatcherIndex(watchers).group(changes)!;
     }
+    const reading = readAhead(valuesOf(groups));
+    if (reading === undefined) return this.#deliver(watchers, groups, end);
+    const { stream } = first;
+    this.#reading.add(stream);
+    void reading.then(() => {
+      this.#reading.delete(stream);
+      this.add(stream);
+      // Some may have been canceled, or served with the portion of another stream.
+      const left = watchers.filter(({ state, next }) => state === 'behind' && next <= end);
+      this.#deliver(left, new WatcherIndex(left).group(changes)!, end);
+    });
+  }
+
+  #deliver(watchers: readonly Watcher[], groups: ChangesByRange, end: number): void {
     const missed = new Set(deliver(groups, end, this.#hub, this.#clock));
     for (const watcher of watchers) {
       if (watcher.state !== 'behind' || missed.has(watcher)) continue;
@@ -96,7 +114,7 @@ export class CatchUp {
   #withOthers(first: Watcher, end: number): Watcher[] {
     const watchers = [first];
     for (const stream of this.#streams) {
-      if (stream.blockedAtChange !== null) continue;
+      if (stream.blockedAtChange !== null || this.#reading.has(stream)) continue;
       for (const watcher of stream.behind) {
         if (watchers.length >= limits.watch_slice_watchers) return watchers;
         if (watcher !== first && watcher.next >= first.next && watcher.next <= end) watchers.push(watcher);

@@ -1,7 +1,7 @@
 /** Turns changes into the messages of their watchers. */
 import { limits } from '../base/limits.ts';
 import type { Clock } from '../host/host.ts';
-import type { KeyChange } from '../keyspace/types.ts';
+import type { KeyChange, KeyValue } from '../keyspace/types.ts';
 import { valueLengthOf } from '../keyspace/version.ts';
 import type { ChangesByRange } from './watcher-index.ts';
 import { wants } from './watcher.ts';
@@ -48,6 +48,20 @@ export function deliver(
     }
   }
   return missed;
+}
+
+/** The values that the events for these watchers will contain. */
+export function valuesOf(groups: ChangesByRange): KeyValue[] {
+  const values: KeyValue[] = [];
+  for (const [{ watchers }, changes] of groups) {
+    let wantsPrev = false;
+    for (const watcher of watchers) if ((wantsPrev = watcher.prevKv)) break;
+    for (const { kv, prev } of changes) {
+      values.push(kv);
+      if (wantsPrev && prev !== null) values.push(prev);
+    }
+  }
+  return values;
 }
 
 const filtersOf = (watcher: Watcher): number =>

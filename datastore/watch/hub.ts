@@ -6,16 +6,19 @@
  *     behind   reads history until it has reached the present (catch-up.ts)
  *
  * A watcher is behind if it starts in the past, if its client does not read, or if there is too much to send
- * in one turn. Nothing is queued for it: `Watcher.next` says where it continues.
+ * in one turn or to read from a slow disk. Nothing is queued for it: `Watcher.next` says where it continues.
  */
+import { EtcdError, errDamaged } from '../base/errors.ts';
 import { limits } from '../base/limits.ts';
 import type { Host } from '../host/host.ts';
 import { slicesOf } from '../host/time-slices.ts';
+import { DamagedError } from '../journal/errors.ts';
 import type { VisibleChanges } from '../keyspace/change-feed.ts';
 import type { KeyChange } from '../keyspace/types.ts';
+import { readWithoutWaiting } from '../storage/read-ahead.ts';
 import { CatchUp } from './catch-up.ts';
 import type { CatchUpHub } from './catch-up.ts';
-import { bytesOfAll, deliver } from './delivery.ts';
+import { bytesOfAll, deliver, valuesOf } from './delivery.ts';
 import type { CheckRevision, WatchSource } from './source.ts';
 import { ServerWatchStream } from './stream.ts';
 import type { StreamHub } from './stream.ts';
@@ -118,7 +121,10 @@ class Hub implements WatchHub, StreamHub, CatchUpHub {
     if (visible.length === 0 || this.#synced.isEmpty) return;
     const changes = ifFew(visible);
     const groups = changes === null ? null : this.#synced.group(changes);
-    const missed = groups === null ? this.#watchers() : deliver(groups, revision, this, this.#host.clock);
+    let missed: Watcher[];
+    if (groups === null) missed = this.#watchers();
+    else if (readWithoutWaiting(valuesOf(groups))) missed = deliver(groups, revision, this, this.#host.clock);
+    else missed = [...groups].flatMap(([{ watchers }]) => [...watchers]);
     for (const watcher of missed) {
       if (watcher.state !== 'synced') continue;
       watcher.next = Math.max(watcher.next, from);
@@ -151,8 +157,15 @@ class Hub implements WatchHub, StreamHub, CatchUpHub {
     const { id: watchId, prevKv, fragment, stream } = watcher;
     watcher.hadEvents = true;
     for (const { changes, revision, bytes } of batches) {
+      try {
+        stream.output.send({ type: 'events', watchId, revision, changes, bytes, prevKv, fragment });
+      } catch (error) {
+        // A value is damaged, or has been compacted and removed. The client can only list the keys again.
+        const cause = error instanceof DamagedError ? errDamaged() : error;
+        if (!(cause instanceof EtcdError)) throw error;
+        return this.cancelCompacted(watcher, changes.at(-1)!.revision + 1, cause.message);
+      }
       this.#eventsSent += changes.length;
-      stream.output.send({ type: 'events', watchId, revision, changes, bytes, prevKv, fragment });
     }
   }
 

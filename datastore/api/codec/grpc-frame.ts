@@ -13,6 +13,10 @@ export interface LongResponse {
   readonly head: Buffer;
   /** At least two. Each encodes some of the keys. */
   readonly parts: readonly (() => Buffer)[];
+  /** What counts towards the memory for clients until it is sent. */
+  readonly heldBytes: number;
+  /** Reads the values of a part. @returns undefined if that took no wait */
+  readAhead(index: number): Promise<void> | undefined;
 }
 
 export type GrpcResponse = GrpcFrame | LongResponse;

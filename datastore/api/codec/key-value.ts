@@ -12,15 +12,16 @@ const otherFieldsBytesMax = 80;
  * @param keysOnly omits value and lease, as etcd 3.7 does
  */
 export function writeKeyValue(w: ProtobufWriter, tag: number, kv: KeyValue, keysOnly: boolean): void {
-  w.reserve(otherFieldsBytesMax + kv.key.length + (keysOnly ? 0 : kv.value.length));
+  const value = keysOnly ? null : kv.value;
+  w.reserve(otherFieldsBytesMax + kv.key.length + (value?.length ?? 0));
   const before = w.length;
   if (!keysOnly && kv.lease !== 0n) {
     w.varintBig(kv.lease);
     w.byte(0x30);
   }
-  if (!keysOnly && kv.value.length > 0) {
-    w.bytes(kv.value);
-    w.varint(kv.value.length);
+  if (value !== null && value.length > 0) {
+    w.bytes(value);
+    w.varint(value.length);
     w.byte(0x2a);
   }
   writeInteger(w, 0x20, kv.version);

@@ -7,7 +7,9 @@ import { limits } from '../../base/limits.ts';
 import { ProtobufWriter } from '../../base/protobuf-writer.ts';
 import type { KeyValue } from '../../keyspace/types.ts';
 import { valueLengthOf } from '../../keyspace/version.ts';
-import type { DeleteRangeResult, RangeResult } from '../../txn/types.ts';
+import { KeyVersion } from '../../storage/key-version.ts';
+import { readAhead } from '../../storage/read-ahead.ts';
+import type { DeleteRangeResult, RangeResult, TxnResult } from '../../txn/types.ts';
 import { type GrpcFrame, type GrpcResponse, framePrefixBytes } from './grpc-frame.ts';
 import { keyValuesLength, writeKeyValue } from './key-value.ts';
 import { encodeResult } from './kv-responses.ts';
@@ -15,15 +17,40 @@ import type { HeaderWriter } from './response-header.ts';
 
 const w = new ProtobufWriter();
 
-export function rangeResponse(header: HeaderWriter, result: RangeResult): GrpcResponse {
+/** A `KeyVersion` with its key and its place, as each reader gets one, and its entry in a list. */
+export const COLLECTED_KEY_BYTES = 400;
+
+type OpResult = TxnResult['responses'][number];
+
+/** Encodes a response in one piece. @returns a promise only if its values must wait for the disk */
+export function wholeResponse(header: HeaderWriter, result: OpResult): GrpcFrame | Promise<GrpcFrame> {
+  const reading = readAhead(valuesOf(result));
+  return reading === undefined
+    ? encodeResult(header, result)
+    : reading.then(() => encodeResult(header, result));
+}
+
+const NONE: readonly KeyValue[] = [];
+
+function valuesOf(result: OpResult): readonly KeyValue[] {
+  if (result.type === 'put') return result.prevKv === null ? NONE : [result.prevKv];
+  if (result.type === 'range') return result.keysOnly ? NONE : result.kvs;
+  if (result.type === 'delete') return result.prevKvs;
+  return result.responses.length === 1 ? valuesOf(result.responses[0]!) : result.responses.flatMap(valuesOf);
+}
+
+export function rangeResponse(header: HeaderWriter, result: RangeResult): GrpcResponse | Promise<GrpcFrame> {
   const { kvs, keysOnly } = result;
-  if (endOfPart(kvs, 0, keysOnly) === kvs.length) return encodeResult(header, result);
+  if (endOfPart(kvs, 0, keysOnly) === kvs.length) return wholeResponse(header, result);
   return inParts(encodeResult(header, { ...result, kvs: [] }), 0x12, kvs, keysOnly);
 }
 
-export function deleteRangeResponse(header: HeaderWriter, result: DeleteRangeResult): GrpcResponse {
+export function deleteRangeResponse(
+  header: HeaderWriter,
+  result: DeleteRangeResult,
+): GrpcResponse | Promise<GrpcFrame> {
   const { prevKvs } = result;
-  if (endOfPart(prevKvs, 0, false) === prevKvs.length) return encodeResult(header, result);
+  if (endOfPart(prevKvs, 0, false) === prevKvs.length) return wholeResponse(header, result);
   return inParts(encodeResult(header, { ...result, prevKvs: [] }), 0x1a, prevKvs, false);
 }
 
@@ -46,6 +73,8 @@ export function endOfPart(
 function inParts(head: GrpcFrame, tag: number, kvs: readonly KeyValue[], keysOnly: boolean): GrpcResponse {
   const length = head.length + keyValuesLength(kvs, keysOnly);
   if (length > limits.response_bytes) throw errResponseTooLarge();
+  // Clients report an error in the middle of a message only as a broken message.
+  if (!keysOnly) for (const kv of kvs) if (kv instanceof KeyVersion && kv.isDamaged) kv.preload();
   head.writeUInt32BE(length - framePrefixBytes, 1);
   const encode = (from: number, to: number) => (): Buffer => {
     w.reset();
@@ -53,10 +82,17 @@ function inParts(head: GrpcFrame, tag: number, kvs: readonly KeyValue[], keysOnl
     return w.finish();
   };
   const parts = [];
+  const bounds = [0];
   for (let from = 0; from < kvs.length;) {
     const to = endOfPart(kvs, from, keysOnly);
     parts.push(encode(from, to));
-    from = to;
+    bounds.push((from = to));
   }
-  return { length, head, parts };
+  return {
+    length,
+    head,
+    parts,
+    heldBytes: Math.max(length, kvs.length * COLLECTED_KEY_BYTES),
+    readAhead: (index) => (keysOnly ? undefined : readAhead(kvs.slice(bounds[index], bounds[index + 1]))),
+  };
 }

@@ -43,8 +43,9 @@ export class GrpcCall extends Call implements StreamHandler {
   }
 
   protected writePart({ head, parts }: LongResponse, index: number): void {
+    const part = parts[index]!();
     if (index === 0) this.writeMessage(head);
-    this.#stream.data(parts[index]!());
+    this.#stream.data(part);
     if (index === parts.length - 1) this.#stream.finish(okTrailers);
   }
 

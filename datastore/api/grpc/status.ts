@@ -1,5 +1,6 @@
 /** The status of a call. The only place where errors are mapped to gRPC. */
-import { Code, EtcdError } from '../../base/errors.ts';
+import { Code, EtcdError, errDamaged } from '../../base/errors.ts';
+import { DamagedError } from '../../journal/errors.ts';
 
 export interface GrpcStatus {
   readonly code: Code;
@@ -17,6 +18,7 @@ export const deadlineStatus: GrpcStatus = {
 /** An `EtcdError` is returned as it is. Any other error is a bug and becomes UNKNOWN, as in etcd. */
 export function statusOf(error: unknown): GrpcStatus {
   if (error instanceof EtcdError) return error;
+  if (error instanceof DamagedError) return errDamaged();
   return { code: Code.UNKNOWN, message: error instanceof Error ? error.message : String(error) };
 }
 

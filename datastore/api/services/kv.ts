@@ -8,13 +8,14 @@ import {
   errTimeout,
 } from '../../base/errors.ts';
 import { limits } from '../../base/limits.ts';
+import { readAhead } from '../../storage/read-ahead.ts';
 import { type RangeRequest, type RangeResult, SortOrder, SortTarget } from '../../txn/types.ts';
 import type { TxnRequest } from '../../txn/types.ts';
 import { recheckOf } from '../authorization/guard.ts';
 import { keyValuesLength } from '../codec/key-value.ts';
 import { decodeDeleteRange, decodePut, decodeRange, decodeTxn } from '../codec/kv-requests.ts';
-import { encodeRangeChunk, encodeResult } from '../codec/kv-responses.ts';
-import { deleteRangeResponse, endOfPart, rangeResponse } from '../codec/long-responses.ts';
+import { encodeRangeChunk } from '../codec/kv-responses.ts';
+import { deleteRangeResponse, endOfPart, rangeResponse, wholeResponse } from '../codec/long-responses.ts';
 import { type ServiceContext, headerOf } from '../context.ts';
 import { CompactionRequest, CompactionResponse } from '../generated/etcdserverpb/rpc.ts';
 import type { Method, RpcCall, StreamCall, UnaryHandler } from '../grpc/types.ts';
@@ -40,14 +41,14 @@ export function kvService(context: ServiceContext): Method[] {
     if (isTooLarge(bytes)) throw errRequestTooLarge();
     return kv
       .put(request, recheckOf(context, call, bytes))
-      .then((result) => encodeResult(header, ifWanted(call, result, true)));
+      .then((result) => wholeResponse(header, ifWanted(call, result, true)));
   };
 
   const deleteRange: UnaryHandler = (bytes, call) => {
     const request = decodeDeleteRange(bytes);
     if (isTooLarge(bytes)) throw errRequestTooLarge();
     return kv
-      .deleteRange(request, recheckOf(context, call, bytes))
+      .deleteRange(request, recheckOf(context, call, bytes), request.prevKv ? collecting(call) : undefined)
       .then((result) => deleteRangeResponse(header, ifWanted(call, result, true)));
   };
 
@@ -58,7 +59,7 @@ export function kvService(context: ServiceContext): Method[] {
     if (isWrite && isTooLarge(bytes)) throw errRequestTooLarge();
     return kv
       .txn(request, recheckOf(context, call, bytes), collecting(call))
-      .then((result) => encodeResult(header, ifWanted(call, result, isWrite)));
+      .then((result) => wholeResponse(header, ifWanted(call, result, isWrite)));
   };
 
   const compact = async ({ revision, physical }: CompactionRequest) => {
@@ -128,7 +129,10 @@ async function sendChunks(
   // As in etcd, chunks begin with 10 keys and approach --max-request-bytes (adjustChunkLimit).
   for (let from = 0, keys = 10; !call.ended; await drained(call)) {
     const to = Math.min(from + keys, endOfPart(kvs, from, keysOnly, limits.range_chunk_bytes));
-    const frame = encodeRangeChunk(header, { ...result, kvs: kvs.slice(from, to) }, to === kvs.length);
+    const chunk = kvs.slice(from, to);
+    const reading = keysOnly ? undefined : readAhead(chunk);
+    if (reading !== undefined) await reading;
+    const frame = encodeRangeChunk(header, { ...result, kvs: chunk }, to === kvs.length);
     call.send(frame);
     if (to === kvs.length) return call.end();
     if (frame.length < requestBytesMax / 2) keys = Math.min(2 * keys, limits.response_part_keys);

@@ -5,6 +5,7 @@ import { limits } from '../../base/limits.ts';
 import type { OnCollected } from '../../txn/types.ts';
 import { errMalformed, errTooManyFields, errUnknownField } from '../codec/request-reader.ts';
 import { type GrpcFrame, frameOf } from '../codec/grpc-frame.ts';
+import { COLLECTED_KEY_BYTES } from '../codec/long-responses.ts';
 import type { DeepPartial } from '../generated/etcdserverpb/rpc.ts';
 import type { RpcCall, Method, Receiver, StreamCall } from '../grpc/types.ts';
 
@@ -127,9 +128,6 @@ export function bidiStream<Q>(
 
 /** Resolves when the client has taken what was sent, or is gone. */
 export const drained = (call: StreamCall): Promise<void> => new Promise((resolve) => call.onDrain(resolve));
-
-/** A key in a list that grows, and in the two copies of a sort. */
-const COLLECTED_KEY_BYTES = 24;
 
 /** For a read in time slices: counts its keys, and ends it if its client is gone or must be refused. */
 export const collecting =
