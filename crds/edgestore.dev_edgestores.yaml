@@ -221,7 +221,8 @@ spec:
                   type: object
                   description: >-
                     Resource requests and limits of each replica's container, as in a Pod. If Kubernetes refuses them, the status says why, and running replicas
-                    stay as they are. Defaults to requests of 100m CPU and 256Mi memory, without limits.
+                    stay as they are. Defaults to requests of 100m CPU and 128Mi memory, without limits. EdgeStores that request the earlier default of 256Mi
+                    keep it.
                   x-kubernetes-preserve-unknown-fields: true
                 storage:
                   type: object

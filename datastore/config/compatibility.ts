@@ -45,7 +45,12 @@ const OFF = /^(0|f|false|n|no|off|)$/i;
 
 /** Accepted, and logged once at start. */
 export const ignoredOptions: readonly Option[] = [
-  ignored('snapshot-count', integer, '10000', 'The size of the journal determines when a snapshot is made.'),
+  ignored(
+    'snapshot-count',
+    integer,
+    '10000',
+    'The size of the journal determines when a checkpoint is made.',
+  ),
   ignored('wal-dir', missed(/^$/, 'The journal is in --data-dir.'), '', 'The journal is in --data-dir.'),
   ignored('heartbeat-interval', integer, '100', NO_RAFT),
   ignored('election-timeout', integer, '1000', NO_RAFT),
@@ -58,7 +63,7 @@ export const ignoredOptions: readonly Option[] = [
   ),
   ignored('pre-vote', boolean, 'true', NO_RAFT),
   ignored('snapshot-catchup-entries', integer, '5000', NO_RAFT),
-  ignored('max-snapshots', integer, '5', 'One snapshot is kept.'),
+  ignored('max-snapshots', integer, '5', 'One checkpoint is kept.'),
   ignored('max-wals', integer, '5', 'Journal files are kept for as long as they are needed.'),
   ignored('max-learners', integer, '1', 'There are no learners: every replica reads and writes.'),
   ignored('raft-read-timeout', duration(), '5s', NO_RAFT),
@@ -72,12 +77,7 @@ export const ignoredOptions: readonly Option[] = [
     `${NO_BBOLT} Every write is durable when it is acknowledged.`,
   ),
   ignored('backend-batch-limit', integer, '0', NO_BBOLT),
-  ignored(
-    'bootstrap-defrag-threshold-megabytes',
-    integer,
-    '0',
-    'After a start there is nothing to defragment.',
-  ),
+  ignored('bootstrap-defrag-threshold-megabytes', integer, '0', 'Files are cleaned while the replica runs.'),
   ignored('compaction-batch-limit', integer, '1000', 'Compaction runs in slices of time, not of revisions.'),
   ignored('compaction-sleep-interval', duration(), '10ms', 'Compaction runs in slices of time.'),
   ignored('corrupt-check-time', duration(), '0s', 'Replicas compare digests of their data all the time.'),

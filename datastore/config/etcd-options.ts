@@ -165,7 +165,7 @@ export const etcdOptions = {
       default: '0',
       help: `
         Size of the store, in bytes, above which writes are rejected and the alarm NOSPACE is raised. 0
-        stands for 2 GiB, or 64 MiB with --memory-profile=small; a negative value disables the quota.`,
+        stands for 2 GiB, or 512 MiB with --memory-profile=small; a negative value disables the quota.`,
     },
     maxTxnOps: {
       name: 'max-txn-ops',

@@ -5,5 +5,5 @@ const MIB = 1_048_576;
 /** What the values of --memory-profile stand for. `quotaBytes` applies without --quota-backend-bytes. */
 export const memoryProfiles = {
   default: { clientMemoryBytes: limits.client_memory_bytes, quotaBytes: limits.quota_bytes },
-  small: { clientMemoryBytes: 64 * MIB, quotaBytes: 64 * MIB },
+  small: { clientMemoryBytes: 64 * MIB, quotaBytes: 512 * MIB },
 } as const;

@@ -89,6 +89,18 @@ describe('the StatefulSet', () => {
 describe('options of the pods', () => {
   const podOf = (more: Partial<StatefulSetInput>): unknown =>
     dig(statefulSet(input(more)).object, 'spec', 'template', 'spec');
+  test.each([
+    [undefined, '128Mi'],
+    ['128Mi', '128Mi'],
+    ['256Mi', '256Mi'],
+    ['1Gi', '128Mi'],
+  ])(
+    'without spec.resources, pods that request %s of memory then request %s',
+    (liveMemoryRequest, memory) => {
+      const pod = dig(statefulSet(input({ liveMemoryRequest })).object, 'spec', 'template', 'spec');
+      expect(dig(pod, 'containers', 0, 'resources')).toEqual({ requests: { cpu: '100m', memory } });
+    },
+  );
   test('spec.podTemplate is merged in, but cannot change the labels that select the pods', () => {
     const store = edgestore({
       podTemplate: {

@@ -58,6 +58,8 @@ export interface StatefulSetInput {
    * be less than they already hold.
    */
   readonly keepsQuota: boolean;
+  /** What the pods of the existing StatefulSet request, if there is one. */
+  readonly liveMemoryRequest?: string | undefined;
   /** Whether the platform chooses the user ID of each pod, as OpenShift does. */
   readonly arbitraryUserIds: boolean;
   /** Whether the addresses of the cluster are IPv6. */
@@ -140,6 +142,13 @@ function environment(store: EdgeStore, host: string): Plain<V1EnvVar>[] {
   ];
 }
 
+/**
+ * Stores that have the default of the versions which kept all values in memory keep it: their first start
+ * after the upgrade needs as much as before, and a later change would restart them only to request less.
+ */
+const defaultMemoryRequest = ({ liveMemoryRequest }: PodTemplateInput): string =>
+  liveMemoryRequest === '256Mi' ? liveMemoryRequest : '128Mi';
+
 function podSpec(input: PodTemplateInput): Plain<V1PodSpec> {
   const { store, image, imagePullPolicy, clusterDomain, token, keepsQuota, arbitraryUserIds } = input;
   const host = listenHost(store, input.ipv6);
@@ -191,7 +200,7 @@ function podSpec(input: PodTemplateInput): Plain<V1PodSpec> {
           { name: 'metrics', containerPort: METRICS_PORT, protocol: 'TCP' },
           { name: 'admin', containerPort: ADMIN_PORT, protocol: 'TCP' },
         ],
-        resources: spec.resources ?? { requests: { cpu: '100m', memory: '256Mi' } },
+        resources: spec.resources ?? { requests: { cpu: '100m', memory: defaultMemoryRequest(input) } },
         // Up to an hour: reading a large journal takes minutes, and a joining replica does not respond before
         // it has reached its cluster.
         startupProbe: probe('/livez', 2, 1_800),

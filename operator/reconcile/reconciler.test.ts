@@ -385,6 +385,14 @@ test.each([
   expect(liveStatefulSet({ metadata: { name: 'shop' }, spec })?.hasQuota).toBe(hasQuota);
 });
 
+test("the memory request of a StatefulSet is that of the replica's container", () => {
+  const container = (name: string, memory: string) => ({ name, resources: { requests: { memory } } });
+  const spec = {
+    template: { spec: { containers: [container('sidecar', '1Gi'), container('edgestore', '256Mi')] } },
+  };
+  expect(liveStatefulSet({ metadata: { name: 'shop' }, spec })?.memoryRequest).toBe('256Mi');
+});
+
 test.each([
   ['pods "shop-0" is forbidden: exceeded quota', true],
   ['pvc data-shop-0 is being deleted', false],

@@ -30,6 +30,7 @@ export interface LiveStatefulSet {
   readonly template: string;
   readonly claimSize: string | undefined;
   readonly hasQuota: boolean;
+  readonly memoryRequest: string | undefined;
   readonly rollout: NonNullable<RolloutInput['live']>;
 }
 
@@ -37,15 +38,14 @@ export function liveStatefulSet(object: KubeObject | undefined): LiveStatefulSet
   if (object === undefined) return null;
   const spec = object['spec'] as Plain<V1StatefulSetSpec>;
   const status = (object['status'] ?? {}) as Partial<Plain<V1StatefulSetStatus>>;
+  const container = spec.template?.spec?.containers?.find(({ name }) => name === CONTAINER);
   return {
     object,
     replicas: spec.replicas ?? 1,
     template: object.metadata.annotations?.[TEMPLATE_ANNOTATION] ?? '',
     claimSize: spec.volumeClaimTemplates?.[0]?.spec?.resources?.requests?.['storage'],
-    hasQuota:
-      spec.template?.spec?.containers
-        ?.find(({ name }) => name === CONTAINER)
-        ?.args?.some((arg) => arg.startsWith('--quota-backend-bytes')) === true,
+    memoryRequest: container?.resources?.requests?.['memory'],
+    hasQuota: container?.args?.some((arg) => arg.startsWith('--quota-backend-bytes')) === true,
     rollout: {
       partition: spec.updateStrategy?.rollingUpdate?.partition ?? 0,
       currentRevision: status.currentRevision ?? '',
@@ -92,6 +92,7 @@ export async function writeStatefulSet(
     // The claim template is immutable. Existing claims are expanded one by one.
     claimSize: live?.claimSize ?? spec.storage.size,
     keepsQuota: live !== null && !live.hasQuota,
+    liveMemoryRequest: live?.memoryRequest,
   });
   const allReports = [...reports.values()];
   const rollout = planRollout({
