@@ -243,7 +243,7 @@ export const overview: Dashboard = {
           { '{{instance}}': p99('etcd_disk_backend_commit_duration_seconds') },
           { limits: [0.25, 0.5] },
         ),
-        lines('Disk usage', 'bytes', 'Journal files and snapshots.', {
+        lines('Disk usage', 'bytes', 'Records and checkpoints.', {
           '{{instance}}': `edgestore_disk_bytes{${SELECTED}}`,
         }),
         lines('Leases', 'short', 'Leases known to the replica.', {

@@ -171,21 +171,16 @@ export const replica: Dashboard = {
         lines('Journal writes', 'Bps', 'Bytes written to the journal.', {
           journal: rate('etcd_disk_wal_write_bytes_total'),
         }),
-        lines('Disk usage', 'bytes', 'Journal files and snapshots, and the size of the last snapshot.', {
+        lines('Disk usage', 'bytes', 'Records and checkpoints, and the size of the last checkpoint.', {
           total: gauge('edgestore_disk_bytes'),
-          'last snapshot': gauge('edgestore_snapshot_bytes'),
+          'last checkpoint': gauge('edgestore_snapshot_bytes'),
         }),
-        lines(
-          'Snapshot duration',
-          's',
-          'Mean over the last day. Snapshots are created in a separate thread.',
-          {
-            mean:
-              `increase(edgestore_snapshot_duration_seconds_sum{${SELECTED}}[1d]) / ` +
-              `(increase(edgestore_snapshot_duration_seconds_count{${SELECTED}}[1d]) > 0) ` +
-              `or 0 * edgestore_snapshot_duration_seconds_sum{${SELECTED}}`,
-          },
-        ),
+        lines('Checkpoint duration', 's', 'Mean over the last day. The replica serves clients meanwhile.', {
+          mean:
+            `increase(edgestore_snapshot_duration_seconds_sum{${SELECTED}}[1d]) / ` +
+            `(increase(edgestore_snapshot_duration_seconds_count{${SELECTED}}[1d]) > 0) ` +
+            `or 0 * edgestore_snapshot_duration_seconds_sum{${SELECTED}}`,
+        }),
       ],
     },
     {

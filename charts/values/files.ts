@@ -61,14 +61,6 @@ function schema(value: ChartValue, top = false): object {
   };
 }
 
-function rows(group: ValueGroup, path: string): string[] {
-  return Object.entries(group.fields).flatMap(([key, value]) => {
-    const name = `${path}${key}`;
-    if (value.kind === 'leaf') return [`- \`${name}=${JSON.stringify(value.default)}\`: ${value.help}`];
-    return [`- **${name}**: ${value.help}`, ...rows(value, `${name}.`)];
-  });
-}
-
 function readme(): string {
   return `<!-- Generated from charts/values/values.ts by npm run generate. Do not edit. -->
 # EdgeStore Helm chart
@@ -91,11 +83,9 @@ Existing EdgeStores keep their TLS and NetworkPolicy settings. But if you use \`
 an EdgeStore and create it again, write \`tls: {client: {source: None}}\` and
 \`networkPolicy: {enabled: false}\` into the manifest. Otherwise, its clients lose access.
 
-All pods meet the Pod Security Standard *restricted*. Helm rejects unknown values.
+All pods meet the Pod Security Standard *restricted*.
 
-## Values
-
-${rows(values, '').join('\n')}
+[values.yaml](values.yaml) describes every value, and so does \`helm show values\`. Helm rejects unknown ones.
 
 ## Monitoring
 

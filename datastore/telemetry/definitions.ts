@@ -84,7 +84,7 @@ export const metricDefinitions = {
   ...grouped('Store', {
     etcd_mvcc_db_total_size_in_bytes: [
       'gauge',
-      'Size of the files in the data directory, in bytes. A snapshot or defragmentation reduces it.',
+      'Size of the files in the data directory, in bytes. A checkpoint or defragmentation reduces it.',
     ],
     etcd_mvcc_db_total_size_in_use_in_bytes: [
       'gauge',
@@ -129,12 +129,12 @@ export const metricDefinitions = {
     ],
     edgestore_snapshot_duration_seconds: [
       'histogram',
-      'Time to make a snapshot, in seconds. The replica serves clients meanwhile.',
+      'Time to make a checkpoint, in seconds. The replica serves clients meanwhile.',
       [],
       exponentialBuckets(0.01, 2, 17),
     ],
-    edgestore_snapshot_bytes: ['gauge', 'Size in bytes of the last snapshot that this process has made.'],
-    edgestore_disk_bytes: ['gauge', 'Size of the journal files and snapshots on disk, in bytes.'],
+    edgestore_snapshot_bytes: ['gauge', 'Size in bytes of the last checkpoint that this process has made.'],
+    edgestore_disk_bytes: ['gauge', 'Size of the records and checkpoints on disk, in bytes.'],
   }),
   ...grouped('Replication', {
     edgestore_peer_connected: ['gauge', '1 while the peer is connected.', PEER],

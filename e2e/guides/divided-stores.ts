@@ -20,7 +20,7 @@ const { api } = plane;
 async function keysOf(store: StoreName): Promise<string[]> {
   const rpc = stack.adopt(new Rpc(stores.get(store)!.endpoint), (client) => client.close());
   const { kvs } = await rpc.range('/registry/', '/registry0');
-  return kvs.map(({ key }) => Buffer.from(key).toString()).filter((key) => key.includes('/probe'));
+  return kvs.map(({ key }) => Buffer.from(key).toString()).filter((key) => key.includes('/default/probe'));
 }
 
 await step('Leases, and the Events of both APIs, are only in their own stores', async () => {
@@ -61,12 +61,11 @@ await step('other objects are written while the store of Events is down, and Eve
   await events.kill();
   await api.patch(`${CONFIG_MAPS}/probe`, { data: { written: 'meanwhile' } });
   await api.patch(`${LEASES}/probe`, { spec: { holderIdentity: 'meanwhile' } });
-  const readiness = await api.text('/readyz').catch(String);
+
   await events.start();
   await until(
     'an Event is changed',
     120,
     async () => !!(await api.patch(`${EVENTS}/probe-core`, { count: 2 })),
   );
-  return readiness;
 });

@@ -48,17 +48,12 @@ function commandsMarkdown(): string {
     return isCommon(flag) ? [`- \`${left}\`: ${oneLine(help!)}`] : [];
   });
   const commands = Object.entries(commandUsages).map(([name, usage]) => {
-    const flags = flagsOf(usage);
-    const own = flags.filter((flag) => !isCommon(flag)).join('\n');
-    const shared = flags
-      .filter(isCommon)
+    const names = flagsOf(usage)
       .map(nameOf)
       .filter((flag) => flag !== '--help');
-    const lines = [own, shared.length === 0 ? '' : `      ${shared.join(', ')}`].filter(
-      (text) => text !== '',
-    );
-    const text = usage.replace(flags.join('\n'), () => lines.join('\n'));
-    return `## edgestore ${name}\n\n\`\`\`text\n${text}\n\`\`\`\n`;
+    const [description] = usage.split('\nFlags:\n');
+    const flags = names.map((flag) => `\`${flag}\``).join(', ');
+    return `## edgestore ${name}\n\n\`\`\`text\n${description}\`\`\`\n\nFlags: ${flags}\n`;
   });
   const operatorFlags = operatorOptions.map(
     ({ name, default: value, help }) => `- \`--${name}${value === '' ? '' : `=${value}`}\`: ${help}`,
@@ -67,7 +62,7 @@ function commandsMarkdown(): string {
 # Commands
 
 \`edgestore serve\` runs a replica, and has [its own flags](flags.md). Most other commands talk to running
-replicas. These flags are common to several, and only named below:
+replicas. \`edgestore COMMAND --help\` describes the flags of each. These are common to several:
 
 ${common.join('\n')}
 

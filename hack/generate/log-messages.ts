@@ -1,5 +1,5 @@
 /**
- * Generates docs/operations/log-messages.md, the list of all log messages of replicas and the operator. It
+ * Generates docs/operations/log-messages.md, the list of the warnings and errors of replicas and the operator. It
  * searches the sources for calls of a logger. That is possible because messages are constant strings, which
  * generate.test.ts checks.
  */
@@ -99,6 +99,9 @@ const MEANINGS: Readonly<Record<LogCall['level'], string>> = {
   debug: 'for developers',
 };
 
+/** The other messages ask nothing of the reader, and explain themselves. */
+const LISTED_LEVELS = ['error', 'warn', 'any'];
+
 const byText = (a: string, b: string): number => (a.toLowerCase() < b.toLowerCase() ? -1 : 1);
 
 function items(calls: readonly LogCall[]): string[] {
@@ -113,14 +116,10 @@ function items(calls: readonly LogCall[]): string[] {
 /** Returns the contents by path. */
 export function logMessages(calls = logCalls()): Map<string, string> {
   const sectionsOf = (program: string): string =>
-    Object.keys(MEANINGS)
-      .flatMap((level) => {
-        const found = items(
-          calls.filter((call) => call.level === level && call.component.startsWith(program)),
-        );
-        return found.length === 0 ? [] : [`### ${level}\n\n${found.join('\n')}`];
-      })
-      .join('\n\n');
+    LISTED_LEVELS.flatMap((level) => {
+      const found = items(calls.filter((call) => call.level === level && call.component.startsWith(program)));
+      return found.length === 0 ? [] : [`### ${level}\n\n${found.join('\n')}`];
+    }).join('\n\n');
   const levels = Object.entries(MEANINGS).map(([level, meaning]) => `- **${level}**: ${meaning}.`);
   return new Map([
     [
@@ -129,8 +128,8 @@ export function logMessages(calls = logCalls()): Map<string, string> {
 # Log messages
 
 Replicas and the operator log to stderr, one JSON object per line, with the keys of etcd: \`level\`, \`ts\`,
-\`caller\` (a file and a line) and \`msg\`. That is one of the constant texts below; all that varies is in the
-fields, which follow in parentheses.
+\`caller\` (a file and a line) and \`msg\`. That is a constant text; all that varies is in the fields.
+Those above the level info are listed below, with their fields.
 
 ${levels.join('\n')}
 

@@ -25,7 +25,6 @@ const release = releaseLauncher(dir);
 for (const profile of ['default', 'small'])
   await withServer({ ...release, args: [...release.args, `--memory-profile=${profile}`] }, async (member) => {
     await member.start();
-    // With the small profile, the quota refuses about half of these.
     const writing = await peakMiB(member.pid!, () => put(member, 120_000, 120_000, 1_024));
     const sockets = Array.from({ length: 1_000 }, () => sendHalfRequest(member));
     const holding = await peakMiB(member.pid!, () => Promise.resolve());

@@ -3,9 +3,8 @@
  * The limits in seconds are several times what the line needs.
  */
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { ROOT } from '../../support/edgestore.ts';
+import { logCalls } from '../../../hack/generate/log-messages.ts';
 import { secondsUntil, until } from '../../support/until.ts';
 import type { Shape } from './line.ts';
 import { LOAD_VALUE_BYTES } from './sites.ts';
@@ -37,7 +36,7 @@ function expectCarried(bytes: number, limitBytes: number): string {
 /** The keys do not tell, because the keeper soon grants such a lease again. */
 function expectNoLeaseExpired({ replicas }: Sites): void {
   const message = 'expired a lease whose keeper is away';
-  const messages = readFileSync(`${ROOT}/docs/operations/log-messages.md`, 'utf8');
+  const messages = logCalls().map((call) => call.message);
   assert.ok(messages.includes(message), `replicas no longer log '${message}'; adapt this check`);
   for (const { program } of replicas)
     assert.ok(!program.log().includes(message), `${program.name} has ended a lease that was being renewed`);
