@@ -75,8 +75,10 @@ export class DocChanges {
   #readSegment(item: Y.Item): void {
     const array = typeOf(item);
     if (!(array instanceof Y.Array) || !(item.parent instanceof Y.Map) || item.parentSub === MARKER) return;
+    // In place of a deleted group there may be anything: an update does not say what was deleted.
+    if (item.parent._item === null) return;
     // The group that the document names: the owner may use another group size than this replica.
-    const [group, number] = [Number(item.parent._item?.parentSub), Number(item.parentSub)];
+    const [group, number] = [Number(item.parent._item.parentSub), Number(item.parentSub)];
     if (!Number.isSafeInteger(number) || number < 0 || !Number.isSafeInteger(group))
       throw new MalformedError(`segment ${item.parentSub}`);
     this.#removeSegment(this.#contents.segments.get(number));
