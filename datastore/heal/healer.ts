@@ -136,9 +136,10 @@ export class Healer implements Service {
     const { prefix, slot, keyspace, peers } = this.#ports;
     if (peers().length === 0) return;
     for (const path of this.#objects.list(NODE_LEASES)) {
-      const { record, value } = keyspace.get(prefix + path, keyspace.appliedRevision)!;
+      const version = keyspace.get(prefix + path, keyspace.appliedRevision)!;
+      const { record } = version;
       if (record.log >= 0 && slotOf(record.log) === slot)
-        this.#absences.renewedEarlier(path.slice(NODE_LEASES.length), record, renewTimeOf(value));
+        this.#absences.renewedEarlier(path.slice(NODE_LEASES.length), record, renewTimeOf(version.value));
     }
     for (const key of this.#objects.unwritten()) this.#amended.set(key, {});
   }

@@ -2,10 +2,10 @@
 import type { KeyEntry } from '../storage/key-entry.ts';
 import type { Keyspace } from '../keyspace/keyspace.ts';
 import { hasPrefix } from '../keyspace/prefixes.ts';
-import { encodedHead } from '../keyspace/siblings.ts';
+import { creationOfWrite } from '../keyspace/siblings.ts';
 import { decode, encode } from '../merge/codec/codec.ts';
 import type { DecodedObject } from '../merge/codec/codec.ts';
-import { creationOfHead, creationOfResult, sameValue } from '../merge/heads.ts';
+import { creationOfResult, sameValue } from '../merge/heads.ts';
 import type { MergeResult } from '../merge/heads.ts';
 import { slotOf } from '../replica/types.ts';
 import type { Key, Stamp } from '../replica/types.ts';
@@ -31,13 +31,16 @@ export class StoredObjects implements Objects {
   }
 
   has(path: string): boolean {
-    return (this.#entry(this.#prefix + path)?.live ?? null) !== null;
+    return this.#entry(this.#prefix + path)?.exists === true;
   }
 
   list(prefix: string, containing = ''): string[] {
     const contains = ({ buffer, byteOffset, length }: Uint8Array): boolean =>
       Buffer.from(buffer, byteOffset, length).includes(containing);
-    const entries = this.#entries(prefix, ({ live }) => live !== null && contains(live.value));
+    const entries = this.#entries(
+      prefix,
+      (entry) => entry.exists && (containing === '' || contains(entry.live!.value)),
+    );
     return entries.map(({ key }) => key.slice(this.#prefix.length));
   }
 
@@ -45,10 +48,7 @@ export class StoredObjects implements Objects {
     const entry = this.#entry(this.#prefix + path);
     if (entry === undefined || entry.record === null) return null;
     const merged = this.#merged(entry.key);
-    const created =
-      merged === undefined
-        ? creationOfHead(encodedHead(entry.record, entry.write!))
-        : creationOfResult(merged);
+    const created = merged === undefined ? creationOfWrite(entry.write!) : creationOfResult(merged);
     return created === null || created.lamport === 0 ? null : slotOf(created.log);
   }
 
@@ -66,7 +66,7 @@ export class StoredObjects implements Objects {
   write(path: string, object: DecodedObject | null): void {
     const key = this.#prefix + path;
     if (object === null) this.#put(key, null, 0n);
-    else this.#put(key, encode(object), this.#entry(key)?.live?.lease ?? 0n);
+    else this.#put(key, encode(object), this.#entry(key)?.lease ?? 0n);
   }
 
   /**
@@ -95,7 +95,7 @@ export class StoredObjects implements Objects {
     const [shown, written] = [entry.live?.value ?? null, this.#written(entry)];
     if (!sameValue(shown, written)) {
       const value = winner === 'shown' ? shown : written;
-      this.#put(key, value, value === null ? 0n : (entry.live?.lease ?? 0n));
+      this.#put(key, value, value === null ? 0n : entry.lease);
     }
     const { lamport, log } = entry.record;
     return { lamport, log };

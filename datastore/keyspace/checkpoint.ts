@@ -1,5 +1,5 @@
 /**
- * The keyspace's part of a checkpoint. Keys, heads and versions are in the storage engine, which is loaded first.
+ * The keyspace's part of a checkpoint. Keys, heads and versions are in the storage engine, which loads first.
  *
  *     varuint applied revision, compacted revision + 1
  *     varuint n keys with siblings, each: varuint n × varuint id of a write
@@ -38,11 +38,7 @@ export function loadKeyspace(keyspace: Keyspace, bytes: Uint8Array): void {
 /** @param writes all count as current @returns the one with the highest stamp */
 export function restoreSiblings({ siblings }: Keyspace, writes: readonly RecordWrite[]): RecordWrite {
   const highest = writes.reduce((a, b) => (compareStamps(a.record, b.record) > 0 ? a : b));
-  if (siblings !== null)
-    siblings.add(
-      highest.key,
-      writes.map((write) => ({ record: write.record, write })),
-    );
+  if (siblings !== null) siblings.add(highest.key, writes);
   // Merging has been switched off since: the highest stamp wins.
   else for (const write of writes) if (write !== highest) write.record.countCurrent(write, -1);
   return highest;

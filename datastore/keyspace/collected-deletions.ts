@@ -20,7 +20,7 @@ const WRITES_PER_STEP = 256;
 export function* forgetCollectedDeletions(
   arriving: Iterable<LogRecord>,
   onlyHead: (write: RecordWrite) => KeyHead | undefined,
-  isLeaving: (record: LogRecord, write: RecordWrite) => boolean,
+  isLeaving: (write: RecordWrite) => boolean,
 ): Generator<undefined, void> {
   let visited = 0;
   // If the deletion itself or a later write arrives, the deletion has been moved or superseded instead.
@@ -37,7 +37,7 @@ export function* forgetCollectedDeletions(
       if (++visited % WRITES_PER_STEP === 0) yield;
     }
   for (const { head, hides } of hidesAll.values()) {
-    if (hides && isLeaving(head.record!, head.write!)) releaseHead(head);
+    if (hides && isLeaving(head.write!)) releaseHead(head);
     if (++visited % WRITES_PER_STEP === 0) yield;
   }
 }

@@ -1,6 +1,6 @@
 import type { MergeResult } from '../merge/heads.ts';
 import type { DecisionRule } from '../merge/resolve/decision.ts';
-import type { Key, LogRecord, RecordWrite, Stamp } from '../replica/types.ts';
+import type { Key, RecordWrite, Stamp } from '../replica/types.ts';
 import { Space } from '../replica/types.ts';
 import { isConditional } from './conditional-writes.ts';
 
@@ -34,20 +34,15 @@ export type ConflictListener = (conflict: Conflict) => void;
 const stampOf = ({ lamport, log }: Stamp): Stamp => ({ lamport, log });
 
 /** The conflict of two writes that do not merge: the higher stamp has won. */
-export function lastWriterConflict(
-  winner: LogRecord,
-  won: RecordWrite,
-  loser: LogRecord,
-  lost: RecordWrite,
-): Conflict {
+export function lastWriterConflict(won: RecordWrite, lost: RecordWrite): Conflict {
   return {
     key: lost.key,
     space: lost.space,
     kind: lost.space === Space.system ? 'system' : 'opaque',
     rule: 'last-writer',
     path: '',
-    winner: stampOf(winner),
-    loser: stampOf(loser),
+    winner: stampOf(won.record),
+    loser: stampOf(lost.record),
     value: lost.valueLength < 0 ? null : lost.value,
     ...(isConditional(won) && isConditional(lost) ? { compareAndSwap: true } : {}),
   };

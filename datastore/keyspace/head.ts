@@ -14,33 +14,21 @@ export type KeyHead = Pick<KeyEntry, 'id' | 'record' | 'write' | 'storedWrites'>
  * so all replicas decide alike, in whatever order the writes arrive. Keeps `currentWrites` of both records.
  * @returns whether the write is the current one now
  */
-export function applyLastWriter(
-  head: KeyHead,
-  record: LogRecord,
-  write: RecordWrite,
-  onConflict: ConflictListener,
-): boolean {
+export function applyLastWriter(head: KeyHead, write: RecordWrite, onConflict: ConflictListener): boolean {
   head.storedWrites++;
-  const old = head.record;
+  const old = head.write;
   if (old !== null) {
-    const order = compareStamps(record, old);
+    const order = compareStamps(write.record, old.record);
     assert(order !== 0, 'a write is applied once');
+    const won = order > 0 ? write : old;
+    const lost = order > 0 ? old : write;
     // A record has seen all earlier ones of its own log. That is the usual case, and it needs no context.
-    if (
-      order > 0
-        ? record.log !== old.log && !inContext(record.context(), old)
-        : record.log !== old.log && !inContext(old.context(), record)
-    ) {
-      onConflict(
-        order > 0
-          ? lastWriterConflict(record, write, old, head.write!)
-          : lastWriterConflict(old, head.write!, record, write),
-      );
-    }
+    if (won.record.log !== lost.record.log && !inContext(won.record.context(), lost.record))
+      onConflict(lastWriterConflict(won, lost));
     if (order < 0) return false;
-    old.countCurrent(head.write!, -1);
+    old.record.countCurrent(old, -1);
   }
-  record.countCurrent(write, 1);
+  write.record.countCurrent(write, 1);
   head.write = write;
   return true;
 }
@@ -59,14 +47,14 @@ export function currentCopy(head: KeyHead | undefined, record: LogRecord): LogRe
 /** Whether the current write is in this very record. A record that was moved is replaced by its copy. */
 export const isHead = (head: KeyHead | undefined, record: LogRecord): boolean => record.is(head?.record);
 
-/** Points the head at the record that holds its stamp now. */
-export function moveHead(head: KeyHead, from: LogRecord, to: LogRecord, write: RecordWrite): void {
+/** Points the head at a write with the same stamp in another record, if it is in `from`. */
+export function moveHead(head: KeyHead, from: LogRecord, to: RecordWrite): void {
   if (!from.is(head.record)) return;
-  if (!from.is(to)) {
+  if (!from.is(to.record)) {
     from.countCurrent(head.write!, -1);
-    to.countCurrent(write, 1);
+    to.record.countCurrent(to, 1);
   }
-  head.write = write;
+  head.write = to;
 }
 
 /**
@@ -74,10 +62,10 @@ export function moveHead(head: KeyHead, from: LogRecord, to: LogRecord, write: R
  * removable; the key then has no head.
  * @throws ForgottenDeletionError
  */
-export function dropFromHead(head: KeyHead, record: LogRecord, write: RecordWrite): void {
+export function dropFromHead(head: KeyHead, write: RecordWrite): void {
   assert(head.storedWrites > 0, 'only stored writes are dropped');
   head.storedWrites--;
-  if (!record.is(head.record)) return;
+  if (!write.record.is(head.record)) return;
   if (write.valueLength >= 0) throw new ForgottenDeletionError();
   releaseHead(head);
 }

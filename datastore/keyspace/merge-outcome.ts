@@ -31,23 +31,23 @@ export interface OutcomeJournal {
   /** True until the journal has been replayed. */
   readonly isReplaying: boolean;
   /** @param decide called unless the journal that is being replayed has the outcome */
-  outcomeOf(record: LogRecord, write: RecordWrite, decide: () => MergeOutcome): MergeOutcome;
+  outcomeOf(write: RecordWrite, decide: () => MergeOutcome): MergeOutcome;
   /** @param decide is not called during a replay, because it depends on who could be reached */
-  amendmentOf(record: LogRecord, write: RecordWrite, decide: () => Amended): Amended;
+  amendmentOf(write: RecordWrite, decide: () => Amended): Amended;
 }
 
 /** For a keyspace without a journal. */
 export const noOutcomeJournal: OutcomeJournal = {
   isReplaying: false,
-  outcomeOf: (_record, _write, decide) => decide(),
-  amendmentOf: (_record, _write, decide) => decide(),
+  outcomeOf: (_write, decide) => decide(),
+  amendmentOf: (_write, decide) => decide(),
 };
 
 export function mergedVersion(siblings: Siblings, result: MergeResult, replaces: boolean): MergedVersion {
   const head = siblings.heads[result.from];
   const lease = siblings.leaseOf(result);
   const isSibling = head !== undefined && head.write.lease === lease;
-  return { source: isSibling ? { sibling: head.record } : { value: result.value, lease }, replaces };
+  return { source: isSibling ? { sibling: head.stamp } : { value: result.value, lease }, replaces };
 }
 
 export function addMergedVersion(
@@ -60,6 +60,6 @@ export function addMergedVersion(
   if (!('sibling' in source)) return state.addComputedVersion(entry, source.value, source.lease, revision);
   // A checkpoint that was made while merging was off has only the highest sibling.
   const { write } =
-    siblings.heads.find((head) => compareStamps(head.record, source.sibling) === 0) ?? siblings.highest;
+    siblings.heads.find((head) => compareStamps(head.stamp, source.sibling) === 0) ?? siblings.highest;
   state.addVersion(entry, write, revision);
 }

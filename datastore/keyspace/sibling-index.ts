@@ -10,8 +10,7 @@ import type { ConflictListener } from './conflict.ts';
 import type { KeyHead } from './head.ts';
 import type { KeyEntry } from '../storage/key-entry.ts';
 import { KeyMap } from './key-map.ts';
-import { encodedHead, Siblings, supersedes } from './siblings.ts';
-import type { Sibling } from './siblings.ts';
+import { Sibling, Siblings, supersedes } from './siblings.ts';
 
 /**
  * What a new write is to its key: superseded by a head whose author had seen it; the only head, because its
@@ -46,25 +45,20 @@ export class SiblingIndex {
     return this.#keys.size === 0 ? undefined : this.#keys.get(key);
   }
 
-  has(key: Key, record: LogRecord): boolean {
+  has({ key, record }: RecordWrite): boolean {
     return this.get(key)?.heads.some((head) => record.is(head.record)) ?? false;
   }
 
-  /**
-   * The sibling with the same stamp as a record, which is the record itself or a copy; null: there is none.
-   */
-  findStamp(key: Key, record: LogRecord): LogRecord | null {
-    return this.get(key)?.heads.find((head) => compareStamps(head.record, record) === 0)?.record ?? null;
+  /** The record of the sibling with the stamp of a write: its own or a copy; null: there is none. */
+  findStamp({ key, record }: RecordWrite): LogRecord | null {
+    return this.get(key)?.heads.find((head) => compareStamps(head.stamp, record) === 0)?.record ?? null;
   }
 
   /**
    * Registers the siblings of a key that has none here. Their records' `currentWrites` includes them already.
    */
-  add(key: Key, heads: readonly Omit<Sibling, 'decoded'>[]): Siblings {
-    const siblings = new Siblings(
-      key,
-      heads.map((head) => ({ ...head, decoded: null })),
-    );
+  add(key: Key, writes: readonly RecordWrite[]): Siblings {
+    const siblings = new Siblings(key, writes);
     this.#keys.set(key, siblings);
     return siblings;
   }
@@ -73,19 +67,20 @@ export class SiblingIndex {
    * Compares a new write with the heads of its key. Updates them, `currentWrites` of all records, and the
    * entry.
    */
-  place(entry: KeyHead, record: LogRecord, write: RecordWrite): WritePlacement {
+  place(entry: KeyHead, write: RecordWrite): WritePlacement {
+    const { record } = write;
     entry.storedWrites++;
     const siblings = this.get(write.key);
-    if (siblings === undefined) return this.#placeBesideHead(entry, record, write);
+    if (siblings === undefined) return this.#placeBesideHead(entry, write);
     if (siblings.heads.some((head) => supersedes(head.record, record))) return 'superseded';
     const left: Sibling[] = [];
     for (const head of siblings.heads) {
-      assert(compareStamps(record, head.record) !== 0, 'a write is applied once');
-      if (supersedes(record, head.record)) head.record.countCurrent(head.write, -1);
+      assert(compareStamps(record, head.stamp) !== 0, 'a write is applied once');
+      if (supersedes(record, head.stamp)) head.countCurrent(-1);
       else left.push(head);
     }
     record.countCurrent(write, 1);
-    left.push({ record, write, decoded: null });
+    left.push(new Sibling(write));
     siblings.result = null;
     if (left.length === 1) {
       this.#keys.delete(write.key);
@@ -98,17 +93,15 @@ export class SiblingIndex {
     return 'sibling';
   }
 
-  #placeBesideHead(entry: KeyHead, record: LogRecord, write: RecordWrite): WritePlacement {
+  #placeBesideHead(entry: KeyHead, write: RecordWrite): WritePlacement {
+    const { record } = write;
     const head = entry.record;
     if (head !== null) {
       assert(compareStamps(record, head) !== 0, 'a write is applied once');
       if (supersedes(head, record)) return 'superseded';
       if (!supersedes(record, head)) {
         record.countCurrent(write, 1);
-        this.add(write.key, [
-          { record: head, write: entry.write! },
-          { record, write },
-        ]);
+        this.add(write.key, [entry.write!, write]);
         if (compareStamps(record, head) > 0) entry.write = write;
         return 'sibling';
       }
@@ -162,15 +155,14 @@ export class SiblingIndex {
   }
 
   /** Points a sibling at the record that holds its stamp now. The head of the entry is moved separately. */
-  moveHead(entry: KeyHead, from: LogRecord, to: LogRecord, write: RecordWrite): void {
-    const head = this.get(write.key)?.heads.find(({ record }) => record.is(from));
+  moveHead(entry: KeyHead, from: LogRecord, to: RecordWrite): void {
+    const head = this.get(to.key)?.heads.find(({ record }) => record.is(from));
     if (head === undefined) return;
     if (!from.is(entry.record)) {
-      from.countCurrent(head.write, -1);
-      to.countCurrent(write, 1);
+      head.countCurrent(-1);
+      to.record.countCurrent(to, 1);
     }
-    head.record = to;
-    head.write = write;
+    head.write = to;
   }
 
   /**
@@ -194,7 +186,7 @@ export class SiblingIndex {
     // If neither case applies, this disk lacks a deletion that the others have forgotten.
     if (record.is(siblings.highest.record) && !isHarmless && !this.#isCollectedDeletion(entry, siblings))
       throw new ForgottenDeletionError();
-    record.countCurrent(siblings.heads[index]!.write, -1);
+    siblings.heads[index]!.countCurrent(-1);
     siblings.heads.splice(index, 1);
     siblings.result = null;
     const { highest } = siblings;
@@ -207,7 +199,7 @@ export class SiblingIndex {
     const siblings = this.get(key);
     if (siblings === undefined) return;
     const { highest } = siblings;
-    for (const head of siblings.heads) if (head !== highest) head.record.countCurrent(head.write, -1);
+    for (const head of siblings.heads) if (head !== highest) head.countCurrent(-1);
     this.#keys.delete(key);
   }
 
@@ -217,10 +209,13 @@ export class SiblingIndex {
     if (siblings.heads[index]!.write.valueLength >= 0) return false;
     if (this.merger.lastWriterWins) return true;
     // Large siblings take long to merge. If one of them were opaque, the deletion would have won.
-    const heads = siblings.heads.map(({ record, write }) => encodedHead(record, write));
+    const heads = siblings.heads.map(({ encoded }) => encoded);
     if (live !== null && this.merger.deletesNothing(heads[index]!, heads)) return true;
     const { value } = siblings.merged(this.merger);
-    const others = new Siblings(siblings.key, siblings.heads.toSpliced(index, 1));
+    const others = new Siblings(
+      siblings.key,
+      siblings.heads.toSpliced(index, 1).map(({ write }) => write),
+    );
     return sameValue(value, others.merged(this.merger).value);
   }
 }

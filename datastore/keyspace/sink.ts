@@ -92,19 +92,19 @@ export class KeyspaceSink implements RecordSink {
     for (let i = 0; i < writes.length; i++) {
       const write = writes[i]!;
       if (write.space !== Space.client) {
-        this.#system.applyWrite(record, write, state.appliedRevision);
+        this.#system.applyWrite(write, state.appliedRevision);
         continue;
       }
       const entry = state.keys.of(write);
       const isHidden = this.#keepsLocalWrite(entry);
       if (siblings === null || !siblings.merger.appliesTo(write.key)) {
-        if (!applyLastWriter(entry, record, write, this.#onConflict) || isHidden) continue;
+        if (!applyLastWriter(entry, write, this.#onConflict) || isHidden) continue;
         if (recorded === 0) state.amendAppliedRevision(entry, write);
         else if (state.addVersion(entry, write, revision)) changed = true;
       } else if (isHidden) {
         // The merge reports the conflicts.
-        if (siblings.place(entry, record, write) === 'sibling') siblings.merge(siblings.get(write.key)!);
-      } else if (this.#applyMerging(siblings, entry, record, write, revision, hasSecondRevision, recorded))
+        if (siblings.place(entry, write) === 'sibling') siblings.merge(siblings.get(write.key)!);
+      } else if (this.#applyMerging(siblings, entry, write, revision, hasSecondRevision, recorded))
         changed = true;
     }
     // A replay with other merge tables may replace no object although the record used two revisions at first.
@@ -138,7 +138,6 @@ export class KeyspaceSink implements RecordSink {
   #applyMerging(
     index: SiblingIndex,
     entry: KeyEntry,
-    record: LogRecord,
     write: RecordWrite,
     revision: number,
     hasSecondRevision: boolean,
@@ -148,12 +147,13 @@ export class KeyspaceSink implements RecordSink {
     const { merger } = index;
     const hadSiblings = index.get(write.key) !== undefined;
     const earlier = index.get(write.key)?.result ?? null;
-    const { record: oldRecord, write: oldWrite } = entry;
-    const placement = index.place(entry, record, write);
+    const { record } = write;
+    const old = entry.write;
+    const placement = index.place(entry, write);
     if (placement === 'superseded') return false;
     const siblings = index.get(write.key);
     const result = siblings === undefined ? null : index.merge(siblings);
-    const amended = this.#outcomes.amendmentOf(record, write, () => {
+    const amended = this.#outcomes.amendmentOf(write, () => {
       const value = write.valueLength < 0 ? null : write.value;
       return this.amend?.(write.key, record, result === null ? value : result.value);
     });
@@ -163,10 +163,10 @@ export class KeyspaceSink implements RecordSink {
       return true;
     }
     if (siblings !== undefined && result !== null) {
-      const outcome = this.#outcomes.outcomeOf(record, write, () => {
+      const outcome = this.#outcomes.outcomeOf(write, () => {
         if (recorded === 0) return null;
         // Under the rules of an earlier release the write may have changed the key. It keeps that revision.
-        const hadRevision = recorded !== undefined && record.writes.length === 1;
+        const hadRevision = recorded !== undefined && record.writeCount === 1;
         if (!hadRevision && !differs(entry, siblings.leaseOf(result), result)) return null;
         const replaces =
           hasSecondRevision &&
@@ -188,12 +188,12 @@ export class KeyspaceSink implements RecordSink {
     }
     const replaced =
       hasSecondRevision &&
-      oldRecord !== null &&
+      old !== null &&
       entry.exists &&
       write.valueLength >= 0 &&
       ((hadSiblings
-        ? writesDifferentUid(entry.live!.value, encodedHead(record, write), earlier)
-        : merger.isDifferentObject(encodedHead(oldRecord, oldWrite!), encodedHead(record, write))) ||
+        ? writesDifferentUid(entry.live!.value, encodedHead(write), earlier)
+        : merger.isDifferentObject(encodedHead(old), encodedHead(write))) ||
         isRevived(entry.live!.value, write.value));
     if (!replaced) return state.addVersion(entry, write, revision);
     // The object was deleted and created again elsewhere without the deletion coming here, or was revived.
@@ -223,10 +223,7 @@ export class KeyspaceSink implements RecordSink {
     return space === Space.system && key.startsWith(AUTH_PREFIX) ? limits.auth_write_weight : 1;
   }
 
-  forgetCollected(
-    arriving: Iterable<LogRecord>,
-    isLeaving: (record: LogRecord, write: RecordWrite) => boolean,
-  ): Iterable<void> {
+  forgetCollected(arriving: Iterable<LogRecord>, isLeaving: (write: RecordWrite) => boolean): Iterable<void> {
     const onlyHead = ({ space, key }: RecordWrite): KeyHead | undefined => {
       if (space !== Space.client) return this.#system.heads.get(key);
       return this.#siblings?.get(key) === undefined ? this.#state.keys.get(key) : undefined;
@@ -258,13 +255,13 @@ export class KeyspaceSink implements RecordSink {
   moved(from: LogRecord, to: LogRecord): void {
     for (const write of to.writes) {
       if (write.space !== Space.client) {
-        this.#system.moveHead(from, to, write);
+        this.#system.moveHead(from, write);
         continue;
       }
       const entry = this.#state.keys.of(write);
-      this.#siblings?.moveHead(entry, from, to, write);
-      moveHead(entry, from, to, write);
-      // Older versions keep the old bytes until they are compacted: finding them costs more than it frees.
+      this.#siblings?.moveHead(entry, from, write);
+      moveHead(entry, from, write);
+      // Older versions keep the old record until they are compacted: finding them costs more than it frees.
       if (from.is(entry.latestRecord)) entry.moveLatest(write);
     }
   }
@@ -272,7 +269,7 @@ export class KeyspaceSink implements RecordSink {
   dropped(record: LogRecord, writes: readonly RecordWrite[]): void {
     for (const write of writes) {
       if (write.space !== Space.client) {
-        this.#system.dropWrite(record, write);
+        this.#system.dropWrite(write);
         continue;
       }
       const entry = this.#state.keys.of(write);
@@ -286,7 +283,7 @@ export class KeyspaceSink implements RecordSink {
         this.#siblings?.merger.lastWriterWins === true &&
         !this.#keepsLocalWrite(entry);
       this.#siblings?.dropHead(entry, record, isHidden || this.#outcomes.isReplaying);
-      dropFromHead(entry, record, write);
+      dropFromHead(entry, write);
       // At a replay with other merge tables, a deletion may have hidden a write that had won at first.
       if (hadWon && !entry.exists && entry.record !== null && entry.write!.valueLength >= 0)
         this.#state.amendAppliedRevision(entry, entry.write!);
@@ -301,21 +298,23 @@ export class KeyspaceSink implements RecordSink {
     return space === Space.client ? this.#state.keys.get(key) : this.#system.heads.get(key);
   }
 
-  isCurrent(record: LogRecord, write: RecordWrite): boolean {
+  isCurrent(write: RecordWrite): boolean {
+    const { record } = write;
     if (write.space !== Space.client) return isHead(this.#system.heads.get(write.key), record);
-    return isHead(this.#state.keys.of(write), record) || this.#siblings?.has(write.key, record) === true;
+    return isHead(this.#state.keys.of(write), record) || this.#siblings?.has(write) === true;
   }
 
-  currentCopy(record: LogRecord, write: RecordWrite): LogRecord | null {
+  currentCopy(write: RecordWrite): LogRecord | null {
+    const { record } = write;
     if (write.space !== Space.client) return currentCopy(this.#system.heads.get(write.key), record);
-    return this.#siblings?.findStamp(write.key, record) ?? currentCopy(this.#state.keys.of(write), record);
+    return this.#siblings?.findStamp(write) ?? currentCopy(this.#state.keys.of(write), record);
   }
 
   /** Protocol rule 8, except for stability, which the replica checks. */
-  isTombstoneRemovable(record: LogRecord, write: RecordWrite): boolean {
+  isTombstoneRemovable(write: RecordWrite): boolean {
     if (write.valueLength >= 0) return false;
     const head = this.#headOf(write);
-    return head !== undefined && head.storedWrites === 1 && isHead(head, record);
+    return head !== undefined && head.storedWrites === 1 && isHead(head, write.record);
   }
 
   /** Takes effect for readers at once. Versions are freed in the background: see `Compactor`. */

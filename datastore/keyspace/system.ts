@@ -63,10 +63,10 @@ export class SystemSpace {
     }
   }
 
-  applyWrite(record: LogRecord, write: RecordWrite, revision: number): void {
+  applyWrite(write: RecordWrite, revision: number): void {
     const head = this.#head(write);
     const before = headBytes(write.key, head);
-    if (!applyLastWriter(head, record, write, this.#onConflict)) return;
+    if (!applyLastWriter(head, write, this.#onConflict)) return;
     this.bytes += headBytes(write.key, head) - before;
     this.announce(write.key, revision);
   }
@@ -87,15 +87,15 @@ export class SystemSpace {
     addCopy(this.#head(write));
   }
 
-  moveHead(from: LogRecord, to: LogRecord, write: RecordWrite): void {
-    const head = this.heads.get(write.key);
-    if (head !== undefined) moveHead(head, from, to, write);
+  moveHead(from: LogRecord, to: RecordWrite): void {
+    const head = this.heads.get(to.key);
+    if (head !== undefined) moveHead(head, from, to);
   }
 
-  dropWrite(record: LogRecord, write: RecordWrite): void {
+  dropWrite(write: RecordWrite): void {
     const head = this.heads.get(write.key);
     if (head === undefined) return;
-    dropFromHead(head, record, write);
+    dropFromHead(head, write);
     if (head.record !== null || head.storedWrites > 0) return;
     this.bytes -= headBytes(write.key, head);
   }

@@ -2,7 +2,7 @@
  * What a write says about the versions that it replaces, so that it can be merged (protocol rules 1 and 17).
  */
 import { limits } from '../base/limits.ts';
-import { creationOfHead, creationOfResult } from '../merge/heads.ts';
+import { creationOfResult } from '../merge/heads.ts';
 import type { EncodedHead } from '../merge/heads.ts';
 import { encodeCreation } from '../merge/merge-metadata.ts';
 import { Space } from '../replica/types.ts';
@@ -10,7 +10,7 @@ import type { Stamp, Write } from '../replica/types.ts';
 import { markConditional } from './conditional-writes.ts';
 import type { KeyHead } from './head.ts';
 import { marksOfObject } from './custom-resources.ts';
-import { encodedHead } from './siblings.ts';
+import { creationOfWrite, encodedHead } from './siblings.ts';
 import type { SiblingIndex } from './sibling-index.ts';
 import type { Siblings } from './siblings.ts';
 import type { KeyspaceState } from './state.ts';
@@ -59,7 +59,7 @@ export function mergeBytesOf(
 }
 
 const onlyHead = (head: KeyHead | undefined): EncodedHead | null =>
-  head === undefined || head.record === null ? null : encodedHead(head.record, head.write!);
+  head?.write == null ? null : encodedHead(head.write);
 
 function metadataOfObject(
   siblings: SiblingIndex,
@@ -77,7 +77,7 @@ function metadataOfObject(
       : merger.metadataForWriteOverMerge(current.merged(merger), value, isKnownToAll, marks);
   }
   const heads: readonly EncodedHead[] =
-    current?.heads.map(({ record, write }) => encodedHead(record, write)) ?? (only === null ? [] : [only]);
+    current?.heads.map(({ encoded }) => encoded) ?? (only === null ? [] : [only]);
   return merger.metadataForDeletion(heads, isKnownToAll);
 }
 
@@ -87,7 +87,7 @@ function metadataOfObject(
  */
 function creationOfKey(
   key: string,
-  { record, write }: KeyHead,
+  { write }: KeyHead,
   siblings: SiblingIndex | null,
   isKnownToAll: IsKnownToAll,
 ): Uint8Array | null {
@@ -95,8 +95,7 @@ function creationOfKey(
   const merged = siblings?.get(key)?.merged(siblings.merger);
   let created: Stamp | null = null;
   if (merged !== undefined) created = creationOfResult(merged);
-  else if (record !== null && write !== null && write.valueLength >= 0)
-    created = creationOfHead({ mergeMetadata: write.mergeMetadata, stamp: record });
+  else if (write !== null && write.valueLength >= 0) created = creationOfWrite(write);
   if (created === null) return null;
   return encodeCreation(created.lamport === 0 || isKnownToAll(created) ? null : created);
 }

@@ -5,7 +5,7 @@
 import type { Pause } from '../host/time-slices.ts';
 import { supersedes } from '../keyspace/siblings.ts';
 import { compareStamps, Space } from '../replica/types.ts';
-import type { LogRecord, RecordWrite, Write } from '../replica/types.ts';
+import type { RecordWrite, Write } from '../replica/types.ts';
 import type { StateMachine } from '../store/state-machine.ts';
 import type { Store } from '../store/store.ts';
 import { headsOf, replicatedValue } from './salvaged-keys.ts';
@@ -25,8 +25,8 @@ export async function findWithdrawnPuts(
     for (const { records } of [...here.segments.values()]) {
       for (const record of records)
         for (const write of record.writes) {
-          const isCurrent = write.valueLength >= 0 && store.keyspace.sink.currentCopy(record, write) !== null;
-          if (isCurrent && isWithdrawn(old, record, write)) puts.push({ space: write.space, key: write.key });
+          const isCurrent = write.valueLength >= 0 && store.keyspace.sink.currentCopy(write) !== null;
+          if (isCurrent && isWithdrawn(old, write)) puts.push({ space: write.space, key: write.key });
         }
       await pause();
     }
@@ -35,7 +35,7 @@ export async function findWithdrawnPuts(
 }
 
 /** Whether the directory has neither the put nor a write that replaces it. */
-function isWithdrawn(old: StateMachine, put: LogRecord, { space, key }: RecordWrite): boolean {
+function isWithdrawn(old: StateMachine, { record: put, space, key }: RecordWrite): boolean {
   const { state, system, siblings } = old.keyspace;
   const entry = space === Space.client ? state.keys.get(key) : undefined;
   // Earlier releases collect a value that a local write hides.

@@ -3,20 +3,14 @@ import { isFactKey } from '../auth/facts.ts';
 import type { Pause } from '../host/time-slices.ts';
 import type { KeyEntry } from '../storage/key-entry.ts';
 import { KeyMap } from '../keyspace/key-map.ts';
-import { Siblings, supersedes } from '../keyspace/siblings.ts';
+import { creationOfWrite, Siblings, supersedes } from '../keyspace/siblings.ts';
 import { decodeRecord, recordKey } from '../lease/record.ts';
 import { isObjectMetadata } from '../merge/merge-metadata.ts';
-import { creationOfHead } from '../merge/heads.ts';
 import type { Merger } from '../merge/merger.ts';
 import { compareStamps, inContext, Space } from '../replica/types.ts';
 import type { Context, Key, LogRecord, RecordWrite, Stamp, Write } from '../replica/types.ts';
 import type { StateMachine } from '../store/state-machine.ts';
 import type { Store } from '../store/store.ts';
-
-interface Head {
-  readonly record: LogRecord;
-  readonly write: RecordWrite;
-}
 
 /** A write that is a head of its key in the directory. */
 export interface OldWrite {
@@ -67,16 +61,14 @@ interface Remainder {
   readonly settled: OldWrite[];
 }
 
-const isDeletion = ({ write }: Head): boolean => write.valueLength < 0;
-const hasStamp = ({ record }: Head, stamp: Stamp): boolean => compareStamps(record, stamp) === 0;
-const creationOf = ({ record, write }: Head): Stamp =>
-  creationOfHead({ mergeMetadata: write.mergeMetadata, stamp: record });
+const isDeletion = ({ valueLength }: RecordWrite): boolean => valueLength < 0;
+const hasStamp = ({ record }: RecordWrite, stamp: Stamp): boolean => compareStamps(record, stamp) === 0;
 
-const oldWrite = ({ record, write }: Head): OldWrite => ({
+const oldWrite = (write: RecordWrite): OldWrite => ({
   key: write.key,
   value: write.valueLength < 0 ? null : write.value,
   lease: write.lease,
-  stamp: { lamport: record.lamport, log: record.log },
+  stamp: { lamport: write.record.lamport, log: write.record.log },
 });
 
 export class OldKeys {
@@ -110,7 +102,7 @@ export class OldKeys {
       if (!isDeleted && gone.length > 0) replaced.push(entry.key);
       const losers = isDeleted ? puts : [...gone, ...this.#losers(entry.key, unseen)];
       for (const head of unseen)
-        if (losers.includes(head) || this.#hasEnded(head.write.lease)) lost.push(oldWrite(head));
+        if (losers.includes(head) || this.#hasEnded(head.lease)) lost.push(oldWrite(head));
       if (puts.length === 0 && this.#hasExpired(entry.key)) {
         const write = { ...oldWrite(heads[0]!), ...replicatedValue(this.#old, entry.key) };
         expired.push(write);
@@ -125,18 +117,18 @@ export class OldKeys {
    * would take effect where the winner has been deleted and the deletion forgotten.
    */
   async #compareOtherPuts({ deleted, deletedSystem, lost }: Comparison, pause: Pause): Promise<void> {
-    const [clientKeys, systemKeys] = [new KeyMap<Head>(), new KeyMap<Head>()];
+    const [clientKeys, systemKeys] = [new KeyMap<RecordWrite>(), new KeyMap<RecordWrite>()];
     for (const doc of this.#old.replica.logs.docs.values())
       for (const { records } of doc.segments.values()) {
         for (const put of this.#unseenPuts(records)) {
-          const { space, key } = put.write;
+          const { space, key } = put;
           const keys = space === Space.client ? clientKeys : systemKeys;
           if (compareStamps(put.record, keys.get(key)?.record ?? put.record) >= 0) keys.set(key, put);
         }
         await pause();
       }
     for (const put of clientKeys.values()) {
-      const { key } = put.write;
+      const { key } = put;
       const heads = headsOf(this.#old, this.#old.keyspace.state.keys.get(key));
       const hasLost = heads.length > 0 && heads.every(({ record }) => this.#knows(record));
       if (hasLost && this.#headsHere(key).every(isDeletion)) {
@@ -145,18 +137,18 @@ export class OldKeys {
       }
       await pause();
     }
-    for (const { record, write } of systemKeys.values()) {
-      const here = this.#store.keyspace.system.heads.get(write.key);
-      if (here?.record != null && here.write!.valueLength < 0 && compareStamps(here.record, record) > 0)
-        deletedSystem.push(write.key);
+    for (const { record, key } of systemKeys.values()) {
+      const here = this.#store.keyspace.system.heads.get(key)?.write ?? null;
+      if (here !== null && isDeletion(here) && compareStamps(here.record, record) > 0)
+        deletedSystem.push(key);
       await pause();
     }
   }
 
-  #unseenPuts(records: readonly LogRecord[]): Head[] {
+  #unseenPuts(records: readonly LogRecord[]): RecordWrite[] {
     return records
       .filter((record) => !this.#knows(record))
-      .flatMap((record) => record.writes.map((write) => ({ record, write })))
+      .flatMap((record) => record.writes)
       .filter((head) => !isDeletion(head));
   }
 
@@ -180,7 +172,7 @@ export class OldKeys {
     return writes;
   }
 
-  #valueToCreate(entry: KeyEntry, head: Head): LeasedValue {
+  #valueToCreate(entry: KeyEntry, head: RecordWrite): LeasedValue {
     if (isDeletion(head) || !this.#isCreation(head)) return NO_VALUE;
     const shown = replicatedValue(this.#old, entry.key);
     // Otherwise the head may have lost to an object that the cluster has deleted since.
@@ -217,34 +209,31 @@ export class OldKeys {
     return (this.#held.get(log) ?? 0) >= lamport;
   }
 
-  #headsHere(key: Key): readonly Head[] {
+  #headsHere(key: Key): readonly RecordWrite[] {
     return headsOf(this.#store, this.#store.keyspace.state.keys.get(key));
   }
 
   /** The unseen heads of a key that lose, as a whole or in a field, when they meet the heads here. */
-  #losers(key: Key, unseen: readonly Head[]): Head[] {
+  #losers(key: Key, unseen: readonly RecordWrite[]): RecordWrite[] {
     if (unseen.length === 0) return [];
     const siblings = this.#siblingsWith(key, unseen);
     const { heads, highest } = siblings;
-    if (heads.length < 2 || heads.every(isDeletion)) return [];
+    if (heads.length < 2 || heads.every(({ write }) => isDeletion(write))) return [];
     const merger = this.#mergerOf(key);
     const losers: readonly Stamp[] =
       merger === null
-        ? heads.filter((head) => head !== highest).map(({ record }) => record)
+        ? heads.filter((head) => head !== highest).map(({ stamp }) => stamp)
         : siblings.merged(merger).decisions.map(({ loser }) => loser);
     return unseen.filter((head) => losers.some((loser) => hasStamp(head, loser)));
   }
 
   /** The heads that a key will have here when the unseen ones have arrived. */
-  #siblingsWith(key: Key, unseen: readonly Head[]): Siblings {
+  #siblingsWith(key: Key, unseen: readonly RecordWrite[]): Siblings {
     const here = this.#headsHere(key);
     // A peer may have sent some of them since the comparison began.
     const all = [...here, ...unseen.filter((head) => !here.some(({ record }) => hasStamp(head, record)))];
     const heads = all.filter((head) => !all.some(({ record }) => supersedes(record, head.record)));
-    return new Siblings(
-      key,
-      heads.map(({ record, write }) => ({ record, write, decoded: null })),
-    );
+    return new Siblings(key, heads);
   }
 
   /** null if the write with the highest stamp wins. */
@@ -262,23 +251,23 @@ export class OldKeys {
     return !there || this.#knows(there) || (!!here && compareStamps(here, there) > 0);
   }
 
-  #wasDeleted(key: Key, head: Head): boolean {
+  #wasDeleted(key: Key, head: RecordWrite): boolean {
     const heads = this.#headsHere(key);
     if (!heads.every(isDeletion)) return false;
     if (heads.length === 0 || this.#mergesByField(key, head)) return !this.#isCreation(head);
     // The deletion is still here. If it wins, it must be repeated, because it may be about to be forgotten.
     // It must win over a merge record, which has only values that all members knew. The merger cannot tell
     // that if the record is of an earlier release, or while merge tables differ.
-    if (head.write.merged === true) return true;
+    if (head.merged === true) return true;
     const siblings = this.#siblingsWith(key, [head]);
     const merger = this.#mergerOf(key);
-    return merger === null ? isDeletion(siblings.highest) : siblings.merged(merger).value === null;
+    return merger === null ? isDeletion(siblings.highest.write) : siblings.merged(merger).value === null;
   }
 
   /** Whether the creation of an object is known here, but not to the author of any value that the key has. */
-  #wasReplaced(key: Key, head: Head): boolean {
+  #wasReplaced(key: Key, head: RecordWrite): boolean {
     if (!this.#mergesByField(key, head) || this.#isCreation(head)) return false;
-    const created = creationOf(head);
+    const created = creationOfWrite(head);
     const values = this.#headsHere(key).filter((here) => !isDeletion(here));
     return (
       values.length > 0 &&
@@ -286,18 +275,17 @@ export class OldKeys {
     );
   }
 
-  #mergesByField(key: Key, { write }: Head): boolean {
+  #mergesByField(key: Key, write: RecordWrite): boolean {
     return this.#mergerOf(key)?.lastWriterWins === false && isObjectMetadata(write.mergeMetadata);
   }
 
   /** Whether the key was created by a write that is unknown here. */
-  #isCreation(head: Head): boolean {
-    const { write } = head;
+  #isCreation(write: RecordWrite): boolean {
     if (write.merged === true) return false;
     // Release 0.1.0, whose journals have no note of the clock, did not name the creation of opaque values.
     if (this.#old.notes.get('clock') === undefined && write.mergeMetadata === null)
       return this.#old.keyspace.state.keys.get(write.key)?.live?.version === 1;
-    return !this.#knows(creationOf(head));
+    return !this.#knows(creationOfWrite(write));
   }
 
   #hasExpired(key: Key): boolean {
@@ -335,8 +323,8 @@ export function replicatedValue(store: Pick<StateMachine, 'keyspace'>, key: Key)
 export function headsOf(
   { keyspace }: Pick<StateMachine, 'keyspace'>,
   entry: KeyEntry | undefined,
-): readonly Head[] {
+): readonly RecordWrite[] {
   if (entry === undefined) return [];
-  const { key, record, write } = entry;
-  return keyspace.siblings?.get(key)?.heads ?? (record === null || write === null ? [] : [{ record, write }]);
+  const { key, write } = entry;
+  return keyspace.siblings?.get(key)?.heads.map((head) => head.write) ?? (write === null ? [] : [write]);
 }

@@ -59,16 +59,13 @@ export interface RecordSink {
    * Precedes the records of a batch that also removes deletions (keyspace/collected-deletions.ts).
    * @param isLeaving whether the batch removes a write from its place, and no log has a copy
    */
-  forgetCollected?(
-    arriving: Iterable<LogRecord>,
-    isLeaving: (record: LogRecord, write: RecordWrite) => boolean,
-  ): Iterable<void>;
+  forgetCollected?(arriving: Iterable<LogRecord>, isLeaving: (write: RecordWrite) => boolean): Iterable<void>;
   /** Applies writes that are never sent to other replicas. */
   applyLocal(writes: readonly Write[], revision: number): void;
 
   /**
    * A known record has appeared in another log, which has adopted it. Its writes are now in one more
-   * document; nothing else changes.
+   * log; nothing else changes.
    * @param writes only these of its writes
    */
   copied(record: LogRecord, writes?: readonly RecordWrite[]): void;
@@ -79,23 +76,23 @@ export interface RecordSink {
    * of `dropped(from, …)` follows for the writes that `to` lacks.
    */
   moved(from: LogRecord, to: LogRecord): void;
-  /** These writes are no longer in a document. Versions may still refer to them. */
+  /** These writes are no longer in a log. Versions may still refer to them. */
   dropped(record: LogRecord, writes: readonly RecordWrite[]): void;
 
   /** True if some log here holds a write of the key. */
   isStored(write: Pick<Write, 'space' | 'key'>): boolean;
   /** True if this write is the current one of its key; tombstones count. Such writes must be kept. */
-  isCurrent(record: LogRecord, write: RecordWrite): boolean;
+  isCurrent(write: RecordWrite): boolean;
   /**
-   * The record that the sink refers to for this write, if it has the same stamp as `record`: the record
-   * itself or a copy in another log. Otherwise null.
+   * The record that the sink refers to for this write, if it has the same stamp: the write's own record
+   * or a copy in another log. Otherwise null.
    */
-  currentCopy(record: LogRecord, write: RecordWrite): LogRecord | null;
+  currentCopy(write: RecordWrite): LogRecord | null;
   /**
    * True if the keyspace no longer needs this deletion (protocol rule 8): it is its key's only head, and no
-   * other write of the key is in any document here. The replica checks whether it is stable.
+   * other write of the key is in any log here. The replica checks whether it is stable.
    */
-  isTombstoneRemovable(record: LogRecord, write: RecordWrite): boolean;
+  isTombstoneRemovable(write: RecordWrite): boolean;
 
   /** History up to and including `revision` is compacted. */
   compacted(revision: number): void;

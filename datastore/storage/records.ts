@@ -251,6 +251,11 @@ export class RecordWrite {
     this.#key = key;
   }
 
+  /** Another view of the same write. It has read nothing, so it keeps no frame or other buffer in memory. */
+  fresh(): RecordWrite {
+    return this.record.owner.writeAt(this.id);
+  }
+
   get space(): Space {
     return this.#flags & WriteFlag.system ? Space.system : Space.client;
   }

@@ -109,7 +109,7 @@ export class Conflicts {
       loser: written(loser),
       size: value?.length ?? null,
       // For a removed or a large field, the value is that of the whole object.
-      ...(hasField && value.buffer !== whole?.buffer ? { field: Buffer.from(value).toString() } : {}),
+      ...(hasField && value !== whole ? { field: Buffer.from(value).toString() } : {}),
       ...(compareAndSwap === true ? { compareAndSwap } : {}),
     };
     this.#keep(entry, whole ?? value);

@@ -12,7 +12,7 @@
  */
 import { Reader, Writer } from '../base/bytes.ts';
 import type { Amended, MergeOutcome, OutcomeJournal } from '../keyspace/merge-outcome.ts';
-import type { LogRecord, RecordWrite } from '../replica/types.ts';
+import type { RecordWrite } from '../replica/types.ts';
 
 /** The name of the notes. */
 export const MERGE_OUTCOME = 'merge-outcome';
@@ -35,8 +35,8 @@ export class MergeOutcomes implements OutcomeJournal {
     this.#note = note;
   }
 
-  outcomeOf(record: LogRecord, write: RecordWrite, decide: () => MergeOutcome): MergeOutcome {
-    const id = idOf(record, write);
+  outcomeOf(write: RecordWrite, decide: () => MergeOutcome): MergeOutcome {
+    const id = idOf(write);
     if (!this.isReplaying) {
       const outcome = decide();
       this.#append(encodeOutcome(id, outcome));
@@ -48,17 +48,17 @@ export class MergeOutcomes implements OutcomeJournal {
     return decide();
   }
 
-  amendmentOf(record: LogRecord, write: RecordWrite, decide: () => Amended): Amended {
+  amendmentOf(write: RecordWrite, decide: () => Amended): Amended {
     if (!this.isReplaying) {
       const value = decide();
       if (value !== undefined)
         this.#append(
-          encodeOutcome(idOf(record, write), { source: { value, lease: 0n }, replaces: false }, AMENDMENT),
+          encodeOutcome(idOf(write), { source: { value, lease: 0n }, replaces: false }, AMENDMENT),
         );
       return value;
     }
-    if (!this.#amended.has(record.lamport)) return undefined;
-    const id = idOf(record, write).join();
+    if (!this.#amended.has(write.record.lamport)) return undefined;
+    const id = idOf(write).join();
     const body = this.#waiting.get(id);
     if (body === undefined || !isAmendment(body)) return undefined;
     this.#waiting.delete(id);
@@ -89,10 +89,10 @@ export class MergeOutcomes implements OutcomeJournal {
   }
 }
 
-const idOf = (record: LogRecord, write: RecordWrite): number[] => [
+const idOf = ({ record, id }: RecordWrite): number[] => [
   record.log,
   record.lamport,
-  record.writes.findIndex(({ id }) => id === write.id),
+  record.writes.findIndex((write) => write.id === id),
 ];
 
 function isAmendment(body: Uint8Array): boolean {

@@ -86,7 +86,7 @@ export class MergeRecords implements Service {
         // A copy, because decoded objects take much memory.
         const copy = new Siblings(
           key,
-          heads.map((head) => ({ ...head, decoded: null })),
+          heads.map(({ write }) => write),
         );
         const write = this.#recordOfShown(index, copy, copy.merged(index.merger));
         if (write !== null) this.#port.commit(write);
@@ -113,8 +113,8 @@ export class MergeRecords implements Service {
     while (written < limits.merge_batch && hasTime()) {
       const siblings = this.#next(index);
       if (siblings === null) return;
-      const { log } = siblings.highest.record;
-      if (!siblings.heads.every(({ record }) => this.#port.stable(record))) {
+      const { log } = siblings.highest.stamp;
+      if (!siblings.heads.every(({ stamp }) => this.#port.stable(stamp))) {
         this.#dueSinceMs.delete(siblings);
         continue;
       }

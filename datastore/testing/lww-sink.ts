@@ -7,15 +7,17 @@ import { Storage } from '../storage/storage.ts';
 import { compareStamps } from '../replica/types.ts';
 import type { LogRecord, RecordSink, RecordWrite, Write } from '../replica/types.ts';
 
-interface CurrentWrite {
-  record: LogRecord;
-  write: RecordWrite;
+/** Its part of a checkpoint. */
+export interface LwwState {
+  /** The ids of the writes. */
+  readonly current: readonly number[];
+  readonly physical: ReadonlyMap<string, number>;
 }
 
 export class LwwSink implements RecordSink {
   readonly storage = new Storage();
-  readonly #current = new Map<string, CurrentWrite>();
-  /** How many writes of a key exist physically in documents. */
+  readonly #current = new Map<string, RecordWrite>();
+  /** How many writes of a key exist in logs. */
   readonly #physical = new Map<string, number>();
   readonly local = new Map<string, string>();
   revision = 0;
@@ -46,8 +48,8 @@ export class LwwSink implements RecordSink {
       this.#physical.set(name, (this.#physical.get(name) ?? 0) + 1);
       const current = this.#current.get(name);
       if (current !== undefined && compareStamps(current.record, record) > 0) continue;
-      if (current !== undefined) current.record.countCurrent(current.write, -1);
-      this.#current.set(name, { record, write });
+      if (current !== undefined) current.record.countCurrent(current, -1);
+      this.#current.set(name, write);
       record.countCurrent(write, 1);
       used ||= write.space === 0;
     }
@@ -69,9 +71,9 @@ export class LwwSink implements RecordSink {
     for (const write of to.writes) {
       const current = this.#current.get(this.#name(write));
       if (current === undefined || !from.is(current.record)) continue;
-      this.#current.set(this.#name(write), { record: to, write });
+      this.#current.set(this.#name(write), write);
       to.countCurrent(write, 1);
-      from.countCurrent(current.write, -1);
+      from.countCurrent(current, -1);
     }
   }
 
@@ -87,12 +89,12 @@ export class LwwSink implements RecordSink {
       const current = this.#current.get(name);
       if (current === undefined || !record.is(current.record)) continue;
       assert(
-        current.write.valueLength < 0,
+        current.valueLength < 0,
         `only a deletion may go while it is current: ${name} of ${record.log}/${record.lamport}`,
       );
       assert(left === 0, `a deletion goes last: ${name} of ${record.log}/${record.lamport}`);
       this.#current.delete(name);
-      record.countCurrent(current.write, -1);
+      record.countCurrent(current, -1);
     }
   }
 
@@ -100,17 +102,17 @@ export class LwwSink implements RecordSink {
     return (this.#physical.get(this.#name(write)) ?? 0) > 0;
   }
 
-  isCurrent(record: LogRecord, write: RecordWrite): boolean {
-    return record.is(this.#current.get(this.#name(write))?.record);
+  isCurrent(write: RecordWrite): boolean {
+    return write.record.is(this.#current.get(this.#name(write))?.record);
   }
 
-  currentCopy(record: LogRecord, write: RecordWrite): LogRecord | null {
+  currentCopy(write: RecordWrite): LogRecord | null {
     const current = this.#current.get(this.#name(write))?.record;
-    return current !== undefined && compareStamps(current, record) === 0 ? current : null;
+    return current !== undefined && compareStamps(current, write.record) === 0 ? current : null;
   }
 
-  isTombstoneRemovable(record: LogRecord, write: RecordWrite): boolean {
-    return this.isCurrent(record, write) && this.#physical.get(this.#name(write)) === 1;
+  isTombstoneRemovable(write: RecordWrite): boolean {
+    return this.isCurrent(write) && this.#physical.get(this.#name(write)) === 1;
   }
 
   applyLocal(writes: readonly Write[], revision: number): void {
@@ -140,19 +142,21 @@ export class LwwSink implements RecordSink {
     this.visible = revision;
   }
 
-  /** Rebuilds the state from loaded documents, as a keyspace does from its part of a snapshot. */
-  restore(records: Iterable<LogRecord>): void {
-    for (const record of records) {
-      const revision = this.revision;
-      this.applyRecord(record, Number.MAX_SAFE_INTEGER);
-      this.revision = revision;
-    }
+  capture(): LwwState {
+    return { current: [...this.#current.values()].map(({ id }) => id), physical: new Map(this.#physical) };
+  }
+
+  /** The storage engine must have been loaded. */
+  load({ current, physical }: LwwState): void {
+    for (const write of current.map((id) => this.storage.write(id)))
+      this.#current.set(this.#name(write), write);
+    for (const [name, count] of physical) this.#physical.set(name, count);
   }
 
   get(key: string): string | null {
     const current = this.#current.get(`0${key}`);
-    if (current === undefined || current.write.valueLength < 0) return null;
-    return Buffer.from(current.write.value).toString('latin1');
+    if (current === undefined || current.valueLength < 0) return null;
+    return Buffer.from(current.value).toString('latin1');
   }
 
   /** All keys and values as one string. */
@@ -170,7 +174,7 @@ export class LwwSink implements RecordSink {
     return this.#current.size;
   }
 
-  /** The number of writes that exist physically in documents. */
+  /** The number of writes that exist in logs. */
   get physical(): number {
     let n = 0;
     for (const count of this.#physical.values()) n += count;

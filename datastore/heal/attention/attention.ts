@@ -115,7 +115,7 @@ export class Attention {
     for (const write of record.writes) {
       if (write.space !== Space.client || !isWatched(write) || !this.#merges(write.key)) continue;
       this.#guarded(write.key, () => {
-        for (const suspicion of suspicionsOfWrite(record, write, this.#ports.keyspace))
+        for (const suspicion of suspicionsOfWrite(write, this.#ports.keyspace))
           if (!this.#isCovered(suspicion)) this.raise(suspicion);
       });
     }

@@ -50,7 +50,8 @@ export function strandedObjects({ key }: Suspicion, keyspace: Keyspace): Advice 
   const folder = `${rootOf(key, 3)}${name.slice(name.indexOf('.') + 1)}/${name.split('.')[0]}/`;
   const objects: string[] = [];
   const missing = new Set<string>();
-  walkFolder(keyspace, folder, (entry, value) => {
+  walkFolder(keyspace, folder, (entry) => {
+    const { value } = entry.live!;
     const version = isEncrypted(value) ? undefined : storedVersionOf(value);
     if (versions.length > 0 && (version === undefined || versions.includes(version))) return false;
     if (version !== undefined) missing.add(version);

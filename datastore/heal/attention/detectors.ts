@@ -1,7 +1,7 @@
 /** Which events raise which suspicions, and how each type is checked. */
 import type { Conflict } from '../../keyspace/conflict.ts';
 import type { Keyspace } from '../../keyspace/keyspace.ts';
-import type { LogRecord, RecordWrite } from '../../replica/types.ts';
+import type { RecordWrite } from '../../replica/types.ts';
 import { accountSuspicions, refusedTokens } from './accounts.ts';
 import { DEFINITIONS, definitionSuspicions, strandedObjects } from './definitions.ts';
 import { lostRevision } from './helm.ts';
@@ -37,8 +37,8 @@ const WATCHED = /\/(?:namespaces|persistentvolumes|customresourcedefinitions)\/[
 export const isWatched = ({ key, merged }: RecordWrite): boolean => merged !== true && WATCHED.test(key);
 
 /** For a peer's write that is about to be applied. */
-export function suspicionsOfWrite(record: LogRecord, write: RecordWrite, keyspace: Keyspace): NewSuspicion[] {
-  const { key } = write;
+export function suspicionsOfWrite(write: RecordWrite, keyspace: Keyspace): NewSuspicion[] {
+  const { key, record } = write;
   const value = write.valueLength < 0 ? null : write.value;
   if (key.includes(DEFINITIONS)) return definitionSuspicions(key, value, keyspace);
   return (NAMESPACE.test(key) ? namespaceSuspicions : doomedVolumeSuspicions)(key, value, record, keyspace);

@@ -3,9 +3,8 @@ import { limits } from '../../base/limits.ts';
 import { isMadeByController } from '../../keyspace/conflict-category.ts';
 import type { KeyEntry } from '../../storage/key-entry.ts';
 import type { Keyspace } from '../../keyspace/keyspace.ts';
-import { encodedHead, supersedes } from '../../keyspace/siblings.ts';
+import { creationOfWrite, supersedes } from '../../keyspace/siblings.ts';
 import { decode } from '../../merge/codec/codec.ts';
-import { creationOfHead } from '../../merge/heads.ts';
 import { inContext } from '../../replica/types.ts';
 import type { Key, LogRecord } from '../../replica/types.ts';
 import { isEncrypted, namespaceOf, walkFolder } from './objects.ts';
@@ -25,9 +24,8 @@ export function identityOf({ live, record }: KeyEntry): string | null {
 }
 
 /** Whether the author of a record knew the object that a key has now. */
-export const knewObject = (record: LogRecord, entry: KeyEntry): boolean =>
-  entry.record === null ||
-  inContext(record.context(), creationOfHead(encodedHead(entry.record, entry.write!)));
+export const knewObject = (record: LogRecord, { write }: KeyEntry): boolean =>
+  write === null || inContext(record.context(), creationOfWrite(write));
 
 /** The first level below a folder. */
 function subfolders({ state }: Keyspace, folder: Key): Key[] {
@@ -71,11 +69,12 @@ export function unseenContents(
   for (const resource of resourceFolders(keyspace, root)) {
     const folder = `${resource}${namespace}/`;
     const group = resource.slice(root.length).split('/')[0]!;
-    walkFolder(keyspace, folder, (entry, value) => {
+    walkFolder(keyspace, folder, (entry) => {
       const { key, record } = entry;
       // An object whose author knew the deletion is in a new namespace that has not arrived yet.
       if (record === null || supersedes(deletion, record) || supersedes(record, deletion)) return false;
       if (key.includes('/', folder.length) || (!isGone && knewObject(deletion, entry))) return false;
+      const { value } = entry.live!;
       const object = decode(value);
       if (object === null ? !isEncrypted(value) : namespaceOf(object) !== namespace) return false;
       // A folder with a dot may be the prefix of another cluster instead of a group.

@@ -27,17 +27,13 @@ export const headOf = (value: Uint8Array): string => asBuffer(value).toString('l
 
 export const isEncrypted = (value: Uint8Array): boolean => headOf(value).startsWith('k8s:enc:');
 
-/** Visits the keys below a folder, which ends with a slash, until `visit` returns true. */
+/** Visits the existing keys below a folder, which ends with a slash, until `visit` returns true. */
 export function walkFolder(
   keyspace: Keyspace,
   folder: Key,
-  visit: (entry: KeyEntry, value: Uint8Array) => boolean | void,
+  visit: (entry: KeyEntry) => boolean | void,
 ): void {
-  keyspace.state.keys.walk(
-    folder,
-    `${folder.slice(0, -1)}0`,
-    (entry) => entry.live !== null && visit(entry, entry.live.value),
-  );
+  keyspace.state.keys.walk(folder, `${folder.slice(0, -1)}0`, (entry) => entry.exists && visit(entry));
 }
 
 /**
@@ -51,7 +47,8 @@ export function findObjects(
   test: (object: DecodedObject) => boolean,
 ): { readonly key: Key; readonly object: DecodedObject }[] {
   const found: { key: Key; object: DecodedObject }[] = [];
-  walkFolder(keyspace, folder, ({ key }, value) => {
+  walkFolder(keyspace, folder, ({ key, live }) => {
+    const { value } = live!;
     const object = asBuffer(value).includes(text) ? decode(value) : null;
     if (object !== null && test(object)) found.push({ key, object });
     return found.length === NAMED_MAX;

@@ -175,18 +175,18 @@ export class Collector {
       const record = segment.at(search.at++);
       const writes = record.currentWrites === 0 ? [] : record.writes;
       left -= writes.length;
-      const kept = writes.filter((write) => this.mustKeep(record, write));
+      const kept = writes.filter((write) => this.mustKeep(write));
       search.removableCost += record.cost - costOf(record, kept);
       search.valueCost += costOf(record, kept.filter(isPut));
     }
     return Math.max(1, left);
   }
 
-  mustKeep(record: LogRecord, write: RecordWrite): boolean {
+  mustKeep(write: RecordWrite): boolean {
     const { sink, isStable, unsent } = this.#ports;
-    if (!sink.isCurrent(record, write) && !this.#becomesCurrentCopy(record, write)) return false;
+    if (!sink.isCurrent(write) && !this.#becomesCurrentCopy(write)) return false;
     if (write.valueLength >= 0) return true;
-    return !(isStable(record) || unsent.has(record, write)) || !sink.isTombstoneRemovable(record, write);
+    return !(isStable(write.record) || unsent.has(write)) || !sink.isTombstoneRemovable(write);
   }
 
   /**
@@ -195,11 +195,12 @@ export class Collector {
    * member's log yields to any member's copy, otherwise the removed log would never become empty. If both
    * copies are in the same log, either will do.
    */
-  #becomesCurrentCopy(record: LogRecord, write: RecordWrite): boolean {
+  #becomesCurrentCopy(write: RecordWrite): boolean {
     const { sink, isMember } = this.#ports;
+    const { record } = write;
     const own = record.container?.log;
     if (own === undefined || record.log === own) return false;
-    const current = sink.currentCopy(record, write);
+    const current = sink.currentCopy(write);
     const other = current?.container?.log;
     if (
       current === null ||
@@ -208,7 +209,7 @@ export class Collector {
     )
       return false;
     sink.moved(current, record);
-    return sink.isCurrent(record, write);
+    return sink.isCurrent(write);
   }
 
   /** What must be kept of a record, as a new record to append. */
@@ -218,8 +219,8 @@ export class Collector {
     // Most records have been superseded in the log of their author.
     if (from.currentWrites === 0 && from.log === from.container?.log) return { from, to: null };
     for (const write of from.writes) {
-      if (this.mustKeep(from, write)) kept.push(write);
-      else if (write.valueLength < 0 && sink.isCurrent(from, write)) unsent.forget(write);
+      if (this.mustKeep(write)) kept.push(write);
+      else if (write.valueLength < 0 && sink.isCurrent(write)) unsent.forget(write);
     }
     return { from, to: kept.length === 0 ? null : this.#withWrites(from, kept) };
   }
@@ -230,8 +231,8 @@ export class Collector {
    * they are not stable. New members read only one copy of a record.
    */
   copy(from: LogRecord): LogRecord | null {
-    if (!from.writes.some((write) => this.mustKeep(from, write))) return null;
-    const current = from.writes.filter((write) => this.#ports.sink.currentCopy(from, write) !== null);
+    if (!from.writes.some((write) => this.mustKeep(write))) return null;
+    const current = from.writes.filter((write) => this.#ports.sink.currentCopy(write) !== null);
     return this.#withWrites(from, current);
   }
 

@@ -148,7 +148,7 @@ export class LogAdoption {
    */
   #isFullyCopied(log: LogId): boolean {
     for (const record of liveRecords(this.#logs.docs.get(log)?.segments.values() ?? [])) {
-      if (!record.writes.some((write) => this.#collector.mustKeep(record, write))) continue;
+      if (!record.writes.some((write) => this.#collector.mustKeep(write))) continue;
       this.#adoptions.delete(log);
       return false;
     }

@@ -63,19 +63,19 @@ export class UnsentKeys {
     }
   }
 
-  /** Whether no other replica needs this deletion, which is in `record`. */
-  has(record: LogRecord, write: RecordWrite): boolean {
+  /** Whether no other replica needs this deletion. */
+  has(write: RecordWrite): boolean {
     if (!this.#isCutOff) return false;
     if (this.#created[write.space].has(write.key)) return true;
     // A marker goes with the deletion that it marks. If others know the lease, they need it for a rescue.
-    const [first, marked] = record.writes;
+    const [first, marked] = write.record.writes;
     return (
       write.id === first?.id &&
       marked?.space === Space.system &&
       write.space === Space.system &&
       this.#markers.has(write.key) &&
       this.#created[marked.space].has(marked.key) &&
-      this.#sink.isTombstoneRemovable(record, marked)
+      this.#sink.isTombstoneRemovable(marked)
     );
   }
 

@@ -33,7 +33,7 @@ export function reportRelocations(
 
 /**
  * Tells the sink in advance which deletions are about to be dropped.
- * @param leaving the ids of the records that have left their place, of those for which `hasCurrentDeletion` is true
+ * @param leaving the ids of the records that have left their place, if `hasCurrentDeletion` is true for them
  */
 export function reportCollected(
   sink: RecordSink,
@@ -42,9 +42,9 @@ export function reportCollected(
   findCopy: FindCopy,
 ): Iterable<void> {
   if (leaving.size === 0) return [];
-  const isLeaving = (record: LogRecord, { space, key }: RecordWrite): boolean =>
+  const isLeaving = ({ record, space, keyId }: RecordWrite): boolean =>
     leaving.has(record.id) &&
-    findCopy(record)?.writes.some((copy) => copy.space === space && copy.key === key) !== true;
+    findCopy(record)?.writes.some((copy) => copy.space === space && copy.keyId === keyId) !== true;
   return sink.forgetCollected?.(arriving, isLeaving) ?? [];
 }
 
@@ -73,7 +73,7 @@ function writesMissingIn(record: LogRecord, writes: readonly RecordWrite[]): Rec
 
 /** True if the sink refers to this record or to a copy of it. */
 export const isInSink = (sink: RecordSink, record: LogRecord): boolean =>
-  record.writes.some((write) => sink.currentCopy(record, write) !== null);
+  record.writes.some((write) => sink.currentCopy(write) !== null);
 
 /**
  * A known record has appeared in another log. The newest copy becomes the current one, if the record still
@@ -82,7 +82,7 @@ export const isInSink = (sink: RecordSink, record: LogRecord): boolean =>
 export function reportCopy(sink: RecordSink, record: LogRecord): void {
   sink.copied(record);
   for (const write of record.writes) {
-    const other = sink.currentCopy(record, write);
+    const other = sink.currentCopy(write);
     if (other !== null && !other.is(record)) sink.moved(other, record);
   }
 }

@@ -156,8 +156,8 @@ export class Observer {
     const forgetCollected = sink.forgetCollected?.bind(sink);
     if (forgetCollected !== undefined)
       sink.forgetCollected = (arriving, isLeaving) =>
-        forgetCollected(arriving, (record, write) => {
-          const leaves = isLeaving(record, write);
+        forgetCollected(arriving, (write) => {
+          const leaves = isLeaving(write);
           if (leaves) this.#heads.delete(nameOf(write));
           return leaves;
         });
