@@ -59,7 +59,7 @@ async function collectedBesideMergeRecord(text: string) {
   await write(a, key, value);
   const { merger } = a.keyspace.siblings!;
   const entry = a.keyspace.state.keys.get(key)!;
-  const result = merger.resolve([merger.decode(encodedHead(entry.record!, entry.write!))], [value]);
+  const result = merger.resolve([merger.decode(encodedHead(entry.write!))], [value]);
   await write(a, key, value, { merged: true, mergeMetadata: merger.metadataForMergeRecord(result) });
   for (let i = 0; i < 9; i++) await write(b, 'filler', Buffer.alloc(1));
   await write(b, key, null);

@@ -1,10 +1,21 @@
 import { describe, expect, test } from '@jest/globals';
 import { logId } from '../replica/types.ts';
+import { finishLoading } from './checkpoint.ts';
 import type { Conflict } from './conflict.ts';
 import { checkInvariants } from './invariants.ts';
 import { Keyspace } from './keyspace.ts';
-import { encodeKeyspace, KeyspaceLoader } from './snapshot.ts';
-import { del, put, random, system, recordIn, TestClock } from './testing/records.ts';
+import { OldKeyspaceLoader } from './old-snapshot.ts';
+import {
+  copyRecord,
+  del,
+  encodeRecord,
+  put,
+  random,
+  recordIn,
+  storeRecord,
+  system,
+  TestClock,
+} from './testing/records.ts';
 import type { KeyChange, KeyValue } from './types.ts';
 
 const A = logId(1, 7);
@@ -27,13 +38,14 @@ const describeChange = ({ type, kv, prev, revision }: KeyChange): string =>
 
 describe('concurrent writes', () => {
   test('the higher stamp wins in either order of arrival, and one conflict is reported', () => {
-    const low = () => recordIn(keyspace, 5, A, [put('k', 'low')]);
-    const high = () => recordIn(keyspace, 5, B, [put('k', 'high')]);
-    for (const [first, second, changed] of [
-      [low(), high(), true],
-      [high(), low(), false],
+    const low = encodeRecord(5, A, [put('k', 'low')]);
+    const high = encodeRecord(5, B, [put('k', 'high')]);
+    for (const [earlier, later, changed] of [
+      [low, high, true],
+      [high, low, false],
     ] as const) {
       const { keyspace, conflicts } = make();
+      const [first, second] = [storeRecord(keyspace, earlier), storeRecord(keyspace, later)];
       expect(keyspace.sink.applyRecord(first, 2)).toBe(true);
       expect(keyspace.sink.applyRecord(second, 3)).toBe(changed);
       keyspace.sink.durable(keyspace.appliedRevision);
@@ -74,7 +86,7 @@ describe('concurrent writes', () => {
   test('any order of arrival leads to the same values', () => {
     const rand = random(11);
     const records = Array.from({ length: 60 }, (_, i) => [
-      recordIn(keyspace, 1 + Math.floor(i / 2), i % 2 === 0 ? A : B, [
+      encodeRecord(1 + Math.floor(i / 2), i % 2 === 0 ? A : B, [
         rand(3) === 0 ? del('k' + rand(4)) : put('k' + rand(4), String(i)),
       ]),
     ]).flat();
@@ -82,7 +94,7 @@ describe('concurrent writes', () => {
     for (let round = 0; round < 20; round++) {
       const { keyspace } = make();
       const order = records
-        .map((record) => ({ record: record.copy(), at: rand(1e6) }))
+        .map((record) => ({ record: storeRecord(keyspace, record), at: rand(1e6) }))
         .sort((a, b) => a.at - b.at);
       let revision = 1;
       for (const { record } of order) if (keyspace.sink.applyRecord(record, revision + 1)) revision++;
@@ -102,11 +114,11 @@ describe('records in logs', () => {
     const tombstone = recordIn(keyspace, 2, A, [del('k')]);
     keyspace.sink.applyRecord(first, 2);
     keyspace.sink.applyRecord(tombstone, 3);
-    expect(keyspace.sink.isCurrent(first, first.writes[0]!)).toBe(false);
-    expect(keyspace.sink.isCurrent(tombstone, tombstone.writes[0]!)).toBe(true);
-    expect(keyspace.sink.isTombstoneRemovable(tombstone, tombstone.writes[0]!)).toBe(false);
+    expect(keyspace.sink.isCurrent(first.writes[0]!)).toBe(false);
+    expect(keyspace.sink.isCurrent(tombstone.writes[0]!)).toBe(true);
+    expect(keyspace.sink.isTombstoneRemovable(tombstone.writes[0]!)).toBe(false);
     keyspace.sink.dropped(first, first.writes);
-    expect(keyspace.sink.isTombstoneRemovable(tombstone, tombstone.writes[0]!)).toBe(true);
+    expect(keyspace.sink.isTombstoneRemovable(tombstone.writes[0]!)).toBe(true);
     keyspace.sink.dropped(tombstone, tombstone.writes);
     expect(tombstone.currentWrites).toBe(0);
     expect(value(keyspace, 'k', 2)).toBe('x');
@@ -129,15 +141,15 @@ describe('records in logs', () => {
     const from = recordIn(keyspace, 1, A, [put('a', '1'), put('b', '2'), system('s', '3')]);
     keyspace.sink.applyRecord(from, 2);
     keyspace.sink.applyRecord(recordIn(keyspace, 2, A, [put('a', '4')]), 3);
-    const to = from.copy((write) => write.key !== 'a');
+    const to = copyRecord(keyspace, from, from.writes.slice(1));
     keyspace.sink.moved(from, to);
     keyspace.sink.dropped(
       from,
       from.writes.filter((write) => write.key === 'a'),
     );
     expect([from.currentWrites, to.currentWrites]).toEqual([0, 2]);
-    expect(keyspace.sink.isCurrent(from, from.writes[1]!)).toBe(false);
-    expect(keyspace.sink.isCurrent(to, to.writes[0]!)).toBe(true);
+    expect(keyspace.sink.isCurrent(from.writes[1]!)).toBe(false);
+    expect(keyspace.sink.isCurrent(to.writes[0]!)).toBe(true);
     from.bytes.fill(0);
     expect(value(keyspace, 'b', 3)).toBe('2');
     expect(Buffer.from(keyspace.system.get('s')!).toString()).toBe('3');
@@ -289,24 +301,18 @@ test('a local write hides a replicated one, and new local keys start at a high v
   checkInvariants(keyspace);
 });
 
-test('the snapshot format is unchanged: recorded bytes are written and read', () => {
-  const { keyspace } = make();
-  keyspace.sink.applyRecord(recordIn(keyspace, 3, A, [put('k\xff', 'value', 5n)], new Map(), 2), 2);
-  const stored = recordIn(keyspace, 4, A, [del('k\xff'), system('s', 'y')]);
-  keyspace.sink.applyRecord(stored, 3);
-  const find = (_: number, lamport: number) => (lamport === 4 ? stored : undefined);
+test('the snapshot of an earlier release is read: recorded bytes', () => {
   const recorded = [
     '00020300',
     '0101026bff020187808080100400',
     '0202026bff060202018880808010030200000000000000050576616c7565026bff0103000088808080100400',
     '030101730101878080801004',
   ];
-  expect([...encodeKeyspace(keyspace, find)].map((chunk) => Buffer.from(chunk).toString('hex'))).toEqual(
-    recorded,
-  );
   const copy = make().keyspace;
-  const loader = new KeyspaceLoader(copy, find);
+  const stored = recordIn(copy, 4, A, [del('k\xff'), system('s', 'y')]);
+  const loader = new OldKeyspaceLoader(copy, (_, lamport) => (lamport === 4 ? stored : undefined));
   for (const chunk of recorded) loader.chunk(Buffer.from(chunk, 'hex'));
+  finishLoading(copy);
   expect([...copy.changes(1)].map(describeChange)).toEqual([
     '2 put k\xff=value v1 c2 was -',
     '3 delete k\xff= v0 c0 was value',

@@ -1,7 +1,7 @@
 /** A key may have megabytes, and finding it takes time in proportion. */
 import { expect, jest, test } from '@jest/globals';
-import { limits } from '../base/limits.ts';
 import { logId } from '../replica/types.ts';
+import { KeyOrder } from '../storage/key-order.ts';
 import { Keyspace } from './keyspace.ts';
 import { del, put, recordIn, TestClock } from './testing/records.ts';
 
@@ -20,19 +20,23 @@ function withLongKeys() {
 
 test('the changes of long keys are published, read and counted without looking for the keys', () => {
   const { keyspace } = withLongKeys();
-  const get = jest.spyOn(keyspace.state.keys, 'get');
+  const get = jest.spyOn(KeyOrder.prototype, 'find');
   keyspace.onVisible(() => {});
   keyspace.sink.durable(3);
   expect([...keyspace.changes(3)].map(({ prev }) => prev?.modRevision)).toEqual([2, 2, 2, 2, 2]);
   expect(keyspace.range({ range: { start: 'k', end: 'l' }, limit: 0, countOnly: true }, 2).count).toBe(20);
   expect(get.mock.calls.length).toBe(0);
+  get.mockRestore();
 });
 
-test('a compaction looks at the clock after each long key', () => {
+test('a compaction does not look for the keys', () => {
   const { clock, keyspace } = withLongKeys();
   keyspace.sink.durable(3);
-  clock.stepMs = limits.slice_ms;
+  const searches = (['find', 'remove', 'setExists'] as const).map((name) =>
+    jest.spyOn(KeyOrder.prototype, name),
+  );
   keyspace.sink.compacted(3);
-  expect(clock.run()).toBeGreaterThanOrEqual(KEYS.length);
+  clock.run();
+  expect(searches.map(({ mock }) => mock.calls.length)).toEqual([0, 0, 0]);
   expect(keyspace.get(KEYS[0]!, 2)).toBeNull();
 });

@@ -2,9 +2,9 @@
 import { expect, jest, test } from '@jest/globals';
 import { runAtOnce } from '../host/time-slices.ts';
 import { logId } from '../replica/types.ts';
+import { versionBytes } from '../storage/version-table.ts';
 import { Keyspace } from './keyspace.ts';
 import { put, recordIn, TestClock } from './testing/records.ts';
-import { versionBytes } from '../storage/version-table.ts';
 
 const LOG = logId(1, 7);
 const VERSIONS = 40_000;

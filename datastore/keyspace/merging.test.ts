@@ -1,6 +1,6 @@
 /**
  * Three replicas write Kubernetes objects concurrently and exchange their records in random causal order.
- * Meanwhile records move and are dropped, durability lags behind, replicas restart from snapshots, and merge
+ * Meanwhile records move and are dropped, durability lags behind, replicas restart from checkpoints, and merge
  * records are written as soon as all heads of a key are stable.
  */
 import { expect, test } from '@jest/globals';
@@ -9,14 +9,13 @@ import assert from 'node:assert/strict';
 import { defaultMergerOptions, Merger } from '../merge/merger.ts';
 import type { EncodedHead } from '../merge/heads.ts';
 import { deployment, fieldsOf, mustDecode } from '../merge/testing/objects.ts';
-import type { Stamp, Write } from '../replica/types.ts';
+import type { LogRecord, Stamp, Write } from '../replica/types.ts';
 import { compareStamps, inContext, logId, Space } from '../replica/types.ts';
 import type { Conflict } from './conflict.ts';
 import { encodedHead } from './siblings.ts';
 import { checkInvariants } from './invariants.ts';
 import { Keyspace } from './keyspace.ts';
-import { encodeKeyspace, KeyspaceLoader } from './snapshot.ts';
-import { del, random, TestClock, TestRecord } from './testing/records.ts';
+import { copyRecord, del, recordIn, restart, random, TestClock } from './testing/records.ts';
 import type { KeyChange } from './types.ts';
 
 const policy = {
@@ -37,16 +36,19 @@ const show = (value: Uint8Array): string => {
   }
 };
 
+/** Stores the records as their authors have made them. Each replica gets a copy. */
+const issued = new Keyspace({ clock: new TestClock() });
+
 class MergingReplica {
   readonly log: number;
   readonly clock = new TestClock();
   readonly conflicts: Conflict[] = [];
   keyspace = this.#empty();
   /** All records in the order of arrival, with the revisions that they used: what a journal holds. */
-  readonly journal: { readonly record: TestRecord; readonly recorded: number }[] = [];
+  readonly journal: { readonly record: LogRecord; readonly recorded: number }[] = [];
   lamport = 0;
   context = new Map<number, number>();
-  stored = new Map<string, TestRecord>();
+  stored = new Map<string, LogRecord>();
   readonly #rand: (below: number) => number;
   seen = new Map<string, string>();
   lastSeen = 1;
@@ -84,7 +86,7 @@ class MergingReplica {
       assert.equal(uid(show(change.kv.value)), uid(before));
   }
 
-  write(stable: (stamp: Stamp) => boolean, value: () => string): TestRecord {
+  write(stable: (stamp: Stamp) => boolean, value: () => string): LogRecord {
     const rand = this.#rand;
     const keys = new Set(Array.from({ length: 1 + rand(2) }, () => KEYS[rand(KEYS.length)]!));
     const writes = [...keys].map((key): Write => {
@@ -107,7 +109,8 @@ class MergingReplica {
       }
       return { space: Space.client, key, value: deployment(after), lease: BigInt(rand(2)) };
     });
-    return new TestRecord(
+    return recordIn(
+      issued,
       ++this.lamport,
       this.log,
       this.keyspace.sink.addMergeMetadata(writes, stable),
@@ -116,7 +119,7 @@ class MergingReplica {
   }
 
   /** A merge record for a key whose heads are all stable and whose highest head is this replica's. */
-  merge(stable: (stamp: Stamp) => boolean): TestRecord | null {
+  merge(stable: (stamp: Stamp) => boolean): LogRecord | null {
     const index = this.keyspace.siblings!;
     for (const siblings of index.values()) {
       const { key } = siblings;
@@ -132,26 +135,26 @@ class MergingReplica {
         merged: true,
         mergeMetadata,
       };
-      return new TestRecord(++this.lamport, this.log, [write], new Map(this.context));
+      return recordIn(issued, ++this.lamport, this.log, [write], new Map(this.context));
     }
     return null;
   }
 
-  covers(record: TestRecord): boolean {
+  covers(record: LogRecord): boolean {
     for (const [log, lamport] of record.context())
       if (log !== record.log && (this.context.get(log) ?? 0) < lamport) return false;
     return true;
   }
 
-  apply(record: TestRecord): void {
+  apply(original: LogRecord): void {
+    const record = copyRecord(this.keyspace, original);
     this.lamport = Math.max(this.lamport, record.lamport);
     this.context.set(record.log, record.lamport);
     this.stored.set(name(record), record);
     let next = this.keyspace.appliedRevision + 1;
     const first = next;
-    const copy = record.copy();
     const visible = this.keyspace.sink.applyRecord(record, next, () => ++next);
-    this.journal.push({ record: copy, recorded: visible ? next : 0 });
+    this.journal.push({ record: original, recorded: visible ? next : 0 });
     assert.equal(this.keyspace.appliedRevision, visible ? next : first - 1);
     if (record.writes[0]!.merged === true && record.log === this.log) expect(visible).toBe(false);
   }
@@ -159,6 +162,7 @@ class MergingReplica {
   housekeeping(): void {
     const rand = this.#rand;
     const { keyspace } = this;
+    keyspace.state.storage.sweep();
     const records = [...this.stored.values()];
     switch (rand(6)) {
       case 0:
@@ -170,16 +174,16 @@ class MergingReplica {
         if (dead === undefined) return;
         keyspace.sink.dropped(dead, dead.writes);
         this.stored.delete(name(dead));
+        dead.release();
         break;
       }
       case 3: {
         const from = records[rand(records.length)];
         if (from === undefined || from.currentWrites === 0) return;
-        const to = from.copy((write) =>
-          keyspace.sink.isCurrent(
-            from,
-            from.writes.find(({ key }) => key === write.key)!,
-          ),
+        const to = copyRecord(
+          keyspace,
+          from,
+          from.writes.filter((write) => keyspace.sink.isCurrent(write)),
         );
         const { currentWrites: live } = from;
         keyspace.sink.moved(from, to);
@@ -189,6 +193,7 @@ class MergingReplica {
         );
         expect([from.currentWrites, to.currentWrites]).toEqual([0, live]);
         this.stored.set(name(to), to);
+        from.release();
         break;
       }
       case 4:
@@ -201,12 +206,10 @@ class MergingReplica {
   }
 
   reload(): void {
-    const chunks = [...encodeKeyspace(this.keyspace, (log, lamport) => this.stored.get(`${log}/${lamport}`))];
-    const copies = new Map([...this.stored].map(([stamp, record]) => [stamp, record.copy()]));
     const before = this.keyspace;
     this.keyspace = this.#empty();
-    const loader = new KeyspaceLoader(this.keyspace, (log, lamport) => copies.get(`${log}/${lamport}`));
-    for (const chunk of chunks) loader.chunk(chunk);
+    const loaded = restart(before, this.keyspace, [...this.stored.values()]);
+    const copies = new Map(loaded.map((record) => [name(record), record]));
     for (const [stamp, record] of copies)
       expect([stamp, record.currentWrites]).toEqual([stamp, this.stored.get(stamp)!.currentWrites]);
     expect(this.keyspace.siblings!.size).toBe(before.siblings!.size);
@@ -222,14 +225,14 @@ class MergingReplica {
 }
 
 /** The expected state: what the heads of all records merge to, without merge records. */
-function expected(all: readonly TestRecord[]): Map<string, string> {
+function expected(all: readonly LogRecord[]): Map<string, string> {
   const merger = new Merger(merging);
   const state = new Map<string, string>();
   for (const key of KEYS) {
     const heads: EncodedHead[] = all.flatMap((record) =>
       record.writes
         .filter((write) => write.key === key && write.merged !== true)
-        .map((write) => encodedHead(record, write)),
+        .map((write) => encodedHead(write)),
     );
     const standing = heads.filter((h) => !heads.some((g) => g !== h && inContext(g.context(), h.stamp)));
     if (standing.length === 0) continue;
@@ -251,7 +254,7 @@ test.each(Array.from({ length: 25 }, (_, i) => i + 1))(
   (seed) => {
     const rand = random(seed);
     const replicas = [1, 2, 3].map((slot) => new MergingReplica(logId(slot, rand(1e9)), rand));
-    const all: TestRecord[] = [];
+    const all: LogRecord[] = [];
     let counter = 0;
     const value = (): string => String(++counter);
     const stableAt =
@@ -272,14 +275,14 @@ test.each(Array.from({ length: 25 }, (_, i) => i + 1))(
       );
       const ready = next.filter((record) => replica.covers(record));
       if (ready.length === 0) return false;
-      replica.apply(ready[rand(ready.length)]!.copy());
+      replica.apply(ready[rand(ready.length)]!);
       return true;
     };
     const merge = (replica: MergingReplica): boolean => {
       const record = replica.merge(stableAt(replica));
       if (record === null) return false;
       all.push(record);
-      replica.apply(record.copy());
+      replica.apply(record);
       return true;
     };
     for (let step = 0; step < 300; step++) {
@@ -288,7 +291,7 @@ test.each(Array.from({ length: 25 }, (_, i) => i + 1))(
       if (kind < 3) {
         const record = replica.write(stableAt(replica), value);
         all.push(record);
-        replica.apply(record.copy());
+        replica.apply(record);
       } else if (kind < 8) deliver(replica);
       else if (kind === 8) merge(replica);
       else if (kind === 9 && rand(3) === 0) for (const one of replicas) while (deliver(one));
@@ -332,7 +335,12 @@ test.each(Array.from({ length: 25 }, (_, i) => i + 1))(
         });
         for (const { record, recorded } of journal) {
           let next = keyspace.appliedRevision + 1;
-          const visible = keyspace.sink.applyRecord(record.copy(), next, () => ++next, recorded);
+          const visible = keyspace.sink.applyRecord(
+            copyRecord(keyspace, record),
+            next,
+            () => ++next,
+            recorded,
+          );
           assert.equal(visible ? next : 0, recorded);
         }
         checkInvariants(keyspace);

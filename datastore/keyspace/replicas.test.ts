@@ -1,19 +1,21 @@
 /**
  * Three replicas write concurrently and exchange their records in random causal order. Meanwhile records move
- * and are dropped, durability lags behind, history is compacted, and replicas restart from snapshots.
+ * and are dropped, durability lags behind, history is compacted, and replicas restart from checkpoints.
  */
 import { expect, test } from '@jest/globals';
 // For inner loops, where `expect` is too slow.
 import assert from 'node:assert/strict';
-import type { Context } from '../replica/types.ts';
+import type { Context, LogRecord } from '../replica/types.ts';
 import { compareStamps, inContext, logId } from '../replica/types.ts';
 import { checkInvariants } from './invariants.ts';
 import { Keyspace } from './keyspace.ts';
-import { encodeKeyspace, KeyspaceLoader } from './snapshot.ts';
-import { del, put, random, TestClock, TestRecord } from './testing/records.ts';
+import { copyRecord, del, recordIn, restart, put, random, TestClock } from './testing/records.ts';
 import type { KeyChange } from './types.ts';
 
-const name = (record: TestRecord): string => `${record.log}/${record.lamport}`;
+const name = (record: LogRecord): string => `${record.log}/${record.lamport}`;
+
+/** Stores the records as their authors have made them. Each replica gets a copy. */
+const issued = new Keyspace({ clock: new TestClock() });
 
 class LastWriterReplica {
   readonly log: number;
@@ -24,7 +26,7 @@ class LastWriterReplica {
   lamport = 0;
   context = new Map<number, number>();
   /** The records stored in logs, by stamp. */
-  stored = new Map<string, TestRecord>();
+  stored = new Map<string, LogRecord>();
   readonly #rand: (below: number) => number;
   /** The state that a watcher has built from the changes it received. */
   seen = new Map<string, string>();
@@ -58,24 +60,25 @@ class LastWriterReplica {
     else this.seen.set(change.kv.key, Buffer.from(change.kv.value).toString());
   }
 
-  write(): TestRecord {
+  write(): LogRecord {
     const rand = this.#rand;
     const keys = new Set(Array.from({ length: 1 + rand(3) }, () => 'k' + rand(8)));
     const writes = [...keys].map((key) =>
       rand(3) === 0 ? del(key) : put(key, `${this.log % 97}-${this.lamport}`, BigInt(rand(3))),
     );
     const context: Context = new Map(this.context);
-    return new TestRecord(++this.lamport, this.log, writes, context);
+    return recordIn(issued, ++this.lamport, this.log, writes, context);
   }
 
-  covers(record: TestRecord): boolean {
+  covers(record: LogRecord): boolean {
     for (const [log, lamport] of record.context()) {
       if (log !== record.log && (this.context.get(log) ?? 0) < lamport) return false;
     }
     return true;
   }
 
-  apply(record: TestRecord): void {
+  apply(original: LogRecord): void {
+    const record = copyRecord(this.keyspace, original);
     this.lamport = Math.max(this.lamport, record.lamport);
     this.context.set(record.log, record.lamport);
     this.stored.set(name(record), record);
@@ -87,6 +90,7 @@ class LastWriterReplica {
   housekeeping(): void {
     const rand = this.#rand;
     const { keyspace } = this;
+    keyspace.state.storage.sweep();
     const records = [...this.stored.values()];
     switch (rand(7)) {
       case 0:
@@ -98,16 +102,16 @@ class LastWriterReplica {
         if (dead === undefined) return;
         keyspace.sink.dropped(dead, dead.writes);
         this.stored.delete(name(dead));
+        dead.release();
         break;
       }
       case 3: {
         const from = records[rand(records.length)];
         if (from === undefined || from.currentWrites === 0) return;
-        const to = from.copy((write) =>
-          keyspace.sink.isCurrent(
-            from,
-            from.writes.find(({ key }) => key === write.key)!,
-          ),
+        const to = copyRecord(
+          keyspace,
+          from,
+          from.writes.filter((write) => keyspace.sink.isCurrent(write)),
         );
         const live = from.currentWrites;
         keyspace.sink.moved(from, to);
@@ -116,8 +120,8 @@ class LastWriterReplica {
           from.writes.filter((write) => !to.writes.some(({ key }) => key === write.key)),
         );
         expect([from.currentWrites, to.currentWrites]).toEqual([0, live]);
-        from.bytes = from.bytes.slice();
         this.stored.set(name(to), to);
+        from.release();
         break;
       }
       case 4:
@@ -132,15 +136,13 @@ class LastWriterReplica {
   }
 
   /**
-   * Restarts from a snapshot. Everything in it is visible then, so a watcher that resumes receives the rest.
+   * Restarts from a checkpoint. Everything in it is visible then, so a watcher that resumes receives the rest.
    */
   reload(): void {
-    const chunks = [...encodeKeyspace(this.keyspace, (log, lamport) => this.stored.get(`${log}/${lamport}`))];
-    const copies = new Map([...this.stored].map(([stamp, record]) => [stamp, record.copy()]));
     const before = this.keyspace;
     this.keyspace = this.#empty();
-    const loader = new KeyspaceLoader(this.keyspace, (log, lamport) => copies.get(`${log}/${lamport}`));
-    for (const chunk of chunks) loader.chunk(chunk);
+    const loaded = restart(before, this.keyspace, [...this.stored.values()]);
+    const copies = new Map(loaded.map((record) => [name(record), record]));
     for (const [stamp, record] of copies)
       expect([stamp, record.currentWrites]).toEqual([stamp, this.stored.get(stamp)!.currentWrites]);
     this.stored = copies;
@@ -162,19 +164,13 @@ class LastWriterReplica {
 }
 
 /** The expected state: all writes applied in the order of their stamps. */
-function expected(records: readonly TestRecord[]): Map<string, string> {
+function expected(records: readonly LogRecord[]): Map<string, string> {
   const ordered = [...records].sort((a, b) => a.lamport - b.lamport || a.log - b.log);
   const state = new Map<string, string>();
   for (const record of ordered) {
     for (const write of record.writes) {
       if (write.valueLength < 0) state.delete(write.key);
-      else
-        state.set(
-          write.key,
-          Buffer.from(
-            record.bytes.subarray(write.valueOffset, write.valueOffset + write.valueLength),
-          ).toString(),
-        );
+      else state.set(write.key, Buffer.from(write.value).toString());
     }
   }
   return new Map([...state].sort(([a], [b]) => (a < b ? -1 : 1)));
@@ -185,7 +181,7 @@ test.each(Array.from({ length: 30 }, (_, i) => i + 1))(
   (seed) => {
     const rand = random(seed);
     const replicas = [1, 2, 3].map((slot) => new LastWriterReplica(logId(slot, rand(1e9)), rand));
-    const all: TestRecord[] = [];
+    const all: LogRecord[] = [];
     const deliver = (replica: LastWriterReplica): boolean => {
       const logs = new Set<number>();
       // Records of one log arrive in order.
@@ -197,7 +193,7 @@ test.each(Array.from({ length: 30 }, (_, i) => i + 1))(
       );
       const ready = next.filter((record) => replica.covers(record));
       if (ready.length === 0) return false;
-      replica.apply(ready[rand(ready.length)]!.copy());
+      replica.apply(ready[rand(ready.length)]!);
       return true;
     };
     for (let step = 0; step < 400; step++) {
@@ -206,7 +202,7 @@ test.each(Array.from({ length: 30 }, (_, i) => i + 1))(
       if (kind < 3) {
         const record = replica.write();
         all.push(record);
-        replica.apply(record.copy());
+        replica.apply(record);
       } else if (kind < 7) deliver(replica);
       else replica.housekeeping();
       if (step % 20 === 0) checkInvariants(replica.keyspace);

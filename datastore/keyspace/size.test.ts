@@ -1,10 +1,10 @@
 /** The size that the quota limits survives any sequence of writes, compactions and restarts. */
 import { expect, test } from '@jest/globals';
 import { logId } from '../replica/types.ts';
+import type { LogRecord } from '../replica/types.ts';
 import { recountBytes } from './invariants.ts';
 import { Keyspace } from './keyspace.ts';
-import { encodeKeyspace, KeyspaceLoader } from './snapshot.ts';
-import { del, put, random, recordIn, TestClock } from './testing/records.ts';
+import { del, put, random, recordIn, restart, TestClock } from './testing/records.ts';
 
 const LOG = logId(1, 7);
 
@@ -14,14 +14,14 @@ test('the size of a keyspace equals a recount after writes, compactions and rest
     const below = random(seed);
     const clock = new TestClock();
     let keyspace = new Keyspace({ clock });
-    const records = new Map<number, TestRecord>();
+    let records: LogRecord[] = [];
     for (let step = 1, revision = 1; step <= 120; step++) {
       const kind = below(20);
       if (kind < 16) {
         const key = `k${below(8)}`;
         const write = below(4) === 0 ? del(key) : put(key, '.'.repeat(below(200)));
         const record = recordIn(keyspace, step, LOG, [write], new Map([[LOG, step - 1]]));
-        records.set(step, record);
+        records.push(record);
         if (keyspace.sink.applyRecord(record, revision + 1)) revision++;
         keyspace.sink.durable(keyspace.appliedRevision);
       } else if (kind < 18) {
@@ -29,10 +29,8 @@ test('the size of a keyspace equals a recount after writes, compactions and rest
         if (below(2) === 0) clock.run();
       } else {
         const before = keyspace;
-        const chunks = [...encodeKeyspace(before, (_, lamport) => records.get(lamport))];
         keyspace = new Keyspace({ clock });
-        const loader = new KeyspaceLoader(keyspace, (_, lamport) => records.get(lamport));
-        for (const chunk of chunks) loader.chunk(chunk);
+        records = restart(before, keyspace, records);
         expect({ seed, step, bytes: keyspace.bytes }).toEqual({ seed, step, bytes: before.bytes });
         restarts++;
       }

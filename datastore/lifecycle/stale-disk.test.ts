@@ -48,7 +48,6 @@ test('an old copy that no peer recognises is found by a forgotten deletion and q
           onFatal: (error) => failures.push(error),
         },
         silent,
-        null,
       ),
       10_000,
     );

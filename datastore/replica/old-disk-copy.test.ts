@@ -1,11 +1,10 @@
 import { expect, test } from '@jest/globals';
-import { loadSnapshot } from './testing.ts';
+import { captureReplica, loadReplica } from './testing.ts';
 import { A, B, cluster, put, rounds, SmallMember } from '../testing/small-cluster.ts';
 import { LwwSink } from '../testing/lww-sink.ts';
 import { ManualClock } from '../testing/manual-clock.ts';
 import { StaleDiskError } from './log/logs.ts';
 import { Replica } from './replica.ts';
-import type { RecordSink } from './types.ts';
 
 test('an old copy of a disk is recognised by a peer although it has started a new log', async () => {
   const [a, b] = (await cluster(A, B)) as [SmallMember, SmallMember];
@@ -23,9 +22,10 @@ test('an old copy of a disk is recognised by a peer although it has started a ne
   // Also after a restart,
   const again = new SmallMember(A, [...old.journal.durable]);
   await expect(again.pull(b)).rejects.toThrow(StaleDiskError);
-  // … and after loading a snapshot.
-  const loaded = new Replica({ clock: new ManualClock(), sink: new LwwSink() as RecordSink });
-  await loadSnapshot(loaded, old.replica.recovery.encodeSnapshot());
+  // … and after loading a checkpoint.
+  const sink = new LwwSink();
+  const loaded = new Replica({ clock: new ManualClock(), sink });
+  loadReplica(loaded, sink, captureReplica(old.replica, old.sink));
   expect([loaded.logs.formerOwn.has(A), loaded.logs.formerOwn.has(loaded.log)]).toEqual([true, false]);
 
   const same = new SmallMember(A, intact);

@@ -2,6 +2,7 @@
  * Measures the cost of a commit, and how much memory remains after many overwrites. Run it as
  * `node --expose-gc datastore/replica/replica.bench.ts [overwrites] [keys] [value bytes]`.
  */
+import type { Address } from '../journal/types.ts';
 import { LwwSink } from '../testing/lww-sink.ts';
 import { MemoryJournal } from '../testing/memory-journal.ts';
 import { decodeFrame } from './log/frame.ts';
@@ -17,8 +18,9 @@ const clock = {
 };
 class NullJournal extends MemoryJournal {
   bytes = 0;
-  override async append(entries: readonly Uint8Array[]): Promise<void> {
+  override async append(entries: readonly Uint8Array[]): Promise<readonly Address[]> {
     for (const entry of entries) this.bytes += entry.length;
+    return [];
   }
 }
 const value = new Uint8Array(valueBytes).fill(7);

@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { loadSnapshot } from './testing.ts';
+import { captureReplica, findRecord, loadReplica } from './testing.ts';
 import { limits } from '../base/limits.ts';
 import { LwwSink } from '../testing/lww-sink.ts';
 import { ManualClock } from '../testing/manual-clock.ts';
@@ -373,8 +373,8 @@ describe('frames', () => {
   });
 });
 
-describe('snapshots', () => {
-  test('a snapshot and the entries after it restore the same state', async () => {
+describe('checkpoints', () => {
+  test('a checkpoint and the entries after it restore the same state', async () => {
     const a = make();
     for (let i = 0; i < 3000; i++) {
       a.replica.commit([put(`k${i % 700}`, `v${i}`)]);
@@ -382,19 +382,16 @@ describe('snapshots', () => {
     }
     await a.clock.settle();
     const entries = a.journal.durable.length;
-    const chunks = [...a.replica.recovery.encodeSnapshot()];
+    const checkpoint = captureReplica(a.replica, a.sink);
     a.replica.commit([put('after', '1'), del('k1')]);
     await a.clock.settle();
     const clock = new ManualClock();
     const sink = new LwwSink();
     const b = new Replica({ clock, sink });
-    await loadSnapshot(b, chunks);
+    loadReplica(b, sink, checkpoint);
     const log = a.replica.log;
-    expect(b.logs.find(log, 3000)?.writes[0]?.key).toBe('k199');
-    expect(b.logs.find(log, 1)).toBeUndefined();
-    sink.restore(
-      [...b.logs.docs.values()].flatMap((l) => [...l.segments.values()].flatMap((s) => s.records)),
-    );
+    expect(findRecord(b, log, 3000)?.writes[0]?.key).toBe('k199');
+    expect(findRecord(b, log, 1)).toBeUndefined();
     for (const entry of a.journal.durable.slice(entries)) b.recovery.replay(entry);
     b.start(new MemoryJournal());
     expect(sink.state()).toBe(a.sink.state());

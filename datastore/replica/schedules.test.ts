@@ -7,6 +7,7 @@ import { expect, test } from '@jest/globals';
 import { A, B, C, cluster, del, put, rounds, SmallMember, X } from '../testing/small-cluster.ts';
 import { limits } from '../base/limits.ts';
 import { StaleDiskError } from './replica.ts';
+import { findRecord } from './testing.ts';
 import { inContext, logId } from './types.ts';
 
 /** Writes that supersede each other, so that the owner's older segments are mostly garbage and rewritten. */
@@ -25,14 +26,14 @@ test('rule 8: a stable tombstone is kept while any log contains the write that i
   expect(a.replica.stability.isStable(deletion)).toBe(true);
   // b's put is in the segment that b is still filling.
   await churn(a);
-  expect(a.replica.logs.find(A, deletion.lamport)).toBeDefined();
+  expect(findRecord(a.replica, A, deletion.lamport)).toBeDefined();
   await rounds([a, b], 2);
   expect([a.sink.get('k'), b.sink.get('k')]).toEqual([null, null]);
   // b drops the put, and then a may drop the tombstone.
   await churn(b);
   await rounds([a, b], 2);
   await churn(a);
-  expect(a.replica.logs.find(A, deletion.lamport)).toBeUndefined();
+  expect(findRecord(a.replica, A, deletion.lamport)).toBeUndefined();
   await rounds([a, b], 2);
   expect([a.sink.get('k'), b.sink.get('k')]).toEqual([null, null]);
 });
@@ -57,7 +58,7 @@ test('rule 7: a collection moves the clock, so a peer that lacks it cannot look 
   await a.pull(b);
   c.reportTo(a);
   await churn(a);
-  expect(a.replica.logs.find(A, deletion.lamport)).toBeUndefined();
+  expect(findRecord(a.replica, A, deletion.lamport)).toBeUndefined();
   expect(['gap', 'waiting']).toContain(c.replica.sync.applyFrame(a.frames.at(-1)!));
   for (const frame of a.frames) c.replica.sync.applyFrame(frame);
   expect([c.sink.get('k'), c.replica.logs.docs.get(B)!.records]).toEqual([null, 4]);
@@ -87,7 +88,7 @@ test('rule 9: nothing is stable while a member holds a write that is missing her
     b.replica.durable.vector.get(A)!.lamport >= deletion.lamport,
     a.replica.stability.isStable(deletion),
   ]).toEqual([true, false]);
-  expect(a.replica.logs.find(A, deletion.lamport)).toBeDefined();
+  expect(findRecord(a.replica, A, deletion.lamport)).toBeDefined();
   await rounds([a, b], 6);
   expect([a.sink.get('k'), b.sink.get('k'), a.replica.logs.retired.has(X)]).toEqual([null, null, true]);
 });
@@ -151,8 +152,8 @@ test('rule 14: a context says whether its author held a retired log, without lis
   await a.pull(b);
   for (const { replica } of [a, b]) {
     expect([...replica.logs.docs.keys()]).not.toContain(X);
-    expect(inContext(replica.logs.find(B, after)!.context(), stamp)).toBe(true);
-    const old = replica.logs.find(B, before);
+    expect(inContext(findRecord(replica, B, after)!.context(), stamp)).toBe(true);
+    const old = findRecord(replica, B, before);
     if (old !== undefined) expect(inContext(old.context(), stamp)).toBe(false);
   }
   // The same holds for a replica that joins later and has never held the log.
@@ -160,7 +161,7 @@ test('rule 14: a context says whether its author held a retired log, without lis
   for (const member of [a, b, c]) await member.learn({ number: 3, logs: [A, B, C], removed: [] });
   await c.pull(a);
   await c.write(put('k', 'c'));
-  const late = c.replica.logs.find(C, c.replica.logs.lamport)!;
+  const late = findRecord(c.replica, C, c.replica.logs.lamport)!;
   expect([inContext(late.context(), stamp), [...late.context().keys()].includes(X)]).toEqual([true, false]);
 });
 

@@ -1,6 +1,6 @@
 /**
  * Random schedules with a few replicas: writes, deletions, frames that are lost, duplicated and reordered,
- * anti-entropy, crashes that lose everything not durable, and restarts from the journal or from a snapshot.
+ * anti-entropy, crashes that lose everything not durable, and restarts from the journal or from a checkpoint.
  * Segments are tiny, so that garbage is collected all the time. In every second schedule members are also
  * added, replaced and removed; a removed member continues to write until it learns of its removal.
  *
@@ -9,7 +9,8 @@
 import { expect, test } from '@jest/globals';
 // For inner loops, where `expect` is too slow.
 import assert from 'node:assert/strict';
-import { loadSnapshot } from './testing.ts';
+import { captureReplica, loadReplica } from './testing.ts';
+import type { ReplicaCheckpoint } from './testing.ts';
 import { LwwSink } from '../testing/lww-sink.ts';
 import { ManualClock } from '../testing/manual-clock.ts';
 import { MemoryJournal } from '../testing/memory-journal.ts';
@@ -57,8 +58,8 @@ class StormReplica {
   sink!: LwwSink;
   journal!: MemoryJournal;
   replica!: Replica;
-  /** The newest snapshot, and the number of journal entries that it covers. */
-  snapshot: { chunks: Uint8Array[]; entries: number; config: Config } | null = null;
+  /** The newest checkpoint, and the number of journal entries that it covers. */
+  checkpoint: { saved: ReplicaCheckpoint; entries: number; config: Config } | null = null;
 
   constructor(world: RandomSchedule, log: LogId) {
     this.schedule = world;
@@ -114,16 +115,11 @@ class StormReplica {
     this.replica.outbox.onFrame(({ bytes }) => {
       if (this.journal === journal) this.schedule.broadcast(this, bytes);
     });
-    if (this.snapshot !== null) {
-      this.config = this.snapshot.config;
-      await loadSnapshot(this.replica, this.snapshot.chunks);
-      this.sink.restore(
-        [...this.replica.logs.docs.values()].flatMap((log) =>
-          [...log.segments.values()].flatMap((segment) => segment.records),
-        ),
-      );
+    if (this.checkpoint !== null) {
+      this.config = this.checkpoint.config;
+      loadReplica(this.replica, this.sink, this.checkpoint.saved);
     }
-    for (const entry of entries.slice(this.snapshot?.entries ?? 0)) this.replica.recovery.replay(entry);
+    for (const entry of entries.slice(this.checkpoint?.entries ?? 0)) this.replica.recovery.replay(entry);
     if (!this.replica.initialised)
       void this.replica.initialise({ slot: this.slot, incarnation: this.incarnation, striding: true });
     this.replica.start(this.journal);
@@ -140,7 +136,7 @@ class StormReplica {
     const comparable = (trace: readonly string[]): string[] =>
       trace.filter((line) => !line.startsWith('moved'));
     const again = comparable(this.sink.trace!);
-    if (this.snapshot === null) expect(comparable(before).slice(0, again.length)).toEqual(again);
+    if (this.checkpoint === null) expect(comparable(before).slice(0, again.length)).toEqual(again);
     this.schedule.crashed(this.replica.log, this.replica.logs.docs.get(this.replica.log)!.lamport);
   }
 }
@@ -346,7 +342,7 @@ class RandomSchedule {
         node.journal.held = !node.journal.held;
         if (!node.journal.held) node.journal.release();
       } else if (dice < 0.95) node.journal.release(1);
-      else if (dice < 0.96) await this.#snapshot(node);
+      else if (dice < 0.96) this.#checkpoint(node);
       else if (dice < 0.965 && this.#churn) await this.#calm(4);
       else if (dice < 0.97) await node.crash();
       else if (dice < 0.985) await (this.#churn ? this.#change() : node.crash());
@@ -356,28 +352,21 @@ class RandomSchedule {
     this.#judge();
   }
 
-  async #snapshot(node: StormReplica): Promise<void> {
-    // Made like the snapshot worker does it, from the durable journal entries.
+  #checkpoint(node: StormReplica): void {
+    // From the durable journal entries, because the replica itself may have applied more.
     const sink = new LwwSink();
     const replica = new Replica({
       clock: new ManualClock(),
       sink,
       layout: { segmentRecords: 4, segmentBytes: 400, groupSegments: 3, pieceRecords: 2, pieceBytes: 100 },
     });
-    let { config } = node.snapshot ?? { config: this.#first };
+    let { config } = node.checkpoint ?? { config: this.#first };
     replica.onNote('config', (body) => (config = JSON.parse(Buffer.from(body).toString()) as Config));
-    if (node.snapshot !== null) {
-      await loadSnapshot(replica, node.snapshot.chunks);
-      sink.restore(
-        [...replica.logs.docs.values()].flatMap((log) =>
-          [...log.segments.values()].flatMap((segment) => segment.records),
-        ),
-      );
-    }
-    for (const entry of node.journal.durable.slice(node.snapshot?.entries ?? 0))
+    if (node.checkpoint !== null) loadReplica(replica, sink, node.checkpoint.saved);
+    for (const entry of node.journal.durable.slice(node.checkpoint?.entries ?? 0))
       replica.recovery.replay(entry);
-    node.snapshot = {
-      chunks: [...replica.recovery.encodeSnapshot()],
+    node.checkpoint = {
+      saved: captureReplica(replica, sink),
       entries: node.journal.durable.length,
       config,
     };

@@ -485,7 +485,6 @@ concurrently(
         ...plainStoreOptions,
       },
       silent,
-      null,
     );
     expect(logName(store.replica.log)).toBe(log);
     const evicted = evicting(BigInt(`0x${id}`))(store.membership.configuration)!;

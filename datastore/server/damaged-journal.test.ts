@@ -16,10 +16,13 @@ import { decodeMessage, encodeMessage } from '../gossip/wire.ts';
 import { silent } from '../host/log.ts';
 import { createHost } from '../host/node-host.ts';
 import { openJournal } from '../journal/journal.ts';
+import { replay } from '../journal/replay.ts';
 import { decodeEntry, encodeEntry } from '../replica/commit/journal-entry.ts';
 import type { JournalEntry } from '../replica/commit/journal-entry.ts';
 import { encodeFrame, FrameKind } from '../replica/log/frame.ts';
 import { LogDoc, ROOT } from '../replica/log/log-doc.ts';
+import { Storage } from '../storage/storage.ts';
+import { StateMachine } from '../store/state-machine.ts';
 import { logId } from '../replica/types.ts';
 import type { LogId } from '../replica/types.ts';
 import { compiledProgram } from '../testing/compiled-program.ts';
@@ -110,22 +113,19 @@ const metric = async (at: ReplicaUrls, name: string): Promise<number> => {
 
 const never = {
   log: silent,
-  makeSnapshot: () => Promise.reject(new Error('no snapshot is made here')),
   onFatal: () => {},
 };
 
 /** The journal entries in a data directory. */
 async function entriesOf(dir: string): Promise<JournalEntry[]> {
   const entries: JournalEntry[] = [];
-  const machine = {
-    loadSnapshot: () => Promise.reject(new Error('there is a snapshot')),
-    applyEntryInSteps(bytes: Uint8Array) {
-      entries.push(decodeEntry(bytes.slice()));
+  await replay(createHost(), dir, {
+    loadCheckpoint: () => Promise.reject(new Error('there is a checkpoint')),
+    applyEntryInSteps(bytes) {
+      entries.push(decodeEntry(new Uint8Array(bytes)));
       return [];
     },
-    encodeSnapshot: () => [],
-  };
-  await (await openJournal(createHost(), dir, machine, never)).close();
+  });
   return entries;
 }
 
@@ -138,7 +138,7 @@ function without(entries: readonly JournalEntry[], own: number): JournalEntry[] 
   if (found?.kind !== 'commit' || found.updates.length !== 1)
     throw new Error('no entry of another log alone');
   const [update] = found.updates;
-  const twin = new LogDoc(update!.log);
+  const twin = new LogDoc(update!.log, new Storage());
   for (const entry of entries.slice(0, last)) {
     if (entry.kind !== 'commit' && entry.kind !== 'batchPart') continue;
     for (const each of entry.updates) if (each.log === update!.log) twin.apply(each);
@@ -165,13 +165,9 @@ test('a record missing on a disk is detected, raises an alarm, and is fetched fr
   const entries = await entriesOf(dir);
   const identity = entries.find((entry) => entry.kind === 'identity');
   if (identity?.kind !== 'identity') throw new Error('the disk has no identity');
-  const neverRead = {
-    loadSnapshot: () => Promise.reject(new Error('a snapshot')),
-    applyEntryInSteps: () => [],
-    encodeSnapshot: () => [],
-  };
-  const made = await openJournal(createHost(), `${dir}.damaged`, neverRead, never);
-  for (const entry of without(entries, identity.log)) await made.append([encodeEntry(entry)]);
+  const host = createHost();
+  const made = await openJournal(host, `${dir}.damaged`, new StateMachine({ clock: host.clock }), never);
+  for (const entry of without(entries, identity.log)) await made.append([encodeEntry(entry).bytes]);
   await made.close();
   rmSync(dir, { recursive: true });
   renameSync(`${dir}.damaged`, dir);

@@ -4,10 +4,11 @@ import { recordKey } from '../lease/record.ts';
 import { FrameKind } from '../replica/log/frame.ts';
 import { LogDoc } from '../replica/log/log-doc.ts';
 import type { LogUpdate } from '../replica/log/log-update.ts';
-import { RecordWriter } from '../replica/log/record.ts';
 import { defaultLayout } from '../replica/log/segment.ts';
+import { newRecord } from '../replica/testing.ts';
 import { logId, Space } from '../replica/types.ts';
 import type { LogId, Write } from '../replica/types.ts';
+import { Storage } from '../storage/storage.ts';
 import { openFuzzStore } from '../testing/fuzz/store.ts';
 import { MemoryDisk } from '../testing/memory-disk.ts';
 import { SimClock } from '../testing/sim-clock.ts';
@@ -17,11 +18,11 @@ import type { Store } from './store.ts';
 
 const LIAR = logId(1, 7);
 const value = Uint8Array.of(1);
+const storage = new Storage();
 const record = (log: LogId, lamport: number, ...keys: string[]) =>
-  new RecordWriter().encode(
+  newRecord(
+    storage,
     { log, lamport },
-    0,
-    new Map(),
     keys.map((key) => ({ space: Space.client, key, value, lease: 0n })),
   );
 
@@ -44,7 +45,7 @@ describe.each(['frame', 'sync batch'])('in a %s', (way) => {
       );
     store = await open();
     await clock.wait(store.becomeReady(false), 10_000);
-    doc = new LogDoc(LIAR, { ...defaultLayout, segmentRecords: 1 });
+    doc = new LogDoc(LIAR, storage, { ...defaultLayout, segmentRecords: 1 });
     doc.takeOwnership();
   });
   afterEach(async () => {
@@ -78,7 +79,7 @@ describe.each(['frame', 'sync batch'])('in a %s', (way) => {
   });
 
   const receiveWrite = (write: Write): Promise<void> =>
-    receive(doc.write([new RecordWriter().encode({ log: LIAR, lamport: 1 }, 0, new Map(), [write])], [], 1));
+    receive(doc.write([newRecord(storage, { log: LIAR, lamport: 1 }, [write])], [], 1));
 
   test('an object with malformed merge metadata can be overwritten', async () => {
     const key = '/registry/configmaps/default/x';

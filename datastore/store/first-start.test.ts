@@ -27,7 +27,6 @@ test('a replica that was killed before its first write can start again', async (
           ...plainStoreOptions,
         },
         silent,
-        null,
       ),
       10_000,
     );

@@ -29,7 +29,6 @@ async function open(): Promise<{ clock: SimClock; store: Store }> {
         ...plainStoreOptions,
       },
       silent,
-      null,
     ),
     10_000,
   );

@@ -1,14 +1,15 @@
 import { expect, test } from '@jest/globals';
 import type { MergeOutcome } from '../keyspace/merge-outcome.ts';
-import { RecordWriter } from '../replica/log/record.ts';
+import { newRecord } from '../replica/testing.ts';
 import { logId } from '../replica/types.ts';
+import { Storage } from '../storage/storage.ts';
 import { put } from '../testing/salvage-cluster.ts';
 import { ManualClock } from '../testing/manual-clock.ts';
 import { MergeOutcomes } from './merge-outcomes.ts';
 import { StateMachine } from './state-machine.ts';
 
 const stamp = { log: logId(200, 0xffffffff), lamport: 2 ** 40 };
-const record = new RecordWriter().encode(stamp, 0, new Map(), [put('a', '1'), put('b', '2')]);
+const record = newRecord(new Storage(), stamp, [put('a', '1'), put('b', '2')]);
 const write = record.writes[1]!;
 const otherRules = (): MergeOutcome => ({ source: { value: Uint8Array.of(9), lease: 9n }, replaces: false });
 
@@ -18,15 +19,23 @@ function run(earlier: readonly Uint8Array[], outcome?: MergeOutcome): Uint8Array
   const outcomes = new MergeOutcomes((body) => Promise.resolve(void notes.push(body)));
   for (const note of earlier) outcomes.load(note);
   outcomes.recovered();
-  if (outcome !== undefined) outcomes.outcomeOf(record, write, () => outcome);
+  if (outcome !== undefined) outcomes.outcomeOf(write, () => outcome);
   return notes;
 }
 
-async function fromSnapshotOf(notes: readonly Uint8Array[]): Promise<MergeOutcomes> {
-  const [first, second] = [1, 2].map(() => new StateMachine({ clock: new ManualClock() }));
-  for (const note of notes) first!.outcomes.load(note);
-  await second!.loadSnapshot(ReadableStream.from(first!.encodeSnapshot()));
-  return second!.outcomes;
+function replay(notes: readonly Uint8Array[]): MergeOutcomes {
+  const outcomes = new MergeOutcomes(() => Promise.resolve());
+  for (const note of notes) outcomes.load(note);
+  return outcomes;
+}
+
+/** Earlier releases made snapshots between a note and its record. A checkpoint is never made there. */
+async function fromOldSnapshot(notes: readonly Uint8Array[]): Promise<MergeOutcomes> {
+  const machine = new StateMachine({ clock: new ManualClock() });
+  const logs = machine.replica.recovery.capture().map((chunk) => Uint8Array.of(0, ...chunk()));
+  const chunks = [...logs, ...notes.map((note) => Uint8Array.of(3, ...note))];
+  await machine.loadCheckpoint(ReadableStream.from(chunks), () => Promise.resolve());
+  return machine.outcomes;
 }
 
 test.each<[string, MergeOutcome]>([
@@ -34,13 +43,15 @@ test.each<[string, MergeOutcome]>([
   ['a sibling', { source: { sibling: stamp }, replaces: true }],
   ['a value', { source: { value: Uint8Array.of(1, 2), lease: -5n }, replaces: false }],
   ['a deletion', { source: { value: null, lease: 0n }, replaces: false }],
-])('%s is replayed, also from a snapshot between the note and its record', async (_, outcome) => {
-  const outcomes = await fromSnapshotOf(run([], outcome));
-  expect([outcomes.outcomeOf(record, write, otherRules), outcomes.wereMissing]).toEqual([outcome, false]);
-  expect([...outcomes.encode()]).toEqual([]);
+])('%s is replayed once, also from an old snapshot', async (_, outcome) => {
+  const notes = run([], outcome);
+  for (const outcomes of [replay(notes), await fromOldSnapshot(notes)]) {
+    expect([outcomes.outcomeOf(write, otherRules), outcomes.wereMissing]).toEqual([outcome, false]);
+    expect(outcomes.outcomeOf(write, otherRules)).toEqual(otherRules());
+  }
 });
 
-test('an outcome whose record a crash has kept from the journal is discarded', async () => {
-  const outcomes = await fromSnapshotOf(run(run([], null)));
-  expect([outcomes.outcomeOf(record, write, otherRules), outcomes.wereMissing]).toEqual([otherRules(), true]);
+test('an outcome whose record a crash has kept from the journal is discarded', () => {
+  const outcomes = replay(run(run([], null)));
+  expect([outcomes.outcomeOf(write, otherRules), outcomes.wereMissing]).toEqual([otherRules(), true]);
 });

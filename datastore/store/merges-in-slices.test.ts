@@ -46,9 +46,9 @@ async function slowStores(onConflict?: ConflictListener) {
       store.replica.commit([...updates(prefix, 2, { text }), ...updates('/many/', 4_200, {})]).durable,
     );
     // Every step takes a whole slice: of the evaluation, and of the commit.
-    const { index } = store.keyspace.state;
-    const walk = index.walk.bind(index);
-    jest.spyOn(index, 'walk').mockImplementation((...args) => ((work.ms += 10), walk(...args)));
+    const { keys } = store.keyspace.state;
+    const walk = keys.walk.bind(keys);
+    jest.spyOn(keys, 'walk').mockImplementation((...args) => ((work.ms += 10), walk(...args)));
     slowDown(store, 'metadataForWrite');
     work.turnMs = 50;
     let isOver = false;

@@ -72,7 +72,8 @@ test('the history of small keys does not keep a copy of their large transaction 
   for (const { keyspace } of [a, b]) {
     const oldest = keys.map((key) => keyspace.state.keys.get(key)!.older![0]!);
     expect(oldest.map(({ value }) => Buffer.from(value).toString())).toEqual(keys);
-    expect(oldest.map(({ value }) => value.buffer.byteLength)).toEqual([1, 1, 1, 1]);
+    for (const { value } of oldest) expect(value.buffer.byteLength).toBeLessThan(20_000);
+    expect(keyspace.state.storage.memoryBytes).toBe(0);
     expect(oldest[0]!.record.originRevision).toBe(revision);
     checkInvariants(keyspace);
   }
@@ -96,6 +97,7 @@ test('a backup does not keep a copy of a large transaction for each of its small
   const values: Uint8Array[] = [];
   runAtOnce(view.scan(({ key, value }) => keys.includes(key) && values.push(value)));
   expect(values.map((value) => Buffer.from(value).toString())).toEqual(keys);
-  expect(values.map(({ buffer }) => buffer.byteLength)).toEqual([1, 1, 1, 1]);
+  for (const { buffer } of values) expect(buffer.byteLength).toBeLessThan(20_000);
+  expect(a.keyspace.state.storage.memoryBytes).toBe(0);
   checkInvariants(a.keyspace);
 });

@@ -30,7 +30,6 @@ function machine() {
           ...plainStoreOptions,
         },
         silent,
-        null,
       ),
       10_000,
     );

@@ -32,7 +32,7 @@ test('--merge-prefix applies even if objects do not merge', async () => {
   const self = { id: 1n, name: 'r0', slot: 0, peerURLs: ['http://r0:2380'], clientURLs: [] };
   const identity = { dataDir: 'data', clusterId: 1n, self, members: [self], sequentialRevisions: false };
   const options = { ...identity, ...plainStoreOptions, merging: null, mergePrefix: '/tenant/' };
-  const { written } = await clock.wait(openStore(host, options, silent, null), 10_000);
+  const { written } = await clock.wait(openStore(host, options, silent), 10_000);
   written.add([{ space: Space.client, key: '/tenant/pods/a', value: null, lease: 0n }]);
   expect([...written.byPrefix.keys()]).toEqual(['/tenant/pods/']);
 });

@@ -124,7 +124,7 @@ describe('a scrape', () => {
     t.calls.handled(put, 8, 0.001);
     t.journal.fsync(0.003, 4096);
     t.journal.commit(0.004);
-    t.journal.snapshot(1, 1_000_000);
+    t.journal.checkpoint(1, 1_000_000);
     const series = await scrape(t);
     expect(Object.fromEntries(series)).toMatchObject({
       [`grpc_server_started_total{${labels}}`]: 1,

@@ -4,8 +4,7 @@ import assert from 'node:assert/strict';
 import { EtcdError } from '../base/errors.ts';
 import { checkInvariants } from '../keyspace/invariants.ts';
 import { Keyspace } from '../keyspace/keyspace.ts';
-import { encodeKeyspace, KeyspaceLoader } from '../keyspace/snapshot.ts';
-import { random, TestClock } from '../keyspace/testing/records.ts';
+import { random, restart, TestClock } from '../keyspace/testing/records.ts';
 import type { KeyChange, KeyValue } from '../keyspace/types.ts';
 import type { LogRecord } from '../replica/types.ts';
 import { Engine } from './engine.ts';
@@ -151,30 +150,30 @@ async function run(seed: number, steps: number): Promise<void> {
         expect([...keyspace.leases.keysOf(lease)].sort()).toEqual(keys.sort());
       }
     } else {
-      // Restart from a snapshot after some records were dropped from the log: nothing may change.
+      // Restart from a checkpoint after some records were dropped from the log: nothing may change.
       const isDropped = ({ currentWrites, lamport }: LogRecord): boolean =>
         currentWrites === 0 && lamport % 2 === 0;
       const dead = committer.records.filter(isDropped);
       const kept = committer.records.filter((record) => !isDropped(record));
-      for (const record of dead) keyspace.sink.dropped(record, record.writes);
-      const records = new Map(kept.map((record) => [record.lamport, record]));
-      const chunks = [...encodeKeyspace(keyspace, (_, lamport) => records.get(lamport))];
+      for (const record of dead) {
+        keyspace.sink.dropped(record, record.writes);
+        record.release();
+      }
       const lastLamport = committer.lamport;
+      const before = keyspace;
       keyspace = new Keyspace(options);
-      const copies = new Map(kept.map((record) => [record.lamport, record.copy()]));
-      const loader = new KeyspaceLoader(keyspace, (_, lamport) => copies.get(lamport));
-      for (const chunk of chunks) loader.chunk(chunk);
+      const copies = restart(before, keyspace, kept);
       committer = new TestCommitter(keyspace);
-      committer.records.push(...copies.values());
+      committer.records.push(...copies);
       committer.lamport = lastLamport;
       kv = new Engine(keyspace, committer, sequential, { leaseExists: (id) => LEASES.includes(id) });
       listen();
       checkInvariants(keyspace);
-      for (const [lamport, record] of records)
+      for (const [i, record] of kept.entries())
         assert.equal(
-          copies.get(lamport)!.currentWrites,
+          copies[i]!.currentWrites,
           record.currentWrites,
-          `seed ${seed}, record ${lamport}`,
+          `seed ${seed}, record ${record.lamport}`,
         );
     }
   }

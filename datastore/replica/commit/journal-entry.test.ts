@@ -35,7 +35,7 @@ const recorded: [JournalEntry, string][] = [
 
 describe('journal entries', () => {
   test.each(recorded)('%p', (entry, hex) => {
-    const encoded = encodeEntry(entry);
+    const encoded = encodeEntry(entry).bytes;
     expect(Buffer.from(encoded).toString('hex')).toBe(hex);
     expect(decodeEntry(encoded)).toEqual(entry);
     for (let length = 0; length < encoded.length; length++)

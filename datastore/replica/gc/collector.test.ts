@@ -1,19 +1,28 @@
 import { expect, test } from '@jest/globals';
-import type { LogDoc } from '../log/log-doc.ts';
-import type { LogRecord } from '../types.ts';
-import { Retirements } from '../log/retirements.ts';
+import { Storage } from '../../storage/storage.ts';
+import { LogDoc } from '../log/log-doc.ts';
 import { defaultLayout } from '../log/segment.ts';
-import { logId } from '../types.ts';
-import type { RecordSink, RecordWrite } from '../types.ts';
+import { newRecord } from '../testing.ts';
+import { logId, Space } from '../types.ts';
+import type { RecordSink } from '../types.ts';
 import { Collector } from './collector.ts';
 import { UnsentKeys } from './unsent-keys.ts';
 
 test('the search for removable deletions pauses within a segment that has very many', () => {
-  const write = { valueLength: -1 } as RecordWrite;
-  const record = { log: logId(0, 1), lamport: 5, currentWrites: 1_000, cost: 1 } as unknown as LogRecord;
-  const records = Array.from({ length: 50 }, () => ({ ...record, writes: Array(1_000).fill(write) }));
-  const segment = { sealed: true, tombstones: 50_000, cost: 50, records };
-  const log = { segments: new Map([[0, segment]]), garbage: { due: false } } as unknown as LogDoc;
+  const storage = new Storage();
+  const log = new LogDoc(logId(0, 1), storage, { ...defaultLayout, segmentRecords: 50 });
+  log.takeOwnership();
+  const writes = Array.from({ length: 1_000 }, (_, i) => ({
+    space: Space.client,
+    key: `${i}`,
+    value: null,
+    lease: 0n,
+  }));
+  const records = Array.from({ length: 50 }, (_, i) =>
+    newRecord(storage, { log: log.log, lamport: i + 1 }, writes),
+  );
+  for (const record of records) for (const write of record.writes) record.countCurrent(write, 1);
+  log.write(records, [], records.length);
   let looked = 0;
   const sink = {
     isCurrent: () => true,
@@ -24,7 +33,6 @@ test('the search for removable deletions pauses within a segment that has very m
     isStable: () => true,
     unsent: new UnsentKeys(sink, () => true),
     isMember: () => true,
-    retired: new Retirements(),
     layout: defaultLayout,
   });
   let calls = 0;

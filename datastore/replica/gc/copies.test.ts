@@ -3,7 +3,6 @@ import { Collector } from './collector.ts';
 import { UnsentKeys } from './unsent-keys.ts';
 import { reportRelocations } from '../log/relocations.ts';
 import type { LogRecord } from '../types.ts';
-import { Retirements } from '../log/retirements.ts';
 import { defaultLayout } from '../log/segment.ts';
 import { logId, slotOf } from '../types.ts';
 import type { RecordSink, RecordWrite } from '../types.ts';
@@ -33,13 +32,13 @@ test('the copy in the log of the lowest current member is kept', () => {
       currentWrites: 1,
       container: { log: logId(slot, 1) },
     }) as unknown as LogRecord;
-  const write = { valueLength: 1 } as RecordWrite;
+  const writeIn = (record: LogRecord): RecordWrite => ({ record, valueLength: 1 }) as RecordWrite;
   /** Which of two copies must be kept, if the first is the current one. */
   const kept = (first: number, second: number, members: readonly number[]): number[] => {
     const copies = [at(first), at(second)];
     let current = copies[0]!;
     const sink = {
-      isCurrent: (record: LogRecord) => record === current,
+      isCurrent: ({ record }: RecordWrite) => record === current,
       currentCopy: () => current,
       moved: (_: LogRecord, to: LogRecord) => (current = to),
       isTombstoneRemovable: () => true,
@@ -49,10 +48,9 @@ test('the copy in the log of the lowest current member is kept', () => {
       isStable: () => false,
       unsent: new UnsentKeys(sink, () => true),
       isMember: (log) => members.includes(slotOf(log)),
-      retired: new Retirements(),
       layout: defaultLayout,
     });
-    const indices = [1, 0].filter((i) => collector.mustKeep(copies[i]!, write));
+    const indices = [1, 0].filter((i) => collector.mustKeep(writeIn(copies[i]!)));
     return indices.map((i) => [first, second][i]!);
   };
   expect(kept(1, 2, [1, 2])).toEqual([1]);

@@ -6,6 +6,7 @@ import { limits } from '../../base/limits.ts';
 import { A, B, C, cluster, D, del, put, rounds, SmallMember, X } from '../../testing/small-cluster.ts';
 import type { Decree } from '../../testing/small-cluster.ts';
 import type { Logs, Move } from '../log/logs.ts';
+import { captureReplica, copiesIn, findRecord } from '../testing.ts';
 import { logId } from '../types.ts';
 import type { LogId } from '../types.ts';
 import { LogAdoption } from './log-adoption.ts';
@@ -48,16 +49,16 @@ describe('the log of a removed member', () => {
     await rounds(members, 6);
     expectRetired(members, [A, B]);
     expect([
-      a.replica.logs.docs.get(A)!.copies.get(X)!.size,
-      b.replica.logs.docs.get(A)!.copies.get(X)!.size,
-      b.replica.logs.docs.get(B)!.copies.size,
+      copiesIn(a.replica.logs.docs.get(A)!).length,
+      copiesIn(b.replica.logs.docs.get(A)!).length,
+      copiesIn(b.replica.logs.docs.get(B)!).length,
     ]).toEqual([11, 11, 0]);
     await b.write(put('new', '1'));
-    const record = b.replica.logs.find(B, b.replica.logs.lamport)!;
+    const record = findRecord(b.replica, B, b.replica.logs.lamport)!;
     expect(new Set(record.context().keys())).toEqual(new Set([A, B]));
     // The context still says what b held of it.
     expect(record.context().get(X)).toBe(a.replica.logs.retired.get(X)!.lamport);
-    expect(a.replica.logs.find(X, 4)!.context().get(B)).toBeUndefined();
+    expect(findRecord(a.replica, X, 4)!.context().get(B)).toBeUndefined();
   });
 
   test('is copied in commits of limited size, even if one segment has thousands of writes', async () => {
@@ -110,7 +111,7 @@ describe('the log of a removed member', () => {
     await rounds(members, 6);
     await b.write(put('x5', 'b'));
     await rounds(members, 1);
-    const [old, now] = [a.replica.logs.find(X, 6)!, a.replica.logs.find(B, b.replica.logs.lamport)!];
+    const [old, now] = [findRecord(a.replica, X, 6)!, findRecord(a.replica, B, b.replica.logs.lamport)!];
     expect([now.context().get(X)! >= old.lamport, old.context().get(B) ?? 0]).toEqual([true, 0]);
     expect(a.sink.get('x5')).toBe('b');
   });
@@ -298,9 +299,9 @@ test('after many incarnations of a slot only the final position of each log is l
   expect(a.replica.logs.retired.size).toBe(23);
   const [early, late] = [Math.max(...sizes.slice(4, 12)), Math.max(...sizes.slice(16))];
   expect(late).toBeLessThan(early * 1.5);
-  expect([...a.replica.recovery.encodeSnapshot()].reduce((sum, { length }) => sum + length, 0)).toBeLessThan(
-    8_000,
-  );
+  const { logs } = captureReplica(a.replica, a.sink);
+  const recordBytes = a.sink.storage.memoryBytes;
+  expect(logs.reduce((sum, { length }) => sum + length, recordBytes)).toBeLessThan(8_000);
   expect(a.sink.state()).toBe(b.sink.state());
 }, 60_000);
 

@@ -2,6 +2,7 @@
 import { expect, jest, test } from '@jest/globals';
 import { removing } from '../../membership/configuration.ts';
 import { put, SalvageCluster } from '../../testing/salvage-cluster.ts';
+import { copiesIn } from '../testing.ts';
 
 test('a transaction stays whole if a deletion in it is stable at the first adoption only', async () => {
   const cluster = new SalvageCluster(4);
@@ -17,7 +18,7 @@ test('a transaction stays whole if a deletion in it is stable at the first adopt
   await cluster.pull(r0!, r1!);
   await cluster.pull(r0!, r2!);
   await cluster.pull(r1!, r0!);
-  expect(r1!.replica.logs.docs.get(r0!.replica.log)!.copies.size).toBe(1);
+  expect(new Set(copiesIn(r1!.replica.logs.docs.get(r0!.replica.log)!).map(({ log }) => log)).size).toBe(1);
   expect(r1!.replica.logs.retired.size).toBe(0);
 
   // As when the report of a member is ahead of what r1 holds.

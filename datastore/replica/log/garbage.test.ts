@@ -1,15 +1,16 @@
 import { beforeEach, describe, expect, test } from '@jest/globals';
 import { limits } from '../../base/limits.ts';
+import { Storage } from '../../storage/storage.ts';
 import { Collector } from '../gc/collector.ts';
 import type { CollectorPorts } from '../gc/collector.ts';
 import { LogDoc } from './log-doc.ts';
-import { RecordWriter } from './record.ts';
+import { newRecord } from '../testing.ts';
 import type { LogRecord } from '../types.ts';
 import type { SegmentPrefix } from './segment.ts';
 import { logId } from '../types.ts';
 
 const log = logId(1, 4242);
-const writer = new RecordWriter();
+const storage = new Storage();
 const SEGMENT = 64;
 let doc: LogDoc;
 let lamport = 0;
@@ -17,7 +18,7 @@ let lamport = 0;
 /** Appends a full segment of live records. */
 function segment(valueBytes = 1): LogRecord[] {
   const records = Array.from({ length: SEGMENT }, (_, i) =>
-    writer.encode({ lamport: ++lamport, log }, 0, new Map(), [
+    newRecord(storage, { lamport: ++lamport, log }, [
       { space: 0, key: `k${i}`, value: Buffer.alloc(valueBytes), lease: 0n },
     ]),
   );
@@ -33,7 +34,7 @@ const numbers = (prefixes: readonly SegmentPrefix[]): (readonly [number, number]
 const COST = (): number => doc.segments.get(0)!.records[0]!.cost;
 
 beforeEach(() => {
-  doc = new LogDoc(log, {
+  doc = new LogDoc(log, storage, {
     segmentRecords: SEGMENT,
     segmentBytes: 1_000_000,
     groupSegments: 8,
@@ -133,9 +134,7 @@ describe('a large log whose records are superseded in no particular order', () =
   test('is rewritten where only deletions would be copied, which may be waiting for that', () => {
     shrink();
     const deletions = Array.from({ length: SEGMENT }, (_, i) =>
-      writer.encode({ lamport: ++lamport, log }, 0, new Map(), [
-        { space: 0, key: `d${i}`, value: null, lease: 0n },
-      ]),
+      newRecord(storage, { lamport: ++lamport, log }, [{ space: 0, key: `d${i}`, value: null, lease: 0n }]),
     );
     doc.write(deletions, [], lamport);
     for (const record of deletions.slice(0, SEGMENT / 4)) record.countCurrent(record.writes[0]!, 1);

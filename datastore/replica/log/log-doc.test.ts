@@ -2,11 +2,12 @@ import { describe, expect, jest, test } from '@jest/globals';
 import * as Y from 'yjs';
 import { InvariantError } from '../assert.ts';
 import { MalformedError } from '../../base/bytes.ts';
+import { Storage } from '../../storage/storage.ts';
 import { inspectUpdate } from './inspect.ts';
 import { LogDoc, ROOT } from './log-doc.ts';
 import type { LogUpdate } from './log-update.ts';
 import { encodeDeletions } from './log-walk.ts';
-import { RecordWriter } from './record.ts';
+import { newRecord, updateSince } from '../testing.ts';
 import type { SegmentPrefix, Segment } from './segment.ts';
 import { logId } from '../types.ts';
 
@@ -18,15 +19,15 @@ const layout = {
   pieceRecords: 4,
   pieceBytes: 100_000,
 };
-const writer = new RecordWriter();
+const storage = new Storage();
 let lamport = 0;
 const record = (key = 'k', value = 'v') =>
-  writer.encode({ lamport: ++lamport, log }, 0, new Map(), [
+  newRecord(storage, { lamport: ++lamport, log }, [
     { space: 0, key, value: new Uint8Array(Buffer.from(value)), lease: 0n },
   ]);
 const records = (n: number) => Array.from({ length: n }, () => record());
 const owner = () => {
-  const doc = new LogDoc(log, layout);
+  const doc = new LogDoc(log, storage, layout);
   doc.takeOwnership();
   return doc;
 };
@@ -35,21 +36,19 @@ const stamps = (doc: LogDoc) =>
   [...doc.segments.values()].flatMap((s) => s.records.map((r) => r.lamport)).sort((a, b) => a - b);
 
 describe('a log document', () => {
-  test('puts records into segments with one update, and the records then refer to its own bytes', () => {
+  test('puts records into segments with one update, and keeps only their places', () => {
     const doc = owner();
     const some = records(10);
-    const before = some.map((r) => r.bytes);
     const update = doc.write(some, [], lamport);
     expect([update.fromClock, update.toClock]).toEqual([0, doc.clock]);
     expect([...doc.segments.values()].map((s) => s.records.length)).toEqual([4, 4, 2]);
-    some.forEach((r, i) => {
-      expect(r.bytes).toEqual(before[i]);
-      expect(r.bytes).not.toBe(before[i]);
-    });
-    const peer = new LogDoc(log);
+    expect([...doc.segments.values()].map((s) => s.array.length)).toEqual([0, 0, 0]);
+    const peer = new LogDoc(log, storage);
     inspectUpdate(update);
     const { added, removed } = peer.apply(update);
     expect([added.length, removed.length, peer.clock, peer.lamport]).toEqual([10, 0, doc.clock, lamport]);
+    expect(added.map((r) => r.bytes)).toEqual(some.map((r) => r.bytes));
+    expect([...peer.segments.values()].map((s) => s.array.length)).toEqual([0, 0, 0]);
     expect(peer.digest).toBe(doc.digest);
   });
 
@@ -61,25 +60,31 @@ describe('a log document', () => {
     const copies = set.mock.calls.filter(([source]) => source.length > 100_000).length;
     set.mockRestore();
     expect([large.bytes === bytes, copies]).toEqual([true, 1]);
-    expect(Buffer.compare(new LogDoc(log).apply(update).added[1]!.bytes, bytes)).toBe(0);
+    expect(Buffer.compare(new LogDoc(log, storage).apply(update).added[1]!.bytes, bytes)).toBe(0);
   });
 
   test('encodes its updates exactly like Yjs, with deleted records, segments, groups and markers', () => {
     const doc = owner();
-    doc.write(records(1), [], lamport);
+    // An ordinary document, as earlier releases have it. Yjs encodes what each update has changed in it.
+    const plain = new Y.Doc();
     let expected: Uint8Array = new Uint8Array(0);
-    doc.segments.get(0)!.array.doc!.on('update', (update: Uint8Array) => (expected = update));
+    plain.on('update', (update: Uint8Array) => (expected = update));
     for (let round = 0; round < 60; round++) {
       const sealed = [...doc.segments.values()].filter((segment) => segment.sealed).slice(0, round % 3);
       const remove = sealed.map((segment) => (round % 2 === 0 ? whole(segment) : { segment, count: 1 }));
       const some = round % 20 === 7 ? [record('k', 'v'.repeat(70_000))] : records(round % 5 < 2 ? 0 : 3);
-      expect(Buffer.compare(doc.write(some, remove, lamport).update, expected)).toBe(0);
+      const { update } = doc.write(some, remove, lamport);
+      Y.applyUpdate(plain, update);
+      expect(Buffer.compare(update, expected)).toBe(0);
+      const groups = Object.values(plain.getMap(ROOT).toJSON()) as Record<string, Uint8Array[] | number>[];
+      const stored = groups.flatMap((group) => Object.values(group).filter(Array.isArray).flat());
+      expect(stored).toEqual([...doc.segments.values()].flatMap((s) => s.records.map((r) => r.bytes)));
     }
   });
 
   test('deletes a rewritten segment in the same update as it appends copies, or at least a marker', () => {
     const doc = owner();
-    const peer = new LogDoc(log);
+    const peer = new LogDoc(log, storage);
     for (let i = 0; i < 3; i++) peer.apply(doc.write(records(4), [], lamport));
     const [first, second] = [...doc.segments.values()];
     let update = doc.write([record()], [whole(first!)], lamport);
@@ -95,7 +100,7 @@ describe('a log document', () => {
 
   test('can delete a segment in pieces, from its beginning', () => {
     const doc = owner();
-    const peer = new LogDoc(log);
+    const peer = new LogDoc(log, storage);
     for (let i = 0; i < 2; i++) peer.apply(doc.write(records(4), [], lamport));
     const [first] = [...doc.segments.values()];
     const all = stamps(doc);
@@ -119,23 +124,23 @@ describe('a log document', () => {
   test('notices that a segment has lost as many records as it has gained', () => {
     const doc = owner();
     doc.write(records(4), [], lamport);
-    const peer = new LogDoc(log);
-    peer.apply(doc.updateSince(0));
+    const peer = new LogDoc(log, storage);
+    peer.apply(updateSince(doc, 0));
     doc.write([], [{ segment: [...doc.segments.values()][0]!, count: 2 }], lamport);
     // After a restart the owner continues to fill the segment.
-    const again = new LogDoc(log, layout);
-    again.apply(doc.updateSince(0));
+    const again = new LogDoc(log, storage, layout);
+    again.apply(updateSince(doc, 0));
     again.takeOwnership();
     again.write(records(2), [], lamport);
     expect([...again.segments.values()].map((s) => s.records.length)).toEqual([4]);
-    const { added, removed } = peer.apply(again.updateSince(peer.clock));
+    const { added, removed } = peer.apply(updateSince(again, peer.clock));
     expect([added.length, removed.length]).toEqual([2, 2]);
     expect([stamps(peer), peer.digest]).toEqual([stamps(again), again.digest]);
   });
 
   test('keeps hardly any structs of a deleted group', () => {
     const doc = owner();
-    const peer = new LogDoc(log);
+    const peer = new LogDoc(log, storage);
     for (let i = 0; i < 300; i++) {
       const old = [...doc.segments.values()];
       const update = doc.write(records(4), [], lamport);
@@ -159,13 +164,13 @@ describe('a log document', () => {
         .slice(0, 3)
         .map((segment, n) => ({ segment, count: Math.min(n < 2 ? 4 : 1 + (i % 2), segment.records.length) }));
       doc.write(records(3), i % 3 === 2 ? prefixes : [], lamport);
-      const peer = new LogDoc(log);
-      peer.apply(doc.updateSince(0));
+      const peer = new LogDoc(log, storage);
+      peer.apply(updateSince(doc, 0));
       peers.push(peer);
-      states.push(doc.updateSince(0));
+      states.push(updateSince(doc, 0));
     }
     peers.forEach((peer, i) => {
-      const update = doc.updateSince(peer.clock);
+      const update = updateSince(doc, peer.clock);
       inspectUpdate(update);
       peer.apply(update);
       expect(stamps(peer)).toEqual(stamps(doc));
@@ -180,27 +185,27 @@ describe('a log document', () => {
   test('can be written again after a restart', () => {
     const doc = owner();
     doc.write(records(6), [], lamport);
-    const again = new LogDoc(log, layout);
-    again.apply(doc.updateSince(0));
+    const again = new LogDoc(log, storage, layout);
+    again.apply(updateSince(doc, 0));
     expect(() => again.write(records(1), [], lamport)).toThrow(InvariantError);
     again.takeOwnership();
     again.write(records(1), [], lamport);
     expect([...again.segments.values()].map((s) => s.records.length)).toEqual([4, 3]);
-    expect(() => again.apply(doc.updateSince(0))).toThrow(InvariantError);
+    expect(() => again.apply(updateSince(doc, 0))).toThrow(InvariantError);
   });
 
   test('rejects updates with gaps before Yjs sees them', () => {
     const doc = owner();
     doc.write(records(2), [], lamport);
     const later = doc.write(records(2), [], lamport);
-    expect(() => new LogDoc(log).apply(later)).toThrow(InvariantError);
+    expect(() => new LogDoc(log, storage).apply(later)).toThrow(InvariantError);
     expect(() => inspectUpdate({ ...later, fromClock: 0 })).toThrow(MalformedError);
   });
 
   test('rejects updates that differ from what they state before Yjs sees them', () => {
     const doc = owner();
     const update = doc.write(records(3), [], lamport);
-    const peer = new LogDoc(log);
+    const peer = new LogDoc(log, storage);
     const bad: Partial<LogUpdate>[] = [
       { toClock: update.toClock + 1 },
       { toClock: update.toClock - 1 },
@@ -257,6 +262,6 @@ describe('a log document', () => {
     root.set('0', new Y.Array());
     const update = { log, fromClock: 0, toClock: 2, lamport: 0, update: Y.encodeStateAsUpdate(doc) };
     inspectUpdate(update);
-    expect(new LogDoc(log).apply(update)).toEqual({ added: [], removed: [] });
+    expect(new LogDoc(log, storage).apply(update)).toMatchObject({ added: [], removed: [] });
   });
 });

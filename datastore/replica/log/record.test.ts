@@ -1,11 +1,14 @@
 import { describe, expect, jest, test } from '@jest/globals';
 import fc from 'fast-check';
 import { MalformedError, Writer } from '../../base/bytes.ts';
-import { crcOf, decodeRecord, encodeSubset, RecordWriter } from './record.ts';
+import { Storage } from '../../storage/storage.ts';
+import { crcOf, decodeContext, decodeRecord, encodeSubset, RecordWriter } from './record.ts';
 import { logId } from '../types.ts';
 import type { Write } from '../types.ts';
 
 const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex');
+const storage = new Storage();
+storage.decodeContextsWith(decodeContext);
 const log = logId(3, 0xabcd_ef01);
 const other = logId(4, 7);
 const writes: Write[] = [
@@ -44,13 +47,10 @@ describe('records', () => {
     expect(decodeRecord(bytes).writes.map(({ valueLength }) => valueLength)).toEqual([3, -1, 0, 200_000]);
   });
 
-  test('a record keeps its decoded context only if that is large, or serves several writes', () => {
-    const isKept = (logs: number, writeCount: number): boolean => {
-      const held = new Map(Array.from({ length: logs }, (_, slot) => [logId(slot, 1), 290]));
-      const record = new RecordWriter().encode({ lamport: 300, log }, 0, held, writes.slice(0, writeCount));
-      return record.context() === record.context();
-    };
-    expect([isKept(4, 1), isKept(50, 1), isKept(4, 2)]).toEqual([false, true, true]);
+  test('the context of a record is decoded once for all its writes', () => {
+    const held = new Map([[other, 290]]);
+    const { id } = storage.addRecord(new RecordWriter().encode({ lamport: 300, log }, 0, held, writes));
+    expect(storage.record(id).context()).toBe(storage.record(id).context());
   });
 
   test('merge metadata and a merge record with a deletion are encoded as recorded', () => {
@@ -60,13 +60,16 @@ describe('records', () => {
     ];
     const record = new RecordWriter().encode({ lamport: 300, log }, 0, new Map(), merging);
     expect(hex(record.bytes).slice(0, -8)).toBe('01000301efcdabac02000208016b0107020908' + '11016d');
+    const stored = storage.addRecord(record);
     for (const r of [
       record,
       decodeRecord(new Uint8Array(record.bytes)),
-      decodeRecord(encodeSubset(record, record.writes)),
+      decodeRecord(encodeSubset(stored, stored.writes)),
     ]) {
       expect(
-        r.writes.map((w) => [w.mergeMetadata === null ? null : hex(w.mergeMetadata!), w.merged]),
+        storage
+          .addRecord(r)
+          .writes.map((w) => [w.mergeMetadata === null ? null : hex(w.mergeMetadata), w.merged]),
       ).toEqual([
         ['0908', false],
         [null, true],
@@ -87,7 +90,7 @@ describe('records', () => {
     );
     for (const r of [record, decodeRecord(new Uint8Array(record.bytes))]) {
       expect([r.lamport, r.log, r.originRevision]).toEqual([300, log, 300 * 512 + 6]);
-      expect(new Map(r.context())).toEqual(
+      expect(new Map(decodeContext(r.bytes))).toEqual(
         new Map([
           [log, 300],
           [other, 290],
@@ -108,7 +111,9 @@ describe('records', () => {
   });
 
   test('a subset keeps stamp, context, origin revision and values', () => {
-    const record = new RecordWriter().encode({ lamport: 300, log }, 9, new Map([[other, 290]]), writes);
+    const record = storage.addRecord(
+      new RecordWriter().encode({ lamport: 300, log }, 9, new Map([[other, 290]]), writes),
+    );
     const subset = decodeRecord(encodeSubset(record, [record.writes[0]!, record.writes[2]!]));
     expect([subset.lamport, subset.log, subset.originRevision, subset.writes.length]).toEqual([
       300,
@@ -116,7 +121,7 @@ describe('records', () => {
       9,
       2,
     ]);
-    expect(subset.context()).toEqual(record.context());
+    expect(decodeContext(subset.bytes)).toEqual(record.context());
     const [first] = subset.writes;
     expect(hex(subset.bytes.subarray(first!.valueOffset, first!.valueOffset + 3))).toBe('010203');
   });
@@ -141,7 +146,7 @@ describe('records', () => {
           const held = new Map(entries.map(([slot, incarnation, at]) => [logId(slot, incarnation), at]));
           held.delete(log);
           const record = decodeRecord(new RecordWriter().encode({ lamport, log }, 0, held, all).bytes);
-          expect(new Map(record.context())).toEqual(new Map([...held, [log, lamport]]));
+          expect(new Map(decodeContext(record.bytes))).toEqual(new Map([...held, [log, lamport]]));
           record.writes.forEach((w, i) => {
             expect([w.space, w.key, w.lease]).toEqual([all[i]!.space, all[i]!.key, all[i]!.lease]);
             const value =

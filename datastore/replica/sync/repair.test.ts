@@ -3,6 +3,7 @@
  * forged update with the same clocks in place of one of the owner's.
  */
 import { expect, test } from '@jest/globals';
+import { Storage } from '../../storage/storage.ts';
 import { GossipCluster } from '../../testing/gossip-cluster.ts';
 import { smallReplicas } from '../../testing/small-replica.ts';
 import type { SmallReplica } from '../../testing/small-replica.ts';
@@ -12,16 +13,19 @@ import { FrameKind } from '../log/frame.ts';
 import { LogDoc } from '../log/log-doc.ts';
 import type { LogUpdate } from '../log/log-update.ts';
 import { Logs, StaleDiskError } from '../log/logs.ts';
-import { RecordWriter } from '../log/record.ts';
 import { defaultLayout } from '../log/segment.ts';
 import type { Replica } from '../replica.ts';
+import { newRecord, updateSince } from '../testing.ts';
 import type { Write } from '../types.ts';
 import { checkReplacement } from './repair.ts';
 
+/** Has the records of forged logs. */
+const storage = new Storage();
+
 /** A writable copy of the owner's document. */
 function copyOfOwnLog(owner: Replica): LogDoc {
-  const copy = new LogDoc(owner.log);
-  copy.apply(owner.logs.docs.get(owner.log)!.updateSince(0));
+  const copy = new LogDoc(owner.log, storage);
+  copy.apply(updateSince(owner.logs.docs.get(owner.log)!, 0));
   copy.takeOwnership();
   return copy;
 }
@@ -43,7 +47,7 @@ function forge(to: Replica, owner: Replica, update: LogUpdate): void {
 }
 
 const writeTo = (copy: LogDoc, lamport: number, writes: readonly Write[]): LogUpdate =>
-  copy.write([new RecordWriter().encode({ lamport, log: copy.log }, 0, new Map(), writes)], [], lamport);
+  copy.write([newRecord(storage, { lamport, log: copy.log }, writes)], [], lamport);
 
 test('a missing record is detected, counted, reported and fetched again', async () => {
   const cluster = new GossipCluster(smallReplicas, 9, 3);
@@ -149,12 +153,12 @@ test('a different value, or a live one that its owner does not have, cannot be r
 });
 
 test('large records are compared one in each step, although a segment has many', () => {
-  const logs = new Logs(defaultLayout);
+  const logs = new Logs(storage, defaultLayout);
   const owner = logs.createDetached(A);
   owner.takeOwnership();
   const records = Array.from({ length: 20 }, (_, n) => {
     const writes = Array.from({ length: 100 }, (_, i) => del(`${n}/${i}`));
-    return new RecordWriter().encode({ log: A, lamport: n + 1 }, 0, new Map(), writes);
+    return newRecord(storage, { log: A, lamport: n + 1 }, writes);
   });
   const update = owner.write(records, [], records.length);
   logs.open(A).apply(update);

@@ -3,7 +3,7 @@
  * all.
  */
 import { describe, expect, jest, test } from '@jest/globals';
-import { loadSnapshot } from '../testing.ts';
+import { captureReplica, loadReplica } from '../testing.ts';
 import { LwwSink } from '../../testing/lww-sink.ts';
 import { ManualClock } from '../../testing/manual-clock.ts';
 import { MemoryJournal } from '../../testing/memory-journal.ts';
@@ -236,7 +236,7 @@ describe('a sync batch', () => {
     }
   });
 
-  test('is complete after a restart from a snapshot that was made between its parts', async () => {
+  test('is complete after a restart from a checkpoint that was made between its parts', async () => {
     const a = make(0);
     await fill(a, 0, 200);
     const b = make(1);
@@ -245,17 +245,13 @@ describe('a sync batch', () => {
     const first = b.journal.durable.length;
     expect(await settle(a, b)).toBe('applied');
     for (let at = first; at < b.journal.durable.length; at++) {
-      const early = new Replica({ clock: new ManualClock(), sink: new LwwSink(), layout });
+      const earlySink = new LwwSink();
+      const early = new Replica({ clock: new ManualClock(), sink: earlySink, layout });
       early.onNote('other', () => {});
       for (const entry of b.journal.durable.slice(0, at)) early.recovery.replay(entry);
       const sink = new LwwSink();
       const late = new Replica({ clock: new ManualClock(), sink, layout });
-      await loadSnapshot(late, [...early.recovery.encodeSnapshot()]);
-      sink.restore(
-        [...late.logs.docs.values()].flatMap((log) =>
-          [...log.segments.values()].flatMap((segment) => segment.records),
-        ),
-      );
+      loadReplica(late, sink, captureReplica(early, earlySink));
       for (const entry of b.journal.durable.slice(at)) late.recovery.replay(entry);
       expect(sink.state()).toBe(b.sink.state());
     }
