@@ -9,9 +9,9 @@ import { rmSync, statSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import { peakMiB } from '../../bench/footprint/memory.ts';
 import { OBJECT_PREFIX, objectOf, Objects } from '../../bench/footprint/objects.ts';
-import { edgestoreLauncher } from '../../support/edgestore.ts';
-import { output } from '../../support/output.ts';
+import { releaseLauncher } from '../../bench/release-launcher.ts';
 import { READY_LINE } from '../../support/member.ts';
+import { output } from '../../support/output.ts';
 import { freePorts, LOOPBACK } from '../../support/ports.ts';
 import { Program, run } from '../../support/process.ts';
 import { step } from '../../support/steps.ts';
@@ -37,6 +37,7 @@ const objects = new Objects(valueBytes / VALUE_BYTES, VALUE_BYTES);
 
 await using dir = TempDir.create('large-store');
 await using stack = new AsyncDisposableStack();
+const release = releaseLauncher(dir);
 
 interface Replica {
   readonly program: Program;
@@ -51,7 +52,7 @@ async function createReplica(name: string, founder: Replica | null): Promise<Rep
   const [endpoint = '', peerUrl = ''] = (await freePorts(2)).map((port) => `http://${LOOPBACK}:${port}`);
   const member = `${name}=${peerUrl}`;
   const group = stack.use(new MemoryGroup(name, Number(values['memory-mib']) * MIB));
-  const { command, args } = group.around(edgestoreLauncher());
+  const { command, args } = group.around(release);
   const flags = [
     ...[`--name=${name}`, `--data-dir=${dir.join(name)}`],
     ...[`--listen-client-urls=${endpoint}`, `--advertise-client-urls=${endpoint}`],
@@ -108,9 +109,11 @@ await phase('they are overwritten and compacted', first, async () => {
     await objects.overwrite(first.endpoint, Math.ceil(objects.count / 10));
 });
 await phase('a list has every value', first, () => verify(first));
-first.program.kill();
-await first.program.wait();
-await phase('after kill -9, the replica starts and has every value', first, () => verify(first));
+await step('the replica gets kill -9', async () => {
+  first.program.kill();
+  await first.program.wait();
+});
+await phase('it starts again, and has every value', first, () => verify(first));
 await phase('a backup has every key', first, async () => {
   const file = dir.join('backup.db');
   const save = ['--endpoints', first.endpoint, 'snapshot', 'save', file];
