@@ -11,10 +11,10 @@ import type { BenchOptions, Findings } from './part.ts';
  * For each store. The apiserver needs several times a store's processor time for a write, so on a small
  * machine only a small share lets the stores be the limit.
  */
-const CORES = 0.05;
+const CORES = 0.1;
 const CLIENTS_PER_KIND = 10;
 /** Without a limit: V8 must have compiled the code before the measurement. */
-const WARM_UP_MS = 8_000;
+const WARM_UP_MS = 12_000;
 const SETTLE_MS = 1_000;
 const ROUND_MS = 3_000;
 
