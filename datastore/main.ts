@@ -9,7 +9,6 @@ import { configure } from './config/config.ts';
 import { commands, helpText } from './config/help.ts';
 import { versionText } from './config/version.ts';
 import { defaultHost } from './host/default-host.ts';
-import { collectRarely } from './host/heap.ts';
 import { readTextFile } from './host/text-file.ts';
 import { enableCompileCache, flushCompileCache } from 'node:module';
 import { fileURLToPath } from 'node:url';
@@ -88,7 +87,6 @@ process.on('warning', (warning) => {
       `${printable(JSON.stringify({ level: 'warn', msg: 'Node.js warning', warning: warning.message }))}\n`,
     );
 });
-collectRarely();
 // The compile cache saves processor time at each start. It is beside the program, because in the system's
 // directory for temporary files any user could plant code. In a read-only image there is no cache.
 const compileCache = import.meta.url.endsWith('.ts') ? '../node_modules/.cache/compile' : './.cache';

@@ -57,8 +57,8 @@ export interface DiskFile {
 export interface FileReader {
   /** Blocks the event loop. @returns the number of bytes: fewer than fit only at the end of the file */
   readSync(into: Uint8Array, position: number): number;
-  /** Fewer bytes than `length` only at the end of the file. */
-  read(position: number, length: number): Promise<Uint8Array>;
+  /** The same without blocking. */
+  read(into: Uint8Array, position: number): Promise<number>;
   /** Reads that are under way are completed. */
   close(): void;
 }

@@ -71,35 +71,3 @@ test('an idle process collects the garbage of its last load, and only then', () 
     console.log(before, resident(), all.length);`);
   expect(before - after).toBeGreaterThan(50);
 });
-
-test('the pages of compacted data are returned without the memory reducer', () => {
-  const [before = 0, after = 0] = numbers(`
-    let look = null;
-    // Neither idle nor busy.
-    process.cpuUsage = () => ({ user: 600_000, system: 0 });
-    new IdleMemory({ ...nodeClock, after: (ms, fn) => (look = fn) });
-    look();
-    const lists = Array.from({ length: 300 }, () => Array.from({ length: 10_000 }, (_, i) => ({ i })));
-    gc();
-    lists.length = 0;
-    gc(); await sleep(100); returnFreedMemory();
-    const before = resident();
-    look();
-    for (let i = 0; i < 400 && resident() > before - 80; i++) await sleep(25);
-    console.log(before, resident());`);
-  expect(before - after).toBeGreaterThan(80);
-});
-
-test('the buffer that begins a collection does not look like another burst', () => {
-  const [grownMiB] = numbers(`
-    let look = null;
-    process.cpuUsage = () => ({ user: 600_000, system: 0 });
-    new IdleMemory({ ...nodeClock, after: (ms, fn) => (look = fn) });
-    look();
-    const { memoryUsage } = process;
-    const before = memoryUsage();
-    process.memoryUsage = () => ({ ...before, rss: before.rss + 200 * MIB });
-    look();
-    console.log((memoryUsage().external - before.external) / MIB);`);
-  expect(grownMiB).toBeLessThan(1);
-});

@@ -144,8 +144,9 @@ class NodeFile implements DiskFile {
     });
   }
 
-  read(position: number, length: number): Promise<Uint8Array> {
-    return readAll(this.#descriptor, position, length);
+  async read(position: number, length: number): Promise<Uint8Array> {
+    const bytes = new Uint8Array(length);
+    return bytes.subarray(0, await readAll(this.#descriptor, bytes, position));
   }
 
   size(): Promise<number> {
@@ -182,9 +183,9 @@ class NodeReader implements FileReader {
     return done;
   }
 
-  read(position: number, length: number): Promise<Uint8Array> {
+  read(into: Uint8Array, position: number): Promise<number> {
     this.#users++;
-    return readAll(this.#descriptor, position, length).finally(() => this.close());
+    return readAll(this.#descriptor, into, position).finally(() => this.close());
   }
 
   close(): void {
@@ -192,15 +193,11 @@ class NodeReader implements FileReader {
   }
 }
 
-async function readAll(descriptor: number, position: number, length: number): Promise<Uint8Array> {
-  const bytes = new Uint8Array(length);
+async function readAll(descriptor: number, into: Uint8Array, position: number): Promise<number> {
   let done = 0;
-  while (done < length) {
-    const got = await readSome(descriptor, bytes, done, position + done);
-    if (got === 0) return bytes.subarray(0, done);
-    done += got;
-  }
-  return bytes;
+  for (let got = -1; got !== 0 && done < into.length; done += got)
+    got = await readSome(descriptor, into, done, position + done);
+  return done;
 }
 
 function openDescriptor(path: string, flags: number): Promise<number> {

@@ -12,7 +12,7 @@ import { drawSalt } from './format.ts';
 import type { RetainedFiles } from './retained-files.ts';
 import type { FileEnd, When } from './rotations.ts';
 import type { JournalSizes } from './sizes.ts';
-import { openSnapshot, writeSnapshot } from './snapshot-file.ts';
+import { writeSnapshot } from './snapshot-file.ts';
 import { DiskFullError } from './types.ts';
 import type { Checkpoint, FileId, JournaledState, JournalObserver } from './types.ts';
 
@@ -172,17 +172,9 @@ export class Checkpointer {
     const { disk, random } = this.#parts.host;
     const { dir } = this.#parts;
     const path = snapshotPath(dir, end.number);
-    const pause = this.#pauses();
     let bytes: number;
     try {
-      bytes = await writeSnapshot(disk, dir, { ...end, salt: drawSalt(random) }, chunks, pause);
-      // The files that it replaces will be removed, so read it once as a recovery would.
-      const written = await openSnapshot(disk, temporaryPath(path), end.number);
-      try {
-        for await (const _ of written.chunks()) await pause();
-      } finally {
-        await written.close();
-      }
+      bytes = await writeSnapshot(disk, dir, { ...end, salt: drawSalt(random) }, chunks, this.#pauses());
       await disk.rename(temporaryPath(path), path);
     } catch (error) {
       // It would keep a full disk full.

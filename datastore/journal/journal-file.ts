@@ -1,3 +1,4 @@
+import { limits } from '../base/limits.ts';
 import type { Clock, Disk, DiskFile, Timer } from '../host/host.ts';
 import type { DiskSpace, Room } from './disk-space.ts';
 import { isFull } from './errors.ts';
@@ -10,6 +11,7 @@ import { DiskFullError } from './types.ts';
 const BLOCK_BYTES = 4_096;
 /** The smallest allocation, and the smallest new file, that is tried on a full disk. */
 const SMALLEST_SLICE_BYTES = 65_536;
+const ZEROS = new Uint8Array(limits.journal_slice_bytes);
 
 export interface FileContext {
   readonly disk: Disk;
@@ -83,7 +85,8 @@ export async function prepareFile(context: FileContext, number: number): Promise
 }
 
 async function fillWithZeros(file: DiskFile, from: number, to: number, sliceBytes: number): Promise<void> {
-  const zeros = new Uint8Array(Math.min(sliceBytes, Math.max(0, to - from)));
+  const length = Math.min(sliceBytes, Math.max(0, to - from));
+  const zeros = length <= ZEROS.length ? ZEROS.subarray(0, length) : new Uint8Array(length);
   for (let at = from; at < to; at += zeros.length) {
     await file.write([zeros.subarray(0, Math.min(zeros.length, to - at))], at);
     await file.datasync();

@@ -1,6 +1,7 @@
 /** Writes and reads snapshot files (format.ts) as streams. */
 import { crc32 } from 'node:zlib';
 import type { Disk } from '../host/host.ts';
+import { BufferedWriter } from './buffered-writer.ts';
 import { DamagedError } from './errors.ts';
 import { snapshotPath, temporaryPath } from './folder.ts';
 import {
@@ -17,56 +18,43 @@ import type { FileHeader } from './format.ts';
 import { WindowedReader } from './windowed-reader.ts';
 import { readFileHeader } from './scan.ts';
 
-/**
- * The file is synced each time this many bytes have been written. One long sync at the end would delay
- * commits on the same disk.
- */
 const SYNC_BYTES = 8 * 1_048_576;
-/** Chunks are written together up to this size: under load, each write waits for a turn of the event loop. */
-const WRITE_BYTES = 524_288;
 
 /**
  * Writes a snapshot under its temporary name. Resolves when it is durable. @returns its size in bytes
- * @param beforeChunk called before each chunk: may pause, or throw to abort
+ * @param afterChunk called after each chunk: may pause, or throw to abort
  */
 export async function writeSnapshot(
   disk: Disk,
   dir: string,
   header: Omit<FileHeader, 'version'>,
   chunks: Iterable<Uint8Array> | AsyncIterable<Uint8Array>,
-  beforeChunk: () => Promise<void> | undefined,
+  afterChunk: () => Promise<void> | undefined,
 ): Promise<number> {
   const path = temporaryPath(snapshotPath(dir, header.number));
   if (await disk.exists(path)) await disk.remove(path);
   const file = await disk.open(path, 'create');
   try {
-    await file.write([encodeFileHeader(Magic.snapshot, { ...header, version: SNAPSHOT_VERSION })], 0);
-    let at = FILE_HEADER_BYTES;
-    let [written, synced] = [at, 0];
+    const writer = new BufferedWriter(file, SYNC_BYTES);
+    await writer.append(encodeFileHeader(Magic.snapshot, { ...header, version: SNAPSHOT_VERSION }));
     let count = 0;
     let total = 0;
     let crc = header.salt;
-    const waiting: Uint8Array[] = [];
+    const head = Buffer.alloc(CHUNK_HEADER_BYTES);
     for await (const chunk of chunks) {
-      await beforeChunk();
       crc = crc32(chunk, crc);
-      const head = Buffer.alloc(CHUNK_HEADER_BYTES);
       head.writeUInt32LE(chunk.length, 0);
       head.writeUInt32LE(crc, 4);
-      waiting.push(head, chunk);
-      at += CHUNK_HEADER_BYTES + chunk.length;
+      await writer.append(head);
+      await writer.append(chunk);
       total += chunk.length;
       count++;
-      if (at - written < WRITE_BYTES) continue;
-      await file.write(waiting.splice(0), written);
-      written = at;
-      if (at - synced < SYNC_BYTES) continue;
-      await file.datasync();
-      synced = at;
+      await afterChunk();
     }
-    await file.write([...waiting, encodeTrailer(count, total, crc)], written);
-    await file.datasync();
-    return at + TRAILER_BYTES;
+    await writer.append(encodeTrailer(count, total, crc));
+    await writer.finish();
+    await writer.verify(disk, path);
+    return writer.bytes;
   } finally {
     await file.close();
   }

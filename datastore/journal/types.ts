@@ -21,7 +21,7 @@ export interface RecordFile {
   readonly id: FileId;
   /** Its size so far. */
   readonly bytes: number;
-  /** The caller must not change the record. @returns its offset */
+  /** @returns its offset */
   append(record: Uint8Array): Promise<number>;
   /** Resolves when the file is durable. */
   finish(): Promise<void>;

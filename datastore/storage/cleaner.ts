@@ -10,7 +10,7 @@ import type { Extent } from './files.ts';
 /** Rows that are scanned between two pauses. */
 const SCANNED_ROWS = 8_192;
 /** Records are read together if they are within this many bytes. */
-const READ_BYTES = 1_048_576;
+const READ_BYTES = 262_144;
 /** A file below this share of the usual size is cleaned even if it is full, or there would be ever more. */
 const SMALL_SHARE = 1 / 16;
 
@@ -29,7 +29,7 @@ export async function clean(blobs: Blobs, job: CleaningJob): Promise<boolean> {
     for (const [row, bytes] of [...blobs.inMemory])
       if (isNeededAt(blobs, row, bytes)) await target.add(row, bytes, bytes);
     for (const rows of (await rowsIn(blobs, victims, job)).values())
-      await readRows(blobs, rows, job, async (row, from, bytes) => {
+      await readRecords(blobs, rows, job, async (row, from, bytes) => {
         // The file of a damaged record stays. The damage has been reported.
         if (!(bytes instanceof DamagedError)) await target.add(row, from, bytes);
       });
@@ -70,8 +70,8 @@ export async function rowsIn(
   return found;
 }
 
-/** Reads those of the rows of one file that are still needed, in the order of the file. */
-export async function readRows(
+/** Reads those of the rows of one file that are still needed, in the order of the file. The bytes are valid until `visit` resolves. */
+export async function readRecords(
   blobs: Blobs,
   rows: readonly number[],
   { pause }: Pick<CleaningJob, 'pause'>,
@@ -83,12 +83,16 @@ export async function readRows(
       return extent === null || extent instanceof Uint8Array ? [] : [{ row, extent }];
     })
     .sort((a, b) => a.extent.file - b.extent.file || a.extent.offset - b.extent.offset);
+  const buffer = new Uint8Array(records.length === 0 ? 0 : 2 * READ_BYTES);
   for (let from = 0, to = 1; from < records.length; from = to++) {
     // A row that has been used again since the scan is in another file.
     const { file, offset } = records[from]!.extent;
     while (records[to]?.extent.file === file && records[to]!.extent.offset < offset + READ_BYTES) to++;
     const near = records.slice(from, to);
-    const read = await blobs.files!.readAll(near.map(({ extent }) => extent));
+    const read = await blobs.files!.readAll(
+      near.map(({ extent }) => extent),
+      buffer,
+    );
     for (const [i, { row, extent }] of near.entries()) await visit(row, extent, read[i]!);
     await pause();
   }

@@ -128,14 +128,17 @@ export class Files {
   /**
    * Reads records that are near each other in one file, in ascending order, with one access and without
    * blocking. They do not enter the cache.
+   * @param buffer is used if it is large enough
    * @returns views of one buffer; a `DamagedError` for each that is damaged
    */
-  async readAll(extents: readonly Extent[]): Promise<(Uint8Array | DamagedError)[]> {
+  async readAll(extents: readonly Extent[], buffer?: Uint8Array): Promise<(Uint8Array | DamagedError)[]> {
     const { file, offset: start } = extents[0]!;
     const end = extents.reduce((most, { offset, length }) => Math.max(most, offset + length), start);
-    let all: Uint8Array;
+    const length = end - start;
+    let all =
+      buffer !== undefined && length <= buffer.length ? buffer.subarray(0, length) : new Uint8Array(length);
     try {
-      all = await this.#withReader(file, (reader) => reader.read(start, end - start));
+      all = all.subarray(0, await this.#withReader(file, (reader) => reader.read(all, start)));
     } catch (error) {
       // One bad sector must not condemn its neighbours.
       if (extents.length === 1 || !this.#readers.has(file))

@@ -180,7 +180,12 @@ export class MemoryDisk implements Disk {
   /** Blocking reads have no faults and no latency, and go on after a crash, so that checks can still read. */
   openReader(path: string): FileReader {
     const inode = this.#find(path);
-    const { read } = this.#handle(path, inode, true);
+    const file = this.#handle(path, inode, true);
+    const read = async (into: Uint8Array, position: number): Promise<number> => {
+      const bytes = await file.read(position, into.length);
+      into.set(bytes);
+      return bytes.length;
+    };
     const readSync = (into: Uint8Array, position: number): number => {
       const bytes = inode.live.slice(position, position + into.length);
       into.set(bytes);

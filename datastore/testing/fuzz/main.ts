@@ -7,7 +7,6 @@
  * failure.
  */
 import { parseArgs } from 'node:util';
-import { collectRarely } from '../../host/heap.ts';
 import { parsers } from './parsers.ts';
 import { fuzz } from './runner.ts';
 
@@ -16,8 +15,6 @@ const TURN_MS_MAX = 100;
 /** Memory that may be left after all inputs: for compiled code and caches. */
 const GROWTH_MIB_MAX = 64;
 
-// Garbage is collected as in a replica. The script in package.json also limits the young generation.
-collectRarely();
 // Most inputs are refused with an error, and each line of a stack takes time.
 Error.stackTraceLimit = 5;
 
