@@ -26,6 +26,16 @@ export class DamagedError extends Error {
   }
 }
 
+/** What `read` returns; `instead` if it needs a damaged record. That damage has been reported. */
+export function unlessDamaged<T, U>(read: () => T, instead: U): T | U {
+  try {
+    return read();
+  } catch (error) {
+    if (error instanceof DamagedError) return instead;
+    throw error;
+  }
+}
+
 /** The file was written by a newer version of EdgeStore, in an unknown format. */
 export class NewerVersionError extends Error {
   constructor(file: string, offset: number, version: number, known: number) {

@@ -153,6 +153,10 @@ export class ReplicaParts {
       ...{ clock, collector, requestCommit },
       collectableLog: () => (state.initialised && mayCollect() ? state.ownLog : null),
       retireLogs: () => retirer.run(),
+      commit: async () => {
+        if (groupCommit.writable) await groupCommit.untilDiskFull(groupCommit.request());
+        return groupCommit.writable;
+      },
     });
   }
 

@@ -264,6 +264,11 @@ export class Replica {
     return this.#parts.submit({ kind: 'compact', revision });
   }
 
+  /** Drops all superseded writes from this replica's log. On a full disk it drops only what it does anyway. */
+  collectAllGarbage(): Promise<void> {
+    return this.#parts.idleCollection.collectAll();
+  }
+
   /**
    * Stores a small piece of another module's state in the journal. The handler for `name` is called at once,
    * and again when the journal is replayed.

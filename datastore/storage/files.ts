@@ -3,7 +3,7 @@ import { crc32 } from 'node:zlib';
 import type { Clock, Disk, FileReader } from '../host/host.ts';
 import { slicesOf } from '../host/time-slices.ts';
 import type { TimeSlices } from '../host/time-slices.ts';
-import { DamagedError } from '../journal/errors.ts';
+import { DamagedError, unlessDamaged } from '../journal/errors.ts';
 import { pathOfFile } from '../journal/folder.ts';
 import type { Address, FileId } from '../journal/types.ts';
 import { Cache } from './cache.ts';
@@ -51,6 +51,8 @@ export class Files {
   readonly slices: TimeSlices | undefined;
   /** The offsets of the records whose last read has failed, by file. */
   readonly damaged = new Map<FileId, Set<number>>();
+  /** See `Storage.withBlanksForDamage`. */
+  readsBlanks = false;
   readonly #options: FilesOptions;
   readonly #readers = new Map<FileId, FileReader>();
   readonly #cache: Cache;
@@ -115,7 +117,10 @@ export class Files {
     const { file, offset } = extent;
     const large = this.#large?.file === file && this.#large.offset === offset && this.#large.bytes.deref();
     if (large) return this.#copy(large.subarray(from, to));
-    const bytes = this.#readFromDisk(extent);
+    const bytes = this.readsBlanks
+      ? unlessDamaged(() => this.#readFromDisk(extent), null)
+      : this.#readFromDisk(extent);
+    if (bytes === null) return new Uint8Array(to - from);
     if (this.damaged.size > 0) this.damaged.get(file)?.delete(offset);
     this.#cache.add(file, offset, bytes);
     if (bytes.buffer !== this.#window.buffer) {

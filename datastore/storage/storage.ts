@@ -5,6 +5,7 @@
 import { crc32 } from 'node:zlib';
 import { MalformedError, Reader } from '../base/bytes.ts';
 import type { Context, Stamp } from '../base/stamp.ts';
+import type { Pause } from '../host/time-slices.ts';
 import type { Address, CleaningJob, FileId } from '../journal/types.ts';
 import { StoredBlob } from './blob.ts';
 import { Blobs } from './blobs.ts';
@@ -18,6 +19,7 @@ import { RecordList } from './record-list.ts';
 import { recount } from './recount.ts';
 import { LogRecord, Records } from './records.ts';
 import type { RecordContainer, RecordWrite } from './records.ts';
+import { damagedRows, isDamaged, scrub } from './scrub.ts';
 import type { Chunk } from './table.ts';
 import { Space, WriteFlag } from './types.ts';
 import type { Key, ParsedRecord } from './types.ts';
@@ -181,6 +183,37 @@ export class Storage {
 
   close(): void {
     this.#blobs.files?.close();
+  }
+
+  // ---- damage
+
+  /** Reads all records that are needed, to find damage. @param afterRead see scrub.ts */
+  scrub(afterRead: (bytes: number) => Promise<void> | undefined): Promise<void> {
+    return scrub(this.#blobs, afterRead);
+  }
+
+  /** Whether the last read of a record has failed. */
+  isDamaged({ id }: LogRecord): boolean {
+    return isDamaged(this.#blobs, id);
+  }
+
+  /** All such records that are still needed. */
+  async damagedRecords(pause: Pause): Promise<LogRecord[]> {
+    return (await damagedRows(this.#blobs, pause)).map((row) => this.record(row));
+  }
+
+  /** For loading a directory that is only salvaged: meanwhile damaged records are zeros, and have no context. */
+  async withBlanksForDamage<T>(load: () => Promise<T>): Promise<T> {
+    const { decodeContext } = this.#records;
+    // No record begins with 0.
+    this.#records.decodeContext = (bytes) => (bytes[0] === 0 ? new Map() : decodeContext(bytes));
+    this.#blobs.files!.readsBlanks = true;
+    try {
+      return await load();
+    } finally {
+      this.#blobs.files!.readsBlanks = false;
+      this.#records.decodeContext = decodeContext;
+    }
   }
 
   // ---- checkpoints

@@ -21,6 +21,8 @@ export interface MaintenanceParts {
   readonly quotaBytes: number;
   /** Waits until no sync batch is applied in part. */
   readonly whenWhole: Enqueue;
+  /** See `Replica.collectAllGarbage`. */
+  readonly collectAllGarbage: () => Promise<void>;
 }
 
 export class Maintenance {
@@ -79,9 +81,15 @@ export class Maintenance {
     };
   }
 
-  /** Frees disk space: copies what is needed out of all files, and removes them. */
+  /**
+   * Copies what is needed out of all files, and removes them. A compacted value is then in no file, unless the
+   * log of another replica still has it.
+   */
   async defragment(): Promise<void> {
-    await this.#parts.journal.defragment();
+    const { keyspace, journal, collectAllGarbage } = this.#parts;
+    await keyspace.compactor.whenFreed(keyspace.compactedRevision);
+    await collectAllGarbage();
+    await journal.defragment();
   }
 
   /** Begins a backup of the visible state. See `Backups.begin`. */

@@ -173,6 +173,7 @@ export class Store implements Service {
       isMember: (id) => this.membership.configuration.members.some((member) => member.id === id),
       quotaBytes: options.quotaBytes,
       whenWhole: replica.writeQueue.whenWhole,
+      collectAllGarbage: () => replica.collectAllGarbage(),
     });
     this.#settings = new SettingsPublisher({
       clock: host.clock,

@@ -11,6 +11,7 @@
  *   other write of the key is in any log here. No event announces that this has become true, so segments with
  *   deletions are searched in turn.
  */
+import { unlessDamaged } from '../../journal/errors.ts';
 import type { LogDoc } from '../log/log-doc.ts';
 import { encodeSubset, parseRecord } from '../log/record.ts';
 import type { LogLayout, Segment, SegmentPrefix } from '../log/segment.ts';
@@ -86,6 +87,10 @@ export class Collector {
   #addedSegments = 0;
   /** Segments of which at least half can be dropped, thanks to removable deletions. */
   readonly #removable = new Set<Segment>();
+  /** What the next transaction rewrites, whether or not that pays. */
+  #forced: SegmentPrefix | null = null;
+  /** Segments whose first record must be kept, but is damaged and cannot be copied. They are not sealed meanwhile. */
+  readonly #stuck = new Set<Segment>();
 
   constructor(ports: CollectorPorts) {
     this.#ports = ports;
@@ -96,6 +101,8 @@ export class Collector {
     this.#searched = null;
     this.#search = null;
     this.#removable.clear();
+    this.#forced = null;
+    this.#stuck.clear();
   }
 
   /** True if there is enough garbage for a transaction without new records. */
@@ -114,15 +121,60 @@ export class Collector {
     const writes = Math.max(pieceRecords, added.writes * LOOKED_AT_PER_NEW);
     // Bounded by the size of a segment, because the transaction must fit into a frame.
     const bytes = Math.max(pieceBytes, Math.min(added.bytes * COPIED_PER_NEW, segmentBytes));
-    const prefixes = log.garbage.take(bytes, writes);
+    const prefixes = this.#forced === null ? log.garbage.take(bytes, writes) : [this.#forced];
+    this.#forced = null;
     if (prefixes.length === 0) prefixes.push(...this.#takeRemovable(writes));
-    if (prefixes.length === 0) return null;
-    return {
-      prefixes,
-      records: prefixes.flatMap(({ segment, count }) =>
-        segment.first(count).map((record) => this.rewrite(record)),
-      ),
-    };
+    return prefixes.length === 0 ? null : this.#rewriteUpToDamage(log, prefixes);
+  }
+
+  /** Lets the next transaction rewrite a piece of the segment. @returns false if no garbage in it can be dropped */
+  force(log: LogDoc, segment: Segment): boolean {
+    this.#retryStuck(log);
+    const { segmentBytes, segmentRecords } = this.#ports.layout;
+    const records = segment.records;
+    const end = records.findLastIndex(({ currentWrites, writeCount }) => currentWrites < writeCount) + 1;
+    if (end === 0 || this.#stuck.has(segment)) return false;
+    let count = 0;
+    for (
+      let writes = 0, bytes = 0;
+      count < end && writes < segmentRecords && bytes < segmentBytes / 2;
+      count++
+    ) {
+      writes += records[count]!.writeCount;
+      bytes += records[count]!.liveCost;
+    }
+    log.seal(segment);
+    this.#forced = { segment, count };
+    return true;
+  }
+
+  #rewriteUpToDamage(log: LogDoc, wanted: readonly SegmentPrefix[]): Rewrite | null {
+    const prefixes: SegmentPrefix[] = [];
+    const records: RewrittenRecord[] = [];
+    for (const { segment, count } of wanted) {
+      const before = records.length;
+      for (const record of segment.first(count)) {
+        const rewritten = unlessDamaged(() => this.rewrite(record), null);
+        if (rewritten === null) break;
+        records.push(rewritten);
+      }
+      if (records.length > before || count === 0) prefixes.push({ segment, count: records.length - before });
+      else {
+        log.garbage.remove(segment);
+        this.#stuck.add(segment);
+      }
+    }
+    return prefixes.length === 0 ? null : { prefixes, records };
+  }
+
+  #retryStuck(log: LogDoc): void {
+    for (const segment of this.#stuck) {
+      const first = segment.at(0);
+      if (this.#ports.sink.storage.isDamaged(first) && first.writes.some((write) => this.mustKeep(write)))
+        continue;
+      this.#stuck.delete(segment);
+      log.garbage.seal(segment);
+    }
   }
 
   #takeRemovable(writes: number): SegmentPrefix[] {
@@ -140,6 +192,7 @@ export class Collector {
   /** Continues the search for deletions that can be dropped, through at most this many segments. */
   findRemovableTombstones(log: LogDoc, segments = 2): void {
     this.#addedSegments = 0;
+    this.#retryStuck(log);
     let writesLeft = SEARCHED_WRITES;
     for (let left = segments; left > 0; left--) {
       this.#search ??= this.#nextSearch(log);
@@ -233,7 +286,8 @@ export class Collector {
   copy(from: LogRecord): LogRecord | null {
     if (!from.writes.some((write) => this.mustKeep(write))) return null;
     const current = from.writes.filter((write) => this.#ports.sink.currentCopy(write) !== null);
-    return this.#withWrites(from, current);
+    // A log with a damaged record that must be kept is not retired.
+    return unlessDamaged(() => this.#withWrites(from, current), null);
   }
 
   #withWrites(from: LogRecord, writes: readonly RecordWrite[]): LogRecord {

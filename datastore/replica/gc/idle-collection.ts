@@ -1,10 +1,13 @@
-/** Keeps garbage collection and log adoption going while no client writes. */
+/** Keeps garbage collection and log adoption going while no client writes, and completes it for `defragment`. */
 import type { Clock, Timer } from '../../host/host.ts';
+import { slicesOf } from '../../host/time-slices.ts';
 import { afterAbout } from '../../host/timer-grid.ts';
 import type { LogDoc } from '../log/log-doc.ts';
 import type { Collector } from './collector.ts';
 
 const TICK_MS = 1_000;
+/** How often `collectAll` looks whether it may go on. */
+const RETRY_MS = 50;
 
 export interface IdleCollectionPorts {
   readonly clock: Clock;
@@ -15,6 +18,8 @@ export interface IdleCollectionPorts {
   readonly retireLogs: () => void;
   /** A group commit does the work. */
   readonly requestCommit: () => void;
+  /** Resolves when that commit is durable, with true; with false if the disk is full. */
+  readonly commit: () => Promise<boolean>;
 }
 
 export class IdleCollection {
@@ -31,6 +36,28 @@ export class IdleCollection {
 
   stop(): void {
     this.#timer?.cancel();
+    this.#timer = null;
+  }
+
+  /** Drops all superseded writes that this replica's log has now, however much must be copied for that. */
+  async collectAll(): Promise<void> {
+    const { clock, collector, collectableLog, commit } = this.#ports;
+    const pause = slicesOf(clock).pauses();
+    // What is copied goes to later segments, which have no older garbage.
+    let left: number[] | undefined;
+    while (this.#timer !== null && left?.length !== 0) {
+      const log = collectableLog();
+      if (log === null) {
+        await new Promise<void>((resolve) => clock.after(RETRY_MS, resolve));
+        continue;
+      }
+      left ??= [...log.segments.keys()].sort((a, b) => a - b);
+      // The open segment first, or copies would be appended to it, and copied again.
+      const segment = log.segments.get(left.at(-1)!);
+      if (segment === undefined || !collector.force(log, segment)) left.pop();
+      else if (!(await commit())) return;
+      await pause();
+    }
   }
 
   #tick(): void {

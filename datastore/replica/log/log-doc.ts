@@ -155,15 +155,17 @@ export class LogDoc {
       const deleted = this.#reportDeletions(transaction, removed);
       return this.#encodeAndHollow(transaction, fromClock, records, deleted);
     });
-    for (const segment of appendedTo) {
-      if (!segment.full) continue;
-      this.garbage.seal(segment);
-      if (segment === this.#openSegment) this.#openSegment = null;
-    }
+    for (const segment of appendedTo) if (segment.full) this.seal(segment);
     this.#readClock();
     assert(this.clock > fromClock, 'every transaction moves the clock');
     this.lamport = Math.max(this.lamport, lamport);
     return { log: this.log, fromClock, toClock: this.clock, lamport: this.lamport, update };
+  }
+
+  /** Nothing more is appended to the segment, so that its garbage can be collected. */
+  seal(segment: Segment): void {
+    if (segment === this.#openSegment) this.#openSegment = null;
+    this.garbage.seal(segment);
   }
 
   // ---- the other replicas' side
@@ -245,6 +247,17 @@ export class LogDoc {
     }
     this.#readClock();
     this.lamport = lamport;
+  }
+
+  /** For a salvage only: walks treat the record as deleted. */
+  forget({ clock }: LogRecord): void {
+    const segment = this.#contents.segmentWith(this.structAt(clock)!)!;
+    this.#contents.removeRecords(segment, ...segment.indexesOf({ clock, len: 1 }));
+  }
+
+  /** null if it has been collected. @param clock below `this.clock` */
+  recordAt(clock: number): LogRecord | null {
+    return this.#contents.segmentWith(this.structAt(clock)!)?.recordAt(clock) ?? null;
   }
 
   /** Releases the records. */
