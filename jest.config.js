@@ -30,7 +30,7 @@ const SLOW = [
   '**/datastore/main.test.ts',
   '**/datastore/admin/(backup|command-line|dev|environment).test.ts',
   '**/datastore/host/(idle-memory|workers).test.ts',
-  '**/datastore/server/(cluster|damaged-journal|serve).test.ts',
+  '**/datastore/server/(cluster|damaged-journal|damaged-records|serve).test.ts',
   '**/datastore/journal/processes.test.ts',
   '**/hack/lint.test.ts',
   '**/hack/build/build.test.ts',

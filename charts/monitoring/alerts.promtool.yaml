@@ -318,6 +318,21 @@ tests:
                 taking the writes of other replicas, and its clients read old data.'
               runbook_url: https://edgestore.dev/docs/runbooks/DiskFull.md
 
+  - name: RecordsDamaged, unless the repair follows soon
+    interval: 1m
+    input_series:
+      - { series: 'edgestore_damaged_records{namespace="ns", job="j", instance="a-0"}', values: '2x10' }
+      - { series: 'edgestore_damaged_records{namespace="ns", job="j", instance="b-0"}', values: '1x2 0x8' }
+    alert_rule_test:
+      - alertname: RecordsDamaged
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: { severity: critical, namespace: ns, job: j, instance: a-0 }
+            exp_annotations:
+              summary: A replica has damaged records on its disk.
+              description: ns/a-0 cannot read some values, and has not been repaired from its peers.
+              runbook_url: https://edgestore.dev/docs/runbooks/RecordsDamaged.md
+
   - name: DatabaseQuotaLowSpace, first warning, then critical; not without a quota
     interval: 1m
     input_series:

@@ -193,6 +193,16 @@ export const alerts: readonly Alert[] = [
       'the writes of other replicas, and its clients read old data.',
   },
   {
+    name: 'RecordsDamaged',
+    severity: 'critical',
+    source: 'replicas',
+    for: '5m',
+    value: 'edgestore_damaged_records',
+    condition: '> 0',
+    summary: 'A replica has damaged records on its disk.',
+    description: `${REPLICA} cannot read some values, and has not been repaired from its peers.`,
+  },
+  {
     name: 'FsyncSlow',
     severity: 'warning',
     source: 'replicas',

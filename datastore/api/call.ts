@@ -234,7 +234,7 @@ export abstract class Call implements StreamCall {
       try {
         this.writePart(response, index);
       } catch (error) {
-        // A value is damaged, or was compacted and removed while the client read. The message stays incomplete.
+        // A value is damaged, or has been compacted and removed. The message stays incomplete.
         this.#logIfUnexpected(error);
         this.writeStatus(statusOf(error));
         return done();

@@ -207,6 +207,22 @@ export const limits = {
   /** The records that were last written or read are kept in memory up to this size. */
   record_cache_bytes: 4 * 1_048_576,
 
+  // ---- damaged records (server/damage.ts)
+
+  /** All needed records are read this long after the start, at this speed, */
+  scrub_first_ms: 5_000,
+  scrub_bytes_per_second: 8 * 1_048_576,
+  /** … and again after a rest that makes it this speed on average, and is at least this long. */
+  scrub_average_bytes_per_second: 32_768,
+  scrub_rest_ms: 60_000,
+  /** While there are damaged records: how often they are counted, and a member's turn to join again. */
+  damage_look_ms: 1_000,
+  damage_turn_ms: 2_000,
+  /**
+   * With so many quarantined directories of the last day, a running replica does not join again for damage.
+   */
+  damage_repairs_per_day: 3,
+
   // ---- watches
 
   /** With more unsent bytes than this a watch stream counts as slow, and reads from history. */

@@ -205,7 +205,7 @@ export const edgestoreOptions = {
       help: `
         If the data directory is damaged, join the cluster again without it, once a replica with data permits
         it. The damaged files are kept in a subdirectory, and writes that only they hold are salvaged as far
-        as they can be read. Otherwise the replica refuses to start.`,
+        as they can be read. Otherwise the replica refuses to start, or to read the damaged values.`,
     },
     quarantineRetentionMs: {
       name: 'quarantine-retention',

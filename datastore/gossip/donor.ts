@@ -11,6 +11,7 @@
  */
 import type { Clock, Timer } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
+import { DamagedError } from '../journal/errors.ts';
 import { limits } from '../base/limits.ts';
 import { MalformedError } from '../base/bytes.ts';
 import type { PushBatch } from './push-batcher.ts';
@@ -174,8 +175,12 @@ export class Donor {
         this.#session.send({ type: 'chunk', request: response.request, last: false, mismatch: false, piece });
         this.#clock.soon(() => this.#continue(response));
       },
-      // The journal has failed: the process ends.
-      () => this.stop(),
+      (error: unknown) => {
+        // Otherwise the journal has failed, and the process ends.
+        if (!(error instanceof DamagedError)) this.stop();
+        // The peer asks another member, or this one again when the record may no longer be needed.
+        else if (response === this.#response) this.#abandon();
+      },
     );
   }
 

@@ -9,6 +9,7 @@ import { limits } from '../base/limits.ts';
 import type { Service } from '../base/service.ts';
 import type { Clock } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
+import { unlessDamaged } from '../journal/errors.ts';
 import type { Keyspace } from '../keyspace/keyspace.ts';
 import { decode, encode } from '../merge/codec/codec.ts';
 import { sameValue } from '../merge/heads.ts';
@@ -139,7 +140,11 @@ export class Healer implements Service {
       const version = keyspace.get(prefix + path, keyspace.appliedRevision)!;
       const { record } = version;
       if (record.log >= 0 && slotOf(record.log) === slot)
-        this.#absences.renewedEarlier(path.slice(NODE_LEASES.length), record, renewTimeOf(version.value));
+        this.#absences.renewedEarlier(
+          path.slice(NODE_LEASES.length),
+          record,
+          unlessDamaged(() => renewTimeOf(version.value), ''),
+        );
     }
     for (const key of this.#objects.unwritten()) this.#amended.set(key, {});
   }

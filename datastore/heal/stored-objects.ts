@@ -1,5 +1,6 @@
 /** The Kubernetes objects in a keyspace, as the rules of the heal read and write them. */
 import type { KeyEntry } from '../storage/key-entry.ts';
+import { unlessDamaged } from '../journal/errors.ts';
 import type { Keyspace } from '../keyspace/keyspace.ts';
 import { hasPrefix } from '../keyspace/prefixes.ts';
 import { creationOfWrite } from '../keyspace/siblings.ts';
@@ -81,7 +82,7 @@ export class StoredObjects implements Objects {
       entry.latest?.isLocal !== true &&
       siblings?.get(entry.key) === undefined &&
       !hasPrefix(entry.key, state.localPrefixes) &&
-      !sameValue(entry.live?.value ?? null, this.#written(entry));
+      unlessDamaged(() => !sameValue(entry.live?.value ?? null, this.#written(entry)), false);
     return this.#entries('', isUnwritten).map(({ key }) => key);
   }
 

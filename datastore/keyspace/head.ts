@@ -1,3 +1,4 @@
+import { unlessDamaged } from '../journal/errors.ts';
 import { assert } from '../replica/assert.ts';
 import { ForgottenDeletionError } from '../replica/update-errors.ts';
 import type { LogRecord, RecordWrite } from '../replica/types.ts';
@@ -23,14 +24,21 @@ export function applyLastWriter(head: KeyHead, write: RecordWrite, onConflict: C
     const won = order > 0 ? write : old;
     const lost = order > 0 ? old : write;
     // A record has seen all earlier ones of its own log. That is the usual case, and it needs no context.
-    if (won.record.log !== lost.record.log && !inContext(won.record.context(), lost.record))
-      onConflict(lastWriterConflict(won, lost));
+    if (won.record.log !== lost.record.log) reportIfConcurrent(won, lost, onConflict);
     if (order < 0) return false;
     old.record.countCurrent(old, -1);
   }
   write.record.countCurrent(write, 1);
   head.write = write;
   return true;
+}
+
+function reportIfConcurrent(won: RecordWrite, lost: RecordWrite, onConflict: ConflictListener): void {
+  const conflict = unlessDamaged(
+    () => (inContext(won.record.context(), lost.record) ? null : lastWriterConflict(won, lost)),
+    null,
+  );
+  if (conflict !== null) onConflict(conflict);
 }
 
 /** A known write is now stored in one more log. */

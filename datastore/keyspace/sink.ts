@@ -1,4 +1,5 @@
 import { limits } from '../base/limits.ts';
+import { unlessDamaged } from '../journal/errors.ts';
 import { hasDifferentUid, sameValue, writesDifferentUid } from '../merge/heads.ts';
 import { isRevived } from '../merge/terminating.ts';
 import { assert } from '../replica/assert.ts';
@@ -191,10 +192,14 @@ export class KeyspaceSink implements RecordSink {
       old !== null &&
       entry.exists &&
       write.valueLength >= 0 &&
-      ((hadSiblings
-        ? writesDifferentUid(entry.live!.value, encodedHead(write), earlier)
-        : merger.isDifferentObject(encodedHead(old), encodedHead(write))) ||
-        isRevived(entry.live!.value, write.value));
+      unlessDamaged(
+        () =>
+          (hadSiblings
+            ? writesDifferentUid(entry.live!.value, encodedHead(write), earlier)
+            : merger.isDifferentObject(encodedHead(old), encodedHead(write))) ||
+          isRevived(entry.live!.value, write.value),
+        false,
+      );
     if (!replaced) return state.addVersion(entry, write, revision);
     // The object was deleted and created again elsewhere without the deletion coming here, or was revived.
     state.addComputedVersion(entry, null, 0n, revision);

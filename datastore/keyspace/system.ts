@@ -1,3 +1,4 @@
+import { unlessDamaged } from '../journal/errors.ts';
 import type { Key, LogRecord, RecordWrite } from '../replica/types.ts';
 import type { Keys } from '../storage/keys.ts';
 import type { ConflictListener } from './conflict.ts';
@@ -49,7 +50,12 @@ export class SystemSpace {
     this.#listeners.push(listener);
   }
 
+  /** A damaged value counts as absent, so that its owner writes it again. Leases and users need `entries`. */
   get(key: Key): Uint8Array | null {
+    return unlessDamaged(() => this.#read(key), null);
+  }
+
+  #read(key: Key): Uint8Array | null {
     const write = this.heads.get(key)?.write ?? null;
     // Copied, because callers keep parts of it.
     return write === null || write.valueLength < 0 ? null : write.value.slice();
@@ -58,7 +64,7 @@ export class SystemSpace {
   /** All keys that have a value. */
   *entries(): IterableIterator<[Key, Uint8Array]> {
     for (const { key } of this.heads.values()) {
-      const value = this.get(key);
+      const value = this.#read(key);
       if (value !== null) yield [key, value];
     }
   }
@@ -79,7 +85,7 @@ export class SystemSpace {
 
   /** Tells the listeners the current value of a key. */
   announce(key: Key, revision: number): void {
-    const value = this.get(key);
+    const value = this.#read(key);
     for (const listener of this.#listeners) listener(key, value, revision);
   }
 

@@ -2,6 +2,7 @@
  * What a write says about the versions that it replaces, so that it can be merged (protocol rules 1 and 17).
  */
 import { limits } from '../base/limits.ts';
+import { DamagedError } from '../journal/errors.ts';
 import { creationOfResult } from '../merge/heads.ts';
 import type { EncodedHead } from '../merge/heads.ts';
 import { encodeCreation } from '../merge/merge-metadata.ts';
@@ -32,9 +33,17 @@ export function withMergeMetadata(
     if (write.space !== Space.client || write.merged === true) continue;
     const head = keys.get(key);
     const merges = siblings !== null && siblings.merger.appliesTo(key);
-    let mergeMetadata = merges ? metadataOfObject(siblings, write, keys, isKnownToAll) : null;
-    if (value !== null && head !== undefined)
-      mergeMetadata ??= creationOfKey(key, head, siblings, isKnownToAll);
+    let mergeMetadata: Uint8Array | null;
+    try {
+      mergeMetadata = merges ? metadataOfObject(siblings, write, keys, isKnownToAll) : null;
+      if (value !== null && head !== undefined)
+        mergeMetadata ??= creationOfKey(key, head, siblings, isKnownToAll);
+    } catch (error) {
+      if (!(error instanceof DamagedError)) throw error;
+      // A write over a damaged value counts as the creation of its key.
+      mergeMetadata =
+        merges && value !== null ? siblings.merger.metadataForWrite(null, value, isKnownToAll) : null;
+    }
     // Every write of kube-apiserver is conditional, and its objects are merged.
     if (write.conditional === true && !merges) mergeMetadata = markConditional(mergeMetadata);
     if (mergeMetadata !== null) (extended ??= [...writes])[i] = { ...write, mergeMetadata };

@@ -1,6 +1,7 @@
 import { IdMap } from '../base/id-map.ts';
 import type { Clock } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
+import { unlessDamaged } from '../journal/errors.ts';
 import { KeyMap } from '../keyspace/key-map.ts';
 import type { KeyValue } from '../keyspace/types.ts';
 import { Revisions } from '../replica/commit/revisions.ts';
@@ -169,7 +170,9 @@ export class Rescue {
     return keys
       .filter(({ kv, isWanted }) => isWanted && ports.get(kv.key) === null)
       .filter(({ kv }) => kv.lease === 0n || leases.has(kv.lease))
-      .map(({ kv: { key, value, lease } }) => ({ space: Space.client, key, value, lease }))
+      .flatMap(({ kv }) =>
+        unlessDamaged(() => [{ space: Space.client, key: kv.key, value: kv.value, lease: kv.lease }], []),
+      )
       .sort((a, b) => (a.key < b.key ? -1 : a.key > b.key ? 1 : 0));
   }
 

@@ -101,7 +101,7 @@ async function writtenLocally(old: StateMachine, { localKeys }: Store, pause: Pa
       ? latest?.isLocal === true || showsLocalWrite(entry, old.keyspace.siblings)
       : record === null && live !== null;
     // The value of `compact_rev_key` is a revision of the old directory.
-    if (isLocal && key !== COMPACT_KEY) entries.push(entry);
+    if (isLocal && key !== COMPACT_KEY && live?.isDamaged !== true) entries.push(entry);
     await pause();
   }
   return entries.sort((a, b) => (a.live?.createRevision ?? 0) - (b.live?.createRevision ?? 0));

@@ -40,11 +40,14 @@ function isWithdrawn(old: StateMachine, { record: put, space, key }: RecordWrite
   const entry = space === Space.client ? state.keys.get(key) : undefined;
   // Earlier releases collect a value that a local write hides.
   if (entry?.live?.isLocal === true) return false;
+  const head = (space === Space.client ? entry : system.heads.get(key))?.record ?? null;
+  // What it had seen is not known. If it is lost, salvage-damage.ts keeps the put.
+  const heads = (entry && siblings?.get(key)?.heads.map(({ write }) => write.record)) ?? [head];
+  if (heads.some((record) => record !== null && old.storage.isDamaged(record))) return false;
   if (entry !== undefined && siblings?.merger.appliesTo(key) === true)
     return !headsOf(old, entry).some(
       ({ record }) => compareStamps(record, put) === 0 || supersedes(record, put),
     );
-  const head = (space === Space.client ? entry : system.heads.get(key))?.record ?? null;
   return head === null || compareStamps(head, put) < 0;
 }
 

@@ -20,15 +20,15 @@ import { slicesOf } from '../host/time-slices.ts';
 import type { Pause } from '../host/time-slices.ts';
 import { cutDamage } from '../journal/cut-damage.ts';
 import { DamagedError } from '../journal/errors.ts';
-import { replay } from '../journal/replay.ts';
 import { decodeSaved } from '../membership/saved-membership.ts';
 import { FrameKind } from '../replica/log/frame.ts';
 import { logName, Space } from '../replica/types.ts';
-import type { Key, Write } from '../replica/types.ts';
+import type { Key, LogRecord, Write } from '../replica/types.ts';
 import { StateMachine } from '../store/state-machine.ts';
 import type { Store } from '../store/store.ts';
 import { createMarker } from './marker-file.ts';
 import { CONFLICTS_FILE, quarantinedDirs, SALVAGED_MARKER, UNMERGED_FILE } from './quarantine.ts';
+import { currentWrite, leaveOut, loadAroundDamage, reportLost } from './salvage-damage.ts';
 import {
   beginLocalCopies,
   copyLocalKeys,
@@ -105,7 +105,7 @@ export class Salvage {
 
   async #salvageDir(dir: string): Promise<boolean> {
     const { host, store, log } = this.#options;
-    const salvage = async (old: StateMachine): Promise<void> => {
+    const salvage = async (old: StateMachine, damaged: readonly LogRecord[]): Promise<void> => {
       const note = old.notes.get('membership');
       const saved = note === undefined ? null : decodeSaved(note);
       // Its writes would undo a restore, for example.
@@ -120,7 +120,7 @@ export class Salvage {
         await this.#listUnmerged(keys, dir, [...writes, ...local]);
         return this.#report(dir, writes, writes.length);
       }
-      await this.#mergeDirectory(old, dir);
+      await this.#mergeDirectory(old, dir, damaged);
       if (isDirectoryOf(store, old, saved)) await this.#copyLocalKeys(old, dir);
     };
     for (let attempt = 1; ;) {
@@ -162,7 +162,10 @@ export class Salvage {
     });
   }
 
-  async #open(dir: string, use: (old: StateMachine) => Promise<void>): Promise<void> {
+  async #open(
+    dir: string,
+    use: (old: StateMachine, damaged: readonly LogRecord[]) => Promise<void>,
+  ): Promise<void> {
     const { host, store } = this.#options;
     const machine = new StateMachine({
       clock: host.clock,
@@ -170,17 +173,18 @@ export class Salvage {
       files: { disk: host.disk, dir, cacheBytes: limits.record_cache_bytes },
     });
     try {
-      await replay(host, dir, machine);
-      if (machine.replica.initialised) await use(machine);
+      const damaged = await loadAroundDamage(host, dir, machine, () => this.#pause());
+      if (machine.replica.initialised) await use(machine, damaged);
     } finally {
       machine.close();
     }
   }
 
-  async #mergeDirectory(old: StateMachine, dir: string): Promise<void> {
+  async #mergeDirectory(old: StateMachine, dir: string, damaged: readonly LogRecord[]): Promise<void> {
     const { host, store, log } = this.#options;
     const { replica } = store;
     await replica.flushed();
+    reportLost(damaged, store, dir, log);
     const keys = new OldKeys(old, store);
     const retired = retiredTooEarly(old.replica, replica);
     if (retired.length > 0 || retiresLiveLogs(old.replica, replica)) {
@@ -206,6 +210,7 @@ export class Salvage {
     for (const key of replaced) await this.#writeAgain(key);
     for (const put of await findWithdrawnPuts(old, store, () => this.#pause()))
       await this.#commit(() => [replacementOf(put, old, store)]);
+    for (const put of leaveOut(damaged, old, store)) await this.#commit(() => [currentWrite(put, store)]);
     const updates = await missingUpdates(old.replica, replica, () => this.#pause());
     if (updates.length > 0) {
       const result = await replica.sync.applyResponse([
@@ -266,10 +271,7 @@ export class Salvage {
 
   /** The new write has seen the creation of the deleted object, and so wins over it. */
   async #writeAgain(key: Key): Promise<void> {
-    await this.#commit(() => {
-      const { value, lease } = replicatedValue(this.#options.store, key);
-      return [{ space: Space.client, key, value: value === null ? null : new Uint8Array(value), lease }];
-    });
+    await this.#commit(() => [currentWrite({ space: Space.client, key }, this.#options.store)]);
   }
 
   #exists(key: string): boolean {

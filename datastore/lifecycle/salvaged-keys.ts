@@ -4,6 +4,7 @@ import type { Pause } from '../host/time-slices.ts';
 import type { KeyEntry } from '../storage/key-entry.ts';
 import { KeyMap } from '../keyspace/key-map.ts';
 import { creationOfWrite, Siblings, supersedes } from '../keyspace/siblings.ts';
+import type { Sibling } from '../keyspace/siblings.ts';
 import { decodeRecord, recordKey } from '../lease/record.ts';
 import { isObjectMetadata } from '../merge/merge-metadata.ts';
 import type { Merger } from '../merge/merger.ts';
@@ -147,7 +148,7 @@ export class OldKeys {
 
   #unseenPuts(records: readonly LogRecord[]): RecordWrite[] {
     return records
-      .filter((record) => !this.#knows(record))
+      .filter((record) => !this.#knows(record) && !this.#old.storage.isDamaged(record))
       .flatMap((record) => record.writes)
       .filter((head) => !isDeletion(head));
   }
@@ -311,7 +312,8 @@ export function isSameValue(a: LeasedValue, b: LeasedValue): boolean {
 export function replicatedValue(store: Pick<StateMachine, 'keyspace'>, key: Key): LeasedValue {
   const { state, siblings: index } = store.keyspace;
   const siblings = index?.get(key);
-  if (index !== null && siblings !== undefined) {
+  const isIntact = ({ write }: Sibling): boolean => !state.storage.isDamaged(write.record);
+  if (index !== null && siblings?.heads.every(isIntact) === true) {
     const result = siblings.merged(index.merger);
     return { value: result.value, lease: siblings.leaseOf(result) };
   }
@@ -319,12 +321,14 @@ export function replicatedValue(store: Pick<StateMachine, 'keyspace'>, key: Key)
   return head === undefined ? NO_VALUE : oldWrite(head);
 }
 
-/** The heads of a key; none if it is written locally only, or its deletion has been collected. */
+/** The intact heads of a key; none if it is written locally only, or its deletion has been collected. */
 export function headsOf(
   { keyspace }: Pick<StateMachine, 'keyspace'>,
   entry: KeyEntry | undefined,
 ): readonly RecordWrite[] {
   if (entry === undefined) return [];
   const { key, write } = entry;
-  return keyspace.siblings?.get(key)?.heads.map((head) => head.write) ?? (write === null ? [] : [write]);
+  const heads =
+    keyspace.siblings?.get(key)?.heads.map((head) => head.write) ?? (write === null ? [] : [write]);
+  return heads.filter(({ record }) => !keyspace.state.storage.isDamaged(record));
 }

@@ -264,7 +264,9 @@ export class Replica {
     return this.#parts.submit({ kind: 'compact', revision });
   }
 
-  /** Drops all superseded writes from this replica's log. On a full disk it drops only what it does anyway. */
+  /**
+   * Drops all superseded writes from this replica's log. On a full disk it drops only what it does anyway.
+   */
   collectAllGarbage(): Promise<void> {
     return this.#parts.idleCollection.collectAll();
   }

@@ -62,6 +62,7 @@ export function storeFigures(parts: ReplicaParts, api: ApiServer): StoreFigures 
     alarms: alarmsOf(parts),
     serving: serving.reason === null,
     drainState: drain.stateCode,
+    damagedRecords: parts.damage?.records ?? 0,
     keptDeletionsRatio: store.deletions.ratio,
     mergePending: store.keyspace.siblings?.size ?? 0,
   };

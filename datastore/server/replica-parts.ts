@@ -21,6 +21,7 @@ export interface ReplicaParts {
   readonly serving: ServingState;
   readonly drain: DrainController;
   readonly quarantine: QuarantineKeeper;
+  readonly damage?: { readonly records: number; readonly problem: string | null };
   readonly fleet?: { readonly status: ReplicaLinkStatus | null };
 }
 
@@ -33,8 +34,11 @@ export const alarmsOf = ({
   store,
   auth,
   replication,
-}: Pick<ReplicaParts, 'store' | 'auth' | 'replication'>): string[] => [
+  damage,
+}: Pick<ReplicaParts, 'store' | 'auth' | 'replication' | 'damage'>): string[] => [
   ...store.raisedAlarms,
+  // Not etcd's alarm CORRUPT, which would make every member unready.
+  ...(damage?.problem == null ? [] : ['damagedRecords']),
   ...(openMembers({ auth, replication }).length === 0 ? [] : ['uncheckedPermissions']),
   ...replication.alarms(),
 ];
@@ -45,8 +49,10 @@ export const problemsOf = ({
   auth,
   replication,
   quarantine,
-}: Pick<ReplicaParts, 'store' | 'auth' | 'replication' | 'quarantine'>): string[] => [
+  damage,
+}: Pick<ReplicaParts, 'store' | 'auth' | 'replication' | 'quarantine' | 'damage'>): string[] => [
   ...store.problems,
+  ...(damage?.problem == null ? [] : [damage.problem]),
   ...openMembers({ auth, replication }).map(
     (name) => `authentication is enabled, but the version of ${name} checks no permissions: update it`,
   ),

@@ -28,6 +28,7 @@ import { Telemetry } from '../telemetry/telemetry.ts';
 import { readAdminToken } from './admin-access.ts';
 import { createAuth, tokenSettings } from './authentication.ts';
 import { createClientApi } from './client-api.ts';
+import { Damage } from './damage.ts';
 import { FleetLink } from './fleet-link.ts';
 import { logMergeTables, mergerOptions } from './merge-settings.ts';
 import { followPeerCertificates } from './peer-certificates.ts';
@@ -118,6 +119,7 @@ async function start(
   services.add(new IdleMemory(host.clock));
   let openedStore: Store | null = null;
   let started: Replication | null = null;
+  let damage: Damage | null = null;
   const store = await openStore(
     host,
     {
@@ -143,8 +145,13 @@ async function start(
       journalObserver: telemetry.journal,
       awayMs: (slot) => started?.keeperAwayMs(slot) ?? 0,
       catchUpMs: () => started?.gossip.catchUps.ownMs() ?? 0,
+      onDamage: (error) => damage?.found(error),
       onFatal: (error) =>
-        onFatal(openedStore === null ? error : explainFatalError(error, openedStore, settings.dataDir)),
+        onFatal(
+          openedStore === null
+            ? error
+            : explainFatalError(damage?.explain(error) ?? error, openedStore, settings.dataDir),
+        ),
     },
     log,
   ).catch((error: unknown) => {
@@ -196,7 +203,9 @@ async function start(
     isDiskFull: () => store.diskShortage !== null,
   });
   const auth = createAuth({ settings, host, log, store, replication, acks, hasher, tokens });
-  const parts: ReplicaParts = { settings, host, log, store, auth, replication, serving, drain, quarantine };
+  const basics = { settings, host, log, store, replication, serving, quarantine };
+  damage = new Damage(basics, onFatal);
+  const parts: ReplicaParts = { ...basics, auth, drain, damage };
   const fleet = new FleetLink(parts);
   const api = createClientApi({ ...parts, fleet }, telemetry);
   telemetry.link = () => fleet.status;
@@ -237,6 +246,7 @@ async function start(
   );
 
   await services.start(fleet);
+  await services.start(damage);
 
   const ready = replication.ready.then((reason) => {
     caughtUp = true;

@@ -202,7 +202,9 @@ export class Storage {
     return (await damagedRows(this.#blobs, pause)).map((row) => this.record(row));
   }
 
-  /** For loading a directory that is only salvaged: meanwhile damaged records are zeros, and have no context. */
+  /**
+   * For loading a directory that is only salvaged: meanwhile damaged records are zeros, and have no context.
+   */
   async withBlanksForDamage<T>(load: () => Promise<T>): Promise<T> {
     const { decodeContext } = this.#records;
     // No record begins with 0.

@@ -48,7 +48,7 @@ test('deleted and overwritten values are in no file after a compaction and a def
   expect(cluster.failures).toEqual([]);
 });
 
-test('in a cluster, a value leaves the files of each member that is defragmented after its author', async () => {
+test('in a cluster, a value is in no file after two rounds of defragmentation', async () => {
   const { cluster, defragment, files } = await startCluster(3);
   for (const slot of [0, 1, 2])
     await cluster.write(slot, put(`k${slot}`, 'SECRET'), put(`stays${slot}`, 'here'));

@@ -82,8 +82,8 @@ export class Maintenance {
   }
 
   /**
-   * Copies what is needed out of all files, and removes them. A compacted value is then in no file, unless the
-   * log of another replica still has it.
+   * Copies what is needed out of all files, and removes them. A compacted value is then in no file, unless
+   * the log of another replica still has it.
    */
   async defragment(): Promise<void> {
     const { keyspace, journal, collectAllGarbage } = this.#parts;

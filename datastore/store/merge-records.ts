@@ -28,6 +28,7 @@ import type { Replica } from '../replica/replica.ts';
 import type { Enqueue } from '../replica/commit/write-queue.ts';
 import type { Key, LogId, Stamp, Write } from '../replica/types.ts';
 import { Space } from '../replica/types.ts';
+import { unlessDamaged } from '../journal/errors.ts';
 import type { Notes } from './notes.ts';
 
 export interface MergeRecordsPort {
@@ -122,9 +123,11 @@ export class MergeRecords implements Service {
       // A member that does not merge would let the record win over a write of its clients.
       if (!isOwn && (index.merger.lastWriterWins || !this.#isOverdue(siblings, members.indexOf(self))))
         continue;
-      const result = index.finalResult(siblings);
-      const shown = this.#recordOfShown(index, siblings, result);
-      this.#port.commit(shown ?? recordOf(index, siblings, result));
+      const write = unlessDamaged(() => {
+        const result = index.finalResult(siblings);
+        return this.#recordOfShown(index, siblings, result) ?? recordOf(index, siblings, result);
+      }, null);
+      if (write !== null) this.#port.commit(write);
       written++;
     }
   }

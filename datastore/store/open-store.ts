@@ -34,6 +34,7 @@ export class DamagedStoreError extends DamagedError {
  */
 export async function openStore(host: Host, options: StoreOptions, log: Logger): Promise<Store> {
   const onFatal = (error: unknown): void => options.onFatal?.(error);
+  const onDamage = (error: DamagedError): void => options.onDamage?.(error);
   const conflicts = new Conflicts(host.clock);
   const conflictFile = new ConflictFile(host, options.dataDir, conflicts, log);
   await conflictFile.load();
@@ -42,7 +43,7 @@ export async function openStore(host: Host, options: StoreOptions, log: Logger):
   const cacheBytes = options.cacheBytes ?? limits.record_cache_bytes;
   const machine = new StateMachine({
     clock: host.clock,
-    files: { disk: host.disk, dir: options.dataDir, cacheBytes, clock: host.clock },
+    files: { disk: host.disk, dir: options.dataDir, cacheBytes, clock: host.clock, onDamage },
     merging,
     ...(logLayout === undefined ? {} : { logLayout }),
     onFatal,
@@ -78,7 +79,7 @@ export async function openStore(host: Host, options: StoreOptions, log: Logger):
   } catch (error) {
     machine.close();
     await journal.close();
-    throw error;
+    throw error instanceof DamagedError ? new DamagedStoreError(error, savedMembership()) : error;
   }
 }
 

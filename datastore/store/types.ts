@@ -1,4 +1,5 @@
 /** Options, identity and figures of a store. */
+import type { DamagedError } from '../journal/errors.ts';
 import type { JournalSizes } from '../journal/sizes.ts';
 import type { ConflictListener } from '../keyspace/conflict.ts';
 import type { JournalObserver } from '../journal/types.ts';
@@ -61,6 +62,8 @@ export interface StoreOptions {
   readonly cacheBytes?: number;
   /** Sizes of segments and their pieces. Tests make them small. */
   readonly logLayout?: LogLayout;
+  /** Called when a record is first found damaged. The store goes on, and reads of that record fail. */
+  readonly onDamage?: (error: DamagedError) => void;
   /** Called when the disk fails or an invariant is broken. The process must end. */
   readonly onFatal?: (error: unknown) => void;
 }

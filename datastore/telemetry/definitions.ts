@@ -135,6 +135,7 @@ export const metricDefinitions = {
     ],
     edgestore_snapshot_bytes: ['gauge', 'Size in bytes of the last checkpoint that this process has made.'],
     edgestore_disk_bytes: ['gauge', 'Size of the records and checkpoints on disk, in bytes.'],
+    edgestore_damaged_records: ['gauge', 'Records that are needed, but cannot be read.'],
   }),
   ...grouped('Replication', {
     edgestore_peer_connected: ['gauge', '1 while the peer is connected.', PEER],

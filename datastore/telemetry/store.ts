@@ -36,6 +36,7 @@ export interface StoreFigures {
   /** Keys with siblings. */
   readonly mergePending: number;
   readonly keptDeletionsRatio: number;
+  readonly damagedRecords: number;
 }
 
 const storeMetricValues: Partial<Record<MetricName, (figures: StoreFigures) => number>> = {
@@ -62,6 +63,7 @@ const storeMetricValues: Partial<Record<MetricName, (figures: StoreFigures) => n
   edgestore_lost_compare_and_swaps_total: ({ lostSwaps }) => lostSwaps,
   edgestore_conflicts_needing_person: ({ needingPerson }) => needingPerson,
   edgestore_kept_deletions_ratio: ({ keptDeletionsRatio }) => keptDeletionsRatio,
+  edgestore_damaged_records: ({ damagedRecords }) => damagedRecords,
   etcd_server_has_leader: ({ serving }) => (serving ? 1 : 0),
 };
 

@@ -45,6 +45,7 @@ const figures = {
   lostSwaps: 0,
   needingPerson: 0,
   keptDeletionsRatio: 0.25,
+  damagedRecords: 0,
 };
 const peer = {
   ...emptyStats('b'),

@@ -119,6 +119,15 @@ groups:
           summary: A replica rejects writes because its disk or its quota is full.
           description: '{{ if $labels.namespace }}{{ $labels.namespace }}/{{ end }}{{ $labels.instance }} rejects writes that add data (alarm NOSPACE). If its disk is full, it also stops taking the writes of other replicas, and its clients read old data.'
           runbook_url: https://edgestore.dev/docs/runbooks/DiskFull.md
+      - alert: RecordsDamaged
+        expr: edgestore_damaged_records > 0
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: A replica has damaged records on its disk.
+          description: '{{ if $labels.namespace }}{{ $labels.namespace }}/{{ end }}{{ $labels.instance }} cannot read some values, and has not been repaired from its peers.'
+          runbook_url: https://edgestore.dev/docs/runbooks/RecordsDamaged.md
       - alert: FsyncSlow
         expr: histogram_quantile(0.99, sum by (namespace, job, instance, le) ((rate(etcd_disk_wal_fsync_duration_seconds_bucket[5m]) and on (namespace, job, instance) edgestore_replica_info))) > 0.5
         for: 10m

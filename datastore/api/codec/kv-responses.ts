@@ -5,7 +5,7 @@ import type { HeaderWriter } from './response-header.ts';
 import { writeInteger, writeKeyValue } from './key-value.ts';
 import { type GrpcFrame, takeFrame } from './grpc-frame.ts';
 
-type OpResult = RangeResult | PutResult | DeleteRangeResult | TxnResult;
+export type OpResult = RangeResult | PutResult | DeleteRangeResult | TxnResult;
 
 const w = new ProtobufWriter();
 

@@ -9,18 +9,16 @@ import type { KeyValue } from '../../keyspace/types.ts';
 import { valueLengthOf } from '../../keyspace/version.ts';
 import { KeyVersion } from '../../storage/key-version.ts';
 import { readAhead } from '../../storage/read-ahead.ts';
-import type { DeleteRangeResult, RangeResult, TxnResult } from '../../txn/types.ts';
+import type { DeleteRangeResult, RangeResult } from '../../txn/types.ts';
 import { type GrpcFrame, type GrpcResponse, framePrefixBytes } from './grpc-frame.ts';
 import { keyValuesLength, writeKeyValue } from './key-value.ts';
-import { encodeResult } from './kv-responses.ts';
+import { type OpResult, encodeResult } from './kv-responses.ts';
 import type { HeaderWriter } from './response-header.ts';
 
 const w = new ProtobufWriter();
 
 /** A `KeyVersion` with its key and its place, as each reader gets one, and its entry in a list. */
 export const COLLECTED_KEY_BYTES = 400;
-
-type OpResult = TxnResult['responses'][number];
 
 /** Encodes a response in one piece. @returns a promise only if its values must wait for the disk */
 export function wholeResponse(header: HeaderWriter, result: OpResult): GrpcFrame | Promise<GrpcFrame> {

@@ -183,7 +183,7 @@ function leaderResponse(context: ServiceContext, revision: number, kv: KeyValue)
       mod_revision: kv.modRevision,
       version: kv.version,
       lease: kv.lease,
-      value: Buffer.from(kv.value.buffer, kv.value.byteOffset, kv.value.length),
+      value: Buffer.from(kv.value),
     },
   });
 }

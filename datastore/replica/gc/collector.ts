@@ -89,7 +89,10 @@ export class Collector {
   readonly #removable = new Set<Segment>();
   /** What the next transaction rewrites, whether or not that pays. */
   #forced: SegmentPrefix | null = null;
-  /** Segments whose first record must be kept, but is damaged and cannot be copied. They are not sealed meanwhile. */
+  /**
+   * Segments whose first record must be kept, but is damaged and cannot be copied. They are not sealed
+   * meanwhile.
+   */
   readonly #stuck = new Set<Segment>();
 
   constructor(ports: CollectorPorts) {
@@ -124,10 +127,14 @@ export class Collector {
     const prefixes = this.#forced === null ? log.garbage.take(bytes, writes) : [this.#forced];
     this.#forced = null;
     if (prefixes.length === 0) prefixes.push(...this.#takeRemovable(writes));
-    return prefixes.length === 0 ? null : this.#rewriteUpToDamage(log, prefixes);
+    if (prefixes.length === 0) return null;
+    return this.#rewriteUpToDamage(log, prefixes);
   }
 
-  /** Lets the next transaction rewrite a piece of the segment. @returns false if no garbage in it can be dropped */
+  /**
+   * Lets the next transaction rewrite a piece of the segment. @returns false if no garbage in it can be
+   * dropped
+   */
   force(log: LogDoc, segment: Segment): boolean {
     this.#retryStuck(log);
     const { segmentBytes, segmentRecords } = this.#ports.layout;

@@ -1,4 +1,6 @@
-/** Keeps garbage collection and log adoption going while no client writes, and completes it for `defragment`. */
+/**
+ * Keeps garbage collection and log adoption going while no client writes, and completes it for `defragment`.
+ */
 import type { Clock, Timer } from '../../host/host.ts';
 import { slicesOf } from '../../host/time-slices.ts';
 import { afterAbout } from '../../host/timer-grid.ts';

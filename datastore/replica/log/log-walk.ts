@@ -73,8 +73,11 @@ export class LogWalk {
     return last === undefined || this.#at >= last.id.clock + last.length;
   }
 
-  /** Encodes the next piece of about `bytes` bytes, but at least one struct unless the walk is at the end. */
-  next(bytes: number): LogPiece {
+  /**
+   * Encodes the next piece of about `bytes` bytes, but at least one struct unless the walk is at the end.
+   * @param hasTime ends the piece early: each record may take a read of a slow disk
+   */
+  next(bytes: number, hasTime: () => boolean = () => true): LogPiece {
     const fromClock = this.#at;
     if (fromClock < this.#from || this.atEnd) {
       // Of the structs that the peer has, only the deletions matter.
@@ -82,7 +85,11 @@ export class LogWalk {
       return { fromClock, toClock: this.#at, update: null };
     }
     const structs: Struct[] = [];
-    for (let size = 0; size < bytes && !this.atEnd; size += sizeOf(structs.at(-1)!))
+    for (
+      let size = 0;
+      size < bytes && !this.atEnd && (size === 0 || hasTime());
+      size += sizeOf(structs.at(-1)!)
+    )
       structs.push(this.#take());
     return { fromClock, toClock: this.#at, update: encodeUpdate(this.#log.client, fromClock, structs, []) };
   }

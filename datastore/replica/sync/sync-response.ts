@@ -105,7 +105,7 @@ export class SyncResponse {
       }
       while (!walk.atEnd) {
         if (room <= 0 || !hasTime()) return false;
-        const { fromClock, toClock, update } = walk.next(room);
+        const { fromClock, toClock, update } = walk.next(room, hasTime);
         if (update === null) continue;
         updates.push({ log, fromClock, toClock, lamport, update });
         room -= update.length;
