@@ -1,6 +1,7 @@
 /** The rows of the versions of client keys: a chain for each key, and the history of all. */
 import { History } from './history.ts';
 import type { KeyTable } from './key-table.ts';
+import { LANDMARK_DISTANCE, Landmarks } from './landmarks.ts';
 import type { Records } from './records.ts';
 import { VersionRows } from './rows.ts';
 import { Space } from './types.ts';
@@ -36,6 +37,7 @@ export class VersionTable {
   bytes = 0;
   /** The writes of versions that readers need although they may be compacted, by key and revision. */
   readonly #pinned = new Map<string, { readonly write: number; count: number }>();
+  readonly #landmarks = new Landmarks(this.rows);
 
   constructor(records: Records) {
     this.records = records;
@@ -53,8 +55,10 @@ export class VersionTable {
   /** The newest version of a key up to a revision, which may be a deletion; 0: there is none. */
   upTo(key: number, revision: number): number {
     const { modRevision, previous } = this.rows;
-    let row = this.keys.rows.latest.get(key);
-    while (row !== 0 && modRevision.get(row) > revision) row = previous.get(row);
+    const latest = this.keys.rows.latest.get(key);
+    let row = latest;
+    for (let steps = 1; row !== 0 && modRevision.get(row) > revision; steps++)
+      row = steps === LANDMARK_DISTANCE ? this.#landmarks.after(key, latest, revision) : previous.get(row);
     return row;
   }
 
@@ -86,6 +90,7 @@ export class VersionTable {
   unlink(row: number): void {
     const { rows } = this;
     if ((rows.lists.get(row) & IN_CHAIN) === 0) return;
+    this.#landmarks.forget(this.keyOf(row));
     const [previous, next] = [rows.previous.get(row), rows.next.get(row)];
     if (previous !== 0) rows.next.set(previous, next);
     if (next !== 0) rows.previous.set(next, previous);
