@@ -114,7 +114,8 @@ export class Blobs {
   capture(head: readonly number[]): Chunk[] {
     const encode = (row: number, bytes: Uint8Array): Uint8Array =>
       new Writer(bytes.length + 32).raw(Uint8Array.from(head)).varuint(row).raw(bytes).view();
-    return [...this.inMemory].map(([row, bytes]) => encode.bind(null, row, bytes));
+    const needed = [...this.inMemory].filter(([row]) => this.rows.references.get(row) > 0);
+    return needed.map(([row, bytes]) => encode.bind(null, row, bytes));
   }
 
   load(r: Reader): void {

@@ -16,6 +16,9 @@ const EMPTY = new Uint8Array(0);
 const RECORD_OVERHEAD_BYTES = 256;
 /** The flags and numbers of a write with a lease. */
 const WRITE_OVERHEAD_BYTES = 12;
+/** A sweep frees this many writes, at up to 3 µs each, and two more for each new one, up to the maximum. */
+const SWEPT_WRITES = 2_048;
+const SWEPT_WRITES_MAX = 32_768;
 
 /** The part of a log that contains a record. */
 export interface RecordContainer {
@@ -37,6 +40,7 @@ export class Records {
   lastList = 0;
   /** Each write of a large record may ask for it. */
   #lastContext: { readonly row: number; readonly context: Context } | null = null;
+  #writesSinceSweep = 0;
 
   constructor(blobs: Blobs, keys: readonly [KeyTable, KeyTable]) {
     this.blobs = blobs;
@@ -52,6 +56,7 @@ export class Records {
     rows.log.set(row, parsed.log);
     rows.originRevision.set(row, parsed.originRevision);
     rows.writeCount.set(row, parsed.writes.length);
+    this.#writesSinceSweep += parsed.writes.length;
     let previous = 0;
     for (const write of parsed.writes) {
       const added = this.#addWrite(row, write);
@@ -62,12 +67,16 @@ export class Records {
     return new LogRecord(this, row, parsed);
   }
 
-  /** Frees those of these rows that have no reference. */
-  free(released: readonly number[]): void {
+  /** Frees some of the rows that have no reference: a compaction may have released millions. */
+  sweep(): void {
     const { rows, writes, blobs } = this;
-    this.#lastContext = null;
-    for (const row of released) {
+    let left = Math.min(SWEPT_WRITES + 2 * this.#writesSinceSweep, SWEPT_WRITES_MAX);
+    this.#writesSinceSweep = 0;
+    while (left > 0 && blobs.released.length > 0) {
+      const row = blobs.released.pop()!;
       if (!blobs.isUsed(row) || rows.references.get(row) > 0) continue;
+      this.#lastContext = null;
+      left -= rows.writeCount.get(row);
       for (let write = rows.firstWrite.get(row), next; write !== 0; write = next) {
         next = writes.next.get(write);
         this.keysOf(write).release(writes.key.get(write));

@@ -129,9 +129,16 @@ export class Storage {
     if (this.#blobs.files !== null) this.#blobs.place(carrier, address, isFresh);
   }
 
-  /** Frees the records that nothing needs any more. No change may be partly applied: it has views of them. */
+  /**
+   * Frees records that nothing needs any more, as many as fit into a turn. No change may be partly applied:
+   * it has views of them.
+   */
   sweep(): void {
-    if (this.#blobs.released.length > 0) this.#records.free(this.#blobs.released.splice(0));
+    this.#records.sweep();
+  }
+
+  get needsSweep(): boolean {
+    return this.#blobs.released.length > 0;
   }
 
   // ---- sizes

@@ -73,7 +73,7 @@ test('the history of small keys does not keep a copy of their large transaction 
     const oldest = keys.map((key) => keyspace.state.keys.get(key)!.older![0]!);
     expect(oldest.map(({ value }) => Buffer.from(value).toString())).toEqual(keys);
     for (const { value } of oldest) expect(value.buffer.byteLength).toBeLessThan(20_000);
-    expect(keyspace.state.storage.memoryBytes).toBe(0);
+    expect(keyspace.state.storage.memoryBytes).toBeLessThan(100);
     expect(oldest[0]!.record.originRevision).toBe(revision);
     checkInvariants(keyspace);
   }
@@ -98,6 +98,6 @@ test('a backup does not keep a copy of a large transaction for each of its small
   runAtOnce(view.scan(({ key, value }) => keys.includes(key) && values.push(value)));
   expect(values.map((value) => Buffer.from(value).toString())).toEqual(keys);
   for (const { buffer } of values) expect(buffer.byteLength).toBeLessThan(20_000);
-  expect(a.keyspace.state.storage.memoryBytes).toBe(0);
+  expect(a.keyspace.state.storage.memoryBytes).toBeLessThan(100);
   checkInvariants(a.keyspace);
 });

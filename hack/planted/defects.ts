@@ -15,6 +15,7 @@ const LIES = 'datastore/testing/simulation/scenarios/lies.test.ts';
 const FALSE_RECORDS = 'datastore/store/false-records.test.ts';
 const FULL_DISK = 'datastore/testing/simulation/scenarios/full-disk.test.ts';
 const MEMORY = 'datastore/testing/simulation/memory.test.ts';
+const RETENTION = 'datastore/store/retention.test.ts';
 const STATUS = 'operator/status/status.test.ts';
 const DASHBOARDS = 'charts/monitoring/monitoring.test.ts';
 const FLEET_LINK = 'datastore/fleet/carrier/link.test.ts';
@@ -147,10 +148,7 @@ export const plantedDefects: readonly PlantedDefect[] = [
   {
     name: 'anything in the place of a deleted group is taken for a group',
     file: 'datastore/replica/log/doc-changes.ts',
-    edit: [
-      'value instanceof Y.Map ? (value as SegmentGroup) : undefined',
-      'value as SegmentGroup | undefined',
-    ],
+    edit: ['item.parent._item === null', 'false'],
     test: ['datastore/replica/log/log-doc.test.ts', 'in the place of a deleted group'],
   },
   {
@@ -187,15 +185,15 @@ export const plantedDefects: readonly PlantedDefect[] = [
     test: [FULL_DISK, 'keeps its memory flat'],
   },
   {
-    name: 'no snapshot is made to free a full disk',
-    file: 'datastore/journal/journal.ts',
-    edit: ['if (!(await this.#space.isSnapshotWorthwhile(this.stats.diskBytes))) return;', 'return;'],
-    test: ['datastore/journal/full-disk.test.ts', 'the reserve makes room for a snapshot'],
+    name: 'no checkpoint is made to free a full disk',
+    file: 'datastore/journal/checkpointer.ts',
+    edit: ['!(await space.isCheckpointWorthwhile(diskBytes()))', 'true'],
+    test: ['datastore/journal/full-disk.test.ts', 'the reserve makes room for a checkpoint'],
   },
   {
-    name: 'a failed snapshot keeps the disk full',
-    file: 'datastore/journal/journal.ts',
-    edit: ['await disk.remove(unfinished).catch(() => {});', ';'],
+    name: 'a failed checkpoint keeps the disk full',
+    file: 'datastore/journal/checkpointer.ts',
+    edit: ['await disk.remove(temporaryPath(path)).catch(() => {});', ';'],
     test: ['datastore/journal/full-disk.test.ts', 'leaves no file behind'],
   },
   {
@@ -209,6 +207,33 @@ export const plantedDefects: readonly PlantedDefect[] = [
     file: 'operator/desired/arguments.ts',
     edit: ['Math.floor(quantityBytes(storage.size) / FILES_PER_STATE)', 'Infinity'],
     test: ['operator/desired/desired.test.ts', 'sets a quota that the volume can hold'],
+  },
+
+  // ---- the storage engine
+
+  {
+    name: 'all that a compaction has released is freed in one turn',
+    file: 'datastore/storage/records.ts',
+    edit: ['left -= rows.writeCount.get(row);', ''],
+    test: [RETENTION, 'a part in each turn'],
+  },
+  {
+    name: 'an idle replica keeps the rows that a compaction has released',
+    file: 'datastore/replica/gc/idle-collection.ts',
+    edit: ['log.storage.needsSweep', 'false'],
+    test: [RETENTION, 'a part in each turn'],
+  },
+  {
+    name: 'a sibling keeps the frame that has brought it',
+    file: 'datastore/keyspace/siblings.ts',
+    edit: ['bytes && new Uint8Array(bytes)', 'bytes'],
+    test: [RETENTION, 'siblings do not keep the buffers'],
+  },
+  {
+    name: 'a read of an old revision walks all versions of its key',
+    file: 'datastore/storage/version-table.ts',
+    edit: ['steps === LANDMARK_DISTANCE', 'false'],
+    test: ['datastore/keyspace/many-versions.test.ts', 'do not walk all versions'],
   },
 
   // ---- what grows

@@ -36,6 +36,7 @@ export class CommitCycle {
     const { storage } = state.logs;
     const prepared = queue.drain(state.initialised ? state.ownLog : null, mayCollect());
     if (isWhole()) storage.sweep();
+    if (isWhole() && storage.needsSweep) this.#parts.requestCommit();
     const point = durable.capture();
     const finishCapture = captures.atGroup(isWhole());
     if (prepared === null) {

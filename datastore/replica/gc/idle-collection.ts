@@ -70,6 +70,6 @@ export class IdleCollection {
     retireLogs();
     log.garbage.tick();
     collector.findRemovableTombstones(log, 4);
-    if (collector.hasWork(log)) requestCommit();
+    if (collector.hasWork(log) || log.storage.needsSweep) requestCommit();
   }
 }

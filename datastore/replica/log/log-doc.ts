@@ -77,6 +77,10 @@ export class LogDoc {
     return this.#contents.segments;
   }
 
+  get storage(): Storage {
+    return this.#contents.storage;
+  }
+
   get garbage(): Garbage {
     return this.#contents.garbage;
   }
