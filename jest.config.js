@@ -29,7 +29,7 @@ const SLOW = [
   '**/datastore/admin/fleet/*.test.ts',
   '**/datastore/main.test.ts',
   '**/datastore/admin/(backup|command-line|dev|environment).test.ts',
-  '**/datastore/host/(idle-memory|workers).test.ts',
+  '**/datastore/host/idle-memory.test.ts',
   '**/datastore/server/(cluster|damaged-journal|damaged-records|serve).test.ts',
   '**/datastore/journal/processes.test.ts',
   '**/hack/lint.test.ts',

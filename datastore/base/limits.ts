@@ -23,7 +23,7 @@ export const limits = {
 
   /** The default of --max-key-bytes. Lookups of much longer keys are slow (see keyspace/key-map.ts). */
   key_bytes: 16_000,
-  /** No new key is taken from here on, well before a Map is full. Deleted ones count until compaction. */
+  /** No new key is taken from here on. Deleted ones count until compaction. */
   keys_max: 10_000_000,
   /** Keys that a range may sort by their values, and the size of these. A sort takes one turn. */
   value_sort_keys: 100_000,
@@ -57,7 +57,7 @@ export const limits = {
   backups: 4,
   /** Keys that a backup sorts at a time, in 10 MiB. If there are more, each batch takes two scans of all. */
   backup_batch_keys: 524_288,
-  /** A backup keeps deleted values in memory, so it ends if it stalls this long. See also `unread_ms`. */
+  /** A backup keeps deleted values stored, so it ends if it stalls this long. See also `unread_ms`. */
   backup_stall_ms: 600_000,
   /** A backup may be ended to make room for another if its client reads more slowly than this, */
   backup_slow_bytes_per_second: 131_072,

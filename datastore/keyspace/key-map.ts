@@ -5,7 +5,7 @@ import type { Key } from '../replica/types.ts';
 const HASHED_LENGTH_MAX = 16_383;
 
 /** Finding such a key takes time in proportion to its length: several milliseconds for a megabyte. */
-export const isLongKey = (key: Key): boolean => key.length > HASHED_LENGTH_MAX;
+const isLongKey = (key: Key): boolean => key.length > HASHED_LENGTH_MAX;
 
 const digestOf = (key: Key): string => createHash('sha256').update(key, 'latin1').digest('base64');
 

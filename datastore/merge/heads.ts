@@ -78,7 +78,7 @@ export function hasDifferentUid(
 
 /**
  * The same for a write that supersedes all siblings.
- * @param earlier what they merged to; null if they come from a snapshot
+ * @param earlier what they merged to; null if they come from a checkpoint
  */
 export function writesDifferentUid(
   before: Uint8Array,

@@ -38,7 +38,7 @@ export interface MergeTable {
   readonly fastDiff: FastDiff;
 }
 
-/** Compiling and hashing take milliseconds, and each snapshot needs a merger. */
+/** Compiling and hashing take milliseconds, and each salvage needs a merger. */
 const compiled = new WeakMap<Policy, CompiledPolicy>();
 const hashes = new Map<string, string>();
 

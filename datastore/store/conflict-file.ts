@@ -1,6 +1,6 @@
 /**
  * Keeps the conflict log in the file `conflicts.json` of the data directory. It is not in the journal, which
- * would have to repeat all of it in each snapshot. It is written a little later than the conflicts: after a
+ * would have to repeat all of it in each checkpoint. It is written a little later than the conflicts: after a
  * crash, the replay of the journal finds the latest ones again.
  */
 import { limits } from '../base/limits.ts';

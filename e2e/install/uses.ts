@@ -98,9 +98,9 @@ export async function useInstalled(bin: string, dir: TempDir): Promise<void> {
     );
   });
 
-  await step('the process for snapshots and the thread for passwords run', async () => {
+  await step('a checkpoint is made, and the thread for passwords runs', async () => {
     await call(here, 'maintenance/defragment', {});
-    assert.match(readFileSync(store.members[0]!.logFile, 'utf8'), /made a snapshot/);
+    assert.match(readFileSync(store.members[0]!.logFile, 'utf8'), /made a checkpoint/);
     await call(here, 'auth/user/add', { name: 'user', password: 'password' });
   });
 

@@ -39,9 +39,9 @@ test('only the module for backups to S3 loads the library of AWS', () => {
   expect(withLibrary(readdirSync(dir).filter((name) => name.endsWith('.js')))).not.toEqual([]);
 });
 
-test('modules that run in processes of their own are found', () => {
+test('modules that run in threads of their own are found', () => {
   const names = readdirSync(dir);
-  expect(names).toEqual(expect.arrayContaining(['snapshot-worker.js', 'worker-launcher.js']));
+  expect(names).toContain('bcrypt-worker.js');
   for (const name of names.filter((one) => one.endsWith('.js'))) {
     // Long lines are broken, also within strings.
     const source = readFileSync(join(dir, name), 'utf8').replaceAll('\\\n', '').replaceAll('\n', '');

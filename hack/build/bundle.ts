@@ -21,10 +21,10 @@ export interface Bundle {
   readonly packages: readonly string[];
 }
 
-/** How the sources name a module that runs in a process or a thread of its own. */
+/** How the sources name a module that runs in a thread of its own. */
 const moduleUrl = /new URL\(['"]\.\/([\w-]+)\.ts['"], import\.meta\.url\)/g;
 
-/** The modules that run in processes and threads of their own, by the names of their files in the bundle. */
+/** The modules that run in threads of their own, by the names of their files in the bundle. */
 function workers(root: string): Record<string, string> {
   const files = filesBelow(join(root, 'datastore'), '.ts').filter((path) => isProduct(relative(root, path)));
   const modules = files.flatMap((path) =>

@@ -15,10 +15,9 @@ test('the manual page and the completions have every command', () => {
   expect(usages.find(({ name }) => name === 'status')?.flags).toContain('--endpoints');
 });
 
-test('systemd does not give up a replica that cannot start, nor end one whose snapshot fails', () => {
+test('systemd does not give up a replica that cannot start', () => {
   const unit = readFileSync(new URL('./edgestore.service', import.meta.url), 'utf8');
   expect(unit).toMatch(/^\[Unit\]$[^[]*^StartLimitIntervalSec=0$/m);
-  expect(unit).toMatch(/^\[Service\]$[^[]*^OOMPolicy=continue$/m);
 });
 
 test('no text of the manual page is taken for a request of troff', () => {

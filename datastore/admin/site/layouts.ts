@@ -59,7 +59,6 @@ const replicaService = (site: SiteSettings): SiteFile =>
     'PrivateTmp=yes',
     'PrivateDevices=yes',
     'InaccessiblePaths=-/etc/kubernetes',
-    'OOMPolicy=continue',
   ]);
 
 const pod = ({ name, command, reads }: CellProgram, version: string): object => ({

@@ -95,7 +95,7 @@ export class Retirements {
     }
   }
 
-  /** Restores the totals from a snapshot, which may include logs that have been forgotten. */
+  /** Restores the totals from a checkpoint, which may include logs that have been forgotten. */
   restore(newest: number, clocks: number): void {
     this.#newest = Math.max(this.#newest, newest);
     this.#clocks = clocks;

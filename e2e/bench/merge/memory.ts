@@ -1,13 +1,17 @@
 /**
  * Measures the memory of an object with and without merging. Real objects of every kind are put and updated
  * once, then history is compacted and garbage is collected. Two replicas run in one process without network
- * and disk, so that equal runs differ by only a few bytes. It has to run without optimization (`--no-opt
+ * and checkpoints, so that equal runs differ by only a few bytes. It has to run without optimization (`--no-opt
  * --no-sparkplug`), because machine code also counts.
  */
+import { appendFileSync, mkdirSync } from 'node:fs';
 import { setImmediate as turn } from 'node:timers/promises';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { nodeClock } from '../../../datastore/host/node-clock.ts';
+import { createHost } from '../../../datastore/host/node-host.ts';
+import { journalFileId, pathOfFile } from '../../../datastore/journal/folder.ts';
+import type { Address } from '../../../datastore/journal/types.ts';
 import { defaultMergerOptions } from '../../../datastore/merge/merger.ts';
 import { changeObject } from '../../../datastore/merge/testing/changes.ts';
 import { corpus } from '../../../datastore/merge/testing/corpus.ts';
@@ -15,29 +19,46 @@ import { decodeFrame } from '../../../datastore/replica/log/frame.ts';
 import { Space } from '../../../datastore/replica/types.ts';
 import { StateMachine } from '../../../datastore/store/state-machine.ts';
 import { MemoryJournal } from '../../../datastore/testing/memory-journal.ts';
+import { TempDir } from '../../support/temp.ts';
 
 const BATCH = 100;
 /** The number of objects that are written before the first measurement, so that all code is loaded. */
 const WARM = 2_000;
+const FILE = journalFileId(1);
 
-/** A journal that stores nothing. */
-class NullJournal extends MemoryJournal {
-  override append(): Promise<void> {
-    return Promise.resolve();
+/** Appends to one file, from which the engine reads. It makes no checkpoints, and never waits. */
+class PlainJournal extends MemoryJournal {
+  readonly #path: string;
+  #bytes = 0;
+
+  constructor(dir: string) {
+    super();
+    mkdirSync(dir);
+    this.#path = pathOfFile(dir, FILE);
+  }
+
+  override append(entries: readonly Uint8Array[]): Promise<readonly Address[]> {
+    appendFileSync(this.#path, Buffer.concat(entries));
+    return Promise.resolve(
+      entries.map(({ length }) => ({ file: FILE, offset: (this.#bytes += length) - length })),
+    );
   }
 }
 
 class ReplicaPair {
   readonly #machines: readonly StateMachine[];
   readonly #frames: Uint8Array[] = [];
+  readonly #dirs: readonly string[];
 
-  constructor(merge: 'off' | 'field') {
+  constructor(merge: 'off' | 'field', temp: TempDir) {
+    this.#dirs = [temp.join('a'), temp.join('b')];
     // Timers never fire.
     const clock = { ...nodeClock, after: () => ({ cancel() {} }) };
-    this.#machines = [1, 2].map(
-      () =>
+    this.#machines = this.#dirs.map(
+      (dir) =>
         new StateMachine({
           clock,
+          files: { disk: createHost().disk, dir, cacheBytes: 0 },
           merging: merge === 'field' ? defaultMergerOptions : null,
           onFatal: (error) => {
             throw error;
@@ -49,7 +70,7 @@ class ReplicaPair {
 
   async start(): Promise<void> {
     for (const [i, { keyspace, replica }] of this.#machines.entries()) {
-      replica.start(new NullJournal());
+      replica.start(new PlainJournal(this.#dirs[i]!));
       const initialised = replica.initialise({ slot: i + 1, incarnation: i + 1, striding: true });
       if (keyspace.appliedRevision < replica.currentRevision) keyspace.sink.advanced(replica.currentRevision);
       await initialised;
@@ -78,6 +99,7 @@ class ReplicaPair {
     }
     for (const { keyspace, replica } of this.#machines) await replica.compact(keyspace.appliedRevision);
     for (const { keyspace } of this.#machines) await keyspace.compactor.whenFreed(keyspace.appliedRevision);
+    for (const { storage } of this.#machines) while (storage.needsSweep) storage.sweep();
     for (let i = 0; i < 1_000; i++) await turn();
   }
 
@@ -107,7 +129,8 @@ export async function memory(merge: 'off' | 'field', objects: number): Promise<n
       changeObject(first, { 'metadata/generation': 2, 'metadata/annotations/seen': 'once' }),
     ),
   }));
-  const pair = new ReplicaPair(merge);
+  await using temp = TempDir.create('merge-memory');
+  const pair = new ReplicaPair(merge, temp);
   await pair.start();
   const before = await pair.memoryAfter(WARM, values);
   const after = await pair.memoryAfter(objects + WARM, values);

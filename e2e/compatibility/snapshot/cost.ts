@@ -15,7 +15,7 @@ import { peakOf, putMany, resetPeak } from './large-store.ts';
 
 const { values } = parseArgs({ options: { keys: { type: 'string', default: '200000' } } });
 const SAVES = 3;
-/** The replica finishes its own work first: the snapshot of its journal, and returning memory. */
+/** The replica finishes its own work first: a checkpoint, and returning memory. */
 const SETTLE_MS = 20_000;
 
 /** Runs in the replica. A signal starts a measurement, and the next one prints it. */

@@ -23,7 +23,7 @@ const { values } = parseArgs({
   },
 });
 const MIB = 1_048_576;
-/** A tolerance for compiled code, caches and the snapshot worker. */
+/** A tolerance for compiled code, caches and a checkpoint that is being written. */
 const SLACK_BYTES = 32 * MIB;
 
 await using dir = TempDir.create('memory');

@@ -28,9 +28,9 @@ const { values } = parseArgs({
   },
 });
 const MIB = 1_048_576;
-/** A tolerance for compiled code, caches and the snapshot worker. */
+/** A tolerance for compiled code, caches and a checkpoint that is being written. */
 const SLACK_BYTES = 32 * MIB;
-/** A snapshot is written after 64 MiB. The old files are kept until it is complete. */
+/** The history, the logs, and the files that the next checkpoint will remove. */
 const DISK_MAX_BYTES = 256 * MIB;
 const VALUE_BYTES = 512;
 const RETENTION_S = 5;
