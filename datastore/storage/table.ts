@@ -99,7 +99,11 @@ export class Table {
     const number = row >>> this.#shift;
     // The page that gets the next row is kept, or a row that comes and goes would allocate a page each time.
     if (page.used === 0 && number > this.#open) this.#pages[number] = undefined;
-    this.#open = Math.min(this.#open, number);
+    if (number >= this.#open) return;
+    // Of the pages that were kept for that, only the next one stays.
+    for (let kept = Math.max(this.#open, number + 2); kept <= this.#open + 1; kept++)
+      if (this.#pages[kept]?.used === 0) this.#pages[kept] = undefined;
+    this.#open = number;
   }
 
   offsetOf(row: number): number {
