@@ -44,9 +44,9 @@ async function makeBackup({ disk }: Fixture, first = 1): Promise<void> {
   const put = (key: string, value: string | null, lease = 0n): Promise<void> =>
     replica.commit([{ space: Space.client, key, value: value === null ? null : Buffer.from(value), lease }])
       .durable;
-  machine.replica.recovery.replay(encodeEntry({ kind: 'identity', log: logId(0, 9), striding: false }));
+  machine.replica.recovery.replay(encodeEntry({ kind: 'identity', log: logId(0, 9), striding: false }).bytes);
   if (first > 1)
-    machine.replica.recovery.replay(encodeEntry({ kind: 'advance', revision: first, begin: false }));
+    machine.replica.recovery.replay(encodeEntry({ kind: 'advance', revision: first, begin: false }).bytes);
   replica.start(new MemoryJournal());
   await replica.commit([putRecord(7n, { keeper: 0, epoch: 1, ttl: 60 })]).durable;
   await put('a', '1');

@@ -1,7 +1,9 @@
 import { expect, test } from '@jest/globals';
-import { hash } from 'node:crypto';
+import { Readable } from 'node:stream';
 import { limits } from '../base/limits.ts';
-import { StillClock } from '../journal/testing.ts';
+import { writeInitialSnapshot } from '../journal/initial-snapshot.ts';
+import { replay } from '../journal/replay.ts';
+import { makeWorld } from '../journal/testing.ts';
 import { checkInvariants } from '../keyspace/invariants.ts';
 import type { KeyValue } from '../keyspace/types.ts';
 import { putRecord } from '../lease/record.ts';
@@ -9,10 +11,11 @@ import { encodeEntry } from '../replica/commit/journal-entry.ts';
 import { logId, Space } from '../replica/types.ts';
 import type { Write } from '../replica/types.ts';
 import { MemoryJournal } from '../testing/memory-journal.ts';
-import { CONTENT_PASSES, ContentsChangedError, encodeInitialState } from './initial-state.ts';
+import { describeState } from '../testing/state-description.ts';
+import { buildInitialState } from './initial-state.ts';
 import { StateMachine } from './state-machine.ts';
 
-const clock = new StillClock();
+const { clock } = makeWorld(1);
 const log = logId(2, 9);
 const revision = 1_000_000;
 
@@ -27,16 +30,20 @@ const kv = (i: number, valueBytes = 3): KeyValue => ({
 
 const lease = putRecord(7n, { keeper: 2, epoch: 1, ttl: 60 });
 
-function encode(items: () => Iterable<Write | KeyValue>): AsyncGenerator<Uint8Array, void> {
-  async function* contents(): AsyncGenerator<Iterable<Write | KeyValue>, void> {
-    yield await Promise.resolve(items());
-  }
-  return encodeInitialState({ log, revision, contents, notes: [['readiness', new Uint8Array([1])]] });
-}
-
-async function load(chunks: AsyncIterable<Uint8Array>): Promise<StateMachine> {
-  const machine = new StateMachine({ clock });
-  await machine.loadSnapshot(chunks);
+/** Builds a data directory, and recovers it. */
+async function load(
+  batches: Iterable<(Write | KeyValue)[]>,
+  { host, disk } = makeWorld(1),
+): Promise<StateMachine> {
+  const notes = [['readiness', new Uint8Array([1])]] as const;
+  const state = { log, revision, contents: Readable.from(batches, { highWaterMark: 1 }), notes };
+  await disk.makeDir('d');
+  await writeInitialSnapshot(host, 'd', (job) =>
+    buildInitialState(clock, state, { ...job, fileBytes: 50_000 }),
+  );
+  disk.powerLoss();
+  const machine = new StateMachine({ clock, files: { disk, dir: 'd', cacheBytes: 0 } });
+  await replay(host, 'd', machine);
   return machine;
 }
 
@@ -55,47 +62,46 @@ test.each([0, limits.segment_records + 1])(
     await replica.stop();
     const expected = new StateMachine({ clock });
     for (const entry of journal.durable) expected.replica.recovery.replay(entry);
-    expected.replica.recovery.replay(encodeEntry({ kind: 'advance', revision, begin: true }));
-    expected.replica.recovery.replay(encodeEntry({ kind: 'compact', revision }));
+    expected.replica.recovery.replay(encodeEntry({ kind: 'advance', revision, begin: true }).bytes);
+    expected.replica.recovery.replay(encodeEntry({ kind: 'compact', revision }).bytes);
 
-    const loaded = await load(encode(() => [lease, ...keys]));
+    const loaded = await load([[lease, ...keys]]);
     checkInvariants(loaded.keyspace);
     expect(loaded.keyspace.size).toBe(count);
-    const digestOf = (machine: StateMachine): string =>
-      hash('sha256', Buffer.concat([...machine.encodeSnapshot()]));
-    expect(digestOf(loaded)).toBe(digestOf(expected));
+    expect(loaded.storage.recount()).toEqual([]);
+    expect(loaded.notes.get('readiness')).toEqual(new Uint8Array([1]));
+    await expected.keyspace.compactor.whenFreed(revision);
+    expect(describeState(loaded)).toEqual(describeState(expected));
+    expect(loaded.replica.revisions.state).toEqual(expected.replica.revisions.state);
+    expect(loaded.replica.logs.lamport).toBe(expected.replica.logs.lamport);
   },
 );
 
 test('a restored write names its revision in the backup, for compares at other replicas', async () => {
-  const { keyspace } = await load(encode(() => [kv(40)]));
+  const { keyspace } = await load([[kv(40)]]);
   expect(keyspace.state.keys.get(kv(40).key)?.record?.originRevision).toBe(kv(40).modRevision);
 });
 
-test('the contents are encoded as they are read, not collected first', async () => {
-  const valueBytes = limits.segment_bytes / 4;
-  let unwritten = 0;
-  let passes = 0;
-  function* items(): Generator<KeyValue> {
-    // The first pass only measures.
-    const writes = ++passes > 1;
-    for (let i = 0; i < 10; i++) {
-      if (writes) unwritten++;
-      yield kv(i, valueBytes);
+test('the contents are written as they are read, not collected first', async () => {
+  const world = makeWorld(2);
+  const valueBytes = 10_000;
+  function* batches(): Generator<KeyValue[]> {
+    for (let i = 0; i < 40; i++) {
+      expect(i * valueBytes - world.disk.usedBytes).toBeLessThanOrEqual(5 * valueBytes);
+      yield [kv(i, valueBytes)];
     }
   }
-  for await (const _ of encode(items)) {
-    expect(unwritten).toBeLessThanOrEqual(4);
-    unwritten = 0;
-  }
-  expect(passes).toBe(CONTENT_PASSES);
+  const { keyspace, storage } = await load(batches(), world);
+  expect(storage.memoryBytes).toBe(0);
+  for (let i = 0; i < 40; i++) expect(keyspace.get(kv(i).key)?.value).toEqual(kv(i, valueBytes).value);
 });
 
-test.each([2, 3])('contents that differ in pass %d are refused', async (changed) => {
-  let pass = 0;
-  const chunks = encode(() => [kv(++pass === changed ? 1 : 0)]);
-  const readAll = async (): Promise<void> => {
-    while ((await chunks.next()).done !== true);
-  };
-  await expect(readAll()).rejects.toThrow(ContentsChangedError);
+test('contents that cannot be read to their end leave no file', async () => {
+  const world = makeWorld(3);
+  function* batches(): Generator<KeyValue[]> {
+    for (let i = 0; i < 20; i++) yield [kv(i, 10_000)];
+    throw new Error('the backup is damaged');
+  }
+  await expect(load(batches(), world)).rejects.toThrow('the backup is damaged');
+  expect(await world.disk.list('d')).toEqual([]);
 });

@@ -3,7 +3,7 @@ import { admin } from './parsers/admin.ts';
 import { grpc, json } from './parsers/api.ts';
 import { backup } from './parsers/backup.ts';
 import { configuration } from './parsers/configuration.ts';
-import { journal, snapshot } from './parsers/files.ts';
+import { checkpoint, journal, snapshot } from './parsers/files.ts';
 import { hpack, http2 } from './parsers/http2.ts';
 import { objects } from './parsers/objects.ts';
 import { peerFrames } from './parsers/peer-frames.ts';
@@ -27,6 +27,7 @@ export const parsers: readonly Parser[] = [
   peerMessages,
   peerFrames,
   journal,
+  checkpoint,
   snapshot,
   backup,
   configuration,

@@ -16,11 +16,11 @@ export interface Recording {
   readonly frames: readonly Uint8Array[];
   /** The entries of the journal. */
   readonly entries: readonly Uint8Array[];
-  /** The chunks of a snapshot, made of the first entries. */
-  readonly snapshot: readonly Uint8Array[];
+  /** The chunks of a checkpoint, made of the first entries. */
+  readonly checkpoint: readonly Uint8Array[];
 }
 
-const SNAPSHOT_ENTRIES = 12;
+const CHECKPOINT_ENTRIES = 12;
 
 let recorded: Promise<Recording> | undefined;
 
@@ -64,14 +64,14 @@ async function record(): Promise<Recording> {
   const entries: Uint8Array[] = [];
   await done(
     replay({ disk, clock }, 'data', {
-      loadSnapshot: () => Promise.reject(new Error('there is no snapshot')),
-      encodeSnapshot: () => [],
+      loadCheckpoint: () => Promise.reject(new Error('there is no checkpoint')),
       *applyEntryInSteps(entry) {
-        if (entries.push(new Uint8Array(entry)) <= SNAPSHOT_ENTRIES) yield* machine.applyEntryInSteps(entry);
+        if (entries.push(new Uint8Array(entry)) <= CHECKPOINT_ENTRIES)
+          yield* machine.applyEntryInSteps(entry);
       },
     }),
   );
-  const snapshot = [...machine.encodeSnapshot()].map((chunk) => new Uint8Array(chunk));
+  const checkpoint = [...machine.captureNow().chunks].map((chunk) => new Uint8Array(chunk));
   machine.close();
-  return { frames, entries, snapshot };
+  return { frames, entries, checkpoint };
 }

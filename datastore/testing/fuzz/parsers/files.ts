@@ -1,4 +1,4 @@
-/** The files of the data directory: journal and snapshot. */
+/** The files of the data directory: journal, checkpoint, and the snapshot of an earlier release. */
 import { Readable } from 'node:stream';
 import { crc32 } from 'node:zlib';
 import { MalformedError } from '../../../base/bytes.ts';
@@ -9,6 +9,7 @@ import {
   FILE_HEADER_BYTES,
   Magic,
   RECORD_HEADER_BYTES,
+  SNAPSHOT_VERSION,
   VERSION,
   alignUp,
   encodeFileHeader,
@@ -17,29 +18,27 @@ import {
   recordBytes,
 } from '../../../journal/format.ts';
 import { replay } from '../../../journal/replay.ts';
-import type { JournaledState } from '../../../journal/types.ts';
+import type { RecoveredState } from '../../../journal/types.ts';
 import { decodeEntry } from '../../../replica/commit/journal-entry.ts';
 import { StateMachine } from '../../../store/state-machine.ts';
 import { nodeClock } from '../../../host/node-clock.ts';
 import { MemoryDisk } from '../../memory-disk.ts';
 import type { SimRandom } from '../../sim-random.ts';
 import { mutate } from '../mutate.ts';
+import { oldSnapshot } from '../old-snapshot.ts';
 import { recording } from '../recording.ts';
 import type { Parser } from '../runner.ts';
 
 /** Keeps what it gets, and decodes the entries. */
-class Contents implements JournaledState {
+class Contents implements RecoveredState {
   readonly parts: Uint8Array[] = [];
 
-  async loadSnapshot(chunks: AsyncIterable<Uint8Array>): Promise<void> {
+  async loadCheckpoint(chunks: AsyncIterable<Uint8Array>): Promise<void> {
     for await (const chunk of chunks) this.parts.push(chunk);
   }
   applyEntryInSteps(entry: Uint8Array): Iterable<void> {
     decodeEntry(entry);
     this.parts.push(entry);
-    return [];
-  }
-  encodeSnapshot(): Iterable<Uint8Array> {
     return [];
   }
 }
@@ -113,8 +112,8 @@ export const journal: Parser = {
   },
 };
 
-function snapshotFile(chunks: readonly Uint8Array[], salt: number): Buffer {
-  const parts = [encodeFileHeader(Magic.snapshot, { version: VERSION, salt, number: 1, sequence: 9 })];
+function snapshotFile(chunks: readonly Uint8Array[], salt: number, version: number): Buffer {
+  const parts = [encodeFileHeader(Magic.snapshot, { version, salt, number: 1, sequence: 9 })];
   let crc = salt;
   let total = 0;
   for (const chunk of chunks) {
@@ -128,13 +127,16 @@ function snapshotFile(chunks: readonly Uint8Array[], salt: number): Buffer {
   return Buffer.concat([...parts, encodeTrailer(chunks.length, total, crc)]);
 }
 
-export const snapshot: Parser = {
-  name: 'snapshot',
-  description: 'snapshot files, and their chunks with correct checksums, loaded by the state machine',
+/** @param recorded gives the chunks of a valid file */
+const snapshotParser = (
+  version: number,
+  recorded: () => Promise<readonly Uint8Array[]>,
+): Pick<Parser, 'open'> => ({
   async open(state) {
-    const { snapshot: chunks } = await recording();
+    const chunks = await recorded();
+    if ((await load(chunks)) !== 'loaded') throw new Error('the valid chunks cannot be loaded');
     const salt = state.uint32();
-    const file = snapshotFile(chunks, salt);
+    const file = snapshotFile(chunks, salt, version);
     const header = encodeFileHeader(Magic.journal, { version: VERSION, salt, number: 2, sequence: 9 });
     return {
       async feed(random) {
@@ -155,18 +157,33 @@ export const snapshot: Parser = {
       },
     };
   },
+});
+
+export const checkpoint: Parser = {
+  name: 'checkpoint',
+  description: 'checkpoint files, and their chunks with correct checksums, loaded by the state machine',
+  ...snapshotParser(SNAPSHOT_VERSION, async () => (await recording()).checkpoint),
+};
+
+export const snapshot: Parser = {
+  name: 'snapshot',
+  description: 'the same for the snapshots of earlier releases',
+  ...snapshotParser(1, () => Promise.resolve(oldSnapshot)),
 };
 
 /**
  * Loads chunks of which some are changed. With correct checksums, only a bug can have written them. So any
  * error will do, as long as the start neither hangs nor takes all memory.
  */
-async function loadChanged(random: SimRandom, chunks: readonly Uint8Array[]): Promise<string> {
-  const machine = new StateMachine({ clock: nodeClock, merging: null });
+function loadChanged(random: SimRandom, chunks: readonly Uint8Array[]): Promise<string> {
   const changed = random.below(chunks.length);
+  return load(chunks.with(changed, new Uint8Array(mutate(random, chunks[changed]!, chunks))));
+}
+
+async function load(chunks: readonly Uint8Array[]): Promise<string> {
+  const machine = new StateMachine({ clock: nodeClock, merging: null });
   try {
-    const all = chunks.with(changed, new Uint8Array(mutate(random, chunks[changed]!, chunks)));
-    await machine.loadSnapshot(Readable.from(all));
+    await machine.loadCheckpoint(Readable.from(chunks), () => Promise.resolve());
     return 'loaded';
   } catch {
     return 'not loaded';

@@ -18,6 +18,7 @@ import { LogDoc } from '../../../replica/log/log-doc.ts';
 import { RecordWriter } from '../../../replica/log/record.ts';
 import { logId, Space } from '../../../replica/types.ts';
 import type { LogId, Write } from '../../../replica/types.ts';
+import { Storage } from '../../../storage/storage.ts';
 import type { Store } from '../../../store/store.ts';
 import { rangeRequest } from '../../../txn/testing/requests.ts';
 import { MemoryDisk } from '../../memory-disk.ts';
@@ -116,7 +117,8 @@ const FACTS = [
 function forgeWrites(random: SimRandom, sender: LogId): Frame {
   // Mostly a log that the receiver does not have, so that the update fits.
   const log = random.chance(0.2) ? sender : logId(2 + random.below(200), 1 + random.below(1_000));
-  const doc = new LogDoc(log);
+  const storage = new Storage();
+  const doc = new LogDoc(log, storage);
   doc.takeOwnership();
   const writes = Array.from({ length: 1 + random.below(4) }, (): Write => {
     const bytes = (): Uint8Array =>
@@ -137,7 +139,7 @@ function forgeWrites(random: SimRandom, sender: LogId): Frame {
   const lamport = 1 + random.below(10_000);
   const held = new Map([[logId(random.below(3), random.below(5)), random.below(lamport)]]);
   const record = new RecordWriter().encode({ lamport, log }, 0, held, writes);
-  const update = doc.write([record], [], lamport);
+  const update = doc.write([storage.addRecord(record)], [], lamport);
   const empty = { newestRetirement: 0, retired: new Map(), digests: new Map(), reports: [] };
   return { kind: FrameKind.push, sender, dependencies: new Map(), updates: [update], ...empty };
 }

@@ -38,7 +38,7 @@ test('an earlier release may drop a replicated compact_rev_key once the peers ha
   await cluster.write(0, COMPACT_KEY, '2');
   const entry = cluster.store(0).keyspace.state.keys.get(COMPACT_KEY)!;
   entry.record?.countCurrent(entry.write!, -1);
-  entry.record = entry.write = null;
+  entry.write = null;
   await collectGarbage(cluster);
   expect(cluster.store(1).keyspace.state.keys.get(COMPACT_KEY)!.storedWrites).toBe(0);
 });

@@ -58,6 +58,12 @@ knownDefect('the quota counts the data that a replica finds at its start', {
     await cluster.synchronize();
     await expect(fill(cluster, 30)).rejects.toThrow('database space exceeded');
   },
-  bug: { name: 'the size starts at zero', store: ({ keyspace }) => void (keyspace.state.bytes = 0) },
+  bug: {
+    name: 'the size starts at zero',
+    store({ keyspace: { state } }) {
+      const found = state.bytes;
+      Object.defineProperty(state, 'bytes', { get: () => state.storage.versionBytes - found });
+    },
+  },
   failure: /r0 admitted \d+ bytes/,
 });
