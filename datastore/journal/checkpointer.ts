@@ -3,7 +3,7 @@
  * journal file, writes it while the replica goes on, and removes the files that it does not need.
  */
 import { limits } from '../base/limits.ts';
-import type { Host } from '../host/host.ts';
+import type { Host, Timer } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
 import { slicesOf } from '../host/time-slices.ts';
 import type { DiskSpace } from './disk-space.ts';
@@ -13,7 +13,6 @@ import type { RetainedFiles } from './retained-files.ts';
 import type { FileEnd, When } from './rotations.ts';
 import type { JournalSizes } from './sizes.ts';
 import { writeSnapshot } from './snapshot-file.ts';
-import { DiskFullError } from './types.ts';
 import type { Checkpoint, FileId, JournaledState, JournalObserver } from './types.ts';
 
 /** A file is cleaned if less than this share of it is needed: usually, on a full disk, and by `defragment`. */
@@ -47,15 +46,21 @@ export class Checkpointer {
   #dueAtBytes = 0;
   /** After an attempt that freed nothing, no checkpoint is made to free space before this time; monotonic. */
   #nextForSpaceMs = -Infinity;
-  /** What the last such checkpoint could not free. Another one for the same would only wear out the disk. */
-  #scatteredBytes = 0;
+  /** What the last such checkpoint could not free. Until that or the room grows, another one is useless. */
+  #futile: { readonly garbageBytes: number; readonly freeBytes: number } | null = null;
+  #nextLook: Timer | undefined;
 
   constructor(parts: CheckpointerParts) {
     this.#parts = parts;
+    parts.signal.addEventListener('abort', () => this.#nextLook?.cancel());
   }
 
   get idle(): Promise<void> {
     return this.#last;
+  }
+
+  get isBusy(): boolean {
+    return this.#jobs > 0;
   }
 
   checkpoint(): Promise<void> {
@@ -94,25 +99,45 @@ export class Checkpointer {
   }
 
   /**
+   * Frees what can be freed, now and until the disk has plenty of space. A compaction makes garbage without
+   * using any, and writes would be refused if that were noticed only at the next allocation.
+   */
+  watchSpace(): void {
+    const { host, sizes, space, signal } = this.#parts;
+    const look = async (): Promise<void> => {
+      await this.#freeSpace().catch(() => {});
+      if ((await space.roomFor(sizes.stepBytes)) === 'plenty' || signal.aborted) return;
+      this.#nextLook?.cancel();
+      this.#nextLook = host.clock.after(sizes.retryMs, () => this.watchSpace());
+    };
+    look().catch(() => {});
+  }
+
+  /**
    * Makes a checkpoint because the disk is nearly full, if that frees a considerable part. After deletions and
    * a compaction, this is how a full disk gets room again.
    */
-  async freeSpace(): Promise<void> {
+  async #freeSpace(): Promise<void> {
     const { host, space, machine, sizes, diskBytes, completeFile, signal } = this.#parts;
-    const unusedBytes = (): number => diskBytes() - machine.sizes.liveBytes - machine.sizes.indexBytes;
+    const garbage = (): number => diskBytes() - machine.sizes.liveBytes - machine.sizes.indexBytes;
     const begunMs = host.clock.monotonicMs();
     if (this.#jobs > 0 || begunMs < this.#nextForSpaceMs) return;
-    if (unusedBytes() < this.#scatteredBytes + sizes.firstStepBytes) return;
     if (!(await space.isCheckpointWorthwhile(diskBytes())) || this.#jobs > 0 || signal.aborted) return;
+    const [garbageBytes, freeBytes] = [garbage(), space.freeBytes];
+    const futile = this.#futile;
+    if (
+      futile &&
+      Math.max(garbageBytes - futile.garbageBytes, freeBytes - futile.freeBytes) < sizes.firstStepBytes
+    )
+      return;
     await this.#enqueue(async () => {
       const before = diskBytes();
       try {
         await space.makeRoomForCheckpoint();
         await completeFile();
-        const unusedBefore = unusedBytes();
         const areMoreLeft = await this.#make(LiveShare.full);
-        // Deletions that were made meanwhile have not had their chance.
-        if (!areMoreLeft) this.#scatteredBytes = Math.min(unusedBefore, unusedBytes());
+        if (!areMoreLeft || diskBytes() >= before)
+          this.#futile = { garbageBytes: Math.min(garbageBytes, garbage()), freeBytes };
       } finally {
         const nowMs = host.clock.monotonicMs();
         if (diskBytes() >= before)
@@ -142,24 +167,24 @@ export class Checkpointer {
     const { host, files, machine, space, observer, log, endFile, onFreed } = this.#parts;
     const begunMs = host.clock.monotonicMs();
     await space.makeRoomForCheckpoint();
-    const roomBytes = await space.roomForCopies();
-    // A part of them would free nothing, and take the space that deletions need.
-    if (!space.fitsMemory(roomBytes)) throw new DiskFullError();
-    const areMoreLeft = await machine.clean({
-      files: new Map([...files.complete].filter(([file]) => only?.has(file) ?? true)),
-      liveShare,
-      fileBytes: this.#parts.sizes.fileBytes,
-      roomBytes,
-      pause: this.#pauses(),
-      createFile: () => files.createRecordFile(),
-    });
+    const areMoreLeft = await space.withRoomForCopies((roomBytes) =>
+      machine.clean({
+        files: new Map([...files.complete].filter(([file]) => only?.has(file) ?? true)),
+        liveShare,
+        fileBytes: this.#parts.sizes.fileBytes,
+        roomBytes,
+        pause: this.#pauses(),
+        createFile: () => files.createRecordFile(),
+      }),
+    );
     let captured!: Checkpoint;
     const end = await endFile(async (cut) => void (captured = await machine.capture(cut)));
     const unneeded = [...files.complete.keys()].filter((file) => !captured.needed.has(file));
     const bytes = await this.#write(captured, end);
     for (const file of unneeded) machine.forgetFile(file);
     await files.adopt(end.number, bytes, unneeded);
-    this.#dueAtBytes = this.#scatteredBytes = 0;
+    this.#dueAtBytes = 0;
+    this.#futile = null;
     onFreed();
     const seconds = (host.clock.monotonicMs() - begunMs) / 1_000;
     observer?.checkpoint(seconds, bytes);

@@ -10,6 +10,7 @@ import type { Clock, Disk, Timer } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
 import { isFull } from './errors.ts';
 import type { JournalSizes } from './sizes.ts';
+import { DiskFullError } from './types.ts';
 import type { JournaledState } from './types.ts';
 
 /** A quarantine does not move this file, but removes it if the disk is full. */
@@ -34,6 +35,8 @@ export class DiskSpace {
   readonly #options: DiskSpaceOptions;
   readonly #path: string;
   #freeBytes = Infinity;
+  /** What the cleaner may use besides its part of `neededBytes`. */
+  #lentBytes = 0;
   /** Whether there is a reserve file, complete or not. */
   #reserved = false;
   #timer: Timer | undefined;
@@ -60,29 +63,59 @@ export class DiskSpace {
     return this.#freeBytes;
   }
 
-  /** The free space without which none can be freed: for a checkpoint, and the records of one old file. */
+  /**
+   * The free space without which none can be freed: for a checkpoint, and for copies of records. Deletions
+   * have rows, too, so deleting all keys may double the checkpoint.
+   */
   get neededBytes(): number {
     const { state, sizes } = this.#options;
-    const { indexBytes, liveBytes } = state.sizes;
-    return indexBytes + Math.min(liveBytes, state.memoryBytes + sizes.fileBytes) + sizes.firstStepBytes;
+    return 2 * state.sizes.indexBytes + this.#copyBytes + sizes.firstStepBytes;
   }
 
-  /** How much the cleaner may write, so that a checkpoint and a new journal file still fit. */
-  async roomForCopies(): Promise<number> {
+  /** A file for the cleaner, and half of one for the garbage collection that goes before it. */
+  get #copyBytes(): number {
     const { state, sizes } = this.#options;
-    return (await this.#look()) - state.sizes.indexBytes - sizes.firstStepBytes;
+    return Math.min(state.sizes.liveBytes, state.memoryBytes + 1.5 * sizes.fileBytes);
   }
 
-  /** Whether the records that are only in memory fit. @param roomBytes from `roomForCopies` */
-  fitsMemory(roomBytes: number): boolean {
+  /**
+   * Garbage collection may use a part of `neededBytes`. The rest is for the cleaner, and for further deletions.
+   * @param aheadBytes allocated in the journal file, and not used yet
+   */
+  isTooFullToCopy(aheadBytes: number): boolean {
     const { state, sizes } = this.#options;
-    // A few always get their chance: a new journal file can do with less than its usual size.
-    return state.memoryBytes <= Math.max(0, roomBytes) + sizes.firstStepBytes / 2;
+    const keptBytes = 1.25 * state.sizes.indexBytes + (this.#copyBytes * 2) / 3 + sizes.firstStepBytes;
+    return this.#freeBytes + aheadBytes < keptBytes;
+  }
+
+  /**
+   * Lets the cleaner write. A checkpoint must fit afterwards, whatever the journal allocates meanwhile: without
+   * it the copies free nothing, and the disk would stay full.
+   * @throws DiskFullError if the records that are only in memory do not fit
+   */
+  async withRoomForCopies<T>(clean: (roomBytes: number) => Promise<T>): Promise<T> {
+    const freeBytes = await this.#look();
+    if (!this.#fitsMemory(freeBytes)) throw new DiskFullError();
+    const { state, sizes } = this.#options;
+    // Only a part of the surplus, so that writes are not refused because of the cleaner.
+    this.#lentBytes = Math.max(0, freeBytes - this.neededBytes) / 3;
+    const mostBytes = freeBytes - 1.1 * state.sizes.indexBytes - sizes.firstStepBytes;
+    try {
+      return await clean(Math.min(mostBytes, this.#copyBytes + this.#lentBytes));
+    } finally {
+      this.#lentBytes = 0;
+    }
+  }
+
+  /** A few always get their chance: a new journal file can do with less than its usual size. */
+  #fitsMemory(freeBytes: number): boolean {
+    const { state, sizes } = this.#options;
+    return state.memoryBytes <= Math.max(sizes.firstStepBytes / 2, freeBytes - state.sizes.indexBytes);
   }
 
   /** Whether the journal may use this many more bytes of the disk. */
   async roomFor(bytes: number): Promise<Room> {
-    const left = (await this.#look()) - bytes;
+    const left = (await this.#look()) - this.#lentBytes - bytes;
     const { neededBytes } = this;
     if (left < neededBytes) return 'none';
     return left < neededBytes + Math.max(neededBytes / 4, this.#options.sizes.stepBytes) ? 'tight' : 'plenty';
@@ -96,11 +129,11 @@ export class DiskSpace {
     const { indexBytes, liveBytes } = this.#options.state.sizes;
     const { firstStepBytes, reserveFileBytes, fileBytes } = this.#options.sizes;
     const keptBytes = indexBytes + liveBytes + firstStepBytes;
-    if (usedBytes - keptBytes < Math.max(Math.min(keptBytes / 4, fileBytes), 2 * firstStepBytes))
+    if (usedBytes - keptBytes < Math.max(Math.min(keptBytes, fileBytes) / 4, 2 * firstStepBytes))
       return false;
     // Files without needed records are freed without copying anything.
-    const roomBytes = (await this.roomForCopies()) + (this.#reserved ? reserveFileBytes : 0);
-    return roomBytes >= 0 && this.fitsMemory(roomBytes);
+    const freeBytes = (await this.#look()) + (this.#reserved ? reserveFileBytes : 0);
+    return freeBytes >= indexBytes + firstStepBytes && this.#fitsMemory(freeBytes);
   }
 
   /** Removes the reserve if a checkpoint needs its space. */

@@ -290,6 +290,7 @@ test.each([
       refusals += refused.length;
       failures += failed.length;
       if (fault === 'ENOSPC') expect({ at, failed }).toEqual({ at, failed: [] });
+      delete world.disk.options.fault;
       world.disk.powerLoss();
       const recovered = await world.recovered();
       // After a fatal error the write may be in the journal or not.

@@ -5,7 +5,7 @@ import { replay } from './replay.ts';
 import { entry, ListMachine, makeWorld, settle } from './testing.ts';
 import type { JournalWorld } from './testing.ts';
 import { DiskFullError } from './types.ts';
-import type { Journal } from './types.ts';
+import type { CleaningJob, Journal } from './types.ts';
 
 /** Entries `+TEXT` add a value, and the entry `clear` removes all, as deletions and a compaction do. */
 class SetMachine extends ListMachine {
@@ -62,7 +62,7 @@ test('after deletions a full disk has space again, without a restart and without
     error: (message: string, fields?: object) => void logged.push(`${message} ${JSON.stringify(fields)}`),
     with: () => log,
   };
-  const world = makeWorld(1, { capacityBytes: 300_000 });
+  const world = makeWorld(1, { capacityBytes: 400_000 });
   const store = await openSet(world, { log: log as never });
   expect(await store.fill()).toBeGreaterThan(150);
   expect(store.journal.shortage).toMatchObject({ path: 'd' });
@@ -135,8 +135,7 @@ test('a checkpoint that has freed nothing is not repeated until there is more to
     await pass(world);
     return checkpoints - before;
   };
-  await wait();
-  world.disk.options.capacityBytes = world.disk.usedBytes + 20_000;
+  for (let i = 0; i < 2; i++) await wait();
   expect(await wait()).toBe(0);
   liveBytes = 50_000;
   expect(await wait()).toBe(1);
@@ -149,6 +148,25 @@ test('records in memory that do not fit on the disk do not take the space for de
   machine.memoryBytes = 200_000;
   machine.clean = () => Promise.reject(new Error('has begun to write them'));
   await expect(journal.checkpoint()).rejects.toThrow(DiskFullError);
+  await journal.close();
+});
+
+test('the journal does not take the space that the cleaner has been given', async () => {
+  const world = makeWorld(7, { capacityBytes: 400_000 });
+  const { journal, machine } = await world.open({ sizes: { fileBytes: 32_768 } });
+  Object.defineProperty(machine, 'sizes', { value: { indexBytes: 1_000, liveBytes: 1_000_000 } });
+  const capture = machine.capture.bind(machine);
+  machine.capture = async (cut) => ({ ...(await capture(cut)), chunks: [new Uint8Array(1_000)] });
+  Object.assign(machine, {
+    async clean({ roomBytes, createFile }: CleaningJob) {
+      while (!journal.low) await journal.append([entry('.'.repeat(2_000))]).then(settle);
+      const file = createFile();
+      await file.append(new Uint8Array(roomBytes));
+      await file.finish();
+    },
+  });
+  await journal.checkpoint();
+  expect(world.disk.usedBytes).toBeLessThan(50_000);
   await journal.close();
 });
 

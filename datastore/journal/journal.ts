@@ -155,7 +155,7 @@ class DiskJournal implements Journal {
       space: this.#space,
       onAllocated: (room) => {
         this.#logShortage();
-        if (room !== 'plenty') this.#checkpointer.freeSpace().catch(() => {});
+        if (room !== 'plenty') this.#checkpointer.watchSpace();
       },
       onFatal: (error) => this.#fail(error),
     };
@@ -185,6 +185,11 @@ class DiskJournal implements Journal {
 
   get low(): boolean {
     return this.#file.low;
+  }
+
+  get tooFullToCopy(): boolean {
+    const { low, allocatedBytes, tail } = this.#file;
+    return low && (this.#checkpointer.isBusy || this.#space.isTooFullToCopy(allocatedBytes - tail));
   }
 
   get shortage(): DiskShortage | null {

@@ -142,6 +142,11 @@ export interface Journal {
    * so that deletions can still be journaled.
    */
   readonly low: boolean;
+  /**
+   * Whether garbage collection must wait for a checkpoint before it copies more records. It frees a full disk
+   * only by way of a checkpoint, so it must leave room for one.
+   */
+  readonly tooFullToCopy: boolean;
   /** Which space is missing while `low`; else null. */
   readonly shortage: DiskShortage | null;
   readonly stats: JournalStats;

@@ -85,6 +85,7 @@ export class ReplicaParts {
     const removed = new RemovedLogs(stability, logs.retired);
     this.removed = removed;
     const collector = new Collector({
+      tooFullToCopy: () => this.groupCommit.tooFullToCopy,
       sink,
       isStable: (stamp) => stability.isStable(stamp),
       unsent: this.unsent,

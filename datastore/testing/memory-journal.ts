@@ -8,6 +8,7 @@ export class MemoryJournal implements Journal {
   readonly durable: Uint8Array[] = [];
   readonly stats: JournalStats = { diskBytes: 0, sinceCheckpointBytes: 0, entries: 0 };
   low = false;
+  tooFullToCopy = false;
   readonly shortage = null;
   /** Appends are rejected for lack of space. */
   full = false;

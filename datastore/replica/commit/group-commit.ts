@@ -71,6 +71,11 @@ export class GroupCommit {
     return this.#journal !== null && !this.#diskFull && this.#failure === null && !this.#journal.low;
   }
 
+  /** See `Journal`. */
+  get tooFullToCopy(): boolean {
+    return this.#journal?.tooFullToCopy ?? false;
+  }
+
   /** Requests a commit. The promise, shared by the whole group, resolves when the group is durable. */
   request(): Promise<void> {
     if (this.#failure !== null) return this.#rejected();

@@ -58,6 +58,8 @@ export interface CollectorPorts {
   /** True if a current member writes the log. */
   readonly isMember: (log: LogId) => boolean;
   readonly layout: LogLayout;
+  /** True while the disk has no room for copies. Segments of pure garbage are still dropped. */
+  readonly tooFullToCopy?: () => boolean;
 }
 
 /** A segment that is being searched for removable deletions. */
@@ -124,9 +126,11 @@ export class Collector {
     const writes = Math.max(pieceRecords, added.writes * LOOKED_AT_PER_NEW);
     // Bounded by the size of a segment, because the transaction must fit into a frame.
     const bytes = Math.max(pieceBytes, Math.min(added.bytes * COPIED_PER_NEW, segmentBytes));
-    const prefixes = this.#forced === null ? log.garbage.take(bytes, writes) : [this.#forced];
+    const mayCopy = this.#mayCopy;
+    const due = this.#forced === null ? log.garbage.take(bytes, writes) : [this.#forced];
+    const prefixes = due.filter(({ segment }) => mayCopy || segment.liveCost === 0);
     this.#forced = null;
-    if (prefixes.length === 0) prefixes.push(...this.#takeRemovable(writes));
+    if (prefixes.length === 0 && mayCopy) prefixes.push(...this.#takeRemovable(writes));
     if (prefixes.length === 0) return null;
     return this.#rewriteUpToDamage(log, prefixes);
   }
@@ -140,7 +144,7 @@ export class Collector {
     const { segmentBytes, segmentRecords } = this.#ports.layout;
     const records = segment.records;
     const end = records.findLastIndex(({ currentWrites, writeCount }) => currentWrites < writeCount) + 1;
-    if (end === 0 || this.#stuck.has(segment)) return false;
+    if (end === 0 || this.#stuck.has(segment) || (segment.liveCost > 0 && !this.#mayCopy)) return false;
     let count = 0;
     for (
       let writes = 0, bytes = 0;
@@ -153,6 +157,10 @@ export class Collector {
     log.seal(segment);
     this.#forced = { segment, count };
     return true;
+  }
+
+  get #mayCopy(): boolean {
+    return this.#ports.tooFullToCopy?.() !== true;
   }
 
   #rewriteUpToDamage(log: LogDoc, wanted: readonly SegmentPrefix[]): Rewrite | null {
