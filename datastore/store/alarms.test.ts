@@ -17,6 +17,7 @@ test('only members have alarms, so that a client cannot raise any number', async
     memberId: 1n,
     isMember: (id) => id <= 3n,
     quotaBytes: -1,
+    collectAllGarbage: () => Promise.resolve(),
     whenWhole: (read) => Promise.resolve(read()),
   });
   await maintenance.activate({ memberId: 3n, type: 'CORRUPT' });

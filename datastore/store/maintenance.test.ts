@@ -20,6 +20,7 @@ test('HashKV at the compacted revision names the compaction before it, as in etc
     memberId: 1n,
     isMember: () => true,
     quotaBytes: -1,
+    collectAllGarbage: () => Promise.resolve(),
     whenWhole: (read) => Promise.resolve(read()),
   });
   const compactRevisionAt = async (revision: number): Promise<number> =>

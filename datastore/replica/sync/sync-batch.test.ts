@@ -3,6 +3,7 @@
  * all.
  */
 import { describe, expect, jest, test } from '@jest/globals';
+import { limits } from '../../base/limits.ts';
 import { captureReplica, loadReplica } from '../testing.ts';
 import { LwwSink } from '../../testing/lww-sink.ts';
 import { ManualClock } from '../../testing/manual-clock.ts';
@@ -181,6 +182,8 @@ describe('a sync batch', () => {
     expect(await result).toBe('applied');
     // The last writes came after the end of the response.
     await settle(a, stepped);
+    // A piece also ends with its time slice.
+    a.clock.lookMs = 0;
     const all = await pieces(a, whole, 1e9);
     expect(all.length).toBe(1);
     expect(whole.replica.sync.applyFrame(all[0]!)).toBe('applied');
@@ -198,6 +201,8 @@ describe('a sync batch', () => {
     const b = make(1);
     b.replica.commit([put('mine', '1')]);
     await b.clock.settle();
+    // Each step takes a turn.
+    b.clock.lookMs = limits.slice_ms;
     const before = {
       visible: b.sink.visible,
       state: b.sink.state(),
@@ -210,6 +215,7 @@ describe('a sync batch', () => {
       await b.clock.turns(1);
       if (b.replica.writeQueue.closed === null) {
         if (half > 0) break;
+        expect([b.sink.state(), b.replica.durable.vector]).toEqual([before.state, before.vector]);
         continue;
       }
       half++;
