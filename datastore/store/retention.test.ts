@@ -14,13 +14,16 @@ const write = (key: string, value: Uint8Array | null): Write => ({
 test('an idle replica frees what a compaction has released, a part in each turn', async () => {
   const { a, wait, simulated } = await twoStores(undefined, ['local/']);
   const { storage } = a.keyspace.state;
+  // Until the replica is idle.
+  const release = a.keyspace.compactor.hold(a.keyspace.appliedRevision);
   const keys = Array.from({ length: 10_000 }, (_, i) => `local/${i}`);
   for (const value of [Uint8Array.of(1), null])
     await wait(a.replica.commitLocal(keys.map((key) => write(key, value))).durable);
   const { revision, durable } = a.replica.commitLocal([write('local/last', Uint8Array.of(1))]);
   await wait(durable);
-  const release = a.keyspace.compactor.hold(revision - 2);
   await wait(a.replica.compact(revision));
+  await simulated.run(2_000);
+  expect(storage.records).toBeGreaterThan(20_000);
   const freed: number[] = [];
   const sweep = storage.sweep.bind(storage);
   jest.spyOn(storage, 'sweep').mockImplementation(() => {
