@@ -1,6 +1,6 @@
 /**
- * Returns unused memory to the system (docs/decisions/0005-returning-memory.md). glibc keeps freed memory for later
- * use: a single buffer in use at the end of its heap holds everything before it.
+ * Returns unused memory to the system (docs/decisions/0005-storage-engine.md). glibc keeps freed memory for
+ * later use: a single buffer in use at the end of its heap holds everything before it.
  */
 import { DatabaseSync } from 'node:sqlite';
 import { setFlagsFromString } from 'node:v8';

@@ -16,6 +16,7 @@ import { parseArgs } from 'node:util';
 import { EDGESTORE_VERSION } from '../../datastore/config/version.ts';
 import { etcdLauncher } from '../support/etcd.ts';
 import { TempDir } from '../support/temp.ts';
+import { catchUp } from './figures/catch-up.ts';
 import { divided } from './figures/divided.ts';
 import { footprint, FOOTPRINT_STEPS, million } from './figures/footprint.ts';
 import { heartbeats } from './figures/heartbeats.ts';
@@ -41,6 +42,7 @@ const PARTS: Readonly<Record<string, Entry>> = {
   partition: { run: partition },
   kubernetes: { run: kubernetes },
   footprint: { run: footprint, steps: FOOTPRINT_STEPS },
+  'catch-up': { run: catchUp },
   throughput: { run: throughput, steps: THROUGHPUT_STEPS },
   lists: { run: lists },
   replicas: { run: replicas },

@@ -1,7 +1,7 @@
 /**
- * Generates docs/operations/log-messages.md, the list of the warnings and errors of replicas and the operator. It
- * searches the sources for calls of a logger. That is possible because messages are constant strings, which
- * generate.test.ts checks.
+ * Generates docs/operations/log-messages.md, the list of the warnings and errors of replicas and the
+ * operator. It searches the sources for calls of a logger. That is possible because messages are constant
+ * strings, which generate.test.ts checks.
  */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
