@@ -46,24 +46,8 @@ export function monitoringFiles(): Map<string, string> {
   return files;
 }
 
-/** A Markdown table with padded columns, as prettier formats it. */
-function markdownTable(rows: readonly (readonly string[])[]): string {
-  const widths = (rows[0] ?? []).map((_, column) =>
-    Math.max(...rows.map((cells) => (cells[column] ?? '').length)),
-  );
-  const lines = rows.map((cells) => `| ${cells.map((cell, i) => cell.padEnd(widths[i] ?? 0)).join(' | ')} |`);
-  lines.splice(1, 0, `| ${widths.map((width) => '-'.repeat(width)).join(' | ')} |`);
-  return lines.join('\n');
-}
-
 function runbookIndex(): string {
-  const rows = [...Map.groupBy([...alerts, ...fleetAlerts], ({ name }) => name)].map(([name, rules]) => {
-    return [
-      `[${name}](${name}.md)`,
-      rules.map(({ severity }) => severity).join(', '),
-      rules[0]?.summary ?? '',
-    ];
-  });
+  const names = new Set([...alerts, ...fleetAlerts].map(({ name }) => name));
   return `<!-- Generated from charts/monitoring/alerts.ts by npm run generate. Do not edit. -->
 
 # Runbooks
@@ -72,7 +56,7 @@ Each alert has a runbook. The [chart](../../charts/edgestore/README.md#monitorin
 [its rule file](../../charts/edgestore/rules/edgestore.yaml) has their expressions. Those of a fleet come with
 [the chart of its hub](../../charts/edgestore-hub/rules/edgestore-fleet.yaml).
 
-${markdownTable([['alert', 'severity', 'summary'], ...rows])}
+${[...names].map((name) => `- [${name}](${name}.md)`).join('\n')}
 
 Since every replica serves reads and writes on its own, most alerts indicate reduced redundancy, and not that
 requests fail. Requests fail when a replica does not serve, that is, when \`etcd_server_has_leader\` is 0.

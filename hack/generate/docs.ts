@@ -55,9 +55,7 @@ function commandsMarkdown(): string {
     const flags = names.map((flag) => `\`${flag}\``).join(', ');
     return `## edgestore ${name}\n\n\`\`\`text\n${description}\`\`\`\n\nFlags: ${flags}\n`;
   });
-  const operatorFlags = operatorOptions.map(
-    ({ name, default: value, help }) => `- \`--${name}${value === '' ? '' : `=${value}`}\`: ${help}`,
-  );
+  const operatorFlags = operatorOptions.map(({ name }) => `\`--${name}\``);
   return `<!-- Generated from the help of the commands by npm run generate. Do not edit. -->
 # Commands
 
@@ -70,9 +68,9 @@ ${commands.join('\n')}
 ## edgestore-operator
 
 The [chart](../../charts/edgestore/README.md) sets these flags, which take precedence over variables such as
-\`EDGESTORE_OPERATOR_LOG_LEVEL\`.
+\`EDGESTORE_OPERATOR_LOG_LEVEL\`. \`--help\` describes them.
 
-${operatorFlags.join('\n')}
+Flags: ${operatorFlags.join(', ')}
 `;
 }
 

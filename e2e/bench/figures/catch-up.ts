@@ -57,9 +57,9 @@ export async function catchUp({ edgestore, scaled }: BenchOptions): Promise<Find
   return {
     text: {
       'catch-up':
-        `A replica that has missed ${figure(objects.count)} objects of 1 KiB has them ${figure(seconds, 's')} ` +
-        `after its start, with at most ${figure(peak, 'MiB')} of anonymous memory. The longest put there ` +
-        `meanwhile takes ${figure(longestMs, 'ms')}.`,
+        `A replica that has missed ${figure(objects.count)} objects of 1 KiB has them ` +
+        `${figure(seconds, 's')} after its start, with at most ${figure(peak, 'MiB')} of anonymous memory. ` +
+        `The longest put there meanwhile takes ${figure(longestMs, 'ms')}.`,
     },
   };
 }
