@@ -10,6 +10,7 @@ import { replay } from '../journal/replay.ts';
 import { Sibling } from '../keyspace/siblings.ts';
 import { Space } from '../replica/types.ts';
 import type { LogRecord, Write } from '../replica/types.ts';
+import { COMPACT_KEY } from '../store/compact-key.ts';
 import type { StateMachine } from '../store/state-machine.ts';
 import type { Store } from '../store/store.ts';
 import { headsOf, replicatedValue } from './salvaged-keys.ts';
@@ -56,7 +57,9 @@ export function reportLost(damaged: readonly LogRecord[], store: Store, dir: str
     (record) => record.currentWrites > 0 && record.lamport > (held.get(record.log) ?? 0),
   );
   const local = damaged.filter((record) => record.log < 0);
-  const keys = [...lost, ...local].flatMap(({ writes }) => writes.map(({ key }) => key));
+  const keys = [...lost, ...local]
+    .flatMap(({ writes }) => writes.map(({ key }) => key))
+    .filter((key) => key !== COMPACT_KEY);
   if (keys.length > 0)
     log.error('writes that only a quarantined data directory had are damaged, and lost', {
       dir,

@@ -126,6 +126,8 @@ export class Damage implements Service {
         reason: error?.reason,
         problem: this.problem,
       });
+    // Neither a start nor a salvage could replay the journal past the damage. A failure has been logged.
+    if (added.length > 0) await store.maintenance.checkpoint().catch(() => {});
   }
 
   /** A disk that keeps damaging records would be filled with quarantined directories. */

@@ -3,7 +3,7 @@ import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { spawn } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { closeSync, mkdtempSync, openSync, readdirSync, readFileSync, rmSync, writeSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -74,9 +74,9 @@ const filesWith = (at: ReplicaUrls, text: string): string[] =>
 
 function flip(at: ReplicaUrls, text: string): void {
   const [path] = filesWith(at, text);
-  const bytes = readFileSync(path!);
-  bytes[bytes.indexOf(text)]! ^= 1;
-  writeFileSync(path!, bytes);
+  const descriptor = openSync(path!, 'r+');
+  writeSync(descriptor, '?', readFileSync(path!).indexOf(text));
+  closeSync(descriptor);
 }
 
 test('a single member refuses only the damaged value, says so, and is cured by a put', async () => {
@@ -103,6 +103,18 @@ test('a single member refuses only the damaged value, says so, and is cured by a
   await post(r0, 'maintenance/defragment', {});
   await until(async () => (await metrics(r0)).includes('edgestore_damaged_records 0'));
   expect((await list()).kvs).toHaveLength(3);
+}, 120_000);
+
+test('a single member that has found damage in its newest journal file starts again', async () => {
+  const r0 = await replicaUrls('r0');
+  await start(r0, [r0]);
+  await put(r0, 'a', 'BROKEN');
+  await put(r0, 'b', 'later');
+  flip(r0, 'BROKEN');
+  await until(async () => log.includes('made a checkpoint'));
+  await kill(r0);
+  await start(r0, [r0]);
+  expect([await get(r0, 'a'), await get(r0, 'b')]).toEqual([15, 'later']);
 }, 120_000);
 
 test.each(['a flipped byte', 'a missing file'])(

@@ -92,6 +92,11 @@ export class Maintenance {
     await journal.defragment();
   }
 
+  /** After this, a start replays nothing that has been written so far. */
+  checkpoint(): Promise<void> {
+    return this.#parts.journal.checkpoint();
+  }
+
   /** Begins a backup of the visible state. See `Backups.begin`. */
   snapshot(onEnded?: () => void, host?: string): Promise<Backup> {
     // Users and roles have no history, and a part of a batch may even disable authentication.
