@@ -58,6 +58,8 @@ export class Keys {
       const next = `${entry.key}\0`;
       yield entry;
       entry = this.#from(next);
+      // Or a wrong checkpoint would keep the start in this loop for ever.
+      if (entry !== null && entry.key < next) throw new Error('the keys are not in order');
     }
   }
 

@@ -176,7 +176,11 @@ export class LogRecord {
     if (this.#writes !== null) return this.#writes;
     const { rows, writes } = this.#records;
     const all = new Array<RecordWrite>(this.writeCount);
-    for (let i = 0, row = rows.firstWrite.get(this.id); row !== 0; i++, row = writes.next.get(row))
+    for (
+      let i = 0, row = rows.firstWrite.get(this.id);
+      row !== 0 && i < all.length;
+      i++, row = writes.next.get(row)
+    )
       all[i] = new RecordWrite(this, row, this.#parsed?.writes[i]!.key ?? null);
     return (this.#writes = all);
   }
