@@ -15,7 +15,9 @@ import type { JournalSizes } from './sizes.ts';
 import { writeSnapshot } from './snapshot-file.ts';
 import type { Checkpoint, FileId, JournaledState, JournalObserver } from './types.ts';
 
-/** A file is cleaned if less than this share of it is needed: usually, on a full disk, and by `defragment`. */
+/**
+ * A file is cleaned if less than this share of it is needed: usually, on a full disk, and by `defragment`.
+ */
 const LiveShare = { usual: 1 / 2, full: 7 / 8, all: Infinity } as const;
 
 export interface CheckpointerParts {
@@ -114,8 +116,8 @@ export class Checkpointer {
   }
 
   /**
-   * Makes a checkpoint because the disk is nearly full, if that frees a considerable part. After deletions and
-   * a compaction, this is how a full disk gets room again.
+   * Makes a checkpoint because the disk is nearly full, if that frees a considerable part. After deletions
+   * and a compaction, this is how a full disk gets room again.
    */
   async #freeSpace(): Promise<void> {
     const { host, space, machine, sizes, diskBytes, completeFile, signal } = this.#parts;

@@ -31,7 +31,8 @@ function check(recovered: readonly string[], ledger: AppendLedger, where: string
 }
 
 /**
- * Appends entries of several sizes, alone, together and during checkpoints. Returns early if the disk crashes.
+ * Appends entries of several sizes, alone, together and during checkpoints. Returns early if the disk
+ * crashes.
  */
 async function work(
   journal: Journal,

@@ -2,8 +2,8 @@
  * Keeps room on the disk for the next checkpoint, and for cleaning one file.
  *
  * A checkpoint is what frees space, because the files that it does not need are removed. So the journal must
- * not use the last space for writes. A reserve file helps if something else has filled the disk: it is removed
- * when a checkpoint, or a write that has been decided, needs its space, and created again later.
+ * not use the last space for writes. A reserve file helps if something else has filled the disk: it is
+ * removed when a checkpoint, or a write that has been decided, needs its space, and created again later.
  */
 import { limits } from '../base/limits.ts';
 import type { Clock, Disk, Timer } from '../host/host.ts';
@@ -26,8 +26,8 @@ export interface DiskSpaceOptions {
 }
 
 /**
- * plenty: there is space. tight: there is, but a checkpoint should be made now if it frees some. none: the rest
- * is kept for the next checkpoint.
+ * plenty: there is space. tight: there is, but a checkpoint should be made now if it frees some. none: the
+ * rest is kept for the next checkpoint.
  */
 export type Room = 'plenty' | 'tight' | 'none';
 
@@ -79,7 +79,8 @@ export class DiskSpace {
   }
 
   /**
-   * Garbage collection may use a part of `neededBytes`. The rest is for the cleaner, and for further deletions.
+   * Garbage collection may use a part of `neededBytes`. The rest is for the cleaner, and for further
+   * deletions.
    * @param aheadBytes allocated in the journal file, and not used yet
    */
   isTooFullToCopy(aheadBytes: number): boolean {
@@ -89,8 +90,8 @@ export class DiskSpace {
   }
 
   /**
-   * Lets the cleaner write. A checkpoint must fit afterwards, whatever the journal allocates meanwhile: without
-   * it the copies free nothing, and the disk would stay full.
+   * Lets the cleaner write. A checkpoint must fit afterwards, whatever the journal allocates meanwhile:
+   * without it the copies free nothing, and the disk would stay full.
    * @throws DiskFullError if the records that are only in memory do not fit
    */
   async withRoomForCopies<T>(clean: (roomBytes: number) => Promise<T>): Promise<T> {

@@ -102,7 +102,7 @@ describe('a full disk', () => {
     expect(await world.recovered()).toEqual([...list, 'after']);
   });
 
-  test('without space for the checkpoint the files are kept; a later one needs no other new file', async () => {
+  test('without space for the checkpoint the files are kept; a later one needs no new file', async () => {
     const world = makeWorld(5, { capacityBytes: 70_000 });
     const { journal } = await world.open();
     const list: string[] = [];

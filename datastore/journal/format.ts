@@ -32,8 +32,8 @@
  * In a record file, records of the logs follow each other without anything between them. Only a checkpoint
  * knows where they begin, and their CRCs. Salt and sequence number are zero.
  *
- * A snapshot file of version 2 has a checkpoint (storage/README.md). One of version 1 has the whole store. Both
- * have the same kind of name, so that an earlier release finds the version and refuses to start.
+ * A snapshot file of version 2 has a checkpoint (storage/README.md). One of version 1 has the whole store.
+ * Both have the same kind of name, so that an earlier release finds the version and refuses to start.
  *
  * In a snapshot, chunks follow: length (4), CRC32 (4), bytes. Each CRC continues from the one before it, the
  * first from the salt, so the CRCs also cover order and completeness. The trailer is a chunk with length

@@ -301,7 +301,7 @@ describe('checkpoints', () => {
     expect(await world.recovered()).toEqual(['one']);
   });
 
-  test('remove all that they replace, even if one of these files is gone, or was left by a failure', async () => {
+  test('remove all that they replace, even if a file is gone, or was left by a failure', async () => {
     const world = makeWorld(21);
     const { journal, machine } = await world.open();
     await journal.append([entry('one')]);

@@ -32,8 +32,8 @@ export interface Replay {
 }
 
 /**
- * Recovers the newest checkpoint and all entries after it into `machine`. Reads files in windows, yields to the
- * event loop, and changes nothing on disk. The newest file may end with an unfinished write.
+ * Recovers the newest checkpoint and all entries after it into `machine`. Reads files in windows, yields to
+ * the event loop, and changes nothing on disk. The newest file may end with an unfinished write.
  * @throws DamagedError, NewerVersionError, or an error of the machine
  */
 export async function replay(

@@ -100,7 +100,9 @@ export class RetainedFiles {
     await this.#removeReplaced(snapshots);
   }
 
-  /** Replaces the checkpoint by a newer one, which is durable, and removes the files that it does not need. */
+  /**
+   * Replaces the checkpoint by a newer one, which is durable, and removes the files that it does not need.
+   */
   async adopt(number: number, bytes: number, unneeded: readonly FileId[]): Promise<void> {
     this.#checkpointNumber = number;
     this.#checkpointBytes = bytes;

@@ -1,6 +1,6 @@
 /**
- * Reads the keyspace's part of the snapshots that releases up to 0.4 have written. A value that is stored in a
- * log is a reference to its record, so the logs must be loaded first. The chunks come in this order:
+ * Reads the keyspace's part of the snapshots that releases up to 0.4 have written. A value that is stored in
+ * a log is a reference to its record, so the logs must be loaded first. The chunks come in this order:
  *
  *     u8 kind, then
  *     0 header    varuint format version (2; 1 has no siblings) · applied revision · compacted revision + 1

@@ -74,7 +74,7 @@ test.each([1, 2, 3])(
   },
 );
 
-test('a crash at any disk operation of cleaning and checkpoints loses nothing, and leaks nothing', async () => {
+test('a crash at any disk operation of cleaning and checkpoints loses and leaks nothing', async () => {
   let operations = Infinity;
   for (let crashAt = -1; crashAt < operations; crashAt++) {
     const world = makeWorld(4);
@@ -108,7 +108,7 @@ test('a crash at any disk operation of cleaning and checkpoints loses nothing, a
   expect(operations).toBeGreaterThan(120);
 });
 
-test('rows, files and live bytes return to their base when all is deleted, compacted and collected', async () => {
+test('rows, files and live bytes return to their base after deletion, compaction and collection', async () => {
   const world = makeWorld(5);
   const { random, disk, wait, sleep } = world;
   const store = await wait(openOnFiles(world));

@@ -1,4 +1,6 @@
-/** What a hollow document writes and serves, as an ordinary Yjs document sees it: that of an earlier release. */
+/**
+ * What a hollow document writes and serves, as an ordinary Yjs document sees it: that of an earlier release.
+ */
 import { expect, test } from '@jest/globals';
 import * as Y from 'yjs';
 import { Storage } from '../../storage/storage.ts';
