@@ -12,7 +12,7 @@ const UNUSABLE_HEAP_BYTES = 48 * 1_048_576;
 
 /** The most that clients' requests may take. Keys that a list has collected are on the heap. */
 export function clientMemoryBytesMax(): number {
-  return Math.floor(Math.min(memoryBytes() / 4, getHeapStatistics().heap_size_limit / 2));
+  return Math.floor(Math.min(memoryBytes() / 8, getHeapStatistics().heap_size_limit / 4));
 }
 
 /**

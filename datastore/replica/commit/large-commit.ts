@@ -91,7 +91,7 @@ export function* commitInSlices(
   writes: readonly Write[],
   local: readonly Write[],
 ): Generator<void, void> {
-  const transaction = new LargeTransaction();
+  const transaction = new LargeTransaction(state.logs.storage);
   durable.holdRevision();
   let transactionRevision = 0;
   for (const part of divideWrites(writes, partLimits)) {

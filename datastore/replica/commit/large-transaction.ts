@@ -2,6 +2,7 @@
  * The applied part of a transaction that is divided among several records (large-commit.ts), on its way to
  * this replica's log and to the journal.
  */
+import type { Storage } from '../../storage/storage.ts';
 import type { LogDoc } from '../log/log-doc.ts';
 import type { LogUpdate } from '../log/log-update.ts';
 import type { LogRecord, Write } from '../types.ts';
@@ -15,9 +16,9 @@ export interface AppliedRecord {
 }
 
 export class LargeTransaction {
-  readonly #records: AppliedRecord[] = [];
-  /** The number of records that are in the log. */
-  #written = 0;
+  readonly #storage: Storage;
+  /** Those that are not in the log yet. Not their views, which have two objects for each write. */
+  readonly #records: { readonly id: number; readonly revision: number }[] = [];
   readonly #entries: EncodedEntry[] = [];
   readonly #localEntries: EncodedEntry[] = [];
   readonly #rewriteEntries: EncodedEntry[] = [];
@@ -26,9 +27,13 @@ export class LargeTransaction {
   /** Number of writes that are no deletions. */
   puts = 0;
 
-  addRecord(applied: AppliedRecord): void {
-    this.#records.push(applied);
-    for (const { valueLength } of applied.record.writes) if (valueLength >= 0) this.puts++;
+  constructor(storage: Storage) {
+    this.#storage = storage;
+  }
+
+  addRecord({ record, revision }: AppliedRecord): void {
+    this.#records.push({ id: record.id, revision });
+    for (const { valueLength } of record.writes) if (valueLength >= 0) this.puts++;
   }
 
   addLocalWrites(revision: number, writes: readonly Write[]): void {
@@ -43,12 +48,13 @@ export class LargeTransaction {
 
   /** Number of records that are not in this replica's log yet. */
   get unwritten(): number {
-    return this.#records.length - this.#written;
+    return this.#records.length;
   }
 
   /** Writes the next record to this replica's log, and encodes its journal entry. */
   writeNext(own: LogDoc): void {
-    const { record, revision } = this.#records[this.#written++]!;
+    const { id, revision } = this.#records.shift()!;
+    const record = this.#storage.record(id);
     const update = own.write([record], [], record.lamport);
     this.#entries.push(encodeEntry({ kind: 'commit', updates: [update], revisions: [revision] }));
     this.bytes += update.update.length;
