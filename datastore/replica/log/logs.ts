@@ -64,6 +64,9 @@ export interface ReadonlyLogs {
 
 const stampKey = (record: LogRecord): string => `${record.log}/${record.lamport}`;
 
+const areAscending = (records: readonly LogRecord[]): boolean =>
+  records.every((record, i) => i === 0 || compareStamps(records[i - 1]!, record) < 0);
+
 export class Logs implements ReadonlyLogs {
   readonly docs = new Map<LogId, LogDoc>();
   readonly retired = new Retirements();
@@ -220,6 +223,10 @@ export class Logs implements ReadonlyLogs {
     for (const update of updates) {
       const doc = this.open(update.log);
       const changes = doc.apply(update);
+      this.noteLamport(doc.log, doc.lamport);
+      // Nearly every frame. It needs no look-ups by stamp, which would take a tenth of its time.
+      if (updates.length === 1 && areAscending(changes.added) && !changes.added.some(isKnown))
+        return { added: changes.added, copied: [], moved: [], removed: changes.removed };
       const left = new Map<string, LogRecord>();
       for (const record of changes.removed) {
         if (record.is(added.get(stampKey(record)))) added.delete(stampKey(record));
@@ -235,7 +242,6 @@ export class Logs implements ReadonlyLogs {
         else copied.set(record.id, record);
       }
       for (const record of left.values()) removed.push(record);
-      this.noteLamport(doc.log, doc.lamport);
     }
     // A new record may have arrived in two logs, and its first place may be gone again. Then the other is
     // new.
