@@ -107,6 +107,10 @@ export const gossipLimits = {
    * length.
    */
   push_batch_ms: 5,
+  /** They wait this much longer while the log grows by `push_busy_records` in each `push_busy_window_ms`. */
+  push_busy_ms: 20,
+  push_busy_records: 125,
+  push_busy_window_ms: 250,
   /** For each member above this number (pace.ts), */
   small_cluster_members: 8,
   /** … a few small frames wait this much longer, up to the maximum, */

@@ -27,7 +27,8 @@ export interface PushBatch {
  * closely wait for each other, at most `push_batch_ms`. So a single write is not delayed, and many writes
  * need few messages: sending 10 KB to each of two peers costs nearly as much CPU as the rest of a write.
  *
- * In a large cluster frames wait longer (pace.ts), as long as their message is small enough to be packed.
+ * In a large cluster frames wait longer (pace.ts), as long as their message is small enough to be packed. So do
+ * those of a busy writer: each message costs a peer a read, a write to its disk and a report.
  */
 export class PushBatcher {
   readonly #clock: Clock;
@@ -43,6 +44,8 @@ export class PushBatcher {
   #timer: Timer | null = null;
   /** Whether the batch waits longer than `push_batch_ms`. */
   #delayed = false;
+  /** The interval in which the growth of the log is being measured, and the verdict of the one before. */
+  #window = { sinceMs: -Infinity, clock: 0, isBusy: false };
   /** Clients wait for the peers' acknowledgements: frames are sent, and acknowledged, without delay. */
   ackWanted = false;
 
@@ -59,8 +62,9 @@ export class PushBatcher {
     const packable = (more: number): boolean =>
       this.#bytes + more + (this.#frames.length + 1) * FRAME_OVERHEAD_BYTES <= limits.packed_bytes;
     const dueInMs = (): number => this.#lastMs + limits.push_batch_ms - this.#clock.monotonicMs();
-    if (!packable(frame.length) && dueInMs() <= 0) this.hurry();
-    const delayMs = packable(frame.length) ? pushDelayMs(this.#members()) : 0;
+    const busyMs = this.#isBusy(clock) ? limits.push_busy_ms : 0;
+    if (!packable(frame.length) && dueInMs() + busyMs <= 0) this.hurry();
+    const delayMs = Math.max(busyMs, packable(frame.length) ? pushDelayMs(this.#members()) : 0);
     if (this.#delayed && delayMs === 0) this.#cancelTimer();
     this.#delayed = delayMs > 0;
     this.#first ??= { clock, wallMs: Math.max(0, Math.floor(this.#clock.wallMs())) };
@@ -72,7 +76,7 @@ export class PushBatcher {
     else this.#timer ??= this.#clock.after(wait, () => this.flush());
   }
 
-  /** Sends the frames that wait because the cluster is large. */
+  /** Sends the frames that wait because the cluster is large or this replica is busy. */
   hurry(): void {
     if (this.#delayed) this.flush();
   }
@@ -103,6 +107,18 @@ export class PushBatcher {
   stop(): void {
     this.#cancelTimer();
     this.#frames = [];
+  }
+
+  #isBusy(clock: number): boolean {
+    const nowMs = this.#clock.monotonicMs();
+    const windows = (nowMs - this.#window.sinceMs) / limits.push_busy_window_ms;
+    if (windows >= 1)
+      this.#window = {
+        sinceMs: nowMs,
+        clock,
+        isBusy: clock - this.#window.clock >= windows * limits.push_busy_records,
+      };
+    return this.#window.isBusy;
   }
 
   #cancelTimer(): void {
