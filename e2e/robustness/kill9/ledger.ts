@@ -4,8 +4,10 @@
  * or one that later writes without a response would give it.
  */
 import type { RangeResponse } from '../../../datastore/api/generated/etcdserverpb/rpc.ts';
-import { EVERYTHING } from '../shared/rpc.ts';
 import type { Rpc } from '../shared/rpc.ts';
+
+/** All keys except those of ballast.ts. */
+export const RECORDED = { key: '/', end: '0' };
 
 export interface Acked {
   readonly key: string;
@@ -87,7 +89,7 @@ export class Ledger {
    */
   async check(rpc: Rpc, prefix: string): Promise<number> {
     const asked = this.seen;
-    const answer = await rpc.range(EVERYTHING.key, EVERYTHING.end);
+    const answer = await rpc.range(RECORDED.key, RECORDED.end);
     const revision = Number(answer.header?.revision);
     this.checkHeader(revision, asked, 'after a restart');
     this.#compare(answer, prefix);

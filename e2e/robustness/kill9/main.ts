@@ -12,11 +12,13 @@ import { parseArgs } from 'node:util';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { edgestoreCluster } from '../../support/edgestore.ts';
 import { etcdCluster } from '../../support/etcd.ts';
+import { fetch } from '../../support/fetch.ts';
 import { check } from '../../support/steps.ts';
 import { TempDir } from '../../support/temp.ts';
 import { Random } from '../../compatibility/differential/random.ts';
-import { Ledger } from './ledger.ts';
-import { EVERYTHING, Rpc } from '../shared/rpc.ts';
+import { Ballast, FilesSeen, namesChanged } from './ballast.ts';
+import { Ledger, RECORDED } from './ledger.ts';
+import { Rpc } from '../shared/rpc.ts';
 import { verifyHistory, verifyPast, verifyWatcher } from './verify.ts';
 import { Watcher } from './watcher.ts';
 import type { Interest } from './watcher.ts';
@@ -53,9 +55,9 @@ const interest = (name: string, key: string, end: string, more: Partial<Interest
   ...more,
 });
 const interests: Interest[] = [
-  interest('everything', EVERYTHING.key, EVERYTHING.end, { prevKv: true }),
-  interest('everything with progress', EVERYTHING.key, EVERYTHING.end, { progress: true }),
-  interest('everything, slow', EVERYTHING.key, EVERYTHING.end, { slow: true, prevKv: true }),
+  interest('everything', RECORDED.key, RECORDED.end, { prevKv: true }),
+  interest('everything with progress', RECORDED.key, RECORDED.end, { progress: true }),
+  interest('everything, slow', RECORDED.key, RECORDED.end, { slow: true, prevKv: true }),
   interest('prefix', '/w/1/', '/w/10', { prevKv: true }),
   interest('prefix with progress', '/w/2/', '/w/20', { progress: true }),
   interest('one key', '/w/3/005', ''),
@@ -65,7 +67,7 @@ const interests: Interest[] = [
 const watchers = interests.map((each, i) => new Watcher(each, 1, ledger, new Random(seed + 1_000 + i)));
 /** Collects the whole history. It reads before each compaction and at the end. */
 const auditor = new Watcher(
-  interest('auditor', EVERYTHING.key, EVERYTHING.end, { prevKv: true, progress: true }),
+  interest('auditor', RECORDED.key, RECORDED.end, { prevKv: true, progress: true }),
   1,
   ledger,
   random,
@@ -74,6 +76,8 @@ const writers = Array.from(
   { length: Number(values.writers) },
   (_, i) => new Writer(String(i), ledger, new Random(seed + i), 40),
 );
+const ballast = new Ballast();
+const files = new FilesSeen();
 let compacted = 0;
 let audits = 0;
 
@@ -100,7 +104,7 @@ async function compact(rpc: Rpc, revision: number): Promise<void> {
   auditor.connect(rpc);
   await caughtUp([...watchers, auditor], revision);
   auditor.disconnect();
-  const target = revision - random.below(2_000);
+  const target = revision - random.below(500);
   if (target <= compacted) return;
   await rpc.compact(target);
   compacted = target;
@@ -110,13 +114,20 @@ async function compact(rpc: Rpc, revision: number): Promise<void> {
 /** Runs the clients until the server is killed. */
 async function runUntilKill(number: number, rpc: Rpc): Promise<void> {
   const revision = await ledger.check(rpc, '/w/');
+  await ballast.check(rpc, ledger);
   for (const watcher of watchers) watcher.connect(rpc);
-  if (number % 25 === 24) await compact(rpc, revision);
+  if (number % 5 === 4) await compact(rpc, revision);
   const session: Session = { rpc, over: false };
-  const writing = writers.map((writer) => writer.run(session));
+  const writing = [...writers, ballast].map((writer) => writer.run(session));
   await sleep(30 + random.below(number % 10 === 9 ? 2_500 : 700));
+  if (random.chance(40)) {
+    // Few kills would hit the cleaning and the checkpoints that come by themselves.
+    fetch(`${server?.endpoint}/v3/maintenance/defragment`, { method: 'POST', body: '{}' }).catch(() => {});
+    await namesChanged(server!.dataDir, 1 + random.below(12));
+  }
   session.over = true;
   await server?.kill();
+  files.look(server!.dataDir);
   await Promise.all(writing);
   await Promise.all(watchers.map((watcher) => watcher.lost()));
 }
@@ -148,6 +159,7 @@ for (let number = 0; number < kills; number++) {
 
 const rpc = new Rpc(server.endpoint);
 const last = await ledger.check(rpc, '/w/');
+await ballast.check(rpc, ledger);
 for (const watcher of [...watchers, auditor]) watcher.connect(rpc);
 await caughtUp([...watchers, auditor], last);
 for (const watcher of [...watchers, auditor]) watcher.disconnect();
@@ -173,6 +185,10 @@ console.log(
     `${ledger.unanswered} changes without a response that took effect`,
     `${events} events in ${resumed} watches`,
     `${audits} compactions`,
+    `${files.count('journal')} journal files`,
+    `${files.count('snapshot')} checkpoints`,
+    `${files.count('records')} record files`,
+    `${files.interruptions} kills while one was begun or replaced`,
     `revision ${last}`,
     `${seconds.toFixed(0)} s`,
     `${ledger.problems.length} violations`,
@@ -182,3 +198,9 @@ await check(
   `after ${kills} kills, no acknowledged write is lost, and watchers have no gaps`,
   () => ledger.problems,
 );
+if (values.store === 'edgestore' && kills >= 20)
+  await check('the rounds have crossed new journal files, checkpoints and cleaning', () =>
+    (['journal', 'snapshot', 'records'] as const)
+      .filter((kind) => files.count(kind) < 2)
+      .map((kind) => `the kills have found ${files.count(kind)} ${kind} files`),
+  );

@@ -1,6 +1,6 @@
 import type { Random } from '../../compatibility/differential/random.ts';
 import type { Ledger } from './ledger.ts';
-import { EVERYTHING } from '../shared/rpc.ts';
+import { RECORDED } from './ledger.ts';
 import type { Rpc } from '../shared/rpc.ts';
 import { covers } from './watcher.ts';
 import type { Event, Watcher } from './watcher.ts';
@@ -106,7 +106,7 @@ export async function verifyPast(
       if (event.value === null) state.delete(event.key);
       else state.set(event.key, event);
     }
-    const answer = await rpc.range(EVERYTHING.key, EVERYTHING.end, revision);
+    const answer = await rpc.range(RECORDED.key, RECORDED.end, revision);
     const wrong = answer.kvs.find((kv) => {
       const event = state.get(kv.key.toString());
       return (
