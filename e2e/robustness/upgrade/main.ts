@@ -15,6 +15,7 @@ import { TempDir } from '../../support/temp.ts';
 import { until } from '../../support/until.ts';
 import { EVERYTHING, Rpc } from '../shared/rpc.ts';
 import { FIRST_RELEASE, install } from './release.ts';
+import { defragment } from './stored.ts';
 import { Writer } from './writer.ts';
 
 /** Each client has this many writes acknowledged before the next replica is upgraded. */
@@ -104,6 +105,8 @@ const stages: Record<string, () => Promise<string | void>> = {
   async '0.1.0 quarantines another data directory and stops before it repeats the writes'() {
     await evictAfter(third, async () => {
       await put(third, 'created', 'away');
+      // The directory has a snapshot of 0.1.0, and a journal after it.
+      await defragment(third);
       await at(third).put('changed', 'away');
       await at(third).delete('deleted');
     });
@@ -146,7 +149,8 @@ const stages: Record<string, () => Promise<string | void>> = {
     return `the update and the deletion in the directory were ${isListed ? 'listed' : 'applied'}`;
   },
 
-  async 'after another restart, data and lease are there, and no alarm is raised'() {
+  async 'after a checkpoint and another restart, data and lease are there, and no alarm is raised'() {
+    await Promise.all(members.map(defragment));
     await Promise.all(members.map((member) => member.restart()));
     await converged();
     for (const member of members) {

@@ -8,7 +8,6 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import { isShallowClone, LAST_RELEASE } from '../../operator/release/last-release.ts';
-import { fetch } from '../../support/fetch.ts';
 import { Cluster } from '../../support/member.ts';
 import type { EtcdLike } from '../../support/member.ts';
 import { runOnly, skip, step } from '../../support/steps.ts';
@@ -16,9 +15,19 @@ import { TempDir } from '../../support/temp.ts';
 import { until } from '../../support/until.ts';
 import { alarmed, all, pending } from '../merge-tables/shared.ts';
 import { Rpc } from '../shared/rpc.ts';
+import { checkCrashes, checkRefused, snapshotVersions } from './migration.ts';
 import { FIRST_RELEASE, install } from './release.ts';
 import type { Installation } from './release.ts';
-import { addKeys, addUsers, checkKeys, checkLease, checkPast, checkUsers, pastOf } from './stored.ts';
+import {
+  addKeys,
+  addUsers,
+  checkKeys,
+  checkLease,
+  checkPast,
+  checkUsers,
+  defragment,
+  pastOf,
+} from './stored.ts';
 import type { Past } from './stored.ts';
 import { Writer } from './writer.ts';
 
@@ -45,7 +54,7 @@ const configMap = (name: string, changes: Readonly<Record<string, string>>): str
 const parsed = (values: ReadonlyMap<string, string>): Map<string, unknown> =>
   new Map([...values].map(([key, value]) => [key, key.startsWith('/registry/') ? JSON.parse(value) : value]));
 
-async function upgradeSingle({ commit, hasUsers }: Release): Promise<void> {
+async function upgradeSingle({ commit, hasUsers }: Release): Promise<string> {
   await using dir = TempDir.create('upgrade-single');
   const { launcher, use } = await install(commit, dir);
   await using cluster = await Cluster.create(launcher, { dir });
@@ -55,14 +64,55 @@ async function upgradeSingle({ commit, hasUsers }: Release): Promise<void> {
   const rpc = cleanup.adopt(new Rpc(member.endpoint), (client) => client.close());
   const lease = await addKeys(rpc, new Map());
   if (hasUsers) await addUsers(member);
+  // The snapshot and the journal after it both have changes, also of a key that is in no log.
+  for (const key of ['compact_rev_key', 'both']) await rpc.put(key, 'in the snapshot');
+  await defragment(member);
+  for (const key of ['compact_rev_key', 'both']) await rpc.put(key, 'in the journal');
   const past = await pastOf(rpc);
   await member.kill();
+  const operations = await checkCrashes(member);
+  use('this checkout');
+  await member.start();
+  await checkPast(rpc, past);
+  await checkLease(rpc, lease);
+  await defragment(member);
+  await member.kill();
+  use('release');
+  await checkRefused(member);
   use('this checkout');
   await member.start();
   await checkPast(rpc, past);
   await checkLease(rpc, lease);
   assert.equal(Number((await rpc.put('next', '')).header!.revision), past.revision + 1);
   if (hasUsers) await checkUsers(member);
+  return `a crash at each of ${operations} disk operations of its migration loses nothing`;
+}
+
+async function upgradeLarge({ commit }: Release): Promise<void> {
+  await using dir = TempDir.create('upgrade-large');
+  const { launcher, use } = await install(commit, dir);
+  await using cluster = await Cluster.create(launcher, { dir });
+  await cluster.start();
+  const member = cluster.members[0]!;
+  using cleanup = new DisposableStack();
+  const rpc = cleanup.adopt(new Rpc(member.endpoint), (client) => client.close());
+  const keys = Array.from({ length: 20 }, (_, i) => `key ${i};`);
+  for (const key of keys) await rpc.put(key, ''.padEnd(1_000_000, key));
+  await defragment(member);
+  await member.stop();
+  assert.deepEqual(snapshotVersions(member), [1]);
+  use('this checkout');
+  await member.start();
+  await until(
+    'a checkpoint has replaced the snapshot',
+    60,
+    async () => snapshotVersions(member).join() === '2',
+  );
+  await member.kill();
+  await member.start();
+  await rpc.connected(30_000);
+  for (const key of keys)
+    assert.ok((await rpc.range(key, '')).kvs[0]?.value.toString() === ''.padEnd(1_000_000, key), key);
 }
 
 /** Three replicas, their clients, and what they must hold. */
@@ -162,11 +212,10 @@ async function upgradeSites(
   const pasts = new Map<EtcdLike, Past>();
   for (const member of online) pasts.set(member, await pastOf(sites.at(member)));
   // One replica starts from a snapshot, the other from its journal.
-  const defragmented = await fetch(`${first.endpoint}/v3/maintenance/defragment`, {
-    method: 'POST',
-    body: '{}',
-  });
-  assert.ok(defragmented.ok);
+  await defragment(first);
+  await first.kill();
+  await checkCrashes(first);
+  await first.start();
 
   for (const member of online) sites.addWriter(member);
   use('this checkout');
@@ -203,6 +252,10 @@ async function upgradeSites(
     await checkLease(sites.at(member), lease);
     await until(`${member.name} has no alarm about merge rules`, 60, async () => !(await alarmed(member)));
   }
+  await defragment(first);
+  await first.restart();
+  await checkKeys(sites.at(first), pasts.get(first)!, [keyOf('three')]);
+  await sites.converged();
   if (hasUsers) await checkUsers(offline);
 }
 
@@ -211,6 +264,7 @@ runOnly(values.only);
 for (const release of RELEASES) {
   const cases = {
     [`the data directory of ${release.name} opens whole`]: upgradeSingle,
+    [`a large snapshot of ${release.name} leaves memory without any write`]: upgradeLarge,
     [`a cluster of ${release.name} keeps its writes, merges and revisions while a site is offline`]:
       upgradeCluster,
   };

@@ -25,6 +25,10 @@ async function mustCall(member: EtcdLike, path: string, body: object): Promise<u
   return await response.json();
 }
 
+/** A release makes a snapshot for it, and this checkout a checkpoint. */
+export const defragment = (member: EtcdLike): Promise<unknown> =>
+  mustCall(member, 'maintenance/defragment', {});
+
 /** Writes keys with a history, and one with a lease. @returns the lease */
 export async function addKeys(rpc: Rpc, expected: Map<string, string>): Promise<bigint> {
   const lease = (await rpc.grant(3_600)).ID;
