@@ -270,6 +270,7 @@ await inDirectory(
       const value = 'x'.repeat(1_000_000);
       const held: string[] = [];
       let error: Error | undefined;
+      let more = 0;
       for (let i = 0; i < 60 && error === undefined; i++) {
         await rpc.put(`k${i}`, value).then(
           () => held.push(`k${i}`),
@@ -282,7 +283,16 @@ await inDirectory(
       expectText(await probe(member.endpoint, 'livez'), /^200 /);
       for (const key of held)
         if ((await rpc.range(key, '')).kvs.length !== 1) throw new Error(`${key} is missing`);
-      await rpc.delete(held[0]!);
+      const deleted = held.splice(0, Math.ceil(held.length / 2));
+      for (const key of deleted) await rpc.delete(key);
+      await rpc.compact(Number((await rpc.range(held[0]!, 'l', 0, 1)).header!.revision));
+      await until('the replica frees space by itself', 30, () => rpc.put('freed', value));
+      await until('the disk is full again', 30, () =>
+        rpc.put(`more${more++}`, value).then(
+          () => false,
+          () => true,
+        ),
+      );
       await run('mount', ['-o', 'remount,size=96m', mount]);
       await until('writes are accepted again', 15, () => rpc.put('again', 'value'));
       await until('the replica is ready again', 60, async () => {
@@ -292,7 +302,7 @@ await inDirectory(
       await member.kill();
       await member.start();
       const after = new Rpc(member.endpoint);
-      for (const key of held.slice(1))
+      for (const key of held)
         if ((await after.range(key, '')).kvs[0]?.value.length !== value.length)
           throw new Error(`${key} is missing or truncated after a restart`);
       rpc.close();
