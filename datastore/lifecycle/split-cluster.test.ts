@@ -38,6 +38,12 @@ test('two sites that have removed each other by force say so, and one joins the 
   await wait(cluster, storeOf(b[0]!).cluster.forceRemove(idsOf(a)));
   await wait(cluster, storeOf(a[0]!).kv.put(putRequest('a', Buffer.from('of a'))));
   await wait(cluster, storeOf(b[0]!).kv.put(putRequest('b', Buffer.from('of b'))));
+  // They accept it when their links to the other site have timed out.
+  await cluster.waitUntil(
+    () => cluster.nodes.every((node) => storeOf(node).membership.configuration.members.length === 2),
+    120_000,
+    () => 'not all replicas know the removal at their site',
+  );
   expect(cluster.nodes.map((node) => storeOf(node).raisedAlarms)).toEqual([[], [], [], []]);
   cluster.net.partition(cluster.nodes.map(({ name }) => name));
   await cluster.advance(130_000);

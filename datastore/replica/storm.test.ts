@@ -260,7 +260,8 @@ class RandomSchedule {
     const { journal } = node;
     const { durable } = node.replica.commit(writes);
     const held = new Map([...node.replica.logs.retired].map(([one, { lamport }]) => [one, lamport]));
-    for (const [one, doc] of node.replica.logs.docs) held.set(one, doc.lamport);
+    // Without a sync batch that is only in the documents yet.
+    for (const [one, { lamport }] of node.replica.durable.capture().vector) held.set(one, lamport);
     for (const w of mine) {
       (w.stamp as { lamport: number }).lamport = node.replica.logs.lamport;
       for (const [one, lamport] of held) w.held.set(one, lamport);
@@ -309,6 +310,10 @@ class RandomSchedule {
   #check(node: StormReplica): void {
     // While a sync batch is being applied the documents are inconsistent, but nothing of that is visible.
     if (node.replica.writeQueue.closed !== null) return;
+    // A batch that is being prepared is in the documents, but does not count as held.
+    const { logs, durable } = node.replica;
+    const { vector } = durable.capture();
+    if ([...logs.docs.values()].some(({ log, clock }) => clock !== (vector.get(log)?.clock ?? 0))) return;
     for (const { segments } of node.replica.logs.docs.values()) {
       for (const { records } of segments.values()) {
         for (const record of records) {
