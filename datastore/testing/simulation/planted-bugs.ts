@@ -54,6 +54,30 @@ export const plantedBugs: readonly PlantedBug[] = [
       ),
   },
   {
+    name: 'old journal files are not removed',
+    disk: (disk) => ({
+      ...withFiles(disk, (file) => file),
+      remove: (path) => (path.endsWith('.journal') ? Promise.resolve() : disk.remove(path)),
+    }),
+  },
+  {
+    name: 'record files are not synced',
+    seeds: 30,
+    disk: (disk) => ({
+      ...withFiles(disk, (file) => file),
+      async open(path, mode) {
+        const file = await disk.open(path, mode);
+        return path.endsWith('.records') ? fileWith(file, { datasync: () => Promise.resolve() }) : file;
+      },
+    }),
+  },
+  {
+    name: 'a reader never releases a record',
+    store({ keyspace }) {
+      keyspace.state.storage.addBlob(new Uint8Array(10));
+    },
+  },
+  {
     name: 'writes become visible before they are durable',
     store({ keyspace }) {
       const applyRecord = keyspace.sink.applyRecord.bind(keyspace.sink);
