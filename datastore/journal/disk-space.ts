@@ -16,6 +16,9 @@ import type { JournaledState } from './types.ts';
 /** A quarantine does not move this file, but removes it if the disk is full. */
 export const RESERVE_FILE = 'reserve';
 
+/** The size of a checkpoint is an estimate, and grows while the cleaner runs. */
+const MARGIN = 1.125;
+
 export interface DiskSpaceOptions {
   readonly disk: Disk;
   readonly clock: Clock;
@@ -23,6 +26,8 @@ export interface DiskSpaceOptions {
   readonly dir: string;
   readonly sizes: JournalSizes;
   readonly state: Pick<JournaledState, 'sizes' | 'memoryBytes'>;
+  /** The size of the checkpoint on the disk. */
+  checkpointBytes(): number;
 }
 
 /**
@@ -64,12 +69,15 @@ export class DiskSpace {
   }
 
   /**
-   * The free space without which none can be freed: for a checkpoint, and for copies of records. Deletions
-   * have rows, too, so deleting all keys may double the checkpoint.
+   * The free space without which none can be freed: for checkpoints, and for copies of records. Deletions
+   * make the checkpoint larger at first, and one of that size may have to replace another.
    */
   get neededBytes(): number {
-    const { state, sizes } = this.#options;
-    return 2 * state.sizes.indexBytes + this.#copyBytes + sizes.firstStepBytes;
+    const { state, sizes, checkpointBytes } = this.#options;
+    const largest = state.sizes.indexBytes + state.sizes.deletionBytes;
+    return (
+      MARGIN * largest + Math.max(0, largest - checkpointBytes()) + this.#copyBytes + sizes.firstStepBytes
+    );
   }
 
   /** A file for the cleaner, and half of one for the garbage collection that goes before it. */
@@ -79,13 +87,12 @@ export class DiskSpace {
   }
 
   /**
-   * Garbage collection may use a part of `neededBytes`. The rest is for the cleaner, and for further
-   * deletions.
+   * Garbage collection must leave room for the cleaner and a checkpoint.
    * @param aheadBytes allocated in the journal file, and not used yet
    */
   isTooFullToCopy(aheadBytes: number): boolean {
     const { state, sizes } = this.#options;
-    const keptBytes = 1.25 * state.sizes.indexBytes + (this.#copyBytes * 2) / 3 + sizes.firstStepBytes;
+    const keptBytes = MARGIN * state.sizes.indexBytes + (this.#copyBytes * 2) / 3 + sizes.firstStepBytes;
     return this.#freeBytes + aheadBytes < keptBytes;
   }
 
@@ -100,7 +107,7 @@ export class DiskSpace {
     const { state, sizes } = this.#options;
     // Only a part of the surplus, so that writes are not refused because of the cleaner.
     this.#lentBytes = Math.max(0, freeBytes - this.neededBytes) / 3;
-    const mostBytes = freeBytes - 1.1 * state.sizes.indexBytes - sizes.firstStepBytes;
+    const mostBytes = freeBytes - MARGIN * state.sizes.indexBytes - sizes.firstStepBytes;
     try {
       return await clean(Math.min(mostBytes, this.#copyBytes + this.#lentBytes));
     } finally {

@@ -120,7 +120,7 @@ test('a checkpoint that has freed nothing is not repeated until there is more to
   // A little of every file is no longer needed: too little to clean any.
   const machine = new ListMachine();
   let liveBytes = 100_000;
-  Object.defineProperty(machine, 'sizes', { get: () => ({ indexBytes: 100, liveBytes }) });
+  Object.defineProperty(machine, 'sizes', { get: () => ({ indexBytes: 100, deletionBytes: 0, liveBytes }) });
   machine.capture = (cut) => {
     cut();
     const needed = new Map(Array.from({ length: 1_000 }, (_, file) => [file, 1]));
@@ -154,7 +154,9 @@ test('records in memory that do not fit on the disk do not take the space for de
 test('the journal does not take the space that the cleaner has been given', async () => {
   const world = makeWorld(7, { capacityBytes: 400_000 });
   const { journal, machine } = await world.open({ sizes: { fileBytes: 32_768 } });
-  Object.defineProperty(machine, 'sizes', { value: { indexBytes: 1_000, liveBytes: 1_000_000 } });
+  Object.defineProperty(machine, 'sizes', {
+    value: { indexBytes: 1_000, deletionBytes: 0, liveBytes: 1_000_000 },
+  });
   const capture = machine.capture.bind(machine);
   machine.capture = async (cut) => ({ ...(await capture(cut)), chunks: [new Uint8Array(1_000)] });
   Object.assign(machine, {

@@ -125,6 +125,7 @@ class DiskJournal implements Journal {
       dir,
       sizes: this.#sizes,
       state: machine,
+      checkpointBytes: () => this.#files.checkpointBytes,
     });
     this.#completeAtBytes = this.#usualFileBytes;
     this.#rotations = new Rotations({

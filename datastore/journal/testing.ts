@@ -46,7 +46,11 @@ export class ListMachine implements JournaledState {
   }
 
   get sizes(): StateSizes {
-    return { indexBytes: this.list.reduce((sum, text) => sum + text.length + 16, 100), liveBytes: 0 };
+    return {
+      indexBytes: this.list.reduce((sum, text) => sum + text.length + 16, 100),
+      deletionBytes: 0,
+      liveBytes: 0,
+    };
   }
 
   clean(): Promise<boolean> {

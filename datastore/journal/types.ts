@@ -55,6 +55,8 @@ export interface Checkpoint {
 export interface StateSizes {
   /** Of a checkpoint, without records that are in no file. */
   readonly indexBytes: number;
+  /** What the deletion of each key, one by one, would add to that. */
+  readonly deletionBytes: number;
   /** Of all records that are needed. */
   readonly liveBytes: number;
 }

@@ -108,7 +108,7 @@ test('a crash at any disk operation of cleaning and checkpoints loses and leaks 
   expect(operations).toBeGreaterThan(120);
 });
 
-test('rows, files and live bytes return to their base after deletion, compaction and collection', async () => {
+test('no rows, files or live bytes are left after deletion, compaction and collection', async () => {
   const world = makeWorld(5);
   const { random, disk, wait, sleep } = world;
   const store = await wait(openOnFiles(world));
@@ -166,5 +166,26 @@ test.each([
     expect({ round, alarms: store.raisedAlarms }).toEqual({ round, alarms: [] });
     expect(keys.filter((key) => valueOf(store, key) !== valueFor(key))).toEqual([]);
   }
+  await wait(store.stop());
+});
+
+test('a disk that is full of small keys has space again when most of them are deleted', async () => {
+  const world = makeWorld(7);
+  const { disk, wait, sleep } = world;
+  disk.options.capacityBytes = 2_000_000;
+  const store = await wait(
+    openOnFiles(world, { ...tinyFiles, fileBytes: 131_072, checkpointMinBytes: 131_072 }),
+  );
+  let count = 0;
+  const fill = async (): Promise<never> => {
+    for (; ; count++) await store.kv.put(putRequest(`key ${count}`, 'v'.repeat(100)));
+  };
+  await expect(wait(fill())).rejects.toThrow(errNoSpace().message);
+  expect(count).toBeGreaterThan(1_000);
+  // Their rows make the checkpoint larger than all values together.
+  for (let i = 0; i < count; i++) if (i % 10 > 0) await wait(remove(store, `key ${i}`));
+  await wait(compact(store));
+  await sleep(60_000);
+  expect(store.raisedAlarms).toEqual([]);
   await wait(store.stop());
 });

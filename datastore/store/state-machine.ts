@@ -39,6 +39,9 @@ const Part = { logs: 0, oldKeyspace: 1, notes: 2, outcome: 3, storage: 4, keyspa
  */
 const LOCAL_VERSION_BASE = 1_048_576;
 
+/** About what the rows of one deletion take in a checkpoint, and its entry in the journal. */
+const DELETION_BYTES = 200;
+
 export interface StateMachineOptions {
   readonly clock: Clock;
   /** The data directory. Absent: all records stay in memory. */
@@ -123,7 +126,7 @@ export class StateMachine implements JournaledState {
       (sum, bytes) => sum + bytes,
       storage.memoryBytes,
     );
-    return { indexBytes: storage.indexBytes, liveBytes };
+    return { indexBytes: storage.indexBytes, deletionBytes: this.keyspace.count * DELETION_BYTES, liveBytes };
   }
 
   get memoryBytes(): number {

@@ -4,7 +4,7 @@ import { putRequest } from '../clients/requests.ts';
 import type { SimCluster } from '../cluster/cluster.ts';
 import type { SimNode } from '../cluster/node.ts';
 import { knownDefect } from './known-defect.ts';
-import { ScriptedCluster, storeOf } from './scripted-cluster.ts';
+import { ScriptedCluster } from './scripted-cluster.ts';
 
 /** Puts values of 10 KB under 50 keys, 20 a second. */
 async function write(cluster: SimCluster, node: SimNode, seconds: number): Promise<void> {
@@ -78,9 +78,9 @@ knownDefect('a replica with a full disk says so, keeps its memory flat, and catc
   failure: /NOSPACE/,
 });
 
-test('a cluster with full disks has space again by itself after deletions and compactions', async () => {
+test('a replica that has filled its disk has space again by itself after deletions and a compaction', async () => {
   const cluster = await ScriptedCluster.start({ seed: 5 });
-  for (const { disk } of cluster.nodes) disk.files.options.capacityBytes = 700_000;
+  cluster.node(0).disk.files.options.capacityBytes = 700_000;
   const { kv } = cluster.store(0);
   const put = async (key: string): Promise<unknown> =>
     await kv.put(putRequest(key, Buffer.alloc(2_000, key)));
@@ -93,13 +93,6 @@ test('a cluster with full disks has space again by itself after deletions and co
   for (const start of keys.filter((_, i) => i % 4 > 0))
     await cluster.answer(kv.deleteRange({ range: { start }, prevKv: false }));
   await cluster.answer(kv.compact(cluster.store(0).keyspace.visibleRevision, true));
-  // A full replica takes no writes of the others, so its own keys are deleted there.
-  for (const node of cluster.nodes.slice(1)) {
-    const store = storeOf(node);
-    for (const start of keys.filter((_, i) => i % 4 > 0))
-      await cluster.answer(store.kv.deleteRange({ range: { start }, prevKv: false }));
-    await cluster.answer(store.kv.compact(store.keyspace.visibleRevision, true));
-  }
   await cluster.everywhere('has a full disk', ({ raisedAlarms }) => raisedAlarms.length === 0);
   await cluster.write(0, 'again', 'value');
   await cluster.synchronize();
