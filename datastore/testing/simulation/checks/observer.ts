@@ -156,9 +156,10 @@ export class Observer {
     const forgetCollected = sink.forgetCollected?.bind(sink);
     if (forgetCollected !== undefined)
       sink.forgetCollected = (arriving, isLeaving) =>
-        forgetCollected(arriving, (write) => {
-          const leaves = isLeaving(write);
-          if (leaves) this.#heads.delete(nameOf(write));
+        forgetCollected(arriving, (...args) => {
+          const leaves = isLeaving(...args);
+          // The releases up to 0.4 pass the record before the write.
+          if (leaves) this.#heads.delete(nameOf(args.at(-1)!));
           return leaves;
         });
     const dropped = sink.dropped.bind(sink);
