@@ -78,7 +78,7 @@ knownDefect('a replica with a full disk says so, keeps its memory flat, and catc
   failure: /NOSPACE/,
 });
 
-test('a replica that has filled its disk has space again by itself after deletions and a compaction', async () => {
+test('a replica that has filled its disk frees it after deletions and a compaction', async () => {
   const cluster = await ScriptedCluster.start({ seed: 5 });
   cluster.node(0).disk.files.options.capacityBytes = 700_000;
   const { kv } = cluster.store(0);
