@@ -1,7 +1,7 @@
 /**
  * Three replicas write Kubernetes objects concurrently and exchange their records in random causal order.
- * Meanwhile records move and are dropped, durability lags behind, replicas restart from checkpoints, and merge
- * records are written as soon as all heads of a key are stable.
+ * Meanwhile records move and are dropped, durability lags behind, replicas restart from checkpoints, and
+ * merge records are written as soon as all heads of a key are stable.
  */
 import { expect, test } from '@jest/globals';
 // For inner loops, where `expect` is too slow.

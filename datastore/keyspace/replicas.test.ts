@@ -136,7 +136,8 @@ class LastWriterReplica {
   }
 
   /**
-   * Restarts from a checkpoint. Everything in it is visible then, so a watcher that resumes receives the rest.
+   * Restarts from a checkpoint. Everything in it is visible then, so a watcher that resumes receives the
+   * rest.
    */
   reload(): void {
     const before = this.keyspace;

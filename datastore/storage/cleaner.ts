@@ -70,7 +70,10 @@ export async function rowsIn(
   return found;
 }
 
-/** Reads those of the rows of one file that are still needed, in the order of the file. The bytes are valid until `visit` resolves. */
+/**
+ * Reads those of the rows of one file that are still needed, in the order of the file. The bytes are valid
+ * until `visit` resolves.
+ */
 export async function readRecords(
   blobs: Blobs,
   rows: readonly number[],

@@ -1,6 +1,7 @@
 /**
  * The rows of all changes that are not compacted, deletions included, in order: watchers read them, and a
- * compaction walks them. A position stays valid when older changes are trimmed, so a slow reader can hold one.
+ * compaction walks them. A position stays valid when older changes are trimmed, so a slow reader can hold
+ * one.
  */
 import { Writer } from '../base/bytes.ts';
 import type { Reader } from '../base/bytes.ts';

@@ -1,6 +1,7 @@
 /**
  * The replica's part of a checkpoint, as a sequence of chunks: a header, the logs, and the digests that they
- * must have when they are loaded. Records are named by their ids in the storage engine, which is loaded first.
+ * must have when they are loaded. Records are named by their ids in the storage engine, which is loaded
+ * first.
  *
  *     0 header     u8 format version (2), u8 initialised
  *                  [log, u8 striding, varuint current revision, last revision counted by 1, floor,

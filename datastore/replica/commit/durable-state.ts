@@ -41,7 +41,9 @@ export class DurableState {
   };
   /** Set while the logs contain a part of a sync batch or large transaction: the state before it. */
   #beforeBatch: DurablePoint | null = null;
-  /** Set while the documents of these logs are ahead of the sink, and clients write: the state before that. */
+  /**
+   * Set while the documents of these logs are ahead of the sink, and clients write: the state before that.
+   */
   #ahead: { readonly logs: ReadonlySet<LogId>; readonly before: DurablePoint } | null = null;
   /** Set while a large transaction is being applied: the revision before it. */
   #heldRevision: number | null = null;

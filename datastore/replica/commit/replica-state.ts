@@ -38,7 +38,9 @@ export interface Recovery {
    * @param address of the entry. Without it, its records stay in memory
    */
   replayInSteps(entry: Uint8Array, address?: Address): Iterable<void>;
-  /** Takes the chunks of `capture`, before any entry is replayed. The sink is not called: it restores itself. */
+  /**
+   * Takes the chunks of `capture`, before any entry is replayed. The sink is not called: it restores itself.
+   */
   loader(): LogsLoader;
   /** Everything but the storage engine and the sink's own state. See `Replica.capture` for when. */
   capture(): Chunk[];

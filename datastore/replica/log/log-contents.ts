@@ -19,8 +19,8 @@ export class LogContents {
   /** Segments that the owner might rewrite. */
   readonly garbage = new Garbage();
   /**
-   * The ids of the copies of other logs' records, which this log has adopted (protocol rule 12), by log and Lamport counter.
-   * If a record was copied several times, the last copy counts.
+   * The ids of the copies of other logs' records, which this log has adopted (protocol rule 12), by log and
+   * Lamport counter. If a record was copied several times, the last copy counts.
    */
   readonly copies = new Map<LogId, Map<number, number>>();
   records = 0;

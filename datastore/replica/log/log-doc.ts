@@ -7,8 +7,9 @@
  * if it deletes records without adding any.
  *
  * The document is hollow: it keeps its structure and the place of each record, but the records themselves are
- * in the storage engine. Each is deleted from the document by the transaction that adds it, and Yjs joins every
- * run of them into one struct. These deletions never leave the process: the segments say which records exist.
+ * in the storage engine. Each is deleted from the document by the transaction that adds it, and Yjs joins
+ * every run of them into one struct. These deletions never leave the process: the segments say which records
+ * exist.
  *
  * Segments are grouped because Yjs keeps the map entry of every deleted segment for ever. When a group is
  * deleted, the entries of all its segments shrink to one struct.

@@ -3,9 +3,9 @@
  * structs. At the end come all deletions, including those made during the walk. Together they correspond to
  * what `Y.encodeStateAsUpdate` would return at the end, if the document had kept its records.
  *
- * The document has only their places (log-doc.ts), so the walk puts them back from the disk. The frame of each
- * update is written here, in Yjs's V1 format (clients, structs, client, clock, structs, delete set), and each
- * struct writes itself.
+ * The document has only their places (log-doc.ts), so the walk puts them back from the disk. The frame of
+ * each update is written here, in Yjs's V1 format (clients, structs, client, clock, structs, delete set), and
+ * each struct writes itself.
  */
 import * as encoding from 'lib0/encoding';
 import * as Y from 'yjs';

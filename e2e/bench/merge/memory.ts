@@ -1,8 +1,8 @@
 /**
  * Measures the memory of an object with and without merging. Real objects of every kind are put and updated
  * once, then history is compacted and garbage is collected. Two replicas run in one process without network
- * and checkpoints, so that equal runs differ by only a few bytes. It has to run without optimization (`--no-opt
- * --no-sparkplug`), because machine code also counts.
+ * and checkpoints, so that equal runs differ by only a few bytes. It has to run without optimization
+ * (`--no-opt --no-sparkplug`), because machine code also counts.
  */
 import { appendFileSync, mkdirSync } from 'node:fs';
 import { setImmediate as turn } from 'node:timers/promises';
