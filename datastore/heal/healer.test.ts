@@ -97,7 +97,7 @@ describe('a pod that the other site has given up', () => {
     expect(sites.object(A, POD)).toEqual(pod());
   });
 
-  test.each(['journal', 'snapshot'])(
+  test.each(['journal', 'checkpoint'])(
     'is written back after a restart in between, from the %s',
     async (from) => {
       const sites = await cutSites();
@@ -106,7 +106,7 @@ describe('a pod that the other site has given up', () => {
       await sites.restart(B);
       sites.connect();
       await sites.pull(sites.stores[B], sites.stores[A]);
-      if (from === 'snapshot') await sites.wait(sites.stores[B].maintenance.defragment());
+      if (from === 'checkpoint') await sites.wait(sites.stores[B].maintenance.checkpoint());
       await sites.restart(B);
       await sites.wait(sites.stores[B].resume());
       await sites.heal();
