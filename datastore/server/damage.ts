@@ -44,10 +44,11 @@ export class Damage implements Service {
     const found = `${this.records === 1 ? '1 record is' : `${this.records} records are`} damaged on the disk`;
     const byHand = 'put or delete the keys that the log names, compact, and run "etcdctl defrag"';
     if (store.soleMember) return `${found}. Restore a backup, or ${byHand}`;
+    // Only the member that has written a record can drop it from the logs.
     return settings.recoverFromPeers
       ? `${found}. The replica joins again when most other members serve, if the disk has room for a ` +
           `second copy, at most ${limits.damage_repairs_per_day} times a day`
-      : `${found}. Start the replica with --recover-from-peers, or ${byHand}`;
+      : `${found}. Start the replica with --recover-from-peers, or ${byHand} at every member`;
   }
 
   run(): void {
