@@ -129,7 +129,7 @@ export class ClientMemory {
   }
 
   /**
-   * Counts a long response (rule 2), whose values stay in memory even if they are compacted meanwhile.
+   * Counts a long response (rule 2) in full, although its values are read a part at a time.
    * @returns a function to call when it is sent @throws errClientMemory
    */
   reserve(bytes: number, mayRefuse: boolean): () => void {

@@ -52,7 +52,7 @@ export class Backups {
    * @param onEnded called if the next chunk is not asked for in time, or another backup takes the place: the
    *   backup must then be released
    * @param host from which the client connects
-   * @throws errTooManyRequests: a backup keeps deleted values in memory until it has been sent
+   * @throws errTooManyRequests: a backup keeps deleted values stored until it has been sent
    */
   async begin(onEnded: () => void = () => {}, host = ''): Promise<Backup> {
     if (this.#places.size >= limits.backups) this.#makeRoom(host);
