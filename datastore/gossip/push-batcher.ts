@@ -27,8 +27,8 @@ export interface PushBatch {
  * closely wait for each other, at most `push_batch_ms`. So a single write is not delayed, and many writes
  * need few messages: sending 10 KB to each of two peers costs nearly as much CPU as the rest of a write.
  *
- * In a large cluster frames wait longer (pace.ts), as long as their message is small enough to be packed. So do
- * those of a busy writer: each message costs a peer a read, a write to its disk and a report.
+ * In a large cluster frames wait longer (pace.ts), as long as their message is small enough to be packed. So
+ * do those of a busy writer: each message costs a peer a read, a write to its disk and a report.
  */
 export class PushBatcher {
   readonly #clock: Clock;

@@ -1,6 +1,6 @@
 /**
- * A temporary file for the pieces of a long response, so that catching up needs little memory. It has no name,
- * and is gone when it is closed or the process ends.
+ * A temporary file for the pieces of a long response, so that catching up needs little memory. It has no
+ * name, and is gone when it is closed or the process ends.
  */
 import { limits } from '../base/limits.ts';
 import type { Disk, DiskFile, FileReader } from '../host/host.ts';

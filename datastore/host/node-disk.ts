@@ -169,7 +169,9 @@ class NodeFile implements DiskFile {
 
 class NodeReader implements FileReader {
   readonly #descriptor: number;
-  /** The reads under way, plus 1 until `close`. A descriptor that was closed earlier could name another file. */
+  /**
+   * The reads under way, plus 1 until `close`. A descriptor that was closed earlier could name another file.
+   */
   #users = 1;
 
   constructor(descriptor: number) {

@@ -28,7 +28,7 @@ async function behind() {
   return { cluster, ahead, store, pieces, port: new ReplicaAdapter(store.replica) };
 }
 
-test('clients write while a batch goes into the documents, and nothing of it is reported or read', async () => {
+test('clients write while a batch goes into the documents, and none of it is reported', async () => {
   const { cluster, ahead, store, pieces, port } = await behind();
   const { log } = ahead.replica;
   const before = store.replica.durable.vector.get(log);

@@ -5,7 +5,7 @@
  * their logs when they rewrite segments. No order of the updates shows every cause before its effect. So the
  * batch is applied as a whole, but in steps, between which the replica does other work:
  *
- * 1. all updates are applied to the documents, deletions last. Clients may write meanwhile (`prepareSyncBatch`)
+ * 1. all updates are applied to the documents, deletions last; clients may write meanwhile
  * 2. new records are applied to the sink in the order of their stamps; copies and moved records are reported
  * 3. removed records are reported, including everything in retired logs, whose live records have been copied
  *    by then (protocol rule 12)
@@ -61,7 +61,9 @@ class BatchChanges {
   readonly #before: ReadonlyMap<LogId, { readonly clock: number }>;
   /** Records that have been added. Some may have been removed again. */
   readonly #added: StampOrder;
-  /** The ids of the records from before the batch that have left their segment, and have not arrived again. */
+  /**
+   * The ids of the records from before the batch that have left their segment, and have not arrived again.
+   */
   readonly #left = new Map<string, number>();
 
   constructor(logs: Logs) {
@@ -76,7 +78,9 @@ class BatchChanges {
     for (const record of removed) if (record.clock < clock) this.#left.set(keyInLog(log, record), record.id);
   }
 
-  /** All records that were added and are still there, in no particular order. Only valid before the arrivals. */
+  /**
+   * All records that were added and are still there, in no particular order. Only valid before the arrivals.
+   */
   *added(): IterableIterator<LogRecord> {
     for (const record of this.#added.all()) if (record.container !== null) yield record;
   }
@@ -215,7 +219,10 @@ export function* applySyncBatch(
   return revisions;
 }
 
-/** The ids of the records with a current deletion that leave their place, by themselves or with their retired log. */
+/**
+ * The ids of the records with a current deletion that leave their place, by themselves or with their retired
+ * log.
+ */
 function* leavingDeletions(
   logs: Logs,
   { retired }: BatchEffects,

@@ -103,7 +103,9 @@ export class SyncBatchApplier {
     return this.#writeQueue.changing !== null || this.#release !== null || this.#preparing !== null;
   }
 
-  /** While documents are ahead of the keyspace, and clients write: resolves when that has ended. Else null. */
+  /**
+   * While documents are ahead of the keyspace, and clients write: resolves when that has ended. Else null.
+   */
   get preparing(): Promise<void> | null {
     return this.#preparing?.promise ?? null;
   }
