@@ -197,19 +197,20 @@ export class Checkpointer {
   /** Resolves when the checkpoint is durable under its final name. @returns its size */
   async #write({ chunks }: Checkpoint, end: FileEnd): Promise<number> {
     const { disk, random } = this.#parts.host;
-    const { dir } = this.#parts;
+    const { dir, files } = this.#parts;
     const path = snapshotPath(dir, end.number);
-    let bytes: number;
+    const header = { ...end, salt: drawSalt(random) };
     try {
-      bytes = await writeSnapshot(disk, dir, { ...end, salt: drawSalt(random) }, chunks, this.#pauses());
+      const bytes = await writeSnapshot(disk, dir, header, chunks, this.#pauses());
       await disk.rename(temporaryPath(path), path);
+      await disk.syncDir(dir);
+      return bytes;
     } catch (error) {
-      // It would keep a full disk full.
+      // It would keep a full disk full. But if it has replaced the last checkpoint, it is the only one.
       await disk.remove(temporaryPath(path)).catch(() => {});
+      if (end.number !== files.checkpointNumber) await disk.remove(path).catch(() => {});
       throw error;
     }
-    await disk.syncDir(dir);
-    return bytes;
   }
 
   #pauses(): () => Promise<void> | undefined {

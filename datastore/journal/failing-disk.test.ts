@@ -238,6 +238,22 @@ describe('a disk that fails', () => {
     await journal.close();
     expect(await world.recovered()).toEqual(['one', 'two']);
   });
+
+  test('a checkpoint whose name cannot be made durable takes no space afterwards', async () => {
+    const world = makeWorld(13);
+    const { journal } = await world.open();
+    await journal.append([entry('one')]);
+    let isRenamed = false;
+    world.disk.options.fault = ({ kind, path }) => {
+      isRenamed ||= kind === 'rename' && path.includes('.snapshot');
+      return isRenamed && kind === 'syncDir' ? 'EIO' : undefined;
+    };
+    await expect(journal.checkpoint()).rejects.toMatchObject({ code: 'EIO' });
+    world.disk.options.fault = undefined;
+    expect((await world.disk.list('d')).filter((name) => name.includes('.snapshot'))).toEqual([]);
+    await journal.close();
+    expect(await world.recovered()).toEqual(['one']);
+  });
 });
 
 interface AppendOutcomes {
