@@ -16,3 +16,18 @@ test.each(['json', 'protobuf'])('only an object that stops terminating is revive
   for (let length = 0; length < 200; length++)
     expect(isRevived(ending.subarray(0, length), running)).toBe(false);
 });
+
+test('in JSON only the field of the metadata counts, however the object is written', () => {
+  const json = (metadata, spec) =>
+    `{"apiVersion":"a.b/v1","kind":"A","metadata":{${metadata}},"spec":{${spec}}}`;
+  const field = '"deletionTimestamp":"2030-01-01T00:00:00Z"';
+  const ending = json(`${field},"name":"a"`, '');
+  const running = [json('"name":"a"', field), json('"deletionTimestamp":null,"name":"a"', '')];
+  const spaced = (text) => JSON.stringify(JSON.parse(text), null, 1);
+  for (const write of [(text) => text, (text) => `${text}\n`, spaced]) {
+    const revived = (before, after) => isRevived(Buffer.from(write(before)), Buffer.from(write(after)));
+    expect(running.map((after) => revived(ending, after))).toEqual([true, true]);
+    expect(running.map((before) => revived(before, json('"name":"a"', '')))).toEqual([false, false]);
+    expect(revived(ending, ending)).toBe(false);
+  }
+});
