@@ -127,7 +127,9 @@ export class Evaluation {
         success = succeeds(compare, keyspace.get(compare.range.start, this.#base), striding);
       else {
         if (this.#isStepOver()) yield;
-        success = this.#succeedsForAll(compare, yield* this.#read(compare.range));
+        const kvs = yield* this.#read(compare.range);
+        success = this.#succeedsForAll(compare, kvs);
+        this.#collected?.(-kvs.length);
       }
       if (!success) break;
     }

@@ -95,7 +95,7 @@ export interface TxnResult {
 /** Checks once more whether a client may do something, because it has waited. Throws if not. */
 export type Recheck = () => void;
 
-/** Told how many more keys a request has collected in memory. Throws to end the request. */
+/** Told how many more keys a request has in memory, or how many fewer. Throws to end the request. */
 export type OnCollected = (keys: number) => void;
 
 /**
