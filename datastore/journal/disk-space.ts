@@ -76,14 +76,14 @@ export class DiskSpace {
     const { state, sizes, checkpointBytes } = this.#options;
     const largest = state.sizes.indexBytes + state.sizes.deletionBytes;
     return (
-      MARGIN * largest + Math.max(0, largest - checkpointBytes()) + this.#copyBytes + sizes.firstStepBytes
+      MARGIN * largest + Math.max(0, largest - checkpointBytes()) + this.#copyBytes() + sizes.firstStepBytes
     );
   }
 
   /** A file for the cleaner, and half of one for the garbage collection that goes before it. */
-  get #copyBytes(): number {
+  #copyBytes(comingBytes = 0): number {
     const { state, sizes } = this.#options;
-    return Math.min(state.sizes.liveBytes, state.memoryBytes + 1.5 * sizes.fileBytes);
+    return Math.min(state.sizes.liveBytes + comingBytes, state.memoryBytes + 1.5 * sizes.fileBytes);
   }
 
   /**
@@ -92,7 +92,7 @@ export class DiskSpace {
    */
   isTooFullToCopy(aheadBytes: number): boolean {
     const { state, sizes } = this.#options;
-    const keptBytes = MARGIN * state.sizes.indexBytes + (this.#copyBytes * 2) / 3 + sizes.firstStepBytes;
+    const keptBytes = MARGIN * state.sizes.indexBytes + (this.#copyBytes() * 2) / 3 + sizes.firstStepBytes;
     return this.#freeBytes + aheadBytes < keptBytes;
   }
 
@@ -109,7 +109,7 @@ export class DiskSpace {
     this.#lentBytes = Math.max(0, freeBytes - this.neededBytes) / 3;
     const mostBytes = freeBytes - MARGIN * state.sizes.indexBytes - sizes.firstStepBytes;
     try {
-      return await clean(Math.min(mostBytes, this.#copyBytes + this.#lentBytes));
+      return await clean(Math.min(mostBytes, this.#copyBytes() + this.#lentBytes));
     } finally {
       this.#lentBytes = 0;
     }
@@ -121,10 +121,13 @@ export class DiskSpace {
     return state.memoryBytes <= Math.max(sizes.firstStepBytes / 2, freeBytes - state.sizes.indexBytes);
   }
 
-  /** Whether the journal may use this many more bytes of the disk. */
-  async roomFor(bytes: number): Promise<Room> {
+  /**
+   * Whether the journal may use this many more bytes of the disk.
+   * @param comingBytes of records that can then be written without asking again, and may have to be copied
+   */
+  async roomFor(bytes: number, comingBytes = 0): Promise<Room> {
     const left = (await this.#look()) - this.#lentBytes - bytes;
-    const { neededBytes } = this;
+    const neededBytes = this.neededBytes + this.#copyBytes(comingBytes) - this.#copyBytes();
     if (left < neededBytes) return 'none';
     return left < neededBytes + Math.max(neededBytes / 4, this.#options.sizes.stepBytes) ? 'tight' : 'plenty';
   }

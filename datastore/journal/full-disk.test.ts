@@ -186,3 +186,24 @@ test('a start on a full disk gives back space that was allocated ahead', async (
   expect(second.journal.low).toBe(false);
   await second.journal.close();
 });
+
+test.each([200_000, 260_000, 330_000, 400_000, 500_000])(
+  'a young store on a disk of %i bytes keeps room to copy what will be written into allocated space',
+  async (capacityBytes) => {
+    class Records extends ListMachine {
+      override get sizes() {
+        return { indexBytes: 100, deletionBytes: 0, liveBytes: 500 * this.list.length };
+      }
+    }
+    const world = makeWorld(7, { capacityBytes });
+    const state = new Records();
+    const { journal } = await world.open({ sizes: { fileBytes: 1e6, stepBytes: 1e6 } }, state);
+    while (!journal.low) {
+      await journal.append([entry('.'.repeat(500))]);
+      await settle();
+    }
+    expect(state.sizes.liveBytes).toBeGreaterThan(capacityBytes / 5);
+    expect(capacityBytes - world.disk.usedBytes).toBeGreaterThanOrEqual(state.sizes.liveBytes);
+    await journal.close();
+  },
+);

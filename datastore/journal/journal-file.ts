@@ -267,7 +267,7 @@ export class JournalFile {
   }
 
   async #allocate(ahead: number, forced: boolean): Promise<void> {
-    const room = await this.#context.space.roomFor(Math.max(0, ahead - this.#ahead));
+    const room = await this.#context.space.roomFor(Math.max(0, ahead - this.#ahead), ahead);
     const filled = (room !== 'none' || forced) && (await this.#fill(ahead));
     this.#starved = !filled || room === 'none';
     if (this.#starved) this.#retryLater();
@@ -295,9 +295,9 @@ export class JournalFile {
     return true;
   }
 
-  /** This file replaces `old`. If the disk was full for that one, it is for this one, too. */
+  /** This file replaces `old`. If the disk was full for that one, it is for this one, which begins small. */
   follow(old: JournalFile): void {
-    this.#earlierBytes = old.#tail;
+    this.#earlierBytes = old.#starved ? 0 : old.#tail;
     if (!old.#starved) return;
     this.#starved = true;
     this.#retryLater();
