@@ -239,6 +239,17 @@ describe('a disk that fails', () => {
     expect(await world.recovered()).toEqual(['one', 'two']);
   });
 
+  test('a new file whose zeros cannot be written is removed', async () => {
+    const world = makeWorld(14);
+    const { journal } = await world.open();
+    await journal.append([entry('one')]);
+    world.disk.options.fault = ({ kind, path }) =>
+      kind === 'datasync' && path.endsWith('.journal.tmp') ? 'EIO' : undefined;
+    await expect(journal.checkpoint()).rejects.toMatchObject({ code: 'EIO' });
+    expect((await world.disk.list('d')).filter((name) => name.endsWith('.tmp'))).toEqual([]);
+    await journal.close();
+  });
+
   test('a checkpoint whose name cannot be made durable takes no space afterwards', async () => {
     const world = makeWorld(13);
     const { journal } = await world.open();

@@ -51,9 +51,8 @@ export async function prepareFile(context: FileContext, number: number): Promise
     try {
       await work();
     } catch (error) {
-      if (!isFull(error)) throw error;
-      await discard();
-      throw new DiskFullError();
+      await discard().catch(() => {});
+      throw isFull(error) ? new DiskFullError() : error;
     }
   };
   await orFull(async () => {
