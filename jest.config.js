@@ -10,10 +10,13 @@ const SLOW = [
   '**/*.random.test.ts',
   '**/datastore/journal/crash.test.ts',
   '**/datastore/replica/storm.test.ts',
-  // Large stores.
+  '**/datastore/txn/model.test.ts',
+  '**/datastore/gossip/convergence.test.ts',
+  // Large stores and requests.
   '**/datastore/replica/gc/pace.test.ts',
-  '**/datastore/store/(many-keys|lease-rescue).test.ts',
-  '**/datastore/api/large-requests.test.ts',
+  '**/datastore/store/(many-keys|lease-rescue|merges-in-slices).test.ts',
+  '**/datastore/**/large-*.test.ts',
+  '**/datastore/keyspace/size.test.ts',
   '**/datastore/gossip/pace.test.ts',
   '**/datastore/lifecycle/salvage*.test.ts',
   '**/datastore/merge/policy/rows.test.ts',
@@ -24,6 +27,7 @@ const SLOW = [
   '**/datastore/api/grpc/listener-handshakes.test.ts',
   '**/datastore/api/http/websocket.test.ts',
   '**/datastore/server/revocation.test.ts',
+  '**/datastore/host/node-net.test.ts',
   // Real processes, and whole installations.
   '**/datastore/admin/site/site.test.ts',
   '**/datastore/admin/fleet/*.test.ts',
@@ -32,7 +36,7 @@ const SLOW = [
   '**/datastore/host/idle-memory.test.ts',
   '**/datastore/server/(cluster|damaged-journal|damaged-records|serve).test.ts',
   '**/datastore/journal/processes.test.ts',
-  '**/hack/lint.test.ts',
+  '**/hack/(lint|imports).test.ts',
   '**/hack/build/build.test.ts',
   '**/hack/generate/generate.test.ts',
 ];
