@@ -207,3 +207,17 @@ test.each([200_000, 260_000, 330_000, 400_000, 500_000])(
     await journal.close();
   },
 );
+
+test('a writer that keeps up with the allocation does not get more space than was granted', async () => {
+  let appended = 0;
+  // Each slice of zeros takes as long as the records that fill one.
+  const delay = async (kind) => {
+    const end = appended + 8;
+    for (let turn = 0; kind === 'datasync' && appended < end && turn < 200; turn++) await settle();
+  };
+  const world = makeWorld(8, { capacityBytes: 400_000, delay });
+  const { journal, state, add } = await openSet(world, { sizes: { firstStepBytes: 16_384 } });
+  for (; !journal.low; appended++) await add('.'.repeat(500));
+  expect(400_000 - world.disk.usedBytes).toBeGreaterThan(state.sizes.indexBytes);
+  await journal.close();
+});

@@ -266,11 +266,16 @@ export class JournalFile {
   }
 
   async #allocate(ahead: number, forced: boolean): Promise<void> {
-    const room = await this.#context.space.roomFor(Math.max(0, ahead - this.#ahead), ahead);
-    const filled = (room !== 'none' || forced) && (await this.#fill(ahead));
+    // The tail moves meanwhile, but only this much is granted.
+    const end = this.#tail + ahead;
+    const room = await this.#context.space.roomFor(Math.max(0, end - this.#allocated), ahead);
+    const filled = (room !== 'none' || forced) && (await this.#fill(end));
     this.#starved = !filled || room === 'none';
-    if (this.#starved) this.#retryLater();
-    else {
+    if (this.#starved) {
+      // A smaller step may fit.
+      this.#earlierBytes = 0;
+      this.#retryLater();
+    } else {
       this.#retry?.cancel();
       this.#retry = undefined;
     }
@@ -278,10 +283,10 @@ export class JournalFile {
   }
 
   /** @returns false if the disk is full */
-  async #fill(ahead: number): Promise<boolean> {
+  async #fill(end: number): Promise<boolean> {
     let slice = this.#context.sizes.sliceBytes;
-    while (this.#ahead < ahead && !this.#closed) {
-      const to = Math.ceil(Math.min(this.#tail + ahead, this.#allocated + slice) / BLOCK_BYTES) * BLOCK_BYTES;
+    while (this.#allocated < end && !this.#closed) {
+      const to = Math.ceil(Math.min(end, this.#allocated + slice) / BLOCK_BYTES) * BLOCK_BYTES;
       try {
         await fillWithZeros(this.#file, this.#allocated, to, to - this.#allocated);
         this.#allocated = to;
@@ -294,9 +299,9 @@ export class JournalFile {
     return true;
   }
 
-  /** This file replaces `old`. If the disk was full for that one, it is for this one, which begins small. */
+  /** This file replaces `old`. If the disk was full for that one, it is for this one, too. */
   follow(old: JournalFile): void {
-    this.#earlierBytes = old.#starved ? 0 : old.#tail;
+    this.#earlierBytes = old.#tail;
     if (!old.#starved) return;
     this.#starved = true;
     this.#retryLater();

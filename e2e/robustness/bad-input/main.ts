@@ -258,7 +258,7 @@ await inDirectory(
   async (dir) => {
     if (process.getuid?.() !== 0) throw new Skipped('needs root to mount a small file system');
     const mount = dir.mkdir('edgestore-n0.data');
-    const mounted = await run('mount', ['-t', 'tmpfs', '-o', 'size=24m', 'tmpfs', mount]);
+    const mounted = await run('mount', ['-t', 'tmpfs', '-o', 'size=64m', 'tmpfs', mount]);
     if (mounted.code !== 0) {
       throw new Skipped(`cannot mount a small file system: ${mounted.stderr.trim()}`);
     }
@@ -269,16 +269,21 @@ await inDirectory(
       const rpc = new Rpc(member.endpoint);
       const value = 'x'.repeat(1_000_000);
       const held: string[] = [];
-      let error: Error | undefined;
       let more = 0;
-      for (let i = 0; i < 60 && error === undefined; i++) {
-        await rpc.put(`k${i}`, value).then(
-          () => held.push(`k${i}`),
-          (reason: unknown) => void (error = reason as Error),
-        );
-      }
-      expectText(error?.message ?? 'no error', 'etcdserver: mvcc: database space exceeded');
-      expectText(await probe(member.endpoint, 'readyz'), /^503 /, '[-]disk_space failed: disk is full');
+      // After the first refusal, a checkpoint may free space that was allocated ahead.
+      await until('the disk stays full', 60, async () => {
+        let error: Error | undefined;
+        while (error === undefined && held.length < 64) {
+          const key = `k${held.length}`;
+          await rpc.put(key, value).then(
+            () => held.push(key),
+            (reason: unknown) => void (error = reason as Error),
+          );
+        }
+        expectText(error?.message ?? 'no error', 'etcdserver: mvcc: database space exceeded');
+        expectText(await probe(member.endpoint, 'readyz'), /^503 /, '[-]disk_space failed: disk is full');
+        return true;
+      });
       // A restart would not help.
       expectText(await probe(member.endpoint, 'livez'), /^200 /);
       for (const key of held)
@@ -293,7 +298,7 @@ await inDirectory(
           () => true,
         ),
       );
-      await run('mount', ['-o', 'remount,size=96m', mount]);
+      await run('mount', ['-o', 'remount,size=192m', mount]);
       await until('writes are accepted again', 15, () => rpc.put('again', 'value'));
       await until('the replica is ready again', 60, async () => {
         expectText(await probe(member.endpoint, 'readyz'), /^200 /, '[+]disk_space ok');
