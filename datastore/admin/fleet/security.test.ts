@@ -80,6 +80,14 @@ test('a token holds only for its site, until it expires or is replaced', async (
   await expect(trade(brief)).rejects.toThrow('the token has expired');
 });
 
+test('a token works at once, also at a gateway whose watch of the store lags', async () => {
+  const [[site], lagging] = await Promise.all([bed.stores(1), bed.gateway([hub.url])]);
+  lagging.service.hub.roster.stop();
+  const token = await hub.fleet('add', 'prompt');
+  expect(await site.fleet('join', lagging.url, `--token=${token}`)).toContain('This site is prompt');
+  await Promise.all([site.stop(), lagging.service.stop()]);
+});
+
 test('a site that is replaced stays linked until the new token is used', async () => {
   const old = await trade(await add('moved'));
   const token = await add('moved');

@@ -90,7 +90,7 @@ export class HubServer {
       own: authority.gateway,
       admit: (certificate) => this.#admit(certificate),
       join: async (body) => {
-        const { site, certificate } = await joinSite(options, this.roster, authority, body);
+        const { site, certificate } = await joinSite(options, authority, body);
         log.info('a site has joined the fleet', { site });
         return certificate;
       },

@@ -1,13 +1,14 @@
 /** Trades a token for a certificate. */
 import { createPublicKey } from 'node:crypto';
 import { linkKeyOf } from '../gateway/hub-keys.ts';
+import { problemOfSiteName } from '../objects/names.ts';
 import { flag, struct, text } from '../protocol/shapes.ts';
 import { Rejection } from '../transport/listener.ts';
 import { hashOf } from '../transport/token.ts';
 import { certifySite } from './authority.ts';
 import type { Authority } from './authority.ts';
-import { putIdentity } from './identity.ts';
-import type { Roster } from './roster.ts';
+import { edgeSiteIn, edgeSitesPrefix } from './edge-site.ts';
+import { IDENTITIES, identityIn, putIdentity } from './identity.ts';
 import { forgetting } from './sites.ts';
 import type { HubStore } from './sites.ts';
 
@@ -39,17 +40,21 @@ function parseRequest(body: string): { site: string; secret: string; publicKey: 
  * @throws Rejection
  */
 export async function joinSite(
-  { kv, clock }: HubStore,
-  roster: Roster,
+  { kv, clock, prefix }: HubStore,
   authority: Authority,
   body: string,
 ): Promise<{ site: string; certificate: string }> {
   const { site, secret, publicKey, isNew } = parseRequest(body);
-  const stored = roster.identityOf(site);
+  const wrong = new Rejection('token', `the token is wrong, was replaced, or its site was removed: ${AGAIN}`);
+  if (problemOfSiteName(site) !== null) throw wrong;
+  // Not from the roster: a script uses a token sooner than a watch may tell of it.
+  const { entries } = await kv.txn({ reads: [IDENTITIES + site, edgeSitesPrefix(prefix) + site] });
+  const [stored, edgeSite] = entries;
+  if (!stored || !edgeSite) throw wrong;
+  const identity = identityIn(stored);
   // The time that comparing hashes takes tells nothing of the secret.
-  if (stored?.value.tokenHash !== hashOf(secret))
-    throw new Rejection('token', `the token is wrong, was replaced, or its site was removed: ${AGAIN}`);
-  const { value: identity, key, modRevision } = stored;
+  if (identity.uid !== edgeSiteIn(edgeSite)?.metadata.uid || identity.tokenHash !== hashOf(secret))
+    throw wrong;
   const keyHash = hashOf(publicKey);
   const used = new Rejection('token', `the token has been used: ${AGAIN}`);
   if (identity.tokenExpiresMs === 0) {
@@ -58,7 +63,7 @@ export async function joinSite(
     if (clock.wallMs() > identity.tokenExpiresMs)
       throw new Rejection('token', `the token has expired: ${AGAIN}`);
     const { succeeded } = await kv.txn({
-      unchanged: [[key, modRevision]],
+      unchanged: [[stored.key, stored.modRevision]],
       writes: [
         putIdentity(site, { ...identity, keyHash, tokenExpiresMs: 0 }),
         // Earlier rounds mean nothing to a site that replaces another, or had left.
