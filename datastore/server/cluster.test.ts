@@ -2,7 +2,9 @@
 import { expect, test } from '@jest/globals';
 import { spawn } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
+import { once } from 'node:events';
 import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { connect } from 'node:http2';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { callMethod, parseEndpoint } from '../admin/client.ts';
@@ -92,7 +94,7 @@ class Processes {
   readonly until = async (what: () => boolean | Promise<boolean>): Promise<void> => {
     const deadline = Date.now() + 60_000;
     while (!(await what())) {
-      if (Date.now() > deadline) throw new Error(this.#logs());
+      if (Date.now() > deadline) throw new Error('timed out');
       await new Promise((resolve) => setTimeout(resolve, 50));
     }
   };
@@ -119,12 +121,12 @@ class Processes {
     rmSync(this.tempDir, { recursive: true, force: true });
   }
 
-  #logs(): string {
+  logs(): string {
     return this.running.map((r) => `--- ${r.name}\n${r.log().split('\n').slice(-15).join('\n')}`).join('\n');
   }
 }
 
-/** Longer than any wait in a case, which fails with the logs. */
+/** Longer than any wait in a case, so that it fails with the logs. */
 const CASE_MS = 180_000;
 
 /** Most of the time of a case is spent waiting. So the cases wait together. */
@@ -135,6 +137,8 @@ function concurrently(name: string, run: (processes: Processes) => Promise<void>
       const processes = new Processes();
       try {
         await run(processes);
+      } catch (error) {
+        throw new Error(processes.logs(), { cause: error });
       } finally {
         await processes.end();
       }
@@ -149,7 +153,9 @@ const post = async (
   body = '{}',
 ): Promise<{ status: number; body: Record<string, unknown> }> => {
   const headers = { 'content-type': 'application/json' };
-  const response = await fetch(`${at.client}${path}`, { method: 'POST', headers, body });
+  const response = await fetch(`${at.client}${path}`, { method: 'POST', headers, body }).catch((cause) => {
+    throw new Error(`${at.name} has not answered ${path}`, { cause });
+  });
   return { status: response.status, body: (await response.json()) as Record<string, unknown> };
 };
 const put = async (at: ReplicaUrls, key: string, value: string): Promise<number> =>
@@ -243,6 +249,21 @@ for (const door of ['gRPC', 'the gateway'])
       );
     },
   );
+
+concurrently('a removed replica stops in order, so that no answer is cut off', async ({ cluster }) => {
+  const { places, replicas } = await cluster(2);
+  const [a, b] = places as [ReplicaUrls, ReplicaUrls];
+  const ID = BigInt(`0x${(await members(a)).members.find(({ name }) => name === b.name)!.id}`);
+  expect((await post(b, '/admin/drain?wait=30')).body.state).toBe('drained');
+  const session = connect(b.client);
+  await once(session, 'remoteSettings');
+  const end = new Promise((resolve) =>
+    session.once('goaway', () => resolve('goaway')).once('close', resolve),
+  );
+  expect((await post(a, '/v3/cluster/member/remove', `{"ID":"${ID}"}`)).status).toBe(200);
+  expect(await end).toBe('goaway');
+  expect(await replicas[1]!.ended).toBe(1);
+});
 
 concurrently(
   'the member list leads clients to other replicas only with --client-discovery=all',

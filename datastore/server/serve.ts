@@ -13,7 +13,7 @@ import { jsonLog } from '../host/node-log.ts';
 import { notifySystemd } from '../host/systemd-notify.ts';
 import { BlockedPeers } from '../lifecycle/blocked-peers.ts';
 import type { DiscoveryService } from '../lifecycle/discovery-service.ts';
-import { StaleDataError } from '../lifecycle/errors.ts';
+import { RemovedError, StaleDataError } from '../lifecycle/errors.ts';
 import { finishQuarantine, quarantineDataDir } from '../lifecycle/quarantine.ts';
 import { limits } from '../base/limits.ts';
 import { ForgottenDeletionError, PeerUpdateError } from '../replica/update-errors.ts';
@@ -145,6 +145,8 @@ async function runReplica(
     await replica.stop();
     return null;
   } catch (error) {
+    // The call that has removed the replica may still wait for its answer.
+    if (error instanceof RemovedError) await stopFailed(starting);
     if (!(error instanceof StaleDataError || error instanceof PeerUpdateError)) throw error;
     await stopFailed(starting);
     return error;
@@ -192,7 +194,7 @@ function surprises({ settings, given }: StartConfiguration): string[] {
 
 const nothingToReload = (): Promise<void> => Promise.resolve();
 
-/** Stops a replica, started or still starting, so that its data directory can be moved or opened again. */
+/** Stops a replica in order, started or still starting. Then its data directory can be moved or opened. */
 async function stopFailed(starting: ReturnType<typeof startReplica>): Promise<void> {
   const replica = await starting.catch(() => null);
   await replica?.stop().catch((error: unknown) => {
