@@ -93,7 +93,7 @@ export class Healer implements Service {
     this.#rules = [...rulesOf(absences, objects, this.#volumes), this.#deposed, this.#caches];
     this.#recover();
     keyspace.sink.beforeRecord((record) => this.#observe(record));
-    keyspace.sink.amend = (key, record, value) => this.#amend(key, record, value);
+    keyspace.sink.amend = (key, record, read) => this.#amend(key, record, read);
   }
 
   run(): void {
@@ -163,7 +163,7 @@ export class Healer implements Service {
     else this.#absences.renewedAtPeer(node, record, renewTime);
   }
 
-  #amend(key: Key, record: LogRecord, value: Uint8Array | null): Uint8Array | null | undefined {
+  #amend(key: Key, record: LogRecord, read: () => Uint8Array | null): Uint8Array | null | undefined {
     const { keyspace, prefix, slot } = this.#ports;
     if (slotOf(record.log) === slot) return undefined;
     const wasAway = this.#absences.has(slotOf(record.log));
@@ -181,7 +181,9 @@ export class Healer implements Service {
         this.#unreviewed.set(rule, (this.#unreviewed.get(rule) ?? new Set<string>()).add(path));
     const amending = rules.filter((rule) => rule.amend !== undefined);
     const amended =
-      amending.length === 0 ? undefined : this.#guarded(key, () => this.#apply(amending, key, record, value));
+      amending.length === 0
+        ? undefined
+        : this.#guarded(key, () => this.#apply(amending, key, record, read()));
     this.#schedule();
     return amended;
   }

@@ -24,8 +24,8 @@ export type MergeOutcome = MergedVersion | null;
 /** What a key shows instead of a peer's change: a value, or null for a deletion. undefined: the change. */
 export type Amended = Uint8Array | null | undefined;
 
-/** @param value what the key would show after the record */
-export type Amend = (key: Key, record: LogRecord, value: Uint8Array | null) => Amended;
+/** @param read what the key would show after the record; it may read the disk */
+export type Amend = (key: Key, record: LogRecord, read: () => Uint8Array | null) => Amended;
 
 export interface OutcomeJournal {
   /** True until the journal has been replayed. */

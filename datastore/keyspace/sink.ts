@@ -21,6 +21,7 @@ import {
 } from './head.ts';
 import type { KeyHead } from './head.ts';
 import type { KeyEntry } from '../storage/key-entry.ts';
+import { isPlainUpdate, lineageOf } from './lineage.ts';
 import { addMergedVersion, mergedVersion } from './merge-outcome.ts';
 import type { Amend, MergedVersion, OutcomeJournal } from './merge-outcome.ts';
 import { hasPrefix } from './prefixes.ts';
@@ -74,6 +75,11 @@ export class KeyspaceSink implements RecordSink {
     this.#compactor = parts.compactor;
     this.#onConflict = parts.onConflict;
     this.#localVersionBase = parts.localVersionBase;
+    this.storage.noteLineagesWith((write, record) =>
+      write.space === Space.client && parts.siblings?.merger.appliesTo(write.key) === true
+        ? lineageOf(write, record)
+        : 0,
+    );
   }
 
   /** Calls a listener with each record just before it is applied. The listener must not write. */
@@ -154,10 +160,9 @@ export class KeyspaceSink implements RecordSink {
     if (placement === 'superseded') return false;
     const siblings = index.get(write.key);
     const result = siblings === undefined ? null : index.merge(siblings);
-    const amended = this.#outcomes.amendmentOf(write, () => {
-      const value = write.valueLength < 0 ? null : write.value;
-      return this.amend?.(write.key, record, result === null ? value : result.value);
-    });
+    const read = (): Uint8Array | null =>
+      result !== null ? result.value : write.valueLength < 0 ? null : write.value;
+    const amended = this.#outcomes.amendmentOf(write, () => this.amend?.(write.key, record, read));
     if (amended !== undefined) {
       if (sameValue(amended, entry.live?.value ?? null)) return false;
       state.addComputedVersion(entry, amended, amended === null ? 0n : write.lease, revision);
@@ -192,6 +197,7 @@ export class KeyspaceSink implements RecordSink {
       old !== null &&
       entry.exists &&
       write.valueLength >= 0 &&
+      (hadSiblings || !isPlainUpdate(entry, old, write)) &&
       unlessDamaged(
         () =>
           (hadSiblings

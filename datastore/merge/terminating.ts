@@ -38,7 +38,7 @@ function hasJsonField(data: Uint8Array): boolean {
 }
 
 /** null: only decoding tells. */
-function looksTerminating(value: Uint8Array): boolean | null {
+export function looksTerminating(value: Uint8Array): boolean | null {
   try {
     return isProtobuf(value) ? hasProtobufField(value) : hasJsonField(value);
   } catch (error) {

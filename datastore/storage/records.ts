@@ -27,9 +27,13 @@ export interface RecordContainer {
   liveCostChanged(difference: number): void;
 }
 
+export type LineageOf = (write: ParsedWrite, record: ParsedRecord) => number;
+
 export class Records {
   /** Set by the logs, which know the format of a record, and the retired logs. */
   decodeContext: (bytes: Uint8Array) => Context = () => new Map();
+  /** Set by the keyspace. */
+  lineageOf: LineageOf = () => 0;
   readonly blobs: Blobs;
   readonly rows: RecordRows;
   readonly writes = new WriteRows();
@@ -60,6 +64,7 @@ export class Records {
     let previous = 0;
     for (const write of parsed.writes) {
       const added = this.#addWrite(row, write);
+      writes.lineage.set(added, this.lineageOf(write, parsed));
       if (previous === 0) rows.firstWrite.set(row, added);
       else writes.next.set(previous, added);
       previous = added;
@@ -303,6 +308,11 @@ export class RecordWrite {
 
   get hasMergeMetadata(): boolean {
     return (this.#flags & WriteFlag.mergeMetadata) !== 0;
+  }
+
+  /** 0: unknown. */
+  get lineage(): number {
+    return this.#rows.lineage.get(this.id);
   }
 
   /** The size of key, value and merge metadata. */

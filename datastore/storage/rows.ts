@@ -44,9 +44,11 @@ export class WriteRows extends Table {
   readonly flags = new ByteColumn(this, 32);
   /** The number of bytes between the value and the merge metadata. */
   readonly metadataGap = new ByteColumn(this, 33);
+  /** What the keyspace notes of the value, so that it need not read it again (keyspace/lineage.ts). */
+  readonly lineage = new IntColumn(this, 34);
 
   constructor() {
-    super(34);
+    super(38);
   }
 }
 

@@ -18,7 +18,7 @@ import { Keys } from './keys.ts';
 import { RecordList } from './record-list.ts';
 import { recount } from './recount.ts';
 import { LogRecord, Records } from './records.ts';
-import type { RecordContainer, RecordWrite } from './records.ts';
+import type { LineageOf, RecordContainer, RecordWrite } from './records.ts';
 import { damagedRows, isDamaged, scrub } from './scrub.ts';
 import type { Chunk } from './table.ts';
 import { Space, WriteFlag } from './types.ts';
@@ -65,6 +65,11 @@ export class Storage {
   /** Tells the engine how to find the context in the bytes of a record. */
   decodeContextsWith(decode: (bytes: Uint8Array) => Context): void {
     this.#records.decodeContext = decode;
+  }
+
+  /** Tells the engine what to keep as the `lineage` of each new write. */
+  noteLineagesWith(lineageOf: LineageOf): void {
+    this.#records.lineageOf = lineageOf;
   }
 
   /** The caller must put the record into a list, or release it. */

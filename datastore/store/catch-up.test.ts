@@ -1,10 +1,11 @@
-import { afterEach, beforeEach, expect, test } from '@jest/globals';
+import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
 import { limits } from '../base/limits.ts';
 import { ReplicaAdapter } from '../gossip/replica-port.ts';
 import { ResponsePieces } from '../gossip/response-pieces.ts';
 import { Spool } from '../gossip/spool.ts';
 import { defaultLayout } from '../replica/log/segment.ts';
-import { put, SalvageCluster } from '../testing/salvage-cluster.ts';
+import { Files } from '../storage/files.ts';
+import { configMap, MAP, put, SalvageCluster } from '../testing/salvage-cluster.ts';
 
 const KEYS = 400;
 const VALUE = 'v'.repeat(1_000);
@@ -91,4 +92,25 @@ test('without room on the disk, a response stays in memory', async () => {
   expect((await cluster.wait(port.receiveResponse(response.pieces, ahead.replica.log))).result).toBe(
     'applied',
   );
+});
+
+test('while writers wait for a batch, it reads neither the old nor the new values of objects', async () => {
+  limits.slice_ms = usual.slice_ms;
+  const cluster = new SalvageCluster(2);
+  await cluster.start();
+  const [ahead, store] = cluster.stores;
+  const reads = { before: 0, whileWaiting: 0 };
+  const { read } = Files.prototype;
+  using _ = jest.spyOn(Files.prototype, 'read').mockImplementation(function (...args) {
+    reads[store.replica.writeQueue.closed === null ? 'before' : 'whileWaiting']++;
+    return read.apply(this, args);
+  });
+  for (const round of ['created', 'updated']) {
+    const objects = Array.from({ length: 40 }, (_, i) => ({ ...configMap({ round, VALUE }), key: MAP + i }));
+    await cluster.write(0, ...objects);
+    await cluster.pull(store, ahead);
+    expect(Buffer.from(store.keyspace.get(`${MAP}39`).value).toString()).toContain(round);
+  }
+  expect(reads.before).toBeGreaterThan(0);
+  expect(reads.whileWaiting).toBe(0);
 });
