@@ -71,7 +71,7 @@ export class Checkpointer {
 
   /** Without room for a copy of everything, this takes several checkpoints. */
   defragment(): Promise<void> {
-    const { files, space, completeFile } = this.#parts;
+    const { files, space, log, completeFile } = this.#parts;
     return this.#enqueue(async () => {
       await space.makeRoomForCheckpoint();
       await completeFile();
@@ -79,6 +79,8 @@ export class Checkpointer {
       const countOld = (): number => [...old].filter((file) => files.complete.has(file)).length;
       for (let left = old.size; (await this.#make(LiveShare.all, old)) && countOld() < left;)
         left = countOld();
+      if (countOld() > 0)
+        log.warn('defrag has left files that are damaged, or too large to copy', { files: countOld() });
     });
   }
 

@@ -97,6 +97,9 @@ test('a single member refuses only the damaged value, says so, and is cured by a
   expect(await metrics(r0)).toContain('edgestore_alarm{type="damagedRecords"} 1');
   expect(await (await fetch(`${r0.client}/admin/status`)).text()).toContain('1 record is damaged');
   expect(log).toContain('"keys":["c"]');
+  expect(log).not.toContain('defrag has left files');
+  await post(r0, 'maintenance/defragment', {});
+  await until(async () => log.includes('defrag has left files'));
 
   const { header } = await put(r0, 'c', 'new');
   await post(r0, 'kv/compaction', { revision: header.revision });
