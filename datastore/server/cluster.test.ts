@@ -217,6 +217,7 @@ concurrently(
     ).toBe(200);
     expect(await replicas[1]!.ended).toBe(1);
     expect(replicas[1]!.log()).toContain('has been removed from its cluster for good');
+    expect(replicas[1]!.log()).not.toContain('some members do not hold all data');
     expect(await get(a, 'last')).toBe('b');
     expect((await members(c)).members.map((m) => m.name)).toEqual(['n-0', 'n-2', 'n-3']);
   },
