@@ -37,6 +37,11 @@ export const packages: readonly TestPackage[] = [
         "it replaces etcd's bbolt file, member/snap/db, with an older copy, and there is no such file",
       ],
       [
+        /V2DeprecationNotYet/,
+        'it expects --v2-deprecation=not-yet to be refused, but command lines for etcd 3.5 have it, ' +
+          'so it only causes a warning',
+      ],
+      [
         /V2DeprecationSnapshotMatches/,
         "it compares the v2 store in Raft's snapshot files with that of etcd 3.6, " +
           'and there is neither a v2 store nor Raft',

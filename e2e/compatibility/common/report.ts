@@ -38,7 +38,8 @@ cannot pass, and most would only end at their time limit. The result of every ca
 The tests start a script named \`etcd\`, which runs \`edgestore serve\`. Like a user, it first converts a
 directory that \`etcdutl snapshot restore\` has made, with \`--bump-revision 0\`. \`etcd grpc-proxy\` and
 \`etcd gateway\` are etcd's own programs in front of EdgeStore. The two tests TestGrpcproxyAnd… start only the
-proxy, so they say nothing about EdgeStore.
+proxy, so they say nothing about EdgeStore. For TestGrpcProxyAutoSync, the members get
+\`--client-discovery=all\`.
 
 ## Tests of Raft and bbolt
 

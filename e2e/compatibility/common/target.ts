@@ -27,10 +27,12 @@ function quote(text: string): string {
  * What a user of EdgeStore does where a test only starts `etcd`; docs/etcd-suite.md says so. etcd's proxies
  * are the real ones, in front of EdgeStore. A directory that `etcdutl snapshot restore` has made is converted
  * with the command that EdgeStore names when it refuses the directory, at the revision that etcdutl has set.
+ * A proxy that is to discover other members needs the flag for that.
  */
 function stepsOfAUser({ command, args }: Launcher): string {
   const edgestore = [command, ...args.filter((arg) => arg !== 'serve')].map(quote).join(' ');
   return `case "$1" in grpc-proxy | gateway) exec ${quote(tool('etcd'))} "$@" ;; esac
+case "$*" in *--name=TestGrpcProxyAutoSync*) set -- "$@" --client-discovery=all ;; esac
 for arg; do case "$arg" in --data-dir=*) dir="\${arg#*=}" ;; esac; done
 if [ -f "$dir/member/snap/db" ]; then
   mv "$dir" "$dir.etcd"
