@@ -2,7 +2,7 @@
 /** `edgestore-operator`: reconciles EdgeStore resources. The only place that ends the process. */
 import { printable } from '../datastore/base/printable.ts';
 import { oneLine } from '../datastore/base/text.ts';
-import { collectOften } from '../datastore/host/heap.ts';
+import { limitHeapGrowth } from '../datastore/host/heap.ts';
 import { OptionError, operatorHelp, parseOptions } from './options.ts';
 
 async function main(): Promise<number> {
@@ -18,7 +18,7 @@ async function main(): Promise<number> {
     process.stderr.write(`edgestore-operator: ${printable(oneLine(error.message))}\n`);
     return 1;
   }
-  collectOften();
+  limitHeapGrowth(20);
   const { runOperator } = await import('./operator.ts');
   return runOperator(settings);
 }

@@ -1,9 +1,9 @@
 import { setFlagsFromString } from 'node:v8';
 
 /**
- * Keeps the heap close to the size of the live objects, for programs whose latency matters little. By default
- * V8 lets a busy heap grow fourfold, and does not count the native memory of certificates and TLS contexts.
+ * Collects all garbage once the heap has grown by so much. By default V8 lets a busy heap grow fourfold, and
+ * hardly counts the native memory that its garbage holds: buffers, certificates and TLS contexts.
  */
-export function collectOften(): void {
-  setFlagsFromString('--heap-growing-percent=20');
+export function limitHeapGrowth(percent: number): void {
+  setFlagsFromString(`--heap-growing-percent=${percent}`);
 }

@@ -5,6 +5,7 @@ import { deprecationNotices } from '../config/compatibility.ts';
 import type { StartConfiguration } from '../config/config.ts';
 import type { Settings } from '../config/settings.ts';
 import { EDGESTORE_VERSION, ETCD_API_LEVEL } from '../config/version.ts';
+import { limitHeapGrowth } from '../host/heap.ts';
 import type { Timer } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
 import { nodeClock } from '../host/node-clock.ts';
@@ -40,6 +41,7 @@ export async function serveReplica(
   const sink = openLogSink(settings.logOutputs, settings.logFormat);
   const log = jsonLog({ clock: nodeClock, level: settings.logLevel, write: (line) => sink.write(line) });
   logConfiguration(log, configuration);
+  limitHeapGrowth(50);
   // As in etcd, the files need not even exist then.
   const clientTls = servesTls(settings) ? settings.clientTls : undefined;
 
