@@ -5,7 +5,7 @@ import { Cluster } from '../../support/member.ts';
 import { TempDir } from '../../support/temp.ts';
 import { until } from '../../support/until.ts';
 import { peakMiB } from '../footprint/memory.ts';
-import { OBJECT_PREFIX, Objects } from '../footprint/objects.ts';
+import { keyOf, OBJECT_PREFIX, Objects } from '../footprint/objects.ts';
 import { figure } from './pages.ts';
 import type { BenchOptions, Findings } from './part.ts';
 
@@ -19,7 +19,9 @@ async function putUntilComplete(endpoint: string, count: number): Promise<number
   using stack = new DisposableStack();
   const rpc = stack.adopt(new Rpc(endpoint, {}, TIMEOUT_S * 1_000), (client) => client.close());
   await rpc.connected(TIMEOUT_S * 1_000);
+  // Counting all the time would itself take a fifth of the replica's time.
   const isComplete = async (): Promise<boolean> =>
+    (await rpc.range(keyOf(count - 1), '')).count === 1n &&
     (await rpc.range(OBJECT_PREFIX, `${OBJECT_PREFIX}~`, 0, 1)).count === BigInt(count);
   let [longestMs, hasEnded] = [0, false];
   // Beside the reads, which wait for the peer: a put must be under way whenever writers have to wait.
