@@ -36,8 +36,8 @@ const { values } = parseArgs({
   },
 });
 const phases = new Set(values.only.split(','));
-/** The longest allowed turn. */
-const HELD_MS = 20;
+/** The longest allowed turn (docs/limits.md). */
+const HELD_MS = 100;
 /** A deletion of many keys is one transaction, so it needs time in proportion to their number. */
 const DELETE_MS_PER_1000 = 10;
 
