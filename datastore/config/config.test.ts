@@ -51,6 +51,7 @@ describe('settings', () => {
   test('the small memory profile lowers the memory for clients, and the quota unless one is given', () => {
     const small = (...more: string[]) => settings('--memory-profile=small', ...more);
     expect(settings().clientMemoryBytes).toBe(256 * 2 ** 20);
+    expect([settings().heapGrowthPercent, small().heapGrowthPercent]).toEqual([null, 50]);
     expect(small()).toMatchObject({ clientMemoryBytes: 64 * 2 ** 20, quotaBytes: 512 * 2 ** 20 });
     expect(small('--quota-backend-bytes=300000000').quotaBytes).toBe(300_000_000);
     expect(small('--quota-backend-bytes=-1').quotaBytes).toBe(-1);

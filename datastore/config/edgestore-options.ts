@@ -239,7 +239,8 @@ export const edgestoreOptions = {
       default: 'default',
       help: `
         'small' is for devices with about 1 GB of memory. The requests and responses of clients may take a
-        quarter as much memory, and the default of --quota-backend-bytes is 512 MiB.`,
+        quarter as much memory, garbage is collected more often, and the default of --quota-backend-bytes is
+        512 MiB.`,
     },
     maxKeyBytes: {
       name: 'max-key-bytes',

@@ -42,6 +42,8 @@ interface DerivedSettings extends InitialClusterSettings {
   readonly quotaBytes: number;
   /** The budget for requests and responses in progress. */
   readonly clientMemoryBytes: number;
+  /** null: as V8 likes. */
+  readonly heapGrowthPercent: number | null;
   /** Where to look for other replicas. */
   readonly discovery: {
     readonly urls: readonly string[];
@@ -131,6 +133,7 @@ export function settingsFrom(given: ReadonlyMap<string, string>, context: Settin
     dataDir,
     quotaBytes: values.quotaBytes || memory.quotaBytes,
     // An event of a watch holds two values, and the request that caused it may still count.
+    heapGrowthPercent: memory.heapGrowthPercent,
     clientMemoryBytes: Math.max(memory.clientMemoryBytes, 4 * values.maxRequestBytes),
     discovery: { urls: discoveryUrls, services, bootstrap },
     joining,

@@ -41,7 +41,7 @@ export async function serveReplica(
   const sink = openLogSink(settings.logOutputs, settings.logFormat);
   const log = jsonLog({ clock: nodeClock, level: settings.logLevel, write: (line) => sink.write(line) });
   logConfiguration(log, configuration);
-  limitHeapGrowth(50);
+  if (settings.heapGrowthPercent !== null) limitHeapGrowth(settings.heapGrowthPercent);
   // As in etcd, the files need not even exist then.
   const clientTls = servesTls(settings) ? settings.clientTls : undefined;
 
