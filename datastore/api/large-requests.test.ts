@@ -109,8 +109,8 @@ test('long responses count in full, and only one may exceed the limit', async ()
     socket.write(frameBytes(FrameType.DATA, Flag.END_STREAM, stream, request));
   }
   await allHandled(socket);
-  // Each of the 100 responses has 2 MB.
-  expect(h.server.memoryBytes).toBeGreaterThan(8_000_000);
+  // Each of the 100 responses has 2 MB. They may be made in later turns than their frames are handled.
+  await until(() => h.server.memoryBytes > 10_000_000);
   expect(h.server.memoryBytes).toBeLessThan(14_000_000);
   const other = h.client(unlimited);
   await expect(call(other, range, everything)).rejects.toMatchObject({ code: Code.RESOURCE_EXHAUSTED });
