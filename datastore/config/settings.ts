@@ -132,8 +132,8 @@ export function settingsFrom(given: ReadonlyMap<string, string>, context: Settin
     initialClusterToken,
     dataDir,
     quotaBytes: values.quotaBytes || memory.quotaBytes,
-    // An event of a watch holds two values, and the request that caused it may still count.
     heapGrowthPercent: memory.heapGrowthPercent,
+    // An event of a watch holds two values, and the request that caused it may still count.
     clientMemoryBytes: Math.max(memory.clientMemoryBytes, 4 * values.maxRequestBytes),
     discovery: { urls: discoveryUrls, services, bootstrap },
     joining,

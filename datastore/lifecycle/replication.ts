@@ -162,7 +162,7 @@ export class Replication implements Service {
 
   /** Waits until all members that are connected hold all data of this replica, at most `flushTimeoutMs`. */
   async drain(): Promise<void> {
-    // A removed replica has handed its data over before, and gets no further reports.
+    // The members take nothing more from a removed replica, and send it no reports.
     if (this.#store.membership.ownMember === undefined) return;
     const connected = (name: string): boolean =>
       this.peers().some((peer) => peer.name === name && peer.connected);
