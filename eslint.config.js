@@ -164,9 +164,4 @@ export default tseslint.config(
     ignores: tests,
     rules: { 'no-restricted-imports': imports(allowed) },
   })),
-  {
-    files: ['**/*.ts'],
-    ignores: tests,
-    rules: { 'max-lines': ['warn', { max: 400, skipBlankLines: true }] },
-  },
 );

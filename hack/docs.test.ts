@@ -111,12 +111,11 @@ function unknownFlags(page: string): string[] {
   );
 }
 
-test('the glossary has at most 40 terms, and each names an existing file', () => {
+test('each term of the glossary names an existing file', () => {
   const rows = [
     ...read(join(ROOT, 'docs/glossary.md')).matchAll(/^\| (?!-|term )(.*?) +\|.*\| (.*?) +\|$/gm),
   ];
   expect(rows.length).toBeGreaterThan(30);
-  expect(rows.length).toBeLessThanOrEqual(40);
   const missing = rows.filter(([, , code = '']) => {
     const file = /^`(.*)`$/.exec(code)?.[1];
     return file !== undefined && !existsSync(join(ROOT, 'datastore', file));

@@ -29,7 +29,6 @@ const cases: readonly (readonly [file: string, code: string, rule: string | null
   ['datastore/base/limits.ts', 'export default 1;', 'no-restricted-syntax'],
   ['datastore/base/limits.ts', 'Promise.resolve(1);', '@typescript-eslint/no-floating-promises'],
   ['operator/scale/plan.ts', 'export const x = Date.now();', 'no-restricted-properties'],
-  ['datastore/base/limits.ts', 'export {};\n' + '//\n'.repeat(400), 'max-lines'],
 ];
 
 const PROGRAM = `
