@@ -472,8 +472,8 @@ describe('the table of options', () => {
     for (const option of options) expect(helpText()).toContain(`--${option.name}`);
   });
 
-  test('docs/operations/flags.md is up to date (npm run generate)', () => {
-    expect(readFileSync('docs/operations/flags.md', 'utf8')).toBe(flagsMarkdown());
+  test('docs/reference/flags.md is up to date (npm run generate)', () => {
+    expect(readFileSync('docs/reference/flags.md', 'utf8')).toBe(flagsMarkdown());
   });
 
   test('the version is the same as in package.json', () => {

@@ -1,4 +1,4 @@
-/** The text of `edgestore help`, and docs/operations/flags.md. */
+/** The text of `edgestore help`, and docs/reference/flags.md. */
 import { wrapText } from '../base/text.ts';
 import { optionGroups } from './option.ts';
 import type { Option } from './option.ts';
@@ -78,7 +78,7 @@ export function flagsMarkdown(): string {
 # Flags
 
 \`edgestore serve\` accepts the flags of etcd and some of its own, shown here with their defaults.
-Durations are written as in Go: \`1h30m\`. [Starting like etcd](starting-like-etcd.md) lists what differs.
+Durations are written as in Go: \`1h30m\`. [Starting like etcd](../operations/starting-like-etcd.md) lists what differs.
 
 Instead of \`--data-dir\`, you can set \`ETCD_DATA_DIR\` or, with precedence, \`EDGESTORE_DATA_DIR\`;
 a flag and a variable together are an error. In a \`--config-file\`, the key is \`data-dir\`, or the

@@ -1,6 +1,6 @@
 /**
  * What an option is. The options themselves are in edgestore-options.ts, etcd-options.ts and
- * compatibility.ts; flags, environment variables, keys of the config file, help, docs/operations/flags.md and
+ * compatibility.ts; flags, environment variables, keys of the config file, help, docs/reference/flags.md and
  * the type `Settings` are made from those tables.
  */
 import { oneLine } from '../base/text.ts';

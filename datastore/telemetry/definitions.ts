@@ -1,5 +1,5 @@
 /**
- * Every metric. The registry, docs/metrics.md and the tests are made from this table. To add a metric, add an
+ * Every metric. The registry, docs/reference/metrics.md and the tests are made from this table. To add a metric, add an
  * entry and provide its value in the file for its subject. A metric that means the same as in etcd has the
  * name that etcd gives it, so that dashboards and alerts for etcd work.
  */

@@ -1,4 +1,4 @@
-/** docs/metrics.md. */
+/** docs/reference/metrics.md. */
 import { metricDefinitions, metricGroups } from './definitions.ts';
 import type { MetricDefinition } from './definitions.ts';
 

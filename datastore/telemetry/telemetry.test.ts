@@ -215,6 +215,6 @@ test('upper bounds of histogram buckets are inclusive, as in Prometheus', () => 
   ]);
 });
 
-test('docs/metrics.md is up to date (npm run generate)', () => {
-  expect(readFileSync('docs/metrics.md', 'utf8')).toBe(metricsMarkdown());
+test('docs/reference/metrics.md is up to date (npm run generate)', () => {
+  expect(readFileSync('docs/reference/metrics.md', 'utf8')).toBe(metricsMarkdown());
 });

@@ -77,9 +77,9 @@ Flags: ${operatorFlags.join(', ')}
 /** Path → contents. */
 export function docs(): Map<string, string> {
   return new Map([
-    ['docs/metrics.md', metricsMarkdown()],
+    ['docs/reference/metrics.md', metricsMarkdown()],
     ['docs/merging.md', mergingMarkdown()],
-    ['docs/operations/flags.md', flagsMarkdown()],
-    ['docs/operations/commands.md', commandsMarkdown()],
+    ['docs/reference/flags.md', flagsMarkdown()],
+    ['docs/reference/commands.md', commandsMarkdown()],
   ]);
 }

@@ -1,5 +1,5 @@
 /**
- * Generates docs/operations/log-messages.md, the list of the warnings and errors of replicas and the
+ * Generates docs/reference/log-messages.md, the list of the warnings and errors of replicas and the
  * operator. It searches the sources for calls of a logger. That is possible because messages are constant
  * strings, which generate.test.ts checks.
  */
@@ -123,7 +123,7 @@ export function logMessages(calls = logCalls()): Map<string, string> {
   const levels = Object.entries(MEANINGS).map(([level, meaning]) => `- **${level}**: ${meaning}.`);
   return new Map([
     [
-      'docs/operations/log-messages.md',
+      'docs/reference/log-messages.md',
       `<!-- Generated from the sources by npm run generate. Do not edit. -->
 # Log messages
 

@@ -1,4 +1,4 @@
-/** Client for the admin API of a replica (docs/operations/membership.md). */
+/** Client for the admin API of a replica (docs/reference/admin-api.md). */
 import { request as httpRequest } from 'node:http';
 import { request as httpsRequest } from 'node:https';
 import { ADMIN_PORT, CLIENT_PORT } from '../desired/names.ts';

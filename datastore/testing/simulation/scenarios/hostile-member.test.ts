@@ -1,4 +1,4 @@
-/** The steps of docs/operations/membership.md#removing-a-faulty-member work against a member that resists. */
+/** The steps of docs/operations/recovery.md#removing-a-faulty-member work against a member that resists. */
 import { expect, test } from '@jest/globals';
 import { encodeMessage } from '../../../gossip/wire.ts';
 import { forceRemove } from '../../../lifecycle/force-remove.ts';
