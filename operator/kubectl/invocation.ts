@@ -1,0 +1,55 @@
+/** The command line of the plugin, and what all of its commands need. */
+import { parseArgs } from 'node:util';
+import { printableLines } from '../../datastore/base/printable.ts';
+import { nodeClock } from '../../datastore/host/node-clock.ts';
+import { connectLikeKubectl } from '../runtime/connection.ts';
+
+const options = {
+  namespace: { type: 'string', short: 'n' },
+  'all-namespaces': { type: 'boolean', short: 'A', default: false },
+  output: { type: 'string', short: 'o', default: 'table' },
+  kubeconfig: { type: 'string', default: '' },
+  context: { type: 'string', default: '' },
+  cluster: { type: 'string', default: '' },
+  user: { type: 'string', default: '' },
+  force: { type: 'boolean', default: false },
+  name: { type: 'string' },
+  from: { type: 'string' },
+  'no-wait': { type: 'boolean', default: false },
+  'dry-run': { type: 'boolean', default: false },
+  help: { type: 'boolean', short: 'h', default: false },
+} as const;
+
+export type PluginFlags = ReturnType<typeof parseArgs<{ options: typeof options }>>['values'];
+
+export interface Invocation {
+  readonly command: string | undefined;
+  /** The other arguments that are not flags. */
+  readonly names: readonly string[];
+  readonly flags: PluginFlags;
+  /** The arguments after `--`. */
+  readonly passedOn: readonly string[];
+}
+
+export class UsageError extends Error {}
+
+export function parseInvocation(args: readonly string[]): Invocation {
+  const end = args.includes('--') ? args.indexOf('--') : args.length;
+  const { values, positionals } = parseArgs({ args: args.slice(0, end), allowPositionals: true, options });
+  const [command, ...names] = positionals;
+  return { command, names, flags: values, passedOn: args.slice(end + 1) };
+}
+
+export interface KubectlTarget {
+  readonly connection: Awaited<ReturnType<typeof connectLikeKubectl>>;
+  readonly namespace: string;
+}
+
+/** The cluster and the namespace that kubectl would use with these flags. */
+export async function targetOf(flags: PluginFlags): Promise<KubectlTarget> {
+  const connection = await connectLikeKubectl(flags, nodeClock);
+  return { connection, namespace: flags.namespace || connection.namespace || 'default' };
+}
+
+export const print = (text: string): void => void process.stdout.write(`${printableLines(text)}\n`);
+export const complain = (line: string): void => void process.stderr.write(`${line}\n`);
