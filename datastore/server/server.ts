@@ -1,13 +1,14 @@
 /** Starts and stops one replica: creates its parts and connects them. */
 import { readFile } from 'node:fs/promises';
 import { CertificateReloader } from '../api/grpc/certificate-reloader.ts';
+import type { ApiServer } from '../api/server.ts';
 import { ServiceGroup } from '../base/service.ts';
 import type { Settings } from '../config/settings.ts';
 import { Discovery } from '../discovery/discovery.ts';
 import type { Logger } from '../host/log.ts';
-import { BcryptThread } from '../host/bcrypt.ts';
+import { BcryptThread, type PasswordHasher } from '../host/bcrypt.ts';
 import { IdleMemory } from '../host/idle-memory.ts';
-import { createHost } from '../host/node-host.ts';
+import { createHost, type NodeHost } from '../host/node-host.ts';
 import { clientMemoryBytesMax, deletionBytes } from '../host/memory.ts';
 import type { DiscoveryService } from '../lifecycle/discovery-service.ts';
 import { DrainController } from '../lifecycle/drain.ts';
@@ -24,6 +25,7 @@ import { ServingState } from '../lifecycle/serving.ts';
 import { WriteAcks } from '../lifecycle/write-acks.ts';
 import { DamagedStoreError, openStore } from '../store/open-store.ts';
 import type { Store } from '../store/store.ts';
+import type { StoreOptions } from '../store/types.ts';
 import { Telemetry } from '../telemetry/telemetry.ts';
 import { readAdminToken } from './admin-access.ts';
 import { createAuth, tokenSettings } from './authentication.ts';
@@ -41,6 +43,8 @@ import type { ReplicaParts } from './replica-parts.ts';
 const CALL_GRACE_MS = 5_000;
 
 export interface RunningReplica {
+  readonly parts: ReplicaParts;
+  readonly api: ApiServer;
   /** Resolves when clients are served, with the reason: 'own disk', 'bootstrapped' or 'caught up'. */
   readonly ready: Promise<string>;
   /** Reads the certificates again. */
@@ -56,7 +60,16 @@ export interface RunningReplica {
 export type RunSettings = Settings & {
   readonly blockedPeers?: BlockedPeers;
   readonly discoveryService?: DiscoveryService | null;
+  /** Absent: the replica has a real process to itself. */
+  readonly simulated?: SimulatedProcess;
 };
+
+/** What a simulation replaces, so that many replicas run in one process and a seed repeats the run. */
+export interface SimulatedProcess {
+  readonly host: NodeHost;
+  readonly hasher: PasswordHasher;
+  readonly storeOptions: Partial<StoreOptions>;
+}
 
 /**
  * Resolves when the replica listens on all URLs. Rejects if it cannot start; then everything that had started
@@ -90,8 +103,9 @@ async function start(
   log: Logger,
   onFatal: (error: unknown) => void,
 ): Promise<RunningReplica> {
-  const telemetry = new Telemetry({ extensive: settings.extensiveMetrics, process: true });
-  const ownHost = createHost({ dnsServers: settings.dnsServers });
+  const { simulated } = settings;
+  const telemetry = new Telemetry({ extensive: settings.extensiveMetrics, process: simulated === undefined });
+  const ownHost = simulated?.host ?? createHost({ dnsServers: settings.dnsServers });
   await refuseEtcdDirectory(ownHost.disk, settings.dataDir);
   await refuseUnfinishedRestore(ownHost.disk, settings.dataDir);
   const host = await withPeerProof(ownHost, settings);
@@ -112,11 +126,12 @@ async function start(
   if (settings.adminTokenFile !== '') await readAdminToken(settings.adminTokenFile, (path) => readFile(path));
 
   const tokens = await tokenSettings(settings, (path) => readFile(path));
-  const hasher = new BcryptThread();
-  services.add(hasher);
+  const bcrypt = new BcryptThread();
+  services.add(bcrypt);
+  const hasher = simulated?.hasher ?? bcrypt;
 
   const acks = new WriteAcks(host.clock, settings.writeAcks);
-  services.add(new IdleMemory(host.clock));
+  if (simulated === undefined) services.add(new IdleMemory(host.clock));
   let openedStore: Store | null = null;
   let started: Replication | null = null;
   let damage: Damage | null = null;
@@ -152,6 +167,7 @@ async function start(
             ? error
             : explainFatalError(damage?.explain(error) ?? error, openedStore, settings.dataDir),
         ),
+      ...simulated?.storeOptions,
     },
     log,
   ).catch((error: unknown) => {
@@ -257,6 +273,8 @@ async function start(
   // If the replica must end first, `onFatal` has the reason.
   ready.catch(() => undefined);
   return {
+    parts,
+    api,
     ready,
     async reload() {
       await clientCertificates?.reload();
