@@ -21,6 +21,7 @@ export const layers = {
     ['backup', 'fleet'],
     ['store'],
     ['gossip', 'api'],
+    ['group'],
     ['telemetry'],
     ['lifecycle'],
     ['server'],

@@ -53,7 +53,6 @@ export const ignoredOptions: readonly Option[] = [
   ),
   ignored('wal-dir', missed(/^$/, 'The journal is in --data-dir.'), '', 'The journal is in --data-dir.'),
   ignored('heartbeat-interval', integer, '100', NO_RAFT),
-  ignored('election-timeout', integer, '1000', NO_RAFT),
   ignored('initial-election-tick-advance', boolean, 'true', NO_RAFT),
   ignored(
     'strict-reconfig-check',

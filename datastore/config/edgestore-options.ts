@@ -11,6 +11,8 @@ import {
   boolean,
   dnsServers,
   file,
+  goInteger,
+  groupName,
   integer,
   keyPrefix,
   keyPrefixes,
@@ -126,6 +128,24 @@ export const edgestoreOptions = {
         16k for all peers, or a list like paris-*=16k,ship=2k for members with these names. Such a link is
         compressed, and heartbeats wait up to ${limits.metered_delay_ms / 1_000} s to be sent together. One
         side of a link is enough. Default: no limit.`,
+    },
+    group: {
+      name: 'group',
+      type: groupName,
+      default: '',
+      help: `
+        Name of this replica's group. Replicas with the same name that reach each other act as one etcd:
+        revisions are equal, compare-and-swap, locks and leases are exact, and a watch resumes at any of them.
+        Group only replicas that are near each other, because each write waits for a second one. Default: the
+        replica has a history of its own.`,
+    },
+    electionTimeoutMs: {
+      name: 'election-timeout',
+      type: goInteger({ min: -Number.MAX_SAFE_INTEGER }),
+      default: '2000',
+      help: `
+        Milliseconds of silence after which the members of a group go on without one of them. Values below
+        500 count as 500. It has no effect without --group.`,
     },
     linearizableReads: {
       name: 'linearizable-reads',

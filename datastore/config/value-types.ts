@@ -65,6 +65,13 @@ export const nonEmptyText = refined(text, (value, option) => {
   return value;
 });
 
+/** Empty, or like the value of a Kubernetes label. */
+export const groupName = refined(text, (value, option) => {
+  if (!/^[\w.-]{0,63}$/.test(value))
+    throw invalid(value, option, 'use at most 63 letters, digits, dots, dashes and underscores');
+  return value;
+});
+
 export const boolean: ValueType<boolean> = {
   syntax: 'boolean',
   parse(value, option) {
