@@ -51,7 +51,7 @@ export interface Kv {
   watch(
     prefix: string,
     afterRevision: number,
-    onEvent: (event: KvEvent) => void,
+    onEvent: (event: KvEvent, revision: number) => void,
     onEnd: (error: Error) => void,
   ): () => void;
 }

@@ -71,7 +71,7 @@ export const storeKv = ({ kv, keyspace }: { readonly kv: KvService; readonly key
     const report = (changes: Iterable<KeyChange>): void => {
       for (const { type, kv: changed } of changes)
         if (changed.key.startsWith(prefix))
-          onEvent({ key: changed.key, entry: type === 'put' ? entryOf(changed) : null });
+          onEvent({ key: changed.key, entry: type === 'put' ? entryOf(changed) : null }, changed.modRevision);
     };
     if (afterRevision < keyspace.visibleRevision) report(keyspace.changes(afterRevision + 1));
     const stop = keyspace.onVisible((changes) => {

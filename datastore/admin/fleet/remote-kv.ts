@@ -107,7 +107,7 @@ export class RemoteKv implements Kv {
   watch(
     prefix: string,
     afterRevision: number,
-    onEvent: (event: KvEvent) => void,
+    onEvent: (event: KvEvent, revision: number) => void,
     onEnd: (error: Error) => void,
   ): () => void {
     const stream = this.client.watch();
@@ -126,7 +126,10 @@ export class RemoteKv implements Kv {
       if (canceled) return end(new Error(reason || 'the store has compacted what a watch needs'));
       for (const { type, kv } of events)
         if (!isOver)
-          onEvent({ key: textOf(kv!.key), entry: type === Event_EventType.DELETE ? null : entryOf(kv!) });
+          onEvent(
+            { key: textOf(kv!.key), entry: type === Event_EventType.DELETE ? null : entryOf(kv!) },
+            Number(kv!.mod_revision),
+          );
     });
     const [key, rangeEnd] = [bytesOf(prefix), bytesOf(prefixEnd(prefix))];
     const create = { key, range_end: rangeEnd, start_revision: BigInt(afterRevision) + 1n };

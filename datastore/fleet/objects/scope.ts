@@ -88,6 +88,16 @@ export const builtinResources: readonly StoredKind[] = [
   ).map(builtin(false, false)),
 ];
 
+const PLURALS = new Map([
+  [NODES, 'nodes'],
+  ['controllers', 'replicationcontrollers'],
+  ['ingress', 'ingresses'],
+  ['services/specs', 'services'],
+]);
+
+/** The name of a resource in the apiserver's URLs, which for some old kinds is not that in its keys. */
+export const apiPluralOf = (resource: string): string => PLURALS.get(resource) ?? resource.split('/').at(-1)!;
+
 /** @returns null if it is not the path of an object */
 export function parsePath(path: string): ObjectPath | null {
   const parts = path.split('/');

@@ -90,7 +90,7 @@ export class Process {
       },
       watch: (prefix, revision, onEvent, onEnd) => {
         const later = isRemote ? weather.queue(this.#machine) : (call: () => void): void => call();
-        const stop = kv.watch(prefix, revision, (event) => later(() => onEvent(event)), onEnd);
+        const stop = kv.watch(prefix, revision, (event, at) => later(() => onEvent(event, at)), onEnd);
         this.atCrash(stop);
         return stop;
       },

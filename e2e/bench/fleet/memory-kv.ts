@@ -3,7 +3,7 @@ import type { Kv, KvEntry, KvEvent, KvTxn, KvTxnResult } from '../../../datastor
 
 interface Watcher {
   readonly prefix: string;
-  readonly onEvent: (event: KvEvent) => void;
+  readonly onEvent: (event: KvEvent, revision: number) => void;
 }
 
 export class MemoryKv implements Kv {
@@ -19,13 +19,14 @@ export class MemoryKv implements Kv {
   async txn({ unchanged = [], writes = [], reads = [] }: KvTxn): Promise<KvTxnResult> {
     const succeeded = unchanged.every(([key, at]) => (this.entries.get(key)?.modRevision ?? 0) === at);
     if (succeeded && writes.length > 0) this.revision++;
+    const { revision } = this;
     for (const { key, value, lease = 0n } of succeeded ? writes : []) {
       const createRevision = this.entries.get(key)?.createRevision ?? this.revision;
       const entry = value && { key, value, lease, createRevision, modRevision: this.revision };
       if (entry !== null) this.entries.set(key, entry);
       else if (!this.entries.delete(key)) continue;
       for (const { prefix, onEvent } of this.watchers)
-        if (key.startsWith(prefix)) queueMicrotask(() => onEvent({ key, entry }));
+        if (key.startsWith(prefix)) queueMicrotask(() => onEvent({ key, entry }, revision));
     }
     return { succeeded, revision: this.revision, entries: reads.map((key) => this.entries.get(key) ?? null) };
   }
