@@ -26,7 +26,7 @@ describe('versions and help', () => {
     expect(stdout.split('\n')[0]).toBe('etcd Version: 3.7.3');
   });
 
-  test.each([[['help']], [['-h']], [['--help']]])('%j', (args) => {
+  test.each([[['help', 'serve']], [['-h']], [['--help']]])('%j', (args) => {
     const { code, stdout } = edgestore(args);
     expect(code).toBe(0);
     expect(stdout).toContain('--listen-client-urls');

@@ -6,7 +6,7 @@ import type { CommandLine } from './admin/command-line.ts';
 import { printable, printableLines } from './base/printable.ts';
 import { startProblem } from './server/start-problem.ts';
 import { configure } from './config/config.ts';
-import { commands, helpText } from './config/help.ts';
+import { commands, helpText, overviewText } from './config/help.ts';
 import { versionText } from './config/version.ts';
 import { defaultHost } from './host/default-host.ts';
 import { readTextFile } from './host/text-file.ts';
@@ -57,13 +57,17 @@ async function run({ command, args: rest }: CommandLine): Promise<number> {
       else print(versionText(process.version, `${process.platform}/${process.arch}`));
       return 0;
     case 'help':
-      print(helpText());
+      print(overviewText());
       return 0;
   }
 }
 
 async function serve(args: readonly string[]): Promise<number> {
   const command = configure(args, process.env, readTextFile, defaultHost);
+  if (command.type === 'help') {
+    print(helpText());
+    return 0;
+  }
   if (command.type !== 'serve') return run({ command: command.type, args: [] });
   // Loaded late: `version` and `help` need none of it.
   const { serveReplica } = await import('./server/serve.ts');

@@ -87,7 +87,7 @@ const OTHERS = new Set(
 
 /** Every long option that the sources define or pass to a program. */
 const ours = new Set([
-  ...Object.values(commandUsages).flatMap((usage) => usage.match(/--[a-z][a-z-]+/g) ?? []),
+  ...Object.values(commandUsages).flatMap(({ flags }) => Object.keys(flags).map((name) => `--${name}`)),
   ...options.map(({ name }) => `--${name}`),
   ...operatorOptions.map(({ name }) => `--${name}`),
   ...['datastore/admin', 'datastore/testing', 'operator/kubectl', 'hack', 'e2e', 'charts']
@@ -128,12 +128,19 @@ describe('flags', () => {
     expect(pages.filter((page) => !/etcd-suite|differential/.test(page)).flatMap(unknownFlags)).toEqual([]);
   });
 
+  test('of a command with subcommands are in the help of at least one', () => {
+    for (const { flags, subcommands } of Object.values(commandUsages)) {
+      const listed = [...subcommands.values()].flatMap((subcommand) => subcommand.flags);
+      if (subcommands.size > 0) expect(new Set([...listed, 'help'])).toEqual(new Set(Object.keys(flags)));
+    }
+  });
+
   test('of all commands are described by --help', () => {
     // `usage` describes each flag of the table that `parseArgs` takes (datastore/admin/flags.test.ts).
     for (const command of Object.keys(commandUsages)) {
       const file = command === 'fleet' ? 'fleet/flags' : command;
       const source = read(join(ROOT, `datastore/admin/${file}.ts`));
-      expect(source).toMatch(/Usage = usage\([^]*?\n {2}flags,\n\);/);
+      expect(source).toMatch(/Usage = usage\([^]*?\n {2}flags,\n/);
       expect(source).toMatch(/parseArgs\(\{[^}]*options: flags/);
     }
   });

@@ -17,7 +17,7 @@ import { listBackups } from './backup/folder.ts';
 import type { BackupFolder } from './backup/folder.ts';
 import { createBackup, fromFolder, fromStore, restoreOnce } from './backup/operations.ts';
 import type { BackupWork } from './backup/operations.ts';
-import { helpFlag, usage } from './flags.ts';
+import { flagNames, helpFlag, helpOf, subcommandOf, usage } from './flags.ts';
 import { percent, ProgressLine } from './progress.ts';
 import type { Print } from './progress.ts';
 import { bytesText } from './table.ts';
@@ -27,12 +27,12 @@ const flags = {
   keep: {
     type: 'string',
     value: 'N',
-    help: 'For create: afterwards delete the oldest backups in the folder, so that N remain.',
+    help: 'Afterwards delete the oldest backups in the folder, so that N remain.',
   },
   'data-dir': {
     type: 'string',
     value: 'DIRECTORY',
-    help: 'For restore and import: a new or empty directory.',
+    help: 'A new or empty directory.',
   },
   slot: {
     type: 'string',
@@ -63,22 +63,55 @@ const flags = {
   ...helpFlag,
 } as const;
 
+const SOURCE = [...flagNames(endpointsFlags), 'admin-token-file'] as const;
+const DESTINATION = ['data-dir', 'slot', 'id'] as const;
+const REPORT = ['result-file', 'progress-port'] as const;
+
 export const backupUsage = usage(
   'edgestore backup COMMAND [LOCATION] [flags]',
   [
-    'Keeps backups in a directory or in S3-compatible storage. The files are those of "edgestore snapshot".',
-    `  create LOCATION                   back up the first of the endpoints that responds
-  list LOCATION                     list the backups in a folder and its subfolders
-  restore LOCATION --data-dir DIR   restore a backup into a new data directory
-  import --data-dir DIR             copy a running etcd into a new data directory`,
     `
-      LOCATION is a path, or s3://BUCKET/KEY. If it ends with a slash, it is a folder: create names the file
-      after the time, and restore takes the newest backup. Give each store a folder of its own.`,
+      Keeps backups in a directory or in S3-compatible storage. The files are those of "edgestore snapshot".`,
+    `
+      LOCATION is a path, or s3://BUCKET/KEY. If it ends with a slash, it is a folder. Give each store a
+      folder of its own.`,
     `
       S3 is configured like the AWS CLI: with a profile, or with $AWS_ENDPOINT_URL, $AWS_REGION,
       $AWS_CA_BUNDLE, $AWS_ACCESS_KEY_ID and $AWS_SECRET_ACCESS_KEY. $TMPDIR must hold one backup.`,
   ],
   flags,
+  {
+    create: {
+      words: 'LOCATION',
+      summary: 'Back up the first of the endpoints that responds.',
+      description: [
+        `
+          LOCATION is a path, or s3://BUCKET/KEY. If it ends with a slash, it is a folder, and the file is
+          named after the time.`,
+      ],
+      flags: ['keep', 's3-path-style', ...SOURCE, ...REPORT],
+    },
+    list: {
+      words: 'LOCATION',
+      summary: 'List the backups in a folder and its subfolders, the oldest first.',
+      flags: ['s3-path-style'],
+    },
+    restore: {
+      words: 'LOCATION --data-dir DIR',
+      summary: 'Restore a backup into a new data directory.',
+      description: [
+        `
+          LOCATION is a path, or s3://BUCKET/KEY. If it ends with a slash, the newest backup in that folder
+          is restored.`,
+      ],
+      flags: [...DESTINATION, 's3-path-style', ...REPORT],
+    },
+    import: {
+      words: '--data-dir DIR',
+      summary: 'Copy a running etcd into a new data directory.',
+      flags: [...DESTINATION, ...SOURCE, ...REPORT],
+    },
+  },
 );
 
 function wholeNumber(flag: string, text: string, least: number, most: number): number {
@@ -154,11 +187,10 @@ export async function backup(
   const { values, positionals } = parseArgs({ args: [...args], allowPositionals: true, options: flags });
   const [command, location = ''] = positionals;
   if (values.help || command === undefined) {
-    print(backupUsage);
+    print(helpOf(backupUsage, command));
     return values.help ? 0 : 1;
   }
-  if (!['create', 'list', 'restore', 'import'].includes(command))
-    throw new ConfigError(`unknown command "backup ${command}". Commands: create, list, restore, import`);
+  subcommandOf(backupUsage, command);
   if (positionals.length !== (command === 'import' ? 1 : 2))
     throw new ConfigError(
       `usage: edgestore backup ${command}${command === 'import' ? '' : ' LOCATION'} [flags]`,

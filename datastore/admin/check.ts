@@ -12,7 +12,7 @@ import {
 import { ConfigError } from '../config/errors.ts';
 import { callMethod } from './client.ts';
 import type { ClientCredentials, Endpoint } from './client.ts';
-import { helpFlag, usage } from './flags.ts';
+import { helpFlag, helpOf, usage } from './flags.ts';
 import { textTable } from './table.ts';
 import { credentialsFrom, endpointsFlags, endpointsFrom, parseSeconds } from './target.ts';
 
@@ -147,7 +147,7 @@ export async function check(
 ): Promise<number> {
   const { values } = parseArgs({ args: [...args], options: flags });
   if (values.help) {
-    print(checkUsage);
+    print(helpOf(checkUsage));
     return 0;
   }
   const deadline = Date.now() + parseSeconds('wait', values.wait);

@@ -35,7 +35,7 @@ test.each([
   ['--name status', 'serve --name status'],
   ['--help', 'serve --help'],
   ['help', 'help'],
-  ['help member add', 'member --help'],
+  ['help member add', 'member add --help'],
   ['--help drain', 'drain --help'],
   ['snapshot help', 'snapshot --help'],
   ['--endpoints a:1 --user=b:c member list', 'member --endpoints a:1 --user=b:c list'],
@@ -51,6 +51,25 @@ test.concurrent.each(Object.keys(commands).filter((name) => !['serve', 'help'].i
     expect(await run(program, 'help', name)).toEqual({ code: 0, stdout, stderr: '' });
   },
 );
+
+test.concurrent.each([
+  ['fleet status', '--output', '--ttl'],
+  ['site status', '--root', '--new-keys'],
+  ['member list', '--output', '--peer-urls'],
+  ['backup list', '--s3-path-style', '--keep'],
+  ['snapshot save', '--endpoints', '--data-dir'],
+])('the help of "%s" lists %s, but not %s', async (command, own, foreign) => {
+  const { stdout } = await run(program, ...command.split(' '), '--help');
+  expect(stdout).toContain(`Usage: edgestore ${command}`);
+  expect(stdout).toContain(own);
+  expect(stdout).not.toContain(foreign);
+});
+
+test('"help" lists the commands on one screen', async () => {
+  const { stdout } = await run(program, 'help');
+  for (const name of Object.keys(commands)) expect(stdout).toContain(`\n  ${name} `);
+  expect(stdout.split('\n').length).toBeLessThan(40);
+});
 
 test('"kubectl edgestore help repair" describes only that command', async () => {
   const { code, stdout } = await run(plugin, 'help', 'repair');
@@ -118,6 +137,8 @@ describe('with a replica whose name has quotes and a control character', () => {
     const { stdout } = await run(program, 'status', '--endpoints', endpoint, '-o', 'json');
     expect(stdout).not.toContain('\u202e');
     expect(JSON.parse(stdout)).toMatchObject([{ name }]);
+    const list = await run(program, 'member', 'list', '--endpoint', endpoint, '-o', 'json');
+    expect(JSON.parse(list.stdout)).toMatchObject({ members: [{ name, standing: 'voting' }] });
   });
 
   test('member uses the first of several endpoints that responds, and drain refuses to choose', async () => {

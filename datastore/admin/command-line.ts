@@ -25,16 +25,19 @@ function commandNamed(word: string): CommandName {
 
 /**
  * Without a command it is `serve`, so that EdgeStore starts like etcd. All ways to ask for the help of a
- * command become `COMMAND --help`. @throws ConfigError
+ * command become `COMMAND [SUBCOMMAND] --help`. @throws ConfigError
  */
 export function parseCommandLine(words: readonly string[]): CommandLine {
   const [first, second] = words;
   if (first === undefined) return { command: 'serve', args: [] };
   const asksForHelp = ['help', '--help', '-h'].includes(first);
   if (asksForHelp && second !== undefined && !second.startsWith('-'))
-    return { command: commandNamed(second), args: ['--help'] };
+    return { command: commandNamed(second), args: [...words.slice(2, 3), '--help'] };
   if (!first.startsWith('-'))
-    return { command: commandNamed(first), args: second === 'help' ? ['--help'] : words.slice(1) };
+    return {
+      command: commandNamed(first),
+      args: second === 'help' ? [...words.slice(2, 3), '--help'] : words.slice(1),
+    };
   let at = 0;
   while (CLIENT_FLAG.test(words[at] ?? '')) at += words[at]?.includes('=') === true ? 1 : 2;
   const word = words[at];

@@ -6,7 +6,7 @@ import { manifestOf } from './conflicts/lost-object.ts';
 import { keyBytes, keyText } from './conflicts/page.ts';
 import type { ConflictPage, EndpointConflicts, Keyed } from './conflicts/page.ts';
 import { conflictsText } from './conflicts/screen.ts';
-import { helpFlag, outputFlag, usage } from './flags.ts';
+import { helpFlag, helpOf, outputFlag, usage } from './flags.ts';
 import {
   adminEndpointsFlags,
   adminTokenFlag,
@@ -120,7 +120,7 @@ export async function conflicts(
   const { values } = parseArgs({ args: [...args], options: flags });
   const { show, write, raw, dismiss, prefix } = values;
   if (values.help) {
-    print(conflictsUsage);
+    print(helpOf(conflictsUsage));
     return 0;
   }
   if (values.output !== 'table' && values.output !== 'json')

@@ -12,7 +12,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { printable } from '../base/printable.ts';
 import { ConfigError } from '../config/errors.ts';
-import { helpFlag, usage } from './flags.ts';
+import { helpFlag, helpOf, usage } from './flags.ts';
 
 const LOOPBACK = '127.0.0.1';
 /** The client port and the peer port of each replica. */
@@ -252,7 +252,7 @@ export async function dev(
 ): Promise<number> {
   const { values } = parseArgs({ args: [...args], options: flags });
   if (values.help) {
-    print(devUsage);
+    print(helpOf(devUsage));
     return 0;
   }
   const count = Number(values.replicas);

@@ -1,7 +1,7 @@
 /** `edgestore drain`: takes a replica out of service without losing data. */
 import { parseArgs } from 'node:util';
 import { printable } from '../base/printable.ts';
-import { helpFlag, usage } from './flags.ts';
+import { helpFlag, helpOf, usage } from './flags.ts';
 import { adminEndpointFlags, adminTokenFlag, requestAdmin, targetFrom } from './target.ts';
 
 const flags = {
@@ -52,7 +52,7 @@ export async function drain(
 ): Promise<number> {
   const { values } = parseArgs({ args: [...args], options: flags });
   if (values.help) {
-    print(drainUsage);
+    print(helpOf(drainUsage));
     return 0;
   }
   const target = targetFrom(values, environment);

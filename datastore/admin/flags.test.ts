@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { helpFlag, outputFlag, usage } from './flags.ts';
+import { helpFlag, helpOf, outputFlag, usage } from './flags.ts';
 
 test('the help of a command describes every flag, with its default', () => {
   const flags = {
@@ -7,7 +7,7 @@ test('the help of a command describes every flag, with its default', () => {
     ...outputFlag,
     ...helpFlag,
   } as const;
-  expect(usage('edgestore x [flags]', ['Does x.', '  a  kept as it is'], flags)).toBe(
+  expect(helpOf(usage('edgestore x [flags]', ['Does x.', '  a  kept as it is'], flags))).toBe(
     `Usage: edgestore x [flags]
 
 Does x.

@@ -17,30 +17,14 @@ import { parseToken } from '../fleet/transport/token.ts';
 import { nodeClock } from '../host/node-clock.ts';
 import { nodeRandom } from '../host/node-random.ts';
 import { readTextFile } from '../host/text-file.ts';
+import { helpOf, subcommandOf } from './flags.ts';
 import { printConflicts } from './fleet/conflicts.ts';
 import { fleetUsage, parseFleetArguments, prefixFrom } from './fleet/flags.ts';
-import type { FleetValues, Invocation } from './fleet/flags.ts';
+import type { Invocation } from './fleet/flags.ts';
 import { RemoteKv } from './fleet/remote-kv.ts';
 import { hubStatus, siteStatus } from './fleet/status.ts';
 import { targetsFrom } from './target.ts';
 import type { AdminTarget } from './target.ts';
-
-const TLS = ['cacert', 'cert', 'key', 'user'] as const;
-const STORE = [...TLS, 'endpoints', 'endpoint', 'etcd', 'prefix'] as const;
-
-/** The arguments of each command, of which those in brackets may be missing, and its flags. */
-const commands: Readonly<Record<string, readonly [words: string, ...flags: (keyof FleetValues)[]]>> = {
-  hub: ['', ...TLS, 'etcd', 'prefix', 'listen', 'listen-metrics', 'local-resources', 'audit-log', 'data-dir'],
-  'apiserver-flags': ['FILE'],
-  add: ['SITE', ...STORE, 'label', 'ttl'],
-  status: ['[SITE]', ...STORE, 'output'],
-  conflicts: ['SITE', ...STORE, 'output', 'show'],
-  takeover: ['SITE', ...STORE],
-  remove: ['SITE', ...STORE, 'keep-objects'],
-  join: ['URL', ...STORE, 'token', 'token-file'],
-  leave: ['', ...STORE],
-  dev: ['', 'data-dir'],
-};
 
 const LABEL_NAME = '[A-Za-z0-9]([\\w.-]{0,61}[A-Za-z0-9])?';
 const DOMAIN_PART = '[a-z0-9]([a-z0-9-]*[a-z0-9])?';
@@ -155,14 +139,10 @@ export async function fleet(
   const { values, positionals, tokens } = parseFleetArguments(args);
   const [command, ...words] = positionals;
   if (values.help || command === undefined) {
-    print(fleetUsage);
+    print(helpOf(fleetUsage, command));
     return values.help ? 0 : 1;
   }
-  if (!Object.hasOwn(commands, command))
-    throw new ConfigError(
-      `unknown command "fleet ${command}". Commands: ${Object.keys(commands).join(', ')}`,
-    );
-  const [synopsis, ...flags] = commands[command]!;
+  const { words: synopsis = '', flags } = subcommandOf(fleetUsage, command);
   for (const token of tokens)
     if (token.kind === 'option' && !flags.includes(token.name))
       throw new ConfigError(`"fleet ${command}" has no flag ${token.rawName}`);

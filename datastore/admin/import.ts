@@ -5,7 +5,7 @@ import { errCompacted } from '../base/errors.ts';
 import { printable, printableKey } from '../base/printable.ts';
 import { ConfigError } from '../config/errors.ts';
 import { parseEndpoint } from './client.ts';
-import { helpFlag, usage } from './flags.ts';
+import { helpFlag, helpOf, usage } from './flags.ts';
 import { keysOf, withPrefix } from './mirror/keys.ts';
 import type { KeyBounds } from './mirror/keys.ts';
 import { Mirror } from './mirror/mirror.ts';
@@ -77,7 +77,7 @@ export async function importKeys(
 ): Promise<number> {
   const { values } = parseArgs({ args: [...args], options: flags });
   if (values.help) {
-    print(importUsage);
+    print(helpOf(importUsage));
     return 0;
   }
   if (values.from === undefined) throw new ConfigError('usage: edgestore import --from HOST:PORT [flags]');

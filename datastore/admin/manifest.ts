@@ -9,7 +9,7 @@ import { printable } from '../base/printable.ts';
 import { configure } from '../config/config.ts';
 import { ConfigError } from '../config/errors.ts';
 import { namedPaths } from '../config/options.ts';
-import { helpFlag, usage } from './flags.ts';
+import { helpFlag, helpOf, usage } from './flags.ts';
 
 /** Added if there is no metrics URL: a kubelet has no client certificate for the client URLs. */
 const METRICS_URL = 'http://127.0.0.1:2381';
@@ -184,7 +184,7 @@ export function manifest(args: readonly string[], print: (text: string) => void)
     options: flags,
   });
   if (values.help) {
-    print(manifestUsage);
+    print(helpOf(manifestUsage));
     return 0;
   }
   if (values.image === '') throw new ConfigError('--image is missing');

@@ -11,7 +11,7 @@ import {
 import { printable, shellAssignment } from '../base/printable.ts';
 import { ConfigError } from '../config/errors.ts';
 import { callMethod } from './client.ts';
-import { helpFlag, usage } from './flags.ts';
+import { flagNames, helpFlag, helpOf, outputFlag, subcommandOf, usage } from './flags.ts';
 import { textTable } from './table.ts';
 import { adminTokenFlag, endpointsFlags, requestAdmin, respondingTarget } from './target.ts';
 import type { AdminTarget } from './target.ts';
@@ -21,33 +21,67 @@ const flags = {
     type: 'string',
     value: 'URL,...',
     default: '',
-    help: 'Peer URLs of the member, for add and update.',
+    help: 'Peer URLs of the member.',
   },
   ...endpointsFlags,
   ...adminTokenFlag,
   timeout: { type: 'string', value: 'SECONDS', default: '90', help: 'Time that the replica has to respond.' },
+  ...outputFlag,
   ...helpFlag,
 } as const;
+
+const TARGET = [...flagNames(endpointsFlags), 'admin-token-file', 'timeout'] as const;
 
 export const memberUsage = usage(
   'edgestore member COMMAND [flags]',
   [
     'Lists and changes the members of the cluster, at the first of the endpoints that responds.',
-    `  list                        list the members
-  add NAME --peer-urls URL    add a member, and print the settings with which to start its replica
-  update ID --peer-urls URL   change the peer URLs of a member
-  remove ID                   remove a member for good; if its replica runs, it is drained first
-  evict ID                    remove a member that is away; its slot is kept, and it can join again
-  force-remove ID...          remove members without the consent of a majority`,
     `
-      Every change except force-remove needs the consent of a majority of the members. Reads and writes never
-      wait for it.`,
-    `
-      Use force-remove only if the disks of these members are lost for good and no majority is left. Writes
-      that only they held are lost. If the members are still running and have removed this part, too, the
-      cluster has split in two: repeat the command at the part to keep, and the others join it again.`,
+      Every change except force-remove needs the consent of a majority of the members. Reads and writes
+      never wait for it.`,
   ],
   flags,
+  {
+    list: {
+      summary: 'List the members.',
+      flags: [...TARGET, 'output'],
+    },
+    add: {
+      words: 'NAME --peer-urls URL',
+      summary: 'Add a member, and print the settings with which to start its replica.',
+      flags: [...TARGET, 'peer-urls'],
+    },
+    update: {
+      words: 'ID --peer-urls URL',
+      summary: 'Change the peer URLs of a member.',
+      flags: [...TARGET, 'peer-urls', 'output'],
+    },
+    remove: {
+      words: 'ID',
+      summary: 'Remove a member for good. If its replica runs, it is drained first.',
+      description: [
+        `
+          If it is out of reach, the writes that only it holds are lost. "member evict" keeps them.`,
+      ],
+      flags: [...TARGET, 'output'],
+    },
+    evict: {
+      words: 'ID',
+      summary: 'Remove a member that is away. It keeps its slot, and can join again.',
+      flags: [...TARGET, 'output'],
+    },
+    'force-remove': {
+      words: 'ID...',
+      summary: 'Remove members without the consent of a majority.',
+      description: [
+        `
+          Use this only if the disks of these members are lost for good and no majority is left. Writes that
+          only they held are lost. If the members are still running and have removed this part, too, the
+          cluster has split in two: repeat the command at the part to keep, and the others join it again.`,
+      ],
+      flags: [...TARGET, 'output'],
+    },
+  },
 );
 
 interface MemberList {
@@ -137,9 +171,14 @@ export async function member(
   const { values, positionals } = parseArgs({ args: [...args], allowPositionals: true, options: flags });
   const [command, ...operands] = positionals;
   if (values.help || command === undefined) {
-    print(memberUsage);
+    print(helpOf(memberUsage, command));
     return values.help ? 0 : 1;
   }
+  subcommandOf(memberUsage, command);
+  if (values.output !== 'table' && values.output !== 'json')
+    throw new ConfigError(`-o must be table or json, not ${values.output}`);
+  if (command === 'add' && values.output === 'json')
+    throw new ConfigError('"member add" prints settings for a shell, and has no -o json');
   const target = await respondingTarget(values, environment);
   const peerURLs = values['peer-urls']
     .split(',')
@@ -178,11 +217,8 @@ export async function member(
       await requestAdmin(target, 'POST', `/admin/members/force-remove?${ids.join('&')}`);
       break;
     }
-    default:
-      throw new ConfigError(
-        `unknown command "member ${command}". Commands: list, add, update, remove, evict, force-remove`,
-      );
   }
-  print(memberTable(await requestAdmin<MemberList>(target, 'GET', '/admin/members')));
+  const list = await requestAdmin<MemberList>(target, 'GET', '/admin/members');
+  print(values.output === 'json' ? JSON.stringify(list, null, 2) : memberTable(list));
   return 0;
 }

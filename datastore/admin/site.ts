@@ -7,7 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { ConfigError } from '../config/errors.ts';
 import { EDGESTORE_VERSION } from '../config/version.ts';
-import { helpFlag, usage } from './flags.ts';
+import { helpFlag, helpOf, subcommandOf, usage } from './flags.ts';
 import { fleetAccess, joinFleet } from './site/fleet.ts';
 import type { FleetAccess } from './site/fleet.ts';
 import { EditedFilesError, SiteInstallation } from './site/installation.ts';
@@ -31,84 +31,114 @@ const defaults = {
 } as const;
 
 const flags = {
-  name: { type: 'string', value: 'NAME', help: 'init, join: name of this site. Default: the host name.' },
+  name: { type: 'string', value: 'NAME', help: 'Name of this site. Default: the host name.' },
   address: {
     type: 'string',
     value: 'IP',
-    help: 'init, join: where the other sites reach this machine. Default: its only IPv4 address.',
+    help: 'Where the other sites reach this machine. Default: its only IPv4 address.',
   },
   'skip-address-check': {
     type: 'boolean',
-    help: 'init, join: accept an --address that this machine does not have now, as behind NAT.',
+    help: 'Accept an --address that this machine does not have now, as behind NAT.',
   },
   layout: {
     type: 'string',
     value: 'LAYOUT',
-    help: `init: what runs the programs: systemd, static-pods or k3s. Default: ${defaults.layout}.`,
+    help: `What runs the programs: systemd, static-pods or k3s. Default: ${defaults.layout}.`,
   },
   'service-range': {
     type: 'string',
     value: 'CIDR',
-    help: `init: Service addresses of all sites together. Default: ${defaults.serviceRange}.`,
+    help: `Service addresses of all sites together. Default: ${defaults.serviceRange}.`,
   },
   'max-sites': {
     type: 'string',
     value: 'N',
-    help: `init: number of sites that share Service addresses and node ports. Default: ${defaults.maxSites}.`,
+    help: `Number of sites that share Service addresses and node ports. Default: ${defaults.maxSites}.`,
   },
-  alone: { type: 'boolean', help: 'init: do not invite another machine.' },
+  alone: { type: 'boolean', help: 'Do not invite another machine.' },
   image: {
     type: 'string',
     value: 'IMAGE',
-    help: `init, apply: image of the replica's static pod. Default: ${defaults.image}.`,
+    help: `Image of the replica's static pod. Default: ${defaults.image}.`,
   },
   'kubernetes-version': {
     type: 'string',
     value: 'TAG',
-    help: `init, apply: version of the other static pods. Default: ${defaults.kubernetesVersion}.`,
+    help: `Version of the other static pods. Default: ${defaults.kubernetesVersion}.`,
   },
   'replica-flag': {
     type: 'string',
     multiple: true,
     value: 'FLAG',
     help: `
-      init, join, apply: a further flag of the replica, as in --replica-flag=--peer-bandwidth=10M. Repeat it
+      A further flag of the replica, as in --replica-flag=--peer-bandwidth=10M. Repeat it
       for several. They replace all earlier ones; --replica-flag= removes them. Default of join: those of the
       inviting site.`,
   },
-  'fleet-hub': { type: 'string', value: 'URL', help: 'init, apply: join the fleet of this hub.' },
+  'fleet-hub': { type: 'string', value: 'URL', help: 'Join the fleet of this hub.' },
   'fleet-token-file': {
     type: 'string',
     value: 'FILE',
-    help: 'init, apply: what "edgestore fleet add" has printed at that hub.',
+    help: 'What "edgestore fleet add" has printed at that hub.',
   },
   statefulsets: {
     type: 'string',
     value: 'on|off',
-    help: 'apply: whether the StatefulSet controller runs here. It must run at exactly one site.',
+    help: 'Whether the StatefulSet controller runs here. It must run at exactly one site.',
   },
   'new-keys': {
     type: 'boolean',
-    help: 'apply: replace the CAs and the key of service accounts. Read docs/operations/sites.md first.',
+    help: 'Replace the CAs and the key of service accounts. Read docs/operations/sites.md first.',
   },
   'dry-run': { type: 'boolean', help: 'Show the files and commands of a real run, and change nothing.' },
   root: { type: 'string', value: 'DIR', help: 'Keep all files below this directory, and start nothing.' },
   ...helpFlag,
 } as const;
 
+const MACHINE = ['name', 'address', 'skip-address-check'] as const;
+const VERSIONS = ['image', 'kubernetes-version'] as const;
+const FLEET = ['fleet-hub', 'fleet-token-file'] as const;
+const INSTALL = ['replica-flag', 'dry-run', 'root'] as const;
+
 export const siteUsage = usage(
   'edgestore site COMMAND [flags]',
   [
-    'Sets up a cell on this machine: a replica, and a Kubernetes control plane that uses it. Run it as root.',
-    `  init       set up the first site of a cluster, and invite the second
-  invite     print a line with which one machine can join, and wait for it on port ${INVITATION_PORT}
-  join LINE  set up another site; with "-", the line is read from standard input
-  status     show whether any one machine may die now; the exit code is 1 if not
-  apply      write the files again, after an upgrade or with other flags
-  renew      renew the certificates that are due; a timer does this daily and at boot`,
-    'All commands can be run again. They never replace a file that someone else has written or edited.',
+    `
+      Sets up a cell on this machine: a replica, and a Kubernetes control plane that uses it. Run it as
+      root.`,
+    `
+      All commands can be run again. They never replace a file that someone else has written or edited.`,
   ],
   flags,
+  {
+    init: {
+      summary: 'Set up the first site of a cluster, and invite the second.',
+      flags: [...MACHINE, ...VERSIONS, ...FLEET, ...INSTALL, 'layout', 'service-range', 'max-sites', 'alone'],
+    },
+    invite: {
+      summary: 'Print a join token for one machine, and wait for that machine.',
+      description: [`It listens on port ${INVITATION_PORT} for up to ${INVITATION_MINUTES} minutes.`],
+      flags: ['root'],
+    },
+    join: {
+      words: 'TOKEN',
+      summary: 'Set up another site. With "-", the join token is read from standard input.',
+      flags: [...MACHINE, ...INSTALL],
+    },
+    status: {
+      summary: 'Show whether any one machine may fail now. The exit code is 1 if not.',
+      flags: ['root'],
+    },
+    apply: {
+      summary: 'Write the files again, after an upgrade or with other flags.',
+      flags: [...VERSIONS, ...FLEET, ...INSTALL, 'statefulsets', 'new-keys'],
+    },
+    renew: {
+      summary: 'Renew the certificates that are due. A timer does this daily and at boot.',
+      flags: ['dry-run', 'root'],
+    },
+  },
 );
 
 const parse = (args: readonly string[]) =>
@@ -126,20 +156,6 @@ const fields = {
   'kubernetes-version': 'kubernetesVersion',
 } as const;
 const settingFlags = Object.keys(fields) as (keyof typeof fields)[];
-
-const fleetFlags = ['fleet-hub', 'fleet-token-file'];
-
-const flagsOfCommands = new Map<string, readonly string[]>([
-  ['init', [...settingFlags, ...fleetFlags, 'skip-address-check', 'replica-flag', 'alone', 'dry-run']],
-  ['invite', []],
-  ['join', ['name', 'address', 'skip-address-check', 'replica-flag', 'dry-run']],
-  ['status', []],
-  [
-    'apply',
-    [...fleetFlags, 'image', 'kubernetes-version', 'replica-flag', 'statefulsets', 'new-keys', 'dry-run'],
-  ],
-  ['renew', ['dry-run']],
-]);
 
 const withReplicaFlags = (settings: SiteSettings, { 'replica-flag': given }: SiteFlags): SiteSettings =>
   given === undefined ? settings : { ...settings, replicaFlags: given.filter((flag) => flag !== '') };
@@ -296,15 +312,15 @@ async function invite(installation: SiteInstallation): Promise<boolean> {
 /** @returns the exit code @throws ConfigError */
 export async function site(args: readonly string[], print: (text: string) => void): Promise<number> {
   const { values, positionals } = parse(args);
-  const [command = '', line = ''] = positionals;
-  if (values.help) {
-    print(siteUsage);
-    return 0;
+  const [command, line = ''] = positionals;
+  if (values.help || command === undefined) {
+    print(helpOf(siteUsage, command));
+    return values.help ? 0 : 1;
   }
-  const allowed = flagsOfCommands.get(command);
-  if (allowed === undefined || positionals.length !== (command === 'join' ? 2 : 1))
-    throw new ConfigError('expected one of: init, invite, join LINE, status, apply, renew');
-  const stray = Object.keys(values).find((flag) => ![...allowed, 'root', 'help'].includes(flag));
+  const { words = '', flags: allowed } = subcommandOf(siteUsage, command);
+  if (positionals.length !== (words === '' ? 1 : 2))
+    throw new ConfigError(`usage: edgestore site ${command} ${words}`.trim());
+  const stray = Object.keys(values).find((flag) => ![...allowed, 'help'].includes(flag));
   if (stray !== undefined) throw new ConfigError(`--${stray} is not a flag of "edgestore site ${command}"`);
 
   const fleet = fleetAccess(values['fleet-hub'], values['fleet-token-file']);

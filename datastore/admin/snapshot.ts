@@ -16,20 +16,20 @@ import { restoreBackup } from '../lifecycle/restore.ts';
 import type { RestoreOptions } from '../lifecycle/restore.ts';
 import { streamMethod } from './client.ts';
 import type { ClientCredentials, Endpoint } from './client.ts';
-import { helpFlag, outputFlag, usage } from './flags.ts';
+import { flagNames, helpFlag, helpOf, outputFlag, subcommandOf, usage } from './flags.ts';
 import { percent, ProgressLine } from './progress.ts';
 import type { Print } from './progress.ts';
 import { bytesText, textTable } from './table.ts';
 import { credentialsFrom, endpointsFlags, endpointsFrom } from './target.ts';
 
 const flags = {
-  'data-dir': { type: 'string', value: 'DIRECTORY', help: 'For restore: a new or empty directory.' },
+  'data-dir': { type: 'string', value: 'DIRECTORY', help: 'A new or empty directory.' },
   slot: {
     type: 'string',
     value: 'N',
     default: '0',
     help: `
-      For restore: the slot of the replica that will use the directory. Needed if the replica has --slot,
+      The slot of the replica that will use the directory. Needed if the replica has --slot,
       or --slot-base and a name like store-2.`,
   },
   'local-keys': {
@@ -37,20 +37,20 @@ const flags = {
     value: 'PREFIX,...',
     default: '',
     help: `
-      For restore: the --local-keys of the replicas. These keys are left out. Otherwise all replicas get those
+      The --local-keys of the replicas. These keys are left out. Otherwise all replicas get those
       of the one that made the backup.`,
   },
   'bump-revision': {
     type: 'string',
     value: 'N',
     help: `
-      For restore: raise the revision by N only, as etcdutl does, but by at least 1 unless etcdutl has raised
+      Raise the revision by N only, as etcdutl does, but by at least 1 unless etcdutl has raised
       it. Use 0 only if nothing was written after the file: watches that were up to date then continue.`,
   },
   'skip-hash-check': {
     type: 'boolean',
     default: false,
-    help: 'For status and restore: accept a file without a hash, such as member/snap/db of etcd.',
+    help: 'Accept a file without a hash, such as member/snap/db of etcd.',
   },
   ...endpointsFlags,
   ...outputFlag,
@@ -62,17 +62,33 @@ export const snapshotUsage = usage(
   [
     `
       Creates and restores backups in the format of etcd's snapshots. A backup contains the keys, leases,
-      users and roles of one replica. etcd can be restored from it, and EdgeStore from a snapshot of etcd 3.4
-      to 3.7.`,
-    `  save FILE                        back up a running replica, or a running etcd
-  status FILE                      check a backup, and show what it contains
-  restore FILE --data-dir DIR      restore a backup into a new data directory`,
-    `
-      The first start with the restored directory creates a new cluster. Its revisions are higher than any
-      that clients can know, so their watches end, and they list again. Start the other replicas with empty
-      data directories.`,
+      users and roles of one replica. etcd can be restored from it, and EdgeStore from a snapshot of etcd
+      3.4 to 3.7.`,
   ],
   flags,
+  {
+    save: {
+      words: 'FILE',
+      summary: 'Back up a running replica, or a running etcd.',
+      flags: flagNames(endpointsFlags),
+    },
+    status: {
+      words: 'FILE',
+      summary: 'Check a backup, and show what it contains.',
+      flags: ['skip-hash-check', 'output'],
+    },
+    restore: {
+      words: 'FILE --data-dir DIR',
+      summary: 'Restore a backup into a new data directory.',
+      description: [
+        `
+          The first start with the restored directory creates a new cluster. Its revisions are higher than
+          any that clients can know, so their watches end, and they list again. Start the other replicas
+          with empty data directories.`,
+      ],
+      flags: ['data-dir', 'slot', 'local-keys', 'bump-revision', 'skip-hash-check'],
+    },
+  },
 );
 
 /** The hash is the last message of the stream, and the end of the file. */
@@ -87,11 +103,10 @@ export async function snapshot(
   const { values, positionals } = parseArgs({ args: [...args], allowPositionals: true, options: flags });
   const [command, file, ...rest] = positionals;
   if (values.help || command === undefined) {
-    print(snapshotUsage);
+    print(helpOf(snapshotUsage, command));
     return values.help ? 0 : 1;
   }
-  if (!['save', 'status', 'restore'].includes(command))
-    throw new ConfigError(`unknown command "snapshot ${command}". Commands: save, status, restore`);
+  subcommandOf(snapshotUsage, command);
   if (file === undefined || rest.length > 0)
     throw new ConfigError(`usage: edgestore snapshot ${command} FILE [flags]`);
   if (command === 'save') {

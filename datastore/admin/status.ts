@@ -3,11 +3,12 @@ import { parseArgs } from 'node:util';
 import type { StatusResponse } from '../api/generated/etcdserverpb/rpc.ts';
 import { printable } from '../base/printable.ts';
 import { ConfigError } from '../config/errors.ts';
+import { alarmParagraphs } from './alarm-text.ts';
 import { fetchPage, fetchStatus } from './client.ts';
 import type { ClientCredentials, Endpoint } from './client.ts';
 import { maxLagSeconds, parseFigures } from './figures.ts';
 import type { ReplicaFigures } from './figures.ts';
-import { helpFlag, outputFlag, usage } from './flags.ts';
+import { helpFlag, helpOf, outputFlag, usage } from './flags.ts';
 import { lagHeading, lagTable } from './lag.ts';
 import { bytesText, textTable } from './table.ts';
 import { credentialsFrom, endpointsFlags, endpointsFrom, parseSeconds } from './target.ts';
@@ -28,8 +29,8 @@ export const statusUsage = usage(
   LAG S     age in seconds of the oldest write made there that some peer does not hold on disk yet`,
     'In the table of pairs, "x" marks replicas that are not connected.',
     `
-      Below the tables follow problems that an administrator must solve, and data directories that the cluster
-      no longer accepts.`,
+      Below the tables follow the alarms with their remedies, the details of each problem, and data directories
+      that the cluster no longer accepts.`,
     'The exit code is 1 if a replica cannot be reached or is not ready.',
   ],
   flags,
@@ -151,6 +152,11 @@ function statusText(replicas: readonly EndpointStatus[]): string {
       lagHeading,
       lagTable(replicas.map(({ name, endpoint, links }) => ({ name: name ?? endpoint, links }))),
     );
+  parts.push(
+    ...alarmParagraphs(
+      replicas.map(({ name, endpoint, alarms = [] }) => ({ name: name ?? endpoint, alarms })),
+    ),
+  );
   const problems = replicas.flatMap(({ name, endpoint, problems: own = [] }) =>
     own.map((problem) => `${name ?? endpoint}: ${problem}`),
   );
@@ -180,7 +186,7 @@ export async function status(
 ): Promise<number> {
   const { values } = parseArgs({ args: [...args], options: flags });
   if (values.help) {
-    print(statusUsage);
+    print(helpOf(statusUsage));
     return 0;
   }
   if (values.output !== 'table' && values.output !== 'json')

@@ -4,7 +4,7 @@ import { getCiphers } from 'node:tls';
 import { limits } from '../base/limits.ts';
 import { configure } from './config.ts';
 import type { StartConfiguration } from './config.ts';
-import { flagsMarkdown, helpText } from './help.ts';
+import { helpText } from './help.ts';
 import { optionGroups } from './option.ts';
 import { options } from './options.ts';
 import { checkOwnMember } from './own-member.ts';
@@ -470,10 +470,6 @@ describe('the table of options', () => {
 
   test('the help lists every option', () => {
     for (const option of options) expect(helpText()).toContain(`--${option.name}`);
-  });
-
-  test('docs/reference/flags.md is up to date (npm run generate)', () => {
-    expect(readFileSync('docs/reference/flags.md', 'utf8')).toBe(flagsMarkdown());
   });
 
   test('the version is the same as in package.json', () => {

@@ -1,4 +1,4 @@
-/** The text of `edgestore help`, and docs/reference/flags.md. */
+/** The text of `edgestore help`, and the help of `edgestore serve`. */
 import { wrapText } from '../base/text.ts';
 import { optionGroups } from './option.ts';
 import type { Option } from './option.ts';
@@ -24,21 +24,15 @@ export const commands = {
 };
 
 /** Options of etcd that do nothing here: the help lists only their names, flags.md also the reasons. */
-const isCompatibility = (group: Option['group']): boolean => group.includes('etcd');
+export const isCompatibility = (group: Option['group']): boolean => group.includes('etcd');
 
 function optionHelp({ name, type, default: value, help }: Option): string {
   const shown = type.syntax === 'boolean' && value === 'false' ? '' : ` '${value}'`;
   return `  --${name}${shown}\n${wrapText(help, 96, '    ')}`;
 }
 
-export function helpText(): string {
-  const sections = optionGroups.map((group) => {
-    const members = options.filter((option) => option.group === group);
-    const text = isCompatibility(group)
-      ? wrapText(members.map(({ name }) => `--${name}`).join(' '), 98, '  ')
-      : members.map(optionHelp).join('\n');
-    return `${group}:\n${text}`;
-  });
+/** The text of `edgestore help`. */
+export function overviewText(): string {
   return `EdgeStore is a datastore with the etcd v3 API. Each replica serves reads and
 writes on its own, and the replicas converge.
 
@@ -50,39 +44,24 @@ ${Object.entries(commands)
   .map(([name, help]) => `  ${name.padEnd(10)} ${help}`)
   .join('\n')}
 
-"edgestore help COMMAND" describes a command. The flags of "edgestore serve" follow. Each can also be
-set by an environment variable: ETCD_SOME_FLAG or EDGESTORE_SOME_FLAG for --some-flag.
+"edgestore help COMMAND" describes a command and its flags.`;
+}
+
+/** As with etcd, `edgestore --help` lists the flags of a replica. */
+export function helpText(): string {
+  const sections = optionGroups.map((group) => {
+    const members = options.filter((option) => option.group === group);
+    const text = isCompatibility(group)
+      ? wrapText(members.map(({ name }) => `--${name}`).join(' '), 98, '  ')
+      : members.map(optionHelp).join('\n');
+    return `${group}:\n${text}`;
+  });
+  return `Usage: edgestore [serve] [flags]
+
+Runs a replica. Each flag can also be set by an environment variable:
+ETCD_SOME_FLAG or EDGESTORE_SOME_FLAG for --some-flag.
 
 ${sections.join('\n\n')}
-`;
-}
 
-/** The flag, with its default, and with its key in the config file if that is another. */
-function flagOf({ name, default: value, file }: Option, withDefault: boolean): string {
-  const flag = `\`--${name}${withDefault && value !== '' ? `=${value}` : ''}\``;
-  return file === undefined ? flag : `${flag} (\`${file.section}.${file.key}\`)`;
-}
-
-/** Options with the same help share an item. */
-function itemsOf(group: Option['group']): string[] {
-  const members = options.filter((option) => option.group === group);
-  return [...Map.groupBy(members, ({ help }) => help)].map(
-    ([help, same]) =>
-      `- ${same.map((option) => flagOf(option, !isCompatibility(group))).join(', ')}: ${help}`,
-  );
-}
-
-export function flagsMarkdown(): string {
-  const sections = optionGroups.map((group) => `## ${group}\n\n${itemsOf(group).join('\n')}\n`);
-  return `<!-- Generated from the tables of options in datastore/config/ by npm run generate. Do not edit. -->
-# Flags
-
-\`edgestore serve\` accepts the flags of etcd and some of its own, shown here with their defaults.
-Durations are written as in Go: \`1h30m\`. [Starting like etcd](../operations/starting-like-etcd.md) lists what differs.
-
-Instead of \`--data-dir\`, you can set \`ETCD_DATA_DIR\` or, with precedence, \`EDGESTORE_DATA_DIR\`;
-a flag and a variable together are an error. In a \`--config-file\`, the key is \`data-dir\`, or the
-nested one in parentheses.
-
-${sections.join('\n')}`;
+"edgestore help" lists the other commands.`;
 }

@@ -3,6 +3,7 @@
  * to every peer. What a broken link lost is fetched by anti-entropy, from any peer. Reports tell every peer
  * what is durable here.
  */
+import type { AlarmName } from '../base/alarm-table.ts';
 import type { Network } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
 import { limits } from '../base/limits.ts';
@@ -256,7 +257,7 @@ export class Gossip {
   }
 
   /** Alarms about links that an operator should act on. */
-  linkAlarms(): string[] {
+  linkAlarms(): AlarmName[] {
     return linkAlarms(this.#peers.linked, this.#options.expectProof);
   }
 

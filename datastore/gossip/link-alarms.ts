@@ -1,4 +1,5 @@
 /** What an operator should know about the links to peers, as alarms and log messages. */
+import type { AlarmName } from '../base/alarm-table.ts';
 import { bandwidthOf } from '../config/peer-bandwidth.ts';
 import type { Logger } from '../host/log.ts';
 import { isCertificateOf } from './admission-rules.ts';
@@ -18,10 +19,10 @@ const isUnproven = ({ link }: Peer, expectProof = false): boolean =>
   expectProof && link?.session.proven === false;
 
 /** @param expectProof whether all peers must prove that they are members */
-export function linkAlarms(linked: readonly Peer[], expectProof?: boolean): string[] {
+export function linkAlarms(linked: readonly Peer[], expectProof?: boolean): AlarmName[] {
   return [
-    ...(linked.some((peer) => isUnproven(peer, expectProof)) ? ['unprovenPeer'] : []),
-    ...(linked.every(hasOwnCertificate) ? [] : ['unnamedCertificate']),
+    ...(linked.some((peer) => isUnproven(peer, expectProof)) ? ['unprovenPeer' as const] : []),
+    ...(linked.every(hasOwnCertificate) ? [] : ['unnamedCertificate' as const]),
   ];
 }
 

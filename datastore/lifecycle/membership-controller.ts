@@ -8,6 +8,7 @@
  *
  * It also evicts members that have been away for too long.
  */
+import type { AlarmName } from '../base/alarm-table.ts';
 import { limits } from '../base/limits.ts';
 import type { Service } from '../base/service.ts';
 import { afterAbout } from '../host/timer-grid.ts';
@@ -208,10 +209,10 @@ export class MembershipController implements MembershipPort, Service {
     this.#endStale(`peer ${peer} holds newer records of this replica than the directory does`);
   }
 
-  alarms(): readonly string[] {
+  alarms(): readonly AlarmName[] {
     return [
-      ...(this.continuedLog() === null ? [] : ['unverifiedDisk']),
-      ...(this.#evictable.length === 0 ? [] : ['memberAway']),
+      ...(this.continuedLog() === null ? [] : ['unverifiedDisk' as const]),
+      ...(this.#evictable.length === 0 ? [] : ['memberAway' as const]),
     ];
   }
 

@@ -1,4 +1,5 @@
 /** Connects this replica to the others: gossip, membership, and the checks of its disk. */
+import type { AlarmName } from '../base/alarm-table.ts';
 import { limits } from '../base/limits.ts';
 import { ServiceGroup } from '../base/service.ts';
 import type { Service } from '../base/service.ts';
@@ -70,7 +71,7 @@ export class Replication implements Service {
   readonly #initialState: MemberState;
   readonly #services = new ServiceGroup();
   readonly #connected = Promise.withResolvers<void>();
-  readonly #alarms = new Set<string>();
+  readonly #alarms = new Set<AlarmName>();
   /** The writes that make this replica ready. */
   #becomingReady: Promise<void> = Promise.resolve();
 
@@ -205,15 +206,15 @@ export class Replication implements Service {
   }
 
   /** Names of the conditions that need an administrator's attention. */
-  alarms(): readonly string[] {
+  alarms(): readonly AlarmName[] {
     return [
       ...this.#alarms,
       ...this.#controller.alarms(),
       ...this.#describedAlarms().map(([name]) => name),
-      ...(this.#salvage.failed ? ['unsalvagedWrites'] : []),
+      ...(this.#salvage.failed ? ['unsalvagedWrites' as const] : []),
       ...this.gossip.linkAlarms(),
       ...(this.#settings.peerInsecure === true && this.#settings.peersExposed === true
-        ? ['insecurePeerPort']
+        ? ['insecurePeerPort' as const]
         : []),
     ];
   }
@@ -354,7 +355,7 @@ export class Replication implements Service {
     });
   }
 
-  #describedAlarms(): (readonly [name: string, problem: string])[] {
+  #describedAlarms(): (readonly [name: AlarmName, problem: string])[] {
     const blocked = this.#store.membership.configuration.members
       .filter(({ slot }) => this.#settings.blockedPeers?.has(slot))
       .map(({ name }) => name);
@@ -368,7 +369,9 @@ export class Replication implements Service {
           ? null
           : `an update from ${blocked.join(', ')} could not be applied, so the link is closed for a while. ` +
             'The log has the error. If it happens again, remove the member and report the bug',
-    }).flatMap(([name, problem]) => (problem === null ? [] : [[name, problem] as const]));
+    } satisfies Partial<Record<AlarmName, string | null>>).flatMap(([name, problem]) =>
+      problem === null ? [] : [[name as AlarmName, problem] as const],
+    );
   }
 
   #onAlarm({ type, peer }: GossipAlarm): void {

@@ -1,4 +1,5 @@
 import type { Auth } from '../auth/auth.ts';
+import type { AlarmName } from '../base/alarm-table.ts';
 import type { Settings } from '../config/settings.ts';
 import type { ReplicaLinkStatus } from '../fleet/link/replica-link.ts';
 import { AUTH_VERSION } from '../gossip/versions.ts';
@@ -35,11 +36,11 @@ export const alarmsOf = ({
   auth,
   replication,
   damage,
-}: Pick<ReplicaParts, 'store' | 'auth' | 'replication' | 'damage'>): string[] => [
+}: Pick<ReplicaParts, 'store' | 'auth' | 'replication' | 'damage'>): AlarmName[] => [
   ...store.raisedAlarms,
   // Not etcd's alarm CORRUPT, which would make every member unready.
-  ...(damage?.problem == null ? [] : ['damagedRecords']),
-  ...(openMembers({ auth, replication }).length === 0 ? [] : ['uncheckedPermissions']),
+  ...(damage?.problem == null ? [] : ['damagedRecords' as const]),
+  ...(openMembers({ auth, replication }).length === 0 ? [] : ['uncheckedPermissions' as const]),
   ...replication.alarms(),
 ];
 

@@ -1,4 +1,5 @@
 /** What is wrong with a replica: the alarms that it has raised, and sentences that say what to do. */
+import type { AlarmName } from '../base/alarm-table.ts';
 import type { HealReport } from '../heal/report.ts';
 import type { ForcedRemovals } from '../membership/forced-removals.ts';
 import type { Membership } from '../membership/membership.ts';
@@ -46,12 +47,12 @@ export interface ProblemSources {
 }
 
 /** Names of the alarms that this replica has raised. `maintenance` has etcd's alarms of all replicas. */
-export function raisedAlarms(sources: ProblemSources): string[] {
+export function raisedAlarms(sources: ProblemSources): AlarmName[] {
   const { self, maintenance, mergeTables, localKeys, forcedRemovals, counter, membership } = sources;
   const own = maintenance
     .alarms()
     .filter(({ memberId }) => memberId === self.id || memberId === ALL_MEMBERS)
-    .map(({ type }) => type as string);
+    .map(({ type }): AlarmName => type);
   if (mergeTables.differing.length > 0) own.push(MERGE_TABLES);
   if (localKeys.problem !== null) own.push(LOCAL_KEYS);
   if (forcedRemovals.problem !== null) own.push('SPLIT-CLUSTER');

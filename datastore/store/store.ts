@@ -1,4 +1,5 @@
 /** The whole state of one replica, with the services that work on it. */
+import type { AlarmName } from '../base/alarm-table.ts';
 import type { Service } from '../base/service.ts';
 import { Healer } from '../heal/healer.ts';
 import type { Host } from '../host/host.ts';
@@ -256,7 +257,7 @@ export class Store implements Service {
     }
   }
 
-  get raisedAlarms(): string[] {
+  get raisedAlarms(): AlarmName[] {
     return raisedAlarms(this);
   }
 

@@ -1,9 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
-import { readFileSync } from 'node:fs';
 import { CallMetrics } from './calls.ts';
 import { metricNamesOf } from './definitions.ts';
 import type { MetricName } from './definitions.ts';
-import { metricsMarkdown } from './markdown.ts';
 import { Histogram, MetricRegistry } from './metrics.ts';
 import { Telemetry } from './telemetry.ts';
 import { emptyStats } from '../gossip/types.ts';
@@ -213,8 +211,4 @@ test('upper bounds of histogram buckets are inclusive, as in Prometheus', () => 
     ['h_sum', undefined, 8],
     ['h_count', undefined, 5],
   ]);
-});
-
-test('docs/reference/metrics.md is up to date (npm run generate)', () => {
-  expect(readFileSync('docs/reference/metrics.md', 'utf8')).toBe(metricsMarkdown());
 });

@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import ts from 'typescript';
 import type { Level } from '../../datastore/host/log.ts';
 import { ROOT, filesBelow, fromRoot, isProduct } from '../files.ts';
+import { code, prose, table } from './reference/markdown.ts';
 
 export interface LogCall {
   /** `file:line`. */
@@ -104,12 +105,12 @@ const LISTED_LEVELS = ['error', 'warn', 'any'];
 
 const byText = (a: string, b: string): number => (a.toLowerCase() < b.toLowerCase() ? -1 : 1);
 
-function items(calls: readonly LogCall[]): string[] {
+function rows(calls: readonly LogCall[]): string[][] {
   return [...Map.groupBy(calls, ({ message }) => message ?? '')]
     .sort(([a], [b]) => byText(a, b))
     .map(([message, same]) => {
-      const names = [...new Set(same.flatMap(({ fields }) => fields))].map((name) => `\`${name}\``);
-      return `- ${message}${names.length === 0 ? '' : ` (${names.join(', ')})`}`;
+      const names = [...new Set(same.flatMap(({ fields }) => fields))].map(code);
+      return [prose(message), names.join(', ')];
     });
 }
 
@@ -117,10 +118,10 @@ function items(calls: readonly LogCall[]): string[] {
 export function logMessages(calls = logCalls()): Map<string, string> {
   const sectionsOf = (program: string): string =>
     LISTED_LEVELS.flatMap((level) => {
-      const found = items(calls.filter((call) => call.level === level && call.component.startsWith(program)));
-      return found.length === 0 ? [] : [`### ${level}\n\n${found.join('\n')}`];
+      const found = rows(calls.filter((call) => call.level === level && call.component.startsWith(program)));
+      return found.length === 0 ? [] : [`### ${level}\n\n${table(['Message', 'Fields'], found)}`];
     }).join('\n\n');
-  const levels = Object.entries(MEANINGS).map(([level, meaning]) => `- **${level}**: ${meaning}.`);
+  const levels = Object.entries(MEANINGS).map(([level, meaning]) => [code(level), meaning]);
   return new Map([
     [
       'docs/reference/log-messages.md',
@@ -129,9 +130,9 @@ export function logMessages(calls = logCalls()): Map<string, string> {
 
 Replicas and the operator log to stderr, one JSON object per line, with the keys of etcd: \`level\`, \`ts\`,
 \`caller\` (a file and a line) and \`msg\`. That is a constant text; all that varies is in the fields.
-Those above the level info are listed below, with their fields.
+This page lists the warnings and errors.
 
-${levels.join('\n')}
+${table(['Level', 'Meaning'], levels)}
 
 ## Replica
 

@@ -1,4 +1,6 @@
 /** What the manual page and the shell completion are made from. */
+import { helpOf } from '../../datastore/admin/flags.ts';
+import type { CommandUsage } from '../../datastore/admin/flags.ts';
 import { commands } from '../../datastore/config/help.ts';
 import { options } from '../../datastore/config/options.ts';
 import { commandUsages } from '../generate/docs.ts';
@@ -14,12 +16,12 @@ export interface Usage {
 /** The flags of `serve` that have an effect. */
 export const serveFlags = options.filter(({ group }) => !group.includes('etcd'));
 
-const flagsIn = (text: string): string[] => [
-  ...new Set([...text.matchAll(/(?<![\w-])--[a-z][a-z-]*/g)].map(([flag]) => flag)),
-];
+const wholeHelp = (command: CommandUsage): string =>
+  [undefined, ...command.subcommands.keys()].map((name) => helpOf(command, name)).join('\n\n');
 
 export const usages: readonly Usage[] = Object.entries(commands).map(([name, summary]) => {
-  const text = (commandUsages as Readonly<Record<string, string>>)[name] ?? '';
-  const flags = name === 'serve' ? serveFlags.map((flag) => `--${flag.name}`) : flagsIn(text);
-  return { name, summary, text, flags: flags.sort() };
+  const command = (commandUsages as Readonly<Record<string, CommandUsage>>)[name];
+  const flags = name === 'serve' ? serveFlags.map((flag) => flag.name) : Object.keys(command?.flags ?? {});
+  const text = command === undefined ? '' : wholeHelp(command);
+  return { name, summary, text, flags: flags.map((flag) => `--${flag}`).sort() };
 });

@@ -11,46 +11,51 @@ const flags = {
   etcd: {
     type: 'string',
     value: 'URL,...',
-    help: 'hub: use this etcd, or this single EdgeStore replica. Otherwise another name for --endpoints.',
+    help: 'The store of the hub: an etcd, or a single EdgeStore replica. Another name for --endpoints.',
   },
-  listen: { type: 'string', value: 'HOST:PORT', default: `0.0.0.0:${GATEWAY_PORT}`, help: 'hub: for sites.' },
+  listen: {
+    type: 'string',
+    value: 'HOST:PORT',
+    default: `0.0.0.0:${GATEWAY_PORT}`,
+    help: 'Address at which sites connect.',
+  },
   'listen-metrics': {
     type: 'string',
     value: 'HOST:PORT',
     default: `127.0.0.1:${GATEWAY_PORT + 1}`,
-    help: 'hub: for /metrics, /livez and /readyz; empty for none.',
+    help: 'Address for /metrics, /livez and /readyz; empty for none.',
   },
   'local-resources': {
     type: 'string',
     value: 'NAME,...',
     default: '',
-    help: 'hub: further resources that do not cross, such as secrets or example.com/widgets.',
+    help: 'Further resources that are not synchronized, such as secrets or example.com/widgets.',
   },
   'audit-log': {
     type: 'string',
     value: 'FILE',
     default: 'stderr',
-    help: 'hub: gets a line for each change by a site. Also stdout or off.',
+    help: 'File that gets a line for each change by a site. Also stdout or off.',
   },
   label: {
     type: 'string',
     multiple: true,
     value: 'KEY=VALUE',
-    help: 'add: a label of the site. Repeatable.',
+    help: 'A label of the site. Repeatable.',
   },
-  ttl: { type: 'string', value: 'DURATION', default: '24h', help: 'add: how long the token holds.' },
-  token: { type: 'string', value: 'TOKEN', help: 'join: the token. Without one, only the URL changes.' },
-  'token-file': { type: 'string', value: 'FILE', help: 'join: a file with the token.' },
+  ttl: { type: 'string', value: 'DURATION', default: '24h', help: 'How long the token is valid.' },
+  token: { type: 'string', value: 'TOKEN', help: 'The token. Without one, only the URL changes.' },
+  'token-file': { type: 'string', value: 'FILE', help: 'A file with the token.' },
   show: {
     type: 'string',
     value: 'ID',
-    help: 'conflicts: print this lost version, for "kubectl apply -f -".',
+    help: 'Print this lost version, for "kubectl apply -f -".',
   },
-  'keep-objects': { type: 'boolean', default: false, help: "remove: leave the site's objects at the hub." },
+  'keep-objects': { type: 'boolean', default: false, help: "Leave the site's objects at the hub." },
   'data-dir': {
     type: 'string',
     value: 'DIRECTORY',
-    help: `hub: of its replica. dev: for data and logs, by default ${DEMO_DIRECTORY}.`,
+    help: `Where the data are kept. Default of "fleet dev": ${DEMO_DIRECTORY}.`,
   },
   prefix: {
     type: 'string',
@@ -63,29 +68,84 @@ const flags = {
   ...helpFlag,
 } as const;
 
+const TLS = ['cacert', 'cert', 'key', 'user'] as const;
+const STORE = [...TLS, 'endpoints', 'endpoint', 'etcd', 'prefix'] as const;
+
 export const fleetUsage = usage(
   'edgestore fleet COMMAND [flags]',
   [
     `
-      Each site of a fleet is a Kubernetes cluster of its own. A hub shows and edits the objects of all sites.
-      The commands talk to the store of the hub or of the site, at --endpoints.`,
-    `  At the hub:
-  hub [-- FLAGS]        run a gateway and, without --etcd, a replica with FLAGS of "serve"
-  apiserver-flags FILE  print the flags for the hub's kube-apiserver, and write a FILE that they name
-  add SITE              print a token for one use; again for a site that is replaced
-  status [SITE]         show the links; the exit code is 1 if one is down
-  conflicts SITE        show the changes that have lost to one at the other end
-  takeover SITE         let a replica go on without the last changes of one that is gone
-  remove SITE           revoke its certificate and delete its objects at the hub; the site keeps them
-
-  At a site:
-  join URL              join the hub at wss://HOST:PORT, with all replicas
-  status                show the link of each replica; the exit code is 1 if none carries it
-  leave                 end the link; both ends keep their objects
-
-  dev                   run a hub and two sites on this machine`,
+      Each site of a fleet is a Kubernetes cluster of its own. A hub shows and edits the objects of all
+      sites.`,
+    `
+      The commands talk to the store at --endpoints: join and leave to that of a site, status to either, and
+      the others to that of the hub.`,
   ],
   flags,
+  {
+    hub: {
+      words: '[-- FLAGS]',
+      summary: 'Run a fleet gateway and, without --etcd, a replica with FLAGS of "serve".',
+      flags: [
+        ...TLS,
+        'etcd',
+        'prefix',
+        'listen',
+        'listen-metrics',
+        'local-resources',
+        'audit-log',
+        'data-dir',
+      ],
+    },
+    'apiserver-flags': {
+      words: 'FILE',
+      summary: "Print the flags for the hub's kube-apiserver, and write a FILE that they name.",
+      flags: [],
+    },
+    add: {
+      words: 'SITE',
+      summary: 'Print a join token for one use. Run it again for a site that is replaced.',
+      flags: [...STORE, 'label', 'ttl'],
+    },
+    status: {
+      words: '[SITE]',
+      summary: 'Show the links between the hub and its sites.',
+      description: [
+        `
+          At the hub, the exit code is 1 if a link is down. At a site, the command shows each replica, and
+          the exit code is 1 if none of them carries the link.`,
+      ],
+      flags: [...STORE, 'output'],
+    },
+    conflicts: {
+      words: 'SITE',
+      summary: 'Show the changes that have lost to one at the other end.',
+      flags: [...STORE, 'output', 'show'],
+    },
+    takeover: {
+      words: 'SITE',
+      summary: 'Let a replica go on without the last changes of one that is gone.',
+      flags: STORE,
+    },
+    remove: {
+      words: 'SITE',
+      summary: "Revoke a site's certificate and delete its objects at the hub. The site keeps them.",
+      flags: [...STORE, 'keep-objects'],
+    },
+    join: {
+      words: 'URL',
+      summary: 'Join the hub at wss://HOST:PORT, with all replicas of this site.',
+      flags: [...STORE, 'token', 'token-file'],
+    },
+    leave: {
+      summary: 'End the link of this site. Both ends keep their objects.',
+      flags: STORE,
+    },
+    dev: {
+      summary: 'Run a hub and two sites on this machine.',
+      flags: ['data-dir'],
+    },
+  },
 );
 
 export const parseFleetArguments = (args: readonly string[]) =>
