@@ -49,7 +49,7 @@ spec:
         - name: Primary
           type: string
           jsonPath: .status.primary
-          description: The pod behind the Service NAME-primary
+          description: The pod of the primary
           priority: 1
         - name: Cluster
           type: string
@@ -65,6 +65,16 @@ spec:
           type: date
           jsonPath: .status.backup.lastSuccessTime
           description: Age of the last backup
+          priority: 1
+        - name: Group
+          type: string
+          jsonPath: .status.group
+          description: The group that the replicas have formed
+          priority: 1
+        - name: Open
+          type: string
+          jsonPath: .status.conditions[?(@.type=='OpenToAll')].status
+          description: Whether any pod can read and delete all data
           priority: 1
       schema:
         openAPIV3Schema:
@@ -129,6 +139,18 @@ spec:
                   format: int32
                   minimum: 1
                   maximum: 64
+                group:
+                  type: string
+                  description: >-
+                    Makes the replicas a group with this name. A group behaves like one etcd: clients may use any replica through the Service NAME-client, and
+                    added replicas take over reads and watches. Set it if the replicas are at one site, because each write waits for a second replica. In a
+                    federation, each EdgeStore needs another name. It can be added and removed, but not changed. If unset, each replica has its own revisions,
+                    and compare-and-swap, locks and elections need the Service NAME-primary.
+                  pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                  maxLength: 63
+                  x-kubernetes-validations:
+                    - rule: self == oldSelf
+                      message: 'group cannot be renamed: during the rolling update, there would be two groups'
                 autoscaling:
                   type: object
                   description: >-
@@ -646,7 +668,8 @@ spec:
                           type: boolean
                           description: >-
                             Whether clients must present a certificate signed by the same CA. Unless users and roles are enabled (etcdctl auth enable), every
-                            client that can connect has full access. Defaults to false.
+                            client that can connect has full access. With the source SelfSigned, the operator keeps a certificate for clients in the Secret
+                            NAME-client-credentials. Defaults to false.
                           default: false
                       x-kubernetes-validations:
                         - rule: self.source != 'Secret' || has(self.secretName)
@@ -776,13 +799,14 @@ spec:
                 maxConnectionAge:
                   type: string
                   description: >-
-                    Maximum age of a client connection, varied by up to 10 percent. The replica then asks the client to reconnect. A connection with an open
-                    watch stays. New replicas get their share of clients without it (service.sessionAffinity). By default, connections do not expire.
+                    Maximum age of a client connection, varied by up to 10 percent. The replica then asks the client to reconnect. Without a group, a connection
+                    with an open watch stays. New replicas get their share of clients without it (service.sessionAffinity). By default, connections do not
+                    expire.
                   pattern: ^([0-9]+(ms|s|m|h))+$
                   maxLength: 32
                 localKeys:
                   type: array
-                  description: 'Prefixes of keys that are not replicated: each replica keeps its own values.'
+                  description: 'Prefixes of keys that are not replicated: each replica, or with spec.group the group, keeps its own values.'
                   items:
                     type: string
                     description: A prefix.
@@ -930,8 +954,9 @@ spec:
                 service:
                   type: object
                   description: >-
-                    The Services for clients. NAME-primary leads to one replica at a time, and fails over: use it for compare-and-swap, locks and elections.
-                    NAME-client leads to all replicas, for reads and watches that should scale. NAME-0, NAME-1 and so on lead to one replica each.
+                    The Services for clients. NAME-client leads to all replicas; with spec.group, it suits every client, and NAME-primary is another name for
+                    it. Without a group, NAME-primary leads to one replica at a time, and fails over: use it for compare-and-swap, locks and elections. NAME-0,
+                    NAME-1 and so on lead to one replica each.
                   default:
                     type: ClusterIP
                     sessionAffinity: ClientIP
@@ -1000,7 +1025,7 @@ spec:
                         Session affinity of the Service NAME-client. ClientIP sends the connections of a client to the same replica for a while, but different
                         clients to different replicas. That is not enough for a kube-apiserver, compare-and-swap or locks: they need NAME-primary or the Service
                         of a replica. With None, and without trafficDistribution, the operator moves clients without an open watch to new replicas. Defaults to
-                        ClientIP.
+                        ClientIP. With spec.group, the Service always has None.
                       default: ClientIP
                       enum:
                         - ClientIP
@@ -1009,7 +1034,7 @@ spec:
                       type: array
                       description: >-
                         Addresses at which clients reach the Service NAME-client, apart from its own names and addresses: for example a node port, or a DNS name
-                        of the load balancer. With sessionAffinity None, their clients are moved to new replicas, too.
+                        of the load balancer. With spec.group or sessionAffinity None, their clients are moved to new replicas, too.
                       items:
                         type: string
                         description: HOST:PORT, as clients dial it.
@@ -1075,7 +1100,9 @@ spec:
                       pattern: ^[0-9]+%?$
                 monitoring:
                   type: object
-                  description: Scraping of the replicas by the Prometheus Operator. It has no effect until the custom resources of the Prometheus Operator are installed.
+                  description: >-
+                    Scraping of the replicas by the Prometheus Operator. It has no effect until the custom resources of the Prometheus Operator are installed.
+                    The value monitoring.enabled of the chart scrapes all EdgeStores instead.
                   default:
                     enabled: false
                     kind: PodMonitor
@@ -1340,7 +1367,11 @@ spec:
                   maxLength: 512
                 primary:
                   type: string
-                  description: The pod that the Service NAME-primary leads to. Absent while the Service moves to another one.
+                  description: The pod that the group has elected or, without a group, that the Service NAME-primary leads to. Absent while there is none.
+                  maxLength: 253
+                group:
+                  type: string
+                  description: The name in spec.group, once the replicas have formed the group. From then on, clients may use any.
                   maxLength: 253
                 drain:
                   type: object
@@ -1489,9 +1520,10 @@ spec:
                       type:
                         type: string
                         description: >-
-                          Type of the condition. Available: at least one replica serves clients. Progressing: the operator is creating, scaling or updating
-                          replicas. Degraded: something needs attention; message says what. Synced: every replica has caught up with the others. Replicating: a
-                          test write at each replica was read at all others. ScaleInBlocked: a replica cannot be drained within spec.drainTimeout.
+                          Type of the condition. Available: clients can read and write. Progressing: the operator is creating, scaling or updating replicas.
+                          Degraded: something needs attention; message says what. Synced: every replica has caught up with the others. Replicating: a test write
+                          at each replica was read at all others. ScaleInBlocked: a replica cannot be drained within spec.drainTimeout. WriteBound: most of the
+                          load is writes, so more replicas would not help. OpenToAll: any pod can read and delete all data.
                         maxLength: 316
                       status:
                         type: string

@@ -47,11 +47,20 @@ export const BALANCE_TOLERANCE = 0.2;
 export const BALANCE_STEP_SHARE = 0.25;
 /** The pause between two rounds, in which the clients reconnect. */
 export const BALANCE_ROUND_MS = 1_000;
+/** In a group, reads are balanced if each replica has this fraction of the mean, or the mean is this low. */
+export const BALANCE_READS_SHARE = 0.75;
+export const BALANCE_READS_MIN = 20;
+/** The balancing of reads ends after this many rounds in a row in which no client has moved. */
+export const BALANCE_QUIET_ROUNDS = 3;
 /** An attempt to balance ends after this many rounds, or closed connections. */
 export const BALANCE_ROUNDS_MAX = 60;
 export const balanceClosesMax = (connections: number): number => 2 * connections + 30;
 /** The pauses before further attempts. A cloud's load balancer may take minutes to use a new replica. */
 export const BALANCE_RETRY_MS = [10_000, 300_000];
+/** The load of the replicas is averaged over at least this time. */
+export const LOAD_WINDOW_MS = 20_000;
+/** With fewer writes a second, an EdgeStore is not WriteBound, even if nobody reads. */
+export const WRITE_BOUND_RATE_MIN = 20;
 /** Number of members that a joining replica gets the addresses of. It needs only one that responds. */
 export const INITIAL_PEERS_MAX = 8;
 /** Below the first value, the lag of a replica counts as CaughtUp; below the second, as Behind. */

@@ -133,6 +133,12 @@ export function createMetrics(withProcess: boolean) {
       labelNames: [...resource, 'state'],
       registers,
     }),
+    primary: new Gauge({
+      name: 'edgestore_resource_primary_ordinal',
+      help: 'The ordinal of the pod that is the primary of an EdgeStore, or -1 if no ready pod is.',
+      labelNames: resource,
+      registers,
+    }),
     certificateExpiry: new Gauge({
       name: 'edgestore_resource_certificate_expiry_timestamp_seconds',
       help: 'When the certificate of a port of an EdgeStore expires, in seconds since 1970.',

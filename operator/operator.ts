@@ -175,6 +175,7 @@ export async function runOperator(settings: OperatorSettings): Promise<number> {
         account: connection.account,
         namespace: settings.leaseNamespace || connection.namespace || 'default',
         name: settings.leaseName,
+        ...settings.leaseTimes,
         onGained: lead,
         onLost: () => resolve(1),
       });

@@ -72,6 +72,24 @@ export const operatorOptions = [
     help: 'Namespace of the Lease. Defaults to the namespace of the operator.',
   },
   {
+    name: 'lease-duration',
+    kind: 'seconds',
+    default: '15',
+    help: 'Seconds after which another operator takes over a Lease that has not been renewed.',
+  },
+  {
+    name: 'lease-renew-deadline',
+    kind: 'seconds',
+    default: '10',
+    help: 'Seconds after which the leader exits if it cannot renew the Lease. Less than --lease-duration.',
+  },
+  {
+    name: 'lease-retry-period',
+    kind: 'seconds',
+    default: '2',
+    help: 'Seconds between attempts to acquire or renew the Lease.',
+  },
+  {
     name: 'listen',
     kind: 'text',
     default: '0.0.0.0:8080',
@@ -109,6 +127,11 @@ export interface OperatorSettings {
   readonly leaderElect: boolean;
   readonly leaseName: string;
   readonly leaseNamespace: string;
+  readonly leaseTimes: {
+    readonly leaseDurationMs: number;
+    readonly renewDeadlineMs: number;
+    readonly retryPeriodMs: number;
+  };
   readonly listen: { readonly host: string; readonly port: number };
   readonly workers: number;
   readonly resyncIntervalMs: number;
@@ -166,6 +189,23 @@ export function parseOptions(
   const address = /^(\[[0-9a-fA-F:]+\]|[^:]*):(\d{1,5})$/.exec(text('listen'));
   if (address === null || Number(address[2]) > 65_535) throw invalid('listen', 'HOST:PORT');
   if (text('replica-image') === '') throw invalid('replica-image', 'an image name');
+  const leaseMs = (name: OptionName): number => {
+    const seconds = number(name, 0.1, 'at least 0.1 seconds');
+    if (seconds > 86_400) throw invalid(name, 'at most 86400 seconds');
+    return seconds * 1_000;
+  };
+  const leaseTimes = {
+    leaseDurationMs: leaseMs('lease-duration'),
+    renewDeadlineMs: leaseMs('lease-renew-deadline'),
+    retryPeriodMs: leaseMs('lease-retry-period'),
+  };
+  if (leaseTimes.renewDeadlineMs >= leaseTimes.leaseDurationMs)
+    throw invalid('lease-renew-deadline', `less than --lease-duration, which is ${text('lease-duration')}`);
+  if (leaseTimes.renewDeadlineMs <= leaseTimes.retryPeriodMs * 1.2)
+    throw invalid(
+      'lease-renew-deadline',
+      `more than 1.2 times --lease-retry-period, which is ${text('lease-retry-period')}`,
+    );
   return {
     namespaces: text('namespaces')
       .split(',')
@@ -180,6 +220,7 @@ export function parseOptions(
     leaderElect: oneOf('leader-elect', ['true', 'false']) === 'true',
     leaseName: text('lease-name'),
     leaseNamespace: text('lease-namespace'),
+    leaseTimes,
     listen: { host: (address[1] ?? '').replace(/^\[|\]$/g, ''), port: Number(address[2]) },
     workers: Math.floor(number('workers', 1, 'an integer of at least 1')),
     resyncIntervalMs: number('resync', 1, 'at least 1 second') * 1_000,

@@ -1,5 +1,5 @@
 /** Test data: an EdgeStore with the defaults of the CRD, and reports of replicas. */
-import type { ReplicaReport } from './replica/replica-api.ts';
+import type { GroupReport, ReplicaReport } from './replica/replica-api.ts';
 import type { EdgeStore } from './resource/edgestore.ts';
 import { specSchema } from './resource/spec.ts';
 import type { EdgeStoreSpec } from './resource/spec.ts';
@@ -74,3 +74,20 @@ export const reports = (
   change: Readonly<Record<number, Partial<ReplicaReport>>> = {},
 ): Map<number, ReplicaReport> =>
   new Map(members.map((ordinal) => [ordinal, report(ordinal, members, change[ordinal] ?? {})]));
+
+/** What a replica reports about its group of three. @param inReach ordinals, the primary first */
+export const groupOf = (
+  ordinal: number,
+  inReach = [0, 1, 2],
+  changes: Partial<GroupReport> = {},
+): { group: GroupReport } => ({
+  group: {
+    name: 'a',
+    role: ordinal === inReach[0] ? 'primary' : 'follower',
+    primary: `shop-${inReach[0]}`,
+    term: 1,
+    members: [0, 1, 2].map((of) => ({ name: `shop-${of}`, inReach: inReach.includes(of) })),
+    split: false,
+    ...changes,
+  },
+});

@@ -1,11 +1,12 @@
 import { expect, test } from '@jest/globals';
+import { X509Certificate } from 'node:crypto';
 import { connect, createServer } from 'node:tls';
 import type { AddressInfo } from 'node:net';
 import { edgestore } from '../testing.ts';
 import type { KubeObject } from '../runtime/objects.ts';
 import { CERTIFICATE_DAYS, RENEW_SHARE } from '../limits.ts';
 import { issue, makeCa, renewalReason } from './issue.ts';
-import { issueIfNeeded, secretText } from './tls-secrets.ts';
+import { credentialsIfNeeded, issueIfNeeded, secretText } from './tls-secrets.ts';
 
 const NOW = Date.now();
 const DAY_MS = 86_400_000;
@@ -80,4 +81,22 @@ test('no certificate is issued unless the source is SelfSigned', async () => {
     tls: { client: { source: 'None', clientCertAuth: false }, peer: { source: 'SelfSigned' } },
   });
   expect(await issueIfNeeded(store, 'client', 'cluster.local', () => undefined, NOW)).toBeNull();
+});
+
+test('clients get a certificate that no server can use, and a new one in time and with a new CA', async () => {
+  const secrets = new Map<string, KubeObject>();
+  const find = (name: string) => secrets.get(name);
+  const renews = async (nowMs: number): Promise<boolean> => {
+    const issued = await issueIfNeeded(edgestore(), 'client', 'cluster.local', find, nowMs);
+    for (const { object } of issued?.secrets ?? []) secrets.set(object.metadata.name, object);
+    const made = await credentialsIfNeeded(edgestore(), find, nowMs);
+    if (made !== null) secrets.set(made.object.metadata.name, made.object);
+    return made !== null;
+  };
+  expect([await renews(NOW), await renews(NOW)]).toEqual([true, false]);
+  const { subject, keyUsage } = new X509Certificate(secretText(find('shop-client-credentials'), 'tls.crt'));
+  const clientAuth = '1.3.6.1.5.5.7.3.2';
+  expect([subject, keyUsage]).toEqual(['CN=shop-client', [clientAuth]]);
+  secrets.delete('shop-client-ca');
+  expect([await renews(NOW), await renews(NOW + CERTIFICATE_DAYS * DAY_MS * 0.7)]).toEqual([true, true]);
 });

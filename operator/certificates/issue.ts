@@ -33,6 +33,10 @@ export function issue(ca: KeyPair, name: string, hosts: readonly string[], nowMs
   );
 }
 
+/** Issues a certificate that is for clients only. */
+export const issueForClient = (ca: KeyPair, name: string, nowMs: number): Promise<KeyPair> =>
+  createCertificate(ca, { name, hosts: [] }, validity(nowMs, CERTIFICATE_DAYS));
+
 /** When a certificate expires; null if it is unreadable. */
 export function expiryMs(certPem: string): number | null {
   try {

@@ -3,13 +3,13 @@ import type { V1Secret } from '@kubernetes/client-node';
 import { hostNames } from '../desired/certificate.ts';
 import { kinds, owned } from '../desired/kinds.ts';
 import type { DesiredObject } from '../desired/kinds.ts';
-import { caSecretName, tlsSecretName } from '../desired/names.ts';
+import { caSecretName, credentialsSecretName, tlsSecretName } from '../desired/names.ts';
 import type { TlsPort } from '../desired/names.ts';
 import { RENEW_SHARE } from '../limits.ts';
 import type { EdgeStore } from '../resource/edgestore.ts';
 import type { Plain } from '../plain.ts';
 import type { KubeObject } from '../runtime/objects.ts';
-import { issue, makeCa, renewalReason } from './issue.ts';
+import { issue, issueForClient, makeCa, renewalReason } from './issue.ts';
 
 export interface IssuedCertificates {
   readonly secrets: readonly DesiredObject[];
@@ -71,4 +71,28 @@ export async function issueIfNeeded(
       }),
     ],
   };
+}
+
+/**
+ * The Secret NAME-client-credentials, if it must be created or renewed; otherwise null. An open EdgeStore has
+ * it, too, so that its clients can get their certificate before the store is closed.
+ * @param find returns the existing Secret with the given name
+ */
+export async function credentialsIfNeeded(
+  store: EdgeStore,
+  find: (name: string) => KubeObject | undefined,
+  nowMs: number,
+): Promise<DesiredObject | null> {
+  const { name } = store.metadata;
+  const caSecret = find(caSecretName(name, 'client'));
+  const trusted = secretText(find(tlsSecretName(name, 'client')), 'ca.crt');
+  if (store.spec.tls.client.source !== 'SelfSigned' || caSecret === undefined || trusted === '') return null;
+  const ca = { certPem: secretText(caSecret, 'ca.crt'), keyPem: secretText(caSecret, 'ca.key') };
+  const present = secretText(find(credentialsSecretName(name)), 'tls.crt');
+  if (renewalReason(present, ca.certPem, [], nowMs, RENEW_SHARE) === null) return null;
+  const { certPem, keyPem } = await issueForClient(ca, `${name}-client`, nowMs);
+  return owned(store, kinds.secret, credentialsSecretName(name), {
+    type: 'kubernetes.io/tls',
+    data: encode({ 'tls.crt': certPem, 'tls.key': keyPem, 'ca.crt': trusted }),
+  });
 }

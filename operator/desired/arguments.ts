@@ -90,6 +90,8 @@ export function replicaArguments(
     '--strided-revisions',
     `--slot-base=${spec.slotBase}`,
     `--flush-timeout=${Math.floor(spec.terminationGracePeriodSeconds * FLUSH_SHARE)}s`,
+    // Not a variable: an image without groups must refuse to start, not serve alone behind the group's Service.
+    ...(spec.group === undefined ? [] : [`--group=${spec.group}`]),
     ...tlsArgs(store),
     `--auto-compaction-mode=${spec.compaction.mode}`,
     `--auto-compaction-retention=${spec.compaction.retention}`,

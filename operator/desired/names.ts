@@ -42,6 +42,8 @@ export const tlsSecretName = (name: string, port: TlsPort): string => `${name}-$
  */
 export const certificateName = (name: string, port: TlsPort): string => `${name}-${port}-cert`;
 export const caSecretName = (name: string, port: TlsPort): string => `${name}-${port}-ca`;
+/** The Secret with a certificate for clients, which cannot pass for that of a replica. */
+export const credentialsSecretName = (name: string): string => `${name}-client-credentials`;
 /** The ConfigMap with the CA certificate of the client port, and no key. */
 export const caBundleName = (name: string): string => `${name}-ca-bundle`;
 /** The copy of the clients' CA, which outlives an EdgeStore with backups. */

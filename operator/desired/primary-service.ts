@@ -25,7 +25,13 @@ export interface PrimaryRoute {
   readonly formerPods: readonly string[];
 }
 
-export function primaryService(store: EdgeStore, { pod, isOpen, formerPods }: PrimaryRoute): DesiredObject {
+const routeAnnotations = ({ pod, formerPods }: PrimaryRoute): Record<string, string> => ({
+  [PRIMARY_ANNOTATION]: pod,
+  ...(formerPods.length === 0 ? {} : { [FORMER_ANNOTATION]: formerPods.join() }),
+});
+
+/** @param route null: the replicas are a group, and the Service leads to all of them */
+export function primaryService(store: EdgeStore, route: PrimaryRoute | null): DesiredObject {
   const { name } = store.metadata;
   const { primaryType: type = 'ClusterIP', primaryAnnotations } = store.spec.service;
   return owned(
@@ -35,22 +41,19 @@ export function primaryService(store: EdgeStore, { pod, isOpen, formerPods }: Pr
     {
       spec: {
         type,
-        selector: { ...selectorLabels(name), [POD_NAME_LABEL]: isOpen ? pod : NO_POD },
+        selector: {
+          ...selectorLabels(name),
+          ...(route === null ? {} : { [POD_NAME_LABEL]: route.isOpen ? route.pod : NO_POD }),
+        },
         ...platformFields(store.spec.service, type),
         ports: [servicePort('client', CLIENT_PORT)],
       },
     },
-    {
-      annotations: {
-        ...primaryAnnotations,
-        [PRIMARY_ANNOTATION]: pod,
-        ...(formerPods.length === 0 ? {} : { [FORMER_ANNOTATION]: formerPods.join() }),
-      },
-    },
+    { annotations: { ...primaryAnnotations, ...(route === null ? {} : routeAnnotations(route)) } },
   );
 }
 
-/** What `primaryService` has written; null if the Service does not exist or has lost its annotation. */
+/** What `primaryService` has written; null if the Service does not exist or has no route. */
 export function routeOf(service: KubeObject | undefined): PrimaryRoute | null {
   const { [PRIMARY_ANNOTATION]: pod, [FORMER_ANNOTATION]: former } = service?.metadata.annotations ?? {};
   if (service === undefined || pod === undefined) return null;

@@ -1,5 +1,6 @@
 /** The Services through which replicas and clients reach the replicas. */
 import type { V1ServicePort, V1ServiceSpec } from '@kubernetes/client-node';
+import { isGroup } from '../resource/edgestore.ts';
 import type { EdgeStore } from '../resource/edgestore.ts';
 import type { Plain } from '../plain.ts';
 import { kinds, owned } from './kinds.ts';
@@ -58,9 +59,13 @@ export function platformFields(
   };
 }
 
+/** A group needs no affinity, which would keep all connections of a kube-apiserver at one replica. */
+export const sessionAffinityOf = (store: EdgeStore): 'ClientIP' | 'None' =>
+  isGroup(store) ? 'None' : store.spec.service.sessionAffinity;
+
 export function clientService(store: EdgeStore): DesiredObject {
   const { name } = store.metadata;
-  const { type, sessionAffinity, trafficDistribution, annotations } = store.spec.service;
+  const { type, trafficDistribution, annotations } = store.spec.service;
   return owned(
     store,
     kinds.service,
@@ -69,7 +74,7 @@ export function clientService(store: EdgeStore): DesiredObject {
       spec: {
         type,
         selector: selectorLabels(name),
-        sessionAffinity,
+        sessionAffinity: sessionAffinityOf(store),
         ...platformFields(store.spec.service, type),
         ...(trafficDistribution === undefined ? {} : { trafficDistribution }),
         ports: [servicePort('client', CLIENT_PORT)],
@@ -79,7 +84,7 @@ export function clientService(store: EdgeStore): DesiredObject {
   );
 }
 
-/** Leads to a single replica. A kube-apiserver must always use the same one. */
+/** Leads to a single replica. Without a group, a kube-apiserver must always use the same one. */
 export function replicaService(store: EdgeStore, ordinal: number): DesiredObject {
   const { name } = store.metadata;
   const { perReplicaType: type, perReplicaPeerPort, perReplicaAnnotations } = store.spec.service;

@@ -8,11 +8,12 @@ import { edgestore } from '../testing.ts';
 import { ConnectionBalancer } from './connection-balancer.ts';
 
 const HOUR_MS = 3_600_000;
+const READER_RATE = 200;
 const service = { ...edgestore().spec.service, sessionAffinity: 'None' } as const;
 const metadata = { name: 'shop-client', namespace: 'edge' };
 
-/** Replicas with `counts` connections, behind a Service that chooses one at random. */
-function setUp(counts: number[], seed = 1) {
+/** Replicas with `counts` connections, behind a Service that chooses one at random. `readers` are busy. */
+function setUp(counts: number[], seed = 1, readers = counts.map(() => 0)) {
   const [clock, random] = [new SimClock(), new SimRandom(seed)];
   const state = { closed: 0, sticky: false, watching: false, unreachable: false, events: [] as string[] };
   const status = { conditions: [{ type: 'Ready', status: 'True' }] };
@@ -30,7 +31,14 @@ function setUp(counts: number[], seed = 1) {
     replicas: {
       async connections({ host }) {
         if (state.unreachable) throw new Error('unreachable');
-        return counts[Number(host)]!;
+        return { connections: counts[Number(host)]!, readsPerSecond: readers[Number(host)]! * READER_RATE };
+      },
+      async shedReads({ host }, _, reads) {
+        const moved = Math.floor(reads / READER_RATE);
+        state.closed += moved;
+        readers[Number(host)]! -= moved;
+        for (let i = 0; i < moved; i++) readers[Math.floor(random.float() * readers.length)]!++;
+        return moved;
       },
       async shed({ host }, _, count) {
         if (state.watching) return 0;
@@ -120,4 +128,23 @@ test('the addresses are those of the Service for all replicas, and its aliases',
     ),
     ...['[fd00::1]:2379', 'lb.example:2379', 'node-1:30379'],
   ]);
+});
+
+const group = edgestore({ group: 'a' }, { group: 'a' });
+
+test.each([[[3, 2, 0, 0, 0]], [[5, 5, 0, 0, 0]], [[40, 24, 0, 0, 0]]])(
+  'in a group, a few readers among many idle connections are spread, too: %j',
+  async (before) => {
+    for (let seed = 0; seed < 50; seed++) {
+      const readers = [...before];
+      await setUp([50, 50, 50, 50, 50], seed, readers).run(120_000, group);
+      expect(Math.min(...readers)).toBeGreaterThanOrEqual((0.75 * sumOf(before)) / 5);
+    }
+  },
+);
+
+test('a single reader is not chased from replica to replica', async () => {
+  const { state, run } = setUp([5, 5], 1, [1, 0]);
+  await run(HOUR_MS, group);
+  expect(state.closed).toBe(0);
 });

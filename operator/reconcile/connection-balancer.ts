@@ -4,20 +4,33 @@
  */
 import type { Clock } from '../../datastore/host/host.ts';
 import type { Logger } from '../../datastore/host/log.ts';
-import { clientServiceName } from '../desired/names.ts';
-import { BALANCE_RETRY_MS, BALANCE_ROUNDS_MAX, BALANCE_ROUND_MS, balanceClosesMax } from '../limits.ts';
+import { clientServiceName, primaryServiceName } from '../desired/names.ts';
+import {
+  BALANCE_QUIET_ROUNDS,
+  BALANCE_RETRY_MS,
+  BALANCE_ROUNDS_MAX,
+  BALANCE_ROUND_MS,
+  balanceClosesMax,
+} from '../limits.ts';
 import type { ReplicaAddress, ReplicaApi } from '../replica/replica-api.ts';
+import { isGroup } from '../resource/edgestore.ts';
 import type { EdgeStore } from '../resource/edgestore.ts';
 import type { EventNote, EventRecorder } from '../runtime/events.ts';
 import type { KubeObject } from '../runtime/objects.ts';
-import { balancedAddresses, planShedding, spreadsClients, sumOf } from '../scale/balance.ts';
+import {
+  balancedAddresses,
+  planReadShedding,
+  planShedding,
+  spreadsClients,
+  sumOf,
+} from '../scale/balance.ts';
 import { isReady } from '../status/pod.ts';
 import type { Informers } from './informers.ts';
 import type { ReplicaPoller } from './replica-poller.ts';
 
 export interface ConnectionBalancerOptions {
   readonly informers: Pick<Informers, 'of' | 'byOrdinal'>;
-  readonly replicas: Pick<ReplicaApi, 'connections' | 'shed'>;
+  readonly replicas: Pick<ReplicaApi, 'connections' | 'shed' | 'shedReads'>;
   readonly poller: Pick<ReplicaPoller, 'address'>;
   readonly events: Pick<EventRecorder, 'record'>;
   readonly clock: Clock;
@@ -51,10 +64,13 @@ export class ConnectionBalancer {
   check(key: string, store: EdgeStore, isDisrupted: boolean): void {
     const { informers, clusterDomain } = this.#options;
     if (isDisrupted || store.spec.paused || !spreadsClients(store)) return this.forget(key);
-    const service = informers.of('service', key).get(clientServiceName(store.metadata.name));
+    const { name } = store.metadata;
+    const addresses = [clientServiceName(name), ...(isGroup(store) ? [primaryServiceName(name)] : [])]
+      .flatMap((service) => informers.of('service', key).get(service) ?? [])
+      .flatMap((service) => balancedAddresses(store, service, clusterDomain));
     const pods = [...informers.byOrdinal('pod', key).values()].filter(isReady);
-    if (service === undefined || pods.length < 2) return this.forget(key);
-    const balancing = { key, store, pods, addresses: balancedAddresses(store, service, clusterDomain) };
+    if (addresses.length === 0 || pods.length < 2) return this.forget(key);
+    const balancing = { key, store, pods, addresses };
     const latest = this.#latest.get(key);
     if (latest !== undefined && subjectOf(latest) === subjectOf(balancing)) return;
     this.#latest.set(key, balancing);
@@ -69,7 +85,9 @@ export class ConnectionBalancer {
     for (const delayMs of [0, ...BALANCE_RETRY_MS]) {
       await this.#sleep(delayMs);
       try {
-        return await this.#attempt(balancing);
+        await this.#spreadConnections(balancing);
+        if (isGroup(balancing.store)) await this.#spreadReads(balancing);
+        return;
       } catch (error) {
         if (this.#isOutdated(balancing)) return;
         this.#options.log.warn('failed to balance client connections', { key: balancing.key, error });
@@ -78,7 +96,7 @@ export class ConnectionBalancer {
   }
 
   /** @throws Error if a replica does not answer, or if the clients do not spread */
-  async #attempt(balancing: Balancing): Promise<void> {
+  async #spreadConnections(balancing: Balancing): Promise<void> {
     const { replicas, events } = this.#options;
     const { store, addresses } = balancing;
     const record = (type: EventNote['type'], reason: string, note: string): void =>
@@ -89,7 +107,8 @@ export class ConnectionBalancer {
       await this.#sleep(BALANCE_ROUND_MS);
       if (this.#isOutdated(balancing)) return;
       const targets = await this.#targets(balancing);
-      const counts = await Promise.all(targets.map((target) => replicas.connections(target, addresses)));
+      const reports = await Promise.all(targets.map((target) => replicas.connections(target, addresses)));
+      const counts = reports.map(({ connections }) => connections);
       if (this.#isOutdated(balancing)) return;
       const surplus = planShedding(counts);
       const note =
@@ -113,6 +132,25 @@ export class ConnectionBalancer {
         return;
       }
       closed += closedNow;
+    }
+  }
+
+  /** @throws Error if a replica does not answer */
+  async #spreadReads(balancing: Balancing): Promise<void> {
+    const { replicas } = this.#options;
+    const { addresses } = balancing;
+    // Rates over a few seconds vary, so one round without a move does not show that the reads are spread.
+    for (let round = 0, quiet = 0; round < BALANCE_ROUNDS_MAX && quiet < BALANCE_QUIET_ROUNDS; round++) {
+      // Clients reconnect in the first half, and show their rate in the second.
+      await this.#sleep(2 * BALANCE_ROUND_MS);
+      if (this.#isOutdated(balancing)) return;
+      const targets = await this.#targets(balancing);
+      const reports = await Promise.all(targets.map((target) => replicas.connections(target, addresses)));
+      if (this.#isOutdated(balancing)) return;
+      const plan = planReadShedding(reports.map(({ readsPerSecond = 0 }) => readsPerSecond));
+      const closed =
+        plan === null ? 0 : await replicas.shedReads(targets[plan.replica]!, addresses, plan.reads);
+      quiet = closed === 0 ? quiet + 1 : 0;
     }
   }
 

@@ -3,7 +3,7 @@ import type { Clock, Random } from '../../datastore/host/host.ts';
 import type { ObjectWriter } from '../apply/object-writer.ts';
 import { expiryMs } from '../certificates/issue.ts';
 import { retainCa } from '../certificates/retained-ca.ts';
-import { issueIfNeeded, secretText } from '../certificates/tls-secrets.ts';
+import { credentialsIfNeeded, issueIfNeeded, secretText } from '../certificates/tls-secrets.ts';
 import { adminTokenSecret } from '../desired/admin-token.ts';
 import { caBundle } from '../desired/ca-bundle.ts';
 import { dependents, prerequisites } from '../desired/desired.ts';
@@ -107,6 +107,12 @@ export async function writePrerequisites(
         note: `Issued a certificate for the ${port} port: ${issued.reason}`,
       });
   }
+  const credentials = await credentialsIfNeeded(
+    store,
+    (name) => informers.of('secret', key).get(name),
+    clock.wallMs(),
+  );
+  if (credentials !== null) problems.push(...(await writer.writeAll(store, [credentials])));
   // The list of peers is written before the StatefulSet grows. A new pod reads from it that the cluster
   // exists.
   problems.push(

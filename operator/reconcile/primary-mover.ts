@@ -28,6 +28,18 @@ interface Times {
   readonly troubleSinceMs: number | null;
 }
 
+/** The route of a Service that has none: it is new, or has led to all replicas of a group. */
+function firstRoute({ metadata: { name }, status }: EdgeStore, pods: readonly PrimaryPod[]): PrimaryRoute {
+  const first = chooseSuccessor(pods, null) ?? podName(name, 0);
+  if (status?.group === undefined) return { pod: status?.primary ?? first, isOpen: true, formerPods: [] };
+  // The first replica is updated last, so it shares a history with each other one until that restarts.
+  return {
+    pod: first,
+    isOpen: true,
+    formerPods: pods.filter((pod) => pod.name !== first).map(({ uid }) => uid),
+  };
+}
+
 export class PrimaryMover {
   readonly #ports: ScaleActionPorts & { readonly clock: Clock };
   /** By key of the EdgeStore. */
@@ -48,11 +60,7 @@ export class PrimaryMover {
     const { name } = store.metadata;
     const pods = primaryPods(store, observed);
     const service = informers.of('service', key).get(primaryServiceName(name));
-    const route = routeOf(service) ?? {
-      pod: store.status?.primary ?? chooseSuccessor(pods, null) ?? podName(name, 0),
-      isOpen: true,
-      formerPods: [],
-    };
+    const route = routeOf(service) ?? firstRoute(store, pods);
     const terminationMs = store.spec.terminationGracePeriodSeconds * 1_000;
     const ages = this.#measure(key, route, needsSuccessor(route, pods));
     const step = planPrimary({ route, pods, terminationMs, ...ages });

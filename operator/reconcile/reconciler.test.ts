@@ -12,7 +12,7 @@ import { Applier } from '../runtime/apply.ts';
 import { ApiError } from '../runtime/client.ts';
 import type { KubeObject } from '../runtime/objects.ts';
 import { FakeApiserver, notFound } from '../runtime/testing.ts';
-import { edgestore, reports } from '../testing.ts';
+import { edgestore, groupOf, report, reports } from '../testing.ts';
 import { autoscaledReplicas } from './autoscaled-replicas.ts';
 import { certificateSecretChecker } from './certificate-secrets.ts';
 import { ConnectionBalancer } from './connection-balancer.ts';
@@ -84,7 +84,8 @@ function setUp(store: EdgeStore) {
     forceRemove: request('forceRemove'),
     disconnectClients: request('disconnectClients'),
     flush: () => request('flush')().then(() => true),
-    connections: () => Promise.resolve(0),
+    connections: () => Promise.resolve({ connections: 0 }),
+    shedReads: () => Promise.resolve(0),
     shed: () => Promise.resolve(0),
     put: (_: unknown, key: string, value: string): Promise<void> =>
       Promise.resolve(void keys.set(key, value)),
@@ -557,4 +558,72 @@ test('clients get the CA from a ConfigMap, which has nothing else', async () => 
   expect(informers.of('configMap', KEY).get('shop-ca-bundle')?.['data']).toEqual({
     'ca.crt': `${ca.trim()}\n`,
   });
+});
+
+/** A running EdgeStore of three replicas, to whose spec a group has been added. */
+async function becomingGroup() {
+  const all = setUp(edgestore());
+  await all.reconcile();
+  all.start(0, 1, 2);
+  await all.reconcile();
+  all.change({ group: 'a' });
+  const specOf = (name: string) =>
+    all.informers.of('service', KEY).get(name)?.['spec'] as {
+      selector: Record<string, string>;
+      sessionAffinity: string;
+    };
+  return {
+    ...all,
+    routes: () => [
+      specOf('shop-primary').selector['statefulset.kubernetes.io/pod-name'] ?? 'all',
+      specOf('shop-client').sessionAffinity,
+    ],
+    /** @param changes of the report of each replica; null: it does not answer */
+    async hear(...changes: (Partial<ReplicaReport> | null)[]): Promise<void> {
+      for (const [i, change] of changes.entries())
+        if (change === null) all.replicaReports.delete(`shop-${i}`);
+        else all.replicaReports.set(`shop-${i}`, report(i, [0, 1, 2], change));
+      await all.clock.run(16_000);
+      await all.reconcile();
+      await all.reconcile();
+    },
+  };
+}
+
+test('clients stay at one replica until all share the history of the group, and then for good', async () => {
+  const { hear, routes, status, events } = await becomingGroup();
+  for (const last of [{}, null, groupOf(0, [0]), groupOf(0, [1, 2, 0], { role: 'copying' })]) {
+    await hear(last, groupOf(1, [1, 2]), groupOf(2, [1, 2]));
+    expect([status()?.group, ...routes()]).toEqual([undefined, 'shop-0', 'ClientIP']);
+  }
+  await hear(groupOf(0), groupOf(1), groupOf(2));
+  expect([status()?.group, ...routes()]).toEqual(['a', 'all', 'None']);
+  await hear(null, groupOf(1, [1, 2]), groupOf(2, [1, 2]));
+  expect([status()?.primary, ...routes()]).toEqual(['shop-1', 'all', 'None']);
+  expect(events.filter((reason) => reason === 'GroupFormed')).toHaveLength(1);
+});
+
+test('before a group is dissolved, its clients are led to the replica that is updated last', async () => {
+  const { hear, routes, status, change, log } = await becomingGroup();
+  await hear(...[0, 1, 2].map((i) => groupOf(i, [2, 1, 0])));
+  change({ group: undefined });
+  log.length = 0;
+  await hear();
+  expect([status()?.group, ...routes()]).toEqual([undefined, 'shop-0', 'ClientIP']);
+  expect(log.filter((line) => /shop-primary|StatefulSet/.test(line))[0]).toBe('Service shop-primary');
+  await hear();
+  expect(log.filter((line) => line === 'disconnectClients')).toHaveLength(2);
+});
+
+test('a split group is Degraded, and the message names its parts', async () => {
+  const { hear, condition, events } = await becomingGroup();
+  const split = { split: true };
+  await hear(groupOf(0, [0, 1], split), groupOf(1, [0, 1], split), groupOf(2, [2], split));
+  expect(condition('Degraded')).toMatchObject({
+    reason: 'GroupSplit',
+    message: expect.stringContaining('[shop-0, shop-1] and [shop-2]'),
+  });
+  expect(events).toContain('GroupSplit');
+  await hear(groupOf(0), groupOf(1), groupOf(2));
+  expect(condition('Degraded')?.status).toBe('False');
 });

@@ -24,12 +24,14 @@ import type { AutoscaledReplicas } from './autoscaled-replicas.ts';
 import type { ConnectionBalancer } from './connection-balancer.ts';
 import { isProblem, resolveIdentity } from './identity.ts';
 import type { ClusterIdentity } from './identity.ts';
+import { LoadMeter } from './load-meter.ts';
 import { recordCluster, writeDependents, writePrerequisites } from './object-steps.ts';
 import type { Findings, ObjectPorts } from './object-steps.ts';
 import { claimStates, observe, podStates } from './observation.ts';
 import type { Observed } from './observation.ts';
 import type { PodEvents } from './pod-events.ts';
 import { PrimaryMover } from './primary-mover.ts';
+import { routePrimary } from './primary-step.ts';
 import { RepairPlanner, performRepair } from './repair-action.ts';
 import type { ReplicaPoller } from './replica-poller.ts';
 import type { ReplicationProbe } from './replication-probe.ts';
@@ -59,6 +61,7 @@ export class Reconciler {
   readonly #failingSince = new Map<string, number>();
   readonly #repairs: RepairPlanner;
   readonly #primary: PrimaryMover;
+  readonly #load = new LoadMeter();
 
   constructor(options: ReconcilerOptions) {
     this.#options = options;
@@ -76,6 +79,7 @@ export class Reconciler {
       for (const part of [poller, certificateSecrets, metrics, probe, balancer, autoscaled]) part.forget(key);
       this.#repairs.forget(key);
       this.#primary.forget(key);
+      this.#load.forget(key);
       this.#failingSince.delete(key);
       return {};
     }
@@ -114,6 +118,7 @@ export class Reconciler {
       volumes: new Map(),
       reports: new Map(),
       primary: store.status?.primary,
+      group: store.status?.group,
       drain: store.status?.drain ?? null,
       scaleInBlocked: null,
       updating: false,
@@ -172,9 +177,12 @@ export class Reconciler {
       (await attempt(null, () => recordCluster(this.#options, store, identity, reports, findings)));
     problems.push(...reportedProblems(store, clusterId, [...reports.values()]));
     // Before the other writes, whose failure must not keep clients from a working replica.
-    const { primary, inProgress: isMoving } = await attempt(
-      { primary: store.status?.primary, inProgress: false },
-      () => this.#primary.step(key, store, observed, findings),
+    const {
+      primary,
+      group,
+      inProgress: isMoving,
+    } = await attempt({ primary: store.status?.primary, group: store.status?.group, inProgress: false }, () =>
+      routePrimary({ writer, mover: this.#primary }, key, store, observed, findings),
     );
     const scale = this.#planScale(key, store, identity, clusterId, observed);
     if (paused) for (const part of [this.#repairs, this.#primary]) part.forget(key);
@@ -221,7 +229,8 @@ export class Reconciler {
       volumes: observed.volumes,
       reports,
       primary,
-      isPrimaryDown: ![...pods.values()].some((pod) => pod.metadata.name === primary && isReady(pod)),
+      group,
+      load: this.#load.measure(key, reports.values(), clock.monotonicMs()),
       drain: scale.drain,
       scaleInBlocked: scale.scaleInBlocked,
       updating: rollout.updating,

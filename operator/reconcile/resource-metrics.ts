@@ -1,4 +1,5 @@
 /** The metrics that describe each EdgeStore. */
+import { ordinalOf } from '../desired/names.ts';
 import type { TlsPort } from '../desired/names.ts';
 import type { OperatorMetrics } from '../metrics.ts';
 import { conditionTypes } from '../resource/status.ts';
@@ -21,6 +22,8 @@ export class ResourceMetrics {
     replicas.set({ ...labels, state: 'current' }, current);
     replicas.set({ ...labels, state: 'ready' }, status.readyReplicas ?? 0);
     draining.set(labels, status.drain === undefined ? 0 : 1);
+    const primary = status.replicaStatus?.find(({ name, ready }) => name === status.primary && ready);
+    this.#metrics.primary.set(labels, ordinalOf(primary?.name ?? '') ?? -1);
   }
 
   /** @param expiryMs null: the port has no certificate */
@@ -58,6 +61,7 @@ export class ResourceMetrics {
     for (const type of conditionTypes) condition.remove({ ...labels, type });
     for (const state of ['desired', 'current', 'ready']) replicas.remove({ ...labels, state });
     draining.remove(labels);
+    this.#metrics.primary.remove(labels);
     this.backup(key, undefined);
     for (const port of ['client', 'peer'] as const) this.certificate(key, port, null);
   }

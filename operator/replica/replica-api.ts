@@ -19,6 +19,33 @@ export interface MemberReport {
   readonly standing: 'voting' | 'added' | 'evicted';
 }
 
+/** A replica's view of its group. */
+export interface GroupReport {
+  readonly name: string;
+  /** `primary` and `follower` have the history of the group; the other roles do not. */
+  readonly role: string;
+  readonly primary: string | null;
+  /** Grows with every election. */
+  readonly term: number;
+  readonly members: readonly { readonly name: string; readonly inReach: boolean }[];
+  readonly split: boolean;
+}
+
+/** What the clients of a replica have asked of it since it started. */
+export interface LoadReport {
+  readonly reads: number;
+  readonly writes: number;
+  readonly watchEvents: number;
+  readonly sentBytes: number;
+}
+
+/** The connections whose clients have dialed certain addresses. */
+export interface ConnectionsReport {
+  readonly connections: number;
+  /** Since the previous request. Older versions do not report it. */
+  readonly readsPerSecond?: number;
+}
+
 /** `GET /admin/status`. */
 export interface ReplicaReport {
   readonly name: string;
@@ -48,6 +75,11 @@ export interface ReplicaReport {
   readonly problems?: readonly string[];
   /** Its link to the hub, if the store is in a fleet. */
   readonly fleet?: { readonly site: string; readonly state: string; readonly reason: string } | null;
+  // Older versions report none of the following.
+  readonly group?: GroupReport | null;
+  readonly load?: LoadReport;
+  /** What a client must have to be served. */
+  readonly clientAuth?: 'certificate' | 'user' | 'none';
 }
 
 /** Address of a replica, and the credentials to connect to it. */
@@ -77,10 +109,12 @@ export interface ReplicaApi {
   leave(address: ReplicaAddress): Promise<void>;
   /** Removes members without the consent of a majority. @param members their IDs in hexadecimal */
   forceRemove(address: ReplicaAddress, members: readonly string[]): Promise<void>;
-  /** The number of connections whose clients have dialed one of these HOST:PORT. */
-  connections(address: ReplicaAddress, dialed: readonly string[]): Promise<number>;
+  /** The connections whose clients have dialed one of these HOST:PORT. */
+  connections(address: ReplicaAddress, dialed: readonly string[]): Promise<ConnectionsReport>;
   /** Asks up to `count` of these clients to reconnect, and returns how many. */
   shed(address: ReplicaAddress, dialed: readonly string[], count: number): Promise<number>;
+  /** Asks clients that together make at most so many reads to reconnect, and returns how many. */
+  shedReads(address: ReplicaAddress, dialed: readonly string[], readsPerSecond: number): Promise<number>;
   /** Ends all calls, and closes the connections of all clients. Older versions cannot. */
   disconnectClients(address: ReplicaAddress): Promise<void>;
   /** Whether the member `to` gets all data of the replica within seconds. Older versions wait for all. */
@@ -188,10 +222,14 @@ export function httpReplicaApi(
       )),
     async connections(address, dialed) {
       const path = `/admin/connections?${addressQuery(dialed)}`;
-      return ((await request(address, 'GET', path)) as { connections: number }).connections;
+      return (await request(address, 'GET', path)) as ConnectionsReport;
     },
     async shed(address, dialed, count) {
       const path = `/admin/connections/shed?count=${count}&${addressQuery(dialed)}`;
+      return ((await request(address, 'POST', path)) as { closed: number }).closed;
+    },
+    async shedReads(address, dialed, readsPerSecond) {
+      const path = `/admin/connections/shed?reads=${readsPerSecond}&${addressQuery(dialed)}`;
       return ((await request(address, 'POST', path)) as { closed: number }).closed;
     },
     disconnectClients: async (address) => void (await request(address, 'POST', '/admin/connections/close')),

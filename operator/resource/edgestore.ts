@@ -88,6 +88,10 @@ export const awaitsBootstrap = ({ spec, status }: EdgeStore): boolean =>
   status?.bootstrap?.phase !== 'Completed' &&
   status?.bootstrap?.phase !== 'Skipped';
 
+/** Whether the replicas have formed the group of the spec, so that clients may use any of them. */
+export const isGroup = ({ spec, status }: EdgeStore): boolean =>
+  spec.group !== undefined && status?.group === spec.group;
+
 /** The CRD in crds/. */
 export function customResourceDefinition(): object {
   return {
@@ -129,10 +133,18 @@ export function customResourceDefinition(): object {
             ),
             column('Status', 'string', '.status.phase', 'Summary of the conditions'),
             column('Age', 'date', '.metadata.creationTimestamp', 'Time since the EdgeStore was created'),
-            column('Primary', 'string', '.status.primary', 'The pod behind the Service NAME-primary', 1),
+            column('Primary', 'string', '.status.primary', 'The pod of the primary', 1),
             column('Cluster', 'string', '.status.clusterId', 'Cluster ID', 1),
             column('Image', 'string', '.status.image', 'Container image of the replicas', 1),
             column('Last backup', 'date', '.status.backup.lastSuccessTime', 'Age of the last backup', 1),
+            column('Group', 'string', '.status.group', 'The group that the replicas have formed', 1),
+            column(
+              'Open',
+              'string',
+              ".status.conditions[?(@.type=='OpenToAll')].status",
+              'Whether any pod can read and delete all data',
+              1,
+            ),
           ],
           schema: {
             openAPIV3Schema: {

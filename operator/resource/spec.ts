@@ -68,6 +68,25 @@ export const specSchema = object(
       REPLICAS_MAX,
       { default: 3 },
     ),
+    group: optional(
+      text(
+        `Makes the replicas a group with this name. A group behaves like one etcd: clients may use any replica
+         through the Service NAME-client, and added replicas take over reads and watches. Set it if the
+         replicas are at one site, because each write waits for a second replica. In a federation, each
+         EdgeStore needs another name. It can be added and removed, but not changed. If unset, each replica
+         has its own revisions, and compare-and-swap, locks and elections need the Service NAME-primary.`,
+        {
+          pattern: '^[a-z0-9]([-a-z0-9]*[a-z0-9])?$',
+          maxLength: 63,
+          rules: [
+            {
+              rule: 'self == oldSelf',
+              message: 'group cannot be renamed: during the rolling update, there would be two groups',
+            },
+          ],
+        },
+      ),
+    ),
     autoscaling: optional(autoscaling),
     paused: boolean(
       `Whether to pause the operator for this EdgeStore: it only updates the status, and does not scale,
@@ -132,13 +151,13 @@ export const specSchema = object(
     maxConnectionAge: optional(
       duration(
         `Maximum age of a client connection, varied by up to 10 percent. The replica then asks the client to
-         reconnect. A connection with an open watch stays. New replicas get their share of clients
-         without it (service.sessionAffinity). By default, connections do not expire.`,
+         reconnect. Without a group, a connection with an open watch stays. New replicas get their share of
+         clients without it (service.sessionAffinity). By default, connections do not expire.`,
       ),
     ),
     localKeys: optional(
       list(
-        'Prefixes of keys that are not replicated: each replica keeps its own values.',
+        'Prefixes of keys that are not replicated: each replica, or with spec.group the group, keeps its own values.',
         text('A prefix.', { minLength: 1, maxLength: 1024 }),
         { maxItems: 64 },
       ),

@@ -12,14 +12,17 @@ export const conditionTypes = [
   'Synced',
   'Replicating',
   'ScaleInBlocked',
+  'WriteBound',
+  'OpenToAll',
 ] as const;
 
 const condition = object('A condition, as metav1.Condition.', {
   type: text(
-    `Type of the condition. Available: at least one replica serves clients. Progressing: the operator is
+    `Type of the condition. Available: clients can read and write. Progressing: the operator is
      creating, scaling or updating replicas. Degraded: something needs attention; message says what. Synced:
      every replica has caught up with the others. Replicating: a test write at each replica was read at
-     all others. ScaleInBlocked: a replica cannot be drained within spec.drainTimeout.`,
+     all others. ScaleInBlocked: a replica cannot be drained within spec.drainTimeout. WriteBound: most of the
+     load is writes, so more replicas would not help. OpenToAll: any pod can read and delete all data.`,
     { maxLength: 316 },
   ),
   status: choice('Whether the condition applies.', ['True', 'False', 'Unknown']),
@@ -195,7 +198,15 @@ export const statusSchema = object('Observed state of the EdgeStore. Written by 
   ),
   image: optional(text('Container image of the replicas, as soon as all run the same.', { maxLength: 512 })),
   primary: optional(
-    text('The pod that the Service NAME-primary leads to. Absent while the Service moves to another one.'),
+    text(
+      `The pod that the group has elected or, without a group, that the Service NAME-primary leads to. Absent
+       while there is none.`,
+    ),
+  ),
+  group: optional(
+    text(
+      'The name in spec.group, once the replicas have formed the group. From then on, clients may use any.',
+    ),
   ),
   drain: optional(drain),
   bootstrap: optional(bootstrap),

@@ -1,6 +1,6 @@
 /**
- * Leader election through a Lease, compatible with client-go's leaderelection: 15 s lease duration, 10 s
- * renew deadline, 2 s retry period.
+ * Leader election through a Lease, compatible with client-go's leaderelection. By default: 15 s lease
+ * duration, 10 s renew deadline, 2 s retry period.
  *
  * An expired lease is recognized without comparing clocks: this process must have observed it unchanged for
  * its whole duration. A leader that cannot renew the lease within the renew deadline stops before another one

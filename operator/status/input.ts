@@ -1,5 +1,5 @@
 /** What the status of an EdgeStore is computed from. */
-import type { ReplicaReport } from '../replica/replica-api.ts';
+import type { LoadReport, ReplicaReport } from '../replica/replica-api.ts';
 import type { EdgeStore } from '../resource/edgestore.ts';
 import type { DrainRecord } from '../resource/status.ts';
 import type { Problem } from '../scale/plan.ts';
@@ -36,10 +36,12 @@ export interface StatusInput {
   /** UIDs of the claims, by ordinal. */
   readonly volumes: ReadonlyMap<number, string>;
   readonly reports: ReadonlyMap<number, ReplicaReport>;
-  /** The pod that the Service NAME-primary leads to; undefined: none. */
+  /** Without a group, the pod that the Service NAME-primary leads to; undefined: none. */
   readonly primary?: string | undefined;
-  /** Whether that Service leads to no ready replica. */
-  readonly isPrimaryDown?: boolean;
+  /** The group that the replicas have formed; undefined: none. */
+  readonly group?: string | undefined;
+  /** Of each replica, per second; null: not measured yet. */
+  readonly load?: readonly LoadReport[] | null;
   readonly drain: DrainRecord | null;
   readonly scaleInBlocked: Problem | null;
   readonly updating: boolean;

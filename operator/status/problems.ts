@@ -1,6 +1,7 @@
 /** Everything that makes an EdgeStore Degraded. */
 import { primaryServiceName } from '../desired/names.ts';
 import type { ReplicaReport } from '../replica/replica-api.ts';
+import { isGroup } from '../resource/edgestore.ts';
 import type { EdgeStore } from '../resource/edgestore.ts';
 import type { EdgeStoreReplicaStatus, ReplicaStateName } from '../resource/status.ts';
 import type { Problem } from '../scale/plan.ts';
@@ -8,6 +9,25 @@ import type { StatusInput } from './input.ts';
 
 /** Alarms about a peer port without TLS, which `tls.peer.source: None` accepts. */
 const PEER_PORT_ALARMS: ReadonlySet<string> = new Set(['insecurePeerPort', 'unprovenPeer']);
+
+function splitProblems(reports: readonly ReplicaReport[]): Problem[] {
+  const parts = reports.flatMap(({ group }) =>
+    group?.split === true
+      ? [
+          group.members
+            .filter(({ inReach }) => inReach)
+            .map(({ name }) => name)
+            .sort()
+            .join(', '),
+        ]
+      : [],
+  );
+  if (parts.length === 0) return [];
+  const message =
+    `the group is split, so two clients may hold the same lock. Cut off from the other replicas: ` +
+    [...new Set(parts)].map((part) => `[${part}]`).join(' and ');
+  return [{ reason: 'GroupSplit', message }];
+}
 
 /** Problems in the reports of the replicas that get an Event of their own. */
 export function reportedProblems(
@@ -27,6 +47,7 @@ export function reportedProblems(
       reason: 'ForeignVolume',
       message: `${report.name} has the data of cluster ${report.clusterId} instead of ${clusterId}`,
     })),
+    ...splitProblems(reports),
     // The text names no replica: each raises the alarm, and one Event is enough.
     ...(reports.some(({ alarms }) => alarms.includes('lostCompareAndSwap'))
       ? [
@@ -34,8 +55,11 @@ export function reportedProblems(
             reason: 'LostCompareAndSwap',
             message:
               'conditional writes to the same version of a key have succeeded at two replicas, and ' +
-              'one is lost (`edgestore conflicts` lists it). Connect clients that use compare-and-swap, ' +
-              `locks or elections to the Service ${primaryServiceName(store.metadata.name)}`,
+              'one is lost (`edgestore conflicts` lists it). ' +
+              (isGroup(store)
+                ? 'The group was split, or the other write was made outside of it'
+                : 'Connect clients that use compare-and-swap, ' +
+                  `locks or elections to the Service ${primaryServiceName(store.metadata.name)}, or set spec.group`),
           },
         ]
       : []),

@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import { growth } from '../../datastore/testing/growth.ts';
-import { edgestore, reports } from '../testing.ts';
+import { edgestore, groupOf, reports } from '../testing.ts';
 import { hasCaughtUp, lagOf } from '../replica/lag.ts';
 import { computeStatus } from './status.ts';
 import type { StatusInput } from './input.ts';
@@ -19,6 +19,7 @@ const input = (more: Partial<StatusInput> = {}): StatusInput => ({
   probe: { result: 'passed', message: 'm' },
   pods: pods(true, true, true),
   reports: reports([0, 1, 2]),
+  primary: 'shop-0',
   drain: null,
   scaleInBlocked: null,
   updating: false,
@@ -48,6 +49,8 @@ describe('conditions', () => {
       'Synced=True',
       'Replicating=True',
       'ScaleInBlocked=False',
+      'WriteBound=False',
+      'OpenToAll=True',
     ]);
   });
   test('scaling out never shows Degraded, even when a replica is a member before it is ready', () => {
@@ -326,4 +329,73 @@ test('the status says whether the link to a hub is up, and a store without it is
   });
   expect(computeStatus(input({ store })).fleet?.connected).toBe(false);
   expect(computeStatus(input()).fleet).toBeUndefined();
+});
+
+describe('Available', () => {
+  const group = { store: edgestore({ group: 'a' }), group: 'a' };
+  const electing = groupOf(1, [1], { role: 'electing', primary: null });
+  test.each<[string, Partial<StatusInput>, string]>([
+    ['the primary is down', { pods: pods(false, true, true) }, 'NoPrimary'],
+    ['the primary moves', { primary: undefined }, 'NoPrimary'],
+    [
+      'no write gets its second disk',
+      { store: edgestore({ writeAcks: 2 }), pods: pods(true, false) },
+      'TooFewReplicas',
+    ],
+    [
+      'a group has no primary',
+      { ...group, pods: pods(false, true), reports: reports([0, 1], [groupOf(0), electing]) },
+      'NoPrimary',
+    ],
+  ])('is False while %s', (_, more, reason) => {
+    expect(condition(more, 'Available')).toMatchObject({ status: 'False', reason });
+    expect(computeStatus(input(more)).phase).not.toBe('Ready');
+  });
+  test('the primary of a group is that of the latest election', () => {
+    const all = reports([0, 1, 2], [groupOf(0), groupOf(1, [1, 0, 2], { term: 2 }), groupOf(2)]);
+    expect(computeStatus(input({ ...group, reports: all }))).toMatchObject({
+      primary: 'shop-1',
+      phase: 'Ready',
+    });
+  });
+});
+
+describe('OpenToAll', () => {
+  const { tls } = edgestore().spec;
+  const closed = edgestore({ tls: { ...tls, client: { ...tls.client, clientCertAuth: true } } });
+  const policy = (enabled: boolean) =>
+    edgestore({ networkPolicy: { enabled, clientFrom: [{ podSelector: {} }] } });
+  test.each<[string, Partial<StatusInput>, string]>([
+    ['certificates', { store: closed }, 'Certificates'],
+    [
+      'a replica that does not ask for them yet',
+      { store: closed, reports: reports([0, 1], [{ clientAuth: 'none' }]) },
+      'NoAuthentication',
+    ],
+    ['users', { reports: reports([0], [{ clientAuth: 'user' }]) }, 'Users'],
+    ['a NetworkPolicy', { store: policy(true) }, 'NetworkPolicy'],
+    ['a disabled NetworkPolicy', { store: policy(false) }, 'NoAuthentication'],
+  ])('with %s', (_, more, reason) => expect(condition(more, 'OpenToAll')?.reason).toBe(reason));
+});
+
+describe('WriteBound', () => {
+  const idle = { reads: 0, writes: 0, watchEvents: 0, sentBytes: 0 };
+  test.each([
+    [{ writes: 500, reads: 500 }, 'True'],
+    [{ writes: 5 }, 'False'],
+    [{ writes: 100, reads: 5_000 }, 'False'],
+    [{ writes: 100, watchEvents: 50_000 }, 'False'],
+    [{ writes: 100, reads: 10, sentBytes: 50e6 }, 'False'],
+  ])('at %j a second it is %s', (load, status) =>
+    expect(condition({ load: [{ ...idle, ...load }, idle, idle] }, 'WriteBound')?.status).toBe(status),
+  );
+  test('does not flap near the limit, nor while a new replica is measured', () => {
+    const store = edgestore({}, computeStatus(input({ load: [{ ...idle, writes: 21 }] })));
+    const loads = [[{ ...idle, writes: 19 }], null, [idle]];
+    expect(loads.map((load) => condition({ store, load }, 'WriteBound')?.status)).toEqual([
+      'True',
+      'True',
+      'False',
+    ]);
+  });
 });

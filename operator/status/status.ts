@@ -12,22 +12,17 @@ import type {
   Phase,
 } from '../resource/status.ts';
 import { formatTime } from '../runtime/timestamps.ts';
-import { primaryServiceName, selectorText } from '../desired/names.ts';
+import { selectorText } from '../desired/names.ts';
 import type { Problem } from '../scale/plan.ts';
+import { openToAllCondition } from './access.ts';
+import { availableCondition, primaryOf } from './availability.ts';
+import { condition, previousCondition } from './condition.ts';
+import type { BareCondition } from './condition.ts';
+import { writeBoundCondition } from './load.ts';
 import { allProblems } from './problems.ts';
 import { replicaStatus } from './replicas.ts';
 import { fleetStatus } from './fleet.ts';
 import type { StatusInput } from './input.ts';
-
-/** A condition without the fields that `computeStatus` adds to all of them. */
-type BareCondition = Omit<Condition, 'lastTransitionTime' | 'observedGeneration'>;
-
-const condition = (type: ConditionType, isTrue: boolean, reason: string, message: string): BareCondition => ({
-  type,
-  status: isTrue ? 'True' : 'False',
-  reason,
-  message,
-});
 
 /** What the operator is doing; null if nothing. */
 function activity(input: StatusInput, replicas: readonly EdgeStoreReplicaStatus[]): Problem | null {
@@ -58,27 +53,13 @@ function activity(input: StatusInput, replicas: readonly EdgeStoreReplicaStatus[
           : 'Recovering',
       message: `${ready} of ${desired} replicas are ready`,
     };
+  const { group } = input.store.spec;
+  if (group !== undefined && input.group === undefined)
+    return {
+      reason: 'FormingGroup',
+      message: `waiting for all replicas to follow one primary of the group ${group}; each member of the store needs a version with groups`,
+    };
   return null;
-}
-
-function availableCondition({ pods, refused, hibernated, store, isPrimaryDown }: StatusInput): BareCondition {
-  const ready = pods.filter((pod) => pod.ready).length;
-  if (ready > 0)
-    return condition(
-      'Available',
-      true,
-      'ReplicasReady',
-      (ready === 1 ? '1 replica is ready' : `${ready} replicas are ready`) +
-        (isPrimaryDown === true ? `, but ${primaryServiceName(store.metadata.name)} leads to none` : ''),
-    );
-  if (refused === null && hibernated)
-    return condition('Available', false, 'Hibernated', 'all replicas are stopped (spec.hibernated)');
-  return condition(
-    'Available',
-    false,
-    refused?.reason ?? 'NoReplicaReady',
-    refused?.message ?? 'no replica is ready',
-  );
 }
 
 /** @param isOverdue whether the activity has made no progress for too long */
@@ -115,7 +96,7 @@ function syncedCondition(replicas: readonly EdgeStoreReplicaStatus[]): BareCondi
 }
 
 function replicatingCondition({ store, probe }: StatusInput): BareCondition {
-  const before = store.status?.conditions?.find(({ type }) => type === 'Replicating');
+  const before = previousCondition(store, 'Replicating');
   const unknown = (reason: string, message: string): BareCondition => ({
     type: 'Replicating',
     status: 'Unknown',
@@ -144,7 +125,7 @@ function replicatingCondition({ store, probe }: StatusInput): BareCondition {
 }
 
 function phaseOf(
-  { store, refused, current, clusterId, drain, updating, desired, pods, hibernated }: StatusInput,
+  { store, refused, current, clusterId, drain, updating, desired, pods, hibernated, group }: StatusInput,
   all: readonly BareCondition[],
 ): Phase {
   const is = (type: ConditionType, status: Condition['status']): boolean =>
@@ -157,11 +138,11 @@ function phaseOf(
   if (clusterId === null) return 'Starting';
   if (drain !== null) return 'ScalingIn';
   if (hibernated) return pods.length === 0 ? 'Hibernated' : 'ScalingIn';
-  if (!is('Available', 'True')) return 'Starting';
+  if (ready === 0) return 'Starting';
   if (updating) return 'Updating';
   if (current < desired || ready < current) return 'ScalingOut';
   const isTested = is('Replicating', 'True') || all.some(({ reason }) => reason === 'ProbeDisabled');
-  return isTested ? 'Ready' : 'Starting';
+  return isTested && is('Available', 'True') && group === store.spec.group ? 'Ready' : 'Starting';
 }
 
 /**
@@ -221,7 +202,10 @@ export function computeStatus(input: StatusInput): EdgeStoreStatus {
     scaleInBlocked === null
       ? condition('ScaleInBlocked', false, 'NotBlocked', '')
       : condition('ScaleInBlocked', true, scaleInBlocked.reason, scaleInBlocked.message),
+    writeBoundCondition(input),
+    openToAllCondition(input),
   ];
+  const primary = primaryOf(input);
   // These are determined in backup/.
   const { backup, bootstrap } = store.status ?? {};
   const images = new Set(pods.map((pod) => pod.image));
@@ -237,7 +221,8 @@ export function computeStatus(input: StatusInput): EdgeStoreStatus {
     phase: phaseOf(input, all),
     ...(clusterId === null ? {} : { clusterId }),
     ...(image === undefined ? {} : { image }),
-    ...(input.primary === undefined ? {} : { primary: input.primary }),
+    ...(primary === undefined ? {} : { primary }),
+    ...(input.group === undefined ? {} : { group: input.group }),
     ...(drain === null ? {} : { drain }),
     ...(backup === undefined ? {} : { backup }),
     ...(bootstrap === undefined ? {} : { bootstrap }),

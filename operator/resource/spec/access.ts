@@ -5,9 +5,9 @@ import { boolean, choice, kubernetesList, list, object, optional, stringMap, tex
 const serviceTypes = ['ClusterIP', 'NodePort', 'LoadBalancer'] as const;
 
 export const service = object(
-  `The Services for clients. NAME-primary leads to one replica at a time, and fails over: use it for
-   compare-and-swap, locks and elections. NAME-client leads to all replicas, for reads and watches that should
-   scale. NAME-0, NAME-1 and so on lead to one replica each.`,
+  `The Services for clients. NAME-client leads to all replicas; with spec.group, it suits every client, and
+   NAME-primary is another name for it. Without a group, NAME-primary leads to one replica at a time, and fails
+   over: use it for compare-and-swap, locks and elections. NAME-0, NAME-1 and so on lead to one replica each.`,
   {
     primaryType: optional(choice('Type of the Service NAME-primary. Defaults to ClusterIP.', serviceTypes)),
     primaryAnnotations: optional(stringMap('Annotations for the Service NAME-primary.')),
@@ -45,15 +45,15 @@ export const service = object(
        replica for a while, but different clients to different replicas. That is not enough for a
        kube-apiserver, compare-and-swap or locks: they need NAME-primary or the Service of a replica. With
        None, and without trafficDistribution, the operator moves clients without an open watch to new
-       replicas. Defaults to ClientIP.`,
+       replicas. Defaults to ClientIP. With spec.group, the Service always has None.`,
       ['ClientIP', 'None'],
       { default: 'ClientIP' },
     ),
     aliases: optional(
       list(
         `Addresses at which clients reach the Service NAME-client, apart from its own names and addresses: for
-         example a node port, or a DNS name of the load balancer. With sessionAffinity None, their clients
-         are moved to new replicas, too.`,
+         example a node port, or a DNS name of the load balancer. With spec.group or sessionAffinity None,
+         their clients are moved to new replicas, too.`,
         text('HOST:PORT, as clients dial it.', { pattern: '^[^/ ]+:[0-9]{1,5}$', maxLength: 259 }),
         { maxItems: 16 },
       ),

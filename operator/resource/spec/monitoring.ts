@@ -3,7 +3,7 @@ import { boolean, choice, duration, object, optional, stringMap } from '../schem
 
 export const monitoring = object(
   `Scraping of the replicas by the Prometheus Operator. It has no effect until the custom resources of the
-   Prometheus Operator are installed.`,
+   Prometheus Operator are installed. The value monitoring.enabled of the chart scrapes all EdgeStores instead.`,
   {
     enabled: boolean('Whether to create a PodMonitor or ServiceMonitor. Defaults to false.', {
       default: false,

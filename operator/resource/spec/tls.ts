@@ -61,7 +61,8 @@ export const clientTls = object(
     extraNames: optional(extraNames),
     clientCertAuth: boolean(
       `Whether clients must present a certificate signed by the same CA. Unless users and roles are enabled
-       (etcdctl auth enable), every client that can connect has full access. Defaults to false.`,
+       (etcdctl auth enable), every client that can connect has full access. With the source SelfSigned, the
+       operator keeps a certificate for clients in the Secret NAME-client-credentials. Defaults to false.`,
       { default: false },
     ),
   },
