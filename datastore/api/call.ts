@@ -127,6 +127,11 @@ export abstract class Call implements StreamCall {
     if (!this.#isSettled) this.#settle(cancelledStatus);
   }
 
+  /** See `Receiver.prepareMove`. */
+  prepareMove(): boolean {
+    return this.#receiver?.prepareMove?.() ?? false;
+  }
+
   #admit(): void {
     if (!isNeverRefused(this.method)) this.memory.admit();
   }

@@ -20,8 +20,9 @@
  *     GET  /admin/conflicts/lost?key=BASE64URL[&write=COUNTER]   {value, paths, current} of a lost write
  *     POST /admin/conflicts/dismiss?id=ID|all[&id=…]   {dismissed}: ends the alarm for these at all sites
  *     GET  /admin/snapshot               a backup, as a file; only with the admin token
- *     GET  /admin/connections?address=HOST:PORT[&address=…]   {connections} of clients that dialed these
+ *     GET  /admin/connections?address=HOST:PORT[&address=…]   {connections, readsPerSecond} of its clients
  *     POST /admin/connections/shed?count=N&address=…          {closed}: asks N of these clients to reconnect
+ *     POST /admin/connections/shed?reads=N&address=…          the same for clients with N reads a second in all
  *     POST /admin/connections/close      ends all calls, and closes the connections of all clients
  */
 import type { ConnectionShedder } from '../api/grpc/connection-shedder.ts';
@@ -32,6 +33,7 @@ import { EDGESTORE_VERSION } from '../config/version.ts';
 import type { Clock } from '../host/host.ts';
 import { voters } from '../membership/configuration.ts';
 import { logName } from '../replica/types.ts';
+import type { CallMetrics } from '../telemetry/calls.ts';
 import type { AdminAccess, AdminListener } from './admin-access.ts';
 import { conflictRoutes } from './admin-conflicts.ts';
 import { snapshotHandler } from './admin-snapshot.ts';
@@ -44,6 +46,7 @@ const WAIT_MAX_S = 3_600;
 
 export interface ClientConnections {
   readonly shedder: ConnectionShedder;
+  readonly calls?: Pick<CallMetrics, 'reading'>;
   /** Ends every call with `error`, and closes the connections of all clients. */
   readonly closeAll: (error: EtcdError) => Promise<void>;
 }
@@ -56,7 +59,7 @@ export function adminRoutes(
   listener: AdminListener,
 ): Map<string, HttpHandler> {
   return new Map([
-    ...[...openRoutes(parts)].map(([route, handler]) => [route, access.open(handler)] as const),
+    ...[...openRoutes(parts, connections)].map(([route, handler]) => [route, access.open(handler)] as const),
     ...[...restrictedRoutes(parts), ...conflictRoutes(parts, access), ...connectionRoutes(connections)].map(
       ([route, handler]) => [route, access.restricted(handler, listener)] as const,
     ),
@@ -67,10 +70,14 @@ export function adminRoutes(
 }
 
 /** The requests that show members and their state, but no keys. Like /metrics, they need no user. */
-const openRoutes = (parts: ReplicaParts): Map<string, HttpHandler> =>
+const openRoutes = (parts: ReplicaParts, connections: ClientConnections): Map<string, HttpHandler> =>
   new Map<string, HttpHandler>([
     ['GET /admin/drain', (_request, response) => sendJson(response, 200, drainBody(parts))],
-    ['GET /admin/status', (_request, response) => sendJson(response, 200, statusBody(parts))],
+    [
+      'GET /admin/status',
+      (_request, response) =>
+        sendJson(response, 200, { ...statusBody(parts), ...clientsBody(parts, connections) }),
+    ],
     ['GET /admin/members', (_request, response) => sendJson(response, 200, membersBody(parts))],
   ]);
 
@@ -174,16 +181,27 @@ function connectionRoutes({ shedder, closeAll }: ClientConnections): Map<string,
       'GET /admin/connections',
       (_request, response, { searchParams }) => {
         if (!searchParams.has('address')) return sendJson(response, 400, noAddress);
-        sendJson(response, 200, { connections: shedder.count(searchParams.getAll('address')) });
+        const addresses = searchParams.getAll('address');
+        sendJson(response, 200, {
+          connections: shedder.count(addresses),
+          readsPerSecond: shedder.measureReads(addresses),
+        });
       },
     ],
     [
       'POST /admin/connections/shed',
       (_request, response, { searchParams }) => {
-        const count = searchParams.get('count') ?? '';
+        const unit = searchParams.has('reads') ? 'reads' : 'count';
+        const amount = searchParams.get(unit) ?? '';
         if (!searchParams.has('address')) return sendJson(response, 400, noAddress);
-        if (!/^\d+$/.test(count)) return sendJson(response, 400, { error: 'count must be a whole number' });
-        sendJson(response, 200, { closed: shedder.shed(searchParams.getAll('address'), Number(count)) });
+        if (!/^\d+$/.test(amount))
+          return sendJson(response, 400, { error: `${unit} must be a whole number` });
+        const addresses = searchParams.getAll('address');
+        const closed =
+          unit === 'reads'
+            ? shedder.shedReads(addresses, Number(amount))
+            : shedder.shed(addresses, Number(amount));
+        sendJson(response, 200, { closed });
       },
     ],
     [
@@ -261,6 +279,17 @@ function statusBody(parts: ReplicaParts): object {
       since: new Date(sinceMs).toISOString(),
       salvaged,
     })),
+  };
+}
+
+/** What clients need to be served, and what they have asked for since the start. */
+function clientsBody({ settings, auth, store }: ReplicaParts, { calls }: ClientConnections): object {
+  const needsCertificate =
+    settings.listenClientUrls.every(({ tls }) => tls) && (settings.clientTls?.trustedCaFile ?? '') !== '';
+  const { puts, deletes } = store.kv.stats;
+  return {
+    clientAuth: needsCertificate ? 'certificate' : auth.enabled ? 'user' : 'none',
+    load: { ...calls?.reading, writes: puts + deletes, watchEvents: store.watch.stats.eventsSent },
   };
 }
 

@@ -27,7 +27,11 @@ export function createClientApi(parts: ReplicaParts, telemetry: Telemetry): ApiS
   const hasAdminUrls = settings.listenAdminUrls.length > 0;
   const random = (): number => host.random.float();
   const shedder = new ConnectionShedder(host.clock, random);
-  const connections: ClientConnections = { shedder, closeAll: (error) => api.closeAll(error) };
+  const connections: ClientConnections = {
+    shedder,
+    calls: telemetry.calls,
+    closeAll: (error) => api.closeAll(error),
+  };
   const api: ApiServer = new ApiServer({
     backend: backendOf(parts),
     clock: host.clock,
@@ -52,6 +56,7 @@ export function createClientApi(parts: ReplicaParts, telemetry: Telemetry): ApiS
     connectionAgeMs: settings.maxConnectionAgeMs,
     connectionAgeGraceMs: settings.maxConnectionAgeGraceMs,
     shedder,
+    sharesHistory: () => Boolean(settings.group),
     random,
     removeFile: removeSocket,
   });

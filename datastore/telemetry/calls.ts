@@ -80,6 +80,12 @@ export class CallMetrics implements CallObserver {
     for (const method of methods) this.#figures(method);
   }
 
+  /** What clients have read since the start. */
+  get reading(): { readonly reads: number; readonly sentBytes: number } {
+    const ranges = [...this.#methods].filter(([{ name }]) => name.startsWith('Range'));
+    return { reads: ranges.reduce((sum, [, { started }]) => sum + started, 0), sentBytes: this.#sentBytes };
+  }
+
   started(method: MethodSignature): void {
     this.#figures(method).started++;
   }

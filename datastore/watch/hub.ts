@@ -87,6 +87,10 @@ class Hub implements WatchHub, StreamHub, CatchUpHub {
     return this.#source.visibleRevision;
   }
 
+  get compactedRevision(): number {
+    return this.#source.compactedRevision;
+  }
+
   get stats(): WatchHub['stats'] {
     const stats = { watchers: 0, slowWatchers: 0, pendingEvents: 0 };
     for (const { active, behind, blockedAtChange } of this.#streams) {
@@ -165,6 +169,7 @@ class Hub implements WatchHub, StreamHub, CatchUpHub {
         if (!(cause instanceof EtcdError)) throw error;
         return this.cancelCompacted(watcher, changes.at(-1)!.revision + 1, cause.message);
       }
+      watcher.resumesAt = changes[changes.length - 1]!.revision + 1;
       this.#eventsSent += changes.length;
     }
   }

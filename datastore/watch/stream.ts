@@ -10,6 +10,7 @@ import type { HubStream, Watcher } from './watcher.ts';
 export interface StreamHub {
   readonly checkRevision: CheckRevision;
   readonly visibleRevision: number;
+  readonly compactedRevision: number;
   place(watcher: Watcher): void;
   drop(watcher: Watcher): void;
   cancelCompacted(watcher: Watcher, compactRevision: number): void;
@@ -71,6 +72,7 @@ export class ServerWatchStream implements WatchStream, HubStream {
       progressNotify: request.progressNotify,
       startRevision: request.startRevision,
       next,
+      resumesAt: request.startRevision || this.#hub.visibleRevision,
       state: 'inactive',
       hadEvents: false,
     };
@@ -126,6 +128,18 @@ export class ServerWatchStream implements WatchStream, HubStream {
       this.#unstarted.delete(watcher);
     }
     if (this.active > 0) this.output.send({ type: 'progress', watchId: WHOLE_STREAM, revision });
+  }
+
+  prepareMove(): boolean {
+    const { visibleRevision: revision, compactedRevision } = this.#hub;
+    const quiet = [...this.watchers.values()].filter(
+      ({ state, resumesAt }) => state === 'synced' && resumesAt < compactedRevision,
+    );
+    for (const watcher of quiet) {
+      watcher.resumesAt = revision;
+      this.output.send({ type: 'progress', watchId: watcher.id, revision });
+    }
+    return quiet.length > 0;
   }
 
   close(): void {

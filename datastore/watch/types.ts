@@ -60,6 +60,12 @@ export interface WatchStream {
   create(request: WatchCreate): void;
   cancel(watchId: bigint): void;
   requestProgress(): void;
+  /**
+   * Sends progress to the watchers whose last event has been compacted. Their clients would resume after that
+   * event, and have to list again although they have missed nothing.
+   * @returns whether there were any
+   */
+  prepareMove(): boolean;
   /** Cancels the watches for whose range `reasonFor` returns a reason. */
   cancelWhere(reasonFor: (range: KeyRange) => string | null): void;
   /** The client has closed the stream or disconnected. */

@@ -52,6 +52,8 @@ export interface Watcher {
   readonly startRevision: number;
   /** The watcher needs nothing below this revision. It is not raised while the watcher is synced. */
   next: number;
+  /** A client that reconnects resumes at this revision or later. */
+  resumesAt: number;
   state: WatcherState;
   /** It has received events since the last periodic progress message. */
   hadEvents: boolean;

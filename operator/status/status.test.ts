@@ -274,6 +274,8 @@ describe('conditions', () => {
       '00',
       '00',
       '00',
+      '00',
+      '00',
     ]);
   });
   test('a drain is part of the status', () =>

@@ -24,7 +24,7 @@ describe('limitConnectionAge', () => {
     limitConnectionAge(
       { clock, connectionAgeGraceMs: 1, ...options, random: () => options.random },
       {} as Http2Connection,
-      { hasWatch: () => false, onRetired() {}, onGraceOver() {} },
+      { mustStay: () => false, onRetired() {}, onGraceOver() {} },
     );
 
   test.each([

@@ -1,7 +1,7 @@
 /**
  * Closes old connections, so that clients also connect to replicas that started later. As grpc-go's
- * keepalive.ServerParameters.MaxConnectionAge, but a connection with an open watch stays: another replica
- * would refuse the revision at which the watch continues.
+ * keepalive.ServerParameters.MaxConnectionAge, but outside of a group a connection with an open watch stays:
+ * another replica would refuse the revision at which the watch continues.
  */
 import type { Clock, Timer } from '../../host/host.ts';
 import type { Http2Connection } from '../http2/connection.ts';
@@ -17,7 +17,7 @@ export interface ConnectionAgeOptions {
 }
 
 export interface AgingCallbacks {
-  readonly hasWatch: () => boolean;
+  readonly mustStay: () => boolean;
   /** The client has been asked to reconnect: ends the calls that never end by themselves. */
   readonly onRetired: () => void;
   /** The grace period is over. */
@@ -31,13 +31,13 @@ const jitter = 0.1;
 export function limitConnectionAge(
   { clock, random = () => 0.5, connectionAgeMs = 0, connectionAgeGraceMs = 30_000 }: ConnectionAgeOptions,
   connection: Http2Connection,
-  { hasWatch, onRetired, onGraceOver }: AgingCallbacks,
+  { mustStay, onRetired, onGraceOver }: AgingCallbacks,
 ): { cancel(): void } {
   if (connectionAgeMs <= 0) return { cancel() {} };
   const ageMs = connectionAgeMs * (1 + jitter * (2 * random() - 1));
   let timer: Timer;
   const afterWatches = (delayMs: number, next: () => void): void => {
-    timer = clock.after(delayMs, () => (hasWatch() ? afterWatches(ageMs, next) : next()));
+    timer = clock.after(delayMs, () => (mustStay() ? afterWatches(ageMs, next) : next()));
   };
   afterWatches(ageMs, () => {
     // The client may open a watch before it learns that the connection is retired.

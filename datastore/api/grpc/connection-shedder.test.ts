@@ -1,7 +1,9 @@
 import { afterEach, expect, test } from '@jest/globals';
+import { Code } from '../../base/errors.ts';
 import { nodeClock } from '../../host/node-clock.ts';
 import { SimClock } from '../../testing/sim-clock.ts';
 import { SimRandom } from '../../testing/sim-random.ts';
+import { CompactionRequest, CompactionResponse } from '../generated/etcdserverpb/rpc.ts';
 import { Harness, call, until } from '../testing/harness.ts';
 import { openWatch, put, putRequest } from '../testing/kv-client.ts';
 import { ConnectionShedder, SHED_CONNECTIONS_MAX, SHED_SPREAD_MS } from './connection-shedder.ts';
@@ -14,9 +16,9 @@ afterEach(async () => {
   h = undefined;
 });
 
-async function serve() {
+async function serve(isGroup = false) {
   const shedder = new ConnectionShedder(nodeClock, () => 0);
-  const harness = (h = await Harness.start({ shedder }));
+  const harness = (h = await Harness.start({ shedder, sharesHistory: () => isGroup }));
   const dial = (address: string) => harness.client({ 'grpc.default_authority': address });
   return { shedder, harness, dial };
 }
@@ -83,4 +85,47 @@ test('no request fails while connections are shed, and closed ones are forgotten
   client.close();
   await h?.server.stop();
   expect(shedder.count([SERVICE])).toBe(0);
+});
+
+test.each(['moved', 'drained'])(
+  'in a group, watches that are %s can resume, also after a compaction',
+  async (how) => {
+    const { shedder, harness, dial } = await serve(true);
+    const { got, create, ended } = openWatch(dial(SERVICE));
+    for (const key of ['quiet', 'a']) create({ key: Buffer.from(key) });
+    await until(() => got.length === 2);
+    const writer = dial('shop-0:2379');
+    await call(writer, put, request);
+    const { revision } = (await call(writer, put, request)).header!;
+    const compact = {
+      path: '/etcdserverpb.KV/Compact',
+      request: CompactionRequest,
+      response: CompactionResponse,
+    };
+    await call(writer, compact, CompactionRequest.fromPartial({ revision }));
+    if (how === 'moved') expect(shedder.shed([SERVICE], 1)).toBe(1);
+    else await harness.server.drain();
+    await until(() => ended() !== null);
+    expect(ended()?.code).toBe(Code.UNAVAILABLE);
+    const progress = got.filter(({ created, events }) => !created && events.length === 0);
+    expect(progress.map(({ watch_id, header }) => [watch_id, header?.revision])).toEqual([[0n, revision]]);
+  },
+);
+
+test('reads are moved with the busiest connections that fit, and idle ones stay', async () => {
+  const clock = new SimClock();
+  const shedder = new ConnectionShedder(clock, () => 0);
+  const retired: number[] = [];
+  for (const rate of [0, 1, 100, 150, 300, 900]) {
+    const connection = shedder.add(
+      SERVICE,
+      () => retired.push(rate),
+      () => false,
+    );
+    for (let i = 0; i < 2 * rate; i++) connection.countRead();
+  }
+  await clock.run(2_000);
+  expect([shedder.measureReads([SERVICE]), shedder.shedReads([SERVICE], 420)]).toEqual([1_451, 2]);
+  await clock.run(2_000);
+  expect([retired, shedder.measureReads([SERVICE])]).toEqual([[300, 100], 0]);
 });

@@ -15,7 +15,7 @@ import type { ClientMemory } from '../overload.ts';
 import { GrpcCall, trailersOnly } from './call.ts';
 import { clientInfoOf } from './client-info.ts';
 import { type ConnectionAgeOptions, limitConnectionAge } from './connection-age.ts';
-import type { ConnectionShedder } from './connection-shedder.ts';
+import type { ConnectionShedder, ShedRegistration } from './connection-shedder.ts';
 import { parseTimeoutMs } from './status.ts';
 import type { ClientInfo, Method } from './types.ts';
 
@@ -23,6 +23,8 @@ import type { ClientInfo, Method } from './types.ts';
 export interface ConnectionSettings extends ConnectionAgeOptions {
   /** Learns of each connection, and may close it. */
   readonly shedder?: ConnectionShedder;
+  /** Whether other replicas have the same revisions, so that a client can resume its watches there. */
+  readonly sharesHistory?: () => boolean;
   /** etcd: --max-concurrent-streams. */
   readonly concurrentStreamsMax: number;
   /** etcd: --grpc-keepalive-interval (2 h) and --grpc-keepalive-timeout (20 s). */
@@ -42,18 +44,18 @@ const errConnectionTooOld = () => errUnavailable('the connection is older than -
 const errConnectionShed = () =>
   errUnavailable('the connection is closed to spread clients over the replicas');
 
-/** Streams of changes, which a client cannot continue at another replica. */
-const isWatch = ({ method }: Call): boolean => method.name === 'Watch' || method.name === 'Observe';
 /** @param name of a method, or a path of gRPC or of the gateway */
 const isRemoval = (name: string): boolean => name.endsWith('MemberRemove') || name.endsWith('/member/remove');
-/** Such as lease keepalives. They never end by themselves, and clients resume them on another connection. */
-const isResumable = (call: Call): boolean => call.method.type === 'bidi_stream' && !isWatch(call);
+/** Watches and lease keepalives never end by themselves, and clients resume them on another connection. */
+const isResumable = (call: Call): boolean => call.method.type === 'bidi_stream';
 /** Streams and waits for other clients may never end by themselves. */
 const mayLast = ({ method: { type, name } }: Call): boolean =>
   type !== 'unary' || name === 'Lock' || name === 'Campaign';
 
 /** How long the last frames of a connection may take before its socket is destroyed. */
 const flushMs = 1_000;
+/** The pause between a last message and an error. grpc-js drops messages that arrive together with one. */
+const lastMessageMs = 250;
 
 /** For streams that are already answered: ignores the rest of the request. */
 const ignoreRequest: StreamHandler = { data() {}, halfClosed() {}, closed() {} };
@@ -85,9 +87,10 @@ export class GrpcServer {
     const { clock, log, overload } = this.#env;
     const { concurrentStreamsMax, keepaliveMinMs = 5_000, startMs = limits.http2_start_ms } = this.#options;
     const client = clientInfoOf(socket);
-    let watches = 0;
-    const hasWatch = (): boolean => watches > 0;
-    let sheddable: { cancel(): void } | undefined;
+    const open = { Watch: 0, Observe: 0 };
+    // No client resumes the observation of an election.
+    const mustStay = (): boolean => open.Observe > 0 || (open.Watch > 0 && !this.#sharesHistory);
+    let sheddable: ShedRegistration | undefined;
     const memory = overload.of(socket);
     const connection: Http2Connection = new Http2Connection(socket, {
       concurrentStreamsMax,
@@ -96,12 +99,15 @@ export class GrpcServer {
       clock,
       framesPerTurn: this.#options.framesPerTurn ?? limits.frames_per_turn,
       onRequest: (stream, headers) => {
-        sheddable ??= this.#options.shedder?.add(headers[':authority'] ?? '', shed, hasWatch);
+        sheddable ??= this.#options.shedder?.add(headers[':authority'] ?? '', shed, mustStay);
         if (isRemoval(headers[':path'] ?? '')) this.#removers.add(connection);
         const handler = this.#open(stream, headers, client, memory);
-        if (handler instanceof GrpcCall && isWatch(handler)) {
-          watches++;
-          handler.onEnded(() => watches--);
+        if (!(handler instanceof GrpcCall)) return handler;
+        const { name } = handler.method;
+        if (name === 'Range') sheddable?.countRead();
+        else if (name === 'Watch' || name === 'Observe') {
+          open[name]++;
+          handler.onEnded(() => open[name]--);
         }
         return handler;
       },
@@ -133,7 +139,7 @@ export class GrpcServer {
       endCalls(isResumable, errConnectionShed);
     };
     const age = limitConnectionAge(this.#options, connection, {
-      hasWatch,
+      mustStay,
       onRetired: () => endCalls(isResumable, errConnectionTooOld),
       onGraceOver: () => {
         endCalls(() => true, errConnectionTooOld);
@@ -179,7 +185,16 @@ export class GrpcServer {
 
   /** Those of the gateway end with their connections. */
   #endCalls(which: (call: Call) => boolean, error: EtcdError): void {
-    for (const call of [...this.#env.pending]) if (call instanceof GrpcCall && which(call)) call.end(error);
+    for (const call of [...this.#env.pending]) {
+      if (!(call instanceof GrpcCall) || !which(call)) continue;
+      if (this.#sharesHistory && call.prepareMove())
+        this.#env.clock.after(lastMessageMs, () => call.end(error));
+      else call.end(error);
+    }
+  }
+
+  get #sharesHistory(): boolean {
+    return this.#options.sharesHistory?.() ?? false;
   }
 
   /** Drains the connections and resolves when all of them are closed. */

@@ -57,6 +57,11 @@ export interface Receiver<Q = Buffer> {
   message(request: Q): void | Promise<void>;
   /** The client sends no more messages. */
   end(): void;
+  /**
+   * The server is about to end the call, which the client will resume at another replica of the group.
+   * @returns whether it has sent something that the client needs for that
+   */
+  prepareMove?(): boolean;
 }
 export type BidiHandler = (call: StreamCall) => Receiver;
 

@@ -121,6 +121,7 @@ export function bidiStream<Q>(
       return {
         message: (bytes) => receiver.message(decodeRequest(request, `${name} request`, bytes)),
         end: () => receiver.end(),
+        prepareMove: () => receiver.prepareMove?.() ?? false,
       };
     },
   };

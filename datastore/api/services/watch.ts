@@ -62,6 +62,7 @@ function open(context: ServiceContext, call: StreamCall): Receiver<WatchRequest>
     },
     // As in etcd, watches continue after the client has sent its last request.
     end() {},
+    prepareMove: () => stream.prepareMove(),
   };
 }
 
