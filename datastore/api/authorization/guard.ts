@@ -70,7 +70,7 @@ export function guarded(method: Method, context: ServiceContext): Method {
     ...method,
     handle(call: StreamCall) {
       const receiver = method.handle(call);
-      return { message: (bytes: Buffer) => receiver.message(permit(bytes, call)), end: () => receiver.end() };
+      return { ...receiver, message: (bytes: Buffer) => receiver.message(permit(bytes, call)) };
     },
   };
 }
