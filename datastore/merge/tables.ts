@@ -11,6 +11,7 @@ import { CompiledPolicy } from './policy/compiled-policy.ts';
 import { defaultPolicy } from './policy/default-policy.ts';
 import { parsePolicy } from './policy/file.ts';
 import { asReleased, releasedPolicy } from './policy/released-policy.ts';
+import { releasedPolicy05 } from './policy/released-policy-0.5.ts';
 import type { Policy } from './policy/types.ts';
 import { schemaTable } from './schema/schema.ts';
 
@@ -21,7 +22,10 @@ const PATHS_VERSION = 2;
  * The tables of the releases with the default options, by id. Every replica knows them, so they are not
  * published, and neither is the default. Before a released default changes, a copy of it is added here.
  */
-export const RELEASED_TABLES: ReadonlyMap<number, Policy> = new Map([[0x859b3688, releasedPolicy]]);
+export const RELEASED_TABLES: ReadonlyMap<number, Policy> = new Map([
+  [0x859b3688, releasedPolicy],
+  [0x41c8a001, releasedPolicy05],
+]);
 
 export interface MergerOptions {
   /** Only keys with this prefix hold objects that merge. */
