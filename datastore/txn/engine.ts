@@ -107,6 +107,7 @@ export class Engine implements Kv {
         return policy.striding;
       },
       checkPut: (request) => this.#checkPut(request),
+      checkDelete: options.refusalOfDelete,
       checkRevision: (revision, current) => this.#checkRevision(revision, current),
     };
   }

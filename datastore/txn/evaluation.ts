@@ -38,6 +38,8 @@ export interface EvaluationPorts {
   readonly striding: boolean;
   /** The error for a put that etcd refuses; null if there is none. */
   checkPut(request: PutRequest): EtcdError | null;
+  /** The error for the deletion of a single key; null if there is none. */
+  readonly checkDelete?: ((key: Key) => EtcdError | null) | undefined;
   /** Throws if a revision that a client names cannot be read. */
   checkRevision(revision: number, current: number): void;
 }
@@ -157,6 +159,9 @@ export class Evaluation {
       else if (op.type === 'txn') this.#check(op.request);
       else if (op.type === 'put') {
         const refused = this.#ports.checkPut(op.request);
+        if (refused !== null) throw refused;
+      } else if (op.type === 'delete' && op.request.range.end === undefined) {
+        const refused = this.#ports.checkDelete?.(op.request.range.start) ?? null;
         if (refused !== null) throw refused;
       }
     }

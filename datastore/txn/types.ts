@@ -165,8 +165,10 @@ export interface KvOptions {
   readonly checkWritable?: (bytes: number) => void;
   /** The error if there is no space for another replicated key, although there may be for updates. */
   readonly refusalOfNewKey?: () => EtcdError | null;
-  /** The error if this put must wait for a reason of Kubernetes (heal/deposed-leader.ts). */
+  /** The error if this put must wait for a reason of Kubernetes (heal/reconnection.ts). */
   readonly refusalOfPut?: (key: Key, value: Uint8Array) => EtcdError | null;
+  /** The same for a transaction that deletes this key. */
+  readonly refusalOfDelete?: (key: Key) => EtcdError | null;
   /** Runs reads of many keys; absent: everything is read at once. */
   readonly slices?: TimeSlices;
   /** --max-txn-ops. */
