@@ -3,10 +3,11 @@
  * themselves, as this replica shows them, call for. The endpoints of other nodes are taken as they arrive.
  */
 import type { DecodedObject } from '../merge/codec/codec.ts';
+import { isTerminating } from '../merge/terminating.ts';
 import { EMPTY, equal, fields, itemsAt, list, nodeAt, number, replaceAt, textAt } from '../merge/tree.ts';
 import type { FieldsNode, TreeNode } from '../merge/tree.ts';
 import type { Absences } from './absences.ts';
-import { conditionOf, isSameObject, isTerminating, numberAt, withField, withItems } from './fields.ts';
+import { conditionOf, isSameObject, numberAt, withField, withItems } from './fields.ts';
 import { NODE_LEASES } from './nodes.ts';
 import { PODS } from './pods.ts';
 import type { Arrival, HealRule, Objects } from './rule.ts';

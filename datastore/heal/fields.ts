@@ -20,9 +20,6 @@ export const withItems = (
 export const withFieldOf = (source: DecodedObject, object: DecodedObject, ...path: string[]): DecodedObject =>
   withField(object, path, nodeAt(source.tree, ...path));
 
-export const isTerminating = ({ tree }: DecodedObject): boolean =>
-  textAt(tree, 'metadata', 'deletionTimestamp') !== '';
-
 /** `True`, `False` or `Unknown`; '' if the object has no such condition. */
 export function conditionOf({ tree }: DecodedObject, type: string): string {
   const condition = itemsAt(tree, 'status', 'conditions').find((one) => textAt(one, 'type') === type);

@@ -6,9 +6,10 @@
 import type { DecodedObject } from '../merge/codec/codec.ts';
 import { incremented, isLarger } from '../merge/numbers.ts';
 import { intentOf } from '../merge/resolve/generation.ts';
+import { isTerminating } from '../merge/terminating.ts';
 import { EMPTY, equal, nodeAt, number, string, textAt } from '../merge/tree.ts';
 import type { TreeNode } from '../merge/tree.ts';
-import { isSameObject, isTerminating, withField } from './fields.ts';
+import { isSameObject, withField } from './fields.ts';
 import type { HealRule } from './rule.ts';
 
 const GENERATION = ['metadata', 'generation'];

@@ -10,8 +10,9 @@ import type { DecodedObject } from '../merge/codec/codec.ts';
 import { hasIndex, parseIndexes } from '../merge/kinds/index-ranges.ts';
 import { hasEnded } from '../merge/kinds/job-status.ts';
 import { hasStarted } from '../merge/kinds/preferences.ts';
+import { isTerminating } from '../merge/terminating.ts';
 import { itemsAt, nodeAt, number, textAt } from '../merge/tree.ts';
-import { controllerOf, isTerminating, namespaceOf, numberAt, withField } from './fields.ts';
+import { controllerOf, namespaceOf, numberAt, withField } from './fields.ts';
 import { PODS } from './pods.ts';
 import type { HealRule, Objects } from './rule.ts';
 

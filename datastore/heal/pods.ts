@@ -3,9 +3,10 @@
  * their reach is taken back. Controllers work from the present state, so they repeat what still holds.
  */
 import type { DecodedObject } from '../merge/codec/codec.ts';
+import { isTerminating } from '../merge/terminating.ts';
 import { equal, itemsAt, textAt } from '../merge/tree.ts';
 import type { Absences } from './absences.ts';
-import { conditionOf, isSameObject, isTerminating, withFieldOf, withItems } from './fields.ts';
+import { conditionOf, isSameObject, withFieldOf, withItems } from './fields.ts';
 import { NODES, taintsOf } from './nodes.ts';
 import type { HealRule, Objects } from './rule.ts';
 

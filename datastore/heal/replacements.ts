@@ -4,8 +4,9 @@
  * deleted. If its ReplicaSet still needs a pod, it creates another.
  */
 import type { Key } from '../replica/types.ts';
+import { isTerminating } from '../merge/terminating.ts';
 import type { Absences, Authorship } from './absences.ts';
-import { controllerOf, isTerminating } from './fields.ts';
+import { controllerOf } from './fields.ts';
 import { isUnstarted, nodeOf, PODS } from './pods.ts';
 import type { Arrival, HealRule, Objects } from './rule.ts';
 

@@ -10,8 +10,9 @@ import { limits } from '../base/limits.ts';
 import type { Clock } from '../host/host.ts';
 import { decode } from '../merge/codec/codec.ts';
 import type { DecodedObject } from '../merge/codec/codec.ts';
+import { isTerminating } from '../merge/terminating.ts';
 import { textAt } from '../merge/tree.ts';
-import { conditionOf, isTerminating } from './fields.ts';
+import { conditionOf } from './fields.ts';
 import { beginsDeletion, PODS } from './pods.ts';
 import type { Arrival, HealRule, Objects } from './rule.ts';
 

@@ -3,9 +3,10 @@
  * nobody has decided that the data may go. So such a volume is retained before a controller can release it.
  */
 import type { DecodedObject } from '../merge/codec/codec.ts';
+import { isTerminating } from '../merge/terminating.ts';
 import { equal, itemsAt, string, textAt } from '../merge/tree.ts';
 import { recoveryOf } from './attention/volumes.ts';
-import { isTerminating, namespaceOf, withField } from './fields.ts';
+import { namespaceOf, withField } from './fields.ts';
 import { nodeOf, PODS } from './pods.ts';
 import type { HealRule, Objects } from './rule.ts';
 

@@ -1,11 +1,15 @@
 /** Tells whether the deletion of an object has been requested, usually without decoding it. */
 import { decode } from './codec/codec.ts';
+import type { DecodedObject } from './codec/codec.ts';
 import { MalformedObject, NeedsFullDecode } from './codec/errors.ts';
 import { JsonMembers, OPEN_BRACE } from './codec/json-bytes.ts';
 import type { JsonSpan } from './codec/json-bytes.ts';
 import { isProtobuf, MAGIC } from './codec/protobuf.ts';
 import { WireReader } from './codec/wire.ts';
 import { textAt } from './tree.ts';
+
+export const isTerminating = (object: DecodedObject | null): boolean =>
+  textAt(object?.tree, 'metadata', 'deletionTimestamp') !== '';
 
 const FIELD_NAMES = ['metadata', 'deletionTimestamp'];
 /** runtime.Unknown's `raw`, and the same two fields. */
@@ -56,7 +60,7 @@ export function isRevived(before: Uint8Array, after: Uint8Array): boolean {
   if (looksTerminating(before) === false || looksTerminating(after) === true) return false;
   const [was, is] = [before, after].map((value) => {
     const object = decode(value);
-    return object === null ? null : textAt(object.tree, 'metadata', 'deletionTimestamp') !== '';
+    return object === null ? null : isTerminating(object);
   });
   return was === true && is === false;
 }

@@ -10,8 +10,8 @@ import { shellWord } from '../../base/printable.ts';
 import type { Keyspace } from '../../keyspace/keyspace.ts';
 import { supersedes } from '../../keyspace/siblings.ts';
 import { decode, encode } from '../../merge/codec/codec.ts';
-import type { DecodedObject } from '../../merge/codec/codec.ts';
-import { replaceAt, string, textAt } from '../../merge/tree.ts';
+import { isTerminating } from '../../merge/terminating.ts';
+import { replaceAt, string } from '../../merge/tree.ts';
 import { Space } from '../../replica/types.ts';
 import type { Key, LogRecord, Write } from '../../replica/types.ts';
 import { identityOf, knewObject, unseenContents } from './namespace-contents.ts';
@@ -31,8 +31,6 @@ export interface NamespaceDetails {
 }
 
 const nameIn = (key: Key): string => key.slice(key.lastIndexOf('/') + 1);
-const isTerminating = (object: DecodedObject | null): boolean =>
-  textAt(object?.tree, 'metadata', 'deletionTimestamp') !== '';
 
 /** Whether a namespace is deleted or terminating. */
 export const isEnding = (keyspace: Keyspace, key: Key): boolean =>
