@@ -68,6 +68,8 @@ apiserver:
 
 # The default store: an EdgeStore of one replica, which needs the operator.
 store:
+  # Go on with the volume that an uninstalled hub of the same name has left.
+  adoptVolumes: false
   # Further fields of its spec, such as backup and resources.
   spec: {"storage":{"size":"8Gi"}}
 

@@ -60,6 +60,7 @@ export const hubValues = group('', {
   }),
 
   store: group('The default store: an EdgeStore of one replica, which needs the operator.', {
+    adoptVolumes: flag('Go on with the volume that an uninstalled hub of the same name has left.', false),
     spec: kubernetes('Further fields of its spec, such as backup and resources.', {
       storage: { size: '8Gi' },
     }),

@@ -48,7 +48,9 @@ export function openClient(
   files: ClientCredentials,
   moreOptions: ClientOptions = {},
 ): Client {
-  const options = { ...keepalive, ...moreOptions };
+  // gRPC would send even these to the proxy of the environment. etcdctl does not.
+  const isLoopback = /^(localhost|127(\.\d+){3}|\[::1\]):/i.test(endpoint.address);
+  const options = { ...keepalive, 'grpc.enable_http_proxy': isLoopback ? 0 : 1, ...moreOptions };
   const { user, ...withoutUser } = files;
   const channel = channelCredentials(endpoint, files);
   if (user === undefined) return new Client(endpoint.address, channel, options);

@@ -1,10 +1,14 @@
 /** The options with which a replica joins a fleet by itself. */
+import { duration } from './durations.ts';
 import { ConfigError } from './errors.ts';
 import { grouped } from './option.ts';
-import { file, refined, text } from './value-types.ts';
+import { file, invalid, refined, text } from './value-types.ts';
 
 /** The port on which gateways listen by default. */
 export const GATEWAY_PORT = 2390;
+
+/** Just below the four minutes after which common load balancers forget an idle connection. */
+export const PING_INTERVAL_MS = 232_000;
 
 /** @throws ConfigError */
 export function parseHubUrl(given: string): { host: string; port: number } {
@@ -33,5 +37,16 @@ export const fleetOptions = grouped('Replication', {
     help: `
       Path to a file with the token of "edgestore fleet add", to join the hub of --fleet-hub. All replicas of
       a site may have the same. It is read only while the site has no certificate that the hub accepts.`,
+  },
+  fleetPingIntervalMs: {
+    name: 'fleet-ping-interval',
+    type: refined(duration(), (ms, option) => {
+      if (ms < 5_000 || ms > 300_000) throw invalid(`${ms / 1_000}s`, option, 'it must be from 5s to 5m');
+      return ms;
+    }),
+    default: `${PING_INTERVAL_MS / 1_000}s`,
+    help: `
+      Time between pings on an idle link to the hub, from 5s to 5m. Lower it if a proxy or a NAT ends idle
+      connections sooner. A ping with its answer takes about 260 bytes.`,
   },
 });

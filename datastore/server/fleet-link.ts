@@ -74,6 +74,7 @@ export class FleetLink implements Service {
       slot: store.self.slot,
       isReachable: (slot) => replication.reachable(slot),
       url,
+      pingMs: settings.fleetPingIntervalMs,
       readToken: tokenFile === '' ? null : () => readFile(tokenFile, 'utf8'),
     });
   }

@@ -57,6 +57,21 @@ export const hubCases: readonly ChartCase[] = [
     },
   },
   {
+    name: 'hub: the official kube-apiserver may be executed, and the store adopts volumes only on request',
+    async run() {
+      const [plain, adopting] = [
+        await render({}, HUB_CHART),
+        await render({ 'store.adoptVolumes': true }, HUB_CHART),
+      ];
+      assert.match(
+        JSON.stringify(plain.one('Deployment', 'apiserver')),
+        /"capabilities":\{"drop":\["ALL"\],"add":\["NET_BIND_SERVICE"\]\}/,
+      );
+      assert.doesNotMatch(JSON.stringify(plain.all('EdgeStore')), /adopt-volumes/);
+      assert.match(JSON.stringify(adopting.all('EdgeStore')), /"edgestore.dev\/adopt-volumes":"true"/);
+    },
+  },
+  {
     name: 'hub: values that cannot work are refused by name',
     async run() {
       for (const [values, message] of [

@@ -5,8 +5,8 @@ import { delimiter } from 'node:path';
 import type { Clock } from '../../datastore/host/host.ts';
 import { AGENT_OPTIONS } from './apiserver-connection.ts';
 import type { ApiserverConnection, ServiceAccount } from './apiserver-connection.ts';
-import { chooseContext, kubeconfigPaths } from './kubeconfig-files.ts';
-import type { ProcessVariables, KubeconfigFlags } from './kubeconfig-files.ts';
+import { chooseContext, kubeconfigPaths } from '../../datastore/host/kubeconfig-files.ts';
+import type { ProcessVariables, KubeconfigFlags } from '../../datastore/host/kubeconfig-files.ts';
 
 /** The service account that a token of the kubelet names; undefined for other tokens. */
 export function accountOf(token: string): ServiceAccount | undefined {

@@ -6,7 +6,7 @@ import type { RequestOptions } from 'node:https';
 import { isatty } from 'node:tty';
 import type { Authenticator } from '@kubernetes/client-node/dist/auth.js';
 import { ExecAuth } from '@kubernetes/client-node/dist/exec_auth.js';
-import type { ClusterEntry, ExecEntry } from './kubeconfig-files.ts';
+import type { ClusterEntry, ExecEntry } from '../../datastore/host/kubeconfig-files.ts';
 
 /** The `auth-provider` of a user for whom `KubeConfig` calls this authenticator instead of its own. */
 export const PLUGIN_PROVIDER = 'credential-plugin';

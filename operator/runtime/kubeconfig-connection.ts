@@ -8,8 +8,13 @@ import { KubeConfig } from '@kubernetes/client-node';
 import { AGENT_OPTIONS } from './apiserver-connection.ts';
 import type { ApiserverConnection, CredentialHeaders } from './apiserver-connection.ts';
 import { PLUGIN_PROVIDER, credentialPlugin } from './credential-plugin.ts';
-import type { ChosenContext, ClusterEntry, ProcessVariables, UserEntry } from './kubeconfig-files.ts';
-import { proxyFromEnvironment } from './proxy.ts';
+import type {
+  ChosenContext,
+  ClusterEntry,
+  ProcessVariables,
+  UserEntry,
+} from '../../datastore/host/kubeconfig-files.ts';
+import { proxyFromEnvironment } from '../../datastore/host/proxy.ts';
 
 /** The library knows only `as`. */
 function impersonation(user: UserEntry): CredentialHeaders {

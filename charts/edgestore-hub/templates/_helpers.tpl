@@ -107,3 +107,11 @@ spec:
       port: {{ $service.port }}
       targetPort: tls
 {{- end }}
+
+{{- /* The name of the store's claim if it exists already; empty otherwise. */ -}}
+{{- define "hub.leftVolume" -}}
+{{- $name := printf "data-%s-store-0" .Release.Name -}}
+{{- if and (not .Values.etcd.endpoints) (lookup "v1" "PersistentVolumeClaim" .Release.Namespace $name) -}}
+{{- $name -}}
+{{- end -}}
+{{- end }}

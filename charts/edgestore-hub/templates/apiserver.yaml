@@ -133,6 +133,8 @@ spec:
             timeoutSeconds: 15
           securityContext:
             {{- include "hub.securityContext" . | nindent 12 }}
+              # The binary of the official image has this file capability, and cannot be executed without it.
+              add: [NET_BIND_SERVICE]
           resources:
             {{- toYaml .Values.apiserver.resources | nindent 12 }}
           volumeMounts:

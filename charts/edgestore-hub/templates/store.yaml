@@ -26,6 +26,10 @@ apiVersion: edgestore.dev/v1alpha1
 kind: EdgeStore
 metadata:
   {{- include "hub.metadata" (list . "store") | nindent 2 }}
+  {{- if .Values.store.adoptVolumes }}
+  annotations:
+    edgestore.dev/adopt-volumes: "true"
+  {{- end }}
 spec:
   {{- merge $fixed (deepCopy .Values.store.spec) $shared | toYaml | nindent 2 }}
 {{- end }}

@@ -17,7 +17,7 @@ import type { RangeResponse, ResponseHeader, WatchResponse } from '../../api/gen
 import { Event_EventType } from '../../api/generated/mvccpb/kv.ts';
 import type { KeyValue } from '../../api/generated/mvccpb/kv.ts';
 import { ConfigError } from '../../config/errors.ts';
-import { prefixEnd } from '../../fleet/kv.ts';
+import { FLEET_PREFIX, prefixEnd } from '../../fleet/kv.ts';
 import type { Kv, KvEntry, KvEvent, KvTxn, KvTxnResult } from '../../fleet/kv.ts';
 import { fetchPage } from '../client.ts';
 import type { ClientCredentials, Endpoint } from '../client.ts';
@@ -67,8 +67,9 @@ export class RemoteKv implements Kv {
   }
 
   async txn({ unchanged = [], writes = [], reads = [] }: KvTxn): Promise<KvTxnResult> {
-    // An empty transaction would not wait for the leader, and could give an old revision.
-    const ranges = (reads.length + writes.length === 0 ? ['\0'] : reads).map((key) => ({
+    // An empty transaction would not wait for the leader, and could give an old revision. The key is
+    // one that the gateway's user may read.
+    const ranges = (reads.length + writes.length === 0 ? [FLEET_PREFIX] : reads).map((key) => ({
       request: { $case: 'request_range', value: { key: bytesOf(key) } } as const,
     }));
     const changes = writes.map(({ key, value, lease = 0n }) =>

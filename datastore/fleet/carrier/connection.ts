@@ -1,8 +1,13 @@
 /** The carrier's end of a connection: requests with their answers, and a wait for work. */
-import type { Clock } from '../../host/host.ts';
+import type { Clock, Timer } from '../../host/host.ts';
 import { fleetLimits } from '../limits.ts';
 import { decodeHubMessage, encodeMessage } from '../protocol/messages.ts';
 import type { Channel, HubMessage, LinkMessage, SiteMessage } from '../protocol/messages.ts';
+
+/** 8 kbit/s. The sender cannot see how far its request has come, so it allows for this rate. */
+const SLOWEST_BYTES_PER_MS = 1;
+/** Pings and news bring less than this in the time for an answer. */
+const ARRIVING_BYTES = 16_384;
 
 export class LinkEndedError extends Error {}
 
@@ -12,6 +17,7 @@ export class Connection {
   readonly #channel: Channel;
   readonly #clock: Clock;
   #ended: LinkEndedError | null = null;
+  #deadline: Timer | null = null;
   #isWoken = false;
   #awaited: { readonly types: readonly string[]; answer: HubMessage | null } | null = null;
   #resume: () => void = () => {};
@@ -32,14 +38,25 @@ export class Connection {
   /** @throws LinkEndedError */
   async ask<T extends HubMessage['type']>(request: SiteMessage, ...types: T[]): Promise<LinkMessage<T>> {
     const awaited = (this.#awaited = { types, answer: null as HubMessage | null });
-    const timer = this.#clock.after(fleetLimits.answer_ms, () => this.end('the hub does not answer'));
+    const message = encodeMessage(request);
+    this.#awaitAnswer(fleetLimits.answer_ms + message.length / SLOWEST_BYTES_PER_MS);
     try {
-      this.send(request);
+      this.#channel.send(message);
       await this.#until(() => awaited.answer !== null);
       return awaited.answer as LinkMessage<T>;
     } finally {
-      timer.cancel();
+      this.#deadline?.cancel();
     }
+  }
+
+  /** The time starts again as long as a long answer keeps arriving. */
+  #awaitAnswer(withinMs: number): void {
+    const received = (): number => this.#channel.receivedBytes ?? 0;
+    const before = received();
+    this.#deadline = this.#clock.after(withinMs, () => {
+      if (received() - before < ARRIVING_BYTES) this.end('the hub does not answer');
+      else this.#awaitAnswer(fleetLimits.answer_ms);
+    });
   }
 
   wake(): void {

@@ -21,6 +21,7 @@ export interface ReplicaLinkOptions extends Site {
   readonly isReachable: (slot: number) => boolean;
   /** '' unless it was given as a flag. */
   readonly url: string;
+  readonly pingMs: number;
   /** null unless a token was given as a flag. */
   readonly readToken: (() => Promise<string>) | null;
 }
@@ -101,14 +102,14 @@ export class ReplicaLink {
   }
 
   async #connect(): Promise<Channel> {
-    const { kv, clock, url, readToken, replica } = this.#options;
+    const { kv, clock, url, readToken, replica, pingMs } = this.#options;
     const stored = await readCredentials(kv);
     let rejection: Error | null = null;
     if (stored !== null) {
       this.#credentials = { ...stored, url: url || stored.url };
       await this.#standBy();
       try {
-        return await dial(this.#credentials, clock);
+        return await dial(this.#credentials, clock, pingMs);
       } catch (error) {
         if (!(error instanceof RejectedError)) throw error;
         rejection = error;
@@ -121,6 +122,6 @@ export class ReplicaLink {
       throw rejection === null ? error : new Error(`${rejection.message}; ${(error as Error).message}`);
     }
     await this.#standBy();
-    return dial(this.#credentials, clock);
+    return dial(this.#credentials, clock, pingMs);
   }
 }

@@ -110,6 +110,8 @@ export function digestOf(keys: readonly Pick<Hint, 'key' | 'revision'>[]): strin
 
 /** One connection between a site and a gateway, which keeps the order of messages. */
 export interface Channel {
+  /** All that has arrived, also of a message that is not whole yet. Absent if messages arrive at once. */
+  readonly receivedBytes?: number;
   send(message: Uint8Array): void;
   /** The other end is told the reason. Calling it again does nothing. */
   close(reason: string): void;

@@ -1,17 +1,18 @@
 /** A site's requests to a gateway. listener.ts describes them. */
 import { request } from 'node:http';
 import type { IncomingMessage } from 'node:http';
-import { connect, isIP } from 'node:net';
+import { isIP } from 'node:net';
 import type { Socket } from 'node:net';
 import { once } from 'node:events';
 import { WebSocket } from 'ws';
 import { printable } from '../../base/printable.ts';
-import { parseHubUrl } from '../../config/fleet-options.ts';
+import { parseHubUrl, PING_INTERVAL_MS } from '../../config/fleet-options.ts';
 import type { Clock } from '../../host/host.ts';
 import { connectInspected } from '../../host/inspection/inspected-tls.ts';
 import { fleetLimits } from '../limits.ts';
 import { linkLimits } from './limits.ts';
 import { SocketChannel } from './socket-channel.ts';
+import { connectToHub } from './tunnel.ts';
 
 /** What the certificate of every gateway names, so that sites may reach it under any name or address. */
 export const GATEWAY_NAME = 'gateway.fleet.edgestore.dev';
@@ -34,12 +35,12 @@ async function withSocket<T>(
   use: (socket: Socket) => Promise<T>,
 ): Promise<T> {
   const { url, ca, cert, key } = access;
-  const { host, port } = parseHubUrl(url);
-  const raw = connect({ host, port, noDelay: true }).on('error', () => {});
+  const { host } = parseHubUrl(url);
+  const failure = new AbortController();
   const { promise: timeout, reject } = Promise.withResolvers<never>();
   const timer = clock.after(linkLimits.stranger_ms, () => reject(new Error(`${url} does not answer`)));
   try {
-    await Promise.race([once(raw, 'connect'), timeout]);
+    const raw = await Promise.race([connectToHub(url, failure.signal), timeout]);
     const socket = connectInspected({
       socket: raw,
       host: GATEWAY_NAME,
@@ -57,7 +58,7 @@ async function withSocket<T>(
     });
     return await Promise.race([use(socket), timeout]);
   } catch (error) {
-    raw.destroy();
+    failure.abort();
     // If a name has several addresses, Node's error has no message.
     throw error instanceof AggregateError ? (error.errors[0] as Error) : error;
   } finally {
@@ -86,8 +87,16 @@ export const ask = (access: HubAccess, clock: Clock, path: string, body?: string
     return bodyOf(response).finally(() => socket.destroy());
   });
 
-/** Opens a link. @throws RejectedError, Error */
-export const dial = (access: Required<HubAccess>, clock: Clock): Promise<SocketChannel> =>
+/**
+ * Opens a link.
+ * @param pingMs the time between pings while the link is idle
+ * @throws RejectedError, Error
+ */
+export const dial = (
+  access: Required<HubAccess>,
+  clock: Clock,
+  pingMs = PING_INTERVAL_MS,
+): Promise<SocketChannel> =>
   withSocket(
     access,
     clock,
@@ -104,7 +113,9 @@ export const dial = (access: Required<HubAccess>, clock: Clock): Promise<SocketC
         });
         webSocket.on('open', () => {
           webSocket.pause();
-          resolve(new SocketChannel(webSocket, socket, clock, linkLimits.site_silent_steps));
+          const steps = linkLimits.site_silent_steps;
+          // The step in which the pong arrives is not silent.
+          resolve(new SocketChannel(webSocket, socket, clock, steps, pingMs / (steps + 1)));
         });
       }),
   );

@@ -13,6 +13,8 @@ export const linkLimits = {
   silence_step_ms: 29_000,
   site_silent_steps: 7,
   gateway_silent_steps: 10,
+  /** More than this within a step is part of a message, and not a ping or a pong. */
+  receiving_bytes: 1_024,
   /** How long the answer to a ping may take, and how long if another replica asks for the link. */
   pong_ms: 60_000,
   contested_pong_ms: 10_000,

@@ -53,3 +53,11 @@ test('an end that does not read is dropped', async () => {
   clock.advance(1);
   expect(ends).toEqual(['the other end does not read']);
 });
+
+test('an end that only receives gives a sign of life', async () => {
+  const { clock, webSocket, other } = await connected();
+  other.send(new Uint8Array(10_000));
+  await once(webSocket, 'message');
+  clock.advance(linkLimits.silence_step_ms);
+  expect(await once(other, 'pong')).toEqual([Buffer.alloc(0)]);
+});

@@ -21,13 +21,21 @@ export class SocketChannel implements Channel {
   readonly #webSocket: WebSocket;
   readonly #socket: Socket;
   readonly #clock: Clock;
+  readonly #stepMs: number;
   readonly #onClose: ((reason: string) => void)[] = [];
   #endedBecause: string | null = null;
   #step: Timer | null = null;
   #probe: Timer | null = null;
 
   /** @param silentSteps after so many steps without a byte from the other end, it is pinged */
-  constructor(webSocket: WebSocket, socket: Socket, clock: Clock, silentSteps: number) {
+  constructor(
+    webSocket: WebSocket,
+    socket: Socket,
+    clock: Clock,
+    silentSteps: number,
+    stepMs: number = linkLimits.silence_step_ms,
+  ) {
+    this.#stepMs = stepMs;
     this.#webSocket = webSocket;
     this.#socket = socket;
     this.#clock = clock;
@@ -44,6 +52,10 @@ export class SocketChannel implements Channel {
     // Each is answered, also if the other end does not read.
     webSocket.on('ping', () => this.#checkUnsent());
     this.#countSilence(silentSteps, socket.bytesRead, 0);
+  }
+
+  get receivedBytes(): number {
+    return this.#socket.bytesRead;
   }
 
   listen(onMessage: (message: Uint8Array) => void, onClose: (reason: string) => void): void {
@@ -88,7 +100,11 @@ export class SocketChannel implements Channel {
   }
 
   #countSilence(stepsMax: number, bytesRead: number, steps: number): void {
-    this.#step = this.#clock.after(linkLimits.silence_step_ms, () => {
+    const { bytesWritten } = this.#socket;
+    this.#step = this.#clock.after(this.#stepMs, () => {
+      // On a slow link the sender's ping waits behind its long message, so it gets a sign of life unasked.
+      const isReceiving = this.#socket.bytesRead - bytesRead > linkLimits.receiving_bytes;
+      if (isReceiving && this.#socket.bytesWritten === bytesWritten) this.#webSocket.pong();
       const silent = this.#socket.bytesRead === bytesRead ? steps + 1 : 0;
       if (silent === 0) this.heardAtMs = this.#clock.wallMs();
       if (silent === stepsMax) this.probe(linkLimits.pong_ms);

@@ -6,7 +6,7 @@ import { nodeClock } from '../../../datastore/host/node-clock.ts';
 import { authority, member, renewed } from '../../../datastore/testing/certificates.ts';
 import { createClient } from '../../../operator/runtime/client.ts';
 import { connectLikeKubectl } from '../../../operator/runtime/connection.ts';
-import type { KubeconfigFlags } from '../../../operator/runtime/kubeconfig-files.ts';
+import type { KubeconfigFlags } from '../../../datastore/host/kubeconfig-files.ts';
 import { ROOT } from '../../support/edgestore.ts';
 import { run } from '../../support/process.ts';
 import { step } from '../../support/steps.ts';

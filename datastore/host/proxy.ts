@@ -29,14 +29,21 @@ function exempts(entry: string, host: string, port: string): boolean {
   return name.startsWith('.') ? host.endsWith(name) : host === name || host.endsWith(`.${name}`);
 }
 
-/** The URL of the proxy for `server`; undefined for a direct connection. */
-export function proxyFromEnvironment(server: URL, environment: ProcessVariables): string | undefined {
+/**
+ * The URL of the proxy for `server`; undefined for a direct connection.
+ * @param direct entries that count as part of NO_PROXY
+ */
+export function proxyFromEnvironment(
+  server: URL,
+  environment: ProcessVariables,
+  direct: readonly string[] = ['127.0.0.0/8', '::1'],
+): string | undefined {
   const variable = (name: string): string => environment[name] || environment[name.toLowerCase()] || '';
   const secure = server.protocol === 'https:';
   const proxy = variable(secure ? 'HTTPS_PROXY' : 'HTTP_PROXY');
   const host = unbracketed(server.hostname);
   const port = server.port || (secure ? '443' : '80');
-  const entries = ['127.0.0.0/8', '::1', ...variable('NO_PROXY').toLowerCase().split(',')];
+  const entries = [...direct, ...variable('NO_PROXY').toLowerCase().split(',')];
   if (proxy === '' || host === 'localhost' || entries.some((entry) => exempts(entry.trim(), host, port)))
     return undefined;
   return proxy.includes('://') ? proxy : `http://${proxy}`;
