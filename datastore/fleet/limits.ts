@@ -3,6 +3,8 @@ export const fleetLimits = {
   /** Keys in a round. Closing it takes three operations for each, and a transaction may have 128. */
   round_keys: 32,
   txn_ops: 128,
+  /** Objects that change faster than they are merged wait for the next round. */
+  merge_attempts: 5,
   /** A round takes no further object above this size. */
   round_bytes: 524_288,
   /** The largest object that crosses: with the site record it must fit into one request to etcd. */
@@ -37,6 +39,13 @@ export const fleetLimits = {
   lost_value_bytes: 65_536,
   lost_round_bytes: 196_608,
   lost_fields_bytes: 512,
+
+  /** The hub shows this many of a site's latest warnings, each up to this size. */
+  warnings: 50,
+  warning_bytes: 8_192,
+  /** What one `kubectl logs` at the hub gets, and how many of them a site answers at once. */
+  log_bytes: 1_048_576,
+  log_requests: 4,
 
   /** What a site may have at the hub, unless its EdgeSite says otherwise. */
   site_objects: 20_000,

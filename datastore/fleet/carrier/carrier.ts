@@ -70,7 +70,12 @@ export class Carrier {
     const connection = this.#connection;
     let reason = 'this replica waits for another';
     try {
-      const hello = { type: 'hello', version: PROTOCOL_VERSION, replica: this.#site.replica } as const;
+      const hello = {
+        type: 'hello',
+        version: PROTOCOL_VERSION,
+        replica: this.#site.replica,
+        features: [],
+      } as const;
       const welcome = await connection.ask(hello, 'welcome');
       ({ record: this.#record, recordRevision: this.#recordRevision } = welcome);
       [this.#own, this.#shared] = [new Set(welcome.own), new Set(welcome.shared)];

@@ -159,6 +159,7 @@ export class Session {
       catalog.resources.flatMap((one) => (one.isOwn === isOwn ? [one.name] : []));
     this.#send({
       type: 'welcome',
+      features: [],
       record: stored.record,
       recordRevision,
       own: names(true),

@@ -3,7 +3,8 @@ import { createHash } from 'node:crypto';
 import { MalformedError } from '../../base/bytes.ts';
 import { fleetLimits } from '../limits.ts';
 import { replicaName, siteRecord } from './record.ts';
-import { bytes, count, flag, listOf, oneOf, orNull, pack, struct, text, unpack } from './shapes.ts';
+import { copies } from './reports.ts';
+import { bytes, count, flag, listOf, oneOf, orElse, orNull, pack, struct, text, unpack } from './shapes.ts';
 import type { Shape, TypeOf } from './shapes.ts';
 
 export const PROTOCOL_VERSION = 1;
@@ -17,6 +18,27 @@ const hint = struct({ key: linkKey, revision: count, created: count });
 const refusal = struct({ key: linkKey, reason: text(REASON_MAX) });
 /** @param revision the one that it replaces if it is pushed; its own if it is pulled */
 export const version = struct({ key: linkKey, revision: count, value: orNull(bytes) });
+
+/** How the deletion of a shared object treats the dependents of its copies; '' for in the background. */
+const cascade = struct({ propagation: orElse(oneOf('', 'Orphan', 'Foreground'), '') });
+const pulledVersion: Shape<LinkVersion> = (value, name) => ({
+  ...version(value, name),
+  ...cascade(value, name),
+});
+
+/**
+ * An end sends a message that the first release lacks only if the other has named its feature: `copies` (with
+ * `reset`), `resources`, `warnings` and `logs`.
+ */
+const features = orElse(listOf(text(32), 32), []);
+
+const resources = {
+  /** The resources that go up, and those that only come down. */
+  own: listOf(linkKey, Infinity),
+  shared: listOf(linkKey, Infinity),
+  /** When the hub's definitions of custom resources were created. */
+  defined: listOf(struct({ resource: linkKey, revision: count }), Infinity),
+};
 
 export const LOST_FIELDS_MAX = 16;
 export const LOSSES_MAX = ROUND_KEYS * 4;
@@ -32,7 +54,7 @@ export const loss = struct({
 export const losses = listOf(loss, LOSSES_MAX);
 
 const siteMessages = {
-  hello: struct({ version: count, replica: replicaName }),
+  hello: struct({ version: count, replica: replicaName, features }),
   /** Of the keys and revisions of the bases. The gateway answers with `news`. */
   digest: struct({ digest: text(64) }),
   round: struct({
@@ -49,17 +71,22 @@ const siteMessages = {
   }),
   /** This replica lacks the last round of another, and gives the link up. */
   waiting: struct({ for: replicaName }),
+  copies,
+  /** Events of type Warning: those that are new or have changed, and those that the hub is to drop. */
+  warnings: struct({
+    put: listOf(struct({ path: linkKey, value: bytes }), fleetLimits.warnings),
+    drop: listOf(linkKey, fleetLimits.warnings),
+  }),
+  /** A piece of the answer to `readLog`. @param status of HTTP */
+  log: struct({ id: text(32), status: count, data: bytes, isLast: flag }),
 };
 
 const hubMessages = {
   welcome: struct({
     record: siteRecord,
     recordRevision: count,
-    /** The resources that go up, and those that only come down. */
-    own: listOf(linkKey, Infinity),
-    shared: listOf(linkKey, Infinity),
-    /** When the hub's definitions of custom resources were created. */
-    defined: listOf(struct({ resource: linkKey, revision: count }), Infinity),
+    ...resources,
+    features,
     mayTakeOver: flag,
   }),
   /** @param isList it names all keys; otherwise changes */
@@ -67,11 +94,18 @@ const hubMessages = {
   /** Keys that are missing in both lists did not fit. */
   opened: struct({
     revision: count,
-    pulled: listOf(version, ROUND_KEYS),
+    pulled: listOf(pulledVersion, ROUND_KEYS),
     unreadable: listOf(refusal, ROUND_KEYS),
   }),
   /** Nothing was written: pushed keys have changed or are refused, or pushes must wait. */
   declined: struct({ hints: listOf(hint, ROUND_KEYS), refused: listOf(refusal, ROUND_KEYS), waitMs: count }),
+  /** All resources, after the hub has got further ones. */
+  resources: struct(resources),
+  /** The copies of these shared objects are to lose what was changed at the site. */
+  reset: struct({ keys: listOf(linkKey, Infinity) }),
+  /** @param query the options of `kubectl logs`, as in a URL */
+  readLog: struct({ id: text(32), namespace: text(63), pod: text(253), query: text(1_024) }),
+  endLog: struct({ id: text(32) }),
 };
 
 type Messages<S> = { [K in keyof S]: { readonly type: K } & TypeOf<S[K]> }[keyof S];
@@ -80,7 +114,7 @@ export type HubMessage = Messages<typeof hubMessages>;
 export type LinkMessage<T> = Extract<SiteMessage | HubMessage, { type: T }>;
 export type Hint = TypeOf<typeof hint>;
 export type KeyRefusal = TypeOf<typeof refusal>;
-export type LinkVersion = TypeOf<typeof version>;
+export type LinkVersion = TypeOf<typeof version> & Partial<TypeOf<typeof cascade>>;
 export type Loss = TypeOf<typeof loss>;
 
 function decoder<S extends Record<string, Shape<object>>>(

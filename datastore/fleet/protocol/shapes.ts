@@ -27,6 +27,12 @@ export const orNull =
   (value, name) =>
     value === null ? null : other(value, name);
 
+/** For a field that earlier releases do not write. */
+export const orElse =
+  <T>(other: Shape<T>, missing: NoInfer<T>): Shape<T> =>
+  (value, name) =>
+    value === undefined ? missing : other(value, name);
+
 export const listOf =
   <T>(item: Shape<T>, max: number): Shape<readonly T[]> =>
   (value, name) =>
