@@ -26,6 +26,8 @@ async function run({ command, args: rest }: CommandLine): Promise<number> {
       return (await import('./admin/dev.ts')).dev(rest, fileURLToPath(import.meta.url), print);
     case 'status':
       return (await import('./admin/status.ts')).status(rest, process.env, print);
+    case 'ui':
+      return (await import('./admin/ui.ts')).ui(rest, process.env, print);
     case 'member':
       return (await import('./admin/member.ts')).member(rest, process.env, print);
     case 'drain':
@@ -76,6 +78,7 @@ async function serve(args: readonly string[]): Promise<number> {
     settings.discoveryToken === ''
       ? null
       : (await import('./admin/discovery-client.ts')).discoveryClient(settings);
+  if (process.connected) (await import('./host/node-host.ts')).givePlugToParent();
   // Node writes the compile cache only at an orderly exit, and a replica may be killed.
   flushCompileCache();
   return serveReplica(command, (code) => process.exit(code), service);

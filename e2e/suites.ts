@@ -163,6 +163,13 @@ export const suites: readonly Suite[] = [
     4,
   ),
   suite(
+    'ui',
+    'The page of edgestore ui in Chromium: a merge, alarms, secrets, and a hub with 1,000 sites',
+    ['e2e/ui/main.ts'],
+    6,
+    { debian: ['browser'] },
+  ),
+  suite(
     'install/npm',
     'The npm package, packed and from a git URL: all commands run, and a kube-apiserver on its store',
     ['e2e/install/main.ts'],

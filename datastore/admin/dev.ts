@@ -4,6 +4,7 @@
  */
 import { spawn } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
+import { once } from 'node:events';
 import { closeSync, mkdirSync, openSync, readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import type { AddressInfo } from 'node:net';
@@ -12,7 +13,15 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { printable } from '../base/printable.ts';
 import { ConfigError } from '../config/errors.ts';
+import type { PlugMessage } from '../host/plug.ts';
 import { helpFlag, helpOf, usage } from './flags.ts';
+import { interruption } from './interruption.ts';
+import { localTarget, MergeDemo } from './ui/demo.ts';
+import { servePage } from './ui/server.ts';
+import type { PageServer } from './ui/server.ts';
+import { storeOverview } from './ui/store.ts';
+
+export { interruption };
 
 const LOOPBACK = '127.0.0.1';
 /** The client port and the peer port of each replica. */
@@ -39,6 +48,11 @@ const flags = {
     default: '.data/dev',
     help: 'Directory for data and logs. The next start uses the data again.',
   },
+  group: {
+    type: 'string',
+    value: 'NAME',
+    help: 'Make the replicas a group, which clients can use as one etcd.',
+  },
   ...helpFlag,
 } as const;
 
@@ -47,7 +61,8 @@ export const devUsage = usage(
   [
     `
       Runs a cluster on this machine until Ctrl-C. Clients connect to ${LOOPBACK}, ports 2379, 22379, 32379
-      and so on; other ports are chosen if these are in use.`,
+      and so on; other ports are chosen if these are in use. It also serves the page of "edgestore ui", with
+      buttons that disconnect a replica and provoke a merge.`,
   ],
   flags,
 );
@@ -129,6 +144,7 @@ function startProcess(
   replica: DevReplica,
   all: readonly DevReplica[],
   directory: string,
+  group: string | undefined,
 ): RunningProcess {
   const clientUrl = `http://${LOOPBACK}:${replica.clientPort}`;
   const peerUrl = ({ peerPort }: DevReplica): string => `http://${LOOPBACK}:${peerPort}`;
@@ -149,6 +165,7 @@ function startProcess(
       `--initial-advertise-peer-urls=${peerUrl(replica)}`,
       `--initial-cluster=${all.map((other) => `${other.name}=${peerUrl(other)}`).join(',')}`,
       '--initial-cluster-token=dev',
+      ...(group === undefined ? [] : [`--group=${group}`]),
     ],
     // Detached, so that Ctrl-C reaches only this process, which then stops the replicas in order. They also
     // stop when the IPC channel closes, because this process was killed.
@@ -185,28 +202,34 @@ export function stop(child: ChildProcess): Promise<void> {
   });
 }
 
-/** Resolves on a signal to end, and when the parent process is gone: npm's shell does not pass signals on. */
-export function interruption(): Promise<'interrupted'> {
-  return new Promise((done) => {
-    for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const)
-      process.once(signal, () => done('interrupted'));
-    const parent = process.ppid;
-    setInterval(() => {
-      if (process.ppid !== parent) done('interrupted');
-    }, 500).unref();
-  });
-}
-
 /** How the user has started this program. */
 export const ownCommand = (): string =>
   process.execArgv.some((arg) => arg.startsWith('--require='))
     ? 'edgestore'
     : 'npm run --silent edgestore --';
 
+/** The page of `edgestore ui`, with buttons if there is a replica to disconnect from. */
+function serveDemo(replicas: readonly DevReplica[], children: readonly ChildProcess[]): Promise<PageServer> {
+  const places = replicas.map(({ name, clientPort }, i) => ({
+    name,
+    target: localTarget(clientPort),
+    namespace: 'default',
+    async setConnected(isPlugged: boolean): Promise<void> {
+      const child = children[i]!;
+      if (!child.connected) throw new Error(`${name} has stopped`);
+      child.send({ isPlugged } satisfies PlugMessage);
+      await once(child, 'message');
+    },
+  }));
+  const overview = storeOverview(places.map(({ target }) => target));
+  return servePage({ port: 0, overview, demo: places.length > 1 ? new MergeDemo(places) : undefined });
+}
+
 function welcome(
   replicas: readonly DevReplica[],
   processes: readonly RunningProcess[],
   directory: string,
+  pageUrl: string,
 ): string {
   const endpoints = replicas.map(({ clientPort }) => `${LOOPBACK}:${clientPort}`);
   const shown = printable(relative('', directory).startsWith('..') ? directory : relative('', directory));
@@ -221,6 +244,10 @@ EdgeStore is running with ${count}. It is a datastore with the etcd v3 API.
 Each replica accepts reads and writes on its own, even while it cannot reach the others.
 
 ${rows.join('\n')}
+
+${replicas.length > 1 ? 'Disconnect a replica and watch a merge' : 'See it'} in your browser:
+
+  ${pageUrl}
 
 Write to one replica and read from another:
 
@@ -260,7 +287,9 @@ export async function dev(
     throw new ConfigError(`--replicas must be 1 to 5, not ${values.replicas}`);
   const directory = resolve(values['data-dir']);
   const replicas = await planReplicas(directory, DEFAULT_PORTS.slice(0, count));
-  const processes = replicas.map((replica) => startProcess(program, replica, replicas, directory));
+  const processes = replicas.map((replica) =>
+    startProcess(program, replica, replicas, directory, values.group),
+  );
   const children = processes.map(({ child }) => child);
   process.on('exit', () => children.forEach((child) => child.kill('SIGKILL')));
 
@@ -274,7 +303,8 @@ export async function dev(
     throw error;
   }
   if (event === 'ready') {
-    print(welcome(replicas, processes, directory));
+    const page = await serveDemo(replicas, children);
+    print(welcome(replicas, processes, directory, page.url));
     children.forEach((child, i) =>
       child.once('exit', (code, signal) =>
         print(
@@ -283,6 +313,7 @@ export async function dev(
       ),
     );
     await interrupted;
+    page.close();
   }
   print('\nStopping ...');
   children.forEach((child) => child.removeAllListeners('exit'));

@@ -9,6 +9,7 @@ export const commands = {
   serve: 'Run a replica. This is the default command: it accepts the flags of etcd.',
   dev: 'Run a cluster of three replicas on this machine, to try EdgeStore.',
   status: 'Show the state of replicas.',
+  ui: 'Show replicas, alarms, conflicts and the fleet in a browser.',
   member: 'List, add, update, remove and evict members of the cluster.',
   drain: 'Take a replica out of service without losing data.',
   conflicts: 'Show lost writes, and what needs a person after a reconnection.',

@@ -51,8 +51,13 @@ const lostHandler =
       return sendJson(response, 404, {
         error: lost.isDeletion ? 'the lost write was a deletion' : 'the lost value is no longer kept',
       });
-    const current = lost.paths.length === 0 ? null : base64(store.keyspace.get(key)?.value);
-    sendJson(response, 200, { value: base64(lost.value), paths: lost.paths, current });
+    const present = base64(store.keyspace.get(key)?.value);
+    sendJson(response, 200, {
+      value: base64(lost.value),
+      paths: lost.paths,
+      current: lost.paths.length === 0 ? null : present,
+      ...(searchParams.has('present') ? { present } : {}),
+    });
   };
 
 const dismissHandler =

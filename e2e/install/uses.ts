@@ -14,6 +14,7 @@ import { step } from '../support/steps.ts';
 import type { TempDir } from '../support/temp.ts';
 import { until } from '../support/until.ts';
 import { tool } from '../tools/tools.ts';
+import { checkPageFiles, pageAddress } from '../ui/address.ts';
 
 type Environment = Readonly<Record<string, string>>;
 
@@ -133,6 +134,7 @@ export async function useInstalled(bin: string, dir: TempDir): Promise<void> {
     dev.start();
     try {
       await dev.waitForLine('  edgestore status --endpoints', 60_000);
+      await checkPageFiles(await pageAddress(dev));
       assert.match((await run(command, args)).stderr, /^edgestore: port \d+ is in use.*running already.*\n$/);
     } finally {
       await dev.stop(20_000);

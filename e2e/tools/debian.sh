@@ -3,6 +3,7 @@
 #
 #   e2e/tools/debian.sh GROUP ...
 #
+#   browser      Chromium: the page of `edgestore ui`
 #   containers   containerd, runc, CNI plugins: containers for a real kubelet
 #   monitoring   prometheus: scrapes a running server, with the rules of this project
 #   images       pdftoppm: pages of reports as pictures
@@ -12,6 +13,7 @@
 set -euo pipefail
 
 declare -A packages=(
+  [browser]="chromium fonts-liberation"
   [containers]="containerd runc containernetworking-plugins iptables conntrack socat ethtool"
   [monitoring]="prometheus"
   [python]="python3-venv"

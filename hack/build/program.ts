@@ -1,6 +1,8 @@
 /** The files of the programs, as they are in the image and in the archives. */
 import { mkdirSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { join, relative } from 'node:path';
+import { COMPILED_PAGE, pageFiles } from '../../datastore/admin/ui/page-files.ts';
+import { ROOT } from '../files.ts';
 import { bundle } from './bundle.ts';
 import { noticesText, readPackages } from './packages.ts';
 import type { Package } from './packages.ts';
@@ -14,10 +16,12 @@ export interface Program {
 
 export function buildProgram(root: string): Program {
   const { files, packages: paths } = bundle(root);
-  const packages = readPackages(root, paths);
+  // Preact is among the files of the page.
+  const packages = readPackages(root, [...paths, relative(root, join(ROOT, 'node_modules/preact'))].sort());
   return {
     files: new Map([
       ...files,
+      [COMPILED_PAGE, JSON.stringify([...pageFiles()])],
       ['package.json', '{"type":"module"}\n'],
       ['THIRD-PARTY-NOTICES.txt', noticesText(packages)],
     ]),

@@ -11,6 +11,7 @@ import { memberUsage } from '../../datastore/admin/member.ts';
 import { siteUsage } from '../../datastore/admin/site.ts';
 import { snapshotUsage } from '../../datastore/admin/snapshot.ts';
 import { statusUsage } from '../../datastore/admin/status.ts';
+import { uiUsage } from '../../datastore/admin/ui.ts';
 import { mergingMarkdown } from './merging.ts';
 import { alarmsMarkdown } from './reference/alarms.ts';
 import { commandsMarkdown } from './reference/commands.ts';
@@ -21,6 +22,7 @@ import { metricsMarkdown } from './reference/metrics.ts';
 export const commandUsages = {
   dev: devUsage,
   status: statusUsage,
+  ui: uiUsage,
   check: checkUsage,
   member: memberUsage,
   drain: drainUsage,

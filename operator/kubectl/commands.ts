@@ -1,15 +1,16 @@
 /** The commands of `kubectl edgestore`: each checks its arguments, and has its own help. */
 import { spawnSync } from 'node:child_process';
+import { parsePort, serveUntilInterrupted } from '../../datastore/admin/ui/server.ts';
 import { printable } from '../../datastore/base/printable.ts';
-import { CONTAINER } from '../desired/names.ts';
 import { createClient } from '../runtime/client.ts';
 import { requestBackup, requestRestore } from './backup.ts';
 import type { PluginContext } from './backup.ts';
 import { fetchStores } from './fetch.ts';
-import { UsageError, complain, print, targetOf } from './invocation.ts';
+import { UsageError, complain, execArguments, print, targetOf } from './invocation.ts';
 import type { Invocation, PluginFlags } from './invocation.ts';
 import { isHealthy, storesText } from './render.ts';
 import { repairReplica } from './repair.ts';
+import { edgeStoreOverview } from './ui.ts';
 
 export interface PluginCommand {
   readonly usage: string;
@@ -105,17 +106,32 @@ Runs a command of edgestore in the pod of a replica, for example "member list", 
   run({ names: [pod, ...more], flags, passedOn }) {
     if (pod === undefined || more.length > 0 || passedOn.length === 0)
       throw new UsageError('usage: kubectl edgestore exec POD [-n NAMESPACE] -- COMMAND...');
-    const given = (['namespace', 'kubeconfig', 'context', 'cluster', 'user'] as const).flatMap((name) =>
-      flags[name] ? [`--${name}=${flags[name]}`] : [],
-    );
-    const args = [...given, 'exec', pod, '-c', CONTAINER, '--', 'edgestore', ...passedOn];
-    const result = spawnSync('kubectl', args, { stdio: 'inherit' });
+    const result = spawnSync('kubectl', execArguments(pod, passedOn, flags), { stdio: 'inherit' });
     if (result.error !== undefined) throw result.error;
     return result.status ?? 1;
   },
 };
 
+const ui: PluginCommand = {
+  usage: `kubectl edgestore ui [NAME] [--port PORT] [-n NAMESPACE]
+
+Serves a read-only page with the replicas, links, alarms and conflicts of an EdgeStore on this
+machine, until Ctrl-C. NAME can be left out if the namespace has only one. Requires the permissions
+of "status" and, to show conflicts, that of "exec".`,
+  async run({ names: [name, ...more], flags }) {
+    if (more.length > 0 || flags['all-namespaces'])
+      throw new UsageError('usage: kubectl edgestore ui [NAME] [--port PORT] [-n NAMESPACE]');
+    const port = parsePort(flags.port);
+    const target = await targetOf(flags);
+    const names = (await fetchStores(target.connection, target.namespace, name)).map((store) => store.name);
+    if (names.length === 0) throw new UsageError(`no EdgeStores found in namespace ${target.namespace}`);
+    if (names.length > 1) throw new UsageError(`specify one of the EdgeStores: ${names.join(', ')}`);
+    await serveUntilInterrupted({ port, overview: edgeStoreOverview(target, names[0]!, flags) }, print);
+    return 0;
+  },
+};
+
 /** By name, in the order of the help. */
 export const commands: ReadonlyMap<string, PluginCommand> = new Map(
-  Object.entries({ status, backup, restore, repair, exec }),
+  Object.entries({ status, backup, restore, repair, exec, ui }),
 );

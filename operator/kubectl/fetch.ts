@@ -40,6 +40,8 @@ export interface StoreSummary {
   readonly outdated?: true;
   /** The pod behind the Service NAME-primary. */
   readonly primary?: string;
+  /** The group that the replicas have formed. */
+  readonly group?: string;
   readonly clusterId?: string;
   /** The pod that is being removed. */
   readonly draining?: string;
@@ -176,6 +178,7 @@ export async function fetchStores(
         ready,
         ...(isOutdated ? { outdated: true } : {}),
         ...(status?.primary === undefined ? {} : { primary: status.primary }),
+        ...(status?.group === undefined ? {} : { group: status.group }),
         ...(status?.phase === undefined ? {} : { phase: status.phase }),
         ...(status?.clusterId === undefined ? {} : { clusterId: status.clusterId }),
         ...(status?.drain === undefined ? {} : { draining: status.drain.pod }),

@@ -2,6 +2,7 @@
 import { parseArgs } from 'node:util';
 import { printableLines } from '../../datastore/base/printable.ts';
 import { nodeClock } from '../../datastore/host/node-clock.ts';
+import { CONTAINER } from '../desired/names.ts';
 import { connectLikeKubectl } from '../runtime/connection.ts';
 
 const options = {
@@ -15,6 +16,7 @@ const options = {
   force: { type: 'boolean', default: false },
   name: { type: 'string' },
   from: { type: 'string' },
+  port: { type: 'string', default: '0' },
   'no-wait': { type: 'boolean', default: false },
   'dry-run': { type: 'boolean', default: false },
   help: { type: 'boolean', short: 'h', default: false },
@@ -49,6 +51,14 @@ export interface KubectlTarget {
 export async function targetOf(flags: PluginFlags): Promise<KubectlTarget> {
   const connection = await connectLikeKubectl(flags, nodeClock);
   return { connection, namespace: flags.namespace || connection.namespace || 'default' };
+}
+
+/** The arguments with which kubectl runs a command of `edgestore` in the pod of a replica. */
+export function execArguments(pod: string, command: readonly string[], flags: PluginFlags): string[] {
+  const given = (['namespace', 'kubeconfig', 'context', 'cluster', 'user'] as const).flatMap((name) =>
+    flags[name] ? [`--${name}=${flags[name]}`] : [],
+  );
+  return [...given, 'exec', pod, '-c', CONTAINER, '--', 'edgestore', ...command];
 }
 
 export const print = (text: string): void => void process.stdout.write(`${printableLines(text)}\n`);

@@ -12,7 +12,7 @@ import { withoutServerFields } from './manifest.ts';
 import type { Json } from './manifest.ts';
 
 /** The large fields of an object stay bytes when it is merged. */
-function unfolded(node: FieldsNode, schema: Schema, format: DecodedObject['format']): FieldsNode {
+export function unfolded(node: FieldsNode, schema: Schema, format: DecodedObject['format']): FieldsNode {
   const budget = new ValueBudget(Number.MAX_SAFE_INTEGER);
   return fields(
     [...node.entries].map(([name, child]): [string, TreeNode] => {
@@ -58,7 +58,8 @@ function withLost(
 /** Keeps integers of 64 bits exact. */
 const { rawJSON } = JSON as unknown as { rawJSON: (text: string) => unknown };
 
-function plain(node: TreeNode, schema: Schema): unknown {
+/** A node as a value for `JSON.stringify`. */
+export function plain(node: TreeNode, schema: Schema): unknown {
   switch (node.kind) {
     case 'null':
       return null;

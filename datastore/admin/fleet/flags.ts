@@ -162,7 +162,7 @@ export interface Invocation {
 }
 
 /** With the final slash. @throws ConfigError */
-export function prefixFrom({ prefix }: FleetValues): string {
+export function prefixFrom({ prefix }: Pick<FleetValues, 'prefix'>): string {
   if (!/^\/[!-~]+$/.test(prefix)) throw new ConfigError(`--prefix must be like /registry/, not ${prefix}`);
   return prefix.replace(/\/*$/, '/');
 }
