@@ -52,6 +52,13 @@ export const longSuites: readonly Suite[] = [
     },
   ),
   suite(
+    'docs/monitoring',
+    "The manual's steps make an alert of npm start's replicas fire in a real Prometheus",
+    ['e2e/operator/monitoring/first-alert.ts'],
+    6,
+    { debian: ['monitoring'], root: true, long: true },
+  ),
+  suite(
     'docs/guides-cluster',
     'The guide to a tenant control plane and the federated samples, on a real cluster',
     ['e2e/guides/cluster.ts'],

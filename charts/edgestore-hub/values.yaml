@@ -89,7 +89,7 @@ podMonitor:
 
 # Alerts, as a PrometheusRule for the Prometheus Operator.
 prometheusRule:
-  # Create the PrometheusRule.
+  # Create the PrometheusRule, also without `monitoring.enabled`.
   enabled: false
   # Additional labels. Prometheus may select rules by them.
   labels: {}

@@ -49,6 +49,15 @@ operator:
   workers: 4
   # Log level.
   logLevel: "info"
+  # Times of the Lease. Raise them if the operator restarts because its node or the apiserver is
+  # slow.
+  leaderElection:
+    # Time after which a standby takes over a Lease that has not been renewed.
+    leaseDurationSeconds: 15
+    # Time after which the leader exits if it cannot renew the Lease. Less than the lease duration.
+    renewDeadlineSeconds: 10
+    # Time between attempts to acquire or renew the Lease.
+    retryPeriodSeconds: 2
   # Additional flags. See `edgestore-operator --help`.
   extraArgs: []
   # Additional environment variables, as in a container spec.
@@ -90,7 +99,17 @@ rbac:
   # Add permissions for EdgeStores to the ClusterRoles view, edit and admin.
   aggregate: true
 
-# Metrics of the operator. For those of the replicas, set spec.monitoring of the EdgeStore.
+# Monitoring of everything, with the Prometheus Operator and Grafana.
+monitoring:
+  # Scrape the replicas of all EdgeStores and the operator, and install the alerts and the
+  # dashboards.
+  enabled: false
+  # How often Prometheus scrapes each replica.
+  interval: "30s"
+  # Additional labels for the monitors and the PrometheusRule. Prometheus may select them by these.
+  labels: {}
+
+# Metrics of the operator. For those of the replicas, set `monitoring.enabled`.
 metrics:
   # Port for metrics and probes.
   port: 8080
@@ -110,7 +129,7 @@ metrics:
     labels: {}
   # PodMonitor for the Prometheus Operator, as an alternative to the ServiceMonitor.
   podMonitor:
-    # Create the PodMonitor.
+    # Create the PodMonitor of the operator, also without `monitoring.enabled`.
     enabled: false
     # How often Prometheus scrapes the operator.
     interval: "30s"
@@ -119,7 +138,7 @@ metrics:
 
 # Alerts, as a PrometheusRule for the Prometheus Operator.
 prometheusRule:
-  # Create the PrometheusRule.
+  # Create the PrometheusRule, also without `monitoring.enabled`.
   enabled: false
   # Additional labels. Prometheus may select rules by them.
   labels: {}
@@ -131,7 +150,7 @@ prometheusRule:
 
 # Grafana dashboards, as ConfigMaps for the dashboard sidecar of Grafana.
 dashboards:
-  # Create the ConfigMaps.
+  # Create the ConfigMaps, also without `monitoring.enabled`.
   enabled: false
   # Labels by which the sidecar finds the ConfigMaps.
   labels: {"grafana_dashboard":"1"}

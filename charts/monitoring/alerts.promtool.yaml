@@ -504,7 +504,8 @@ tests:
               summary: Two clients have both won the same compare-and-swap.
               description:
                 'ns/a-0 has seen two conditional writes on one version of a key that both succeeded. One of
-                them is lost. Clients that use compare-and-swap, locks or elections must all use one replica.'
+                them is lost. Clients that use compare-and-swap, locks or elections must all use one replica
+                or group.'
               runbook_url: https://edgestore.dev/docs/runbooks/LostCompareAndSwap.md
       - { alertname: LostCompareAndSwap, eval_time: 75m, exp_alerts: [] }
 
@@ -588,8 +589,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, namespace: ns, name: a, type: Available }
             exp_annotations:
-              summary: An EdgeStore has no replica that serves.
-              description: 'No replica of EdgeStore ns/a has been ready for 5 minutes. All requests fail.'
+              summary: An EdgeStore does not serve its clients.
+              description: 'EdgeStore ns/a has had no primary, or too few ready replicas, for 5 minutes.'
               runbook_url: https://edgestore.dev/docs/runbooks/EdgeStoreNotAvailable.md
       - { alertname: EdgeStoreDegraded, eval_time: 20m, exp_alerts: [] }
       - alertname: EdgeStoreDegraded
@@ -674,3 +675,21 @@ tests:
               summary: The last backup is older than the schedule allows.
               description: 'A backup of EdgeStore ns/a was due 2h 0m 0s ago, and none has succeeded since.'
               runbook_url: https://edgestore.dev/docs/runbooks/BackupTooOld.md
+
+  - name: EdgeStoreNoPrimary, but not for a move, nor without replicas
+    interval: 1m
+    input_series:
+      - { series: 'edgestore_resource_primary_ordinal{namespace="ns", name="a"}', values: '0 -1 1 1 -1x10' }
+      - { series: 'edgestore_resource_replicas{namespace="ns", name="a", state="ready"}', values: '2x15' }
+      - { series: 'edgestore_resource_primary_ordinal{namespace="ns", name="b"}', values: '-1x15' }
+      - { series: 'edgestore_resource_replicas{namespace="ns", name="b", state="ready"}', values: '0x15' }
+    alert_rule_test:
+      - { alertname: EdgeStoreNoPrimary, eval_time: 1m, exp_alerts: [] }
+      - alertname: EdgeStoreNoPrimary
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: { severity: critical, namespace: ns, name: a }
+            exp_annotations:
+              summary: An EdgeStore has ready replicas, but no primary.
+              description: EdgeStore ns/a has had no ready primary for a minute. Requests that need it fail.
+              runbook_url: https://edgestore.dev/docs/runbooks/EdgeStoreNoPrimary.md

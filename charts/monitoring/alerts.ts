@@ -148,7 +148,7 @@ export const alerts: readonly Alert[] = [
     summary: 'Two clients have both won the same compare-and-swap.',
     description:
       `${REPLICA} has seen two conditional writes on one version of a key that both succeeded. One of them ` +
-      'is lost. Clients that use compare-and-swap, locks or elections must all use one replica.',
+      'is lost. Clients that use compare-and-swap, locks or elections must all use one replica or group.',
   },
   {
     name: 'ConflictNeedsPerson',
@@ -259,10 +259,24 @@ export const alerts: readonly Alert[] = [
     condition: '== 0',
     // Hibernated EdgeStores have no replicas on purpose.
     where: 'on (namespace, name) edgestore_resource_replicas{state="desired"} > 0',
-    summary: 'An EdgeStore has no replica that serves.',
+    summary: 'An EdgeStore does not serve its clients.',
     description:
-      'No replica of EdgeStore {{ $labels.namespace }}/{{ $labels.name }} has been ready for 5 minutes. ' +
-      'All requests fail.',
+      'EdgeStore {{ $labels.namespace }}/{{ $labels.name }} has had no primary, or too few ready replicas, ' +
+      'for 5 minutes.',
+  },
+  {
+    name: 'EdgeStoreNoPrimary',
+    severity: 'critical',
+    source: 'operator',
+    // A failover takes less than half of it.
+    for: '1m',
+    value: 'edgestore_resource_primary_ordinal',
+    condition: '< 0',
+    where: 'on (namespace, name) edgestore_resource_replicas{state="ready"} > 0',
+    summary: 'An EdgeStore has ready replicas, but no primary.',
+    description:
+      'EdgeStore {{ $labels.namespace }}/{{ $labels.name }} has had no ready primary for a minute. ' +
+      'Requests that need it fail.',
   },
   {
     name: 'EdgeStoreDegraded',

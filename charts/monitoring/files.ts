@@ -52,8 +52,8 @@ function runbookIndex(): string {
 
 # Runbooks
 
-Each alert has a runbook. The [chart](../../charts/edgestore/README.md#monitoring) installs the alerts;
-[its rule file](../../charts/edgestore/rules/edgestore.yaml) has their expressions. Those of a fleet come with
+Each alert has a runbook. [Monitoring](../operations/monitoring.md) says how to install the alerts;
+[the rule file](../../charts/edgestore/rules/edgestore.yaml) has their expressions. Those of a fleet come with
 [the chart of its hub](../../charts/edgestore-hub/rules/edgestore-fleet.yaml).
 
 ${[...names].map((name) => `- [${name}](${name}.md)`).join('\n')}

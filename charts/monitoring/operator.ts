@@ -34,9 +34,15 @@ export const operator: Dashboard = {
           'Number of EdgeStores.',
           `count(edgestore_resource_replicas{${SELECTED}, state="desired"})`,
         ),
-        number('Unavailable', 'none', 'EdgeStores without a ready replica.', withCondition('Available', 0), {
-          limits: [1, 1],
-        }),
+        number(
+          'Unavailable',
+          'none',
+          'EdgeStores without a primary, or with too few ready replicas.',
+          withCondition('Available', 0),
+          {
+            limits: [1, 1],
+          },
+        ),
         number(
           'Degraded',
           'none',
@@ -69,6 +75,14 @@ export const operator: Dashboard = {
         lines('Replicas', 'none', 'Desired replicas, replicas of the StatefulSet, and ready replicas.', {
           '{{namespace}}/{{name}} {{state}}': `edgestore_resource_replicas{${SELECTED}}`,
         }),
+        lines(
+          'Primary',
+          'none',
+          'The ordinal of the pod that is the primary. It is -1 while there is none.',
+          {
+            '{{namespace}}/{{name}}': `edgestore_resource_primary_ordinal{${SELECTED}}`,
+          },
+        ),
         table(
           'Conditions',
           'none',

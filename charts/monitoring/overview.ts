@@ -45,7 +45,7 @@ export const overview: Dashboard = {
         number(
           'Replicas serving',
           'none',
-          'Replicas that serve clients. There is no leader and no quorum: one replica is enough.',
+          'Replicas that serve clients. There is no quorum: one replica is enough.',
           // Without a value, Grafana would go on showing the last one.
           `sum(etcd_server_has_leader{${SELECTED}}) or vector(0)`,
           { limits: [1, 0.5] },

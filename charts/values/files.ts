@@ -85,19 +85,18 @@ an EdgeStore and create it again, write \`tls: {client: {source: None}}\` and
 
 All pods meet the Pod Security Standard *restricted*.
 
-[values.yaml](values.yaml) describes every value, and so does \`helm show values\`. Helm rejects unknown ones.
+[values.yaml](values.yaml) describes every value, and so does \`helm show values\`. The manual has them as a
+[table](../../docs/reference/chart-values.md). Helm rejects unknown values.
 
 ## Monitoring
 
-With the Prometheus Operator and the dashboard sidecar of Grafana, enable alerts, dashboards and metrics:
+With the Prometheus Operator and the dashboard sidecar of Grafana, one value scrapes the replicas of all
+EdgeStores and the operator, and installs the alerts and the dashboards:
 
-    --set prometheusRule.enabled=true,dashboards.enabled=true,metrics.podMonitor.enabled=true
+    --set monitoring.enabled=true
 
-Without them, load \`rules/edgestore.yaml\` as a rule file of Prometheus, and import \`dashboards/*.json\`
-into Grafana. There is a runbook for each alert in docs/runbooks.
-
-The dashboards show all replicas of a store, one replica, and the operator. Panels and alerts use only targets
-that have EdgeStore's own metrics, so Prometheus may also scrape an etcd or other operators. A test runs every
-query against Prometheus. No test runs Grafana: the JSON was only compared with the schema in its source.
+To scrape only some EdgeStores, set \`spec.monitoring.enabled\` in these instead. For a plain Prometheus, use
+[prometheus/kubernetes.yaml](prometheus/kubernetes.yaml). [Monitoring](../../docs/operations/monitoring.md) has
+the steps, and shows how to make an alert fire.
 `;
 }

@@ -63,6 +63,23 @@ export const values = group('', {
     clusterDomain: text('DNS domain of the cluster.', 'cluster.local', { minLength: 1 }),
     workers: count('Number of EdgeStores to reconcile concurrently.', 4, 1),
     logLevel: choice('Log level.', ['debug', 'info', 'warn', 'error'], 'info'),
+    leaderElection: group(
+      'Times of the Lease. Raise them if the operator restarts because its node or the apiserver is slow.',
+      {
+        leaseDurationSeconds: count(
+          'Time after which a standby takes over a Lease that has not been renewed.',
+          15,
+          3,
+          86_400,
+        ),
+        renewDeadlineSeconds: count(
+          'Time after which the leader exits if it cannot renew the Lease. Less than the lease duration.',
+          10,
+          2,
+        ),
+        retryPeriodSeconds: count('Time between attempts to acquire or renew the Lease.', 2, 1),
+      },
+    ),
     extraArgs: list('Additional flags. See `edgestore-operator --help`.', {
       type: 'string',
       pattern: '^--[a-z]',
@@ -101,29 +118,37 @@ export const values = group('', {
     aggregate: flag('Add permissions for EdgeStores to the ClusterRoles view, edit and admin.', true),
   }),
 
-  metrics: group(
-    'Metrics of the operator. For those of the replicas, set spec.monitoring of the EdgeStore.',
-    {
-      port: count('Port for metrics and probes.', 8080, 1, 65_535),
-      service: group('Service for the metrics port.', {
-        enabled: flag('Create the Service.', false),
-        annotations: texts('Annotations for the Service.'),
-      }),
-      serviceMonitor: group('ServiceMonitor for the Prometheus Operator. Requires metrics.service.', {
-        enabled: flag('Create the ServiceMonitor.', false),
-        interval: scrapeInterval,
-        labels: monitorLabels,
-      }),
-      podMonitor: group('PodMonitor for the Prometheus Operator, as an alternative to the ServiceMonitor.', {
-        enabled: flag('Create the PodMonitor.', false),
-        interval: scrapeInterval,
-        labels: monitorLabels,
-      }),
-    },
-  ),
+  monitoring: group('Monitoring of everything, with the Prometheus Operator and Grafana.', {
+    enabled: flag(
+      'Scrape the replicas of all EdgeStores and the operator, and install the alerts and the dashboards.',
+      false,
+    ),
+    interval: text('How often Prometheus scrapes each replica.', '30s', duration),
+    labels: texts(
+      'Additional labels for the monitors and the PrometheusRule. Prometheus may select them by these.',
+    ),
+  }),
+
+  metrics: group('Metrics of the operator. For those of the replicas, set `monitoring.enabled`.', {
+    port: count('Port for metrics and probes.', 8080, 1, 65_535),
+    service: group('Service for the metrics port.', {
+      enabled: flag('Create the Service.', false),
+      annotations: texts('Annotations for the Service.'),
+    }),
+    serviceMonitor: group('ServiceMonitor for the Prometheus Operator. Requires metrics.service.', {
+      enabled: flag('Create the ServiceMonitor.', false),
+      interval: scrapeInterval,
+      labels: monitorLabels,
+    }),
+    podMonitor: group('PodMonitor for the Prometheus Operator, as an alternative to the ServiceMonitor.', {
+      enabled: flag('Create the PodMonitor of the operator, also without `monitoring.enabled`.', false),
+      interval: scrapeInterval,
+      labels: monitorLabels,
+    }),
+  }),
 
   prometheusRule: group('Alerts, as a PrometheusRule for the Prometheus Operator.', {
-    enabled: flag('Create the PrometheusRule.', false),
+    enabled: flag('Create the PrometheusRule, also without `monitoring.enabled`.', false),
     labels: texts('Additional labels. Prometheus may select rules by them.'),
     runbookUrl: text(
       'URL of the runbooks, for the annotation `runbook_url` of the alerts: URL/ALERT.md. Change it if you ' +
@@ -135,7 +160,7 @@ export const values = group('', {
   }),
 
   dashboards: group('Grafana dashboards, as ConfigMaps for the dashboard sidecar of Grafana.', {
-    enabled: flag('Create the ConfigMaps.', false),
+    enabled: flag('Create the ConfigMaps, also without `monitoring.enabled`.', false),
     labels: texts('Labels by which the sidecar finds the ConfigMaps.', { grafana_dashboard: '1' }),
     annotations: texts('Annotations for the ConfigMaps, for example `grafana_folder`.'),
     namespace: text('Namespace of the ConfigMaps. Defaults to the namespace of the release.'),

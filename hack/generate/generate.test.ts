@@ -7,6 +7,7 @@ import { inputsHash } from './kubernetes/modules.ts';
 import { callsIn, logCalls, logMessages } from './log-messages.ts';
 import { stale } from './main.ts';
 import { protobuf } from './protobuf.ts';
+import { resourceReference } from './resources.ts';
 
 const calls = logCalls();
 
@@ -62,6 +63,10 @@ test('callsIn finds all calls of a logger with their fields', () => {
 test('crds/ is up to date with operator/resource/ (npm run generate)', () => {
   expect(stale(crds())).toEqual([]);
   expect(stale(fleetCrds())).toEqual([]);
+});
+
+test('the reference of resources and chart values is up to date (npm run generate)', () => {
+  expect(stale(resourceReference())).toEqual([]);
 });
 
 test('the generated files of the chart are up to date (npm run generate)', () => {

@@ -10,12 +10,22 @@ import { docs } from './docs.ts';
 import { kubernetes } from './kubernetes/generator.ts';
 import { logMessages } from './log-messages.ts';
 import { protobuf } from './protobuf.ts';
+import { resourceReference } from './resources.ts';
 
 /** Returns the contents of generated files. Paths are relative to the root of the repository. */
 export type Generator = () => Map<string, string>;
 
 const root = join(import.meta.dirname, '../..');
-const generators: Generator[] = [protobuf, docs, logMessages, crds, fleetCrds, chart, kubernetes];
+const generators: Generator[] = [
+  protobuf,
+  docs,
+  logMessages,
+  crds,
+  fleetCrds,
+  chart,
+  resourceReference,
+  kubernetes,
+];
 
 /** The paths of files whose committed content differs. */
 export function stale(files: ReadonlyMap<string, string>): string[] {

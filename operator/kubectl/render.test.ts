@@ -1,4 +1,5 @@
 import { expect, test } from '@jest/globals';
+import { alarmParagraphs } from '../../datastore/admin/alarm-text.ts';
 import { isHealthy, storesText } from './render.ts';
 import type { StoreSummary } from './fetch.ts';
 
@@ -64,7 +65,9 @@ Lag of each pair in seconds: age of the oldest write that the other replica does
 
 WRITTEN AT  shop-0  shop-1
 shop-0      -          0.5
-shop-1      9.0 x        -`);
+shop-1      9.0 x        -
+
+${alarmParagraphs([{ name: 'shop-1', alarms: ['NOSPACE'] }]).join()}`);
   expect(isHealthy(store)).toBe(true);
 });
 

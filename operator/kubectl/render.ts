@@ -1,4 +1,5 @@
 /** Formats the status of EdgeStores as text. */
+import { alarmParagraphs } from '../../datastore/admin/alarm-text.ts';
 import { maxLagSeconds } from '../../datastore/admin/figures.ts';
 import { lagHeading, lagTable } from '../../datastore/admin/lag.ts';
 import { bytesText, textTable } from '../../datastore/admin/table.ts';
@@ -45,6 +46,7 @@ function storeText(store: StoreSummary): string {
       : (phase ?? 'no status yet (is the operator running?)'),
     `${ready} of ${desired} replicas ready`,
     ...(clusterId === undefined ? [] : [`cluster ${clusterId}`]),
+    ...(store.group === undefined ? [] : [`group ${store.group}`]),
     ...(store.primary === undefined ? [] : [`primary ${store.primary}`]),
     ...(store.backup === undefined ? [] : [`last backup: ${store.backup.lastSuccessTime ?? 'none'}`]),
   ];
@@ -68,6 +70,7 @@ function storeText(store: StoreSummary): string {
       lagHeading,
       lagTable(replicas.map(({ pod, name: replicaName, links }) => ({ name: replicaName ?? pod, links }))),
     );
+  parts.push(...alarmParagraphs(replicas.map(({ pod, alarms = [] }) => ({ name: pod, alarms }))));
   return parts.join('\n\n');
 }
 

@@ -81,7 +81,7 @@ groups:
           severity: critical
         annotations:
           summary: Two clients have both won the same compare-and-swap.
-          description: '{{ if $labels.namespace }}{{ $labels.namespace }}/{{ end }}{{ $labels.instance }} has seen two conditional writes on one version of a key that both succeeded. One of them is lost. Clients that use compare-and-swap, locks or elections must all use one replica.'
+          description: '{{ if $labels.namespace }}{{ $labels.namespace }}/{{ end }}{{ $labels.instance }} has seen two conditional writes on one version of a key that both succeeded. One of them is lost. Clients that use compare-and-swap, locks or elections must all use one replica or group.'
           runbook_url: https://edgestore.dev/docs/runbooks/LostCompareAndSwap.md
       - alert: ConflictNeedsPerson
         expr: edgestore_conflicts_needing_person > 0
@@ -172,9 +172,18 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: An EdgeStore has no replica that serves.
-          description: No replica of EdgeStore {{ $labels.namespace }}/{{ $labels.name }} has been ready for 5 minutes. All requests fail.
+          summary: An EdgeStore does not serve its clients.
+          description: EdgeStore {{ $labels.namespace }}/{{ $labels.name }} has had no primary, or too few ready replicas, for 5 minutes.
           runbook_url: https://edgestore.dev/docs/runbooks/EdgeStoreNotAvailable.md
+      - alert: EdgeStoreNoPrimary
+        expr: (edgestore_resource_primary_ordinal < 0) and on (namespace, name) edgestore_resource_replicas{state="ready"} > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: An EdgeStore has ready replicas, but no primary.
+          description: EdgeStore {{ $labels.namespace }}/{{ $labels.name }} has had no ready primary for a minute. Requests that need it fail.
+          runbook_url: https://edgestore.dev/docs/runbooks/EdgeStoreNoPrimary.md
       - alert: EdgeStoreDegraded
         expr: edgestore_resource_condition{type="Degraded"} == 1
         for: 15m

@@ -1,5 +1,6 @@
+{{- $all := .Values.monitoring | default dict }}
 {{- with .Values.dashboards }}
-{{- if .enabled }}
+{{- if or .enabled $all.enabled }}
 {{- $dashboards := . }}
 {{- range $path, $_ := $.Files.Glob "dashboards/*.json" }}
 apiVersion: v1

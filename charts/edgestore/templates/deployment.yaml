@@ -73,6 +73,19 @@ spec:
             - --leader-elect=true
             - --lease-name={{ include "edgestore.fullname" . }}-operator
             - --lease-namespace={{ .Release.Namespace }}
+            {{- $lease := merge (dict) (.Values.operator.leaderElection | default dict) (dict "leaseDurationSeconds" 15 "renewDeadlineSeconds" 10 "retryPeriodSeconds" 2) }}
+            {{- $duration := int $lease.leaseDurationSeconds }}
+            {{- $deadline := int $lease.renewDeadlineSeconds }}
+            {{- $retry := int $lease.retryPeriodSeconds }}
+            {{- if or (ge $deadline $duration) (le (mul $deadline 5) (mul $retry 6)) }}
+            {{- fail "operator.leaderElection requires leaseDurationSeconds > renewDeadlineSeconds > 1.2 * retryPeriodSeconds" }}
+            {{- end }}
+            {{- /* Older images do not know these flags. */}}
+            {{- if or (ne $duration 15) (ne $deadline 10) (ne $retry 2) }}
+            - --lease-duration={{ $duration }}
+            - --lease-renew-deadline={{ $deadline }}
+            - --lease-retry-period={{ $retry }}
+            {{- end }}
             - --listen=:{{ .Values.metrics.port }}
             - --replica-image={{ default (include "edgestore.image" .) .Values.operator.replicaImage }}
             - --replica-image-pull-policy={{ .Values.image.pullPolicy }}

@@ -1,5 +1,6 @@
 {{- $labels := include "edgestore.labels" . }}
 {{- $name := printf "%s-operator" (include "edgestore.fullname" .) }}
+{{- $all := .Values.monitoring | default dict }}
 {{- with .Values.metrics }}
 {{- if and .serviceMonitor.enabled (not .service.enabled) }}
 {{- fail "metrics.serviceMonitor.enabled requires metrics.service.enabled" }}
@@ -36,7 +37,7 @@ metadata:
   namespace: {{ $.Release.Namespace }}
   labels:
     {{- $labels | nindent 4 }}
-    {{- with .serviceMonitor.labels }}
+    {{- with merge (dict) (.serviceMonitor.labels | default dict) ($all.labels | default dict) }}
     {{- toYaml . | nindent 4 }}
     {{- end }}
 spec:
@@ -50,7 +51,7 @@ spec:
       honorLabels: true
 ---
 {{- end }}
-{{- if .podMonitor.enabled }}
+{{- if or .podMonitor.enabled (and $all.enabled (not .serviceMonitor.enabled)) }}
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
 metadata:
@@ -58,7 +59,7 @@ metadata:
   namespace: {{ $.Release.Namespace }}
   labels:
     {{- $labels | nindent 4 }}
-    {{- with .podMonitor.labels }}
+    {{- with merge (dict) (.podMonitor.labels | default dict) ($all.labels | default dict) }}
     {{- toYaml . | nindent 4 }}
     {{- end }}
 spec:
@@ -72,4 +73,37 @@ spec:
       honorLabels: true
 ---
 {{- end }}
+{{- end }}
+{{- if $all.enabled }}
+apiVersion: monitoring.coreos.com/v1
+kind: PodMonitor
+metadata:
+  name: {{ include "edgestore.fullname" . }}-replicas
+  namespace: {{ .Release.Namespace }}
+  labels:
+    {{- $labels | nindent 4 }}
+    {{- with $all.labels }}
+    {{- toYaml . | nindent 4 }}
+    {{- end }}
+spec:
+  namespaceSelector:
+    {{- with .Values.operator.namespaces }}
+    matchNames: {{ toJson . }}
+    {{- else }}
+    any: true
+    {{- end }}
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: edgestore
+      app.kubernetes.io/managed-by: edgestore-operator
+  podMetricsEndpoints:
+    - port: metrics
+      interval: {{ $all.interval | default "30s" }}
+      # Dashboards and alerts take the job for the EdgeStore, and the instance for the replica.
+      relabelings:
+        - sourceLabels: [__meta_kubernetes_namespace, __meta_kubernetes_pod_label_app_kubernetes_io_instance]
+          separator: /
+          targetLabel: job
+        - sourceLabels: [__meta_kubernetes_pod_name]
+          targetLabel: instance
 {{- end }}

@@ -1,5 +1,6 @@
+{{- $all := .Values.monitoring | default dict }}
 {{- with .Values.prometheusRule }}
-{{- if .enabled }}
+{{- if or .enabled $all.enabled }}
 {{- $rule := . }}
 {{- $published := "https://edgestore.dev/docs/runbooks" }}
 {{- $file := $.Files.Get "rules/edgestore.yaml" | replace (printf "runbook_url: %s" $published) (printf "runbook_url: %s" (default $published .runbookUrl | trimSuffix "/")) | fromYaml }}
@@ -10,7 +11,7 @@ metadata:
   namespace: {{ $.Release.Namespace }}
   labels:
     {{- include "edgestore.labels" $ | nindent 4 }}
-    {{- with .labels }}
+    {{- with merge (dict) (.labels | default dict) ($all.labels | default dict) }}
     {{- toYaml . | nindent 4 }}
     {{- end }}
 spec:

@@ -54,7 +54,7 @@ const mayLast = ({ method: { type, name } }: Call): boolean =>
 
 /** How long the last frames of a connection may take before its socket is destroyed. */
 const flushMs = 1_000;
-/** The pause between a last message and an error. grpc-js drops messages that arrive together with one. */
+/** The pause between a last message and an error. At an error, grpc-js drops its queued messages. */
 const lastMessageMs = 250;
 
 /** For streams that are already answered: ignores the rest of the request. */

@@ -4,6 +4,7 @@ import { readFileSync } from 'node:fs';
 import { load } from 'js-yaml';
 import { alertNames } from '../../../charts/monitoring/alerts.ts';
 import { dashboards } from '../../../charts/monitoring/files.ts';
+import { INSTANCE_LABEL, labelsOf } from '../../../operator/desired/names.ts';
 import { parseOptions } from '../../../operator/options.ts';
 import { ownNamespaceRules, resourceRules } from '../../../operator/rbac.ts';
 import { ROOT } from '../../support/edgestore.ts';
@@ -28,6 +29,7 @@ export const EVERYTHING: Readonly<Record<string, unknown>> = {
   'metrics.serviceMonitor.enabled': true,
   'prometheusRule.enabled': true,
   'dashboards.enabled': true,
+  'monitoring.enabled': true,
   'networkPolicy.enabled': true,
   'networkPolicy.metricsFrom': [{ namespaceSelector: {} }],
   'operator.tolerations': [{ key: 'edge', operator: 'Exists' }],
@@ -289,6 +291,46 @@ export const cases: readonly ChartCase[] = [
         }),
         /enable only one/,
       );
+    },
+  },
+  {
+    name: 'monitoring.enabled scrapes all replicas as the plain configuration does, with alerts and dashboards',
+    async run() {
+      const { objects } = await render({
+        'monitoring.enabled': true,
+        'monitoring.labels': { release: 'stack' },
+      });
+      const selected = objects.filter(({ metadata }) => at(metadata, 'labels.release') === 'stack');
+      assert.deepEqual(selected.map(({ kind }) => kind).sort(), [
+        'PodMonitor',
+        'PodMonitor',
+        'PrometheusRule',
+      ]);
+      assert.equal(objects.filter(({ kind }) => kind === 'ConfigMap').length, Object.keys(dashboards).length);
+      const monitor = selected.find(({ metadata }) => metadata.name.endsWith('-replicas'));
+      assert.deepEqual(at(monitor, 'spec.namespaceSelector'), { any: true });
+      const { [INSTANCE_LABEL]: _, ...common } = labelsOf('any');
+      assert.deepEqual(at(monitor, 'spec.selector.matchLabels'), common);
+      const config = load(
+        readFileSync(`${CHART}/prometheus/kubernetes.yaml`, 'utf8').replace(/(source|target)_l/g, '$1L'),
+      );
+      assert.deepEqual(
+        at(monitor, 'spec.podMetricsEndpoints.0.relabelings'),
+        (at(config, 'scrape_configs.0.relabel_configs') as unknown[]).slice(-2),
+      );
+    },
+  },
+  {
+    name: 'the times of the Lease reach the operator, unless they contradict each other',
+    async run() {
+      const deadline = { 'operator.leaderElection.renewDeadlineSeconds': 107 };
+      await assert.rejects(render(deadline), /requires leaseDurationSeconds > renewDeadlineSeconds/);
+      const rendered = await render({ ...deadline, 'operator.leaderElection.leaseDurationSeconds': 137 });
+      assert.deepEqual(parseOptions(at(container(rendered), 'args') as string[], {}).leaseTimes, {
+        leaseDurationMs: 137_000,
+        renewDeadlineMs: 107_000,
+        retryPeriodMs: 2_000,
+      });
     },
   },
   {

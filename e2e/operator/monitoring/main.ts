@@ -22,6 +22,7 @@ import { step } from '../../support/steps.ts';
 import { TempDir } from '../../support/temp.ts';
 import { until } from '../../support/until.ts';
 import { tool } from '../../tools/tools.ts';
+import { checkDiscovery } from './discovery.ts';
 import { startImpostor } from './impostor.ts';
 import { Load } from './load.ts';
 import { Prometheus } from './prometheus.ts';
@@ -253,6 +254,12 @@ for (const [name, url] of [
     assert.ok(code === 0 || lines.length > 0);
   });
 }
+await step('a plain Prometheus finds replicas and operator, and has the metrics for autoscaling', () =>
+  checkDiscovery(plane.api, dir.join('plane/kubeconfig'), {
+    replica: Number(new URL(store.endpoints[0]!).port),
+    operator: operatorPort,
+  }),
+);
 await step('"Leaders" falls to 0 when the operator is gone', async () => {
   await operator.stop();
   await prometheus.until('no leader is shown', 30, async () => (await shown('Leaders')).join() === '0');

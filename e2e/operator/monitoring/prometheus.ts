@@ -36,16 +36,20 @@ export class Prometheus implements AsyncDisposable {
     this.url = url;
   }
 
-  static async start(dir: TempDir, targets: readonly ScrapeTarget[]): Promise<Prometheus> {
-    const port = await freePort();
+  static start(dir: TempDir, targets: readonly ScrapeTarget[]): Promise<Prometheus> {
     const groups = targets.map(({ address, ...labels }) => ({ targets: [address], labels }));
+    return Prometheus.withJobs(dir, [{ job_name: 'all', honor_labels: true, static_configs: groups }]);
+  }
+
+  static async withJobs(dir: TempDir, jobs: readonly object[]): Promise<Prometheus> {
+    const port = await freePort();
     const file = dir.join('prometheus.json'); // JSON is valid YAML
     writeFileSync(
       file,
       JSON.stringify({
         global: { scrape_interval: '1s', scrape_timeout: '1s', evaluation_interval: '1s' },
         rule_files: [`${ROOT}/charts/edgestore/rules/edgestore.yaml`],
-        scrape_configs: [{ job_name: 'all', honor_labels: true, static_configs: groups }],
+        scrape_configs: jobs,
       }),
     );
     const program = new Program({

@@ -1,6 +1,7 @@
 /** A gRPC client without retries, so that a test knows which requests were acknowledged. */
+import { readFileSync } from 'node:fs';
 import { Client, credentials } from '@grpc/grpc-js';
-import type { ChannelOptions, ClientDuplexStream } from '@grpc/grpc-js';
+import type { ChannelCredentials, ChannelOptions, ClientDuplexStream } from '@grpc/grpc-js';
 import * as pb from '../../../datastore/api/generated/etcdserverpb/rpc.ts';
 
 interface Codec<T> {
@@ -21,6 +22,13 @@ export type WatchCall = ClientDuplexStream<pb.WatchRequest, pb.WatchResponse>;
 /** The range of all keys. */
 export const EVERYTHING = { key: '\0', end: '\0' } as const;
 
+/** For https, it takes the files that etcdctl would take from the environment. */
+function credentialsFor(endpoint: string): ChannelCredentials {
+  if (!endpoint.startsWith('https://')) return credentials.createInsecure();
+  const file = (name: string): Buffer => readFileSync(process.env[`ETCDCTL_${name}`] ?? '');
+  return credentials.createSsl(file('CACERT'), file('KEY'), file('CERT'));
+}
+
 export class Rpc {
   readonly #client: Client;
   readonly #deadlineMs: number;
@@ -32,7 +40,7 @@ export class Rpc {
    */
   constructor(endpoint: string, more: ChannelOptions = {}, deadlineMs = 20_000) {
     this.#deadlineMs = deadlineMs;
-    this.#client = new Client(endpoint.replace('http://', ''), credentials.createInsecure(), {
+    this.#client = new Client(endpoint.replace(/^https?:\/\//, ''), credentialsFor(endpoint), {
       'grpc.max_receive_message_length': -1,
       'grpc.initial_reconnect_backoff_ms': 20,
       'grpc.max_reconnect_backoff_ms': 100,
