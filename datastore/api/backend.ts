@@ -61,10 +61,9 @@ export interface MaintenanceOperations {
   hashKv(revision: number): Promise<{ hash: number; compactRevision: number; hashRevision: number }>;
   /**
    * All keys and leases in the format of etcd's snapshots, but for the hash at the end.
-   * @param onEnded called if the next chunk is not asked for in time, or another backup takes the place
-   * @param host from which the client connects
+   * @param onStalled called if the next chunk is not asked for in time
    */
-  snapshot(onEnded?: () => void, host?: string): Promise<Backup>;
+  snapshot(onStalled?: () => void): Promise<Backup>;
 }
 
 /**

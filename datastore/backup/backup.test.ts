@@ -116,63 +116,12 @@ test('a backup that has been released keeps no more values', async () => {
   expect(closed).toHaveBeenCalledWith(opened.mock.results[0]!.value as KeyspaceView);
 });
 
-/** Clients of these hosts have all places. */
-async function allPlacesTaken(hosts: readonly string[]) {
-  const clock = new StillClock();
-  const keyspace = new Keyspace({ clock });
-  keyspace.sink.applyLocal([put('k', 'v'.repeat(1_000_000))], 2);
-  keyspace.sink.durable(2);
-  const backups = new Backups(clock, keyspace);
-  const ended: number[] = [];
-  const begun = await Promise.all(hosts.map((host, i) => backups.begin(() => ended.push(i), host)));
-  const read = (i: number) => buffer(Readable.from(begun[i]!.chunks));
-  return { clock, keyspace, backups, ended, read };
-}
-
-test('a host with all backup places gives one to another host, and cannot take it back', async () => {
-  const { clock, backups, ended } = await allPlacesTaken(['a', 'a', 'a', 'a']);
-  await backups.begin(() => ended.push(-1), 'b');
-  expect(ended).toEqual([0]);
-  await expect(backups.begin(undefined, 'a')).rejects.toThrow(errTooManyRequests().message);
-  clock.monotonicMs = () => 10 * limits.backup_grace_ms;
-  for (let i = 0; i < 3; i++) await backups.begin(undefined, 'a');
-  await expect(backups.begin(undefined, 'a')).rejects.toThrow(errTooManyRequests().message);
-  expect(ended).toEqual([0, 1, 2, 3]);
-});
-
-test.each(['aaaa', 'bcde'])(
-  'a slow backup of the hosts %s ends only when its place is needed',
-  async (hosts) => {
-    const { clock, keyspace, backups, ended, read } = await allPlacesTaken([...hosts]);
-    const closed = jest.spyOn(keyspace.compactor, 'closeView');
-    await expect(backups.begin(undefined, 'a')).rejects.toThrow(errTooManyRequests().message);
-    for (const i of [0, 1, 3]) await read(i);
-    clock.monotonicMs = () => limits.backup_grace_ms + 1;
-    expect(ended).toEqual([]);
-    await backups.begin(undefined, 'a');
-    expect([ended, closed.mock.calls.length]).toEqual([[2], 1]);
-    // Its values may be gone.
-    await expect(read(2)).rejects.toThrow(errTooManyRequests().message);
-    await expect(backups.begin(undefined, 'a')).rejects.toThrow(errTooManyRequests().message);
-  },
-);
-
-test('a backup that loses its place while it begins does no more work', async () => {
+test('one backup too many is refused until another has been released', async () => {
   const clock = new StillClock();
   const backups = new Backups(clock, new Keyspace({ clock }));
-  const outcomes = await Promise.allSettled([...'aaaab'].map((host) => backups.begin(undefined, host)));
-  expect(outcomes.map(({ status }) => status === 'fulfilled')).toEqual([false, true, true, true, true]);
-});
-
-test('a backup does not count as slow for the time in which the replica prepares it', async () => {
-  const clock = new StillClock();
-  let nowMs = 0;
-  clock.monotonicMs = () => nowMs;
-  const backups = new Backups(clock, new Keyspace({ clock }));
-  const ended = jest.fn();
-  const beginning = [...'aaaa'].map((host) => backups.begin(ended, host));
-  nowMs += 2 * limits.backup_grace_ms;
-  await Promise.all(beginning);
-  await expect(backups.begin(undefined, 'a')).rejects.toThrow(errTooManyRequests().message);
-  expect(ended).not.toHaveBeenCalled();
+  const [first] = await Promise.all(Array.from({ length: limits.backups }, () => backups.begin()));
+  await expect(backups.begin()).rejects.toThrow(errTooManyRequests().message);
+  expect(await buffer(Readable.from(first!.chunks))).toHaveLength(first!.sizeBytes);
+  first!.release();
+  await expect(backups.begin()).resolves.toMatchObject({ revision: first!.revision });
 });

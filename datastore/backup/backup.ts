@@ -28,10 +28,6 @@ export interface Backup {
 
 /** One of the few backups that may run at the same time. */
 interface Place {
-  readonly host: string;
-  /** When the backup begins to count as slow. Each chunk and the replica's own work postpone that. */
-  slowFromMs: number;
-  readonly end: () => void;
   /** The keys whose values are written next, until they have been read. */
   unread: readonly KeyValue[] | null;
 }
@@ -49,13 +45,11 @@ export class Backups {
   }
 
   /**
-   * @param onEnded called if the next chunk is not asked for in time, or another backup takes the place: the
-   *   backup must then be released
-   * @param host from which the client connects
+   * @param onStalled called if the next chunk is not asked for in time: the backup must then be released
    * @throws errTooManyRequests: a backup keeps deleted values stored until it has been sent
    */
-  async begin(onEnded: () => void = () => {}, host = ''): Promise<Backup> {
-    if (this.#places.size >= limits.backups) this.#makeRoom(host);
+  async begin(onStalled: () => void = () => {}): Promise<Backup> {
+    if (this.#places.size >= limits.backups) throw errTooManyRequests();
     const { compactor } = this.#keyspace;
     const view = compactor.openView();
     const { revision } = view;
@@ -63,60 +57,16 @@ export class Backups {
       this.#places.delete(place);
       compactor.closeView(view);
     };
-    const end = (): void => {
-      release();
-      onEnded();
-    };
-    const slowFromMs = this.#clock.monotonicMs() + limits.backup_grace_ms;
-    const place: Place = { host, slowFromMs, end, unread: null };
+    const place: Place = { unread: null };
     this.#places.add(place);
     try {
       const buckets = collectContents(this.#keyspace, view, (kvs) => (place.unread = kvs));
-      const plan = await this.#slices.run(this.#workFor(place, planDatabase(withEmptyBuckets(buckets))));
-      return { revision, sizeBytes: plan.sizeBytes, chunks: this.#chunksOf(plan, place, onEnded), release };
+      const plan = await this.#slices.run(planDatabase(withEmptyBuckets(buckets)));
+      return { revision, sizeBytes: plan.sizeBytes, chunks: this.#chunksOf(plan, place, onStalled), release };
     } catch (error) {
       release();
       throw error;
     }
-  }
-
-  /**
-   * Ends one backup to free a place for `host`. A backup may be ended if its host has at least two more
-   * places than `host`, or if it is slow and its host has at least as many. The slowest of these is
-   * chosen. So a host cannot get more than its share by asking again and again.
-   * @throws errTooManyRequests if no backup may be ended
-   */
-  #makeRoom(host: string): void {
-    const places = [...this.#places].sort((a, b) => a.slowFromMs - b.slowFromMs);
-    const countOf = (name: string): number => places.filter((place) => place.host === name).length;
-    const nowMs = this.#clock.monotonicMs();
-    const slowest = places.find(
-      (place) => countOf(place.host) >= countOf(host) + (place.slowFromMs < nowMs ? 0 : 2),
-    );
-    if (slowest === undefined) throw errTooManyRequests();
-    slowest.end();
-  }
-
-  /** Wraps the replica's own work for a backup. The time that it takes does not count against the client. */
-  #workFor<T>(place: Place, steps: Iterator<undefined, T>): Iterator<undefined, T> {
-    let lastMs = this.#clock.monotonicMs();
-    return {
-      next: () => {
-        // Without its place a backup has no view, so its steps would find wrong data.
-        if (!this.#places.has(place)) throw errTooManyRequests();
-        const nowMs = this.#clock.monotonicMs();
-        place.slowFromMs += nowMs - lastMs;
-        lastMs = nowMs;
-        return steps.next();
-      },
-    };
-  }
-
-  async #readValues(place: Place): Promise<void> {
-    const begunMs = this.#clock.monotonicMs();
-    await readAhead(place.unread!);
-    place.unread = null;
-    place.slowFromMs += this.#clock.monotonicMs() - begunMs;
   }
 
   async *#chunksOf(
@@ -128,13 +78,13 @@ export class Backups {
     // The plan has needed only their lengths.
     place.unread = null;
     for (;;) {
-      const chunk = await this.#slices.run(this.#workFor(place, nextChunk(chunks, place)));
+      const chunk = await this.#slices.run(nextChunk(chunks, place));
       if (chunk === null) return;
       if (chunk === undefined) {
-        await this.#readValues(place);
+        await readAhead(place.unread!);
+        place.unread = null;
         continue;
       }
-      place.slowFromMs += (1_000 * chunk.length) / limits.backup_slow_bytes_per_second;
       const stalled = this.#clock.after(limits.backup_stall_ms, onStalled);
       try {
         yield chunk;

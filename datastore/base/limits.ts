@@ -59,10 +59,6 @@ export const limits = {
   backup_batch_keys: 524_288,
   /** A backup keeps deleted values stored, so it ends if it stalls this long. See also `unread_ms`. */
   backup_stall_ms: 600_000,
-  /** A backup may be ended to make room for another if its client reads more slowly than this, */
-  backup_slow_bytes_per_second: 131_072,
-  /** … and has fallen behind by this much. */
-  backup_grace_ms: 30_000,
 
   // ---- overload (api/overload.ts)
 

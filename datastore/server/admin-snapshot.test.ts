@@ -1,12 +1,10 @@
-import { expect, jest, test } from '@jest/globals';
+import { expect, test } from '@jest/globals';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { connect } from 'node:net';
 import type { AddressInfo } from 'node:net';
-import { PassThrough } from 'node:stream';
 import { setImmediate } from 'node:timers/promises';
-import { errTooManyRequests } from '../base/errors.ts';
 import { silent } from '../host/log.ts';
 import { snapshotHandler } from './admin-snapshot.ts';
 import type { ReplicaParts } from './replica-parts.ts';
@@ -36,28 +34,4 @@ test('a client that disconnects while its token is checked does not use up a bac
   handler(request, response, new URL('http://x'));
   await setImmediate();
   expect(backups).toBe(0);
-});
-
-test('a backup that loses its place after its headers only closes its connection', async () => {
-  const released = Promise.withResolvers<void>();
-  async function* interrupted(onEnded: () => void): AsyncGenerator<Uint8Array> {
-    yield Uint8Array.of(0);
-    onEnded();
-    throw errTooManyRequests();
-  }
-  const maintenance = {
-    snapshot: async (onEnded: () => void) => ({
-      sizeBytes: 2,
-      chunks: interrupted(onEnded),
-      release: released.resolve,
-    }),
-  };
-  const parts = { serving: { reason: null }, store: { maintenance }, log: silent };
-  const request = { socket: new PassThrough() };
-  const response = { once() {}, setHeader() {}, write: () => true, end: jest.fn() };
-  snapshotHandler(parts as unknown as ReplicaParts)(request as never, response as never, new URL('http://x'));
-  await released.promise;
-  await setImmediate();
-  expect(request.socket.destroyed).toBe(true);
-  expect(response.end).not.toHaveBeenCalled();
 });

@@ -9,8 +9,6 @@ import { EtcdError } from '../base/errors.ts';
 import type { ReplicaParts } from './replica-parts.ts';
 
 const HASH_BYTES = 32;
-/** The holders of the token have their own share of the backups, even at the address of other clients. */
-const ADMIN_HOST = 'admin token';
 
 export const snapshotHandler =
   (parts: ReplicaParts): HttpHandler =>
@@ -27,8 +25,7 @@ export const snapshotHandler =
         abort();
         return;
       }
-      // If another backup has replaced this one, the connection is closed, and headers may have been sent.
-      if (!request.socket.destroyed) sendJson(response, 409, { error: error.message });
+      sendJson(response, 409, { error: error.message });
     });
   };
 
@@ -43,7 +40,7 @@ async function send({ store }: ReplicaParts, response: HttpResponse, abort: () =
   const { sizeBytes, chunks, release } = await store.maintenance.snapshot(() => {
     abort();
     close();
-  }, ADMIN_HOST);
+  });
   try {
     response.setHeader('content-type', 'application/octet-stream');
     response.setHeader('content-length', String(sizeBytes + HASH_BYTES));

@@ -98,9 +98,9 @@ export class Maintenance {
   }
 
   /** Begins a backup of the visible state. See `Backups.begin`. */
-  snapshot(onEnded?: () => void, host?: string): Promise<Backup> {
+  snapshot(onStalled?: () => void): Promise<Backup> {
     // Users and roles have no history, and a part of a batch may even disable authentication.
-    return this.#parts.whenWhole(() => this.#backups.begin(onEnded, host));
+    return this.#parts.whenWhole(() => this.#backups.begin(onStalled));
   }
 
   async hash(): Promise<{ hash: number; revision: number }> {

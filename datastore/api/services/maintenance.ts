@@ -9,7 +9,6 @@ import {
 } from '../../base/errors.ts';
 import { type ServiceContext, headerOf, raftTerm } from '../context.ts';
 import * as pb from '../generated/etcdserverpb/rpc.ts';
-import { hostOfClient } from '../grpc/client-info.ts';
 import type { Method, StreamCall } from '../grpc/types.ts';
 import type { Alarm, AlarmType as AlarmName } from '../../store/alarms.ts';
 import { readWithHeader } from './read-with-header.ts';
@@ -101,10 +100,7 @@ function downgrade({ action, version }: pb.DowngradeRequest): pb.DowngradeRespon
 
 /** Sends the chunks of a snapshot, then their SHA-256, as etcd does. */
 async function snapshot({ maintenance, versions }: ServiceContext, call: StreamCall): Promise<void> {
-  const { sizeBytes, chunks, release } = await maintenance.snapshot(
-    () => call.end(errTimeout()),
-    hostOfClient(call.client),
-  );
+  const { sizeBytes, chunks, release } = await maintenance.snapshot(() => call.end(errTimeout()));
   let wake = (): void => {};
   call.onEnded(() => wake());
   const digest = createHash('sha256');
