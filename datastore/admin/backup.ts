@@ -10,7 +10,6 @@ import { parseArgs } from 'node:util';
 import type { BackupResult } from '../base/backup-result.ts';
 import { limits } from '../base/limits.ts';
 import { printable } from '../base/printable.ts';
-import { timeInName } from '../base/text.ts';
 import { ConfigError } from '../config/errors.ts';
 import { directoryFolder } from './backup/directory.ts';
 import { listBackups } from './backup/folder.ts';
@@ -211,7 +210,7 @@ export async function backup(
   const result = await perform(values['progress-port'], task, (work) => {
     if (command === 'create') {
       const keep = values.keep === undefined ? null : wholeNumber('keep', values.keep, 1, 1_000_000);
-      return createBackup(work, source, folder, name || `${timeInName(Date.now())}.db`, keep);
+      return createBackup(work, source, folder, name, keep);
     }
     const { 'data-dir': dataDir, id } = values;
     if (dataDir === undefined) throw new ConfigError(`backup ${command} needs --data-dir`);

@@ -2,6 +2,7 @@
  * Runs the EdgeStoreBackups of one EdgeStore, one at a time. The file is chosen, and recorded in the status,
  * before the Job is created. So whatever is interrupted can be repeated, and writes the same file.
  */
+import { nextBackupTimeMs } from '../../datastore/base/backup-names.ts';
 import { timeInName } from '../../datastore/base/text.ts';
 import { kinds } from '../desired/kinds.ts';
 import { backupJob } from '../desired/worker-jobs.ts';
@@ -50,7 +51,9 @@ export async function advanceBackups(
   let writes = 0;
   for (const backup of backups.filter((each) => !isFinished(each))) {
     const step =
-      backup === current ? await observe(ports, store, backup, job) : begin(ports, store, backup, current);
+      backup === current
+        ? await observe(ports, store, backup, job)
+        : begin(ports, store, backup, current, backups);
     if (step.phase === 'Running') current = backup;
     const next = withDeadline(ports, store, backup, step);
     if (canonical(next) === canonical(backup.status)) continue;
@@ -64,6 +67,7 @@ function begin(
   store: EdgeStore | undefined,
   backup: EdgeStoreBackup,
   current: EdgeStoreBackup | undefined,
+  all: readonly EdgeStoreBackup[],
 ): BackupStep {
   const pending = (message: string): BackupStep => ({ phase: 'Pending', message });
   if (store === undefined) return pending(`the EdgeStore ${backup.spec.edgeStoreName} does not exist`);
@@ -73,7 +77,8 @@ function begin(
   if (current !== undefined) return pending('waiting for earlier backups');
   if (snapshotSources(store).length === 0) return pending(NO_REPLICA);
   const { namespace, name, uid } = store.metadata;
-  const time = timeInName(clock.wallMs());
+  const paths = all.flatMap(({ status }) => status?.path ?? []);
+  const time = timeInName(nextBackupTimeMs(paths, clock.wallMs()));
   const file = isScheduled(backup, store) ? `scheduled/${time}` : `manual/${time}-${backup.metadata.name}`;
   return {
     phase: 'Running',

@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { directoryFolder } from './directory.ts';
-import { isBackupName, listBackups, prune } from './folder.ts';
+import { isBackupName, listBackups, nextBackupName, prune } from './folder.ts';
 
 let dir: string;
 beforeEach(() => void (dir = mkdtempSync(join(tmpdir(), 'edgestore-folder-'))));
@@ -29,6 +29,36 @@ test('the new backup is kept even if the clock has gone back', async () => {
   const folder = folderWith(day(1), day(2), day(3));
   await prune(folder, day(1), 1);
   expect(await folder.list()).toEqual([day(1)]);
+});
+
+test.each([
+  ['a boot in 1970', ['2026-01-01', '1970-01-01', '1970-01-02', '1970-01-01']],
+  ['a clock that was far ahead', ['2026-01-01', '2090-01-01', '2026-01-02', '2026-01-03']],
+  ['backups within one second', ['2026-01-01', '2026-01-01', '2026-01-01', '2026-01-01']],
+])('after %s, the last backups are kept, in the order in which they were made', async (_case, dates) => {
+  const folder = folderWith();
+  const names: string[] = [];
+  for (const date of dates) {
+    const { name } = await nextBackupName(folder, Date.parse(date));
+    names.push(name);
+    await prune(folderWith(name), name, 2);
+    expect(await listBackups(folder)).toEqual(names.slice(-2));
+  }
+});
+
+test('only a clock that is behind the last backup changes the name, and causes a warning', async () => {
+  const folder = folderWith(day(1));
+  expect(await nextBackupName(folder, Date.parse('2026-01-02'))).toEqual({ name: day(2) });
+  expect(await nextBackupName(folder, 0)).toEqual({
+    name: '20260101-000001.db',
+    warning: expect.stringContaining('the clock says 1970-01-01'),
+  });
+});
+
+test('nothing is deleted if the caller names a backup out of order', async () => {
+  const folder = folderWith(day(9), day(1), day(2));
+  await expect(prune(folder, day(2), 2)).rejects.toThrow('no backup was deleted');
+  expect(await folder.list()).toHaveLength(3);
 });
 
 test('partial files are no backups, and only those of backups are removed', async () => {

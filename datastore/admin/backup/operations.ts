@@ -8,7 +8,7 @@ import { nodeClock } from '../../host/node-clock.ts';
 import { nodeDisk } from '../../host/node-disk.ts';
 import { nodeRandom } from '../../host/node-random.ts';
 import { holdsData, notEmpty, restoreBackup } from '../../lifecycle/restore.ts';
-import { isBackupName, listBackups, prune } from './folder.ts';
+import { isBackupName, listBackups, nextBackupName, prune } from './folder.ts';
 import type { BackupFolder } from './folder.ts';
 import { checkBackup, fetchSnapshot } from './source.ts';
 import type { SnapshotSource } from './source.ts';
@@ -26,18 +26,23 @@ interface FetchedBackup {
   readonly location: string;
 }
 
-/** @param keep how many backups remain in the folder; null: all */
+/**
+ * @param given the name of the file; empty: it is named after the time
+ * @param keep how many backups remain in the folder; null: all
+ */
 export async function createBackup(
   { scratchFile, step }: BackupWork,
   source: SnapshotSource,
   folder: BackupFolder,
-  name: string,
+  given: string,
   keep: number | null,
 ): Promise<BackupResult> {
   const address = await fetchSnapshot(source, scratchFile, step('taking a snapshot'));
   const checked = await checkBackup(scratchFile, `the snapshot of ${address}`, step('checking'));
+  const next = given === '' ? await nextBackupName(folder, Date.now()) : null;
+  const name = next?.name ?? given;
   // Credentials that only allow writing must suffice for a backup.
-  let warning: string | undefined;
+  let warning = next?.warning;
   const warn = (error: Error): undefined => void (warning = error.message.slice(0, 1_000));
   const progress = step('uploading');
   // First, because the leftovers may fill the volume.
