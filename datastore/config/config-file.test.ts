@@ -93,6 +93,11 @@ peer-transport-security:
     ['client-transport-security: {ca-file: x}', 'client-transport-security.trusted-ca-file?'],
     ['peer-transport-security: {data-dir: x}', '(did you mean data-dir?)'],
     ['client-transport-securty: {cert-file: x}', '(did you mean client-transport-security?)'],
+    ['name: 007', 'name: 007 is read as 7; write "007"'],
+    ['name: "007"\nmax-txn-ops: 0x10\ndata-dir: 1.10', 'data-dir: 1.10 is read as 1.1;'],
+    ['initial-cluster-token: 12345678901234567890', 'is read as 12345678901234567000'],
+    ['peer-transport-security: {allowed-cn: [a, 7, 1e3]}', '1e3 is read as 1000'],
+    ['name: True', 'True is read as true'],
     ['# nothing', 'it is empty'],
     ['backend-batch-interval: 100', 'would be nanoseconds'],
   ])('%s causes a warning', (text, warning) =>

@@ -1,5 +1,13 @@
 /** Reads etcd's config file, which is YAML or JSON, as leniently as etcd's Go libraries do. */
-import { CORE_SCHEMA, NOT_RESOLVED, Schema, defineScalarTag, loadAll, mergeTag } from 'js-yaml';
+import {
+  CORE_SCHEMA,
+  FAILSAFE_SCHEMA,
+  NOT_RESOLVED,
+  Schema,
+  defineScalarTag,
+  loadAll,
+  mergeTag,
+} from 'js-yaml';
 import { isLegacyName } from './compatibility.ts';
 import { durationHint } from './durations.ts';
 import { ConfigError } from './errors.ts';
@@ -24,13 +32,16 @@ const leadingZeroTag = defineScalarTag('!leading-zero', {
   identify: () => false,
 });
 
-/** `json`: of equal keys the last one counts. */
-const yaml = { schema: new Schema([leadingZeroTag, ...CORE_SCHEMA.tags, mergeTag]), json: true };
+const LIKE_GO = new Schema([leadingZeroTag, ...CORE_SCHEMA.tags, mergeTag]);
+/** Leaves every value a text. */
+const AS_WRITTEN = new Schema([...FAILSAFE_SCHEMA.tags, mergeTag]);
 
 /** The indentation of a line that begins neither a key, an item of a list nor a document. */
 const CONTINUATION = /^(?! *(?:#|- |---|\.\.\.|["']?[\w.<-]+["']? *:(?:\s|$)))/gm;
 
-function parseDocument(text: string): unknown {
+function parseDocument(text: string, schema: Schema): unknown {
+  // `json`: of equal keys the last one counts.
+  const yaml = { schema, json: true };
   try {
     return loadAll(text, yaml)[0];
   } catch (error) {
@@ -81,6 +92,32 @@ function flagValue(option: Option, key: string, given: unknown, warnings: string
   return text;
 }
 
+/** The document with each value as it is written; undefined if it has explicit types, such as `!!int`. */
+function spellingsIn(text: string): unknown {
+  try {
+    return parseDocument(text, AS_WRITTEN);
+  } catch {
+    return undefined;
+  }
+}
+
+/**
+ * Warns of texts that YAML has taken for numbers or booleans, such as `007` and `1.10`. They keep the changed
+ * value, on which the name of an existing member or data directory may depend.
+ */
+function changedTexts({ type }: Option, key: string, value: unknown, spelling: unknown): string[] {
+  if (type.syntax !== 'text' && type.syntax !== 'list') return [];
+  const written: unknown[] = [spelling].flat();
+  return [value]
+    .flat()
+    .map(plain)
+    .flatMap((item, i) => {
+      const text = written[i];
+      if (item === null || typeof text !== 'string' || text === String(item)) return [];
+      return `config file: ${key}: ${text} is read as ${String(item)}; write "${text}" to keep it as it is`;
+    });
+}
+
 const legacyValue = (value: unknown): string => [value].flat().filter(isScalar).join(',');
 
 const pathOf = ({ name, file }: Option): string =>
@@ -107,25 +144,27 @@ function unknownKey(path: string, key: string): string {
 
 /** As in etcd, the case of keys does not matter, and unknown keys are ignored. @throws ConfigError */
 export function fromFile(text: string): GivenOptions {
-  const document = parseDocument(text) ?? {};
+  const document = parseDocument(text, LIKE_GO) ?? {};
   if (!isMap(document)) throw new ConfigError('config file: not a map of options');
   const result = nothingGiven();
-  const takeAll = (section: string, map: object): void => {
+  const takeAll = (section: string, map: object, spellings: unknown): void => {
     for (const [written, value] of Object.entries(map) as [string, unknown][]) {
+      const spelling = (spellings as Record<string, unknown> | undefined)?.[written];
       const key = written.toLowerCase();
       const path = section === '' ? key : `${section}.${key}`;
       const option = section === '' ? findOption(key) : byPath.get(path);
       if (value === null && (option !== undefined || sections.has(path))) continue;
       if (sections.has(path)) {
         if (!isMap(value)) throw new ConfigError(`config file: ${path} is not a map of options`);
-        takeAll(path, value);
+        takeAll(path, value, spelling);
       } else if (option !== undefined) {
         result.values.set(option.name, flagValue(option, path, value, result.warnings));
+        result.warnings.push(...changedTexts(option, path, value, spelling));
       } else if (isLegacyName(path)) result.ignored.set(path, legacyValue(value));
       else result.warnings.push(unknownKey(path, key));
     }
   };
-  takeAll('', document);
+  takeAll('', document, spellingsIn(text));
   if (Object.keys(document).length === 0)
     result.warnings.push('config file: it is empty, so the defaults apply');
   return result;
