@@ -54,8 +54,8 @@ export interface MaintenanceOperations {
   deactivate(alarm: Alarm): Promise<Alarm | null>;
   /** Bytes on disk, the part of them in use, and the quota. */
   status(): { readonly dbSize: number; readonly dbSizeInUse: number; readonly dbSizeQuota: number };
-  /** Returns free space to the file system. */
-  defragment(): Promise<void>;
+  /** Returns free space to the file system. @returns how many files could not be rewritten */
+  defragment(): Promise<number>;
   hash(): Promise<{ hash: number; revision: number }>;
   /** @param revision 0: the current one. `compactRevision` is -1 if there was no compaction */
   hashKv(revision: number): Promise<{ hash: number; compactRevision: number; hashRevision: number }>;

@@ -22,9 +22,10 @@ const alarmTable = {
     runbook: 'docs/runbooks/DiskFull.md',
   },
   CORRUPT: {
-    meaning: `
-      A client has declared the data of this member corrupt. No replica is ready while that alarm is set.`,
-    remedy: 'Find out who has set it and why, and then run "etcdctl alarm disarm".',
+    meaning: 'Records on the disk are damaged, or a client has set this alarm of etcd.',
+    remedy: `
+      If damagedRecords is raised too, follow its remedy, which ends both. Otherwise find out who has set the
+      alarm and why, and then run "etcdctl alarm disarm".`,
     runbook: 'docs/runbooks/RecordsDamaged.md',
   },
   damagedRecords: {

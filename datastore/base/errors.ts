@@ -93,6 +93,12 @@ export const errDamaged = error(
   Code.DATA_LOSS,
   'a stored value is damaged on the disk of this member, "edgestore status" says what to do',
 );
+export const errDefragIncomplete = (files: number): EtcdError =>
+  error(
+    Code.FAILED_PRECONDITION,
+    `defrag could not rewrite ${files === 1 ? '1 file' : `${files} files`}: records are damaged, or the disk ` +
+      'has no room for their copies. "edgestore status" says what to do',
+  )();
 export const errClientMemory = error(
   Code.RESOURCE_EXHAUSTED,
   'the memory for client requests is used up, try again later',

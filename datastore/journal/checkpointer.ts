@@ -70,18 +70,21 @@ export class Checkpointer {
   }
 
   /** Without room for a copy of everything, this takes several checkpoints. */
-  defragment(): Promise<void> {
+  async defragment(): Promise<number> {
     const { files, space, log, completeFile } = this.#parts;
-    return this.#enqueue(async () => {
+    let filesLeft = 0;
+    await this.#enqueue(async () => {
       await space.makeRoomForCheckpoint();
       await completeFile();
       const old = new Set(files.complete.keys());
       const countOld = (): number => [...old].filter((file) => files.complete.has(file)).length;
       for (let left = old.size; (await this.#make(LiveShare.all, old)) && countOld() < left;)
         left = countOld();
-      if (countOld() > 0)
-        log.warn('defrag has left files that are damaged, or too large to copy', { files: countOld() });
+      filesLeft = countOld();
+      if (filesLeft > 0)
+        log.warn('defrag has left files that are damaged, or too large to copy', { files: filesLeft });
     });
+    return filesLeft;
   }
 
   /**

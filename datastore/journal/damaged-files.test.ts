@@ -209,7 +209,7 @@ describe('a damaged journal is not opened', () => {
   test('the error says what to do', async () => {
     const world = await fiveRecords();
     change(world, path(1), recordAt(1), (bytes) => (bytes[0]! ^= 1));
-    await expect(world.open()).rejects.toThrow('Restore it from a copy of the disk, or');
+    await expect(world.open()).rejects.toThrow('Restore a backup into a new directory');
   });
 });
 

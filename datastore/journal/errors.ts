@@ -16,8 +16,9 @@ export class DamagedError extends Error {
     super(
       `${file} is damaged at offset ${offset}: ${what}. ` +
         'The damaged part may hold acknowledged writes, so the data directory is not opened. ' +
-        'Restore it from a copy of the disk, or, if other replicas hold the data, let this replica join ' +
-        'again without it.',
+        'Do not delete single files, and do not put back a copy of the disk. Restore a backup into a new ' +
+        'directory with "edgestore snapshot restore", or, if other replicas hold the data, let this replica ' +
+        'join again without it.',
     );
     this.name = 'DamagedError';
     this.file = file;

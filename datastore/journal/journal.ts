@@ -224,7 +224,7 @@ class DiskJournal implements Journal {
     this.#checkpointer.startIfDue();
   }
 
-  defragment(): Promise<void> {
+  defragment(): Promise<number> {
     return this.#checkpointer.defragment();
   }
 

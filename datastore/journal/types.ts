@@ -154,8 +154,11 @@ export interface Journal {
   readonly stats: JournalStats;
   /** Makes a checkpoint, and removes the files that it does not need. */
   checkpoint(): Promise<void>;
-  /** The same after cleaning all files, so that they contain only what is needed. */
-  defragment(): Promise<void>;
+  /**
+   * The same after cleaning all files, so that they contain only what is needed.
+   * @returns how many files are left as they were, because they are damaged or too large to copy
+   */
+  defragment(): Promise<number>;
   /** Waits for the appends under way. Every later call is rejected. */
   close(): Promise<void>;
 }

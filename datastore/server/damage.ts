@@ -113,6 +113,7 @@ export class Damage implements Service {
     const added = records.filter(({ id }) => !this.#reported.has(id));
     if (records.length === 0 && this.records > 0) log.info('no damaged record is needed any more');
     this.records = records.length;
+    store.maintenance.isDamaged = records.length > 0;
     this.#reported = new Set(records.map(({ id }) => id));
     const keys = added.flatMap(({ writes }) =>
       writes.map(

@@ -98,7 +98,19 @@ test('a single member refuses only the damaged value, says so, and is cured by a
   expect(await (await fetch(`${r0.client}/admin/status`)).text()).toContain('1 record is damaged');
   expect(log).toContain('"keys":["c"]');
   expect(log).not.toContain('defrag has left files');
-  await post(r0, 'maintenance/defragment', {});
+  expect(await (await fetch(`${r0.client}/health`)).json()).toEqual({
+    health: 'false',
+    reason: 'ALARM CORRUPT',
+  });
+  expect(await post(r0, 'maintenance/alarm', {})).toMatchObject({ alarms: [{ alarm: 'CORRUPT' }] });
+  expect(await post(r0, 'maintenance/status', {})).toMatchObject({
+    errors: [expect.stringContaining('alarm:CORRUPT')],
+  });
+  // Its clients have nowhere else to go.
+  expect((await fetch(`${r0.client}/readyz`)).status).toBe(200);
+  expect(await post(r0, 'maintenance/defragment', {})).toMatchObject({
+    message: expect.stringContaining('defrag could not rewrite 1 file'),
+  });
   await until(async () => log.includes('defrag has left files'));
 
   const { header } = await put(r0, 'c', 'new');
@@ -106,6 +118,7 @@ test('a single member refuses only the damaged value, says so, and is cured by a
   await post(r0, 'maintenance/defragment', {});
   await until(async () => (await metrics(r0)).includes('edgestore_damaged_records 0'));
   expect((await list()).kvs).toHaveLength(3);
+  expect((await fetch(`${r0.client}/health`)).status).toBe(200);
 }, 120_000);
 
 test('a single member that has found damage in its newest journal file starts again', async () => {

@@ -38,7 +38,6 @@ export const alarmsOf = ({
   damage,
 }: Pick<ReplicaParts, 'store' | 'auth' | 'replication' | 'damage'>): AlarmName[] => [
   ...store.raisedAlarms,
-  // Not etcd's alarm CORRUPT, which would make every member unready.
   ...(damage?.problem == null ? [] : ['damagedRecords' as const]),
   ...(openMembers({ auth, replication }).length === 0 ? [] : ['uncheckedPermissions' as const]),
   ...replication.alarms(),

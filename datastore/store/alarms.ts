@@ -10,6 +10,8 @@ export type AlarmType = 'NOSPACE' | 'CORRUPT';
 export interface Alarm {
   readonly memberId: bigint;
   readonly type: AlarmType;
+  /** /readyz ignores it: clients have no other replica to go to, and most keys can still be read. */
+  readonly staysReady?: boolean;
 }
 
 /** As the member of an alarm that a client raises. */

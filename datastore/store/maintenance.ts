@@ -18,6 +18,7 @@ export interface MaintenanceParts {
   /** This replica's member id. */
   readonly memberId: bigint;
   readonly isMember: (id: bigint) => boolean;
+  readonly isSoleMember: () => boolean;
   readonly quotaBytes: number;
   /** Waits until no sync batch is applied in part. */
   readonly whenWhole: Enqueue;
@@ -26,6 +27,8 @@ export interface MaintenanceParts {
 }
 
 export class Maintenance {
+  /** Whether records that are still needed are damaged on the disk. server/damage.ts finds out. */
+  isDamaged = false;
   readonly #parts: MaintenanceParts;
   readonly #backups: Backups;
 
@@ -43,13 +46,16 @@ export class Maintenance {
   }
 
   /**
-   * The alarms of all members, and NOSPACE of this one while its disk is full. The latter is not replicated:
-   * it needs no space, ends by itself, and does not make the other replicas unhealthy.
+   * The alarms of all members, and those about this one's disk: NOSPACE while it is full, and CORRUPT while
+   * it is damaged. These are not replicated: they need no space, end by themselves, and do not make the other
+   * replicas unhealthy.
    */
   alarms(): readonly Alarm[] {
-    const { alarms, journal, memberId } = this.#parts;
-    const full: Alarm = { memberId, type: 'NOSPACE' };
-    return journal.low && !alarms.has(full) ? [...alarms.list(), full] : alarms.list();
+    const { alarms, journal, memberId, isSoleMember } = this.#parts;
+    const ofDisk: Alarm[] = [];
+    if (journal.low) ofDisk.push({ memberId, type: 'NOSPACE' });
+    if (this.isDamaged) ofDisk.push({ memberId, type: 'CORRUPT', staysReady: isSoleMember() });
+    return [...alarms.list(), ...ofDisk.filter((alarm) => !alarms.has(alarm))];
   }
 
   /** Why this replica cannot take writes that add data; null if it can. */
@@ -84,12 +90,13 @@ export class Maintenance {
   /**
    * Copies what is needed out of all files, and removes them. A compacted value is then in no file, unless
    * the log of another replica still has it.
+   * @returns how many files could not be rewritten
    */
-  async defragment(): Promise<void> {
+  async defragment(): Promise<number> {
     const { keyspace, journal, collectAllGarbage } = this.#parts;
     await keyspace.compactor.whenFreed(keyspace.compactedRevision);
     await collectAllGarbage();
-    await journal.defragment();
+    return journal.defragment();
   }
 
   /** After this, a start replays nothing that has been written so far. */

@@ -171,6 +171,7 @@ export class Store implements Service {
       journal,
       alarms: this.alarms,
       memberId: self.id,
+      isSoleMember: () => this.soleMember,
       isMember: (id) => this.membership.configuration.members.some((member) => member.id === id),
       quotaBytes: options.quotaBytes,
       whenWhole: replica.writeQueue.whenWhole,

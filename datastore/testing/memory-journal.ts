@@ -58,8 +58,8 @@ export class MemoryJournal implements Journal {
     return this.#queue.length;
   }
 
-  defragment(): Promise<void> {
-    return this.checkpoint();
+  defragment(): Promise<number> {
+    return this.checkpoint().then(() => 0);
   }
 
   checkpoint(): Promise<void> {

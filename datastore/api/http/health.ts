@@ -47,7 +47,7 @@ export function healthHandler(backend: Backend): HttpHandler {
 export function probeHandlers(backend: Backend, tlsProblem: () => string | null): Map<string, HttpHandler> {
   const read = readCheck(backend);
   const noAlarm = (type: AlarmType) => () => {
-    if (backend.maintenance.alarms().some((alarm) => alarm.type === type))
+    if (backend.maintenance.alarms().some((alarm) => alarm.type === type && alarm.staysReady !== true))
       throw new Error(`alarm activated: ${type}`);
   };
   // A replica that catches up is alive: a restart would not help it.

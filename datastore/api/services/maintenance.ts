@@ -2,6 +2,7 @@
 import { createHash } from 'node:crypto';
 import {
   errBadLeaderTransferee,
+  errDefragIncomplete,
   errInvalidDowngradeTargetVersion,
   errNoInflightDowngrade,
   errTimeout,
@@ -28,7 +29,8 @@ export function maintenanceService(context: ServiceContext): Method[] {
     }),
     unary(service, 'Status', pb.StatusRequest, pb.StatusResponse, () => status(context)),
     unary(service, 'Defragment', pb.DefragmentRequest, pb.DefragmentResponse, async () => {
-      await maintenance.defragment();
+      const filesLeft = await maintenance.defragment();
+      if (filesLeft > 0) throw errDefragIncomplete(filesLeft);
       return {};
     }),
     unary(service, 'Hash', pb.HashRequest, pb.HashResponse, async () => {
