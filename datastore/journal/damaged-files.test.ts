@@ -184,6 +184,15 @@ describe('a damaged journal is not opened', () => {
     await expect(world.open()).rejects.toThrow(`${path(number)} is damaged at offset 0: the file is missing`);
   });
 
+  test('record files, and a journal that lacks its checkpoint and its end', async () => {
+    const world = await threeFiles();
+    const records = path(1).replace('.journal', '.records');
+    world.disk.poke(records, Buffer.from('values'));
+    await world.disk.remove(path(3));
+    await expect(world.open()).rejects.toThrow('the .snapshot file that belongs to it is missing');
+    expect(await world.disk.exists(records)).toBe(true);
+  });
+
   test('a renamed file', async () => {
     const world = await threeFiles();
     world.disk.poke(path(2), world.disk.peek(path(1)));

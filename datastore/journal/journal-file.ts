@@ -8,7 +8,7 @@ import type { JournalSizes } from './sizes.ts';
 import { DiskFullError } from './types.ts';
 
 /** The block size of file systems. */
-const BLOCK_BYTES = 4_096;
+export const BLOCK_BYTES = 4_096;
 /** The smallest allocation, and the smallest new file, that is tried on a full disk. */
 const SMALLEST_SLICE_BYTES = 65_536;
 const ZEROS = new Uint8Array(limits.journal_slice_bytes);

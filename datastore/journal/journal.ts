@@ -8,6 +8,7 @@ import { journalFileId, journalPath } from './folder.ts';
 import { drawSalt, encodeRecord, RECORD_HEADER_BYTES, recordBytes } from './format.ts';
 import { JournalFile, prepareFile } from './journal-file.ts';
 import type { FileContext, PreparedFile } from './journal-file.ts';
+import { checkForMissingFiles } from './missing-files.ts';
 import { replay } from './replay.ts';
 import type { Replay } from './replay.ts';
 import { RetainedFiles } from './retained-files.ts';
@@ -53,6 +54,7 @@ export async function openJournal(
     // by them, or removed.
     await disk.syncDir(dir);
     const recovered = await replay(host, dir, machine);
+    checkForMissingFiles(dir, recovered, options.log);
     const journal = new DiskJournal(host, dir, options, lock, recovered, machine);
     await journal.start(recovered);
     // The snapshot of an earlier release has been loaded into memory, even if no client writes.

@@ -8,6 +8,7 @@ import { planDatabase } from '../bbolt/writer.ts';
 import type { BucketEntry } from '../bbolt/writer.ts';
 import type { Settings } from '../config/settings.ts';
 import { silent } from '../host/log.ts';
+import { belongsToJournal } from '../journal/folder.ts';
 import { StillClock } from '../journal/testing.ts';
 import { putRecord } from '../lease/record.ts';
 import { encodeEntry } from '../replica/commit/journal-entry.ts';
@@ -305,3 +306,38 @@ test('the revision can be raised above all that clients know, before an import',
   expect(store.keyspace.compactedRevision).toBe(raised);
   await store.stop();
 });
+
+test.each(['restored', 'checkpointed', 'defragmented'])(
+  'whichever files of a %s store are deleted, neither a start nor a restore destroys the others',
+  async (kind) => {
+    const original = fixture();
+    await makeBackup(original);
+    await restore(original);
+    const store = await start(original);
+    await store.replica.commit([{ space: Space.client, key: 'c', value: Buffer.alloc(9_000), lease: 0n }])
+      .durable;
+    if (kind === 'checkpointed') await store.maintenance.checkpoint();
+    if (kind === 'defragmented') await store.maintenance.defragment();
+    await store.stop();
+    const names = (await original.disk.list('data')).filter(belongsToJournal);
+    expect(names.join()).toContain('.records');
+    for (let subset = 1; subset < 2 ** names.length - 1; subset++) {
+      const host = fixture();
+      const kept = names.filter((_name, i) => (subset >> i) % 2 === 1);
+      await makeBackup(host);
+      await host.disk.makeDir('data');
+      for (const name of kept) host.disk.poke(`data/${name}`, original.disk.peek(`data/${name}`));
+      await expect(restore(host)).rejects.toThrow('data is not empty');
+      const outcome = await start(host).then(
+        (started) => started.stop().then(() => 'started'),
+        (error: Error) => error.name,
+      );
+      // Without its journal, it is as the restore has left it.
+      const isAsRestored =
+        kind === 'restored' && names.every((name) => kept.includes(name) !== name.endsWith('.journal'));
+      expect([kept, outcome]).toEqual([kept, isAsRestored ? 'started' : 'DamagedError']);
+      for (const name of kept)
+        expect(host.disk.peek(`data/${name}`)).toEqual(original.disk.peek(`data/${name}`));
+    }
+  },
+);

@@ -56,8 +56,15 @@ const MAY_EXIST = /^(lock([.-].*)?|lost\+found|\d{16}\.(snapshot\.tmp|records))$
  */
 const LATER_REVISIONS = 1_000_000_000;
 
-export const holdsData = async (disk: Host['disk'], dataDir: string): Promise<boolean> =>
-  (await disk.list(dataDir)).some((name) => !MAY_EXIST.test(name));
+export async function holdsData(disk: Host['disk'], dataDir: string): Promise<boolean> {
+  const names = await disk.list(dataDir);
+  if (names.some((name) => !MAY_EXIST.test(name))) return true;
+  // Record files that no restore has left are the rest of a store.
+  return (
+    names.some((name) => name.endsWith('.records')) &&
+    !(await disk.exists(unfinishedInitialSnapshot(dataDir)))
+  );
+}
 
 export const notEmpty = (dataDir: string): ConfigError =>
   new ConfigError(`${dataDir} is not empty: a backup can only be restored into a new directory`);
@@ -71,7 +78,7 @@ export async function refuseUnfinishedRestore(disk: Host['disk'], dataDir: strin
   if (!(await disk.exists(unfinished)) || (await holdsData(disk, dataDir))) return;
   throw new ConfigError(
     `a restore into ${dataDir} has not finished. If it no longer runs, repeat it. To start without ` +
-      `its data, delete ${unfinished}`,
+      'its data, delete all files in that directory',
   );
 }
 
