@@ -73,6 +73,8 @@ export const limits = {
   http_request_ms: 300_000,
   /** Connections at one port. */
   client_connections: 16_384,
+  /** Clients cannot use the last quarter of the file descriptors, up to this many (host/descriptors.ts). */
+  reserved_descriptors: 4_096,
   /** Open streams of an HTTP/2 connection, whatever --max-concurrent-streams says. */
   connection_streams: 100_000,
   /** Unanswered requests of an HTTP/1.1 connection. */

@@ -35,7 +35,12 @@ export class IdleMemory implements RunningService {
 
   #next(): Timer {
     return afterAbout(this.#clock, PERIOD_MS, () => {
-      this.#look();
+      try {
+        this.#look();
+      } catch (error) {
+        // Node opens a file in /proc for the size of the process, which fails while no descriptor is free.
+        if ((error as NodeJS.ErrnoException).syscall === undefined) throw error;
+      }
       this.#timer = this.#next();
     });
   }

@@ -2,6 +2,7 @@
  * Errors that keep a data directory from being opened. An operator has to act: nothing is repaired or dropped
  * silently.
  */
+import { errorCode } from '../host/error-code.ts';
 
 /**
  * The files are not as the journal wrote them: the disk has lost or changed bytes, or files were removed or
@@ -50,6 +51,6 @@ export class NewerVersionError extends Error {
 
 /** Whether the disk or the user's quota is full. */
 export function isFull(error: unknown): boolean {
-  const code = (error as NodeJS.ErrnoException | undefined)?.code;
+  const code = errorCode(error);
   return code === 'ENOSPC' || code === 'EDQUOT';
 }

@@ -14,6 +14,7 @@
  */
 import { join } from 'node:path';
 import { limits } from '../base/limits.ts';
+import { errorCode } from '../host/error-code.ts';
 import type { Host } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
 import { slicesOf } from '../host/time-slices.ts';
@@ -342,6 +343,6 @@ const stopping = (): Error => new Error('the replica is stopping');
 
 /** Whether a system call has failed, as with ENOSPC, EIO or EMFILE. A missing directory does not count. */
 function isDiskError(error: unknown): boolean {
-  const code = (error as NodeJS.ErrnoException | undefined)?.code ?? '';
+  const code = errorCode(error) ?? '';
   return /^E[A-Z]+$/.test(code) && code !== 'ENOENT';
 }

@@ -1,5 +1,6 @@
 import { expect, test } from '@jest/globals';
 import { RemovedError } from '../lifecycle/errors.ts';
+import { isFull } from '../journal/errors.ts';
 import { startProblem } from './start-problem.ts';
 
 const systemError = (code: string, more: object) =>
@@ -38,3 +39,10 @@ test.each([
   [new TypeError('x is not a function'), undefined],
   ['text', undefined],
 ])('%s', (error, line) => expect(startProblem(error)).toBe(line));
+
+test('a disk quota, for which Node has no code, counts as a full disk', () => {
+  const code = 'Unknown system error -122';
+  const error = Object.assign(new Error(code), { code, errno: -122, syscall: 'write' });
+  expect(isFull(error)).toBe(true);
+  expect(startProblem(error)).toContain('the disk quota of this user is exhausted (write EDQUOT)');
+});

@@ -1,4 +1,5 @@
 /** Describes in one line why a replica cannot start or go on, and what to do about it. */
+import { errorCode } from '../host/error-code.ts';
 
 /** What a system error means, and the remedy. */
 const systemErrors: Readonly<Record<string, readonly [meaning: string, remedy: string]>> = {
@@ -12,6 +13,7 @@ const systemErrors: Readonly<Record<string, readonly [meaning: string, remedy: s
   EROFS: ['the file system is read-only', 'Mount it writable, or configure another path'],
   ENOSPC: ['no space left on the disk', 'Free some space or enlarge the disk'],
   EDQUOT: ['the disk quota of this user is exhausted', 'Free some space or raise the quota'],
+  EMFILE: ['too many open files', 'Raise "ulimit -n", or LimitNOFILE of the systemd unit'],
   ENOENT: ['no such file or directory', 'Correct the path'],
   ENOTDIR: ['part of the path is not a directory', 'Correct the path'],
   EISDIR: ['this is a directory, not a file', 'Correct the path'],
@@ -34,7 +36,8 @@ const selfExplanatory = new Set([
 export function startProblem(error: unknown): string | undefined {
   if (!(error instanceof Error)) return undefined;
   if (selfExplanatory.has(error.name)) return error.message;
-  const { code, syscall } = error as NodeJS.ErrnoException;
+  const code = errorCode(error);
+  const { syscall } = error as NodeJS.ErrnoException;
   const known = code === undefined ? undefined : systemErrors[code];
   if (known !== undefined) {
     const [meaning, remedy] = known;

@@ -6,6 +6,7 @@ import net from 'node:net';
 import tls from 'node:tls';
 import { limits } from '../../base/limits.ts';
 import type { Address } from '../../config/urls.ts';
+import { descriptorLimit } from '../../host/descriptors.ts';
 import { inspectClients, paceClients } from '../../host/inspection/inspected-tls.ts';
 import { closeAfterLostWrite } from '../../host/inspection/lost-writes.ts';
 import { listen } from '../../host/listen.ts';
@@ -53,6 +54,21 @@ function limitHandshakes(server: tls.Server, { clock, address }: ListenerOptions
   server.on('secureConnection', (socket) => unproven.release(socket));
 }
 
+const DROP_LOG_INTERVAL_MS = 60_000;
+
+function logDrops(server: net.Server, { clock, log, address }: ListenerOptions): void {
+  let loggedMs = -Infinity;
+  server.on('drop', () => {
+    if (clock.monotonicMs() - loggedMs < DROP_LOG_INTERVAL_MS) return;
+    loggedMs = clock.monotonicMs();
+    log.warn('too many connections; refusing new ones. Close some, or raise "ulimit -n"', {
+      url: address.url,
+      connectionsMax: server.maxConnections,
+      openFilesMax: descriptorLimit(),
+    });
+  });
+}
+
 export class ApiListener {
   readonly #options: ListenerOptions;
   readonly #server: net.Server;
@@ -87,6 +103,7 @@ export class ApiListener {
       this.#unwatch = () => {};
     }
     this.#server.maxConnections = limits.client_connections;
+    logDrops(this.#server, options);
     this.#server.on('connection', (socket: net.Socket) => {
       socket.setNoDelay(true);
       this.#sockets.add(socket);
@@ -104,7 +121,11 @@ export class ApiListener {
     } = this.#options;
     const unix = scheme === 'unix' || scheme === 'unixs';
     if (unix) await this.#options.removeFile(path);
-    await listen(this.#server, unix ? { path } : { port, backlog: 4_096, ...(host === '' ? {} : { host }) });
+    await listen(
+      this.#server,
+      unix ? { path } : { port, backlog: 4_096, ...(host === '' ? {} : { host }) },
+      this.#options.protocols === 'http' ? 'other' : 'client',
+    );
     this.#server.on('error', (error) =>
       this.#options.log.error('listener failed', { url, error: error.message }),
     );

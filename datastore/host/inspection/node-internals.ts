@@ -20,6 +20,7 @@ interface SocketInternals {
   readonly _handle: {
     /** Absent without TLS. */
     readonly _parent?: Readonly<Record<'bytesRead' | 'bytesWritten' | 'writeQueueSize', number>>;
+    readonly fd?: number;
     /** Whether the socket wants more bytes. */
     readonly reading: boolean;
     verifyError: () => Error | null;
@@ -40,6 +41,10 @@ const internalsOf = (socket: Socket) => socket as unknown as SocketInternals;
 
 /** The socket itself, or the one below it if it is a TLS socket. */
 export const rawSocketOf = (socket: Socket): Socket => internalsOf(socket)._parent ?? socket;
+
+/** The file descriptor of a connection; -1 if it has none. */
+export const descriptorOf = (socket: Socket): number =>
+  (internalsOf(socket)._handle as SocketInternals['_handle'] | null)?.fd ?? -1;
 
 /** How much has arrived below TLS; 0 without TLS. `bytesRead` counts only complete records. */
 export const encryptedBytesRead = (socket: Socket): number =>
