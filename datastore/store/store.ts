@@ -38,6 +38,7 @@ import { readDurable } from './read-durable.ts';
 import { RevisionFloor } from './revision-floor.ts';
 import { SettingsPublisher } from './settings-publisher.ts';
 import { revisionPolicy, watchRevisionCheck } from './revision-policy.ts';
+import { SharedCompaction } from './shared-compaction.ts';
 import type { StateMachine } from './state-machine.ts';
 import type { Identified, StoreOptions, StoreStats } from './types.ts';
 import { WrittenBytes } from './written-bytes.ts';
@@ -85,6 +86,7 @@ export class Store implements Service {
   readonly #machine: StateMachine;
   readonly #journal: Journal;
   readonly #compaction: AutoCompaction;
+  readonly #sharedCompaction: SharedCompaction;
   readonly #mergeRecords: MergeRecords;
   readonly #healer: Healer | null;
   readonly #incarnation: number;
@@ -151,6 +153,7 @@ export class Store implements Service {
       checkWritable: (bytes) => quota.check(bytes),
       refusalOfNewKey: () => deletions.refusal(),
       refusalOfPut: (key, value) => this.#healer?.refusalOfPut(key, value) ?? null,
+      onCompacted: (revision) => this.#sharedCompaction.announce(revision),
       txnOps: options.txnOps,
       requestBytes: options.requestBytes,
       keyBytes: options.keyBytes,
@@ -186,6 +189,16 @@ export class Store implements Service {
     });
     const compactTo = (revision: number): Promise<void> => this.#compactTo(revision);
     this.floor = new RevisionFloor({ clock: host.clock, replica, keyspace, log, compactTo });
+    this.#sharedCompaction = new SharedCompaction({
+      replica,
+      keyspace,
+      log,
+      commitSystem,
+      compactTo,
+      alarms: this.alarms,
+      slot: self.slot,
+      quotaBytes: options.quotaBytes,
+    });
     this.#mergeRecords = mergeRecordsOf(host.clock, this);
     const healing = healerPorts(this, options, host.clock, log);
     this.#healer = healing && new Healer(healing);
@@ -240,6 +253,7 @@ export class Store implements Service {
    */
   async stop(): Promise<void> {
     this.#compaction.stop();
+    this.#sharedCompaction.stop();
     this.#mergeRecords.stop();
     this.#healer?.stop();
     this.report.stop();
@@ -347,6 +361,7 @@ export class Store implements Service {
     this.counter.run();
     await this.replica.flushed();
     this.#compaction.run();
+    this.#sharedCompaction.run();
     this.#mergeRecords.run();
   }
 

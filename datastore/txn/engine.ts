@@ -82,6 +82,7 @@ export class Engine implements Kv {
   readonly #refusalOfNewKey: () => EtcdError | null;
   readonly #refusalOfPut: (key: Key, value: Uint8Array) => EtcdError | null;
   readonly #requestLimits: RequestLimits;
+  readonly #onCompacted: ((revision: number) => void) | undefined;
   readonly #slices: TimeSlices | undefined;
   readonly #evaluationPorts: EvaluationPorts;
 
@@ -98,6 +99,7 @@ export class Engine implements Kv {
       ops: options.txnOps ?? limits.txn_ops,
       keyBytes: options.keyBytes ?? limits.key_bytes,
     };
+    this.#onCompacted = options.onCompacted;
     this.#slices = options.slices;
     this.#evaluationPorts = {
       keyspace,
@@ -228,6 +230,7 @@ export class Engine implements Kv {
       if (revision > keyspace.visibleRevision) throw errFutureRev();
       return this.#committer.compact(revision);
     });
+    this.#onCompacted?.(revision);
     if (physical) await keyspace.compactor.whenFreed(revision);
     return { revision: keyspace.visibleRevision };
   }
