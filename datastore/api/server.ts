@@ -66,6 +66,7 @@ const differOnlyInTls = (a: Address, b: Address): boolean =>
   a.tls !== b.tls && a.port !== 0 && a.port === b.port && a.host === b.host && a.path === b.path;
 
 export class ApiServer {
+  readonly methods: CallEnvironment['methods'];
   readonly #options: ApiOptions;
   readonly #overload: Overload;
   readonly #grpc: GrpcServer;
@@ -96,6 +97,7 @@ export class ApiServer {
       refusal: ({ service }) => (alwaysServed.has(service) ? null : backend.serving.refusal()),
       pending: new Set(),
     };
+    this.methods = env.methods;
     const get = new Map<string, HttpHandler>([
       ['/health', healthHandler(context)],
       ...probeHandlers(context, () => this.#tlsProblem()),

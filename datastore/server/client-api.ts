@@ -60,6 +60,7 @@ export function createClientApi(parts: ReplicaParts, telemetry: Telemetry): ApiS
     random,
     removeFile: removeSocket,
   });
+  telemetry.calls.declare(api.methods);
   return api;
 }
 

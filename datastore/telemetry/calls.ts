@@ -25,6 +25,22 @@ const CODES = [
   'Unauthenticated',
 ] as const;
 
+/**
+ * The codes that etcd's mixin and Zabbix's template count. Their series exist from the start, because a rate
+ * misses the increase with which a series appears.
+ */
+const MONITORED_CODES: ReadonlySet<string> = new Set([
+  'OK',
+  'Unknown',
+  'DeadlineExceeded',
+  'ResourceExhausted',
+  'FailedPrecondition',
+  'Aborted',
+  'Internal',
+  'Unavailable',
+  'DataLoss',
+] satisfies (typeof CODES)[number][]);
+
 class MethodFigures {
   started = 0;
   received = 0;
@@ -66,10 +82,12 @@ export class CallMetrics implements CallObserver {
     metrics.readEach('grpc_server_handled_total', () => this.#handledSamples());
     metrics.read('etcd_network_client_grpc_received_bytes_total', () => this.#receivedBytes);
     metrics.read('etcd_network_client_grpc_sent_bytes_total', () => this.#sentBytes);
+    metrics.read('etcd_mvcc_range_total', () => this.#succeeded('Range') + this.#succeeded('RangeStream'));
+    metrics.read('etcd_mvcc_txn_total', () => this.#succeeded('Txn'));
     if (extensive) {
       metrics.histograms('grpc_server_handling_seconds', () =>
-        [...this.#methods.values()].flatMap(({ labels, seconds }) =>
-          seconds === undefined ? [] : [[labels, seconds] as const],
+        [...this.#methods.values()].flatMap(({ labels, seconds, started }) =>
+          seconds === undefined || started === 0 ? [] : [[labels, seconds] as const],
         ),
       );
     }
@@ -106,6 +124,10 @@ export class CallMetrics implements CallObserver {
     this.#sentBytes += bytes;
   }
 
+  #succeeded(name: string): number {
+    return [...this.#methods].find(([method]) => method.name === name)?.[1].handled[0] ?? 0;
+  }
+
   #figures(method: MethodSignature): MethodFigures {
     let figures = this.#methods.get(method);
     if (figures === undefined) {
@@ -115,11 +137,11 @@ export class CallMetrics implements CallObserver {
     return figures;
   }
 
-  /** Only OK and codes that have occurred: all 17 codes of 50 methods would be mostly zeros. */
+  /** Other codes appear when they occur: all 17 codes of 50 methods would be mostly zeros. */
   #handledSamples(): MetricSample[] {
     return [...this.#methods.values()].flatMap(({ labels, handled }) =>
       CODES.flatMap((code, i): MetricSample[] =>
-        i === 0 || (handled[i] ?? 0) > 0 ? [[[code, ...labels], handled[i] ?? 0]] : [],
+        MONITORED_CODES.has(code) || (handled[i] ?? 0) > 0 ? [[[code, ...labels], handled[i] ?? 0]] : [],
       ),
     );
   }

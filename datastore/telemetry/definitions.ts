@@ -1,7 +1,7 @@
 /**
- * Every metric. The registry, docs/reference/metrics.md and the tests are made from this table. To add a metric, add an
- * entry and provide its value in the file for its subject. A metric that means the same as in etcd has the
- * name that etcd gives it, so that dashboards and alerts for etcd work.
+ * Every metric. The registry, docs/reference/metrics.md and the tests are made from this table. To add a
+ * metric, add an entry and provide its value in the file for its subject. A metric that means the same as in
+ * etcd has the name that etcd gives it, so that dashboards and alerts for etcd work.
  */
 import { oneLine } from '../base/text.ts';
 
@@ -94,6 +94,8 @@ export const metricDefinitions = {
     ],
     etcd_server_quota_backend_bytes: ['gauge', 'Size of the store in bytes above which writes are rejected.'],
     etcd_debugging_mvcc_keys_total: ['gauge', 'Keys in the store.'],
+    etcd_mvcc_range_total: ['counter', 'Range requests that this replica has answered.'],
+    etcd_mvcc_txn_total: ['counter', 'Txn requests that this replica has answered.'],
     etcd_mvcc_put_total: ['counter', 'Keys that clients of this replica have put.'],
     etcd_mvcc_delete_total: ['counter', 'Keys that clients of this replica have deleted.'],
     etcd_debugging_mvcc_current_revision: ['gauge', 'Current revision. Every replica has its own revisions.'],
@@ -236,6 +238,18 @@ export const metricDefinitions = {
         Anti-entropy requests them.`,
       PEER,
     ],
+    etcd_network_peer_round_trip_time_seconds: [
+      'histogram',
+      'Round-trip time to the peer, in seconds. Each scrape adds the latest measurement.',
+      ['To'],
+      exponentialBuckets(0.0001, 2, 16),
+    ],
+    etcd_network_peer_sent_failures_total: [
+      'counter',
+      'Connections to the peer that failed or were rejected, and queues for it that were dropped.',
+      ['To'],
+    ],
+    etcd_network_peer_received_failures_total: ['counter', 'Links to the peer that have ended.', ['From']],
     etcd_network_peer_sent_bytes_total: ['counter', 'Bytes sent to the peer.', ['To']],
     etcd_network_peer_received_bytes_total: ['counter', 'Bytes received from the peer.', ['From']],
     edgestore_conflicts_needing_person: [

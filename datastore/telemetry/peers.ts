@@ -1,7 +1,7 @@
 /** Metrics of replication. */
 import type { PeerStats } from '../gossip/types.ts';
 import type { MetricName } from './definitions.ts';
-import type { MetricRegistry } from './metrics.ts';
+import { Histogram, type MetricRegistry } from './metrics.ts';
 
 /** Metrics that have a series for each peer. */
 const peerMetricValues: Partial<Record<MetricName, (peer: PeerStats) => number>> = {
@@ -26,6 +26,8 @@ const peerMetricValues: Partial<Record<MetricName, (peer: PeerStats) => number>>
   edgestore_deltas_gap_total: (peer) => peer.framesGap,
   etcd_network_peer_sent_bytes_total: (peer) => peer.bytesSent,
   etcd_network_peer_received_bytes_total: (peer) => peer.bytesReceived,
+  etcd_network_peer_sent_failures_total: (peer) => peer.dialFailures + peer.refusals + peer.overflows,
+  etcd_network_peer_received_failures_total: (peer) => peer.connects - Number(peer.connected),
   edgestore_antientropy_runs_total: (peer) => peer.pullsDone,
   edgestore_full_syncs_total: (peer) => peer.fullSyncs,
   edgestore_peer_read_timeouts_total: (peer) => peer.readTimeouts,
@@ -39,6 +41,23 @@ export function peerMetrics(metrics: MetricRegistry, peers: () => Iterable<PeerS
       Array.from(peers(), (peer) => [[peer.name], value(peer)] as const),
     );
   }
+  roundTripMetric(metrics, peers);
+}
+
+/** Sampled at each scrape, because a metered link has too few pings for a quantile over minutes. */
+function roundTripMetric(metrics: MetricRegistry, peers: () => Iterable<PeerStats>): void {
+  const metric = 'etcd_network_peer_round_trip_time_seconds';
+  let byPeer = new Map<string, Histogram>();
+  metrics.histograms(metric, () => {
+    const earlier = byPeer;
+    byPeer = new Map();
+    for (const { name, connected, rttMs } of peers()) {
+      const histogram = earlier.get(name) ?? new Histogram(metrics.bounds(metric));
+      if (connected && rttMs > 0) histogram.observe(rttMs / 1000);
+      byPeer.set(name, histogram);
+    }
+    return Array.from(byPeer, ([name, histogram]) => [[name], histogram] as const);
+  });
 }
 
 /** The state of replication as a whole. */
