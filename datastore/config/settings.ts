@@ -55,6 +55,8 @@ interface DerivedSettings extends InitialClusterSettings {
   readonly joining: boolean;
   /** No other slot will do: it is --slot, or --slot-base plus the ordinal of a pod. */
   readonly slotGiven: boolean;
+  /** --initial-advertise-peer-urls is set, and not to its default. */
+  readonly peerUrlsGiven: boolean;
   /** Revisions count by one, as in etcd: there is one member, and no way for it to find others. */
   readonly sequentialRevisions: boolean;
   /** `retention` is in milliseconds or revisions, according to `mode`. */
@@ -138,6 +140,7 @@ export function settingsFrom(given: ReadonlyMap<string, string>, context: Settin
     discovery: { urls: discoveryUrls, services, bootstrap },
     joining,
     slotGiven,
+    peerUrlsGiven: (given.get('initial-advertise-peer-urls') || DEFAULT_PEER_URL) !== DEFAULT_PEER_URL,
     sequentialRevisions,
     autoCompaction: autoCompaction(values, sequentialRevisions, warn),
     clientTls,

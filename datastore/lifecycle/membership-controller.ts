@@ -51,6 +51,8 @@ export interface MembershipControllerOptions {
   readonly join: (address: SeedAddress) => Promise<JoinResponse | Error>;
   /** Addresses where members may be found, besides those in the configuration. Never rejects. */
   readonly seeds: () => Promise<readonly SeedAddress[]>;
+  /** Peer URLs of a member that the configuration does not have yet: see moved-members.ts. */
+  readonly newUrlsOf?: ((member: ConfiguredMember) => readonly string[]) | undefined;
   /** How long a member may be away before it is evicted; 0: members are never evicted. */
   readonly evictAfterMs: number;
   /** How long nothing has been heard of the member in a slot, by any way (protocol rule 20). */
@@ -125,7 +127,10 @@ export class MembershipController implements MembershipPort, Service {
     const { configuration, self } = this.#store.membership;
     return configuration.members
       .filter(({ id, name, standing }) => id !== self && name !== '' && standing !== 'evicted')
-      .map(({ name, peerURLs }) => ({ name, urls: peerURLs }));
+      .map((member) => ({
+        name: member.name,
+        urls: [...(this.#options.newUrlsOf?.(member) ?? []), ...member.peerURLs],
+      }));
   }
 
   onStranger({ memberId, configNumber }: Hello): void {
@@ -350,7 +355,11 @@ export class MembershipController implements MembershipPort, Service {
 
   async #askToJoin(): Promise<void> {
     const { log, join, seeds, reconnect } = this.#options;
-    const members = otherPeerURLs(this.#store.membership).map((url): SeedAddress => ({ url, address: null }));
+    const urls = new Set([
+      ...this.peers().flatMap((peer) => peer.urls),
+      ...otherPeerURLs(this.#store.membership),
+    ]);
+    const members = [...urls].map((url): SeedAddress => ({ url, address: null }));
     for (const address of [...members, ...(await seeds())]) {
       const response = await join(address);
       if (this.#stopped) return;

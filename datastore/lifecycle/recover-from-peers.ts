@@ -62,15 +62,17 @@ async function otherPeers(
   { disk }: Host,
   { membership }: DamagedStoreError,
 ): Promise<string[]> {
+  const others = initialCluster.filter((member) => member.name !== name);
   const urls =
     membership === null
-      ? [
-          ...initialCluster.filter((member) => member.name !== name).flatMap(({ peerUrls }) => peerUrls),
-          ...(await formerPeerURLs(disk, dataDir)),
-        ]
+      ? [...others.flatMap(({ peerUrls }) => peerUrls), ...(await formerPeerURLs(disk, dataDir))]
       : membership.configuration.members
           .filter(({ id }) => id !== membership.id)
-          .flatMap(({ peerURLs }) => peerURLs);
+          // It may have moved since.
+          .flatMap((member) => [
+            ...member.peerURLs,
+            ...(others.find((other) => other.name === member.name)?.peerUrls ?? []),
+          ]);
   return [...new Set(urls)].filter((url) => !advertisePeerUrls.includes(url));
 }
 

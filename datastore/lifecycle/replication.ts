@@ -22,7 +22,7 @@ import type { BlockedPeers } from './blocked-peers.ts';
 import { DiskVerification } from './disk-verification.ts';
 import { requestAdmission } from './join-cluster.ts';
 import { LogMarker } from './log-marker.ts';
-import { MembershipController } from './membership-controller.ts';
+import { MembershipController, type MembershipControllerOptions } from './membership-controller.ts';
 import { describeCounterAhead, describeUnprovenReport, PeerAlarm } from './peer-alarm.ts';
 import { Salvage } from './salvage.ts';
 import { StrangerSearch } from './stranger-search.ts';
@@ -45,6 +45,7 @@ export type ReplicationSettings = Pick<Settings, 'dataDir' | 'joining' | 'listen
   > & {
     /** Addresses where members may be found, besides those in the configuration. Never rejects. */
     readonly seeds?: () => Promise<readonly SeedAddress[]>;
+    readonly newUrlsOf?: MembershipControllerOptions['newUrlsOf'];
     readonly blockedPeers?: BlockedPeers;
     /** Called after each report of a peer. */
     readonly onAck?: () => void;
@@ -104,6 +105,7 @@ export class Replication implements Service {
       dataDir: settings.dataDir,
       join: (address) => requestAdmission(host, address, settings.initialClusterToken ?? '', store),
       seeds: settings.seeds ?? (() => Promise.resolve([])),
+      newUrlsOf: settings.newUrlsOf,
       evictAfterMs: settings.evictAfterMs ?? 0,
       awayMs: (slot) => this.awayMs(slot),
       connectedLog: (id) => this.gossip.connectedLog(id),

@@ -330,7 +330,7 @@ test.each(['restored', 'checkpointed', 'defragmented'])(
       await expect(restore(host)).rejects.toThrow('data is not empty');
       const outcome = await start(host).then(
         (started) => started.stop().then(() => 'started'),
-        (error: Error) => error.name,
+        (error: Error) => (error.name === 'DamagedError' ? error.name : error.stack),
       );
       // Without its journal, it is as the restore has left it.
       const isAsRestored =

@@ -184,12 +184,24 @@ export function evicting(id: bigint): ConfigurationChange {
   };
 }
 
-/** As etcd's MemberUpdate. @throws errMemberNotFound, errPeerUrlExist */
-export function updating(id: bigint, peerURLs: readonly string[]): ConfigurationChange {
+/**
+ * As etcd's MemberUpdate.
+ * @param hasMoved whether a member has given up its URLs. Two that swap theirs cannot wait for each other
+ * @throws errMemberNotFound, errPeerUrlExist
+ */
+export function updating(
+  id: bigint,
+  peerURLs: readonly string[],
+  hasMoved = (_member: ConfiguredMember): boolean => false,
+): ConfigurationChange {
   return (from) => {
     const member = from.members.find((m) => m.id === id);
     if (member === undefined) throw errMemberNotFound();
-    if (from.members.some((m) => m.id !== id && m.peerURLs.some((url) => peerURLs.includes(url))))
+    if (
+      from.members.some(
+        (m) => m.id !== id && !hasMoved(m) && m.peerURLs.some((url) => peerURLs.includes(url)),
+      )
+    )
       throw errPeerUrlExist();
     return sameUrls(member.peerURLs, peerURLs)
       ? null

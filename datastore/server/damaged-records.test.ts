@@ -1,75 +1,23 @@
 /** Damage in the old files of real processes: found by a read or in the background, and repaired. */
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import { spawn } from 'node:child_process';
-import type { ChildProcess } from 'node:child_process';
-import { once } from 'node:events';
-import { closeSync, mkdtempSync, openSync, readdirSync, readFileSync, rmSync, writeSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { closeSync, openSync, readdirSync, readFileSync, rmSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
-import { compiledProgram } from '../testing/compiled-program.ts';
-import { initialCluster, replicaUrls } from '../testing/replica-urls.ts';
-import type { ReplicaUrls } from '../testing/replica-urls.ts';
+import { get, metrics, post, put, ReplicaProcesses } from '../testing/replica-processes.ts';
+import { type ReplicaUrls, replicaUrls } from '../testing/replica-urls.ts';
 
-const program = compiledProgram();
-const children = new Map<ReplicaUrls, ChildProcess>();
-let tempDir: string;
-let log: string;
+let replicas: ReplicaProcesses;
+beforeEach(() => void (replicas = new ReplicaProcesses()));
+afterEach(() => replicas.close());
 
-beforeEach(() => {
-  tempDir = mkdtempSync(join(tmpdir(), 'edgestore-records-'));
-  log = '';
-});
-afterEach(async () => {
-  await Promise.all([...children.keys()].map(kill));
-  rmSync(tempDir, { recursive: true, force: true });
-});
-
-async function kill(at: ReplicaUrls): Promise<void> {
-  const child = children.get(at)!;
-  children.delete(at);
-  if (child.kill('SIGKILL')) await once(child, 'close');
-}
-
-async function until(isDone: () => Promise<boolean>): Promise<void> {
-  for (const deadline = Date.now() + 60_000; !(await isDone().catch(() => false)); await sleep(100))
-    if (Date.now() > deadline) throw new Error(`not within a minute: ${String(isDone)}\n${log}`);
-}
-
-async function start(at: ReplicaUrls, all: readonly ReplicaUrls[]): Promise<void> {
-  const child = spawn(process.execPath, [
-    ...[program, `--name=${at.name}`, `--data-dir=${join(tempDir, at.name)}`, '--recover-from-peers'],
-    ...[`--listen-client-urls=${at.client}`, `--advertise-client-urls=${at.client}`],
-    ...[`--listen-peer-urls=${at.peer}`, `--initial-advertise-peer-urls=${at.peer}`],
-    `--initial-cluster=${initialCluster(all)}`,
-  ]);
-  for (const output of [child.stdout, child.stderr]) output.on('data', (text) => (log += String(text)));
-  children.set(at, child);
-  await until(async () => (await fetch(`${at.client}/readyz`)).ok);
-}
-
-interface Answer {
-  readonly header: { readonly revision: string };
-  readonly kvs?: readonly { readonly value: string }[];
-  readonly code?: number;
-}
-const post = async (at: ReplicaUrls, path: string, body: object): Promise<Answer> =>
-  (
-    await fetch(`${at.client}/v3/${path}`, { method: 'POST', body: JSON.stringify(body) })
-  ).json() as Promise<Answer>;
-const put = (at: ReplicaUrls, key: string, value: string): Promise<Answer> =>
-  post(at, 'kv/put', { key: btoa(key), value: btoa(value) });
-const get = async (at: ReplicaUrls, key: string): Promise<string | number | undefined> => {
-  const { kvs, code } = await post(at, 'kv/range', { key: btoa(key) });
-  return code ?? kvs?.map(({ value }) => atob(value))[0];
-};
-const metrics = async (at: ReplicaUrls): Promise<string> => (await fetch(`${at.client}/metrics`)).text();
-const namesIn = ({ name }: ReplicaUrls): string[] => readdirSync(join(tempDir, name));
+const start = (at: ReplicaUrls, all: readonly ReplicaUrls[]) =>
+  replicas.start(at, all, ['--recover-from-peers']);
+const kill = (at: ReplicaUrls) => replicas.kill(at);
+const namesIn = ({ name }: ReplicaUrls): string[] => readdirSync(join(replicas.dir, name));
 
 const filesWith = (at: ReplicaUrls, text: string): string[] =>
   namesIn(at)
     .filter((name) => /\.(journal|records)$/.test(name))
-    .map((name) => join(tempDir, at.name, name))
+    .map((name) => join(replicas.dir, at.name, name))
     .filter((path) => readFileSync(path).includes(text));
 
 function flip(at: ReplicaUrls, text: string): void {
@@ -88,16 +36,16 @@ test('a single member refuses only the damaged value, says so, and is cured by a
   await kill(r0);
   flip(r0, 'BROKEN');
   await start(r0, [r0]);
-  const list = (): Promise<Answer> => post(r0, 'kv/range', { key: btoa('a'), range_end: btoa('z') });
+  const list = () => post(r0, 'kv/range', { key: btoa('a'), range_end: btoa('z') });
   // The first long response breaks off, or finds the damage known already.
   expect(await list().catch(() => ({ code: 15 }))).toMatchObject({ code: 15 });
   expect(await list()).toMatchObject({ code: 15, message: expect.stringContaining('damaged') });
   expect([await get(r0, 'c'), await get(r0, 'a')]).toEqual([15, large]);
-  await until(async () => (await metrics(r0)).includes('edgestore_damaged_records 1'));
+  await replicas.until(async () => (await metrics(r0)).includes('edgestore_damaged_records 1'));
   expect(await metrics(r0)).toContain('edgestore_alarm{type="damagedRecords"} 1');
   expect(await (await fetch(`${r0.client}/admin/status`)).text()).toContain('1 record is damaged');
-  expect(log).toContain('"keys":["c"]');
-  expect(log).not.toContain('defrag has left files');
+  expect(replicas.log).toContain('"keys":["c"]');
+  expect(replicas.log).not.toContain('defrag has left files');
   expect(await (await fetch(`${r0.client}/health`)).json()).toEqual({
     health: 'false',
     reason: 'ALARM CORRUPT',
@@ -111,12 +59,12 @@ test('a single member refuses only the damaged value, says so, and is cured by a
   expect(await post(r0, 'maintenance/defragment', {})).toMatchObject({
     message: expect.stringContaining('defrag could not rewrite 1 file'),
   });
-  await until(async () => log.includes('defrag has left files'));
+  await replicas.until(async () => replicas.log.includes('defrag has left files'));
 
   const { header } = await put(r0, 'c', 'new');
   await post(r0, 'kv/compaction', { revision: header.revision });
   await post(r0, 'maintenance/defragment', {});
-  await until(async () => (await metrics(r0)).includes('edgestore_damaged_records 0'));
+  await replicas.until(async () => (await metrics(r0)).includes('edgestore_damaged_records 0'));
   expect((await list()).kvs).toHaveLength(3);
   expect((await fetch(`${r0.client}/health`)).status).toBe(200);
 }, 120_000);
@@ -127,10 +75,24 @@ test('a single member that has found damage in its newest journal file starts ag
   await put(r0, 'a', 'BROKEN');
   await put(r0, 'b', 'later');
   flip(r0, 'BROKEN');
-  await until(async () => log.includes('made a checkpoint'));
+  await replicas.until(async () => replicas.log.includes('made a checkpoint'));
   await kill(r0);
   await start(r0, [r0]);
   expect([await get(r0, 'a'), await get(r0, 'b')]).toEqual([15, 'later']);
+}, 120_000);
+
+test('a damaged member of a cluster is not ready, and the others stay healthy', async () => {
+  const [r0, r1] = [await replicaUrls('r0'), await replicaUrls('r1')];
+  await replicas.startAll([r0, r1]);
+  await put(r0, 'a', 'BROKEN');
+  await replicas.until(async () => (await get(r1, 'a')) === 'BROKEN');
+  await post(r1, 'maintenance/defragment');
+  await kill(r1);
+  flip(r1, 'BROKEN');
+  await replicas.start(r1, [r0, r1]);
+  expect(await get(r1, 'a')).toBe(15);
+  await replicas.until(async () => (await fetch(`${r1.client}/readyz/data_corruption`)).status === 503);
+  expect((await fetch(`${r0.client}/health`)).status).toBe(200);
 }, 120_000);
 
 test.each(['a flipped byte', 'a missing file'])(
@@ -140,7 +102,7 @@ test.each(['a flipped byte', 'a missing file'])(
     const [r0, r1, r2] = all as [ReplicaUrls, ReplicaUrls, ReplicaUrls];
     await Promise.all(all.map((at) => start(at, all)));
     await put(r2, 'replicated', 'BROKEN');
-    await until(
+    await replicas.until(
       async () => (await get(r0, 'replicated')) === 'BROKEN' && (await get(r1, 'replicated')) === 'BROKEN',
     );
     await Promise.all([r0, r1].map(kill));
@@ -154,10 +116,12 @@ test.each(['a flipped byte', 'a missing file'])(
     if (what === 'a flipped byte') flip(r2, 'UNIQUE');
     await Promise.all(all.map((at) => start(at, all)));
 
-    await until(async () => namesIn(r2).includes('aside-1') && (await get(r2, 'replicated')) === 'BROKEN');
-    await until(async () => (await get(r0, 'unreplicated')) === 'saved');
+    await replicas.until(
+      async () => namesIn(r2).includes('aside-1') && (await get(r2, 'replicated')) === 'BROKEN',
+    );
+    await replicas.until(async () => (await get(r0, 'unreplicated')) === 'saved');
     expect(await get(r2, 'lost')).toBeUndefined();
-    expect(log).toContain('"keys":["lost"]');
+    expect(replicas.log).toContain('"keys":["lost"]');
     await kill(r2);
     await start(r2, all);
     expect(await get(r2, 'unreplicated')).toBe('saved');

@@ -15,6 +15,7 @@ import { DrainController } from '../lifecycle/drain.ts';
 import { explainFatalError } from '../lifecycle/errors.ts';
 import { refuseEtcdDirectory } from '../lifecycle/etcd-directory.ts';
 import { identify, memberIdFor } from '../lifecycle/identity.ts';
+import { MovedMembers } from '../lifecycle/moved-members.ts';
 import { QuarantineKeeper } from '../lifecycle/quarantine-keeper.ts';
 import { recoverFromPeers, withoutRecovery } from '../lifecycle/recover-from-peers.ts';
 import type { BlockedPeers } from '../lifecycle/blocked-peers.ts';
@@ -180,9 +181,12 @@ async function start(
   telemetry.identify(identityOf(store));
   logMergeTables(store.mergeTables, log);
 
+  const moved = new MovedMembers(settings, host, store, log);
+  await services.start(moved);
   const replication = new Replication(
     {
       ...settings,
+      newUrlsOf: (member) => moved.newUrlsOf(member),
       onAck: () => acks.reported(),
       onConverged: (seconds) => telemetry.convergence.observe(seconds),
       ...(discovery === null ? {} : { seeds: () => discovery.find() }),

@@ -171,6 +171,8 @@ export interface KvOptions {
   readonly refusalOfDelete?: (key: Key) => EtcdError | null;
   /** Runs reads of many keys; absent: everything is read at once. */
   readonly slices?: TimeSlices;
+  /** A client's compaction is durable. */
+  readonly onCompacted?: (revision: number) => void;
   /** --max-txn-ops. */
   readonly txnOps?: number;
   /** --max-request-bytes: a transaction can return two values of this size. */
