@@ -3,11 +3,13 @@ import { limits } from '../base/limits.ts';
 import type { Host } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
 import { DamagedError } from '../journal/errors.ts';
+import { snapshotPath } from '../journal/folder.ts';
 import { openJournal } from '../journal/journal.ts';
 import { AUTH_PREFIX } from '../keyspace/system.ts';
 import { firstConfiguration } from '../membership/configuration.ts';
 import { decodeSaved } from '../membership/saved-membership.ts';
 import type { SavedMembership } from '../membership/saved-membership.ts';
+import { InvariantError } from '../replica/assert.ts';
 import { incarnationOf, Space } from '../replica/types.ts';
 import { ConflictFile } from './conflict-file.ts';
 import { Conflicts } from './conflicts.ts';
@@ -65,6 +67,12 @@ export async function openStore(host: Host, options: StoreOptions, log: Logger):
     ...(options.journalSizes === undefined ? {} : { sizes: options.journalSizes }),
   }).catch((error: unknown) => {
     machine.close();
+    // The journal of a restored backup begins with file 1, too, but has its identity in the first snapshot.
+    if (!machine.replica.initialised && (error as Error).cause instanceof InvariantError)
+      throw new DamagedStoreError(
+        new DamagedError(snapshotPath(options.dataDir, 0), 0, 'the file is missing'),
+        savedMembership(),
+      );
     throw error instanceof DamagedError ? new DamagedStoreError(error, savedMembership()) : error;
   });
   try {
