@@ -25,6 +25,17 @@ export interface Backend {
   readonly cluster: ClusterOperations;
   readonly maintenance: MaintenanceOperations;
   readonly serving: Serving;
+  /** Absent or null: the replica is in no group, and is its own leader. */
+  readonly group?: GroupOperations | null;
+}
+
+export interface GroupOperations {
+  /** The member id of the primary; 0 if there is none. */
+  readonly leader: bigint;
+  readonly term: number;
+  /** Why linearizable reads are not served; null if they are. */
+  readonly readProblem: string | null;
+  moveLeader(id: bigint): Promise<void>;
 }
 
 /** The members. Listing them does not wait for other replicas; changes need the consent of a majority. */

@@ -29,8 +29,8 @@ export interface ServiceContext extends Backend {
 /** How much larger than --max-request-bytes a gRPC message may be (etcd: grpcOverheadBytes). */
 const grpcOverheadBytes = 512 * 1_024;
 
-/** There are no terms without consensus. 2 is the term of a new etcd cluster after its first election. */
-export const raftTerm = 2n;
+/** There are no terms outside a group. 2 is the term of a new etcd cluster after its first election. */
+export const termOf = ({ group }: Pick<Backend, 'group'>): number => group?.term ?? 2;
 
 export function serviceContext(
   backend: Backend,
@@ -42,16 +42,17 @@ export function serviceContext(
     versions,
     requestBytesMax,
     messageBytesMax: requestBytesMax + grpcOverheadBytes,
-    header: new HeaderWriter(backend.cluster.clusterId, backend.cluster.memberId, raftTerm),
+    header: new HeaderWriter(backend.cluster.clusterId, backend.cluster.memberId, () => termOf(backend)),
   };
 }
 
 /** A ResponseHeader for the generated codecs. Revision 0 is omitted. */
-export function headerOf({ cluster }: Pick<Backend, 'cluster'>, revision: number) {
+export function headerOf(backend: Pick<Backend, 'cluster' | 'group'>, revision: number) {
+  const { cluster } = backend;
   return {
     cluster_id: cluster.clusterId,
     member_id: cluster.memberId,
     revision: BigInt(revision),
-    raft_term: raftTerm,
+    raft_term: BigInt(termOf(backend)),
   };
 }

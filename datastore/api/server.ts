@@ -8,6 +8,8 @@ import type { Logger } from '../host/log.ts';
 import type { Backend } from './backend.ts';
 import type { CallEnvironment } from './call.ts';
 import { type Versions, serviceContext } from './context.ts';
+import type { ServiceContext } from './context.ts';
+import type { Method } from './grpc/types.ts';
 import { gateway } from './gateway/gateway.ts';
 import { jsonBytesMax } from './gateway/json-request.ts';
 import { healthHandler, probeHandlers } from './http/health.ts';
@@ -24,6 +26,9 @@ import { Overload } from './overload.ts';
 
 export interface ApiOptions extends ConnectionSettings {
   readonly backend: Backend;
+  /** In a group, decides at which member each call is served. */
+  readonly router?:
+    { route(methods: Method[], context: ServiceContext, overload: Overload): Method[] } | undefined;
   readonly log: Logger;
   readonly versions: Versions;
   /** Observes every call, for metrics. */
@@ -93,7 +98,7 @@ export class ApiServer {
       observer,
       overload,
       messageBytesMax,
-      methods: allMethods(context),
+      methods: options.router?.route(allMethods(context), context, overload) ?? allMethods(context),
       refusal: ({ service }) => (alwaysServed.has(service) ? null : backend.serving.refusal()),
       pending: new Set(),
     };

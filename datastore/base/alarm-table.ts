@@ -28,6 +28,13 @@ const alarmTable = {
       alarm and why, and then run "etcdctl alarm disarm".`,
     runbook: 'docs/runbooks/RecordsDamaged.md',
   },
+  groupSplit: {
+    meaning: `
+      A member of this replica's group has crashed or is cut off. If it still runs, it may accept writes and
+      grant locks by itself.`,
+    remedy: 'Restore the network, or start or remove the member. Then check "edgestore conflicts".',
+    runbook: 'docs/runbooks/GroupSplit.md',
+  },
   damagedRecords: {
     meaning: 'Records on the disk are damaged. Reads of their keys fail, and so do backups.',
     remedy: `

@@ -140,6 +140,8 @@ export const errMemberNotEnoughStarted = error(
   're-configuration failed due to not enough started members',
 );
 export const errMemberNotLearner = error(Code.FAILED_PRECONDITION, 'can only promote a learner member');
+export const errNotLeader = error(Code.FAILED_PRECONDITION, 'not leader');
+export const errLeaderChanged = error(Code.UNAVAILABLE, 'leader changed');
 export const errBadLeaderTransferee = error(Code.FAILED_PRECONDITION, 'bad leader transferee');
 export const errAuthNotEnabled = error(Code.FAILED_PRECONDITION, 'authentication is not enabled');
 export const errRootUserNotExist = error(Code.FAILED_PRECONDITION, 'root user does not exist');

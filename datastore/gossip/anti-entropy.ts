@@ -71,6 +71,15 @@ export class AntiEntropy implements PullQueue {
     this.#next();
   }
 
+  /** Starts a pull that waits for its turn, beside those that are running. */
+  startNow(pull: Pull): void {
+    const index = this.#queue.indexOf(pull);
+    if (index < 0) return;
+    this.#queue.splice(index, 1);
+    this.#watch(pull);
+    pull.start();
+  }
+
   finished(pull: Pull): void {
     const index = this.#queue.indexOf(pull);
     if (index >= 0) this.#queue.splice(index, 1);

@@ -17,6 +17,7 @@ import { CatchUps } from './catch-ups.ts';
 import { closeReasons, isNotListed } from './close-codes.ts';
 import type { CloseReason } from './close-codes.ts';
 import { behindMs, measureDelay, peerClocks } from './delays.ts';
+import { GroupLinks } from './group-links.ts';
 import { Handshakes } from './handshakes.ts';
 import type { Hello } from './hello.ts';
 import { Inbox } from './inbox.ts';
@@ -25,7 +26,7 @@ import { linkAlarms, logClosedLink, warnAboutLink } from './link-alarms.ts';
 import { LinkFactory } from './link-factory.ts';
 import { Liveness } from './liveness.ts';
 import type { MemberState } from './member-state.ts';
-import { answerJoin, receiveConfiguration } from './membership-messages.ts';
+import { answerJoin, receiveConfiguration, receiveOrClose } from './membership-messages.ts';
 import type { GossipOptions } from './options.ts';
 import { OwnHello } from './own-hello.ts';
 import { sendOwnWrites } from './own-writes.ts';
@@ -43,6 +44,7 @@ export class Gossip {
   /** Which members are alive. */
   readonly liveness: Liveness;
   readonly catchUps: CatchUps;
+  readonly groupLinks: GroupLinks;
   readonly #options: GossipOptions;
   readonly #log: Logger;
   readonly #peers = new Peers();
@@ -94,6 +96,7 @@ export class Gossip {
       alarm: (alarm) => options.alarm?.(alarm),
     });
     this.#antiEntropy = new AntiEntropy(clock, random, links);
+    this.groupLinks = new GroupLinks(this.#batcher, this.#antiEntropy);
     this.#bootstrap = new Bootstrap(
       options.state,
       members,
@@ -351,11 +354,13 @@ export class Gossip {
     // Where the revisions of a catch-up begin depends on the peer's clock, so its answer must come first.
     if (this.#bootstrap.state === 'existing') session.ping();
     link.pull.request();
+    this.groupLinks.admitted(link);
     session.accept(peer.stats, () => this.#peers.size, bandwidthOf(peerBandwidths, peer.name));
   }
 
   #closed(session: Session, reason: CloseReason | null, here: boolean): void {
     this.#readBarrier.remove(session);
+    this.groupLinks.closed(session);
     const dialled = this.#handshakes.closed(session, reason);
     const peer = dialled ?? this.#peers.get(session.hello?.name ?? '') ?? null;
     const admitted = session.stats !== null;
@@ -370,6 +375,8 @@ export class Gossip {
   }
 
   #receive(session: Session, message: Message): void {
+    if (message.type === 'group')
+      return void receiveOrClose(session, () => this.groupLinks.receive(session, message.bytes));
     const peer = this.#peers.get(session.hello!.name);
     // The response must not contain writes that the other peers get much later: frames would wait for them.
     if (message.type === 'vector') this.#batcher.hurry();

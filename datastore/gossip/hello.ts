@@ -6,6 +6,7 @@
  *     magic (4 bytes "EdSt") | lowest and highest protocol version | cluster id | member id (8 bytes)
  *     | name | slot | log | run | start time, wall clock ms | configuration number | state | proof
  *     | from version 2 on: log that this one continues + 1, or 0
+ *     | if the member is in a group: the byte "G", and its name
  */
 import * as encoding from 'lib0/encoding';
 import * as decoding from 'lib0/decoding';
@@ -35,9 +36,12 @@ export interface Hello {
    * members have not all verified its data directory yet.
    */
   readonly continuedLog?: LogId | null;
+  /** --group. Absent or empty: none. */
+  readonly group?: string;
 }
 
 const MAGIC = Uint8Array.of(0x45, 0x64, 0x53, 0x74);
+const GROUP_TAG = 0x47;
 const MEMBER_ID_BYTES = 8;
 /** The first version with `continuedLog`. */
 const CONTINUES_VERSION = 2;
@@ -61,6 +65,10 @@ export function encodeHello(to: encoding.Encoder, hello: Hello): void {
   encoding.writeVarUint8Array(to, hello.proof);
   if (hello.versionMax >= CONTINUES_VERSION)
     encoding.writeVarUint(to, hello.continuedLog == null ? 0 : hello.continuedLog + 1);
+  if (hello.group) {
+    encoding.writeUint8(to, GROUP_TAG);
+    encoding.writeVarString(to, hello.group);
+  }
 }
 
 function readNumber(from: decoding.Decoder, below: number): number {
@@ -73,6 +81,13 @@ function readText(from: decoding.Decoder): string {
   const bytes = decoding.readVarUint8Array(from);
   if (bytes.length > limits.hello_text_bytes) throw new Error('text too long');
   return utf8.decode(bytes);
+}
+
+/** Whether the optional field with this tag comes next. */
+function readTag(from: decoding.Decoder, tag: number): boolean {
+  if (from.arr[from.pos] !== tag) return false;
+  from.pos++;
+  return true;
 }
 
 /** @throws Error if it is not a hello */
@@ -99,5 +114,10 @@ export function decodeHello(from: decoding.Decoder): Hello {
     proof: decoding.readVarUint8Array(from).slice(),
   };
   const continues = versionMax >= CONTINUES_VERSION ? readNumber(from, limits.slots * 4_294_967_296 + 1) : 0;
-  return continues === 0 ? hello : { ...hello, continuedLog: continues - 1 };
+  const group = readTag(from, GROUP_TAG) ? readText(from) : '';
+  return {
+    ...hello,
+    ...(continues === 0 ? {} : { continuedLog: continues - 1 }),
+    ...(group === '' ? {} : { group }),
+  };
 }

@@ -29,6 +29,7 @@ export type Message =
   | { readonly type: 'pulse'; readonly bytes: Uint8Array }
   | { readonly type: 'reportChange'; readonly changes: Uint8Array }
   | { readonly type: 'nudge' }
+  | { readonly type: 'group'; readonly bytes: Uint8Array }
   | { readonly type: 'clockRequest' }
   | { readonly type: 'clock'; readonly clock: number }
   /** `of`: the type of the message that it contains, as a number. */

@@ -23,6 +23,8 @@ export interface GossipOptions {
   readonly log: Logger;
   readonly replica: ReplicaPort;
   readonly self: Self;
+  /** --group. */
+  readonly group?: string | undefined;
   /** Peer URLs to accept connections on. */
   readonly listen: readonly string[];
   /** The members as configured; this replica may be among them. */

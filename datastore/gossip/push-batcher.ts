@@ -48,6 +48,8 @@ export class PushBatcher {
   #window = { sinceMs: -Infinity, clock: 0, isBusy: false };
   /** Clients wait for the peers' acknowledgements: frames are sent, and acknowledged, without delay. */
   ackWanted = false;
+  /** Somebody is about to call `flush`, so no frame is sent at once. */
+  isHeld = false;
 
   constructor(clock: Clock, members: () => number, send: (batch: PushBatch) => void) {
     this.#clock = clock;
@@ -71,7 +73,7 @@ export class PushBatcher {
     this.#frames.push(frame);
     this.#lastClock = clock;
     this.#bytes += frame.length;
-    const wait = this.ackWanted ? 0 : dueInMs() + delayMs;
+    const wait = this.isHeld ? limits.push_batch_ms : this.ackWanted ? 0 : dueInMs() + delayMs;
     if (wait <= 0 || this.#bytes >= limits.push_batch_bytes) this.flush();
     else this.#timer ??= this.#clock.after(wait, () => this.flush());
   }

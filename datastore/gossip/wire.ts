@@ -50,6 +50,10 @@
  *     22 bandwidth  bytes per second               the link is metered from now on (metered/sender.ts)
  *     23 bundle     bytes                          messages without their checksums (metered/bundles.ts)
  *
+ * Only between replicas whose hellos name the same group:
+ *
+ *     26 group      bytes                          a beacon or a packet (group/mesh.ts)
+ *
  * Numbers 24 and 25 are reserved: replicas of version 7 use them among themselves (versions.ts).
  */
 import * as encoding from 'lib0/encoding';
@@ -94,6 +98,7 @@ const Type = {
   drain: 21,
   bandwidth: 22,
   bundle: 23,
+  group: 26,
 } as const;
 /** The first bytes of the messages that may be packed. */
 export const PACKABLE: ReadonlySet<number> = new Set([Type.frames, Type.report, Type.pulse]);
@@ -181,6 +186,7 @@ function writeBody(to: encoding.Encoder, message: Message): void {
     case 'bundle':
     case 'pulse':
     case 'config':
+    case 'group':
     case 'agree':
     case 'join':
     case 'joined':
@@ -206,6 +212,7 @@ function sizeOf(message: Message): number {
     case 'bundle':
     case 'pulse':
     case 'config':
+    case 'group':
     case 'agree':
     case 'join':
     case 'joined':
@@ -297,6 +304,8 @@ function readBody(type: number, from: decoding.Decoder): Message {
     }
     case Type.config:
       return { type: 'config', bytes: decoding.readVarUint8Array(from).slice() };
+    case Type.group:
+      return { type: 'group', bytes: decoding.readVarUint8Array(from) };
     case Type.agree:
       return { type: 'agree', bytes: decoding.readVarUint8Array(from).slice() };
     case Type.join:

@@ -1,7 +1,7 @@
 /** What a replica says about its group in `GET /admin/status`. */
 
 /**
- * - `forming`: not all members of the store support groups yet, so this replica still has its own history.
+ * - `forming`: the replica is starting: it verifies its disk, or fetches the store's data.
  * - `electing`: there is no primary in reach. Calls wait.
  * - `copying`: it has a primary, but not that primary's history yet.
  * - `relaying`: it reaches the primary only through a follower.
@@ -25,6 +25,6 @@ export interface GroupStatus {
   readonly term: number;
   /** This replica included. */
   readonly members: readonly GroupMemberStatus[];
-  /** Whether another part of the group has a primary of its own, or may have one and outnumber this part. */
+  /** Whether a member has fallen silent without saying that it stops, and so may be serving by itself. */
   readonly split: boolean;
 }

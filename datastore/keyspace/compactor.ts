@@ -92,6 +92,13 @@ export class Compactor {
     while (this.#done < this.#target) this.#slice(() => true);
   }
 
+  /** Forgets all compactions, because all versions are about to be dropped. */
+  reset(): void {
+    this.#done = this.#target = -1;
+    this.#position = 0;
+    for (const waiter of this.#waiters.splice(0)) waiter.resolve();
+  }
+
   stop(): void {
     this.#stopped = true;
     for (const waiter of this.#waiters.splice(0)) waiter.resolve();

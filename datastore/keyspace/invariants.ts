@@ -80,7 +80,12 @@ export function checkInvariants(keyspace: Keyspace): void {
       before = version;
     }
     const live = entry.live;
-    if (live !== null && live.record.log >= 0 && keyspace.siblings?.get(key) === undefined)
+    if (
+      !keyspace.state.isFollowing &&
+      live !== null &&
+      live.record.log >= 0 &&
+      keyspace.siblings?.get(key) === undefined
+    )
       assert(entry.write?.id === live.write.id, 'the latest version of a key without siblings is its head');
     if (live !== null && live.lease !== 0n) {
       attached++;

@@ -191,7 +191,12 @@ export class Keyspace {
     onStep: (visited: number, added: number) => void = () => {},
   ): Generator<undefined, RangeRead> {
     this.#checkKept(revision);
-    return this.#readInSteps(options, revision, onStep, this.compactor.hold(revision));
+    const check = this.state.guardRead();
+    const checked: typeof onStep = (visited, added) => {
+      check();
+      onStep(visited, added);
+    };
+    return this.#readInSteps(options, revision, checked, this.compactor.hold(revision));
   }
 
   /** As `checkReadable`, but a revision that is being read stays readable. */

@@ -103,7 +103,7 @@ export class KeyspaceSink implements RecordSink {
         continue;
       }
       const entry = state.keys.of(write);
-      const isHidden = this.#keepsLocalWrite(entry);
+      const isHidden = this.#changesOnlyHeads(entry);
       if (siblings === null || !siblings.merger.appliesTo(write.key)) {
         if (!applyLastWriter(entry, write, this.#onConflict) || isHidden) continue;
         if (recorded === 0) state.amendAppliedRevision(entry, write);
@@ -132,7 +132,8 @@ export class KeyspaceSink implements RecordSink {
   }
 
   /** Whether records change only the heads of a key, and not what it shows. */
-  #keepsLocalWrite(entry: KeyEntry): boolean {
+  #changesOnlyHeads(entry: KeyEntry): boolean {
+    if (this.#state.isFollowing) return true;
     const { localPrefixes } = this.#state;
     return (
       localPrefixes.length > 0 &&
@@ -287,12 +288,14 @@ export class KeyspaceSink implements RecordSink {
       // A faulty owner has moved a record and added a write to it.
       if (!entry.isKnown) continue;
       // Earlier releases collect a value that a local write hides.
-      const isHidden = record.is(entry.record) && showsLocalWrite(entry, this.#siblings);
+      const isHidden =
+        record.is(entry.record) &&
+        (this.#state.isFollowing ? entry.live?.isLocal === true : showsLocalWrite(entry, this.#siblings));
       if (isHidden && this.#siblings?.get(write.key) === undefined) releaseHead(entry);
       const hadWon =
         record.is(entry.record) &&
         this.#siblings?.merger.lastWriterWins === true &&
-        !this.#keepsLocalWrite(entry);
+        !this.#changesOnlyHeads(entry);
       this.#siblings?.dropHead(entry, record, isHidden || this.#outcomes.isReplaying);
       dropFromHead(entry, write);
       // At a replay with other merge tables, a deletion may have hidden a write that had won at first.

@@ -1,3 +1,4 @@
+import { errLeaderChanged } from '../base/errors.ts';
 import type { RecordWrite, Write } from '../replica/types.ts';
 import type { Changes } from '../storage/changes.ts';
 import type { KeyEntry } from '../storage/key-entry.ts';
@@ -25,6 +26,12 @@ export class KeyspaceState {
   earlierCompactedRevision: number;
   /** Under these prefixes, records do not replace local writes. Must be the same at every replay. */
   localPrefixes: readonly string[] = [];
+  /** Records change only heads: the versions are copies of a primary's (store/shared-history.ts). */
+  isFollowing = false;
+  /** After a follower has dropped versions, clients must not read until this revision is visible. */
+  readableFrom = 0;
+  /** How often that has happened. */
+  rewinds = 0;
 
   constructor(storage: Storage, revision: number, compactedRevision: number) {
     this.storage = storage;
@@ -33,6 +40,18 @@ export class KeyspaceState {
     this.leases = new LeaseIndex(storage.keys);
     this.appliedRevision = this.visibleRevision = revision;
     this.compactedRevision = this.earlierCompactedRevision = compactedRevision;
+  }
+
+  get isReadable(): boolean {
+    return this.visibleRevision >= this.readableFrom;
+  }
+
+  /** For a read that takes several turns. @returns a function that throws if versions were dropped since */
+  guardRead(): () => void {
+    const { rewinds, isReadable } = this;
+    return () => {
+      if (!isReadable || rewinds !== this.rewinds) throw errLeaderChanged();
+    };
   }
 
   /** Size of all versions that are not compacted, as `KeyVersion.bytes` counts them. */

@@ -13,12 +13,14 @@ export class KeyspaceView {
   /** The view has no more keys than this. The keyspace may have far fewer later. */
   readonly keysMax: number;
   readonly #state: KeyspaceState;
+  readonly #check: () => void;
   /** Versions at the revision that are no longer in the keyspace, by the id of their key. */
   readonly #kept = new Map<number, { readonly version: KeyVersion; readonly unpin: () => void }>();
 
   /** Use `Compactor.openView`. */
   constructor(state: KeyspaceState) {
     this.#state = state;
+    this.#check = state.guardRead();
     this.revision = state.visibleRevision;
     this.keysMax = state.keys.size;
   }
@@ -40,6 +42,7 @@ export class KeyspaceView {
 
   /** The version that a scan has visited, by the id of its key. */
   versionOf(keyId: number): KeyVersion {
+    this.#check();
     return this.#kept.get(keyId)?.version ?? this.#state.keys.byId(keyId).at(this.revision)!;
   }
 
@@ -51,6 +54,7 @@ export class KeyspaceView {
 
   /** @returns where the next step starts */
   #step(start: Key, visit: (version: KeyVersion, keyId: number) => void): Key | undefined {
+    this.#check();
     let next: Key | undefined;
     let left = limits.step_keys;
     this.#state.keys.walk(start, undefined, (entry) => {

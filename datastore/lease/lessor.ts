@@ -263,28 +263,47 @@ export class Lessor implements Leases {
    */
   async handOver(keeper: number): Promise<number> {
     const slot = this.#ports.slot();
-    const kept = await this.#ports.queue.enqueue(() => this.#withdrawPromises(slot));
+    const kept = await this.#ports.queue.enqueue(() => this.withdrawPromises());
+    await this.#changeKeeper(kept, [slot], keeper);
+    return kept.length;
+  }
+
+  /** Makes this replica the keeper of the leases of others. They get their full TTL. */
+  async adopt(slots: readonly number[]): Promise<void> {
+    if (slots.every((slot) => this.#leases.keptBy(slot) === 0)) return;
+    await this.#changeKeeper([...this.#leases.all()], slots, this.#ports.slot());
+  }
+
+  /** This replica has become a primary. Clients could not renew before, so as in etcd, TTLs begin again. */
+  promote(): void {
+    const nowMs = this.clock.nowMs();
+    for (const lease of this.#leases.all()) lease.deadline = nowMs + lease.ttl * 1000;
+    this.#checkpoints.changed();
+    this.#findOrphans();
+  }
+
+  async #changeKeeper(kept: readonly Lease[], from: readonly number[], keeper: number): Promise<void> {
     let durable = Promise.resolve();
     for (let at = 0; at < kept.length; at += limits.lease_expire_batch) {
       if (at > 0) await new Promise<void>((resolve) => this.#host.clock.soon(resolve));
       await this.#ports.queue.enqueue(() => {
         const leases = kept
           .slice(at, at + limits.lease_expire_batch)
-          .filter((lease) => this.#leases.get(lease.id) === lease && lease.keeper === slot);
+          .filter((lease) => this.#leases.get(lease.id) === lease && from.includes(lease.keeper));
         const writes = leases.map(({ id, epoch, ttl }) => putRecord(id, { keeper, epoch: epoch + 1, ttl }));
         if (writes.length > 0) durable = this.#ports.commit(writes).durable;
         for (const lease of leases) lease.promisedUntil = 0;
       });
     }
     await durable;
-    return kept.length;
   }
 
   /**
-   * A replica that is leaving must not become the keeper of a lease by a rescue, whoever keeps it now.
+   * A replica that leaves or follows must not become the keeper of a lease by a rescue, whoever keeps it now.
    * @returns the leases that it keeps
    */
-  #withdrawPromises(slot: number): Lease[] {
+  withdrawPromises(): Lease[] {
+    const slot = this.#ports.slot();
     const leases = [...this.#leases.all()];
     for (const lease of leases) lease.promisedUntil = 0;
     return leases.filter(({ keeper }) => keeper === slot);

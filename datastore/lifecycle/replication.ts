@@ -11,6 +11,7 @@ import type { MemberState } from '../gossip/member-state.ts';
 import { ReplicaAdapter } from '../gossip/replica-port.ts';
 import type { GossipAlarm, PeerStats } from '../gossip/types.ts';
 import { Spool } from '../gossip/spool.ts';
+import { Group } from '../group/group.ts';
 import type { Host } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
 import { memoryBytes } from '../host/memory.ts';
@@ -35,6 +36,8 @@ export type ReplicationSettings = Pick<Settings, 'dataDir' | 'joining' | 'listen
       | 'linearizableReads'
       | 'peerBandwidths'
       | 'writeAcks'
+      | 'group'
+      | 'electionTimeoutMs'
       | 'initialClusterToken'
       | 'evictAfterMs'
       | 'flushTimeoutMs'
@@ -57,6 +60,7 @@ export class Replication implements Service {
   /** Resolves when this replica may serve clients, with the reason. */
   readonly ready: Promise<string>;
   readonly gossip: Gossip;
+  readonly group: Group | null;
   readonly #settings: ReplicationSettings;
   readonly #store: Store;
   readonly #host: Host;
@@ -113,6 +117,11 @@ export class Replication implements Service {
       reconnect,
     });
     this.gossip = this.#createGossip();
+    const { group = '', electionTimeoutMs = 0, writeAcks = 1 } = settings;
+    this.group =
+      group === ''
+        ? null
+        : new Group({ group, electionTimeoutMs, writeAcks }, host, store, this.gossip.groupLinks, log);
     this.#counterAhead = new PeerAlarm(clock, describeCounterAhead);
     this.#unprovenReport = new PeerAlarm(clock, describeUnprovenReport);
     store.replica.counterLimit.peerClocks = () => this.gossip.peerClocks();
@@ -140,6 +149,7 @@ export class Replication implements Service {
       gossip.setPeers(this.#controller.peers());
     });
     await this.#salvage.find();
+    this.group?.run();
     await this.#services.start(gossip);
     // The store must not stop before these writes are durable.
     this.#services.add({
@@ -179,6 +189,7 @@ export class Replication implements Service {
   /** Sends what is queued, tells the peers, and closes the links. */
   stop(): Promise<void> {
     this.#salvage.stop();
+    this.group?.stop();
     return this.#services.stop();
   }
 
@@ -303,6 +314,7 @@ export class Replication implements Service {
     if (this.#initialState === 'ready' || this.#store.replica.writesSuspended)
       this.#becomingReady = this.#verification.finished().then(() => this.#salvage.run());
     await this.#becomingReady;
+    await this.group?.begin();
     return reason;
   }
 
@@ -330,6 +342,7 @@ export class Replication implements Service {
         (held) => spans.isFromCopy(held),
       ),
       self: { clusterId: membership.clusterId, memberId: self.id, name: self.name, slot: self.slot },
+      group: settings.group,
       listen: settings.listenPeerUrls.map(({ url }) => url),
       peers: this.#controller.peers(),
       ...(settings.seeds === undefined ? {} : { seeds: settings.seeds }),
@@ -362,6 +375,7 @@ export class Replication implements Service {
       .filter(({ slot }) => this.#settings.blockedPeers?.has(slot))
       .map(({ name }) => name);
     return Object.entries({
+      groupSplit: this.group?.splitProblem ?? null,
       counterAhead: this.#counterAhead.problem,
       unprovenReport: this.#unprovenReport.problem,
       unconfirmedMembers: this.#controller.unconfirmed.problem,

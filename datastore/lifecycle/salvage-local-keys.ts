@@ -61,7 +61,8 @@ export async function copyLocalKeys(
     if (isSameValue(write, here?.live ?? NO_VALUE)) return;
     const isNewerHere = here?.latest?.isLocal === true && here.latest.modRevision <= startRevision;
     const hasEnded = write.lease !== 0n && !leases.exists(write.lease);
-    if (isNewerHere || hasEnded || !localKeys.includes(write.key)) return void lost.push(write);
+    if (isNewerHere || hasEnded || store.history.isFollowing || !localKeys.includes(write.key))
+      return void lost.push(write);
     // One at a time: the order of the create revisions decides who holds a lock.
     replica.commitLocal([write]).durable.catch(() => {});
     copied++;

@@ -164,6 +164,9 @@ export class ReplicaParts {
   /** Adds an entry to the next group commit. Resolves when it is durable. */
   submit(entry: JournalEntry): Promise<void> {
     this.#queue.addEntry(encodeEntry(entry));
-    return this.groupCommit.request();
+    const durable = this.groupCommit.request();
+    if (entry.kind === 'commit') this.sync.taken(entry.updates);
+    else if (entry.kind === 'batchEnd') this.sync.taken(null);
+    return durable;
   }
 }

@@ -269,6 +269,7 @@ function statusBody(parts: ReplicaParts): object {
       unackedBytes,
     })),
     behindSeconds: replication.gossip.behindMs() / 1_000,
+    group: replication.group?.status ?? null,
     writeAcks: parts.settings.writeAcks,
     fleet: parts.fleet?.status ?? null,
     alarms: alarmsOf(parts),

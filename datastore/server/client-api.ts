@@ -34,6 +34,7 @@ export function createClientApi(parts: ReplicaParts, telemetry: Telemetry): ApiS
   };
   const api: ApiServer = new ApiServer({
     backend: backendOf(parts),
+    router: parts.replication.group?.router,
     clock: host.clock,
     log,
     versions: {
@@ -68,7 +69,9 @@ export function backendOf(
   parts: Pick<ReplicaParts, 'settings' | 'store' | 'auth' | 'replication' | 'serving'>,
 ): Backend {
   const { settings, store, auth, replication, serving } = parts;
-  const readBarrier = (): Promise<void> | null => replication.gossip.readBarrier();
+  const { group } = replication;
+  // In a group, the router has waited already.
+  const readBarrier = (): Promise<void> | null => (group ? null : replication.gossip.readBarrier());
   return {
     kv: new LinearizableKv(store.kv, {
       barrier: readBarrier,
@@ -84,5 +87,6 @@ export function backendOf(
     cluster: store.cluster,
     maintenance: store.maintenance,
     serving,
+    group,
   };
 }

@@ -31,10 +31,10 @@ export class FleetLink implements Service {
     const { settings, store, serving } = this.#parts;
     const withoutCredentials = settings.fleetHub === '' ? null : 0;
     const look = (): void => {
-      if (serving.reason !== null) return this.#want(null);
+      if (serving.reason !== null || store.history.isFollowing) return this.#want(null);
       this.#want(store.keyspace.get(CREDENTIALS_KEY)?.modRevision ?? withoutCredentials);
     };
-    this.#stops.push(store.keyspace.onVisible(look), serving.onChange(look));
+    this.#stops.push(store.keyspace.onVisible(look), serving.onChange(look), store.history.onChange(look));
     look();
   }
 
@@ -72,7 +72,8 @@ export class FleetLink implements Service {
       random: host.random,
       log,
       slot: store.self.slot,
-      isReachable: (slot) => replication.reachable(slot),
+      // Of a group, only the primary carries.
+      isReachable: (slot) => replication.reachable(slot) && !store.history.isInGroup(slot),
       url,
       pingMs: settings.fleetPingIntervalMs,
       readToken: tokenFile === '' ? null : () => readFile(tokenFile, 'utf8'),

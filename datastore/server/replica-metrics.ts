@@ -61,6 +61,8 @@ export function storeFigures(parts: ReplicaParts, api: ApiServer): StoreFigures 
     clientMemoryBytes: api.memoryBytes,
     alarms: alarmsOf(parts),
     serving: serving.reason === null,
+    group: parts.replication.group?.status ?? null,
+    primaryChanges: parts.replication.group?.primaryChanges ?? 0,
     drainState: drain.stateCode,
     damagedRecords: parts.damage?.records ?? 0,
     keptDeletionsRatio: store.deletions.ratio,

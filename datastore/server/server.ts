@@ -145,6 +145,7 @@ async function start(
       idOf: memberIdFor(settings.initialClusterToken),
       sequentialRevisions: settings.sequentialRevisions,
       localKeys: settings.localKeys,
+      group: settings.group,
       quotaBytes: settings.quotaBytes,
       deletionBytes: deletionBytes(),
       txnOps: settings.maxTxnOps,
@@ -207,7 +208,10 @@ async function start(
     log,
     membership: store.membership,
     ready: () => caughtUp,
-    announce: (draining) => replication.gossip.announceDrain(draining),
+    announce(draining) {
+      replication.gossip.announceDrain(draining);
+      if (replication.group !== null) replication.group.isLeaving = draining;
+    },
     closeClients: (error) => api.closeAll(error),
     handOverLeases: () => handOverLeases(store, replication),
     waitForReplication: (withinMs, cancelled) => replication.waitForReplication(withinMs, cancelled),
@@ -255,6 +259,7 @@ async function start(
         log.info('serving client traffic', { url, tls });
     },
     async drain() {
+      await replication.group?.handOver();
       serving.stop();
       await api.drain(CALL_GRACE_MS);
     },
@@ -289,9 +294,15 @@ async function start(
 }
 
 /** Makes a connected member the keeper of this replica's leases. @returns how many it has taken over */
-function handOverLeases({ membership, self, leases }: Store, replication: Replication): Promise<number> {
+async function handOverLeases(
+  { membership, self, leases, history }: Store,
+  replication: Replication,
+): Promise<number> {
+  await replication.group?.handOver();
+  // The primary takes the leases of its followers by itself.
+  if (history.isFollowing) return 0;
   const keeper = membership.configuration.members.find(
     ({ id, slot }) => id !== self.id && replication.reachable(slot),
   );
-  return keeper === undefined ? Promise.resolve(0) : leases.handOver(keeper.slot);
+  return keeper === undefined ? 0 : leases.handOver(keeper.slot);
 }

@@ -13,7 +13,7 @@ import { op, rangeRequest, txnRequest } from '../txn/testing/requests.ts';
 import { SortTarget } from '../txn/types.ts';
 
 const KEYS = 500;
-const header = new HeaderWriter(1n, 1n, 1n);
+const header = new HeaderWriter(1n, 1n, () => 1);
 const keyOf = (n: number): string => `k${String(n).padStart(3, '0')}`;
 const allKeys = Array.from({ length: KEYS }, (_, n) => keyOf(n));
 

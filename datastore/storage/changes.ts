@@ -42,6 +42,13 @@ export class Changes {
     if (versions.isDeletion(row)) versions.unlink(row);
   }
 
+  /** Takes back the newest change. */
+  dropLast(): void {
+    const row = this.#versions.history.rowAt(this.end - 1);
+    this.#versions.unlink(row);
+    this.#versions.replaceInHistory(row, 0);
+  }
+
   /** Removes the changes before a position. */
   trim(position: number): void {
     this.#versions.trimHistory(position);

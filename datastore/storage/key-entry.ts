@@ -86,6 +86,14 @@ export class KeyEntry {
     return this.#latest === 0 ? null : records.writeAt(rows.write.get(this.#latest)).record;
   }
 
+  /** Whether the latest version is the head's very write, or both say that the key does not exist. */
+  get showsHead(): boolean {
+    const { rows, records } = this.#versions;
+    const head = this.#keys.rows.head.get(this.id);
+    if (this.exists) return rows.write.get(this.#latest) === head;
+    return head === 0 || records.writes.valueLength.get(head) < 0;
+  }
+
   /** As `live?.lease ?? 0n`, without making the version. */
   get lease(): bigint {
     const { rows, records } = this.#versions;
@@ -138,6 +146,11 @@ export class KeyEntry {
   /** Adds a version with given numbers, from a backup or an old snapshot. It is not in the history yet. */
   restore(write: RecordWrite, numbers: VersionNumbers): void {
     this.#versions.link(this.#versions.add(write.id, numbers), this.key);
+  }
+
+  /** None of them may be in the history. */
+  dropVersions(): void {
+    while (this.#latest !== 0) this.#versions.unlink(this.#latest);
   }
 
   addLatestToHistory(): void {

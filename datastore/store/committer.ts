@@ -1,5 +1,5 @@
 /** How the other parts of the store commit writes through the replica. */
-import { errUnavailable } from '../base/errors.ts';
+import { errLeaderChanged, errUnavailable } from '../base/errors.ts';
 import type { EtcdError } from '../base/errors.ts';
 import type { Commit } from '../replica/commit/transaction-writer.ts';
 import type { Replica } from '../replica/replica.ts';
@@ -22,11 +22,17 @@ export function commitTransaction(
   writes: readonly Write[],
   local: readonly Write[],
 ): Commit {
+  refuseAtFollower(replica);
   if (local.length === 0) return replica.commit(writes);
   if (replica.writer.isLarge(writes) || replica.writer.isLarge(local))
     return replica.commitLarge(writes, local);
   if (writes.length > 0) replica.commit(writes).durable.catch(() => {});
   return replica.commitLocal(local);
+}
+
+/** A request may have waited for its turn while this replica lost its role as the primary. */
+function refuseAtFollower({ revisions }: Replica): void {
+  if (revisions.shared?.isFollowing === true) throw errLeaderChanged();
 }
 
 /** Up to which clock the replica's own log is durable. */
@@ -49,7 +55,10 @@ export function committer(
     queue: replica.writeQueue,
     flushed: () => replica.flushed(),
     replicated: () => acknowledged?.(durableClock(replica)),
-    compact: (revision) => replica.compact(revision),
+    compact(revision) {
+      refuseAtFollower(replica);
+      return replica.compact(revision);
+    },
     advanceAbove(revision) {
       // If the counter is above the revision already, that may be by a move that is not visible yet.
       const advance = () => replica.revisionAdvancer.advanceAbove(revision)?.durable ?? replica.flushed();

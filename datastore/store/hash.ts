@@ -25,7 +25,9 @@ async function eachKey(
   visit: (kv: KeyValue) => void,
 ): Promise<void> {
   let start = '\0';
+  const check = keyspace.state.guardRead();
   for (;;) {
+    check();
     const { kvs, next } = keyspace.page(start, PAGE_KEYS, revision);
     let bytes = 0;
     const cut = kvs.findIndex((kv) => (bytes += kv.key.length + valueLengthOf(kv)) > PAGE_BYTES);

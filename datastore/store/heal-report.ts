@@ -10,10 +10,12 @@ import type { Replica } from '../replica/replica.ts';
 import type { Key } from '../replica/types.ts';
 import type { Conflicts } from './conflicts.ts';
 import type { MemberInfo } from './members.ts';
+import type { SharedHistory } from './shared-history.ts';
 
 export interface HealReportParts {
   readonly replica: Replica;
   readonly keyspace: Keyspace;
+  readonly history: SharedHistory;
   readonly conflicts: Conflicts;
   readonly self: MemberInfo;
   readonly readiness: 'empty' | 'ready';
@@ -31,7 +33,8 @@ export function healReportOf(clock: Clock, log: Logger, store: HealReportParts):
     keyspace,
     slot: self.slot,
     ownLog: () => replica.log,
-    mayWrite: () => replica.writable && !replica.writesSuspended && store.readiness === 'ready',
+    mayWrite: () =>
+      store.history.mayWrite && replica.writable && !replica.writesSuspended && store.readiness === 'ready',
     commit: (writes) => void replica.commit(writes).durable.catch(() => {}),
     isStable: (stamp) => replica.stability.isStable(stamp),
     keepEnded: (key, value, written) => conflicts.addEnded(key, value, written),

@@ -8,11 +8,13 @@ import type { Membership } from '../membership/membership.ts';
 import type { Replica } from '../replica/replica.ts';
 import { Space } from '../replica/types.ts';
 import type { MemberInfo } from './members.ts';
+import type { SharedHistory } from './shared-history.ts';
 import type { StoreOptions } from './types.ts';
 
 export interface HealerNeighbours {
   readonly replica: Replica;
   readonly keyspace: Keyspace;
+  readonly history: SharedHistory;
   readonly membership: Membership;
   readonly self: MemberInfo;
   readonly report: HealReport;
@@ -20,7 +22,7 @@ export interface HealerNeighbours {
 
 /** @returns null if the store does not merge objects */
 export function healerPorts(
-  { replica, keyspace, membership, self, report }: HealerNeighbours,
+  { replica, keyspace, history, membership, self, report }: HealerNeighbours,
   { merging, awayMs = () => 0 }: StoreOptions,
   clock: Clock,
   log: Logger,
@@ -37,7 +39,7 @@ export function healerPorts(
     awayMs,
     // If a change or a commit fails, the process ends.
     betweenChanges: (run) => void replica.writeQueue.enqueue(run).catch(() => {}),
-    mayWrite: () => replica.writable && !replica.writesSuspended,
+    mayWrite: () => history.mayWrite && replica.writable && !replica.writesSuspended,
     put(key, value, lease) {
       replica.commit([{ space: Space.client, key, value, lease }]).durable.catch(() => {});
     },

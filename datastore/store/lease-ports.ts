@@ -1,4 +1,5 @@
 /** Connects the lessor to the rest of the store. */
+import { errLeaderChanged } from '../base/errors.ts';
 import type { Keyspace } from '../keyspace/keyspace.ts';
 import type { LeasePorts } from '../lease/ports.ts';
 import type { Replica } from '../replica/replica.ts';
@@ -13,6 +14,8 @@ export interface LeaseNeighbours {
   readonly replica: Replica;
   readonly keyspace: Keyspace;
   readonly notes: Notes;
+  /** Absent: the replica is in no group. */
+  readonly history?: { readonly mayWrite: boolean };
   readonly quota: Quota;
   readonly deletions: KeptDeletions;
   /** Whether a key is never sent to other replicas. */
@@ -21,13 +24,14 @@ export interface LeaseNeighbours {
 
 /** By default, all other members count as lost. */
 export function leasePorts(
-  { replica, keyspace, notes, quota, deletions, isLocal }: LeaseNeighbours,
+  { replica, keyspace, notes, quota, deletions, isLocal, history }: LeaseNeighbours,
   { awayMs = () => Infinity, catchUpMs = () => 0 }: Pick<StoreOptions, 'awayMs' | 'catchUpMs'> = {},
 ): LeasePorts {
   return {
     slot: () => replica.revisions.slot,
     commit(writes, local = []) {
       if (replica.writesSuspended) throw errUnverifiedDisk();
+      if (history?.mayWrite === false) throw errLeaderChanged();
       return commitTransaction(replica, writes, local);
     },
     isLocal,

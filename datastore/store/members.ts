@@ -58,6 +58,8 @@ export class Members {
   readonly clusterId: bigint;
   readonly memberId: bigint;
   safeRemoval: SafeRemoval | null = null;
+  /** Whether the member in a slot shares this replica's history. */
+  isInGroup: (slot: number) => boolean = () => false;
   readonly #self: MemberInfo;
   readonly #membership: Membership;
   readonly #forced: ForcedRemovals;
@@ -87,13 +89,20 @@ export class Members {
   /**
    * The members as this replica knows them, sorted by id as in etcd. Each has a history of its own, so a
    * client must not move to another one unawares. The others are therefore listed as learners, which Sync of
-   * etcd's client leaves out, while etcdctl still shows and reaches them.
+   * etcd's client leaves out, while etcdctl still shows and reaches them. Members of this replica's group
+   * share its history, and are no learners.
    */
   members(): readonly ListedMember[] {
-    return this.#list(this.#membership.configuration).map((member) => ({
+    const { configuration } = this.#membership;
+    const group = configuration.members.flatMap(({ id, slot }) => (this.isInGroup(slot) ? id : []));
+    return this.#list(configuration).map((member) => ({
       ...member,
-      isLearner: this.#self.offersOthers !== true && member.id !== this.memberId && member.name !== '',
+      isLearner: this.#mayBeLearner(member) && !group.includes(member.id),
     }));
+  }
+
+  #mayBeLearner({ id, name }: ListedMember): boolean {
+    return this.#self.offersOthers !== true && id !== this.memberId && name !== '';
   }
 
   /** Publishes the name and client URLs of this replica, if they have changed. */
@@ -173,7 +182,7 @@ export class Members {
   async promote(id: bigint): Promise<readonly ListedMember[]> {
     const member = this.members().find((m) => m.id === id);
     if (member === undefined) throw errMemberNotFound();
-    if (!member.isLearner) throw errMemberNotLearner();
+    if (!this.#mayBeLearner(member)) throw errMemberNotLearner();
     return this.#list(this.#membership.configuration);
   }
 

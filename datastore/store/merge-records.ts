@@ -10,6 +10,7 @@
  * After a change of the rules, siblings may merge to something else than the key shows. Then the record is
  * written at once, so that no replica comes to the new result.
  */
+import { slotOf } from '../base/stamp.ts';
 import { limits } from '../base/limits.ts';
 import type { Service } from '../base/service.ts';
 import { afterAbout } from '../host/timer-grid.ts';
@@ -30,6 +31,7 @@ import type { Key, LogId, Stamp, Write } from '../replica/types.ts';
 import { Space } from '../replica/types.ts';
 import { unlessDamaged } from '../journal/errors.ts';
 import type { Notes } from './notes.ts';
+import type { SharedHistory } from './shared-history.ts';
 
 export interface MergeRecordsPort {
   /** null if this replica does not merge. */
@@ -44,6 +46,8 @@ export interface MergeRecordsPort {
   readonly stable: (stamp: Stamp) => boolean;
   /** The log of this replica. */
   self(): LogId;
+  /** Whether this replica writes the records of another member: a primary does for its group. */
+  writesFor?(log: LogId): boolean;
   /** The logs of all members. */
   members(): readonly LogId[];
 }
@@ -119,7 +123,8 @@ export class MergeRecords implements Service {
         this.#dueSinceMs.delete(siblings);
         continue;
       }
-      const isOwn = (members.includes(log) ? log : lowest) === self;
+      const owner = members.includes(log) ? log : lowest;
+      const isOwn = owner === self || this.#port.writesFor?.(owner) === true;
       // A member that does not merge would let the record win over a write of its clients.
       if (!isOwn && (index.merger.lastWriterWins || !this.#isOverdue(siblings, members.indexOf(self))))
         continue;
@@ -175,12 +180,13 @@ export interface MergeRecordsParts {
   readonly keyspace: Keyspace;
   readonly membership: Membership;
   readonly notes: Notes;
+  readonly history: SharedHistory;
 }
 
 /** The merge records of a store. */
 export function mergeRecordsOf(
   clock: Clock,
-  { replica, keyspace, membership, notes }: MergeRecordsParts,
+  { replica, keyspace, membership, notes, history }: MergeRecordsParts,
 ): MergeRecords {
   const { enqueue, whenOpen } = replica.writeQueue;
   return new MergeRecords(clockBetweenChanges(clock, whenOpen), {
@@ -194,7 +200,8 @@ export function mergeRecordsOf(
     },
     enqueue,
     commit: (write) => void replica.commit([write]).durable.catch(() => {}),
-    ready: () => replica.writable && !replica.writesSuspended,
+    writesFor: (log) => history.isInGroup(slotOf(log)),
+    ready: () => history.mayWrite && replica.writable && !replica.writesSuspended,
     stable: (stamp) => replica.isKnownToAll(stamp),
     self: () => replica.log,
     members: () =>

@@ -87,10 +87,15 @@ export class RevisionFloor {
 
   /** @returns the new revision of this replica. The others follow when they learn of it */
   async raiseEverywhere(): Promise<number> {
-    const revision = await this.raiseHere();
+    const { replica, keyspace, clock } = this.#parts;
+    const raised = await this.raiseHere();
+    // A follower has raised only its counter. Its primary raises the revision, like any other replica.
+    const revision = keyspace.state.isFollowing ? replica.revisions.of(replica.highestCounter) : raised;
     const write = { space: Space.system, key: KEY, value: Buffer.from(String(revision)), lease: 0n };
-    await this.#betweenBatches(() => this.#parts.replica.commit([write]).durable);
-    return revision;
+    await this.#betweenBatches(() => replica.commit([write]).durable);
+    while (this.#isRunning && keyspace.compactedRevision < revision)
+      await new Promise<void>((resolve) => clock.after(POLL_MS, resolve));
+    return Math.max(revision, keyspace.compactedRevision);
   }
 
   #follow(): Promise<void> {

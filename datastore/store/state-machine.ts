@@ -29,9 +29,10 @@ import { decodePrefixes } from './local-keys.ts';
 import { MERGE_OUTCOME, MergeOutcomes } from './merge-outcomes.ts';
 import { MergeTables } from './merge-tables.ts';
 import { Notes } from './notes.ts';
+import { SharedHistory } from './shared-history.ts';
 
 /** `oldKeyspace` and `outcome` are only in the snapshots of earlier releases. */
-const Part = { logs: 0, oldKeyspace: 1, notes: 2, outcome: 3, storage: 4, keyspace: 5 } as const;
+const Part = { logs: 0, oldKeyspace: 1, notes: 2, outcome: 3, storage: 4, keyspace: 5, group: 6 } as const;
 
 /**
  * Added to the versions of local keys, together with the incarnation, so that the versions of
@@ -59,6 +60,7 @@ export class StateMachine implements JournaledState {
   readonly keyspace: Keyspace;
   readonly replica: Replica;
   readonly notes: Notes;
+  readonly history: SharedHistory;
   readonly mergeTables: MergeTables;
   readonly outcomes = new MergeOutcomes((body) => this.replica.note(MERGE_OUTCOME, body));
 
@@ -84,6 +86,7 @@ export class StateMachine implements JournaledState {
     });
     this.replica.onNote(MERGE_OUTCOME, (body) => this.outcomes.load(body));
     this.notes = new Notes(this.replica);
+    this.history = new SharedHistory(this.replica, this.keyspace);
     this.notes.on('local-keys', (body) => (this.keyspace.state.localPrefixes = decodePrefixes(body)));
   }
 
@@ -103,6 +106,7 @@ export class StateMachine implements JournaledState {
       if (part === Part.storage) storage.load(body);
       else if (part === Part.logs) logs.chunk(body);
       else if (part === Part.notes) this.notes.load(body);
+      else if (part === Part.group) this.history.load(body);
       else if (part === Part.outcome) this.outcomes.load(body);
       else if (part === Part.oldKeyspace)
         (old ??= new OldKeyspaceLoader(keyspace, replica.logs.index())).chunk(body);
@@ -146,6 +150,8 @@ export class StateMachine implements JournaledState {
   /** Only right if the state follows from the journal, as it does before the replica has started. */
   captureNow(): Checkpoint {
     const keyspace = encodeKeyspace(this.keyspace);
+    // Releases without groups refuse this part. They would take a follower's versions for their own.
+    const group = this.history.state === null ? [] : [this.history.encode()];
     const tagAll = (part: number, chunks: readonly Chunk[]): Chunk[] =>
       chunks.map((chunk) => () => tagged(part, chunk()));
     const chunks = [
@@ -154,6 +160,7 @@ export class StateMachine implements JournaledState {
       // Before the keyspace, whose loading may find damage: recovery from peers needs the membership.
       ...this.notes.encode().map((note) => () => tagged(Part.notes, note)),
       () => tagged(Part.keyspace, keyspace),
+      ...group.map((state) => () => tagged(Part.group, state)),
     ];
     return { chunks: takeEach(chunks), needed: this.storage.neededFiles() };
   }

@@ -40,6 +40,7 @@ import { SettingsPublisher } from './settings-publisher.ts';
 import { revisionPolicy, watchRevisionCheck } from './revision-policy.ts';
 import { SharedCompaction } from './shared-compaction.ts';
 import type { StateMachine } from './state-machine.ts';
+import { drawSpanId, takeOver } from './takeover.ts';
 import type { Identified, StoreOptions, StoreStats } from './types.ts';
 import { WrittenBytes } from './written-bytes.ts';
 
@@ -76,6 +77,7 @@ export class Store implements Service {
   readonly mergeTables: MergeTables;
   readonly localKeys: LocalKeysSetting;
   readonly notes: StateMachine['notes'];
+  readonly history: StateMachine['history'];
   readonly counter: CounterGuard;
   readonly floor: RevisionFloor;
   readonly written: WrittenBytes;
@@ -94,7 +96,7 @@ export class Store implements Service {
   #started = false;
 
   constructor({ host, options, identified, log, machine, journal, conflicts }: StoreParts) {
-    const { replica, keyspace, notes } = machine;
+    const { replica, keyspace, notes, history } = machine;
     const { self, incarnation } = identified;
     this.#host = host;
     this.#options = options;
@@ -108,6 +110,7 @@ export class Store implements Service {
     this.mergeTables = machine.mergeTables;
     this.localKeys = new LocalKeysSetting(keyspace.system, options.localKeys, log);
     this.notes = notes;
+    this.history = history;
     this.counter = new CounterGuard(host.clock, replica, notes);
     this.self = self;
     this.report = healReportOf(host.clock, log, this);
@@ -142,7 +145,7 @@ export class Store implements Service {
     }));
     const deletions = (this.deletions = new KeptDeletions(this, host.clock, log, options.deletionBytes));
     const isLocal = localKeys(options.localKeys, () => !this.sequentialRevisions);
-    const ports = leasePorts({ replica, keyspace, notes, quota, deletions, isLocal }, options);
+    const ports = leasePorts({ replica, keyspace, notes, quota, deletions, isLocal, history }, options);
     this.leases = new Lessor(host, ports, log);
     const { slices } = keyspace;
     this.written = new WrittenBytes(options.mergePrefix);
@@ -168,6 +171,7 @@ export class Store implements Service {
       keyspace.system,
       commitSystem,
     );
+    this.cluster.isInGroup = (slot) => history.isInGroup(slot);
     this.maintenance = new Maintenance({
       clock: host.clock,
       keyspace,
@@ -242,6 +246,8 @@ export class Store implements Service {
     });
     this.#updateMembers();
     if (this.readiness === 'ready') this.counter.begin();
+    if (this.history.state !== null && this.#options.group) this.follow();
+    else if (this.history.state !== null) await this.#leaveGroup();
     this.#started = true;
     this.leases.run(this.notes.get('lease') ?? null, replica.writesSuspended);
     membership.ready = this.readiness === 'ready';
@@ -293,7 +299,7 @@ export class Store implements Service {
 
   /** Whether revisions count up by one, as in etcd. That ends for good when a second member joins. */
   get sequentialRevisions(): boolean {
-    if (this.replica.initialised && this.replica.revisions.striding) return false;
+    if (this.#options.group || (this.replica.initialised && this.replica.revisions.striding)) return false;
     return this.#options.sequentialRevisions && this.membership.configuration.members.length === 1;
   }
 
@@ -327,7 +333,8 @@ export class Store implements Service {
     this.leases.clock.resume();
     // Before the new rules are published, so that the next start does it again if this one is interrupted.
     if (this.mergeTables.hasScopeChanged(this.self.slot)) await this.floor.raiseHere();
-    else if (this.mergeTables.haveChanged(this.self.slot)) await this.#mergeRecords.keepShownValues();
+    else if (this.mergeTables.haveChanged(this.self.slot) && !this.history.isFollowing)
+      await this.#mergeRecords.keepShownValues();
     await this.#startServices();
     // The next version might merge these siblings differently. A checkpoint has them as they are now.
     if (this.#machine.outcomes.wereMissing) this.#journal.checkpoint().catch(() => {});
@@ -350,9 +357,42 @@ export class Store implements Service {
     };
   }
 
-  async #startServices(): Promise<void> {
-    if (!this.sequentialRevisions && !hasOwnCompactKey(this.keyspace))
+  /** From now on, the versions come from the primary of the group. */
+  follow(): void {
+    this.history.enter(this.#options.group!, drawSpanId(this.#host.random));
+    this.leases.withdrawPromises();
+  }
+
+  /** Continues the group's history as its primary. Resolves when that is durable. */
+  async lead(isStillElected: () => boolean): Promise<void> {
+    const { writeQueue } = this.replica;
+    await writeQueue.enqueue(() =>
+      isStillElected() ? writeQueue.apply(takeOver(this, this.#host.random)) : undefined,
+    );
+    this.#createCompactKey();
+    this.leases.promote();
+    await this.floor.run();
+    await this.replica.flushed();
+  }
+
+  /** The group goes on with the history, so its revisions must count as foreign here. */
+  async #leaveGroup(): Promise<void> {
+    await this.replica.writeQueue.apply(takeOver(this, this.#host.random));
+    const { durable } = this.replica.revisionAdvancer.raiseFloor();
+    this.history.leave();
+    await durable;
+    // After it, releases without groups can open the directory again.
+    await this.#journal.checkpoint();
+    this.#log.info('left the group; this replica has a history of its own again');
+  }
+
+  #createCompactKey(): void {
+    if (!this.history.isFollowing && !this.sequentialRevisions && !hasOwnCompactKey(this.keyspace))
       this.replica.commitLocal([compactKeyWrite(this.keyspace.compactedRevision)]);
+  }
+
+  async #startServices(): Promise<void> {
+    this.#createCompactKey();
     this.#healer?.run();
     await this.cluster.publish();
     this.#forgetSettings();
@@ -402,9 +442,10 @@ export class Store implements Service {
   async #compactTo(revision: number): Promise<void> {
     const { replica } = this;
     await replica.writeQueue.enqueue(() => {
+      if (this.history.isFollowing) return;
       if (!this.sequentialRevisions) replica.commitLocal([compactKeyWrite(revision)]);
       return replica.compact(revision);
     });
-    this.#log.info('compacted', { revision });
+    if (!this.history.isFollowing) this.#log.info('compacted', { revision });
   }
 }

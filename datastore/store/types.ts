@@ -30,6 +30,8 @@ export interface StoreOptions {
   readonly sequentialRevisions: boolean;
   /** Prefixes of further keys, besides `compact_rev_key`, that are never replicated. */
   readonly localKeys: readonly string[];
+  /** --group. Absent or empty: the replica has a history of its own. */
+  readonly group?: string;
   /** Negative: no quota. */
   readonly quotaBytes: number;
   /** Memory for deletions that are kept for a missing member. Absent: no limit. */

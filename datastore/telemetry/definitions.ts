@@ -312,8 +312,22 @@ export const metricDefinitions = {
   ...grouped('Server', {
     etcd_server_has_leader: [
       'gauge',
-      '1 while this replica serves clients. EdgeStore has no leader; alerts for etcd use this name.',
+      '1 while this replica serves clients and, if it is in a group, knows a primary.',
     ],
+    etcd_server_is_leader: [
+      'gauge',
+      '1 at the primary of a group, and at a serving replica without a group.',
+    ],
+    etcd_server_leader_changes_seen_total: ['counter', 'Times that this replica has got a new primary.'],
+    edgestore_group_members: [
+      'gauge',
+      "Members of this replica's group, itself included; 0 without a group.",
+    ],
+    edgestore_group_members_in_reach: [
+      'gauge',
+      'Members of the group that were heard within the election timeout.',
+    ],
+    edgestore_group_split: ['gauge', '1 while a member of the group has crashed or is cut off.'],
     etcd_server_version: [
       'gauge',
       '1. The label is the etcd release whose API is implemented.',

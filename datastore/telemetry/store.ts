@@ -1,4 +1,5 @@
 /** Metrics of the store, its watchers, its leases and the server as a whole. */
+import type { GroupStatus } from '../group/status.ts';
 import type { MetricName } from './definitions.ts';
 import type { MetricRegistry } from './metrics.ts';
 
@@ -31,6 +32,8 @@ export interface StoreFigures {
   /** Those that are raised on this replica, by etcd's names (NOSPACE). */
   readonly alarms: readonly string[];
   readonly serving: boolean;
+  readonly group?: GroupStatus | null;
+  readonly primaryChanges?: number;
   /** 0: serving, 1: draining, 2: drained. */
   readonly drainState: number;
   /** Keys with siblings. */
@@ -64,7 +67,13 @@ const storeMetricValues: Partial<Record<MetricName, (figures: StoreFigures) => n
   edgestore_conflicts_needing_person: ({ needingPerson }) => needingPerson,
   edgestore_kept_deletions_ratio: ({ keptDeletionsRatio }) => keptDeletionsRatio,
   edgestore_damaged_records: ({ damagedRecords }) => damagedRecords,
-  etcd_server_has_leader: ({ serving }) => (serving ? 1 : 0),
+  etcd_server_has_leader: ({ serving, group }) => Number(serving && group?.primary !== null),
+  etcd_server_is_leader: ({ serving, group }) => Number(group ? group.role === 'primary' : serving),
+  etcd_server_leader_changes_seen_total: ({ primaryChanges = 0 }) => primaryChanges,
+  edgestore_group_members: ({ group }) => group?.members.length ?? 0,
+  edgestore_group_members_in_reach: ({ group }) =>
+    group?.members.filter(({ inReach }) => inReach).length ?? 0,
+  edgestore_group_split: ({ group }) => Number(group?.split === true),
 };
 
 export function storeMetrics(metrics: MetricRegistry, figures: () => StoreFigures): void {

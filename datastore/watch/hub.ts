@@ -110,6 +110,10 @@ class Hub implements WatchHub, StreamHub, CatchUpHub {
 
   closeAll(): void {
     this.#closed = true;
+    this.endStreams();
+  }
+
+  endStreams(): void {
     for (const stream of this.#streams) {
       stream.close();
       stream.output.end();

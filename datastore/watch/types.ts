@@ -76,6 +76,8 @@ export interface WatchHub {
   open(output: WatchOutput): WatchStream;
   /** Ends all streams because the replica drains or shuts down. Streams opened later are ended at once. */
   closeAll(): void;
+  /** Ends the streams that are open now, so that their clients name their revisions again. */
+  endStreams(): void;
   readonly stats: {
     watchers: number;
     /** Watchers that are behind the visible revision. */

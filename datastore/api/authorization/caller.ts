@@ -89,12 +89,12 @@ export class Caller {
  * As in etcd, the token is the first value of the metadata `token` or `authorization`. Several values arrive
  * joined with commas, which no token contains.
  */
-const tokenOf = ({ metadata }: RpcCall): string | undefined =>
+export const tokenOf = ({ metadata }: RpcCall): string | undefined =>
   (metadata['token'] ?? metadata['authorization'])?.split(',', 1)[0];
 
 /** The user that sends a call; null: the call names none. @throws errInvalidAuthToken */
 export const identityOf = (auth: Auth, call: RpcCall): Identity | null =>
-  auth.identify(tokenOf(call), call.client.commonName);
+  call.identity ?? auth.identify(tokenOf(call), call.client.commonName);
 
 /**
  * The user of a long-running call, such as a watch. The call continues when its token expires, or when a JWT

@@ -1,4 +1,5 @@
 /** What services and transport share: methods, calls, messages as bytes. Nothing here is specific to etcd. */
+import type { Identity } from '../../auth/types.ts';
 import type { Code } from '../../base/errors.ts';
 import type { GrpcFrame, GrpcResponse } from '../codec/grpc-frame.ts';
 import type { Headers } from '../http2/hpack.ts';
@@ -26,6 +27,10 @@ export interface RpcCall {
   /** Request metadata, names in lower case. */
   readonly metadata: Headers;
   readonly client: ClientInfo;
+  /** The user, if a follower that has passed the call on has identified it already. */
+  readonly identity?: Identity | undefined;
+  /** If it is set, a stream waits for it between reading keys and sending them. */
+  beforeAnswer?: (() => Promise<void>) | undefined;
   /** Of its connection. */
   readonly memory: ClientMemory;
   /** The call was answered, or it was cancelled, exceeded its deadline or was ended by the server. */

@@ -22,9 +22,16 @@ const failsWith =
     if (problem !== null) throw new Error(problem);
   };
 
+/** Also throws while the replica's group has no primary, or the replica is far behind it. */
+function linearizableCheck(backend: Backend): HealthCheck {
+  const checks = [readCheck(backend), failsWith(() => backend.group?.readProblem ?? null)];
+  return () => checks.forEach((check) => check());
+}
+
 export function healthHandler(backend: Backend): HttpHandler {
-  const read = readCheck(backend);
   return (_request, response, url) => {
+    const read =
+      url.searchParams.get('serializable') === 'true' ? readCheck(backend) : linearizableCheck(backend);
     const excluded = new Set<string>(url.searchParams.getAll('exclude'));
     const alarm = backend.maintenance.alarms().find(({ type }) => !excluded.has(type));
     let reason = alarm === undefined ? '' : `ALARM ${alarm.type}`;
@@ -55,7 +62,7 @@ export function probeHandlers(backend: Backend, tlsProblem: () => string | null)
   const ready = new Map<string, HealthCheck>([
     ['data_corruption', noAlarm('CORRUPT')],
     ['serializable_read', read],
-    ['linearizable_read', read],
+    ['linearizable_read', linearizableCheck(backend)],
     ['non_learner', () => {}],
     ['disk_space', failsWith(() => backend.maintenance.diskProblem())],
     ['certificates', failsWith(tlsProblem)],

@@ -71,6 +71,7 @@ export function kvService(context: ServiceContext): Method[] {
     const request = decodeRange(bytes);
     checkRangeStream(request);
     const result = await kv.read(request, recheckOf(context, call, bytes), collecting(call));
+    if (call.beforeAnswer !== undefined) await call.beforeAnswer();
     await sendChunks(context, result, call);
   };
 

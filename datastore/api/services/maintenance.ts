@@ -8,7 +8,7 @@ import {
   errTimeout,
   errWrongDowngradeVersionFormat,
 } from '../../base/errors.ts';
-import { type ServiceContext, headerOf, raftTerm } from '../context.ts';
+import { type ServiceContext, headerOf, termOf } from '../context.ts';
 import * as pb from '../generated/etcdserverpb/rpc.ts';
 import type { Method, StreamCall } from '../grpc/types.ts';
 import type { Alarm, AlarmType as AlarmName } from '../../store/alarms.ts';
@@ -44,7 +44,8 @@ export function maintenanceService(context: ServiceContext): Method[] {
     }),
     serverStream(service, 'Snapshot', pb.SnapshotRequest, (_request, call) => snapshot(context, call)),
     unary(service, 'MoveLeader', pb.MoveLeaderRequest, pb.MoveLeaderResponse, ({ targetID }) => {
-      // Each replica is its own leader, and that cannot change.
+      if (context.group) return context.group.moveLeader(targetID).then(() => ({}));
+      // Outside a group, a replica is its own leader, and that cannot change.
       if (targetID !== cluster.memberId) throw errBadLeaderTransferee();
       return {};
     }),
@@ -72,7 +73,7 @@ async function alarm(context: ServiceContext, request: pb.AlarmRequest): Promise
   return changed === null ? [] : [changed];
 }
 
-/** There is no Raft: the revision serves as its index, and this replica as the leader. */
+/** There is no Raft: the revision serves as its index, and the primary or this replica as the leader. */
 function status(context: ServiceContext): pb.StatusResponse {
   const { maintenance, cluster, versions } = context;
   const { dbSize, dbSizeInUse, dbSizeQuota } = maintenance.status();
@@ -83,10 +84,10 @@ function status(context: ServiceContext): pb.StatusResponse {
     dbSize,
     dbSizeInUse,
     dbSizeQuota,
-    leader: cluster.memberId,
+    leader: context.group?.leader ?? cluster.memberId,
     raftIndex: revision,
     raftAppliedIndex: revision,
-    raftTerm,
+    raftTerm: termOf(context),
     storageVersion: versions.cluster,
     downgradeInfo: {},
     errors: maintenance.alarms().map(({ memberId, type }) => `memberID:${memberId} alarm:${type}`),

@@ -7,7 +7,7 @@ import { HeaderWriter } from '../codec/response-header.ts';
 import type { MessageCodec } from '../services/rpc.ts';
 import { ApiRandom } from './random.ts';
 
-export const header = new HeaderWriter(0xcdf818194e3a8c32n, 7n, 2n);
+export const header = new HeaderWriter(0xcdf818194e3a8c32n, 7n, () => 2);
 /** What `header` writes, for the generated codecs. */
 export const pbHeader = (revision: number) => ({
   cluster_id: 0xcdf818194e3a8c32n,

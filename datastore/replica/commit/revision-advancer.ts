@@ -78,7 +78,12 @@ export class RevisionAdvancer {
   }
 
   #advanceTo(counter: number, begin: boolean): Commit {
-    const { state, submit } = this.#ports;
+    const { state, submit, flushed } = this.#ports;
+    if (state.revisions.shared?.isFollowing === true) {
+      // A follower issues no revisions. Its stamps, and its revisions as a later primary, will be higher.
+      state.logs.lamport = Math.max(state.logs.lamport, counter);
+      return { revision: state.currentRevision, durable: flushed() };
+    }
     const revision = state.revisions.of(counter);
     state.advance(revision, begin);
     return { revision, durable: submit({ kind: 'advance', revision, begin }) };

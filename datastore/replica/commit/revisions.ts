@@ -28,7 +28,16 @@ export interface RevisionState {
   readonly floor: number;
 }
 
+/** The history of a group, whose revisions come from several replicas. */
+export interface SharedRevisions {
+  /** Another replica issues them at present. */
+  readonly isFollowing: boolean;
+  readonly floor: number;
+  includes(revision: number): boolean;
+}
+
 export class Revisions {
+  shared: SharedRevisions | null = null;
   readonly slot: number;
   #striding: boolean;
   #current: number;
@@ -125,11 +134,13 @@ export class Revisions {
   classify(revision: number): RevisionKind {
     const current = this.#current;
     if (!this.#striding) return revision <= current + 1 ? 'own' : 'future';
-    if (revision < this.#floor) return 'compacted';
-    if (revision <= this.#lastSingle + 1 && this.#lastSingle > 0) return 'own';
+    const { shared } = this;
+    if (revision < (shared?.floor ?? this.#floor)) return 'compacted';
+    if (shared?.includes(revision) ?? (revision <= this.#lastSingle + 1 && this.#lastSingle > 0))
+      return 'own';
     const slot = Math.floor(revision / 2) % limits.slots;
     // A higher revision in this replica's slot was issued by an earlier incarnation.
-    if (slot === this.slot) return revision <= current + 1 ? 'own' : 'foreign';
+    if (slot === this.slot) return shared === null && revision <= current + 1 ? 'own' : 'foreign';
     if (this.#memberSlots.has(slot) || this.#isFormerSlot(slot)) return 'foreign';
     return revision <= current ? 'own' : 'future';
   }

@@ -44,6 +44,11 @@ interface SentRanges {
 }
 
 export class PeerSync {
+  /**
+   * Called when updates of other replicas have been applied. It must not write.
+   * @param frame encodes them for a third replica; null for a sync batch, which that must fetch
+   */
+  onTaken: ((frame: (() => Uint8Array) | null) => void) | null = null;
   readonly #parts: PeerSyncParts;
   readonly #reportListeners = new Set<() => void>();
   readonly #repairedLogs: LogId[] = [];
@@ -128,6 +133,29 @@ export class PeerSync {
   }
 
   // ---- to peers
+
+  /** @param updates null for a sync batch */
+  taken(updates: readonly LogUpdate[] | null): void {
+    this.onTaken?.(updates && (() => this.#relayFrame(updates)));
+  }
+
+  #relayFrame(updates: readonly LogUpdate[]): Uint8Array {
+    const { logs, ownLog } = this.#parts.state;
+    // Their authors can have known only the durable part of this replica's log.
+    const dependencies = logs
+      .vector()
+      .set(ownLog.log, this.#parts.durable.vector.get(ownLog.log) ?? { clock: 0, lamport: 0 });
+    return encodeFrame({
+      kind: FrameKind.antiEntropy,
+      sender: ownLog.log,
+      dependencies,
+      updates,
+      newestRetirement: logs.retired.newest,
+      retired: new Map(),
+      digests: new Map(),
+      reports: [],
+    });
+  }
 
   /** What this replica durably holds. */
   report(): Report {

@@ -1,0 +1,26 @@
+/** The limits of groups. Times that are not here are fractions of `--election-timeout`. */
+export const groupLimits = {
+  election_timeout_min_ms: 500,
+  /** Members tell each other their state this often within the election timeout. */
+  ticks_per_timeout: 10,
+  /** A call waits this long for its group, and twice the election timeout, as in etcd. */
+  call_ms: 5_000,
+  /** A new primary raises its Lamport counter by at least this, above all unanswered writes. */
+  takeover_counters: 65_536,
+  /** Revisions of earlier primaries than these count as compacted. */
+  spans: 256,
+  /** A piece of the feed ends with the version that reaches one of these. */
+  piece_versions: 512,
+  piece_bytes: 1_048_576,
+  /** The feed to a follower pauses when so much is not confirmed. */
+  unconfirmed_pieces: 256,
+  unconfirmed_bytes: 16 * 1_048_576,
+  /** A follower that confirms nothing for this long must join again, so that it delays no compaction. */
+  stalled_follower_ms: 60_000,
+  /** Values that a follower keeps because they were overwritten before their versions came. */
+  overwritten_bytes: 8 * 1_048_576,
+  /** Messages to one member are sent together up to this size. */
+  packet_bytes: 1_048_576,
+  /** The longest answer to a call that a follower has passed on. */
+  answer_bytes: 128 * 1_048_576,
+} as const;

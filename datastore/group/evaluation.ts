@@ -1,0 +1,85 @@
+/** Runs a call at the primary, for a client of this replica or of a follower. */
+import type { GrpcFrame, GrpcResponse } from '../api/codec/grpc-frame.ts';
+import type { Method, RpcCall, StreamCall } from '../api/grpc/types.ts';
+import { answerWith } from '../base/errors.ts';
+import type { Primary } from './primary.ts';
+import { PrimaryChanged } from './rounds.ts';
+
+/** These calls wait for other clients, for any time. */
+export const waitsInQueue = ({ name }: Method): boolean => name === 'Lock' || name === 'Campaign';
+
+type CallHead = Pick<RpcCall, 'metadata' | 'client' | 'memory' | 'identity'>;
+
+/** One request as its service sees it. It can end while the client's call goes on with the next primary. */
+export class Evaluation implements StreamCall {
+  readonly method: Method;
+  readonly metadata: RpcCall['metadata'];
+  readonly client: RpcCall['client'];
+  readonly memory: RpcCall['memory'];
+  readonly identity: RpcCall['identity'];
+  readonly bufferedBytes = 0;
+  ended = false;
+  readonly #outcome = Promise.withResolvers<GrpcResponse>();
+  #onEnded: (() => void)[] | null = null;
+  #heldBytes = 0;
+  /** Set while a handover must wait for this evaluation. */
+  #countedBy: Primary | null = null;
+
+  constructor(method: Method, { metadata, client, memory, identity }: CallHead) {
+    this.method = method;
+    this.metadata = metadata;
+    this.client = client;
+    this.memory = memory;
+    this.identity = identity;
+  }
+
+  /** Settles with an answer that no follower has confirmed yet. A stream must answer each message once. */
+  run(primary: Primary, request: Buffer): Promise<GrpcResponse> {
+    const { method } = this;
+    if (waitsInQueue(method)) this.onEnded(primary.onEnd(() => this.end(new PrimaryChanged())));
+    else (this.#countedBy = primary).evaluating++;
+    const fail = (error: unknown): void => answerWith(error, (answer) => this.end(answer));
+    try {
+      if (method.type === 'unary')
+        Promise.resolve(method.handle(request, this)).then((response) => this.send(response), fail);
+      else if (method.type === 'bidi_stream') method.handle(this).message(request)?.catch(fail);
+    } catch (error) {
+      fail(error);
+    }
+    return this.#outcome.promise;
+  }
+
+  send(response: GrpcFrame | GrpcResponse): void {
+    this.#outcome.resolve(response);
+    this.#finish();
+  }
+
+  end(error?: unknown): void {
+    if (this.ended) return;
+    this.#outcome.reject(error ?? new PrimaryChanged());
+    this.#finish();
+  }
+
+  onEnded(fn: () => void): void {
+    if (this.ended) fn();
+    else (this.#onEnded ??= []).push(fn);
+  }
+
+  hold(bytes: number): void {
+    if (this.ended) return;
+    this.#heldBytes += bytes;
+    this.memory.addWaiting(bytes);
+  }
+
+  onDrain(fn: () => void): void {
+    queueMicrotask(fn);
+  }
+
+  #finish(): void {
+    if (this.ended) return;
+    this.hold(-this.#heldBytes);
+    this.ended = true;
+    if (this.#countedBy !== null) this.#countedBy.evaluating--;
+    if (this.#onEnded !== null) for (const fn of this.#onEnded) fn();
+  }
+}

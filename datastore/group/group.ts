@@ -1,0 +1,406 @@
+/**
+ * This replica's part in its group: it gives the replica the role that the election has decided, and passes
+ * on messages and time. docs/group-protocol.md has the rules.
+ */
+import { errBadLeaderTransferee, errNotLeader, errStopped, errTimeout } from '../base/errors.ts';
+import { groupLimits } from '../base/group-limits.ts';
+import type { Service } from '../base/service.ts';
+import type { GroupLinks } from '../gossip/group-links.ts';
+import type { Host, Timer } from '../host/host.ts';
+import type { Logger } from '../host/log.ts';
+import type { Store } from '../store/store.ts';
+import { Election, termCounter } from './election.ts';
+import { Follower } from './follower.ts';
+import { Mesh } from './mesh.ts';
+import type { Message, Standing } from './messages.ts';
+import { ignore } from './parts.ts';
+import type { GroupParts } from './parts.ts';
+import { Primary } from './primary.ts';
+import { Roster } from './roster.ts';
+import { Router } from './router.ts';
+import type { GroupRole, GroupStatus } from './status.ts';
+
+export interface GroupSettings {
+  readonly group: string;
+  readonly electionTimeoutMs: number;
+  readonly writeAcks: number;
+}
+
+const shownRole = ({ role }: Standing): GroupRole =>
+  role === 'candidate' || role === 'stopped' ? 'electing' : role;
+
+export class Group implements Service {
+  readonly router: Router;
+  /** At most one of the two is set. */
+  primary: Primary | null = null;
+  follower: Follower | null = null;
+  /** How often this process has got a new primary. */
+  primaryChanges = 0;
+  readonly #name: string;
+  readonly #parts: GroupParts;
+  readonly #election: Election;
+  readonly #opened = Promise.withResolvers<void>();
+  #state: 'forming' | 'running' | 'stopped' = 'forming';
+  #isLeaving = false;
+  #handover: Promise<void> | null = null;
+  #knownPrimary: number | null = null;
+  #sessions: number;
+  /** What the others were last told, without what changes with every write. */
+  #told = '';
+  #timer: Timer | null = null;
+  #tickMs: number;
+  /** When this replica could last serve a linearizable read. */
+  #openMs = -Infinity;
+
+  constructor(settings: GroupSettings, host: Host, store: Store, links: GroupLinks, log: Logger) {
+    const { clock } = host;
+    const roster = new Roster(clock, store);
+    const mesh = new Mesh(host, links, store.self.slot, {
+      receive: (from, message) => this.#receive(from, message),
+      interrupted: (from) => this.#interrupted(from),
+      beforeSend: () => (this.primary ?? this.follower)?.beforeSend(),
+      afterSend: () => this.primary?.afterSend(),
+    });
+    const timeoutMs = Math.max(settings.electionTimeoutMs, groupLimits.election_timeout_min_ms);
+    const needsSecond = settings.writeAcks > 1;
+    this.#name = settings.group;
+    this.#parts = {
+      clock,
+      log,
+      store,
+      links,
+      mesh,
+      roster,
+      timeoutMs,
+      needsSecond,
+      changed: () => this.#update(),
+    };
+    this.#election = new Election(this.#parts);
+    // Messages for an earlier process may still be on their way, so numbers do not begin at 0.
+    this.#sessions = host.random.uint32();
+    this.router = new Router(this.#parts, this, host.random.uint32() >>> 3);
+    this.#tickMs = clock.monotonicMs();
+    this.#opened.promise.catch(ignore);
+  }
+
+  /** Begins to listen to the others. Call it before the first link can come up. */
+  run(): void {
+    const { links, mesh, roster, store } = this.#parts;
+    links.listener = {
+      linked: (slot, group) => {
+        roster.met(slot, group === this.#name);
+        mesh.sendBeacon(slot);
+        this.#update(true);
+      },
+      unlinked: (slot) => mesh.unlinked(slot),
+      receive: (slot, bytes) => mesh.receive(slot, bytes),
+    };
+    store.membership.onChange(() => {
+      const before = roster.slots;
+      roster.followMembership();
+      roster.save();
+      for (const slot of before) if (roster.get(slot) === undefined) this.#interrupted(slot);
+    });
+    store.keyspace.sink.beforeRecord((record) => this.follower?.overwritten.keepFrom(store.keyspace, record));
+    store.replica.sync.onTaken = (frame) => this.#recordsTaken(frame);
+    this.#tick();
+  }
+
+  /** The replica has the store's data, and may write. Resolves when it can serve as a member of its group. */
+  begin(): Promise<void> {
+    if (this.#state === 'forming') {
+      this.#state = 'running';
+      this.#parts.store.follow();
+      this.#parts.roster.save();
+      this.#parts.roster.forgive();
+      this.#update();
+    }
+    return this.#opened.promise;
+  }
+
+  /** Tells the others, so that they need not wait for this replica. */
+  stop(): void {
+    if (this.#state === 'stopped') return;
+    this.#state = 'stopped';
+    this.#timer?.cancel();
+    this.#parts.links.listener = null;
+    this.#election.primary = null;
+    this.#assumeRole();
+    this.#tell(true);
+    this.router.stop();
+    this.#parts.mesh.flush();
+    this.#opened.reject(errStopped());
+  }
+
+  // ---- what is reported
+
+  get status(): GroupStatus {
+    const { roster, store, mesh } = this.#parts;
+    const { primary } = this.#election;
+    const isRelayed = this.follower?.isOpen === true && mesh.via(this.follower.primary) !== primary;
+    const role = isRelayed ? 'relaying' : shownRole(this.#standing);
+    const members = roster.fellows.map(({ name, isInReach, standing }) =>
+      isInReach && standing !== null
+        ? { name, inReach: true, role: shownRole(standing) }
+        : { name, inReach: false, role: null },
+    );
+    return {
+      name: this.#name,
+      role,
+      primary: this.#primaryMember?.name ?? null,
+      term: this.term,
+      members: [...members, { name: store.self.name, inReach: true, role }].sort((a, b) =>
+        a.name < b.name ? -1 : 1,
+      ),
+      split: roster.missing.length > 0,
+    };
+  }
+
+  /** As in etcd, it is 2 after the first election. */
+  get term(): number {
+    return termCounter(this.#election.term) + 1;
+  }
+
+  /** The member id of the primary; 0 if there is none. */
+  get leader(): bigint {
+    return this.#primaryMember?.id ?? 0n;
+  }
+
+  /** The text of the alarm `groupSplit`; null if it is not raised. */
+  get splitProblem(): string | null {
+    const names = this.#parts.roster.missing.map(({ name }) => name);
+    if (names.length === 0) return null;
+    return (
+      `group "${this.#name}" has lost contact with ${names.join(', ')}. A member that is cut off but still runs ` +
+      'may accept writes and grant locks by itself. Restore the network, or start or remove the member'
+    );
+  }
+
+  /** Why linearizable reads have been waiting for longer than an election takes; null if they have not. */
+  get readProblem(): string | null {
+    const { clock, timeoutMs } = this.#parts;
+    if (this.#isServing || clock.monotonicMs() - this.#openMs < timeoutMs) return null;
+    if (this.#election.primary === null) return 'the group has no primary';
+    return this.primary === null
+      ? 'this replica is behind the primary of its group'
+      : 'no follower confirms this primary';
+  }
+
+  get #isServing(): boolean {
+    const { primary, follower } = this;
+    return primary?.isOpen ?? (follower?.isOpen === true && follower.stalledMs < this.#parts.timeoutMs);
+  }
+
+  get #primaryMember(): { readonly id: bigint; readonly name: string } | undefined {
+    return this.#parts.store.membership.configuration.members.find(
+      ({ slot }) => slot === this.#election.primary,
+    );
+  }
+
+  // ---- handovers (group rule 10)
+
+  /** While a replica is leaving, it is the primary only if no other member can be. */
+  set isLeaving(isLeaving: boolean) {
+    this.#isLeaving = isLeaving;
+    this.#update();
+  }
+
+  /** For a replica that drains or stops. Resolves when another member is the primary, or none can be. */
+  async handOver(): Promise<void> {
+    this.isLeaving = true;
+    await this.#handover;
+  }
+
+  /** etcd's MoveLeader. @throws EtcdError */
+  async moveLeader(id: bigint): Promise<void> {
+    await this.#handover;
+    if (this.primary === null) throw errNotLeader();
+    if (id === this.leader) return;
+    const target = this.#parts.roster.fellows.find((fellow) => fellow.id === id.toString(16));
+    if (target === undefined || !this.#successors().includes(target.slot)) throw errBadLeaderTransferee();
+    await this.#handOverTo(target.slot);
+    if (this.leader !== id) throw errTimeout();
+  }
+
+  /** The followers that could take over, the most advanced first. */
+  #successors(): number[] {
+    const roundOf = (slot: number): number => this.primary?.roundOf(slot) ?? 0;
+    return this.#parts.roster.inReach
+      .flatMap(({ slot, standing }) => (standing?.isReluctant === false && roundOf(slot) > 0 ? slot : []))
+      .sort((a, b) => roundOf(b) - roundOf(a));
+  }
+
+  #handOverTo(successor: number): Promise<void> {
+    return (this.#handover ??= this.#yield(this.primary!, successor)
+      .catch(ignore)
+      .finally(() => (this.#handover = null)));
+  }
+
+  async #yield(primary: Primary, successor: number): Promise<void> {
+    const { store, timeoutMs, links, mesh } = this.#parts;
+    const isDeposed = (): boolean => this.primary !== primary;
+    primary.isHandingOver = true;
+    await this.#until(() => isDeposed() || primary.evaluating === 0, timeoutMs);
+    if (isDeposed()) return;
+    // From here on not even the writes of other sites get revisions, so the successor can have them all.
+    store.follow();
+    await store.replica.untilBlocked(store.replica.flushed());
+    const last = primary.nextRound();
+    // The other followers need that round to answer the calls that they have passed on.
+    const isDone = (slot: number): boolean =>
+      primary.roundOf(slot) === 0 || primary.roundOf(slot) >= last || !links.has(mesh.via(slot));
+    await this.#until(() => [...primary.followers].every(isDone), timeoutMs);
+    if (isDeposed()) return;
+    this.#election.resign(successor);
+    this.#assumeRole();
+    this.#update();
+    await this.#until(() => this.#isServing, 2 * timeoutMs);
+  }
+
+  async #until(isMet: () => boolean, withinMs: number): Promise<void> {
+    const { clock } = this.#parts;
+    const endMs = clock.monotonicMs() + withinMs;
+    while (!isMet() && this.#state !== 'stopped' && clock.monotonicMs() < endMs)
+      await new Promise<void>((resolve) => clock.after(1, resolve));
+  }
+
+  // ---- events
+
+  #tick(): void {
+    const { clock, timeoutMs, roster, links, mesh, log } = this.#parts;
+    const nowMs = clock.monotonicMs();
+    const intervalMs = timeoutMs / groupLimits.ticks_per_timeout;
+    const wasPaused = nowMs - this.#tickMs > 3 * intervalMs;
+    this.#tickMs = nowMs;
+    this.#timer = clock.after(intervalMs, () => this.#tick());
+
+    if (wasPaused || this.#state === 'forming') roster.forgive();
+    mesh.tick(roster.slots, wasPaused ? -Infinity : nowMs - 4 * intervalMs);
+    for (const { slot, name, isInGroup } of roster.expire(timeoutMs, (other) => links.has(other))) {
+      if (isInGroup !== true) continue;
+      log.warn('a member of the group is out of reach', { member: name });
+      this.#interrupted(slot);
+      if (this.primary !== null) this.#election.outrankLoner();
+    }
+    this.primary?.tick(wasPaused);
+    this.follower?.tick();
+    this.#update(true);
+    this.router.tick();
+  }
+
+  #receive(from: number, message: Message): void {
+    const { roster, mesh } = this.#parts;
+    if (roster.get(from) === undefined) return;
+    if (message.type === 'standing') {
+      roster.heard(from, message);
+      if (message.role === 'stopped') this.#interrupted(from);
+      if (message.role === 'stopped' && roster.inReach.length === 0) this.primary?.tick(false);
+      return this.#update();
+    }
+    if (message.type === 'missed') return this.#giveUp(from);
+    try {
+      if (!('session' in message)) this.router.receive(from, message);
+      else if (this.primary !== null) this.primary.receive(from, message);
+      else if (message.type === 'join') mesh.send(from, { type: 'dismissed', session: message.session });
+      else if (this.follower?.primary === from) this.follower.receive(message);
+    } catch (error) {
+      // The rest of its packet is lost.
+      this.#interrupted(from);
+      throw error;
+    }
+  }
+
+  /** Messages of a member have been lost, or will be. */
+  #interrupted(slot: number): void {
+    this.#parts.mesh.send(slot, { type: 'missed' });
+    this.#giveUp(slot);
+  }
+
+  #giveUp(slot: number): void {
+    const { primary, follower, router } = this;
+    primary?.dismiss(slot);
+    if (follower?.primary === slot) follower.end();
+    router.interrupted(slot);
+  }
+
+  /** Group rule 6: followers must not wait for a far link to bring what the primary's writes depend on. */
+  #recordsTaken(frame: (() => Uint8Array) | null): void {
+    const { links, mesh, store } = this.#parts;
+    const { primary, follower } = this;
+    const slots = [...(primary?.followers ?? mesh.dependents)];
+    if (frame !== null && slots.length > 0) links.relay(slots, frame());
+    if (follower !== null) queueMicrotask(() => follower.advance());
+    else
+      store.replica
+        .flushed()
+        .then(() => (primary === null ? this.#update() : primary.admitJoiners()), ignore);
+  }
+
+  #update(tellsAnyway = false): void {
+    if (this.#state === 'stopped') return;
+    const { store, clock } = this.#parts;
+    // A replica that has lost its primary votes or stands only in the second step.
+    for (let step = 0; step < 2 && store.history.state !== null; step++) {
+      this.#election.decide(this.#standing);
+      this.#assumeRole();
+    }
+    const [successor] = this.primary !== null && this.#standing.isReluctant ? this.#successors() : [];
+    if (successor !== undefined) void this.#handOverTo(successor);
+    this.#tell(tellsAnyway);
+    if (this.#isServing) {
+      this.#openMs = clock.monotonicMs();
+      this.#opened.resolve();
+    }
+    this.router.wake();
+  }
+
+  #assumeRole(): void {
+    const { store, log } = this.#parts;
+    const { primary } = this.#election;
+    if (primary !== store.self.slot) {
+      this.primary?.end();
+      this.primary = null;
+    }
+    if (this.follower !== null && (this.follower.primary !== primary || this.follower.hasEnded)) {
+      this.follower.end();
+      this.follower = null;
+    }
+    if (primary !== null && primary !== this.#knownPrimary) {
+      this.primaryChanges++;
+      log.info('the group has a new primary', { primary: this.#primaryMember?.name, term: this.term });
+    }
+    this.#knownPrimary = primary;
+    if (primary === null || this.#state !== 'running') return;
+    if (primary === store.self.slot) this.primary ??= new Primary(this.#parts);
+    else if (store.replica.writable && store.replica.writeQueue.changing === null)
+      this.follower ??= new Follower(this.#parts, primary, ++this.#sessions);
+  }
+
+  get #standing(): Standing {
+    const { history, replica } = this.#parts.store;
+    const { term, vote, successor, primary, isCandidate } = this.#election;
+    let role: Standing['role'];
+    if (this.#state !== 'running') role = this.#state;
+    else if (primary === null) role = isCandidate ? 'candidate' : 'electing';
+    else role = this.primary !== null ? 'primary' : this.follower?.isOpen === true ? 'follower' : 'copying';
+    return {
+      role,
+      term,
+      vote,
+      historyTerm: history.state?.historyTerm ?? 0,
+      revision: history.state === null ? 0 : history.end,
+      isReluctant: this.#isLeaving || !replica.writable,
+      successor,
+      vector: primary === null ? replica.durable.vector : new Map(),
+    };
+  }
+
+  #tell(anyway: boolean): void {
+    const { roster, mesh } = this.#parts;
+    const standing = this.#standing;
+    const told = [standing.role, standing.term, standing.vote, standing.isReluctant].join();
+    if (told === this.#told && !anyway) return;
+    this.#told = told;
+    for (const slot of roster.slots) mesh.send(slot, { type: 'standing', ...standing });
+  }
+}

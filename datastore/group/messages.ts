@@ -1,0 +1,145 @@
+/**
+ * What the members of a group say to each other. A message is a byte for its type, and then its fields in the
+ * order of `layouts`. mesh.ts puts messages into packets.
+ */
+import type { Identity } from '../auth/types.ts';
+import { MalformedError } from '../base/bytes.ts';
+import type { Reader, Writer } from '../base/bytes.ts';
+import { readPiece, writePiece } from '../keyspace/copied-versions.ts';
+import type { Piece } from '../keyspace/copied-versions.ts';
+import { readVector, writeVector } from '../replica/log/vector.ts';
+import type { Vector } from '../replica/log/vector.ts';
+import type { Ancestry, Span } from '../store/spans.ts';
+
+interface Field<T> {
+  write(w: Writer, value: T): unknown;
+  read(r: Reader): T;
+}
+
+const number: Field<number> = { write: (w, value) => w.varuint(value), read: (r) => r.varuint() };
+const flag: Field<boolean> = { write: (w, value) => w.u8(Number(value)), read: (r) => r.u8() === 1 };
+const text: Field<string> = { write: (w, value) => w.utf8(value), read: (r) => r.utf8() };
+const key: Field<string> = { write: (w, value) => w.latin1(value), read: (r) => r.latin1() };
+const bytes: Field<Uint8Array> = { write: (w, value) => w.bytes(value), read: (r) => r.bytes() };
+const lease: Field<bigint> = { write: (w, value) => w.i64(value), read: (r) => r.i64() };
+const vector: Field<Vector> = { write: writeVector, read: readVector };
+const piece: Field<Piece> = { write: writePiece, read: readPiece };
+
+const optional = <T>(field: Field<T>): Field<T | null> => ({
+  write: (w, value) => (value === null ? w.u8(0) : field.write(w.u8(1), value)),
+  read: (r) => (r.u8() === 0 ? null : field.read(r)),
+});
+
+const list = <T>(field: Field<T>): Field<readonly T[]> => ({
+  write(w, values) {
+    w.varuint(values.length);
+    for (const value of values) field.write(w, value);
+  },
+  read: (r) => Array.from({ length: r.count(1) }, () => field.read(r)),
+});
+
+const oneOf = <const T extends string>(...choices: readonly T[]): Field<T> => ({
+  write: (w, value) => w.u8(choices.indexOf(value)),
+  read(r) {
+    const choice = choices[r.u8()];
+    if (choice === undefined) throw new MalformedError('unknown kind in a message of the group');
+    return choice;
+  },
+});
+
+function struct<T extends object>(fields: { readonly [Name in keyof T]: Field<T[Name]> }): Field<T> {
+  const entries = Object.entries(fields) as [keyof T, Field<T[keyof T]>][];
+  return {
+    write(w, value) {
+      for (const [name, field] of entries) field.write(w, value[name]);
+    },
+    read(r) {
+      const value = {} as T;
+      for (const [name, field] of entries) value[name] = field.read(r);
+      return value;
+    },
+  };
+}
+
+const spans = list(struct<Span>({ id: number, slot: number, first: number, last: number }));
+
+/** New types go at the end. */
+const layouts = {
+  /** To all members, at every tick and every change (election.ts). */
+  standing: struct({
+    role: oneOf('forming', 'electing', 'candidate', 'copying', 'follower', 'primary', 'stopped'),
+    term: number,
+    /** The highest term that is on the sender's disk. */
+    vote: number,
+    historyTerm: number,
+    /** Where its history ends; 0 if it has none. */
+    revision: number,
+    /** It is about to leave, or its disk is full. */
+    isReluctant: flag,
+    /** The slot of the member to which it has handed over. */
+    successor: optional(number),
+    /** What it holds; empty unless it is electing. */
+    vector,
+  }),
+
+  // Between a follower and its primary. `session` tells one attempt to follow from the next.
+  join: struct({ session: number, spans, revision: number, compacted: number, vector }),
+  joined: struct({
+    session: number,
+    /** The last revision that both have. */
+    shared: number,
+    /** The feed begins with all versions, and not after `shared`. */
+    isCopy: flag,
+    ancestry: struct<Ancestry>({ floor: number, lastSingle: number, spans }),
+  }),
+  /** `round` is 0 unless the follower has everything with this piece. */
+  feed: struct({ session: number, round: number, term: number, vector, piece }),
+  /** So many pieces of the session are durable. */
+  confirm: struct({ session: number, pieces: number }),
+  /** For versions whose records the follower has never had, or has no more. */
+  wantValues: struct({ session: number, versions: list(struct({ key, modRevision: number })) }),
+  values: struct({ session: number, values: list(struct({ lease, value: bytes })) }),
+  /** `revision`: the highest one that a waiting client has named. */
+  ask: struct({ session: number, id: number, revision: number }),
+  told: struct({ session: number, id: number, round: number }),
+  /** The primary has ended the session. */
+  dismissed: struct({ session: number }),
+
+  // Calls of clients.
+  call: struct({
+    id: number,
+    method: key,
+    identity: optional(struct<Identity>({ user: text, revision: optional(number) })),
+    token: optional(text),
+    commonName: optional(text),
+    request: bytes,
+  }),
+  cancel: struct({ id: number }),
+  /** `body`: the response if `code` is 0, otherwise the text of the error. It is valid from `round` on. */
+  answer: struct({ id: number, round: number, code: number, body: bytes }),
+  /** The sender is not the primary. If it has not begun the call, any call may be sent again. */
+  returned: struct({ id: number, wasBegun: flag }),
+
+  /** The sender has given up all that was under way with the receiver, whose messages did not arrive. */
+  missed: struct({}),
+};
+
+type Type = keyof typeof layouts;
+export type Body<T extends Type> = Readonly<ReturnType<(typeof layouts)[T]['read']>>;
+export type Message = { [T in Type]: { readonly type: T } & Body<T> }[Type];
+export type Standing = Body<'standing'>;
+
+const typeField = oneOf(...(Object.keys(layouts) as Type[]));
+
+export function writeMessage(w: Writer, message: Message): void {
+  typeField.write(w, message.type);
+  (layouts[message.type] as Field<unknown>).write(w, message);
+}
+
+/** Bytes are views of the input. @throws MalformedError */
+export function readMessage(r: Reader): Message {
+  const type = typeField.read(r);
+  const message: object & { type?: Type } = layouts[type].read(r);
+  message.type = type;
+  return message as Message;
+}

@@ -1,0 +1,25 @@
+/** What the parts of a group share. */
+import type { GroupLinks } from '../gossip/group-links.ts';
+import type { Clock } from '../host/host.ts';
+import type { Logger } from '../host/log.ts';
+import type { Store } from '../store/store.ts';
+import type { Mesh } from './mesh.ts';
+import type { Roster } from './roster.ts';
+
+export interface GroupParts {
+  readonly clock: Clock;
+  readonly log: Logger;
+  readonly store: Store;
+  readonly links: GroupLinks;
+  readonly mesh: Mesh;
+  readonly roster: Roster;
+  /** `--election-timeout`. */
+  readonly timeoutMs: number;
+  /** `--write-acks` is above 1: a member that has lost all others must not serve. */
+  readonly needsSecond: boolean;
+  /** The role of this replica has changed, or calls that wait may go on. */
+  changed(): void;
+}
+
+/** For promises of the journal. They reject only if it has failed, which ends the process. */
+export const ignore = (): void => {};

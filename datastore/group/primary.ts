@@ -1,0 +1,271 @@
+/** One period in which this replica is the primary: it feeds its followers, which confirm its answers. */
+import { MalformedError } from '../base/bytes.ts';
+import { groupLimits } from '../base/group-limits.ts';
+import { limits } from '../base/limits.ts';
+import { DamagedError } from '../journal/errors.ts';
+import { lastShared } from '../store/spans.ts';
+import { Feed } from './feed.ts';
+import type { Body, Message } from './messages.ts';
+import { ignore } from './parts.ts';
+import type { GroupParts } from './parts.ts';
+import { Rounds } from './rounds.ts';
+
+export class Primary {
+  /** Calls that are being evaluated. A handover waits for them. */
+  evaluating = 0;
+  /** No further call is begun. */
+  isHandingOver = false;
+  readonly #parts: GroupParts;
+  readonly #feeds = new Map<number, Feed>();
+  readonly #joins = new Map<number, Body<'join'>>();
+  readonly #confirmed = new Rounds();
+  /** When each round began that may still prove this replica to be the primary. */
+  readonly #beganMs = new Map<number, number>();
+  readonly #onEnd = new Set<() => void>();
+  #state: 'taking over' | 'running' | 'ended' = 'taking over';
+  #round = 0;
+  /** What was durable when the last round began. */
+  #roundPoint: unknown = null;
+  #wantsRound = false;
+  /** When the newest round began that a follower has confirmed. */
+  #provenMs = -Infinity;
+  #waitingSinceMs = 0;
+  #tickMs = 0;
+  #isAlone = false;
+  #isAdopting = false;
+
+  constructor(parts: GroupParts) {
+    this.#parts = parts;
+    const { store, clock, roster } = parts;
+    store.history.isConfirmed = () => this.#isConfirmed;
+    this.onEnd(store.keyspace.onVisible(() => this.nextRound()));
+    store
+      .lead(() => this.#state !== 'ended')
+      .then(() => {
+        if (this.#state === 'ended') return;
+        this.#state = 'running';
+        this.#waitingSinceMs = roster.inReach.length === 0 ? -Infinity : clock.monotonicMs();
+        this.tick(false);
+        parts.changed();
+      }, ignore);
+  }
+
+  /** Whether calls may be evaluated. */
+  get isOpen(): boolean {
+    return !this.isHandingOver && this.#isConfirmed;
+  }
+
+  get followers(): Iterable<number> {
+    return this.#feeds.keys();
+  }
+
+  /** After a pause, even a write that is never answered would do harm, because it is merged later. */
+  get #isConfirmed(): boolean {
+    const { clock, timeoutMs, roster } = this.#parts;
+    if (this.#state !== 'running') return false;
+    if (!this.#isAlone) return clock.monotonicMs() - this.#provenMs < 0.75 * timeoutMs;
+    return clock.monotonicMs() - this.#tickMs < timeoutMs / 2 || roster.inReach.length === 0;
+  }
+
+  /** The last round that a follower holds; 0: none. */
+  roundOf(slot: number): number {
+    return this.#feeds.get(slot)?.confirmedRound ?? 0;
+  }
+
+  /** Begins a round soon. @returns its number */
+  nextRound(): number {
+    this.#wantsRound = true;
+    this.#parts.mesh.schedule();
+    return this.#round + 1;
+  }
+
+  /** The round with which a follower holds all that is durable here now. */
+  position(): number {
+    return this.#roundPoint === this.#parts.store.replica.durable.point ? this.#round : this.nextRound();
+  }
+
+  /** Resolves when an answer that is ready now may be given (group rule 5). @throws PrimaryChanged */
+  confirmation(): Promise<void> {
+    return this.#isAlone && this.#isConfirmed ? Promise.resolve() : this.#confirmed.wait(this.nextRound());
+  }
+
+  /** @returns a function that removes the listener */
+  onEnd(listener: () => void): () => void {
+    this.#onEnd.add(listener);
+    return () => this.#onEnd.delete(listener);
+  }
+
+  end(): void {
+    this.#state = 'ended';
+    this.#parts.store.follow();
+    this.#parts.links.holdsFrames = false;
+    for (const slot of [...this.#feeds.keys(), ...this.#joins.keys()]) this.dismiss(slot);
+    this.#confirmed.end();
+    for (const listener of this.#onEnd) listener();
+  }
+
+  tick(wasPaused: boolean): void {
+    if (this.#state !== 'running') return;
+    const { clock, roster, timeoutMs, needsSecond, log, links, mesh } = this.#parts;
+    const nowMs = (this.#tickMs = clock.monotonicMs());
+    const { inReach, missing, fellows } = roster;
+    if (wasPaused && inReach.length > 0) {
+      this.#isAlone = false;
+      this.#waitingSinceMs = nowMs;
+    }
+    if (needsSecond && fellows.length > 0) this.#isAlone = false;
+    else if (
+      !this.#isAlone &&
+      (nowMs - this.#waitingSinceMs >= timeoutMs || inReach.length + missing.length === 0)
+    ) {
+      this.#isAlone = true;
+      if (fellows.length > 0) log.warn('no follower confirms the answers of this primary; answering alone');
+    }
+    for (const [round, atMs] of this.#beganMs) if (nowMs - atMs > timeoutMs) this.#beganMs.delete(round);
+    for (const [slot, { confirmedMs }] of this.#feeds)
+      if (nowMs - confirmedMs > groupLimits.stalled_follower_ms) this.dismiss(slot);
+    this.admitJoiners();
+    for (const slot of this.#joins.keys()) links.pull(mesh.via(slot));
+    this.#adoptLeases();
+    this.nextRound();
+  }
+
+  /** @throws MalformedError */
+  receive(from: number, message: Extract<Message, { session: number }>): void {
+    if (message.type === 'join') {
+      this.dismiss(from);
+      this.#joins.set(from, message);
+      return this.admitJoiners();
+    }
+    const feed = this.#feeds.get(from);
+    if (feed?.session !== message.session) return;
+    if (message.type === 'confirm') this.#confirm(feed, message.pieces);
+    else if (message.type === 'ask') this.#tell(from, message);
+    else if (message.type === 'wantValues') this.#unlessDamaged(from, () => this.#sendValues(from, message));
+  }
+
+  /** The follower must join again. */
+  dismiss(slot: number): void {
+    const session = (this.#feeds.get(slot) ?? this.#joins.get(slot))?.session;
+    if (session !== undefined) this.#parts.mesh.send(slot, { type: 'dismissed', session });
+    this.#feeds.get(slot)?.close();
+    this.#feeds.delete(slot);
+    this.#joins.delete(slot);
+  }
+
+  /** Queues the next piece for each follower that is due for one. */
+  beforeSend(): void {
+    if (this.#state !== 'running') return;
+    const { store, mesh, clock } = this.#parts;
+    const { point } = store.replica.durable;
+    if (this.#wantsRound) {
+      this.#wantsRound = false;
+      this.#roundPoint = point;
+      this.#beganMs.set(++this.#round, clock.monotonicMs());
+      if (this.#isAlone && this.#isConfirmed) this.#confirmed.reach(this.#round);
+    }
+    const { term } = store.history.state!;
+    for (const [slot, feed] of this.#feeds)
+      if (feed.isDue(this.#round))
+        this.#unlessDamaged(slot, () => {
+          const { piece, round } = feed.next(this.#round);
+          mesh.send(slot, { type: 'feed', session: feed.session, round, term, vector: point.vector, piece });
+        });
+  }
+
+  /** The records go last, so that a follower has their versions already, and writes both in one flush. */
+  afterSend(): void {
+    const { links, mesh } = this.#parts;
+    links.holdsFrames = this.#feeds.size > 0;
+    if (this.#feeds.size > 0) links.flushFrames();
+    for (const feed of this.#feeds.values()) if (feed.isDue(this.#round)) mesh.schedule();
+  }
+
+  /** Group rule 9. A joiner's clients must miss none of their writes, and see no lower revision than before. */
+  admitJoiners(): void {
+    if (this.#joins.size === 0 || this.#state !== 'running' || this.isHandingOver) return;
+    const { store, mesh, clock } = this.#parts;
+    const { replica, keyspace, history } = store;
+    for (const [slot, { session, spans, revision, compacted, vector }] of this.#joins) {
+      if (replica.writeQueue.closed !== null || (replica.writable && !replica.durable.covers(vector)))
+        continue;
+      if (revision > keyspace.visibleRevision) {
+        const counter = Math.floor(revision / (2 * limits.slots)) + 1;
+        if (revision <= replica.currentRevision || !replica.counterLimit.accepts(counter)) continue;
+        replica.revisionAdvancer.advanceLamport(counter);
+        replica.flushed().then(() => this.admitJoiners(), ignore);
+        continue;
+      }
+      const shared = lastShared(history.spans, spans);
+      const isCopy = shared === 0 || shared < Math.max(compacted, keyspace.compactedRevision);
+      // A compaction has no revision, so an election does not show who has missed one.
+      if (!isCopy && compacted > Math.max(0, keyspace.compactedRevision))
+        replica.compact(compacted).catch(ignore);
+      this.#joins.delete(slot);
+      this.#feeds.set(slot, new Feed(keyspace, session, isCopy ? null : shared, clock.monotonicMs()));
+      mesh.send(slot, { type: 'joined', session, shared, isCopy, ancestry: history.state!.ancestry });
+      this.nextRound();
+    }
+  }
+
+  #confirm(feed: Feed, pieces: number): void {
+    const { clock, timeoutMs, mesh } = this.#parts;
+    const nowMs = clock.monotonicMs();
+    const wasOpen = this.isOpen;
+    feed.confirm(pieces, nowMs);
+    this.#confirmed.reach(feed.confirmedRound);
+    this.#provenMs = Math.max(this.#provenMs, this.#beganMs.get(feed.confirmedRound) ?? -Infinity);
+    // A follower that is far behind would hold up every answer.
+    if (nowMs - this.#provenMs < timeoutMs / 2) {
+      this.#isAlone = false;
+      this.#waitingSinceMs = nowMs;
+    }
+    if (feed.isDue(this.#round)) mesh.schedule();
+    if (!wasOpen) this.#parts.changed();
+  }
+
+  /** Group rule 7. A client with a foreign revision must find a higher one when it lists again. */
+  #tell(to: number, { session, id, revision }: Body<'ask'>): void {
+    const { replica, keyspace } = this.#parts.store;
+    const tell = (): void => this.#parts.mesh.send(to, { type: 'told', session, id, round: this.position() });
+    if (revision <= keyspace.visibleRevision + 1) return tell();
+    // The follower asks the successor.
+    if (this.isHandingOver) return;
+    replica.writeQueue
+      .enqueue(() => replica.revisionAdvancer.advanceAbove(revision)?.durable ?? replica.flushed())
+      .then(tell, tell);
+  }
+
+  #sendValues(to: number, { session, versions }: Body<'wantValues'>): void {
+    let bytes = 0;
+    const values = versions.map(({ key, modRevision }) => {
+      const version = this.#parts.store.keyspace.get(key, modRevision);
+      if (version?.modRevision !== modRevision || bytes > groupLimits.piece_bytes)
+        throw new MalformedError('request for values that were in no piece');
+      bytes += version.valueLength;
+      return { lease: version.lease, value: version.value };
+    });
+    this.#parts.mesh.send(to, { type: 'values', session, values });
+  }
+
+  /** The store reports the damage. The follower tries again until the value is repaired or compacted. */
+  #unlessDamaged(slot: number, send: () => void): void {
+    try {
+      send();
+    } catch (error) {
+      if (!(error instanceof DamagedError)) throw error;
+      this.dismiss(slot);
+    }
+  }
+
+  /** Group rule 11: a follower neither renews nor ends the leases that it kept as a primary. */
+  #adoptLeases(): void {
+    if (this.#isAdopting || !this.isOpen) return;
+    this.#isAdopting = true;
+    // If this replica cannot write now, the next tick tries again.
+    void this.#parts.store.leases
+      .adopt([...this.#feeds.keys()])
+      .catch(ignore)
+      .then(() => (this.#isAdopting = false));
+  }
+}

@@ -1,0 +1,118 @@
+/** Who else is in the group, and who is in reach (group rules 1 and 3). */
+import type { Clock } from '../host/host.ts';
+import type { Store } from '../store/store.ts';
+import type { Standing } from './messages.ts';
+
+export interface Fellow {
+  /** Its member id, in hex. */
+  readonly id: string;
+  readonly slot: number;
+  name: string;
+  /** null if this replica has never met it. */
+  isInGroup: boolean | null;
+  isInReach: boolean;
+  heardMs: number;
+  /** The last that it has said. */
+  standing: Standing | null;
+}
+
+export class Roster {
+  readonly #clock: Clock;
+  readonly #store: Store;
+  /** All other members of the store, by slot. */
+  #others = new Map<number, Fellow>();
+
+  constructor(clock: Clock, store: Store) {
+    this.#clock = clock;
+    this.#store = store;
+    this.followMembership();
+  }
+
+  /** The other members of the group. */
+  get fellows(): Fellow[] {
+    return [...this.#others.values()].filter(({ isInGroup }) => isInGroup === true);
+  }
+
+  /** Those that are or may be in the group. A replica that starts counts all as just heard. */
+  get inReach(): Fellow[] {
+    return [...this.#others.values()].filter(({ isInGroup, isInReach }) => isInReach && isInGroup !== false);
+  }
+
+  /** Those that may be running without this replica: they have fallen silent without saying that they stop. */
+  get missing(): Fellow[] {
+    return this.fellows.filter(({ isInReach, standing }) => !isInReach && standing?.role !== 'stopped');
+  }
+
+  /** The slots of those that are or may be in the group. */
+  get slots(): number[] {
+    return [...this.#others.values()].flatMap(({ slot, isInGroup }) => (isInGroup === false ? [] : slot));
+  }
+
+  get(slot: number): Fellow | undefined {
+    return this.#others.get(slot);
+  }
+
+  followMembership(): void {
+    const { membership, self, history } = this.#store;
+    const before = this.#others;
+    this.#others = new Map();
+    for (const { id: memberId, slot, name, standing } of membership.configuration.members) {
+      if (memberId === self.id || standing === 'evicted') continue;
+      const id = memberId.toString(16);
+      const isInGroup = history.state?.met.find((member) => member.id === id)?.isInGroup ?? null;
+      const known = before.get(slot);
+      const heardMs = this.#clock.monotonicMs();
+      const fellow =
+        known?.id === id ? known : { id, slot, name, isInGroup, isInReach: true, heardMs, standing: null };
+      fellow.name = name;
+      this.#others.set(slot, fellow);
+    }
+  }
+
+  /** A member has said whether it is in the group. */
+  met(slot: number, isInGroup: boolean): void {
+    const fellow = this.#others.get(slot);
+    if (fellow === undefined || fellow.isInGroup === isInGroup) return;
+    fellow.isInGroup = isInGroup;
+    fellow.standing = null;
+    this.save();
+  }
+
+  heard(slot: number, standing: Standing): void {
+    const fellow = this.#others.get(slot);
+    if (fellow === undefined) return;
+    this.met(slot, true);
+    fellow.standing = standing;
+    fellow.heardMs = this.#clock.monotonicMs();
+    fellow.isInReach = standing.role !== 'stopped';
+  }
+
+  /** The time so far does not count as silence, because this replica could not listen. */
+  forgive(): void {
+    for (const fellow of this.inReach) fellow.heardMs = this.#clock.monotonicMs();
+  }
+
+  /** @returns those that are out of reach from now on */
+  expire(timeoutMs: number, isLinked: (slot: number) => boolean): Fellow[] {
+    const { inReach } = this;
+    const nowMs = this.#clock.monotonicMs();
+    // If a link has closed, and a third member passes on nothing either, the process has most likely ended.
+    const hasWitness = inReach.some(({ slot, heardMs }) => isLinked(slot) && nowMs - heardMs < timeoutMs / 4);
+    const lost = inReach.filter(({ slot, heardMs, standing }) => {
+      const hasEnded = hasWitness && standing !== null && !isLinked(slot);
+      return nowMs - heardMs >= (hasEnded ? timeoutMs / 2 : timeoutMs);
+    });
+    for (const fellow of lost) fellow.isInReach = false;
+    return lost;
+  }
+
+  /** Keeps who is in the group for the next start. */
+  save(): void {
+    const { history } = this.#store;
+    const met = [...this.#others.values()].flatMap(({ id, slot, isInGroup }) =>
+      isInGroup === null ? [] : { id, slot, isInGroup },
+    );
+    if (history.state !== null && JSON.stringify(met) !== JSON.stringify(history.state.met))
+      history.update({ met });
+  }
+}

@@ -1,0 +1,215 @@
+/** Stands between the clients' calls and the services, and carries out the plan of each request (plans.ts). */
+import { PassThrough } from 'node:stream';
+import type { GrpcFrame, GrpcResponse } from '../api/codec/grpc-frame.ts';
+import type { ServiceContext } from '../api/context.ts';
+import type { Method, Receiver, RpcCall, StreamCall } from '../api/grpc/types.ts';
+import { ClientMemory } from '../api/overload.ts';
+import type { Overload } from '../api/overload.ts';
+import { errStopped, errTimeout } from '../base/errors.ts';
+import { groupLimits } from '../base/group-limits.ts';
+import { Evaluation, waitsInQueue } from './evaluation.ts';
+import type { Follower } from './follower.ts';
+import type { Message } from './messages.ts';
+import type { GroupParts } from './parts.ts';
+import { PassedCalls } from './passed-calls.ts';
+import { isRepeatable, plannerOf } from './plans.ts';
+import type { Plan, Planner } from './plans.ts';
+import type { Primary } from './primary.ts';
+import { PrimaryChanged } from './rounds.ts';
+import { ServedCalls } from './served-calls.ts';
+
+export interface Roles {
+  readonly primary: Primary | null;
+  readonly follower: Follower | null;
+  /** null if the group serves this replica, or has done so until a moment ago. */
+  readonly readProblem: string | null;
+}
+
+export class Router {
+  readonly #parts: GroupParts;
+  readonly #roles: Roles;
+  readonly #firstId: number;
+  #passed: PassedCalls | null = null;
+  #served: ServedCalls | null = null;
+  #txnOps: number | undefined;
+  #change: PromiseWithResolvers<void> | null = null;
+  /** The calls that depend on the group, with the tick at which they came, the oldest first. */
+  readonly #pending = new Map<RpcCall, number>();
+  #ticks = 0;
+  #isStopped = false;
+
+  constructor(parts: GroupParts, roles: Roles, firstId: number) {
+    this.#parts = parts;
+    this.#roles = roles;
+    this.#firstId = firstId;
+  }
+
+  /** @returns the methods as clients are to call them */
+  route(methods: readonly Method[], context: ServiceContext, overload: Overload): Method[] {
+    const { mesh, store } = this.#parts;
+    const passable = methods.filter(
+      (method) =>
+        method.name === 'LeaseKeepAlive' || (method.type === 'unary' && plannerOf(method, store) !== null),
+    );
+    this.#txnOps = context.txnOps;
+    this.#passed = new PassedCalls(mesh, context, this.#firstId);
+    // The calls of all followers count like those of one connection, which is never closed.
+    this.#served = new ServedCalls(this.#parts, passable, new ClientMemory(overload, new PassThrough()));
+    return methods.map((method) => {
+      const planner = plannerOf(method, store);
+      return planner === null ? method : this.#routed(method, planner);
+    });
+  }
+
+  receive(from: number, message: Message): void {
+    if (message.type === 'call') this.#served?.serve(this.#roles.primary, from, message);
+    else if (message.type === 'cancel') this.#served?.cancel(from, message.id);
+    else if (message.type === 'answer') this.#passed?.answered(from, message);
+    else if (message.type === 'returned') this.#passed?.returned(from, message);
+  }
+
+  /** Messages of a member have been lost, or will be. */
+  interrupted(slot: number): void {
+    this.#passed?.abandon(slot);
+    this.#served?.abandon(slot);
+  }
+
+  /** Lets the calls that wait look again. */
+  wake(): void {
+    this.#served?.wake(this.#roles.primary);
+    this.#change?.resolve();
+    this.#change = null;
+  }
+
+  /** Ends the calls that have waited too long for a group that does not serve. */
+  tick(): void {
+    this.#ticks++;
+    if (this.#roles.readProblem === null) return;
+    const ticksMax = (groupLimits.call_ms / this.#parts.timeoutMs + 2) * groupLimits.ticks_per_timeout;
+    for (const [call, tick] of this.#pending) if (this.#ticks - tick > ticksMax) call.end(errTimeout());
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#passed?.abandon();
+    this.wake();
+  }
+
+  #routed(method: Method, planOf: Planner): Method {
+    if (method.type === 'unary') {
+      const handle = (request: Buffer, call: RpcCall): GrpcResponse | Promise<GrpcResponse> => {
+        const plan = planOf(request);
+        if (plan.place === 'primary') return this.#atPrimary(method, request, call);
+        return this.#here(plan, call, () => method.handle(request, call));
+      };
+      return { ...method, handle };
+    }
+    if (method.type === 'server_stream')
+      return {
+        ...method,
+        handle: (request: Buffer, call: StreamCall) =>
+          this.#here(planOf(request), call, () => method.handle(request, call)),
+      };
+    const handle = (call: StreamCall): Receiver => {
+      const receiver = method.handle(call);
+      const message = (request: Buffer): void | Promise<void> => {
+        const plan = planOf(request);
+        if (plan.place !== 'primary') return this.#here(plan, call, () => receiver.message(request));
+        return this.#atPrimary(method, request, call).then((frame) => call.send(frame as GrpcFrame));
+      };
+      return { message, end: () => receiver.end() };
+    };
+    return { ...method, handle };
+  }
+
+  async #atPrimary(method: Method, request: Buffer, call: RpcCall): Promise<GrpcResponse> {
+    if (!waitsInQueue(method)) this.#pending.set(call, this.#ticks);
+    try {
+      for (; ; await this.#nextChange(call)) {
+        const { primary, follower } = this.#roles;
+        try {
+          if (follower?.isOpen === true) return await this.#passed!.pass(follower, method, request, call);
+          if (primary?.isOpen !== true) continue;
+          const evaluation = new Evaluation(method, call);
+          if (waitsInQueue(method)) call.onEnded(() => evaluation.end());
+          try {
+            return await evaluation.run(primary, request);
+          } finally {
+            // An error tells something about the state, too.
+            await primary.confirmation();
+          }
+        } catch (error) {
+          if (
+            !(error instanceof PrimaryChanged) ||
+            (error.wasBegun && !isRepeatable(method, request, this.#txnOps))
+          )
+            throw error;
+        }
+      }
+    } finally {
+      this.#pending.delete(call);
+    }
+  }
+
+  #here<T>(plan: Plan, call: RpcCall, serve: () => T | Promise<T>): T | Promise<T> {
+    return this.#needsNoPrimary(plan) ? serve() : this.#whenCurrent(plan, call, serve);
+  }
+
+  #needsNoPrimary({ place }: Plan): boolean {
+    if (place === 'current' || !this.#parts.store.keyspace.state.isReadable) return false;
+    return place === 'here' || this.#roles.follower?.isOpen !== true || this.#roles.readProblem !== null;
+  }
+
+  async #whenCurrent<T>(plan: Plan, call: RpcCall, serve: () => T | Promise<T>): Promise<T> {
+    this.#pending.set(call, this.#ticks);
+    try {
+      for (; !this.#needsNoPrimary(plan); await this.#nextChange(call)) {
+        const { primary, follower } = this.#roles;
+        try {
+          if (follower?.isOpen === true) await follower.catchUp(plan.revision);
+          else if (primary?.isOpen !== true) continue;
+          else if (call.method.type === 'unary') return await confirmed(primary, call, serve);
+          else if (call.method.name === 'RangeStream')
+            return await this.#confirmedStream(primary, call, serve);
+          else await primary.confirmation();
+          break;
+        } catch (error) {
+          if (!(error instanceof PrimaryChanged)) throw error;
+        }
+      }
+    } finally {
+      this.#pending.delete(call);
+    }
+    if (call.ended) throw errTimeout();
+    // Thousands of reads can go on in the same turn.
+    if (call.method.type === 'unary') call.memory.admit();
+    return serve();
+  }
+
+  /** The service reads at once, and sends its first chunk when that is confirmed. */
+  async #confirmedStream<T>(primary: Primary, call: RpcCall, serve: () => T | Promise<T>): Promise<T> {
+    call.beforeAnswer = () => primary.confirmation();
+    try {
+      return await serve();
+    } finally {
+      call.beforeAnswer = undefined;
+    }
+  }
+
+  async #nextChange(call: RpcCall): Promise<void> {
+    if (this.#isStopped) throw errStopped();
+    await (this.#change ??= Promise.withResolvers()).promise;
+    if (call.ended) throw errTimeout();
+  }
+}
+
+/** Reads at the primary, and answers when a follower holds what was read. */
+async function confirmed<T>(primary: Primary, call: RpcCall, read: () => T | Promise<T>): Promise<T> {
+  try {
+    const response = await read();
+    if (Buffer.isBuffer(response)) call.hold(response.length);
+    return response;
+  } finally {
+    await primary.confirmation();
+  }
+}

@@ -1,0 +1,204 @@
+/**
+ * The history of a replica in a group: whose revisions it has, and whether it issues them or copies them
+ * (group rules 6, 8 and 9). Each change is a note in the journal, with the same effect at a replay:
+ *
+ *     u8 0, JSON             the `GroupState`; null when the replica leaves its group
+ *     u8 1, piece            versions (keyspace/copied-versions.ts)
+ *     u8 2, varuint          the versions above this revision are dropped; 0: all
+ */
+import { MalformedError, Reader, Writer } from '../base/bytes.ts';
+import { limits } from '../base/limits.ts';
+import { runAtOnce } from '../host/time-slices.ts';
+import {
+  addVersions,
+  dropAllVersions,
+  dropVersionsAbove,
+  readPiece,
+  writePiece,
+} from '../keyspace/copied-versions.ts';
+import type { Piece } from '../keyspace/copied-versions.ts';
+import type { Keyspace } from '../keyspace/keyspace.ts';
+import type { Replica } from '../replica/replica.ts';
+import { includes, spansUpTo } from './spans.ts';
+import type { Ancestry, Span } from './spans.ts';
+
+const NOTE = 'group';
+const Kind = { state: 0, piece: 1, rewind: 2 } as const;
+const STRIDE = 2 * limits.slots;
+
+export interface GroupState {
+  readonly name: string;
+  /** The highest term that this replica has taken. */
+  readonly term: number;
+  /** The last term in which it had all of its primary's history. */
+  readonly historyTerm: number;
+  /** The other members that it has met, and whether they were in the group. */
+  readonly met: readonly { readonly id: string; readonly slot: number; readonly isInGroup: boolean }[];
+  readonly isFollowing: boolean;
+  readonly ancestry: Ancestry;
+  /**
+   * The replica's revision never goes back. So after versions were dropped, this says where the history
+   * ends, until it has passed that revision again. 0 while all versions are being copied.
+   */
+  readonly rewoundTo: number | null;
+}
+
+export class SharedHistory {
+  /** Set by the primary: whether it can be sure that no other member has taken its place. */
+  isConfirmed: () => boolean = () => false;
+  readonly #replica: Replica;
+  readonly #keyspace: Keyspace;
+  readonly #listeners = new Set<() => void>();
+  #state: GroupState | null = null;
+  #isNoting = false;
+
+  constructor(replica: Replica, keyspace: Keyspace) {
+    this.#replica = replica;
+    this.#keyspace = keyspace;
+    replica.onNote(NOTE, (body) => {
+      if (!this.#isNoting) this.load(body);
+    });
+  }
+
+  /** null if the replica has a history of its own. */
+  get state(): GroupState | null {
+    return this.#state;
+  }
+
+  /** Whether records change only heads, because the versions come from a primary. */
+  get isFollowing(): boolean {
+    return this.#state?.isFollowing === true;
+  }
+
+  /** Whether clients' keys and leases may be changed here now (group rules 4, 5 and 11). */
+  get mayWrite(): boolean {
+    return this.#state === null || (!this.#state.isFollowing && this.isConfirmed());
+  }
+
+  /** The last revision of the history. */
+  get end(): number {
+    return this.#state?.rewoundTo ?? this.#replica.currentRevision;
+  }
+
+  get spans(): Span[] {
+    return spansUpTo(this.#state?.ancestry.spans ?? [], this.end);
+  }
+
+  /** Whether another member is in this replica's group. */
+  isInGroup(slot: number): boolean {
+    return this.#state?.met.some((member) => member.slot === slot && member.isInGroup) === true;
+  }
+
+  /** Calls a listener when `isFollowing` has changed. It must not write. @returns a function that removes it */
+  onChange(listener: () => void): () => void {
+    this.#listeners.add(listener);
+    return () => this.#listeners.delete(listener);
+  }
+
+  /** Makes the replica a follower without a primary. @param spanId for what it has issued outside a group */
+  enter(name: string, spanId: number): void {
+    this.#replica.writeQueue.finishNow();
+    const fresh = { name, term: 0, historyTerm: 0, met: [], isFollowing: true };
+    if (this.#state !== null) return this.update(this.#state.name === name ? { isFollowing: true } : fresh);
+    const { slot, floor, lastSingle, current } = this.#replica.revisions.state;
+    const spans = [{ id: spanId, slot, first: floor, last: current }];
+    // Nothing precedes the first revision of a new store, so a client may watch from revision 1, as in etcd.
+    const isFounder = lastSingle === 0 && floor < 2 * STRIDE;
+    const ancestry = isFounder ? { floor: 1, lastSingle: STRIDE - 2, spans } : { floor, lastSingle, spans };
+    this.#save({ ...fresh, ancestry, rewoundTo: null });
+  }
+
+  /** `isFollowing` may change only while no other change is partly applied. */
+  update(change: Partial<GroupState>): void {
+    this.#save({ ...this.#state!, ...change });
+  }
+
+  /** From now on the history is the replica's own. It must show all its heads. */
+  leave(): void {
+    this.#save(null);
+  }
+
+  /** No other change may be partly applied. */
+  add(piece: Piece): void {
+    this.#add(piece);
+    this.#note(writePiece(new Writer(64 + 96 * piece.versions.length).u8(Kind.piece), piece).view());
+  }
+
+  /** Drops the versions above a revision, or all for 0. The steps are for `WriteQueue.apply`. */
+  *rewind(revision: number): Generator<void, void> {
+    yield* this.#rewind(revision);
+    this.#note(new Writer().u8(Kind.rewind).varuint(revision).view());
+  }
+
+  /** The state, for a checkpoint. */
+  encode(): Uint8Array {
+    return new Writer().u8(Kind.state).utf8(JSON.stringify(this.#state)).view();
+  }
+
+  /** Takes a note of the journal, or the result of `encode`. */
+  load(body: Uint8Array): void {
+    const r = new Reader(body);
+    const kind = r.u8();
+    if (kind === Kind.state) this.#set(JSON.parse(r.utf8()) as GroupState | null);
+    else if (kind === Kind.piece) this.#add(readPiece(r));
+    else if (kind === Kind.rewind) runAtOnce(this.#rewind(r.varuint()));
+    else throw new MalformedError(`note of a group of kind ${kind}`);
+  }
+
+  #save(state: GroupState | null): void {
+    this.#set(state);
+    this.#note(this.encode());
+  }
+
+  #note(body: Uint8Array): void {
+    this.#isNoting = true;
+    // It rejects if the journal has failed, which ends the process.
+    this.#replica.note(NOTE, body).catch(() => {});
+    this.#isNoting = false;
+  }
+
+  #set(state: GroupState | null): void {
+    const wasFollowing = this.isFollowing;
+    this.#state = state;
+    this.#keyspace.state.isFollowing = this.isFollowing;
+    if (state?.rewoundTo != null) this.#keyspace.state.readableFrom = Infinity;
+    this.#replica.revisions.shared = state && {
+      isFollowing: state.isFollowing,
+      floor: state.ancestry.floor,
+      includes: (revision) => revision <= this.end + 1 && includes(state.ancestry, revision),
+    };
+    if (wasFollowing !== this.isFollowing) for (const listener of this.#listeners) listener();
+  }
+
+  #add(piece: Piece): void {
+    const { state, sink } = this.#keyspace;
+    const { revisions } = this.#replica;
+    const { revision } = piece;
+    const { rewoundTo } = this.#state!;
+    addVersions(state, piece);
+    if (revision < revisions.current) {
+      if (rewoundTo !== null && rewoundTo > 0 && revision > 0)
+        this.#set({ ...this.#state!, rewoundTo: revision });
+      return;
+    }
+    if (revision > revisions.current) revisions.take(revision);
+    sink.advanced(revision);
+    sink.compacted(piece.compacted);
+    if (rewoundTo === null) return;
+    this.#set({ ...this.#state!, rewoundTo: null });
+    state.readableFrom = revision;
+  }
+
+  *#rewind(revision: number): Generator<void, void> {
+    const { state, compactor } = this.#keyspace;
+    // Otherwise only the beginning of a large transaction is dropped, which nobody has seen.
+    const wasShown = revision < this.end;
+    if (wasShown) {
+      state.readableFrom = Infinity;
+      state.rewinds++;
+    }
+    if (revision === 0) compactor.reset();
+    yield* revision === 0 ? dropAllVersions(state) : dropVersionsAbove(state, revision);
+    if (wasShown) this.#set({ ...this.#state!, historyTerm: 0, rewoundTo: revision });
+  }
+}
