@@ -2,7 +2,7 @@
 import { duration } from './durations.ts';
 import { ConfigError } from './errors.ts';
 import { grouped } from './option.ts';
-import { file, invalid, refined, text } from './value-types.ts';
+import { boolean, file, invalid, refined, text } from './value-types.ts';
 
 /** The port on which gateways listen by default. */
 export const GATEWAY_PORT = 2390;
@@ -37,6 +37,29 @@ export const fleetOptions = grouped('Replication', {
     help: `
       Path to a file with the token of "edgestore fleet add", to join the hub of --fleet-hub. All replicas of
       a site may have the same. It is read only while the site has no certificate that the hub accepts.`,
+  },
+  fleetKubeconfig: {
+    name: 'fleet-kubeconfig',
+    type: file,
+    default: '',
+    help: `
+      Path to a kubeconfig with the rights of cluster-admin, for a kube-apiserver that uses this replica. What
+      the hub sends is then written through it, so that the site's validation, admission, allocation and
+      encryption apply. The file and the apiserver may appear later.`,
+  },
+  fleetSendEncrypted: {
+    name: 'fleet-send-encrypted',
+    type: boolean,
+    default: 'false',
+    help: `
+      Also send the objects that the site's apiserver encrypts to the hub, which stores them in clear text.
+      Needs --fleet-kubeconfig.`,
+  },
+  fleetLogs: {
+    name: 'fleet-logs',
+    type: boolean,
+    default: 'false',
+    help: 'Answer "kubectl logs" at the hub for the pods of this site. Needs --fleet-kubeconfig.',
   },
   fleetPingIntervalMs: {
     name: 'fleet-ping-interval',

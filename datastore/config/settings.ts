@@ -106,6 +106,8 @@ export function settingsFrom(given: ReadonlyMap<string, string>, context: Settin
   const members = withOwnMember(listed, values, initialClusterToken);
   if (values.fleetTokenFile !== '' && values.fleetHub === '')
     throw new ConfigError('--fleet-token-file needs --fleet-hub');
+  if ((values.fleetLogs || values.fleetSendEncrypted) && values.fleetKubeconfig === '')
+    throw new ConfigError('--fleet-logs and --fleet-send-encrypted need --fleet-kubeconfig');
   if (values.orderedWrites && values.linearizableReads === 'local')
     throw new ConfigError('--ordered-writes has no effect with --linearizable-reads=local');
   const dataDir = values.dataDir || `${name}.edgestore`;

@@ -1,6 +1,9 @@
 /** A hub and sites on real stores in one process, with links that a test can cut. */
 import { silent } from '../host/log.ts';
 import { SalvageCluster } from '../testing/salvage-cluster.ts';
+import { ApiserverObjects } from './apiserver/objects.ts';
+import type { SendRequest } from './apiserver/requests.ts';
+import { SiteApiserver } from './apiserver/site-apiserver.ts';
 import { Link } from './carrier/link.ts';
 import { Gateway } from './gateway/gateway.ts';
 import { read } from './kv.ts';
@@ -20,6 +23,8 @@ export class TestFleet {
   readonly links = new Map<string, Link>();
   readonly labels = new Map<string, Map<string, string>>();
   readonly cut = new Set<string>();
+  /** The sites that write through an apiserver, from their next `startLink` on. */
+  readonly apiservers = new Map<string, { send: SendRequest; encrypted: 'sent' | 'kept' }>();
   gateway!: Gateway;
   /** Bytes that have crossed any link. */
   bytes = 0;
@@ -67,7 +72,9 @@ export class TestFleet {
   startLink(name: string, replica = 'A'): void {
     const { clock, random } = this.#stores;
     const site = { kv: this.kv(name), prefix: PREFIX, replica, clock, random, log: silent };
-    const link = new Link(site, () =>
+    const through = this.apiservers.get(name);
+    const objects = through && new ApiserverObjects(new SiteApiserver(site, through.send), through.encrypted);
+    const link = new Link({ ...site, ...(objects && { objects }) }, () =>
       this.cut.has(name) ? Promise.reject(new Error('cut')) : Promise.resolve(this.connect(name)),
     );
     this.links.get(name)?.stop();

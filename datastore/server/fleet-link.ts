@@ -63,7 +63,7 @@ export class FleetLink implements Service {
     const { ReplicaLink } = await import('../fleet/link/replica-link.ts');
     const { storeKv } = await import('../fleet/store-kv.ts');
     const { fleetHub: url, fleetTokenFile: tokenFile } = settings;
-    return new ReplicaLink({
+    const site = {
       kv: storeKv(store),
       prefix: settings.mergePrefix,
       // Another disk has another log.
@@ -71,6 +71,22 @@ export class FleetLink implements Service {
       clock: host.clock,
       random: host.random,
       log,
+    };
+    const {
+      fleetKubeconfig: kubeconfig,
+      fleetSendEncrypted: sendsEncrypted,
+      fleetLogs: sendsLogs,
+    } = settings;
+    const { ApiserverAccess } = await import('../fleet/link/apiserver-access.ts');
+    const apiserver =
+      kubeconfig === '' ? null : new ApiserverAccess(site, { kubeconfig, sendsEncrypted, sendsLogs });
+    return new ReplicaLink({
+      ...(apiserver?.site ?? site),
+      apiserver,
+      reachesOthers: () =>
+        store.membership.configuration.members.some(
+          ({ slot }) => slot !== store.self.slot && replication.reachable(slot),
+        ),
       slot: store.self.slot,
       // Of a group, only the primary carries.
       isReachable: (slot) => replication.reachable(slot) && !store.history.isInGroup(slot),

@@ -4,8 +4,12 @@
  */
 import type { Clock, Timer } from '../../host/host.ts';
 import { fleetLimits } from '../limits.ts';
-import { pathOfLinkKey, SHARED } from '../objects/scope.ts';
+import { OWN, SHARED } from '../objects/scope.ts';
+import { REASON_MAX } from '../protocol/messages.ts';
 import type { KeyRefusal } from '../protocol/messages.ts';
+import { RefusedPulls } from './refused-pulls.ts';
+import type { RefusedPull, Refuser } from './refused-pulls.ts';
+import { StatusDelay } from './status-delay.ts';
 
 /** In place of a revision at the hub: the key must be pulled. */
 export const UNKNOWN = -1;
@@ -15,15 +19,14 @@ export class Backlog {
   readonly news = new Map<string, number>();
   /** Keys that may differ from their base at the site. */
   readonly changed = new Set<string>();
+  /** Shared keys whose next pull drops what was changed at the site. */
+  readonly resets = new Set<string>();
+  /** Keys of which only the status has changed. */
+  readonly delay: StatusDelay;
+  readonly refusedPulls: RefusedPulls;
   readonly #clock: Clock;
   readonly #wake: () => void;
-  /** Keys of which only the status has changed, and those among them that have waited long enough. */
-  readonly #later = new Set<string>();
-  readonly #due = new Set<string>();
-  #laterTimer: Timer | null = null;
-  #delayMs: number = fleetLimits.status_first_ms;
-  #dueAtMs = -Infinity;
-  readonly #refused = new Map<string, string>();
+  readonly #refusedPushes = new Map<string, string>();
   #refusedTimer: Timer | null = null;
   /** Keys that are pulled again when the site's object changes. */
   readonly #held = new Set<string>();
@@ -31,26 +34,35 @@ export class Backlog {
   constructor(clock: Clock, wake: () => void) {
     this.#clock = clock;
     this.#wake = wake;
+    this.refusedPulls = new RefusedPulls(clock, (key) => this.changedAtHub(key, UNKNOWN));
+    this.delay = new StatusDelay(clock, (key) => {
+      this.changed.add(key);
+      wake();
+    });
   }
 
   get pending(): number {
-    return this.news.size + this.changed.size + this.#later.size;
+    return this.news.size + this.changed.size + this.delay.waiting;
   }
 
   get refused(): KeyRefusal[] {
-    return [...this.#refused].map(([key, reason]) => ({ key, reason }));
+    return [
+      ...this.refusedPulls.all.map(({ key, reason }) => ({ key, reason })),
+      ...[...this.#refusedPushes].map(([key, reason]) => ({ key, reason })),
+    ];
   }
 
   changedAtSite(key: string): void {
-    this.#refused.delete(key);
+    this.#refusedPushes.delete(key);
     this.changed.add(key);
-    this.release(key);
     this.#wake();
   }
 
   changedAtHub(key: string, revision: number): void {
-    this.#refused.delete(key);
-    this.news.set(key, revision);
+    this.#refusedPushes.delete(key);
+    // Only a pull ends a refusal or makes a reset, also if the hub is at the revision of the base.
+    const mustPull = this.refusedPulls.get(key) !== undefined || this.resets.has(key);
+    this.news.set(key, mustPull ? UNKNOWN : revision);
     this.#wake();
   }
 
@@ -77,66 +89,45 @@ export class Backlog {
     this.#held.delete(key);
   }
 
-  /** @returns whether a pull has waited for the object of this key */
-  release(key: string): boolean {
-    const held = [key, SHARED + pathOfLinkKey(key)].filter((one) => this.#held.delete(one));
-    for (const one of held) this.changedAtHub(one, UNKNOWN);
-    return held.length > 0;
-  }
-
-  /** Somebody has edited something, and will want to see what becomes of it. */
-  hurry(): void {
-    if (this.#delayMs === fleetLimits.status_first_ms) return;
-    this.#delayMs = fleetLimits.status_first_ms;
-    this.#laterTimer?.cancel();
-    this.#laterTimer = null;
-    if (this.#later.size > 0) this.#startDelay();
-  }
-
-  /** @returns false if the key has waited already */
-  postpone(key: string): boolean {
-    if (this.#due.delete(key)) return false;
-    this.#later.add(key);
-    if (this.#clock.monotonicMs() - this.#dueAtMs > fleetLimits.status_max_ms && this.#laterTimer === null)
-      this.#delayMs = fleetLimits.status_first_ms;
-    this.#startDelay();
-    return true;
-  }
-
-  /** The key is being pushed, or needs no push. */
-  settle(key: string): void {
-    this.#later.delete(key);
-    this.#due.delete(key);
+  /** The object at this path has changed. Deleting it is how a person ends the refusal of an update. */
+  release(path: string, isDeleted: boolean): void {
+    for (const key of [OWN + path, SHARED + path])
+      if (this.#held.delete(key) || (isDeleted && this.refusedPulls.get(key) !== undefined))
+        this.changedAtHub(key, UNKNOWN);
   }
 
   isRefused(key: string): boolean {
-    return this.#refused.has(key);
+    return this.#refusedPushes.has(key) || this.refusedPulls.get(key) !== undefined;
   }
 
-  refuse({ key, reason }: KeyRefusal): void {
-    this.#refused.set(key, reason);
+  refusePush({ key, reason }: KeyRefusal): void {
+    this.#refusedPushes.set(key, reason.slice(0, REASON_MAX));
     this.#refusedTimer ??= this.#clock.after(fleetLimits.refused_retry_ms, () => {
       this.#refusedTimer = null;
-      for (const refused of [...this.#refused.keys()]) this.changedAtSite(refused);
+      this.retryPushes();
     });
+  }
+
+  retryPushes(): void {
+    for (const key of [...this.#refusedPushes.keys()]) this.changedAtSite(key);
+  }
+
+  refusePull(refusal: RefusedPull, by: Refuser): void {
+    // A reset that the site never takes would keep out all later versions.
+    this.resets.delete(refusal.key);
+    this.refusedPulls.add({ ...refusal, reason: refusal.reason.slice(0, REASON_MAX) }, by);
+    if (this.news.has(refusal.key)) this.pullAgain(refusal.key);
+  }
+
+  acceptPull(key: string): void {
+    // If the key is to be pulled again, the reset may have come after its merge.
+    if (!this.news.has(key)) this.resets.delete(key);
+    this.refusedPulls.delete(key);
   }
 
   stop(): void {
-    this.#laterTimer?.cancel();
+    this.delay.stop();
+    this.refusedPulls.stop();
     this.#refusedTimer?.cancel();
-  }
-
-  #startDelay(): void {
-    this.#laterTimer ??= this.#clock.after(this.#delayMs, () => {
-      this.#laterTimer = null;
-      this.#dueAtMs = this.#clock.monotonicMs();
-      this.#delayMs = Math.min(fleetLimits.status_max_ms, this.#delayMs * 2);
-      for (const key of this.#later) {
-        this.#due.add(key);
-        this.changed.add(key);
-      }
-      this.#later.clear();
-      this.#wake();
-    });
   }
 }

@@ -6,18 +6,24 @@ import type { Timer } from '../../host/host.ts';
 import { FLEET_PREFIX } from '../kv.ts';
 import type { KvEvent } from '../kv.ts';
 import { fleetLimits } from '../limits.ts';
-import { isLocal, isShared, OWN, parsePath, pathOfLinkKey } from '../objects/scope.ts';
+import { isLocal, isShared, OWN, parsePath, pathOfLinkKey, SHARED } from '../objects/scope.ts';
 import { digestOf, PROTOCOL_VERSION } from '../protocol/messages.ts';
-import type { Channel, LinkMessage } from '../protocol/messages.ts';
+import type { Channel, HubMessage, LinkMessage } from '../protocol/messages.ts';
 import { lastRoundOf, NO_RECORD, withForgotten, withRound } from '../protocol/record.ts';
 import type { RoundId, SiteRecord } from '../protocol/record.ts';
 import { Backlog, UNKNOWN } from './backlog.ts';
 import { closeRound } from './close.ts';
 import { Connection } from './connection.ts';
+import { CopyReporter } from './copies.ts';
 import { BASES, deletion, intentKey, Ledger, parseBaseKey, putIntent } from './ledger.ts';
+import { LogSender } from './logs.ts';
 import { planRound } from './plan.ts';
 import type { PlanParts } from './plan.ts';
+import { checkPrefix } from './prefix-check.ts';
+import { isEncrypted } from './site-objects.ts';
 import type { Site } from './site.ts';
+import { StoreObjects } from './store-objects.ts';
+import { WarningSender } from './warnings.ts';
 
 export type LinkStatus = Omit<LinkMessage<'status'>, 'type'>;
 
@@ -31,6 +37,7 @@ export interface CarrierHooks {
 
 /** No key has this revision, so a base with it is pulled again. */
 const NO_REVISION = 1;
+const FEATURES = ['copies', 'resources', 'warnings', 'logs'];
 
 export class Carrier {
   readonly #site: Site;
@@ -40,10 +47,19 @@ export class Carrier {
   readonly #backlog: Backlog;
   readonly #parts: PlanParts;
   readonly #stops: (() => void)[] = [];
+  readonly #logs: LogSender;
+  readonly #warnings: WarningSender;
+  /** null if the hub takes no reports. */
+  #copies: CopyReporter | null = null;
   #record: SiteRecord = NO_RECORD;
   #recordRevision = 0;
   #own: ReadonlySet<string> = new Set();
   #shared: ReadonlySet<string> = new Set();
+  #definedAt: ReadonlyMap<string, number> = new Map();
+  /** Resources that go up, and whose objects are not in the backlog yet. */
+  readonly #unscanned: string[] = [];
+  /** The keys with a base, until the hub has answered the digest. */
+  #unlisted: readonly string[] = [];
   /** The first round of this connection. The revisions of its bases need no check. */
   #firstNumber = Infinity;
   /** A round that the hub has declined. Its intent goes when the next one is written. */
@@ -58,7 +74,15 @@ export class Carrier {
     this.#connection = new Connection(channel, site.clock);
     this.#ledger = new Ledger(site.kv);
     this.#backlog = new Backlog(site.clock, () => this.#connection.wake());
-    this.#parts = { site, ledger: this.#ledger, backlog: this.#backlog };
+    this.#parts = {
+      site,
+      objects: site.objects ?? new StoreObjects(site),
+      ledger: this.#ledger,
+      backlog: this.#backlog,
+    };
+    this.#logs = new LogSender(site, this.#connection);
+    this.#warnings = new WarningSender(site, this.#connection);
+    this.#connection.onMessage = (message) => this.#receive(message);
   }
 
   /**
@@ -74,17 +98,22 @@ export class Carrier {
         type: 'hello',
         version: PROTOCOL_VERSION,
         replica: this.#site.replica,
-        features: [],
+        features: FEATURES,
       } as const;
       const welcome = await connection.ask(hello, 'welcome');
       ({ record: this.#record, recordRevision: this.#recordRevision } = welcome);
-      [this.#own, this.#shared] = [new Set(welcome.own), new Set(welcome.shared)];
+      if (welcome.features.includes('copies')) this.#copies = new CopyReporter(this.#parts, connection);
+      this.#stops.push(await checkPrefix(this.#site, (wrong) => connection.end(wrong)));
       let missing = await this.#closeOpenRounds(welcome.mayTakeOver);
-      if (missing === null) await this.#compare(welcome.defined);
+      if (missing === null) await this.#compare();
+      if (missing === null && welcome.features.includes('warnings')) await this.#warnings.run();
       while (missing === null) {
         await connection.work();
         missing = await this.#closeOpenRounds(false);
-        if (missing === null) await this.#round();
+        if (missing !== null) break;
+        await this.#scan();
+        await this.#round();
+        await this.#copies?.report();
       }
       connection.send({ type: 'waiting', for: missing.by });
       return missing;
@@ -96,9 +125,16 @@ export class Carrier {
     }
   }
 
+  /** The site's apiserver is back. */
+  retryRefused(): void {
+    this.#backlog.refusedPulls.retrySoon();
+    this.#backlog.retryPushes();
+    this.#copies?.readAgain();
+  }
+
   stop(reason: string): void {
     this.#connection.end(reason);
-    this.#backlog.stop();
+    for (const part of [this.#backlog, this.#copies, this.#warnings, this.#logs]) part?.stop();
     this.#pause?.cancel();
     this.#nextReport?.cancel();
     for (const stop of this.#stops.splice(0)) stop();
@@ -129,7 +165,7 @@ export class Carrier {
   }
 
   /** Fills the backlog. No position is stored, so both ends compare all that they have. */
-  async #compare(defined: LinkMessage<'welcome'>['defined']): Promise<void> {
+  async #compare(): Promise<void> {
     const { kv, prefix } = this.#site;
     const { revision } = await kv.txn({});
     const end = (error: Error): void => this.#connection.end(error.message);
@@ -139,38 +175,64 @@ export class Carrier {
     const all = await this.#ledger.bases();
     // A kind that has been made local loses its bases, never its objects. So does one whose definition has
     // ended at the hub since, and has taken the objects there with it.
-    const definedAt = new Map(defined.map(({ resource, revision: at }) => [resource, at]));
     const counts = ({ key, revision: at }: (typeof all)[number]): boolean =>
       this.#crosses(key) &&
-      (at === NO_REVISION || at >= (definedAt.get(parsePath(pathOfLinkKey(key))!.resource) ?? 0));
+      (at === NO_REVISION || at >= (this.#definedAt.get(parsePath(pathOfLinkKey(key))!.resource) ?? 0));
     const obsolete = all.filter((base) => !counts(base)).map(({ storeKey }) => deletion(storeKey));
     for (const { key } of obsolete) this.#ledger.replaced.add(key);
     while (obsolete.length > 0) await kv.txn({ writes: obsolete.splice(0, fleetLimits.txn_ops) });
     const bases = all.filter(counts);
 
-    const objects: { key: string; createRevision: number }[] = [];
-    for (const resource of this.#own)
-      for (const { key, createRevision } of (await kv.list(`${prefix}${resource}/`, 'keys')).entries)
-        objects.push({ key: OWN + key.slice(prefix.length), createRevision });
-    objects.sort((a, b) => a.createRevision - b.createRevision);
-    for (const { key } of [...objects, ...bases]) if (this.#crosses(key)) this.#backlog.changed.add(key);
-
-    let unlisted = bases.map(({ key }) => key);
-    this.#connection.onNews = ({ hints, isList }) => {
-      for (const { key, revision: at } of hints.toSorted((a, b) => a.created - b.created))
-        if (this.#crosses(key)) this.#backlog.changedAtHub(key, at);
-      if (isList)
-        for (const key of unlisted) if (!this.#backlog.news.has(key)) this.#backlog.changedAtHub(key, 0);
-      unlisted = [];
-    };
+    await this.#scan();
+    this.#unlisted = bases.map(({ key }) => key);
+    for (const key of this.#unlisted) this.#backlog.changed.add(key);
+    for (const key of this.#unlisted.filter(isShared)) this.#copies?.look(key);
     await this.#connection.ask({ type: 'digest', digest: digestOf(bases) }, 'news');
     this.#hooks.onCarrying();
     this.#connection.wake();
   }
 
+  /** Puts the objects of new resources into the backlog. */
+  async #scan(): Promise<void> {
+    const { kv, prefix } = this.#site;
+    const objects: { key: string; createRevision: number }[] = [];
+    for (const resource of this.#unscanned.splice(0))
+      for (const { key, createRevision } of (await kv.list(`${prefix}${resource}/`, 'keys')).entries)
+        objects.push({ key: OWN + key.slice(prefix.length), createRevision });
+    objects.sort((a, b) => a.createRevision - b.createRevision);
+    for (const { key } of objects) if (this.#crosses(key)) this.#backlog.changed.add(key);
+  }
+
+  #receive(message: HubMessage): void {
+    if (message.type === 'welcome' || message.type === 'resources') this.#takeResources(message);
+    else if (message.type === 'news') this.#takeNews(message);
+    else if (message.type === 'readLog') this.#logs.begin(message);
+    else if (message.type === 'endLog') this.#logs.end(message.id);
+    else if (message.type === 'reset')
+      for (const key of message.keys.filter((one) => isShared(one) && this.#crosses(one))) {
+        this.#backlog.resets.add(key);
+        this.#backlog.changedAtHub(key, UNKNOWN);
+      }
+  }
+
+  #takeResources({ own, shared, defined }: LinkMessage<'welcome' | 'resources'>): void {
+    this.#unscanned.push(...own.filter((resource) => !this.#own.has(resource)));
+    [this.#own, this.#shared] = [new Set(own), new Set(shared)];
+    this.#definedAt = new Map(defined.map(({ resource, revision }) => [resource, revision]));
+    this.#connection.wake();
+  }
+
+  #takeNews({ hints, isList }: LinkMessage<'news'>): void {
+    const backlog = this.#backlog;
+    for (const { key, revision } of hints.toSorted((a, b) => a.created - b.created))
+      if (this.#crosses(key)) backlog.changedAtHub(key, revision);
+    if (isList) for (const key of this.#unlisted) if (!backlog.news.has(key)) backlog.changedAtHub(key, 0);
+    this.#unlisted = [];
+  }
+
   #crosses(key: string): boolean {
     const path = key.length > fleetLimits.key_bytes ? null : parsePath(pathOfLinkKey(key));
-    if (path === null || isLocal(path)) return false;
+    if (path === null || (isLocal(path) && !isShared(key))) return false;
     return this.#own.has(path.resource) || (isShared(key) && this.#shared.has(path.resource));
   }
 
@@ -179,6 +241,7 @@ export class Carrier {
     if (storeKey.startsWith(BASES)) {
       const { key, round } = parseBaseKey(storeKey);
       if (!this.#crosses(key)) return;
+      if (isShared(key)) this.#copies?.look(key);
       // It comes from a replica that has carried the link before, and was out of reach.
       const isForeign =
         entry === null
@@ -186,12 +249,16 @@ export class Carrier {
           : round.by !== replica || round.number < this.#firstNumber;
       if (isForeign) this.#backlog.changedAtHub(key, UNKNOWN);
       else this.#backlog.changed.add(key);
-    } else if (storeKey.startsWith(prefix)) {
-      const key = OWN + storeKey.slice(prefix.length);
-      if (this.#crosses(key)) this.#backlog.changedAtSite(key);
-      else if (!this.#backlog.release(key)) return;
-    }
+    } else if (storeKey.startsWith(prefix)) return this.#objectChanged(storeKey.slice(prefix.length), entry);
     this.#connection.wake();
+  }
+
+  #objectChanged(path: string, entry: KvEvent['entry']): void {
+    if (this.#crosses(OWN + path)) this.#backlog.changedAtSite(OWN + path);
+    // The base of a copy may have to be sealed now.
+    if (isEncrypted(entry) && this.#crosses(SHARED + path)) this.#backlog.changedAtSite(SHARED + path);
+    this.#backlog.release(path, entry === null);
+    this.#copies?.objectChanged(SHARED + path, entry);
   }
 
   async #round(): Promise<void> {
@@ -215,7 +282,18 @@ export class Carrier {
     const round = { by: replica, number: Math.max(lastRoundOf(known, replica), ...numbers) + 1 };
     this.#firstNumber = Math.min(this.#firstNumber, round.number);
     const record = withRound(known, round);
-    const intent = putIntent(round, { record, push, reports: unreported === null ? [] : [unreported.key] });
+    const noted = push.map(({ key, value, sealed, replaces }) => ({
+      key,
+      value: sealed ?? value,
+      isSealed: sealed !== null,
+      replaces,
+    }));
+    const intent = putIntent(round, {
+      record,
+      push: noted,
+      deliveries: [],
+      reports: unreported === null ? [] : [unreported.key],
+    });
     await kv.txn({
       writes: this.#declined === null ? [intent] : [deletion(intentKey(this.#declined)), intent],
     });
@@ -237,8 +315,10 @@ export class Carrier {
       if (known !== this.#record)
         this.#site.log.warn('the hub was restored, and gets the objects of this site again');
       [this.#record, this.#recordRevision] = [record, answer.revision];
+      // Before they are written: a Job may end, and be deleted, sooner than the round.
+      for (const key of pull.filter(isShared)) this.#copies?.look(key);
       await closeRound(this.#parts, round, answer.revision, answer.pulled);
-      for (const refusal of answer.unreadable) backlog.refuse(refusal);
+      for (const refusal of answer.unreadable) backlog.refusePull({ ...refusal, revision: 0 }, 'hub');
       unanswered = pull.filter(
         (key) => ![...answer.pulled, ...answer.unreadable].some((one) => one.key === key),
       );
@@ -255,7 +335,7 @@ export class Carrier {
     for (const refusal of refused) {
       this.#site.log.warn('the hub has refused an object', refusal);
       // It may have been corrected meanwhile.
-      if (!backlog.changed.has(refusal.key)) backlog.refuse(refusal);
+      if (!backlog.changed.has(refusal.key)) backlog.refusePush(refusal);
     }
     for (const { key } of push) backlog.changed.add(key);
     for (const { key } of hints) backlog.pullAgain(key);

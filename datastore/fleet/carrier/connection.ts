@@ -9,15 +9,19 @@ const SLOWEST_BYTES_PER_MS = 1;
 /** Pings and news bring less than this in the time for an answer. */
 const ARRIVING_BYTES = 16_384;
 
+const UNASKED: readonly HubMessage['type'][] = ['news', 'resources', 'reset', 'readLog', 'endLog'];
+
 export class LinkEndedError extends Error {}
 
 export class Connection {
-  /** For the news that no request waits for. */
-  onNews: (news: LinkMessage<'news'>) => void = () => {};
+  /** Gets each message at once, before a request that waits for it goes on. */
+  onMessage: (message: HubMessage) => void = () => {};
   readonly #channel: Channel;
   readonly #clock: Clock;
   #ended: LinkEndedError | null = null;
   #deadline: Timer | null = null;
+  /** Since the last request. They may still be on their way, ahead of the next one. */
+  #sentBytes = 0;
   #isWoken = false;
   #awaited: { readonly types: readonly string[]; answer: HubMessage | null } | null = null;
   #resume: () => void = () => {};
@@ -32,16 +36,19 @@ export class Connection {
   }
 
   send(message: SiteMessage): void {
-    this.#channel.send(encodeMessage(message));
+    const bytes = encodeMessage(message);
+    this.#sentBytes += bytes.length;
+    this.#channel.send(bytes);
   }
 
   /** @throws LinkEndedError */
   async ask<T extends HubMessage['type']>(request: SiteMessage, ...types: T[]): Promise<LinkMessage<T>> {
     const awaited = (this.#awaited = { types, answer: null as HubMessage | null });
-    const message = encodeMessage(request);
-    this.#awaitAnswer(fleetLimits.answer_ms + message.length / SLOWEST_BYTES_PER_MS);
     try {
-      this.#channel.send(message);
+      this.send(request);
+      const aheadBytes = Math.min(this.#sentBytes, fleetLimits.site_message_bytes);
+      this.#sentBytes = 0;
+      this.#awaitAnswer(fleetLimits.answer_ms + aheadBytes / SLOWEST_BYTES_PER_MS);
       await this.#until(() => awaited.answer !== null);
       return awaited.answer as LinkMessage<T>;
     } finally {
@@ -89,11 +96,11 @@ export class Connection {
       return this.end((error as Error).message);
     }
     // At once, also the answer to the digest: later news must not be overwritten by it.
-    if (message.type === 'news') this.onNews(message);
+    this.onMessage(message);
     if (this.#awaited?.types.includes(message.type) === true) {
       this.#awaited.answer = message;
       this.#awaited = null;
       this.#resume();
-    } else if (message.type !== 'news') this.end(`the hub has sent an unexpected ${message.type}`);
+    } else if (!UNASKED.includes(message.type)) this.end(`the hub has sent an unexpected ${message.type}`);
   }
 }

@@ -2,7 +2,7 @@
  * What a site knows of its rounds, in ordinary replicated keys below `/edgestore.dev/fleet/`:
  *
  *     done/REPLICA          the mark: the last closed round of that replica
- *     intent/REPLICA.N      what that round pushes, and which bases it replaces
+ *     intent/REPLICA.N      what that round pushes and delivers, and which bases it replaces
  *     base/KEY/REPLICA.N    the hub's value and revision of a link key as of that round
  *     lost/REPLICA.N        what has lost in that round, until the hub has it
  */
@@ -13,7 +13,18 @@ import { linkKey, losses } from '../protocol/messages.ts';
 import type { Loss } from '../protocol/messages.ts';
 import { siteRecord } from '../protocol/record.ts';
 import type { RoundId } from '../protocol/record.ts';
-import { bytes, count, listOf, orNull, pack, struct, text, unpack } from '../protocol/shapes.ts';
+import {
+  bytes,
+  count,
+  flag,
+  listOf,
+  orElse,
+  orNull,
+  pack,
+  struct,
+  text,
+  unpack,
+} from '../protocol/shapes.ts';
 import type { TypeOf } from '../protocol/shapes.ts';
 
 const MARKS = `${FLEET_PREFIX}done/`;
@@ -22,23 +33,59 @@ const LOSSES = `${FLEET_PREFIX}lost/`;
 export const BASES = `${FLEET_PREFIX}base/`;
 
 const storeKeys = listOf(text(2 * fleetLimits.key_bytes), Infinity);
+
+const base = struct({
+  revision: count,
+  value: bytes,
+  /** The value has hashes in place of its content (objects/sealed.ts). */
+  isSealed: orElse(flag, false),
+  /** The site's apiserver was seen to encrypt the object. A base is also sealed while that is not known. */
+  isEncrypted: orElse(flag, false),
+  /** Of a shared object: what the site's admission has changed in the copy (objects/admitted.ts). */
+  admitted: orElse(listOf(text(64), Infinity), []),
+});
+export type StoredBase = TypeOf<typeof base>;
+
+export const plainBase = (revision: number, value: Uint8Array): StoredBase => ({
+  revision,
+  value,
+  isSealed: false,
+  isEncrypted: false,
+
+  admitted: [],
+});
+
+/** A write through the site's apiserver, with the base that holds once it is made. */
+const delivery = struct({
+  key: linkKey,
+  /** The annotation that the write leaves on the object; '' if it leaves none. */
+  tag: text(64),
+  /** Of the object that it deletes; '' if it deletes none. */
+  endsUid: text(Infinity),
+  replaces: storeKeys,
+  base: orNull(base),
+});
+export type Delivery = TypeOf<typeof delivery>;
+
 const intent = struct({
   record: siteRecord,
-  push: listOf(struct({ key: linkKey, value: orNull(bytes), replaces: storeKeys }), fleetLimits.round_keys),
+  push: listOf(
+    struct({ key: linkKey, value: orNull(bytes), isSealed: orElse(flag, false), replaces: storeKeys }),
+    fleetLimits.round_keys,
+  ),
+  deliveries: orElse(listOf(delivery, fleetLimits.round_keys), []),
   /** The keys of the losses that the round carries. */
   reports: storeKeys,
 });
 export type Intent = TypeOf<typeof intent>;
 
-const base = struct({ revision: count, value: bytes });
-
-export interface Base extends TypeOf<typeof base> {
+export interface Base extends StoredBase {
   readonly storeKey: string;
   readonly key: string;
   readonly round: RoundId;
 }
 
-const nameOf = ({ by, number }: RoundId): string => `${by}.${number}`;
+export const nameOf = ({ by, number }: RoundId): string => `${by}.${number}`;
 
 function roundOf(storeKey: string): RoundId {
   const name = storeKey.slice(storeKey.lastIndexOf('/') + 1);
@@ -69,11 +116,11 @@ export const putMark = ({ by, number }: RoundId): KvWrite => ({
 });
 export const putLosses = (round: RoundId, lost: readonly Loss[]): KvWrite => ({
   key: LOSSES + nameOf(round),
-  value: pack(lost),
+  value: lost.length === 0 ? null : pack(lost),
 });
-export const putBase = (key: string, round: RoundId, revision: number, value: Uint8Array): KvWrite => ({
+export const putBase = (key: string, round: RoundId, value: StoredBase): KvWrite => ({
   key: `${BASES}${key}/${nameOf(round)}`,
-  value: pack({ revision, value }),
+  value: pack(value),
 });
 
 export class Ledger {

@@ -25,6 +25,7 @@ export class Link {
   readonly #backoff: Backoff;
   #carrier: Carrier | null = null;
   #timer: Timer | null = null;
+  #running: Promise<void> = Promise.resolve();
   #isStopped = false;
   /** The round whose mark this replica lacks, for how long it has found the link free, and when last. */
   #awaited: (RoundId & { readonly waitedMs: number; readonly atMs: number }) | null = null;
@@ -37,13 +38,28 @@ export class Link {
   }
 
   run(): void {
-    void this.#attempt();
+    this.#running = this.#attempt();
+  }
+
+  /** The site's apiserver is back. */
+  retryRefused(): void {
+    this.#carrier?.retryRefused();
+  }
+
+  /** Ends the present connection. Another attempt follows. */
+  disconnect(reason: string): void {
+    this.#carrier?.stop(reason);
+  }
+
+  /** Resolves when the carrier has ended. The next one would have to wait for a round that stays open. */
+  async closed(): Promise<void> {
+    if (this.#carrier !== null) await this.#running;
   }
 
   stop(): void {
     this.#isStopped = true;
     this.#timer?.cancel();
-    this.#carrier?.stop('the replica is stopping');
+    this.disconnect('the replica is stopping');
   }
 
   async #attempt(): Promise<void> {
@@ -68,7 +84,7 @@ export class Link {
       this.#become(message === LINK_IS_HELD ? 'standby' : 'disconnected', message);
     }
     this.#carrier = null;
-    if (!this.#isStopped) this.#timer = clock.after(this.#backoff.next(), () => void this.#attempt());
+    if (!this.#isStopped) this.#timer = clock.after(this.#backoff.next(), () => this.run());
   }
 
   /** While the hub is out of reach, or another replica has the link, nothing says that one is missing. */

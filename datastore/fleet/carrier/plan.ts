@@ -2,21 +2,28 @@
  * Chooses the keys of a round. A key is pulled if its revision at the hub is not that of its base. Otherwise
  * it is pushed, unchanged, if the site's value differs from the base.
  */
-import { decode } from '../../merge/codec/codec.ts';
+import { encode } from '../../merge/codec/codec.ts';
+import type { DecodedObject } from '../../merge/codec/codec.ts';
 import { sameValue } from '../../merge/heads.ts';
 import { read } from '../kv.ts';
 import { fleetLimits } from '../limits.ts';
+import { isSameObject } from '../objects/delivery-notes.ts';
 import { isTerminating, urgencyOf } from '../objects/pull.ts';
+import type { MaybeObject } from '../objects/pull.ts';
 import { isShared, pathOfLinkKey } from '../objects/scope.ts';
 import type { LinkVersion } from '../protocol/messages.ts';
 import { isForgotten } from '../protocol/record.ts';
 import type { SiteRecord } from '../protocol/record.ts';
 import type { Backlog } from './backlog.ts';
 import type { Base, Ledger } from './ledger.ts';
-import { objectIn, objectKeyOf, UNREADABLE } from './site.ts';
+import { asRefusal, isEncrypted, objectIn, presentIn, RefusedError } from './site-objects.ts';
+import type { SiteObjects } from './site-objects.ts';
+import { objectKeyOf } from './site.ts';
 import type { Site } from './site.ts';
 
 export interface Push extends LinkVersion {
+  /** What the site stores in place of `value`, if its apiserver encrypts the object. */
+  readonly sealed: Uint8Array | null;
   /** The keys of its bases. */
   readonly replaces: readonly string[];
 }
@@ -28,6 +35,7 @@ export interface Plan {
 
 export interface PlanParts {
   readonly site: Site;
+  readonly objects: SiteObjects;
   readonly ledger: Ledger;
   readonly backlog: Backlog;
 }
@@ -58,13 +66,17 @@ export async function planRound(parts: PlanParts, record: SiteRecord, mayPush: b
     }
     const bases = await ledger.basesOf(key);
     const isNews = hinted !== undefined && hinted !== (bases[0]?.revision ?? 0);
-    if (isNews || bases.length > 1 || bases.some(({ round }) => isForgotten(record, round))) {
+    const isUnsure = bases.length > 1 || bases.some(({ round }) => isForgotten(record, round));
+    // A refused pull has its own time for the next attempt.
+    if (!isNews && backlog.refusedPulls.get(key) !== undefined) return;
+    if (isNews || isUnsure || (await needsSealing(parts, bases[0]))) {
       // A round writes an object once, and a shared one has the path of its copy.
       if (plan.pull.some((other) => pathOfLinkKey(other) === pathOfLinkKey(key))) deferred.push(key);
       else plan.pull.push(key);
       return;
     }
-    const push = isShared(key) ? null : await pushOf(parts, key, bases[0]);
+    const push = isShared(key) ? null : await pushOf(parts, key, bases[0]).catch(asRefusal);
+    if (push instanceof RefusedError) return backlog.refusePush({ key, reason: push.message });
     if (push === null) return;
     const size = push.value?.length ?? 0;
     if (size > 0 && (!mayPush || (bytes > 0 && bytes + size > fleetLimits.round_bytes))) {
@@ -92,36 +104,61 @@ export async function planRound(parts: PlanParts, record: SiteRecord, mayPush: b
   return plan;
 }
 
-/** @returns null if there is nothing to push now */
+/** The site has begun to encrypt the object. A pull writes its base anew. */
+const needsSealing = async ({ site, objects }: PlanParts, base: Base | undefined): Promise<boolean> =>
+  base?.isSealed === false &&
+  objects.encrypted !== 'refused' &&
+  isEncrypted(await read(site.kv, objectKeyOf(site, base.key)));
+
+/** @param versions those with which the base will be compared @throws RefusedError */
+export async function objectOfBase(
+  objects: SiteObjects,
+  base: Base,
+  versions: readonly MaybeObject[],
+): Promise<DecodedObject> {
+  const object = objectIn(base.value);
+  return base.isSealed ? (await objects.sealer()).unseal(object, versions) : object;
+}
+
+const isAnother = (base: DecodedObject, object: DecodedObject): boolean =>
+  !isSameObject(base, object) || (isTerminating(base) && !isTerminating(object));
+
+/** Whether a change goes up now. */
+function isDue({ delay }: Backlog, key: string, urgency: ReturnType<typeof urgencyOf>): boolean {
+  if (urgency === 'later' && delay.postpone(key)) return false;
+  if (urgency === 'now') delay.hurry();
+  delay.settle(key);
+  return urgency !== 'never';
+}
+
+/** @returns null if there is nothing to push now @throws RefusedError */
 async function pushOf(
-  { site, backlog }: PlanParts,
+  { site, objects, backlog }: PlanParts,
   key: string,
   base: Base | undefined,
 ): Promise<Push | null> {
-  const entry = await read(site.kv, objectKeyOf(site, key));
-  if (sameValue(entry?.value ?? null, base?.value ?? null) || backlog.isRefused(key)) {
-    backlog.settle(key);
+  const stored = await read(site.kv, objectKeyOf(site, key));
+  const isLocal =
+    (stored?.lease ?? 0n) !== 0n ||
+    (isEncrypted(stored) && objects.encrypted === 'kept' && base === undefined);
+  if (isLocal || sameValue(stored?.value ?? null, base?.value ?? null) || backlog.isRefused(key)) {
+    backlog.delay.settle(key);
     return null;
   }
-  const object = objectIn(entry);
-  if (object === 'local') return null;
-  if (object === 'unreadable' || (entry?.value.length ?? 0) > fleetLimits.object_bytes) {
-    const reason =
-      object === 'unreadable' ? UNREADABLE : `it is larger than ${fleetLimits.object_bytes} bytes`;
-    backlog.refuse({ key, reason });
+  const { entry, object } = isEncrypted(stored) ? await objects.read(key) : presentIn(stored);
+  const replaces = base === undefined ? [] : [base.storeKey];
+  const deletion = { key, value: null, sealed: null, revision: base?.revision ?? 0, replaces };
+  // Watchers at the hub must see a deletion first. The next round creates the new object.
+  if (object === null || (base !== undefined && isAnother(objectIn(base.value), object))) {
+    backlog.delay.settle(key);
+    return deletion;
+  }
+  if (isEncrypted(entry) && objects.encrypted === 'kept') return null;
+  const value = isEncrypted(entry) ? encode(object) : entry!.value;
+  if (value.length > fleetLimits.object_bytes)
+    throw new RefusedError(`it is larger than ${fleetLimits.object_bytes} bytes`);
+  const sealed = isEncrypted(entry) ? (await objects.sealer()).seal(object) : null;
+  if (base !== undefined && !isDue(backlog, key, urgencyOf(objectIn(base.value), sealed ?? object)))
     return null;
-  }
-  const before = base === undefined ? null : decode(base.value);
-  let value = entry?.value ?? null;
-  if (before !== null && object !== null) {
-    // Watchers at the hub must see a deletion first. The next round creates the new object.
-    const isAnother = before.uid !== object.uid || (isTerminating(before) && !isTerminating(object));
-    const urgency = isAnother ? 'now' : urgencyOf(before, object);
-    if (urgency === 'never') backlog.settle(key);
-    if (urgency === 'never' || (urgency === 'later' && backlog.postpone(key))) return null;
-    if (urgency === 'now') backlog.hurry();
-    if (isAnother) value = null;
-  }
-  backlog.settle(key);
-  return { key, value, revision: base?.revision ?? 0, replaces: base === undefined ? [] : [base.storeKey] };
+  return { ...deletion, value, sealed: sealed && encode(sealed) };
 }

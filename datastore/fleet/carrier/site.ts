@@ -1,10 +1,9 @@
 /** What the parts of a carrier work on. */
 import type { Clock, Random } from '../../host/host.ts';
 import type { Logger } from '../../host/log.ts';
-import { decode } from '../../merge/codec/codec.ts';
-import type { DecodedObject } from '../../merge/codec/codec.ts';
-import type { Kv, KvEntry } from '../kv.ts';
+import type { Kv } from '../kv.ts';
 import { pathOfLinkKey } from '../objects/scope.ts';
+import type { SiteObjects } from './site-objects.ts';
 
 export interface Site {
   readonly kv: Kv;
@@ -15,16 +14,13 @@ export interface Site {
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Logger;
+  /** Absent: objects are written into the store. */
+  readonly objects?: SiteObjects;
+  /** Gets a URL of the site's apiserver. Absent: the site sends no logs. */
+  readonly openLog?: (
+    url: string,
+    signal: AbortSignal,
+  ) => Promise<{ status: number; body: AsyncIterable<Uint8Array> }>;
 }
 
 export const objectKeyOf = ({ prefix }: Site, linkKey: string): string => prefix + pathOfLinkKey(linkKey);
-
-export const UNREADABLE = 'it is encrypted, or not a Kubernetes object';
-
-/** A key with a lease never crosses. */
-export function objectIn(entry: KvEntry | null): DecodedObject | null | 'local' | 'unreadable' {
-  if (entry === null) return null;
-  if (entry.lease !== 0n) return 'local';
-  const object = decode(entry.value);
-  return object === null || object.uid === '' ? 'unreadable' : object;
-}

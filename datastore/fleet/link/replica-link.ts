@@ -9,16 +9,26 @@ import { read } from '../kv.ts';
 import type { Channel } from '../protocol/messages.ts';
 import { dial, RejectedError } from '../transport/dial.ts';
 import { parseToken } from '../transport/token.ts';
+import type { ApiserverAccess } from './apiserver-access.ts';
 import { join, readCredentials } from './join.ts';
 import type { Credentials } from './join.ts';
 import { CARRIER_KEY } from './keys.ts';
 
 /** How often a replica looks whether it is needed. That costs no traffic. */
 const LOOK_MS = 1_000;
+/** A replica that cannot use the apiserver lets the others go first, and offers them the link again later. */
+const WITHOUT_APISERVER = { waitMs: 10_000, carryMs: 60_000 };
+/** How long a replica that stops waits for its last round. */
+const CLOSING_MS = 2_000;
+const NO_KUBECONFIG =
+  "without --fleet-kubeconfig, the site's validation, admission and encryption do not apply to what the hub sends";
 
 export interface ReplicaLinkOptions extends Site {
   readonly slot: number;
   readonly isReachable: (slot: number) => boolean;
+  readonly reachesOthers: () => boolean;
+  /** null without `--fleet-kubeconfig`. */
+  readonly apiserver: ApiserverAccess | null;
   /** '' unless it was given as a flag. */
   readonly url: string;
   readonly pingMs: number;
@@ -31,6 +41,8 @@ export interface ReplicaLinkStatus extends Pick<LinkState, 'state' | 'reason' | 
   readonly site: string;
   readonly hub: string;
   readonly refused: number;
+  /** Why objects are not written through the site's apiserver; '' if they are. */
+  readonly lacks: string;
 }
 
 export class ReplicaLink {
@@ -39,6 +51,8 @@ export class ReplicaLink {
   #credentials: Credentials | null = null;
   #isStandingBy = false;
   #isStopped = false;
+  /** For how long it has carried the link while another replica might have done better. */
+  #unfitMs = 0;
   #announced: Promise<void> = Promise.resolve();
 
   constructor(options: ReplicaLinkOptions) {
@@ -49,26 +63,48 @@ export class ReplicaLink {
   get status(): ReplicaLinkStatus {
     const { state, reason, pending, refusedCount: refused } = this.#link.state;
     const { site = '', url: hub = '' } = this.#credentials ?? {};
+    const lacks = this.#options.apiserver?.problem ?? NO_KUBECONFIG;
     return this.#isStandingBy
-      ? { site, hub, state: 'standby', reason: 'another replica carries the link', pending, refused }
-      : { site, hub, state, reason, pending, refused };
+      ? { site, hub, state: 'standby', reason: 'another replica carries the link', pending, refused, lacks }
+      : { site, hub, state, reason, pending, refused, lacks };
   }
 
   run(): void {
+    const { apiserver, log } = this.#options;
+    if (apiserver === null)
+      log.warn("objects from the hub bypass the site's apiserver: set --fleet-kubeconfig");
+    apiserver?.run(() => this.#link.retryRefused());
     this.#link.run();
     this.#keepAnnouncing();
   }
 
   /** Resolves when the other replicas have been told. */
-  stop(): Promise<void> {
+  async stop(): Promise<void> {
     this.#isStopped = true;
     this.#link.stop();
+    this.#options.apiserver?.stop();
+    const { promise: timeout, resolve } = Promise.withResolvers<void>();
+    const timer = this.#options.clock.after(CLOSING_MS, resolve);
+    await Promise.race([this.#link.closed(), timeout]);
+    timer.cancel();
     return this.#announce();
+  }
+
+  #isUnfit(): boolean {
+    const { apiserver, reachesOthers } = this.#options;
+    return apiserver !== null && apiserver.problem !== '' && reachesOthers();
+  }
+
+  #yieldIfUnfit(): void {
+    this.#unfitMs = this.#link.state.state === 'carrying' && this.#isUnfit() ? this.#unfitMs + LOOK_MS : 0;
+    if (this.#unfitMs >= WITHOUT_APISERVER.carryMs) this.#link.disconnect(this.#options.apiserver!.problem);
   }
 
   #keepAnnouncing(): void {
     this.#options.clock.after(LOOK_MS, () => {
-      if (!this.#isStopped) void this.#announce().then(() => this.#keepAnnouncing());
+      if (this.#isStopped) return;
+      this.#yieldIfUnfit();
+      void this.#announce().then(() => this.#keepAnnouncing());
     });
   }
 
@@ -92,11 +128,12 @@ export class ReplicaLink {
 
   async #standBy(): Promise<void> {
     const { slot, clock, isReachable } = this.#options;
-    for (;;) {
+    for (let freeMs = 0; ;) {
       if (this.#isStopped) throw new Error('the replica is stopping');
       const named = await this.#carrierSlot();
       this.#isStandingBy = named !== null && named !== slot && isReachable(named);
-      if (!this.#isStandingBy) return;
+      freeMs = this.#isStandingBy ? 0 : freeMs + LOOK_MS;
+      if (freeMs > (this.#isUnfit() ? WITHOUT_APISERVER.waitMs : 0)) return;
       await new Promise<void>((resolve) => clock.after(LOOK_MS, resolve));
     }
   }

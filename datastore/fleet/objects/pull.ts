@@ -22,7 +22,11 @@ export interface LosingObject {
   /** The end whose version has lost. */
   readonly at: 'site' | 'hub';
   readonly why:
-    'changed at both ends' | 'deleted at the other end' | 'created at both ends' | 'the hub was restored';
+    | 'changed at both ends'
+    | 'deleted at the other end'
+    | 'created at both ends'
+    | 'the hub was restored'
+    | 'the site protects it';
   /** Empty: the whole object. */
   readonly fields: readonly string[];
   readonly object: DecodedObject;
@@ -126,8 +130,19 @@ export function mergeVersions(base: MaybeObject, site: DecodedObject, hub: Decod
   return { object, lost: [...lost('site', lostAtSite, site), ...lost('hub', lostAtHub, hub)] };
 }
 
+/** No apiserver deletes this namespace, but the hub's knows it under another name. */
+const isProtected = ({ group, kind, tree }: DecodedObject): boolean =>
+  group === '' && kind === 'Namespace' && textAt(tree, 'metadata', 'name') === 'default';
+
 /** There are no tombstones: a base without its object means a deletion. */
 export function pullOwn(base: MaybeObject, site: MaybeObject, hub: MaybeObject, ports: PullPorts): Pulled {
+  if (site !== null && isProtected(site) && (hub === null || isTerminating(hub))) {
+    const object = hub ?? base;
+    return {
+      object: site,
+      lost: object === null ? [] : [{ at: 'hub', why: 'the site protects it', fields: [], object }],
+    };
+  }
   if (site !== null && site.uid === hub?.uid) {
     const common = base?.uid === site.uid ? base : null;
     const merged = mergeVersions(common, site, hub);

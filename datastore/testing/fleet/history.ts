@@ -2,7 +2,7 @@
 import type { Kv } from '../../fleet/kv.ts';
 import type { Loss } from '../../fleet/protocol/messages.ts';
 import type { Conflict } from '../../keyspace/conflict.ts';
-import { FIELDS, FIRST_VALUE, parse, PATHS, PREFIX, summaryOf } from './objects.ts';
+import { DEPLOYMENTS, FIELDS, FIRST_VALUE, parse, PATHS, summaryOf } from './objects.ts';
 import type { Field, SimObject } from './objects.ts';
 
 export const checks = {
@@ -96,11 +96,11 @@ export class History {
   }
 
   lostInSite({ key, rule, value }: Conflict): void {
-    if (!key.startsWith(PREFIX) || value === null) return;
+    if (!key.startsWith(DEPLOYMENTS) || value === null) return;
     const text = Buffer.from(value).toString();
     this.#trace(`the site logs a conflict (${rule}) of ${key}`);
     for (const [digits] of text.matchAll(/\b7\d{6}\b/g)) this.#accounted.add(Number(digits));
-    if (rule === 'uid') this.#twins.add(parse(value).metadata.uid);
+    if (rule === 'uid') this.#twins.add(summaryOf(parse(value)).uid);
   }
 
   fail(check: Check, about: string, uid = ''): void {
@@ -115,7 +115,7 @@ export class History {
   async observe(name: string, site: string | null, kv: Kv): Promise<Place> {
     const place: Place = { name, site, kv, objects: new Map(), deleted: new Set(), isWiped: false };
     this.#places.push(place);
-    const { revision, entries } = await kv.list(PREFIX, 'values');
+    const { revision, entries } = await kv.list(DEPLOYMENTS, 'values');
     for (const { key, value } of entries) this.#shown(place, key, value);
     kv.watch(
       '/',
@@ -123,7 +123,7 @@ export class History {
       ({ key, entry }) => {
         if (place.isWiped) return;
         this.changes++;
-        if (key.startsWith(PREFIX)) this.#shown(place, key, entry?.value ?? null);
+        if (key.startsWith(DEPLOYMENTS)) this.#shown(place, key, entry?.value ?? null);
       },
       () => {},
     );
@@ -132,7 +132,7 @@ export class History {
 
   #shown(place: Place, key: string, value: Uint8Array | null): void {
     const [before, now] = [place.objects.get(key), value && summaryOf(parse(value))];
-    const about = `${key.slice(PREFIX.length)} at ${place.name}`;
+    const about = `${key.slice(DEPLOYMENTS.length)} at ${place.name}`;
     this.#trace(`  ${about} = ${now && Object.values(now).join(' ')}`);
     if (before !== undefined && before.uid !== now?.uid && place.site !== null) {
       const isWithdrawn = key.endsWith(`/${SHARED_NAME}`) && this.withdrawnFrom.has(place.site);

@@ -1,6 +1,7 @@
 /** The Deployments of the simulation. Each uid and each value of a field is a number that is used once. */
 
 export const PREFIX = '/registry/';
+export const DEPLOYMENTS = `${PREFIX}deployments/`;
 export const FIRST_VALUE = 7_000_000;
 export const FIELDS = ['label', 'history', 'ready', 'status'] as const;
 export type Field = (typeof FIELDS)[number];
@@ -37,7 +38,8 @@ export const bytesOf = (stored: Stored): Uint8Array => Buffer.from(`${JSON.strin
 export const keyOf = (namespace: string, name: string): string => `${PREFIX}deployments/${namespace}/${name}`;
 
 export const summaryOf = ({ metadata, spec, status }: Stored): SimObject => ({
-  uid: metadata.uid,
+  // An apiserver appends to the uid of what was created at the hub.
+  uid: metadata.uid.split('.')[0]!,
   label: Number(metadata.labels.value),
   history: spec.revisionHistoryLimit,
   ready: spec.minReadySeconds,

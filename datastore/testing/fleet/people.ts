@@ -35,7 +35,7 @@ export class People {
           ...new Set(metadata.finalizers).add(`example.com/${this.#random.pick(['a', 'b'])}`),
         ];
       else if (metadata.deletionTimestamp === undefined && lot < 0.38) {
-        this.#history.doomed.add(metadata.uid);
+        this.#history.doomed.add(summaryOf(stored).uid);
         Object.assign(metadata, { deletionTimestamp: '2030-01-01T00:00:00Z', deletionGracePeriodSeconds: 0 });
       } else this.#change(stored, this.#random.pick(place.site === null ? AUTHORED : FIELDS), false);
       if (metadata.finalizers?.length === 0) delete metadata.finalizers;

@@ -13,6 +13,8 @@ import { People, SHARED_KEY } from './people.ts';
 import { SimSite } from './site.ts';
 
 interface Profile {
+  /** The sites have `--fleet-kubeconfig`. */
+  readonly apiservers?: true;
   readonly takeovers?: true;
   /** `careful`: the sites are whole, and people wait until they have given their objects back. */
   readonly hubRestores?: 'careful' | 'rough';
@@ -27,6 +29,14 @@ export const profiles = {
   restore: { hubRestores: 'careful', limits: ['returned'] },
   'rough-restore': { hubRestores: 'rough', limits: ['old', 'returned'] },
   'site-restore': { siteRestores: true, limits: ['old', 'returned'] },
+  apiserver: { apiservers: true, limits: [] },
+  'apiserver-takeover': { apiservers: true, takeovers: true, limits: ['old', 'returned'] },
+  'apiserver-restore': {
+    apiservers: true,
+    hubRestores: 'rough',
+    siteRestores: true,
+    limits: ['old', 'returned'],
+  },
 } as const satisfies Record<string, Profile>;
 export type ProfileName = keyof typeof profiles;
 
@@ -43,6 +53,10 @@ const SITES = ['berlin', 'paris'];
 const STEPS = 150;
 /** Longer than any wait of a link that has work to do. */
 const QUIET_MS = 700;
+
+/** Through an apiserver, what people have created under the shared name is not the hub's to withdraw. */
+const outlastsWithdrawal = ({ apiservers }: Profile, uid: string): boolean =>
+  apiservers === true && /^u\d/.test(uid);
 
 class Schedule {
   readonly history: History;
@@ -62,6 +76,7 @@ class Schedule {
     this.hub = new SimHub(weather, this.history, SITES);
     const sizes = [2 + random.below(2), 1];
     this.#sites = SITES.map((name, i) => new SimSite(name, sizes[i]!, weather, this.history, this.hub));
+    for (const site of this.#sites) site.hasApiservers = profile.apiservers === true;
     this.#people = new People(random, this.history, SITES);
   }
 
@@ -185,7 +200,9 @@ class Schedule {
     if (copies().some((value) => value !== ready)) history.fail('rollout', 'a copy lacks the change');
     await this.#people.withdraw(hub.place);
     await this.#settle();
-    if (copies().some((value) => value !== undefined)) history.fail('rollout', 'a copy stays');
+    const left = SITES.flatMap((site) => hub.place.objects.get(keyOf(`${site}--shop`, SHARED_NAME)) ?? []);
+    if (left.some(({ uid }) => !outlastsWithdrawal(this.#profile, uid)))
+      history.fail('rollout', 'a copy stays');
   }
 }
 
@@ -207,10 +224,16 @@ export async function simulateFleet(
   // An object returns as the backup has it, and a copy whose original the backup lacks is adopted anew.
   const isOlder = (about: string, uid: string): boolean =>
     profile.hubRestores !== undefined && (about.includes(`shop/${SHARED_NAME}`) || history.doomed.has(uid));
+  // Shared again, such an object has no base: the hub's values win, and the site's are listed.
+  const isSharedAnew = (about: string, uid: string): boolean =>
+    outlastsWithdrawal(profile, uid) &&
+    about.includes(`shop/${SHARED_NAME}`) &&
+    [...history.withdrawnFrom].some((site) => about.includes(site));
   for (const { check, about, uid } of history.violations) {
     if (history.isTwin(uid) && check === 'vanished') continue;
     if (history.isTwin(uid) && (check === 'old' || check === 'returned')) limitsMet.add('twin');
     else if (profile.limits.includes(check) || (check === 'old' && isOlder(about, uid))) limitsMet.add(check);
+    else if (check === 'old' && isSharedAnew(about, uid)) limitsMet.add('shared anew');
     else violations.add(`${check}: ${about}`);
   }
   return { violations: [...violations], limitsMet: [...limitsMet], edits: history.edits, rounds: hub.rounds };

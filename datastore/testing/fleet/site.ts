@@ -1,10 +1,14 @@
 /** A site of up to three replicas, each with a link. It can be split, lose a replica, and be restored. */
+import { ApiserverObjects } from '../../fleet/apiserver/objects.ts';
+import type { SendRequest } from '../../fleet/apiserver/requests.ts';
+import { SiteApiserver } from '../../fleet/apiserver/site-apiserver.ts';
 import { Ledger } from '../../fleet/carrier/ledger.ts';
 import { Link } from '../../fleet/carrier/link.ts';
 import { FLEET_PREFIX } from '../../fleet/kv.ts';
 import type { KvWrite } from '../../fleet/kv.ts';
 import { silent } from '../../host/log.ts';
 import { MemoryDisk } from '../memory-disk.ts';
+import { SimApiserver, SYSTEM_NAMESPACE } from './apiserver.ts';
 import { Process } from './faults.ts';
 import type { Weather } from './faults.ts';
 import type { History, Place } from './history.ts';
@@ -26,11 +30,14 @@ export class SimSite {
   /** It exchanges nothing with the others, but may reach the hub. */
   splitOff: Replica | null = null;
   isOffline = false;
+  /** Whether each replica has an apiserver, through which its link writes. */
+  hasApiservers = false;
   readonly #size: number;
   readonly #weather: Weather;
   readonly #history: History;
   readonly #hub: SimHub;
   #lives = 0;
+  #uids = 0;
 
   constructor(name: string, size: number, weather: Weather, history: History, hub: SimHub) {
     this.name = name;
@@ -51,7 +58,8 @@ export class SimSite {
       const store = await openSimStore(world, disk, [slot, this.#size], (one) =>
         this.#history.lostInSite(one),
       );
-      if (slot === 0) for (const write of backup) await store.kv.txn({ writes: [write] });
+      if (slot === 0)
+        for (const write of [SYSTEM_NAMESPACE, ...backup]) await store.kv.txn({ writes: [write] });
       else await pull(store, this.replicas[0]!);
       const place = await this.#history.observe(`${this.name}/${name}`, this.name, store.kv);
       this.replicas.push({ ...store, name, place });
@@ -76,11 +84,31 @@ export class SimSite {
       if (process.isAlive && this.#weather.strikes(0.02)) this.restartLink(replica);
     });
     const site = { kv, prefix: PREFIX, replica: replica.name, clock: process.clock, random, log: silent };
-    replica.link = new Link(site, () =>
+    const objects = new ApiserverObjects(
+      new SiteApiserver(site, this.#apiserverOf(replica, process)),
+      'kept',
+    );
+    replica.link = new Link(this.hasApiservers ? { ...site, objects } : site, () =>
       this.isOffline ? Promise.reject(new Error('offline')) : this.#hub.dial(this.name, process),
     );
     // A peer may get the link meanwhile.
     process.clock.after(this.#weather.isCalm ? 0 : random.float() ** 2 * 40_000, () => replica.link!.run());
+  }
+
+  /** It refuses now and then. After a write its answer may be lost, or the carrier may crash. */
+  #apiserverOf(replica: Replica, process: Process): SendRequest {
+    const weather = this.#weather;
+    const kv = process.kv(replica.kv, false, () => {
+      weather.world.trace(`the apiserver of ${replica.place.name} writes`);
+      if (process.isAlive && weather.strikes(0.15)) this.restartLink(replica);
+    });
+    const apiserver = new SimApiserver(kv, () => `${this.name}-${++this.#uids}`);
+    apiserver.admit = () => (weather.strikes(0.05) ? 'a webhook is not ready' : undefined);
+    return async (request) => {
+      const answer = await apiserver.send(request);
+      if (weather.strikes(0.03)) throw new Error('the answer is lost');
+      return answer;
+    };
   }
 
   /** Its disk never returns. What it has logged was not lost silently. */

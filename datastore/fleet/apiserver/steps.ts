@@ -1,0 +1,90 @@
+/** What must be asked of an apiserver so that the site's object becomes the result of a merge. */
+import type { DecodedObject } from '../../merge/codec/codec.ts';
+import { isCustom } from '../../merge/schema/schema.ts';
+import { equal, itemsAt, list, nodeAt, replaceAt, string, textAt } from '../../merge/tree.ts';
+import type { Merge } from '../carrier/site-objects.ts';
+import { DELIVERY, HUB_UIDS, uidsOf, withAnnotation, withoutAnnotation } from '../objects/delivery-notes.ts';
+import { withoutUnset } from '../objects/formats.ts';
+import { numberAt } from '../objects/health.ts';
+import { isTerminating, withMetadata } from '../objects/pull.ts';
+import type { MaybeObject } from '../objects/pull.ts';
+import { isShared } from '../objects/scope.ts';
+import { CASCADE_FINALIZERS } from '../objects/shared.ts';
+import { withoutGenerated } from './allocated.ts';
+
+export interface DeleteOptions {
+  readonly propagationPolicy: string;
+  readonly gracePeriodSeconds: number | undefined;
+}
+
+/** In this order. Either may be null. */
+export interface Steps {
+  /** It is created if the site has no object, and otherwise updated. */
+  readonly write: MaybeObject;
+  readonly deletion: DeleteOptions | null;
+}
+
+/** No update can change these. */
+const SERVER_FIELDS = [
+  'uid',
+  'creationTimestamp',
+  'generation',
+  'deletionTimestamp',
+  'deletionGracePeriodSeconds',
+  'managedFields',
+];
+
+const finalizersOf = (object: MaybeObject): string[] =>
+  itemsAt(object?.tree, 'metadata', 'finalizers').map((one) => textAt(one));
+const graceOf = (object: MaybeObject): number =>
+  numberAt(object?.tree, 'metadata', 'deletionGracePeriodSeconds') ?? 0;
+
+function creationOf(key: string, object: DecodedObject): DecodedObject {
+  const fresh = SERVER_FIELDS.reduce(
+    (one, name) => withMetadata(one, name, undefined),
+    withoutGenerated(object),
+  );
+  return isShared(key) ? fresh : withAnnotation(fresh, HUB_UIDS, uidsOf(object).join());
+}
+
+/** @returns null if an update would change nothing */
+function updateOf(before: DecodedObject, after: MaybeObject): MaybeObject {
+  let object = SERVER_FIELDS.reduce(
+    (one, name) => withMetadata(one, name, nodeAt(before.tree, 'metadata', name)),
+    after ?? before,
+  );
+  // A terminating object takes no new finalizers, and those of a cascade come with the deletion.
+  const mayAdd = (name: string): boolean =>
+    !isTerminating(before) && !Object.values(CASCADE_FINALIZERS).includes(name);
+  const finalizers = finalizersOf(after).filter(
+    (name) => finalizersOf(before).includes(name) || mayAdd(name),
+  );
+  object = withMetadata(
+    object,
+    'finalizers',
+    finalizers.length === 0 ? undefined : list(finalizers.map(string)),
+  );
+  if (object.schema.kind === 'struct' && !isCustom(object.schema))
+    object = { ...object, tree: replaceAt(object.tree, ['status'], nodeAt(before.tree, 'status')) };
+  return equal(withoutUnset(object).tree, withoutUnset(before).tree) ? null : object;
+}
+
+function deletionOf(key: string, before: DecodedObject, after: MaybeObject): DeleteOptions | null {
+  if (after !== null && !isTerminating(after)) return null;
+  if (isTerminating(before) && (isShared(key) || graceOf(after) >= graceOf(before))) return null;
+  // Always named, because by default a Job would leave its pods behind.
+  const [propagationPolicy] = Object.entries(CASCADE_FINALIZERS).find(([, name]) =>
+    finalizersOf(after).includes(name),
+  ) ?? ['Background'];
+  // A shared Pod has never run at the hub, so its end there says nothing about the time that it needs.
+  return { propagationPolicy, gracePeriodSeconds: isShared(key) ? undefined : graceOf(after) };
+}
+
+export function stepsOf({ version: { key }, before: { object }, after, isChange }: Merge): Steps {
+  if (!isChange) return { write: null, deletion: null };
+  // Nothing can be created as terminating. The hub then learns that the object is gone.
+  if (object === null)
+    return { write: isTerminating(after!) ? null : creationOf(key, after!), deletion: null };
+  const before = withoutAnnotation(object, DELIVERY);
+  return { write: updateOf(before, after), deletion: deletionOf(key, before, after) };
+}
