@@ -4,7 +4,7 @@ kind: CustomResourceDefinition
 metadata:
   name: edgesites.edgestore.dev
   annotations:
-    edgestore.dev/edition: '1'
+    edgestore.dev/edition: '2'
 spec:
   group: edgestore.dev
   scope: Cluster
@@ -46,6 +46,10 @@ spec:
           type: date
           jsonPath: .metadata.creationTimestamp
           priority: 0
+        - name: Paused
+          type: boolean
+          jsonPath: .spec.paused
+          priority: 1
         - name: Message
           type: string
           jsonPath: .status.message
@@ -76,6 +80,43 @@ spec:
                       type: integer
                       description: 'A round carries up to 32 objects. Default: 300.'
                       minimum: 1
+                paused:
+                  type: boolean
+                  description: While it is true, the site gets no changes of shared objects.
+                maintenanceWindow:
+                  type: object
+                  description: The site gets changes of shared objects only during this time.
+                  properties:
+                    start:
+                      type: string
+                      description: When the window opens, such as "22:00".
+                      pattern: ^([01][0-9]|2[0-3]):[0-5][0-9]$
+                    end:
+                      type: string
+                      description: When it closes. A time that is not after the start is on the next day.
+                      pattern: ^([01][0-9]|2[0-3]):[0-5][0-9]$
+                    days:
+                      type: array
+                      description: 'The days on which it opens. Default: all.'
+                      minItems: 1
+                      items:
+                        type: string
+                        description: A day of the week.
+                        enum:
+                          - Mon
+                          - Tue
+                          - Wed
+                          - Thu
+                          - Fri
+                          - Sat
+                          - Sun
+                    timeZone:
+                      type: string
+                      description: 'A name such as Europe/Berlin. Default: UTC.'
+                      maxLength: 64
+                  required:
+                    - start
+                    - end
             status:
               type: object
               description: Written by the gateways, and only when it changes.

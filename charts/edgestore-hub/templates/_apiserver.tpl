@@ -5,7 +5,8 @@
 - --service-cluster-ip-range=10.95.0.0/16
 - --service-node-port-range=28000-32767
 - --event-ttl=10m
-- --disable-admission-plugins=StorageObjectInUseProtection
+- --disable-admission-plugins=DefaultIngressClass,DefaultStorageClass,DefaultTolerationSeconds,LimitRanger,PersistentVolumeClaimResize,Priority,RuntimeClass,ServiceAccount,StorageObjectInUseProtection
+- --allow-privileged=true
 - --endpoint-reconciler-type=none
 {{- end }}
 {{- define "hub.egressConfiguration" -}}

@@ -85,7 +85,7 @@ const scalars: Record<Scalar, (node: TreeNode) => boolean> = {
 };
 
 /** @returns the problem of the first field that has one */
-function problemOfTree(node: TreeNode, schema: Schema, path: string): string | null {
+export function problemOfTree(node: TreeNode, schema: Schema, path: string): string | null {
   if (node.kind === 'null') return null;
   if (isFolded(node)) return `${path} has too many fields to be checked`;
   if (schema.kind === 'scalar')

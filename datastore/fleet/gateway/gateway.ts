@@ -6,10 +6,16 @@ import type { Clock } from '../../host/host.ts';
 import type { Kv, KvEvent } from '../kv.ts';
 import { fleetLimits } from '../limits.ts';
 import type { Channel } from '../protocol/messages.ts';
+import { unpack } from '../protocol/shapes.ts';
+import { Publisher } from '../sharing/publisher.ts';
+import { ORDERS, siteOrder } from '../sharing/site-keys.ts';
+import { SharedState } from '../sharing/state.ts';
+import type { SharedObject } from '../sharing/state.ts';
 import { Catalog, hintOf } from './catalog.ts';
 import { Pace } from './pace.ts';
+import { ReportWriter } from './report-writer.ts';
 import type { Pushed, SiteInfo } from './rounds.ts';
-import { Session } from './session.ts';
+import { OTHER_RESOURCES, Session } from './session.ts';
 import type { SessionParts } from './session.ts';
 
 export interface GatewayOptions {
@@ -21,6 +27,8 @@ export interface GatewayOptions {
   readonly localResources: readonly string[];
   /** A lease at the hub that is kept alive while this gateway runs. It frees its links when it has died. */
   readonly lease: bigint;
+  /** Why a site gets no changes of shared objects now; '' if it does. Without it, none is held. */
+  readonly holdOf?: (site: string) => string;
   readonly onChange: (session: Session) => void;
   readonly onPushed: (session: Session, pushed: Pushed) => void;
   /** It has stopped, because it may have missed changes at the hub. */
@@ -28,12 +36,14 @@ export interface GatewayOptions {
 }
 
 export class Gateway {
+  readonly state: SharedState;
+  readonly publisher: Publisher;
   readonly #catalog: Catalog;
   readonly #parts: SessionParts;
   readonly #sites = new Map<string, { readonly pace: Pace; readonly sessions: Set<Session> }>();
   /** The sessions that have their site's link. */
   readonly #linked = new Map<string, Session>();
-  #stopWatch: (() => void) | null = null;
+  readonly #stopWatches: (() => void)[] = [];
 
   static async start(options: GatewayOptions): Promise<Gateway> {
     const { kv, prefix } = options;
@@ -43,14 +53,31 @@ export class Gateway {
       gateway.stop('the gateway has lost its store');
       options.onFailed(error);
     };
-    gateway.#stopWatch = kv.watch(prefix, revision, (event) => gateway.#changed(event), fail);
+    try {
+      await gateway.state.load(fail);
+      // A site deletes its copy of an object that has no version.
+      await gateway.publisher.load();
+    } catch (error) {
+      gateway.state.stop();
+      throw error;
+    }
+    gateway.state.listeners.add((objects) => gateway.#published(objects));
+    gateway.#stopWatches.push(
+      kv.watch(prefix, revision, (event, at) => gateway.#changed(event, at), fail),
+      kv.watch(ORDERS, revision, (event) => gateway.#ordered(event), fail),
+    );
     return gateway;
   }
 
   private constructor(options: GatewayOptions) {
     this.#catalog = new Catalog(options.prefix, options.localResources);
+    const state = (this.state = new SharedState(options.kv));
+    this.publisher = new Publisher({ ...options, state, placeOf: (key) => this.#catalog.placeOf(key) });
     this.#parts = {
+      holdOf: () => '',
       ...options,
+      state,
+      reportWriter: new ReportWriter(options.kv, options.clock),
       catalog: this.#catalog,
       onLinked: (session) => {
         this.#linked.get(session.site.name)?.close('the replica has connected again');
@@ -81,7 +108,7 @@ export class Gateway {
       open.find(({ replica }) => replica === '')?.close('the site has too many connections');
     const session = new Session(this.#parts, site, channel, known.pace);
     known.sessions.add(session);
-    if (this.#stopWatch === null) session.close('the gateway is stopping');
+    if (this.#stopWatches.length === 0) session.close('the gateway is stopping');
   }
 
   /** For a site that was removed, or whose labels or limits have changed. */
@@ -90,8 +117,9 @@ export class Gateway {
   }
 
   stop(reason: string): void {
-    this.#stopWatch?.();
-    this.#stopWatch = null;
+    for (const stop of this.#stopWatches.splice(0)) stop();
+    this.publisher.stop();
+    this.state.stop();
     this.#disconnectAll(reason);
   }
 
@@ -99,17 +127,30 @@ export class Gateway {
     for (const site of this.#sites.keys()) this.disconnect(site, reason);
   }
 
-  #changed(event: KvEvent): void {
+  #changed(event: KvEvent, revision: number): void {
     const catalog = this.#catalog;
-    // Sites learn the resources when they connect.
-    if (catalog.define(event)) this.#disconnectAll('the hub has other resources now');
+    const change = catalog.define(event);
+    // A site drops its bases of a kind when it connects.
+    if (change === 'removed') this.#disconnectAll(OTHER_RESOURCES);
+    if (change === 'added')
+      for (const session of this.#linked.values()) {
+        session.addResources();
+        session.shared?.delivery.refresh();
+      }
     const owner = catalog.ownerOf(event.key);
-    if (owner !== null) return this.#linked.get(owner.site)?.tell(hintOf(owner.key, event.entry));
-    const hintFor = catalog.share(event);
-    if (hintFor === null) return;
-    for (const session of this.#linked.values()) {
-      const hint = hintFor(session.site.labels);
-      if (hint !== null) session.tell(hint);
-    }
+    if (owner === null) return this.publisher.changed(event, revision);
+    const session = this.#linked.get(owner.site);
+    session?.tell(hintOf(owner.key, event.entry));
+    session?.shared?.derived?.pushed(owner.key);
+  }
+
+  #published(objects: readonly SharedObject[]): void {
+    const keys = new Set(objects.map(({ latest }) => latest.key));
+    for (const { shared } of this.#linked.values()) shared?.delivery.refresh(keys);
+  }
+
+  #ordered({ key, entry }: KvEvent): void {
+    if (entry !== null)
+      this.#linked.get(key.slice(ORDERS.length))?.shared?.obey(unpack(siteOrder, entry.value, key));
   }
 }

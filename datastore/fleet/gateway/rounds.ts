@@ -3,18 +3,19 @@ import type { Clock } from '../../host/host.ts';
 import { decode, encode } from '../../merge/codec/codec.ts';
 import type { Kv, KvEntry, KvWrite } from '../kv.ts';
 import { fleetLimits } from '../limits.ts';
-import { sharedToSite, toHub, toSite } from '../objects/names.ts';
+import { toHub, toSite } from '../objects/names.ts';
 import { isShared } from '../objects/scope.ts';
 import type { Labels } from '../objects/selector.ts';
 import { REASON_MAX } from '../protocol/messages.ts';
 import type { LinkMessage, KeyRefusal, LinkVersion } from '../protocol/messages.ts';
 import { pack } from '../protocol/shapes.ts';
 import { admit, problemOfPath } from './admission.ts';
-import { hintOf, selectorOf } from './catalog.ts';
+import { hintOf } from './catalog.ts';
 import type { Catalog, Located } from './catalog.ts';
 import { linkKeyOf, lossesPrefix, recordKey } from './hub-keys.ts';
 import type { SiteAccount } from './hub-keys.ts';
 import type { Pace } from './pace.ts';
+import { withUnknownNoted, withUnknownRestored } from './unknown-fields.ts';
 
 /** A site as its EdgeSite describes it. */
 export interface SiteInfo {
@@ -38,6 +39,7 @@ export interface RoundsParts {
   readonly pace: Pace;
   /** The revision of the key that gives this connection the link. */
   readonly linkRevision: number;
+  readonly pullShared: (key: string) => Promise<LinkVersion | KeyRefusal>;
   readonly onPushed: (pushed: Pushed) => void;
 }
 
@@ -111,9 +113,7 @@ export class Rounds {
     const located = pull.map((key) => catalog.locate(site.name, key));
     // The end of a definition deletes its objects at the hub. A site must not take that for their deletion.
     const definitions = new Map(
-      keys
-        .map((key) => catalog.locate(site.name, key)?.resource.definition)
-        .filter((one) => one !== undefined),
+      keys.map((key) => catalog.resourceOf(key)?.definition).filter((one) => one !== undefined),
     );
     const { succeeded, revision, entries } = await kv.txn({
       unchanged: [
@@ -139,18 +139,20 @@ export class Rounds {
         verb: value === null ? 'delete' : before[i] ? 'update' : 'create',
         revision,
       });
-    return { type: 'opened', revision, ...this.#answerPulls(pull, located, read) };
+    return { type: 'opened', revision, ...(await this.#answerPulls(pull, located, read)) };
   }
 
   #check(pushed: LinkVersion): Checked | KeyRefusal {
     const { catalog, site } = this.#parts;
-    const located = isShared(pushed.key) ? null : catalog.locate(site.name, pushed.key);
+    const located = catalog.locate(site.name, pushed.key);
     if (located === null) return refusal(pushed.key, 'objects of this kind or name do not go to the hub');
     const { hubKey: key, resource, path } = located;
     if (pushed.value === null) return { key, value: null, pushed };
     const object = problemOfPath(site.name, resource, path) ?? admit(resource, path, pushed.value);
     if (typeof object === 'string') return refusal(pushed.key, object);
-    const value = encode(toHub(site.name, path, object));
+    const value = encode(
+      toHub(site.name, path, withUnknownNoted(object, resource.schemas?.get(object.apiVersion))),
+    );
     if (value.length > fleetLimits.object_bytes + fleetLimits.key_bytes)
       return refusal(pushed.key, 'it is too large');
     return { key, value, pushed };
@@ -187,17 +189,18 @@ export class Rounds {
   }
 
   /** @param entries of the keys that were located */
-  #answerPulls(
+  async #answerPulls(
     keys: readonly string[],
     located: readonly (Located | null)[],
     entries: (KvEntry | null)[],
-  ): Pick<LinkMessage<'opened'>, 'pulled' | 'unreadable'> {
+  ): Promise<Pick<LinkMessage<'opened'>, 'pulled' | 'unreadable'>> {
     const [pulled, unreadable]: [LinkVersion[], KeyRefusal[]] = [[], []];
     let bytes = 0;
     for (const [i, key] of keys.entries()) {
       const at = located[i]!;
-      const result =
-        at === null
+      const result = isShared(key)
+        ? await this.#parts.pullShared(key)
+        : at === null
           ? refusal(key, 'objects of this kind or name do not cross')
           : this.#versionOf(key, at, entries.shift()!);
       if ('reason' in result) unreadable.push(result);
@@ -212,11 +215,7 @@ export class Rounds {
     if (entry === null) return absent;
     const object = entry.lease === 0n ? decode(entry.value) : null;
     if (object === null) return refusal(key, 'at the hub it is encrypted, or not a Kubernetes object');
-    if (!isShared(key)) return { key, revision: entry.modRevision, value: encode(toSite(path, object)) };
-    const selects = selectorOf(resource, object);
-    if (selects === null)
-      return refusal(key, 'at the hub its annotation edgestore.dev/sites is not a label selector');
-    if (!selects(this.#parts.site.labels)) return absent;
-    return { key, revision: entry.modRevision, value: encode(sharedToSite(path, object)) };
+    const whole = withUnknownRestored(object, resource.schemas?.get(object.apiVersion));
+    return { key, revision: entry.modRevision, value: encode(toSite(path, whole)) };
   }
 }

@@ -10,17 +10,27 @@ import {
   PROTOCOL_VERSION,
 } from '../protocol/messages.ts';
 import type { Channel, Hint, HubMessage, LinkMessage, SiteMessage } from '../protocol/messages.ts';
+import { HEAD } from '../sharing/records.ts';
+import type { SharedState } from '../sharing/state.ts';
 import { hintOf } from './catalog.ts';
 import type { Catalog } from './catalog.ts';
 import { decodeStoredRecord, linkKeyOf, recordKey, takeoverKey } from './hub-keys.ts';
 import { Pace } from './pace.ts';
+import type { ReportWriter } from './report-writer.ts';
 import { Rounds } from './rounds.ts';
 import type { Pushed, SiteInfo } from './rounds.ts';
+import { SharedLink } from './shared-link.ts';
+import { tidyUp } from './tidy.ts';
 
 export interface SessionParts {
   readonly kv: Kv;
   readonly clock: Clock;
   readonly catalog: Catalog;
+  readonly state: SharedState;
+  readonly reportWriter: ReportWriter;
+  readonly localResources: readonly string[];
+  /** Why a site gets no changes of shared objects now; '' if it does. */
+  readonly holdOf: (site: string) => string;
   /** The gateway's lease at the hub. */
   readonly lease: bigint;
   /** This session has got the link, and takes the place of any other of its site. */
@@ -34,6 +44,8 @@ export interface SessionParts {
 const QUEUED_MAX = 16;
 const STATUSES_A_MINUTE = (2 * 60_000) / fleetLimits.report_ms;
 
+export const OTHER_RESOURCES = 'the hub has other resources now';
+
 export class Session {
   readonly site: SiteInfo;
   /** '' until it has the link. */
@@ -43,6 +55,10 @@ export class Session {
   waitsFor = '';
   /** null while it is open. */
   endedBecause: string | null = null;
+  /** null until it has the link. */
+  shared: SharedLink | null = null;
+  /** What the site has named in its hello. */
+  features: readonly string[] = [];
   readonly #parts: SessionParts;
   readonly #channel: Channel;
   readonly #pace: Pace;
@@ -91,6 +107,24 @@ export class Session {
     hints.set(hint.key, hint);
   }
 
+  /** The hub has got a further kind of custom resources. */
+  addResources(): void {
+    // Before the digest, the site may be comparing by the old list.
+    const canFollow = this.features.includes('resources') && this.#hints !== null && !this.#isListing;
+    if (canFollow) this.#send({ type: 'resources', ...this.#resources() });
+    else this.close(OTHER_RESOURCES);
+  }
+
+  #resources(): Omit<LinkMessage<'resources'>, 'type'> {
+    const { resources } = this.#parts.catalog;
+    const names = (isOwn: boolean): string[] =>
+      resources.flatMap((one) => (one.isOwn === isOwn ? [one.name] : []));
+    const defined = resources.flatMap(({ name, definedAt }) =>
+      definedAt === undefined ? [] : [{ resource: name, revision: definedAt }],
+    );
+    return { own: names(true), shared: names(false), defined };
+  }
+
   #sendHints(): void {
     if (this.#hints === null || this.#hints.size === 0 || this.#isListing) return;
     this.#send({ type: 'news', hints: [...this.#hints.values()], isList: false });
@@ -114,13 +148,18 @@ export class Session {
     if (message.type === 'waiting') this.waitsFor = message.for;
     if (this.endedBecause !== null) return;
     if (message.type === 'status') await this.#statusPace.spend(STATUSES_A_MINUTE);
+    else if (message.type === 'copies') await this.#statusPace.spend(2 * STATUSES_A_MINUTE);
     else if (message.type !== 'round') await this.#pace.spend(this.site.limits.roundsPerMinute);
     if (this.endedBecause !== null) return;
     if ((message.type === 'hello') !== (this.#rounds === null))
       throw new Error('hello must come first, and once');
     if (message.type === 'hello') return this.#greet(message);
     if (message.type === 'digest') return this.#compare(message.digest);
-    if (message.type === 'status') this.status = message;
+    if (message.type === 'copies') return this.shared!.reports.receive(message);
+    if (message.type === 'status') {
+      this.status = message;
+      this.shared!.derived?.refuses(message.refused);
+    }
     if (message.type === 'round') {
       const answer = await this.#rounds!.open(message);
       this.#send(answer);
@@ -130,7 +169,7 @@ export class Session {
   }
 
   /** The link is one key. Its holder may take it again: after a power cut, the old connection seems alive. */
-  async #greet({ version, replica }: LinkMessage<'hello'>): Promise<void> {
+  async #greet({ version, replica, features }: LinkMessage<'hello'>): Promise<void> {
     const { kv, clock, catalog, lease } = this.#parts;
     const { name } = this.site;
     if (version !== PROTOCOL_VERSION)
@@ -140,43 +179,65 @@ export class Session {
     const { succeeded, revision, entries } = await kv.txn({
       unchanged: [[linkKeyOf(name), held?.modRevision ?? 0]],
       writes: [{ key: linkKeyOf(name), value: Buffer.from(replica), lease }],
-      reads: [recordKey(name), takeoverKey(name)],
+      reads: [recordKey(name), takeoverKey(name), HEAD],
     });
     if (!succeeded) throw new Error(LINK_IS_HELD);
     this.#linkRevision = revision;
+    const [record, takeover, head] = entries;
+    // The site may come from a gateway that is ahead of this one.
+    await this.#parts.state.reach(head?.modRevision ?? 0);
     if (this.endedBecause !== null) return;
-    const [record, takeover] = entries;
+    this.features = features;
+    const shared = (this.shared = this.#newSharedLink());
     const [stored, recordRevision] = [decodeStoredRecord(record?.value), record?.modRevision ?? 0];
     const onPushed = (pushed: Pushed): void => this.#parts.onPushed(this, pushed);
     this.#rounds = new Rounds(
-      { kv, clock, catalog, site: this.site, pace: this.#pace, linkRevision: revision, onPushed },
+      {
+        kv,
+        clock,
+        catalog,
+        site: this.site,
+        pace: this.#pace,
+        linkRevision: revision,
+        onPushed,
+        pullShared: (key) => shared.pull(key),
+      },
       stored,
       recordRevision,
     );
     this.replica = replica;
     this.#parts.onLinked(this);
-    const names = (isOwn: boolean): string[] =>
-      catalog.resources.flatMap((one) => (one.isOwn === isOwn ? [one.name] : []));
     this.#send({
       type: 'welcome',
-      features: [],
+      features: ['copies'],
       record: stored.record,
       recordRevision,
-      own: names(true),
-      shared: names(false),
-      defined: catalog.resources.flatMap(({ name: resource, definedAt: at }) =>
-        at === undefined ? [] : [{ resource, revision: at }],
-      ),
+      ...this.#resources(),
       mayTakeOver: takeover != null && Buffer.from(takeover.value).toString() === String(recordRevision),
+    });
+  }
+
+  #newSharedLink(): SharedLink {
+    return new SharedLink({
+      ...this.#parts,
+      site: this.site,
+      reportsCopies: this.features.includes('copies'),
+      hold: () => this.#parts.holdOf(this.site.name),
+      tell: (hint) => this.tell(hint),
+      send: (message) => this.#send(message),
     });
   }
 
   async #compare(digest: string): Promise<void> {
     const { kv, catalog } = this.#parts;
     if (this.#hints !== null) throw new Error('a connection has one digest');
+    const { delivery, reports, derived } = this.shared!;
+    await tidyUp(this.#parts, this.site.name, this.#linkRevision);
+    await reports.load(kv);
+    if (this.endedBecause !== null) return;
     this.#hints = new Map();
     this.#isListing = true;
-    const hints = catalog.sharedWith(this.site.labels);
+    const hints = delivery.list(reports.revisions);
     for (const prefix of catalog.prefixesOf(this.site.name))
       for (const entry of (await kv.list(prefix, 'keys')).entries) {
         const owner = catalog.ownerOf(entry.key);
@@ -184,6 +245,7 @@ export class Session {
       }
     const isList = digestOf(hints) !== digest;
     this.#send({ type: 'news', hints: isList ? hints : [], isList });
+    derived?.begin(!isList);
     this.#isListing = false;
     this.#sendHints();
     this.#parts.onChange(this);
@@ -195,6 +257,7 @@ export class Session {
     // After a round that is under way. If the hub cannot be reached, the gateway's lease frees the link.
     this.#work = this.#work
       .then(async () => {
+        this.shared?.stop();
         this.#parts.onChange(this);
         const key = linkKeyOf(this.site.name);
         if (this.#linkRevision > 0)

@@ -15,6 +15,19 @@ egressSelections:
           udsName: /dev/null/the-hub-does-not-connect-to-sites
 `;
 
+/** These judge or complete an object by classes, accounts and controllers that only the sites have. */
+const ADMISSION_OF_SITES = [
+  'DefaultIngressClass',
+  'DefaultStorageClass',
+  'DefaultTolerationSeconds',
+  'LimitRanger',
+  'PersistentVolumeClaimResize',
+  'Priority',
+  'RuntimeClass',
+  'ServiceAccount',
+  'StorageObjectInUseProtection',
+];
+
 /** @param egressFile the path of a file with `hubEgressConfiguration` */
 export const hubApiserverFlags = (egressFile: string): string[] => [
   `--egress-selector-config-file=${egressFile}`,
@@ -28,8 +41,9 @@ export const hubApiserverFlags = (egressFile: string): string[] => [
   '--service-node-port-range=28000-32767',
   // The apiserver keeps reporting the addresses of the sites' Services as out of its range, to no effect.
   '--event-ttl=10m',
-  // It would give shared claims a finalizer that nothing removes. The controllers at the sites add their own.
-  '--disable-admission-plugins=StorageObjectInUseProtection',
+  `--disable-admission-plugins=${ADMISSION_OF_SITES.join(',')}`,
+  // Each site decides whether it runs such containers.
+  '--allow-privileged=true',
   // No pod runs at the hub, so none looks for its apiserver.
   '--endpoint-reconciler-type=none',
 ];

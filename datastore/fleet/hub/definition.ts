@@ -4,11 +4,12 @@ import { read } from '../kv.ts';
 import type { Kv } from '../kv.ts';
 import { fleetLimits } from '../limits.ts';
 import { DEFINITIONS } from '../objects/scope.ts';
+import { DAYS } from '../sharing/hold.ts';
 import { GROUP, newMetadata, PLURAL, storedJson, VERSION } from './edge-site.ts';
 import type { ObjectMetadata } from './edge-site.ts';
 
 /** Raise it with each change of the definition: a gateway replaces only one with a lower number. */
-const EDITION = 1;
+const EDITION = 2;
 const EDITION_ANNOTATION = `${GROUP}/edition`;
 
 const field = (type: string, description: string, more: object = {}): object => ({
@@ -33,6 +34,26 @@ const limits = struct('Above them, changes of the site wait. Changes of the hub 
     { minimum: 1 },
   ),
 });
+
+const paused = field('boolean', 'While it is true, the site gets no changes of shared objects.');
+
+const TIME_OF_DAY = { pattern: '^([01][0-9]|2[0-3]):[0-5][0-9]$' };
+const maintenanceWindow = {
+  ...struct('The site gets changes of shared objects only during this time.', {
+    start: field('string', 'When the window opens, such as "22:00".', TIME_OF_DAY),
+    end: field(
+      'string',
+      'When it closes. A time that is not after the start is on the next day.',
+      TIME_OF_DAY,
+    ),
+    days: field('array', 'The days on which it opens. Default: all.', {
+      minItems: 1,
+      items: field('string', 'A day of the week.', { enum: DAYS }),
+    }),
+    timeZone: field('string', 'A name such as Europe/Berlin. Default: UTC.', { maxLength: 64 }),
+  }),
+  required: ['start', 'end'],
+};
 
 const status = struct('Written by the gateways, and only when it changes.', {
   connected: field('boolean', 'Whether a replica of the site carries the link.'),
@@ -79,12 +100,13 @@ export const edgeSiteDefinition = {
           column('Conflicts', 'integer', '.status.conflicts'),
           column('Refused', 'integer', '.status.refused'),
           column('Age', 'date', '.metadata.creationTimestamp'),
+          column('Paused', 'boolean', '.spec.paused', 1),
           column('Message', 'string', '.status.message', 1),
         ],
         schema: {
           openAPIV3Schema: {
             ...struct('A site of a fleet. Its labels decide which shared objects it gets.', {
-              spec: struct('What the site may do.', { limits }),
+              spec: struct('What the site may do.', { limits, paused, maintenanceWindow }),
               status,
             }),
             'x-kubernetes-validations': [

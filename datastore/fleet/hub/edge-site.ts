@@ -5,6 +5,7 @@ import type { SiteInfo } from '../gateway/rounds.ts';
 import type { KvEntry } from '../kv.ts';
 import { fleetLimits } from '../limits.ts';
 import { problemOfSiteName } from '../objects/names.ts';
+import type { HoldSpec } from '../sharing/hold.ts';
 
 export const GROUP = 'edgestore.dev';
 export const VERSION = 'v1alpha1';
@@ -35,7 +36,7 @@ export interface EdgeSite {
   readonly apiVersion: string;
   readonly kind: 'EdgeSite';
   readonly metadata: ObjectMetadata;
-  readonly spec?: {
+  readonly spec?: HoldSpec & {
     readonly limits?: {
       readonly objects?: number;
       readonly bytes?: number | string;

@@ -5,10 +5,12 @@
 import type { X509Certificate } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import type { Logger } from '../../host/log.ts';
+import { HubController } from '../controller/controller.ts';
 import { Gateway } from '../gateway/gateway.ts';
 import type { Pushed, SiteInfo } from '../gateway/rounds.ts';
 import { FLEET_PREFIX } from '../kv.ts';
 import { LINK_IS_HELD } from '../protocol/messages.ts';
+import { holdOf } from '../sharing/hold.ts';
 import { linkLimits } from '../transport/limits.ts';
 import { listenForSites, Rejection } from '../transport/listener.ts';
 import type { Listener } from '../transport/listener.ts';
@@ -18,6 +20,7 @@ import { ensureAuthority } from './authority.ts';
 import { installDefinition } from './definition.ts';
 import { siteInfoOf } from './edge-site.ts';
 import { joinSite } from './joining.ts';
+import { installPolicies } from './policies.ts';
 import { Roster } from './roster.ts';
 import type { HubStore } from './sites.ts';
 import { SiteStatusWriter } from './status-writer.ts';
@@ -47,6 +50,7 @@ interface Admitted {
 export class HubServer {
   readonly roster = new Roster();
   readonly statuses: SiteStatusWriter;
+  controller: HubController | null = null;
   readonly #options: HubOptions;
   readonly #connections = new Map<string, Set<Admitted>>();
   /** The sites for which this gateway has just asked for a test. */
@@ -70,6 +74,7 @@ export class HubServer {
     const { kv, prefix, clock, random, log, onFailed } = options;
     const authority = await ensureAuthority(kv);
     await installDefinition(kv, prefix, clock, random);
+    await installPolicies(options);
     this.roster.onChange = (site) => this.#changed(site);
     await this.roster.load(kv, prefix, onFailed);
     const { revision } = await kv.txn({});
@@ -81,9 +86,11 @@ export class HubServer {
     );
     this.#gateway = await Gateway.start({
       ...options,
+      holdOf: (site) => holdOf(this.roster.sites.get(site)?.value.spec, clock.wallMs()),
       onChange: (session) => this.statuses.report(session),
       onPushed: ({ site, replica }, pushed) => options.onPushed(site.name, replica, pushed),
     });
+    await this.#startController(this.#gateway);
     this.#listener = await listenForSites({
       ...options,
       caPem: authority.ca.certPem,
@@ -101,9 +108,24 @@ export class HubServer {
   stop(reason: string): void {
     this.#listener?.close();
     this.#gateway?.stop(reason);
+    this.controller?.stop();
     this.#stopProbes();
     this.roster.stop();
     this.statuses.stop();
+  }
+
+  #startController({ state, publisher }: Gateway): Promise<void> {
+    const { clock, log } = this.#options;
+    const controller = (this.controller = new HubController({
+      ...this.#options,
+      state,
+      sources: publisher.sources,
+      sites: () => this.roster.fleetSites(clock.wallMs()),
+    }));
+    publisher.onSource = (hubPath) => controller.sourceChanged(hubPath);
+    publisher.onError = (error) =>
+      log.warn('cannot store the version of a shared object; trying again', { error });
+    return controller.run();
   }
 
   /** @returns null unless this is the key of the site */
@@ -133,11 +155,13 @@ export class HubServer {
 
   #changed(site: string): void {
     this.statuses.check(site);
+    this.controller?.sitesChanged();
     for (const { channel, info, keyHash } of this.#connections.get(site) ?? []) {
       const now = this.#infoOf(site, keyHash);
       if (now === null) channel.close(NOT_ADMITTED);
       else if (!isDeepStrictEqual(now, info)) channel.close('the labels or limits of the site have changed');
     }
+    this.#gateway?.linked.get(site)?.shared?.delivery.resume();
   }
 
   /** Another replica asks for the link, so its holder, at whichever gateway, may have lost its power. */

@@ -1,6 +1,8 @@
 /** What the hub's store says of each site at present: its EdgeSite, its identity, and who has its link. */
 import type { Kv, KvEntry, KvEvent } from '../kv.ts';
 import { linkKeyOf } from '../gateway/hub-keys.ts';
+import { holdOf } from '../sharing/hold.ts';
+import type { FleetSite } from '../sharing/progress.ts';
 import { edgeSiteIn, edgeSitesPrefix } from './edge-site.ts';
 import type { EdgeSite } from './edge-site.ts';
 import { IDENTITIES, identityIn } from './identity.ts';
@@ -43,6 +45,16 @@ export class Roster {
   identityOf(site: string): Revised<SiteIdentity> | undefined {
     const identity = this.identities.get(site);
     return identity?.value.uid === this.sites.get(site)?.value.metadata.uid ? identity : undefined;
+  }
+
+  /** The sites as rollouts see them. One that has not joined yet is away. */
+  fleetSites(nowMs: number): FleetSite[] {
+    return [...this.sites].map(([name, { value }]) => ({
+      name,
+      labels: new Map(Object.entries(value.metadata.labels ?? {})),
+      isConnected: this.links.has(name),
+      hold: holdOf(value.spec, nowMs),
+    }));
   }
 
   stop(): void {

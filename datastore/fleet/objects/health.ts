@@ -22,7 +22,7 @@ export interface CopyHealth extends Verdict {
 const READY: Verdict = { health: 'ready', message: '' };
 const progressing = (message: string): Verdict => ({ health: 'progressing', message });
 const failing = (message: string): Verdict => ({ health: 'failing', message });
-const UNSEEN = progressing('its controller has not seen this version yet');
+export const UNSEEN = progressing('its controller has not seen this version yet');
 
 export function numberAt(tree: TreeNode | undefined, ...path: readonly string[]): number | undefined {
   const node = nodeAt(tree, ...path);

@@ -44,7 +44,12 @@ export function sitePathOf(hubPath: ObjectPath): { site: string; path: ObjectPat
 }
 
 /** @param value undefined removes the entry, and the map with its last one */
-function withEntry(tree: FieldsNode, map: string, key: string, value: TreeNode | undefined): FieldsNode {
+export function withEntry(
+  tree: FieldsNode,
+  map: string,
+  key: string,
+  value: TreeNode | undefined,
+): FieldsNode {
   if (value === undefined && nodeAt(tree, 'metadata', map, key) === undefined) return tree;
   const changed = replaceAt(tree, ['metadata', map, key], value);
   const entries = nodeAt(changed, 'metadata', map);
@@ -59,17 +64,32 @@ function named(tree: FieldsNode, { resource, namespace, name }: ObjectPath): Fie
   return hasLabel ? withEntry(renamed, 'labels', NAME_LABEL, string(name)) : renamed;
 }
 
+/** `kubectl drain` and `describe node` find a node's pods by this field. */
+function withNodeName(
+  tree: FieldsNode,
+  { resource }: ObjectPath,
+  rename: (name: string) => string,
+): FieldsNode {
+  const name = resource === 'pods' ? textAt(tree, 'spec', 'nodeName') : '';
+  return name === '' ? tree : replaceAt(tree, ['spec', 'nodeName'], string(rename(name)));
+}
+
 /** @param path at the site */
 export function toHub(site: string, path: ObjectPath, object: DecodedObject): DecodedObject {
   const own = nodeAt(object.tree, 'metadata', 'labels', SITE_LABEL);
-  const tree = withEntry(named(object.tree, hubPathOf(site, path)), 'annotations', KEPT_LABEL, own);
+  const placed = withNodeName(object.tree, path, (name) => site + SEPARATOR + name);
+  const tree = withEntry(named(placed, hubPathOf(site, path)), 'annotations', KEPT_LABEL, own);
   return { ...object, tree: withEntry(tree, 'labels', SITE_LABEL, string(site)) };
 }
 
 /** @param path at the site */
 export function toSite(path: ObjectPath, object: DecodedObject): DecodedObject {
   const own = nodeAt(object.tree, 'metadata', 'annotations', KEPT_LABEL);
-  const tree = withEntry(named(object.tree, path), 'annotations', KEPT_LABEL, undefined);
+  const start = textAt(object.tree, 'metadata', 'namespace').slice(0, -path.namespace.length);
+  const placed = withNodeName(object.tree, path, (name) =>
+    name.slice(name.startsWith(start) ? start.length : 0),
+  );
+  const tree = withEntry(named(placed, path), 'annotations', KEPT_LABEL, undefined);
   return { ...object, tree: withEntry(tree, 'labels', SITE_LABEL, own) };
 }
 

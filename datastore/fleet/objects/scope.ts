@@ -3,6 +3,15 @@
  * site: `pods/shop/web-0`. A link key is a path behind `own/` or `shared/`.
  */
 
+/** The part of a custom resource's schema that says which fields it has. */
+export interface CustomSchema {
+  readonly properties?: Readonly<Record<string, CustomSchema>>;
+  readonly additionalProperties?: CustomSchema | boolean;
+  readonly items?: CustomSchema;
+  readonly 'x-kubernetes-preserve-unknown-fields'?: boolean;
+  readonly 'x-kubernetes-embedded-resource'?: boolean;
+}
+
 /** A kind of object, as it is stored. */
 export interface StoredKind {
   /** For example `pods`, `services/specs`, `example.com/widgets`. */
@@ -18,6 +27,8 @@ export interface StoredKind {
   readonly definedAt?: number;
   /** The hub's apiserver needs a webhook to read it, and one failed call fails a list. */
   readonly isConverted?: boolean;
+  /** Of a custom resource, by API version. */
+  readonly schemas?: ReadonlyMap<string, CustomSchema>;
 }
 
 export interface ObjectPath {
@@ -41,6 +52,15 @@ export const NAMESPACES = 'namespaces';
 export const NODES = 'minions';
 export const DEFINITIONS = 'apiextensions.k8s.io/customresourcedefinitions';
 const RBAC = 'rbac.authorization.k8s.io/v1';
+const ADMISSION = 'admissionregistration.k8s.io/v1';
+
+const admissionPolicies = [
+  ['mutatingadmissionpolicies', 'MutatingAdmissionPolicy', ADMISSION, `${ADMISSION}beta1`],
+  ['mutatingadmissionpolicybindings', 'MutatingAdmissionPolicyBinding', ADMISSION, `${ADMISSION}beta1`],
+  ['validatingadmissionpolicies', 'ValidatingAdmissionPolicy', ADMISSION],
+  ['validatingadmissionpolicybindings', 'ValidatingAdmissionPolicyBinding', ADMISSION],
+] as const;
+export const ADMISSION_POLICIES: readonly string[] = admissionPolicies.map(([name]) => name);
 
 export const builtinResources: readonly StoredKind[] = [
   ...(
@@ -75,6 +95,13 @@ export const builtinResources: readonly StoredKind[] = [
     [
       ['roles', 'Role', RBAC],
       ['rolebindings', 'RoleBinding', RBAC],
+      ['endpointslices', 'EndpointSlice', 'discovery.k8s.io/v1'],
+      ['leases', 'Lease', 'coordination.k8s.io/v1'],
+      ['limitranges', 'LimitRange', 'v1'],
+      ['podtemplates', 'PodTemplate', 'v1'],
+      ['resourceclaimtemplates', 'ResourceClaimTemplate', 'resource.k8s.io/v1'],
+      ['resourcequotas', 'ResourceQuota', 'v1'],
+      ['services/endpoints', 'Endpoints', 'v1'],
     ] as const
   ).map(builtin(true, false)),
   ...(
@@ -84,6 +111,18 @@ export const builtinResources: readonly StoredKind[] = [
       ['clusterrolebindings', 'ClusterRoleBinding', RBAC],
       ['priorityclasses', 'PriorityClass', 'scheduling.k8s.io/v1'],
       ['storageclasses', 'StorageClass', 'storage.k8s.io/v1'],
+      ['apiregistration.k8s.io/apiservices', 'APIService', 'apiregistration.k8s.io/v1'],
+      ['csidrivers', 'CSIDriver', 'storage.k8s.io/v1'],
+      ['deviceclasses', 'DeviceClass', 'resource.k8s.io/v1'],
+      ['flowschemas', 'FlowSchema', 'flowcontrol.apiserver.k8s.io/v1'],
+      ['ingressclasses', 'IngressClass', 'networking.k8s.io/v1'],
+      ['mutatingwebhookconfigurations', 'MutatingWebhookConfiguration', ADMISSION],
+      ['persistentvolumes', 'PersistentVolume', 'v1'],
+      ['prioritylevelconfigurations', 'PriorityLevelConfiguration', 'flowcontrol.apiserver.k8s.io/v1'],
+      ['runtimeclasses', 'RuntimeClass', 'node.k8s.io/v1'],
+      ['validatingwebhookconfigurations', 'ValidatingWebhookConfiguration', ADMISSION],
+      ['volumeattributesclasses', 'VolumeAttributesClass', 'storage.k8s.io/v1'],
+      ...admissionPolicies,
     ] as const
   ).map(builtin(false, false)),
 ];
@@ -113,11 +152,14 @@ export const pathOf = ({ resource, namespace, name }: ObjectPath): string =>
   namespace === '' ? `${resource}/${name}` : `${resource}/${namespace}/${name}`;
 
 /** What each cluster makes for itself. */
-export function isLocal({ resource, namespace, name }: ObjectPath): boolean {
-  if ((resource === NAMESPACES ? name : namespace).startsWith('kube-')) return true;
+export function isMadeByCluster({ resource, namespace, name }: ObjectPath): boolean {
   if (resource === 'configmaps') return name === 'kube-root-ca.crt';
   return resource === 'services/specs' && namespace === 'default' && name === 'kubernetes';
 }
+
+/** What a site never shows at the hub. */
+export const isLocal = (path: ObjectPath): boolean =>
+  (path.resource === NAMESPACES ? path.name : path.namespace).startsWith('kube-') || isMadeByCluster(path);
 
 export const OWN = 'own/';
 export const SHARED = 'shared/';

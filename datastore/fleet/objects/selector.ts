@@ -27,3 +27,15 @@ export function parseSelector(text: string): Selector | null {
   if (!requirements.every((requirement) => requirement !== null)) return null;
   return (labels) => requirements.every((requirement) => requirement(labels));
 }
+
+const PARSED_MAX = 4_096;
+const parsed = new Map<string, Selector | null>();
+
+/** Remembers what it has parsed, because each selector is tried on every site. A malformed one selects none. */
+export function selects(text: string, labels: Labels): boolean {
+  if (!parsed.has(text)) {
+    if (parsed.size >= PARSED_MAX) parsed.clear();
+    parsed.set(text, parseSelector(text));
+  }
+  return parsed.get(text)?.(labels) ?? false;
+}

@@ -64,8 +64,9 @@ export class SimHub {
         this.rounds++;
         trace(`gateway ${i} opens a round of ${key.split('/').at(-1)} at ${revision}`);
         if (process.isAlive && this.#weather.strikes(0.02)) this.restartGateway(i);
-      } else if (value !== null && process.isAlive) process.atCrash(() => expire(key, revision));
-      else if (value !== null) expire(key, revision);
+      } else if (value === null || !key.startsWith(linkKeyOf(''))) return;
+      else if (process.isAlive) process.atCrash(() => expire(key, revision));
+      else expire(key, revision);
     });
     const ignore = (): void => {};
     const hooks = { onChange: ignore, onPushed: ignore, onFailed: ignore };

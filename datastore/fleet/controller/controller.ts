@@ -1,0 +1,159 @@
+/**
+ * The hub's controller. The gateway whose lease holds one key runs it. Each of its writes names the revision
+ * from which it was computed, so a gateway that has not yet noticed the loss of its lease does no harm.
+ */
+import type { Timer } from '../../host/host.ts';
+import { FLEET_PREFIX } from '../kv.ts';
+import { fleetLimits } from '../limits.ts';
+import type { FleetFacts, FleetSite } from '../sharing/progress.ts';
+import { copyKey, CopyTable } from '../sharing/site-keys.ts';
+import type { SharedObject } from '../sharing/state.ts';
+import { ApplicationWorker } from './applications.ts';
+import type { ApplicationParts } from './applications.ts';
+import { finishDeletion } from './deletions.ts';
+import { aggregateRoles } from './roles.ts';
+
+export const CONTROLLER_KEY = `${FLEET_PREFIX}controller`;
+const ROLES = 'clusterroles/';
+/** Changes are collected for the first time, and passes begin at least the second time apart. */
+const COLLECT_MS = 100;
+const PASS_MS = 1_000;
+/** Maintenance windows open and close without any write. */
+const REVIEW_MS = 60_000;
+
+export interface ControllerParts extends ApplicationParts {
+  readonly lease: bigint;
+  readonly sites: () => FleetSite[];
+  readonly onFailed: (error: Error) => void;
+}
+
+export class HubController {
+  /** By application. Empty unless this gateway is elected. */
+  readonly workers = new Map<string, ApplicationWorker>();
+  readonly #parts: ControllerParts;
+  readonly #copies = new CopyTable();
+  readonly #dueApplications = new Set<string>();
+  readonly #dueSources = new Set<string>();
+  #haveSitesChanged = false;
+  #phase: 'standby' | 'elected' | 'stopped' = 'standby';
+  #stopElection = (): void => {};
+  /** Stays set while its pass runs. */
+  #nextPass: Timer | null = null;
+  #passedAtMs = -Infinity;
+  #nextReview: Timer | null = null;
+
+  constructor(parts: ControllerParts) {
+    this.#parts = parts;
+  }
+
+  async run(): Promise<void> {
+    const { kv, onFailed } = this.#parts;
+    const revision = await this.#campaign();
+    if (this.#phase === 'standby')
+      this.#stopElection = kv.watch(CONTROLLER_KEY, revision, ({ entry }) => entry ?? this.#campaign().catch(onFailed), onFailed);
+  }
+
+  stop(): void {
+    this.#phase = 'stopped';
+    this.#stopElection();
+    this.#copies.stop();
+    this.#nextPass?.cancel();
+    this.#nextReview?.cancel();
+  }
+
+  sourceChanged(hubPath: string): void {
+    if (this.#phase !== 'elected') return;
+    this.#dueSources.add(hubPath);
+    const object = this.#parts.state.objects.get(hubPath);
+    if (object !== undefined) this.#dueApplications.add(object.latest.application);
+    this.#schedule();
+  }
+
+  sitesChanged(): void {
+    this.#haveSitesChanged = true;
+    this.#schedule();
+  }
+
+  /** @returns the revision at which the key had a holder */
+  async #campaign(): Promise<number> {
+    const { kv, lease, state, sources, log, onFailed } = this.#parts;
+    const { succeeded, revision } = await kv.txn({
+      unchanged: [[CONTROLLER_KEY, 0]],
+      writes: [{ key: CONTROLLER_KEY, value: new Uint8Array(), lease }],
+    });
+    if (!succeeded || this.#phase === 'elected') return revision;
+    await this.#copies.load(kv, onFailed);
+    if (this.#phase === 'stopped') {
+      this.#copies.stop();
+      return revision;
+    }
+    this.#phase = 'elected';
+    log.info("this gateway runs the hub's controller");
+    const changed = (objects: readonly SharedObject[]): void => {
+      for (const { latest } of objects) this.#dueApplications.add(latest.application);
+      this.#schedule();
+    };
+    state.listeners.add(changed);
+    this.#copies.onChange = (key) => changed(state.byKey.get(key) ?? []);
+    for (const hubPath of sources.keys()) this.#dueSources.add(hubPath);
+    this.#review();
+    return revision;
+  }
+
+  #review(): void {
+    this.sitesChanged();
+    this.#nextReview = this.#parts.clock.after(REVIEW_MS, () => this.#review());
+  }
+
+  #schedule(): void {
+    const { clock, log } = this.#parts;
+    if (this.#phase !== 'elected') return;
+    this.#nextPass ??= clock.after(Math.max(COLLECT_MS, this.#passedAtMs + PASS_MS - clock.monotonicMs()), async () => {
+      this.#passedAtMs = clock.monotonicMs();
+      const errors = await this.#pass();
+      if (errors.length > 0 && this.#phase === 'elected') log.warn("the hub's controller has failed, and tries again", { error: errors[0] });
+      this.#nextPass = null;
+      if (this.#haveSitesChanged || this.#dueSources.size + this.#dueApplications.size > 0) this.#schedule();
+    });
+  }
+
+  /** What fails holds up nothing else, and is due again. */
+  async #pass(): Promise<Error[]> {
+    const { kv, state, sources } = this.#parts;
+    const errors: Error[] = [];
+    const failed = (error: Error): boolean => errors.push(error) > 0;
+    const paths = [...this.#dueSources];
+    this.#dueSources.clear();
+    const role = paths.find((path) => path.startsWith(ROLES));
+    if (role !== undefined) {
+      const roles = [...sources].flatMap(([path, entry]) => (path.startsWith(ROLES) ? [entry] : []));
+      if (await aggregateRoles(kv, roles).then(() => false, failed)) this.#dueSources.add(role);
+    }
+    for (const path of paths)
+      if (await finishDeletion(this.#parts, path).then((isDone) => !isDone, failed)) this.#dueSources.add(path);
+
+    const facts = { state, copies: this.#copies, sites: this.#parts.sites() };
+    if (this.#haveSitesChanged) {
+      this.#haveSitesChanged = false;
+      const names = new Set([...state.applications().keys(), ...state.rollouts.keys()]);
+      for (const name of names) this.#dueApplications.add(name);
+      for (const name of this.workers.keys()) if (!names.has(name)) this.workers.delete(name);
+      await this.#forgetRemovedSites(facts).catch(failed);
+    }
+    for (const name of [...this.#dueApplications]) {
+      this.#dueApplications.delete(name);
+      const worker = this.workers.get(name) ?? new ApplicationWorker(this.#parts, name);
+      this.workers.set(name, worker);
+      if (await worker.reconcile(facts).catch(failed)) this.#dueApplications.add(name);
+    }
+    return errors;
+  }
+
+  async #forgetRemovedSites({ sites, copies }: FleetFacts): Promise<void> {
+    const names = new Set(sites.map(({ name }) => name));
+    const writes = [...copies.byKey].flatMap(([key, bySite]) =>
+      [...bySite.keys()].filter((site) => !names.has(site)).map((site) => ({ key: copyKey(site, key), value: null })),
+    );
+    while (writes.length > 0) await this.#parts.kv.txn({ writes: writes.splice(0, fleetLimits.txn_ops) });
+  }
+}

@@ -1,0 +1,39 @@
+/**
+ * Shared webhooks and bindings are meant for the sites. The hub's admission policies disarm them when they are
+ * written (hub/policies.ts), and this takes that back for the copies.
+ */
+import type { DecodedObject } from '../../merge/codec/codec.ts';
+import { itemsAt, list, replaceAt, string, textAt } from '../../merge/tree.ts';
+import type { FieldsNode } from '../../merge/tree.ts';
+
+/** The name of a match condition that is never true. */
+export const NEVER_AT_HUB = 'edgestore.dev/at-sites-only';
+/** Before the name of a user or group, or the namespace of a service account. */
+export const SUBJECT_PREFIX = 'at-sites:';
+
+function armed(holder: FieldsNode): FieldsNode {
+  const others = itemsAt(holder, 'matchConditions').filter((one) => textAt(one, 'name') !== NEVER_AT_HUB);
+  return replaceAt(holder, ['matchConditions'], others.length === 0 ? undefined : list(others));
+}
+
+function realSubject(subject: FieldsNode): FieldsNode {
+  const field = textAt(subject, 'kind') === 'ServiceAccount' ? 'namespace' : 'name';
+  const text = textAt(subject, field);
+  return text.startsWith(SUBJECT_PREFIX)
+    ? replaceAt(subject, [field], string(text.slice(SUBJECT_PREFIX.length)))
+    : subject;
+}
+
+function withEach(
+  object: DecodedObject,
+  name: string,
+  change: (item: FieldsNode) => FieldsNode,
+): DecodedObject {
+  const items = itemsAt(object.tree, name).map((item) => (item.kind === 'fields' ? change(item) : item));
+  return items.length === 0 ? object : { ...object, tree: replaceAt(object.tree, [name], list(items)) };
+}
+
+export function armedForSites(object: DecodedObject): DecodedObject {
+  if (object.group === 'rbac.authorization.k8s.io') return withEach(object, 'subjects', realSubject);
+  return object.group === 'admissionregistration.k8s.io' ? withEach(object, 'webhooks', armed) : object;
+}
