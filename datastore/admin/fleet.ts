@@ -19,12 +19,24 @@ import { nodeRandom } from '../host/node-random.ts';
 import { readTextFile } from '../host/text-file.ts';
 import { helpOf, subcommandOf } from './flags.ts';
 import { printConflicts } from './fleet/conflicts.ts';
+import { printDifferences, resetCopies, withdrawCopies } from './fleet/copies.ts';
 import { fleetUsage, parseFleetArguments, prefixFrom } from './fleet/flags.ts';
 import type { Invocation } from './fleet/flags.ts';
+import { runLive } from './fleet/live-view.ts';
+import type { LiveCommand } from './fleet/live-view.ts';
 import { RemoteKv } from './fleet/remote-kv.ts';
+import { followRollout, undoRollout } from './fleet/rollout.ts';
 import { hubStatus, siteStatus } from './fleet/status.ts';
 import { targetsFrom } from './target.ts';
 import type { AdminTarget } from './target.ts';
+
+const liveCommands: Readonly<Record<string, LiveCommand>> = {
+  rollout: followRollout,
+  undo: undoRollout,
+  diff: printDifferences,
+  reset: resetCopies,
+  withdraw: withdrawCopies,
+};
 
 const LABEL_NAME = '[A-Za-z0-9]([\\w.-]{0,61}[A-Za-z0-9])?';
 const DOMAIN_PART = '[a-z0-9]([a-z0-9-]*[a-z0-9])?';
@@ -112,6 +124,7 @@ async function withStore(command: string, invocation: Invocation): Promise<numbe
   const { kv, isHub } = await connect(targets);
   const hub = { kv, prefix: prefixFrom(values), clock: nodeClock, random: nodeRandom };
   try {
+    if (command in liveCommands && isHub) return await runLive(liveCommands[command]!, hub, invocation);
     if (command === 'status' && isHub) return await hubStatus(hub, invocation);
     if (command === 'status' && words.length === 0) return await siteStatus(targets, invocation);
     if (command === 'join') await joinHub(kv, invocation);
@@ -146,7 +159,7 @@ export async function fleet(
   for (const token of tokens)
     if (token.kind === 'option' && !flags.includes(token.name))
       throw new ConfigError(`"fleet ${command}" has no flag ${token.rawName}`);
-  const [least, most] = [Number(/^\w/.test(synopsis)), Number(synopsis !== '')];
+  const [least, most] = [Number(/^\w/.test(synopsis)), synopsis.match(/\S+/g)?.length ?? 0];
   if (command !== 'hub' && (words.length < least || words.length > most))
     throw new ConfigError(`usage: edgestore fleet ${command} ${synopsis}`.trim());
   if (values.output !== 'table' && values.output !== 'json')

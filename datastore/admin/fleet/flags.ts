@@ -51,6 +51,12 @@ const flags = {
     value: 'ID',
     help: 'Print this lost version, for "kubectl apply -f -".',
   },
+  timeout: {
+    type: 'string',
+    value: 'DURATION',
+    help: 'Stop waiting after this time. Without it, rollout waits until the end, and others up to a minute.',
+  },
+  'dry-run': { type: 'boolean', default: false, help: 'Only print what would be done.' },
   'keep-objects': { type: 'boolean', default: false, help: "Leave the site's objects at the hub." },
   'data-dir': {
     type: 'string',
@@ -70,6 +76,7 @@ const flags = {
 
 const TLS = ['cacert', 'cert', 'key', 'user'] as const;
 const STORE = [...TLS, 'endpoints', 'endpoint', 'etcd', 'prefix'] as const;
+const OBJECT = 'OBJECT is like deployments/shop/web, or a namespace for all in it. Default: all objects.';
 
 export const fleetUsage = usage(
   'edgestore fleet COMMAND [flags]',
@@ -116,6 +123,39 @@ export const fleetUsage = usage(
           the exit code is 1 if none of them carries the link.`,
       ],
       flags: [...STORE, 'output'],
+    },
+    rollout: {
+      words: '[NAMESPACE]',
+      summary: 'Follow the rollout of a namespace to its end, or list the rollouts of all.',
+      description: [
+        `
+          It names the sites that fail, differ or are away. The exit code is 1 if a rollout has stopped, or if
+          the one that it follows is not complete within --timeout.`,
+      ],
+      flags: [...STORE, 'output', 'timeout'],
+    },
+    undo: {
+      words: 'NAMESPACE',
+      summary: 'Give the shared objects of a namespace the values from before the last change.',
+      flags: [...STORE, 'dry-run', 'timeout'],
+    },
+    diff: {
+      words: '[SITE] [OBJECT]',
+      summary: 'Show what sites have changed in their copies of shared objects.',
+      description: [OBJECT, 'The exit code is 1 if there are changes.'],
+      flags: [...STORE, 'output'],
+    },
+    reset: {
+      words: 'SITE [OBJECT]',
+      summary: 'Discard the changes of a site to its copies, and bring back those that it has deleted.',
+      description: [OBJECT],
+      flags: [...STORE, 'dry-run', 'timeout'],
+    },
+    withdraw: {
+      words: 'SITE [OBJECT]',
+      summary: 'Delete the copies that a site keeps only because they may own data.',
+      description: [OBJECT],
+      flags: [...STORE, 'dry-run', 'timeout'],
     },
     conflicts: {
       words: 'SITE',

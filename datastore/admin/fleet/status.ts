@@ -1,55 +1,34 @@
 /** `edgestore fleet status`, at a hub and at a site. */
 import { printable } from '../../base/printable.ts';
 import { ConfigError } from '../../config/errors.ts';
-import { NOT_JOINED } from '../../fleet/hub/edge-site.ts';
-import type { EdgeSiteStatus } from '../../fleet/hub/edge-site.ts';
-import { Roster } from '../../fleet/hub/roster.ts';
+import { readFleetOverview } from '../../fleet/hub/overview.ts';
 import type { HubStore } from '../../fleet/hub/sites.ts';
 import type { ReplicaLinkStatus } from '../../fleet/link/replica-link.ts';
 import { textTable } from '../table.ts';
 import { requestAdmin } from '../target.ts';
 import type { AdminTarget } from '../target.ts';
 import type { Invocation } from './flags.ts';
-
-/** If no gateway is left, none has written that the links are down. */
-const withoutLink = (status: EdgeSiteStatus): EdgeSiteStatus =>
-  status.connected
-    ? { ...status, connected: false, lastHeard: undefined, message: 'its link has ended' }
-    : status;
+import { problemTables, rolloutTable } from './rollout-text.ts';
 
 /** @returns the exit code @throws ConfigError */
 export async function hubStatus(
-  { kv, prefix }: HubStore,
-  { values, words, print }: Invocation,
+  hub: HubStore,
+  { values, words: [only], print }: Invocation,
 ): Promise<number> {
-  const roster = new Roster();
-  await roster.load(kv, prefix);
-  const [only] = words;
-  if (only !== undefined && !roster.sites.has(only)) throw new ConfigError(`the hub has no site ${only}`);
-  const sites = [...roster.sites]
-    .filter(([name]) => name === (only ?? name))
-    .map(
-      ([
-        name,
-        {
-          value: { metadata, status = NOT_JOINED },
-        },
-      ]) => ({
-        name,
-        labels: metadata.labels ?? {},
-        ...(roster.links.has(name) ? status : withoutLink(status)),
-      }),
-    );
+  const overview = await readFleetOverview(hub);
+  const isAsked = ({ name }: { readonly name: string }): boolean => name === (only ?? name);
+  const sites = overview.sites.filter(isAsked);
+  if (only !== undefined && sites.length === 0) throw new ConfigError(`the hub has no site ${only}`);
   if (values.output === 'json') print(JSON.stringify(sites, null, 2));
   else if (sites.length === 0) print('The hub has no sites. "edgestore fleet add SITE" adds one.');
   else {
     const rows = sites.map(
-      ({ name, connected, lastHeard = '-', pending, conflicts, refused, labels, message }) => [
+      ({ name, connected, lastHeard = '-', pending, conflicts, refused, labels, message, held }) => [
         ...[name, connected, lastHeard, pending, conflicts, refused].map(String),
         Object.entries(labels)
           .map((label) => label.join('='))
           .join(','),
-        message ?? '',
+        message ?? held,
       ],
     );
     print(
@@ -62,6 +41,9 @@ export async function hubStatus(
       refusedObjects.map(({ key, reason }) => [name, key, reason]),
     );
     if (refused.length > 0) print(`\n${textTable(['SITE', 'REFUSED', 'REASON'], refused)}`);
+    const rollouts = overview.rollouts.map((one) => ({ ...one, sites: one.sites.filter(isAsked) }));
+    if (only === undefined && rollouts.length > 0) print(`\n${rolloutTable(rollouts)}`);
+    for (const table of problemTables(rollouts, ['failing', 'changed'])) print(`\n${table}`);
   }
   return sites.every(({ connected }) => connected) ? 0 : 1;
 }

@@ -50,7 +50,12 @@ export class HubController {
     const { kv, onFailed } = this.#parts;
     const revision = await this.#campaign();
     if (this.#phase === 'standby')
-      this.#stopElection = kv.watch(CONTROLLER_KEY, revision, ({ entry }) => entry ?? this.#campaign().catch(onFailed), onFailed);
+      this.#stopElection = kv.watch(
+        CONTROLLER_KEY,
+        revision,
+        ({ entry }) => entry ?? this.#campaign().catch(onFailed),
+        onFailed,
+      );
   }
 
   stop(): void {
@@ -108,13 +113,18 @@ export class HubController {
   #schedule(): void {
     const { clock, log } = this.#parts;
     if (this.#phase !== 'elected') return;
-    this.#nextPass ??= clock.after(Math.max(COLLECT_MS, this.#passedAtMs + PASS_MS - clock.monotonicMs()), async () => {
-      this.#passedAtMs = clock.monotonicMs();
-      const errors = await this.#pass();
-      if (errors.length > 0 && this.#phase === 'elected') log.warn("the hub's controller has failed, and tries again", { error: errors[0] });
-      this.#nextPass = null;
-      if (this.#haveSitesChanged || this.#dueSources.size + this.#dueApplications.size > 0) this.#schedule();
-    });
+    this.#nextPass ??= clock.after(
+      Math.max(COLLECT_MS, this.#passedAtMs + PASS_MS - clock.monotonicMs()),
+      async () => {
+        this.#passedAtMs = clock.monotonicMs();
+        const errors = await this.#pass();
+        if (errors.length > 0 && this.#phase === 'elected')
+          log.warn("the hub's controller has failed, and tries again", { error: errors[0] });
+        this.#nextPass = null;
+        if (this.#haveSitesChanged || this.#dueSources.size + this.#dueApplications.size > 0)
+          this.#schedule();
+      },
+    );
   }
 
   /** What fails holds up nothing else, and is due again. */
@@ -130,7 +140,8 @@ export class HubController {
       if (await aggregateRoles(kv, roles).then(() => false, failed)) this.#dueSources.add(role);
     }
     for (const path of paths)
-      if (await finishDeletion(this.#parts, path).then((isDone) => !isDone, failed)) this.#dueSources.add(path);
+      if (await finishDeletion(this.#parts, path).then((isDone) => !isDone, failed))
+        this.#dueSources.add(path);
 
     const facts = { state, copies: this.#copies, sites: this.#parts.sites() };
     if (this.#haveSitesChanged) {
@@ -152,7 +163,9 @@ export class HubController {
   async #forgetRemovedSites({ sites, copies }: FleetFacts): Promise<void> {
     const names = new Set(sites.map(({ name }) => name));
     const writes = [...copies.byKey].flatMap(([key, bySite]) =>
-      [...bySite.keys()].filter((site) => !names.has(site)).map((site) => ({ key: copyKey(site, key), value: null })),
+      [...bySite.keys()]
+        .filter((site) => !names.has(site))
+        .map((site) => ({ key: copyKey(site, key), value: null })),
     );
     while (writes.length > 0) await this.#parts.kv.txn({ writes: writes.splice(0, fleetLimits.txn_ops) });
   }

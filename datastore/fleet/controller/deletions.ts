@@ -20,7 +20,10 @@ const remove = (kv: Kv, { key, modRevision }: KvEntry): Promise<unknown> =>
   kv.txn({ unchanged: [[key, modRevision]], writes: [{ key, value: null }] });
 
 /** @returns false if it must be called again */
-export async function finishDeletion({ kv, prefix, state, sources }: DeletionParts, hubPath: string): Promise<boolean> {
+export async function finishDeletion(
+  { kv, prefix, state, sources }: DeletionParts,
+  hubPath: string,
+): Promise<boolean> {
   const [entry, { resource, name }] = [sources.get(hubPath), parsePath(hubPath)!];
   // The apiserver itself finishes the deletion of a definition.
   const object = entry && resource !== DEFINITIONS ? decode(entry.value) : null;
@@ -29,10 +32,12 @@ export async function finishDeletion({ kv, prefix, state, sources }: DeletionPar
     const contents = [...sources].filter(([path]) => parsePath(path)!.namespace === name);
     for (const [, content] of contents) await remove(kv, content);
     if (contents.length > 0) return false;
-    for (const kind of ['secrets', 'configmaps']) await deleteKeys(kv, `${prefix}${kind}/${name}/${HELM_RECORD}`);
+    for (const kind of ['secrets', 'configmaps'])
+      await deleteKeys(kv, `${prefix}${kind}/${name}/${HELM_RECORD}`);
   }
   // The finalizers of a shared object are meant for controllers at the sites, and its copies have them.
   const finalizers = state.objects.has(hubPath) ? [] : itemsAt(object.tree, 'metadata', 'finalizers');
-  if (finalizers.every((one) => ['orphan', 'foregroundDeletion'].includes(textAt(one)))) await remove(kv, entry);
+  if (finalizers.every((one) => ['orphan', 'foregroundDeletion'].includes(textAt(one))))
+    await remove(kv, entry);
   return true;
 }

@@ -8,7 +8,8 @@ import type { TreeNode } from '../../merge/tree.ts';
 import type { Kv, KvEntry } from '../kv.ts';
 
 function matches(selector: TreeNode, labels: TreeNode | undefined): boolean {
-  const has = (key: string, value: TreeNode): boolean => nodeAt(labels, key) !== undefined && textAt(labels, key) === textAt(value);
+  const has = (key: string, value: TreeNode): boolean =>
+    nodeAt(labels, key) !== undefined && textAt(labels, key) === textAt(value);
   const exact = nodeAt(selector, 'matchLabels');
   if (exact?.kind === 'fields' && ![...exact.entries].every(([key, value]) => has(key, value))) return false;
   return itemsAt(selector, 'matchExpressions').every((expression) => {
@@ -32,11 +33,16 @@ export async function aggregateRoles(kv: Kv, entries: readonly KvEntry[]): Promi
     const selectors = itemsAt(role.tree, 'aggregationRule', 'clusterRoleSelectors');
     if (selectors.length === 0) continue;
     const all = roles
-      .filter((other) => other.key !== key && selectors.some((one) => matches(one, nodeAt(other.role.tree, 'metadata', 'labels'))))
+      .filter(
+        (other) =>
+          other.key !== key &&
+          selectors.some((one) => matches(one, nodeAt(other.role.tree, 'metadata', 'labels'))),
+      )
       .flatMap((other) => itemsAt(other.role.tree, 'rules'));
     const rules = all.filter((rule, i) => all.findIndex((other) => equal(rule, other)) === i);
     const present = itemsAt(role.tree, 'rules');
-    if (rules.length === present.length && rules.every((rule) => present.some((other) => equal(rule, other)))) continue;
+    if (rules.length === present.length && rules.every((rule) => present.some((other) => equal(rule, other))))
+      continue;
     const value = encode({ ...role, tree: replaceAt(role.tree, ['rules'], list(rules)) });
     await kv.txn({ unchanged: [[key, modRevision]], writes: [{ key, value }] });
   }

@@ -16,7 +16,9 @@ import type { CopyProgress } from '../sharing/progress.ts';
 import { copyKey } from '../sharing/site-keys.ts';
 
 const imagesOf = (pod: TreeNode | undefined): string[] =>
-  ['initContainers', 'containers'].flatMap((name) => itemsAt(pod, 'spec', name)).map((one) => textAt(one, 'image'));
+  ['initContainers', 'containers']
+    .flatMap((name) => itemsAt(pod, 'spec', name))
+    .map((one) => textAt(one, 'image'));
 
 /** The pods of a bad version linger for a while after its correction, and must not count against that. */
 function isOfTemplate({ tree }: DecodedObject, template: TreeNode | undefined): boolean {
@@ -27,8 +29,14 @@ function isOfTemplate({ tree }: DecodedObject, template: TreeNode | undefined): 
       return own !== undefined && equal(own, value);
     });
   };
-  const isOver = textAt(tree, 'metadata', 'deletionTimestamp') !== '' || textAt(tree, 'status', 'phase') === 'Failed';
-  return !isOver && has('labels') && has('annotations') && imagesOf(template).every((image) => imagesOf(tree).includes(image));
+  const isOver =
+    textAt(tree, 'metadata', 'deletionTimestamp') !== '' || textAt(tree, 'status', 'phase') === 'Failed';
+  return (
+    !isOver &&
+    has('labels') &&
+    has('annotations') &&
+    imagesOf(template).every((image) => imagesOf(tree).includes(image))
+  );
 }
 
 /** Writes the reason into the site's report, or takes it out again. */
@@ -44,5 +52,6 @@ export async function noteStuckPod(kv: Kv, prefix: string, { site, copy }: CopyP
     .find((one) => one !== null && verdictOf(one).health === 'failing' && isOfTemplate(one, template));
   const stuck = pod ? `pod ${textAt(pod.tree, 'metadata', 'name')}: ${verdictOf(pod).message}` : '';
   const key = copyKey(site.name, stored.report.key);
-  if (stuck !== stored.stuck) await kv.txn({ unchanged: [[key, modRevision]], writes: [{ key, value: pack({ ...stored, stuck }) }] });
+  if (stuck !== stored.stuck)
+    await kv.txn({ unchanged: [[key, modRevision]], writes: [{ key, value: pack({ ...stored, stuck }) }] });
 }

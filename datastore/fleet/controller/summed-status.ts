@@ -2,7 +2,18 @@
 import { decode } from '../../merge/codec/codec.ts';
 import type { DecodedObject } from '../../merge/codec/codec.ts';
 import { customResourceSchema } from '../../merge/schema/schema.ts';
-import { EMPTY, entrySchema, fields, isFolded, itemsAt, list, nodeAt, number, replaceAt, string } from '../../merge/tree.ts';
+import {
+  EMPTY,
+  entrySchema,
+  fields,
+  isFolded,
+  itemsAt,
+  list,
+  nodeAt,
+  number,
+  replaceAt,
+  string,
+} from '../../merge/tree.ts';
 import type { FieldsNode, TreeNode } from '../../merge/tree.ts';
 import { problemOfTree } from '../gateway/admission.ts';
 import { withoutUnset } from '../objects/formats.ts';
@@ -15,7 +26,10 @@ import type { CopyProgress } from '../sharing/progress.ts';
 /** The counts that tools compare with `spec.replicas`. */
 const REPLICA_COUNTS = new Map([
   ['apps/Deployment', ['replicas', 'updatedReplicas', 'readyReplicas', 'availableReplicas']],
-  ['apps/StatefulSet', ['replicas', 'updatedReplicas', 'readyReplicas', 'availableReplicas', 'currentReplicas']],
+  [
+    'apps/StatefulSet',
+    ['replicas', 'updatedReplicas', 'readyReplicas', 'availableReplicas', 'currentReplicas'],
+  ],
   ['apps/ReplicaSet', ['replicas', 'fullyLabeledReplicas', 'readyReplicas', 'availableReplicas']],
 ]);
 
@@ -27,14 +41,23 @@ const looksReady = (object: DecodedObject): boolean => verdictOf(object).health 
 const kindOf = ({ group, kind }: DecodedObject): string => `${group}/${kind}`;
 
 const conditions = (status: string, reason: string, message: string, ...types: string[]): TreeNode =>
-  list(types.map((type) => fields(Object.entries({ type, status, reason, message }).map(([name, text]) => [name, string(text)]))));
+  list(
+    types.map((type) =>
+      fields(Object.entries({ type, status, reason, message }).map(([name, text]) => [name, string(text)])),
+    ),
+  );
 
 /** The site has written it, so it must pass the checks of a push. Generations become the hub's. */
 function reportedStatus(object: DecodedObject, { copy }: CopyProgress): FieldsNode | undefined {
   const reported = copy?.report.status && decode(copy.report.status);
-  if (!reported || reported.apiVersion !== object.apiVersion || reported.kind !== object.kind) return undefined;
+  if (!reported || reported.apiVersion !== object.apiVersion || reported.kind !== object.kind)
+    return undefined;
   const status = nodeAt(withoutUnset(reported).tree, 'status');
-  if (status?.kind !== 'fields' || problemOfTree(status, entrySchema(object.schema, 'status'), 'status') !== null) return undefined;
+  if (
+    status?.kind !== 'fields' ||
+    problemOfTree(status, entrySchema(object.schema, 'status'), 'status') !== null
+  )
+    return undefined;
   const observed = <T extends TreeNode>(node: T): T | FieldsNode =>
     node.kind === 'fields' && numberAt(node, 'observedGeneration') !== undefined
       ? replaceAt(node, ['observedGeneration'], nodeAt(object.tree, 'metadata', 'generation'))
@@ -46,27 +69,43 @@ function reportedStatus(object: DecodedObject, { copy }: CopyProgress): FieldsNo
 /** A site that has scaled its copy is ready with another number of pods than the hub asks for. */
 function readyStatus(object: DecodedObject, status: FieldsNode): FieldsNode {
   const wanted = number(String(numberAt(object.tree, 'spec', 'replicas') ?? 1));
-  return (REPLICA_COUNTS.get(kindOf(object)) ?? []).reduce((all, name) => replaceAt(all, [name], wanted), status);
+  return (REPLICA_COUNTS.get(kindOf(object)) ?? []).reduce(
+    (all, name) => replaceAt(all, [name], wanted),
+    status,
+  );
 }
 
 /** Sites remove a hook as soon as it has ended, and then report only how. */
-function statusOfRemoved(object: DecodedObject, { state, site, message }: CopyProgress): FieldsNode | undefined {
+function statusOfRemoved(
+  object: DecodedObject,
+  { state, site, message }: CopyProgress,
+): FieldsNode | undefined {
   const hasFailed = state === 'failing';
   if (kindOf(object) === '/Pod') return fields([['phase', string(hasFailed ? 'Failed' : 'Succeeded')]]);
   if (kindOf(object) !== 'batch/Job') return undefined;
-  const ended = conditions('True', 'EndedAtSites', hasFailed ? `${site.name}: ${message}` : '', hasFailed ? 'Failed' : 'Complete');
+  const ended = conditions(
+    'True',
+    'EndedAtSites',
+    hasFailed ? `${site.name}: ${message}` : '',
+    hasFailed ? 'Failed' : 'Complete',
+  );
   return fields([['conditions', ended]]);
 }
 
 /** Whatever it returns, no tool may take it for ready. */
 function whileUnfinished(object: DecodedObject, worst: CopyProgress): DecodedObject {
   const { state, site, message, copy } = worst;
-  const status = reportedStatus(object, worst) ?? (state === 'failing' && copy?.report.isDeleted ? statusOfRemoved(object, worst) : undefined);
+  const status =
+    reportedStatus(object, worst) ??
+    (state === 'failing' && copy?.report.isDeleted ? statusOfRemoved(object, worst) : undefined);
   const shown = status && withStatus(object, status);
   // The status of a copy that its controller has not seen yet is that of the version before.
   if (shown && !looksReady(shown) && copy!.report.message !== UNSEEN.message) return shown;
   if (object.schema === customResourceSchema())
-    return withStatus(object, fields([['conditions', conditions('False', 'NotAtAllSites', `${site.name}: ${message}`, 'Ready')]]));
+    return withStatus(
+      object,
+      fields([['conditions', conditions('False', 'NotAtAllSites', `${site.name}: ${message}`, 'Ready')]]),
+    );
   if (verdictOf(object).health === 'progressing') return object;
   return looksReady(withStatus(object, EMPTY)) ? object : withStatus(object, EMPTY);
 }
@@ -74,7 +113,8 @@ function whileUnfinished(object: DecodedObject, worst: CopyProgress): DecodedObj
 function whenFinished(object: DecodedObject, done: readonly CopyProgress[]): DecodedObject {
   for (const progress of done) {
     const status = reportedStatus(object, progress);
-    if (status !== undefined && !progress.copy!.report.isDeleted) return withStatus(object, readyStatus(object, status));
+    if (status !== undefined && !progress.copy!.report.isDeleted)
+      return withStatus(object, readyStatus(object, status));
   }
   if (object.schema === customResourceSchema()) return withStatus(object, undefined);
   const status = statusOfRemoved(object, done[0]!);
@@ -85,10 +125,19 @@ function whenFinished(object: DecodedObject, done: readonly CopyProgress[]): Dec
 export function withSummedStatus(object: DecodedObject, progress: readonly CopyProgress[]): DecodedObject {
   const selected = progress.filter(({ isSelected }) => isSelected);
   const unfinished = selected.filter(({ state }) => isUnfinished(state));
-  const done = selected.filter(({ state, copy }) => copy !== undefined && (state === 'ready' || state === 'changed'));
+  const done = selected.filter(
+    ({ state, copy }) => copy !== undefined && (state === 'ready' || state === 'changed'),
+  );
   let summed = object;
-  if (takesStatus(object) && unfinished.length > 0) summed = whileUnfinished(object, worstOf(unfinished, ({ state }) => state));
+  if (takesStatus(object) && unfinished.length > 0)
+    summed = whileUnfinished(
+      object,
+      worstOf(unfinished, ({ state }) => state),
+    );
   else if (takesStatus(object) && done.length > 0) summed = whenFinished(object, done);
   if (isFolded(nodeAt(summed.tree, 'metadata', 'annotations'))) return summed;
-  return { ...summed, tree: withEntry(summed.tree, 'annotations', STATUS, string(summaryOf(countsOf(progress)))) };
+  return {
+    ...summed,
+    tree: withEntry(summed.tree, 'annotations', STATUS, string(summaryOf(countsOf(progress)))),
+  };
 }

@@ -134,7 +134,9 @@ export class Delivery {
   async #withdrawal(key: string): Promise<PullAnswer | string> {
     const { state, site, canOrphan } = this.#parts;
     const absent = { key, revision: 0, value: null, propagation: '' } as const;
-    const versions = (state.byKey.get(key) ?? []).map((one) => releasedVersion(state, one, site) ?? one.latest);
+    const versions = (state.byKey.get(key) ?? []).map(
+      (one) => releasedVersion(state, one, site) ?? one.latest,
+    );
     const last = versions.find(({ deletion }) => deletion === '') ?? versions[0];
     if (last === undefined || last.deletion === 'Background' || this.#confirmed.has(key)) return absent;
     const confirm = `"edgestore fleet withdraw ${site.name}" deletes it`;

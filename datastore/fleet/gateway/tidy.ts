@@ -14,17 +14,26 @@ export interface TidyParts {
 }
 
 /** The site must have sent its digest: before that, it could take a deletion here for one of its own object. */
-export async function tidyUp({ kv, catalog, localResources }: TidyParts, site: string, linkRevision: number): Promise<void> {
+export async function tidyUp(
+  { kv, catalog, localResources }: TidyParts,
+  site: string,
+  linkRevision: number,
+): Promise<void> {
   const replace = async ({ key, modRevision }: KvEntry, value: Uint8Array | null): Promise<boolean> => {
-    const unchanged = [[key, modRevision], [linkKeyOf(site), linkRevision]] as const;
+    const unchanged = [
+      [key, modRevision],
+      [linkKeyOf(site), linkRevision],
+    ] as const;
     return (await kv.txn({ unchanged, writes: [{ key, value }] })).succeeded;
   };
-  const objectsOf = async (resource: string): Promise<KvEntry[]> => (await kv.list(catalog.prefixOf(site, resource), 'values')).entries;
+  const objectsOf = async (resource: string): Promise<KvEntry[]> =>
+    (await kv.list(catalog.prefixOf(site, resource), 'values')).entries;
 
   // Objects without the label were made at the hub, and may exist nowhere else.
   for (const resource of localResources)
     for (const entry of await objectsOf(resource))
-      if (textAt(decode(entry.value)?.tree, 'metadata', 'labels', SITE_LABEL) === site) await replace(entry, null);
+      if (textAt(decode(entry.value)?.tree, 'metadata', 'labels', SITE_LABEL) === site)
+        await replace(entry, null);
 
   // Earlier versions left a pod's node under the name that it has at the site, where `kubectl drain` misses it.
   const renamedKey = `${FLEET_PREFIX}nodes-renamed/${site}`;
@@ -32,7 +41,10 @@ export async function tidyUp({ kv, catalog, localResources }: TidyParts, site: s
   const pods = await objectsOf('pods');
   let isDone = pods.length > 0;
   for (const entry of pods) {
-    const [pod, path] = [decode(entry.value), catalog.locate(site, catalog.ownerOf(entry.key)?.key ?? '')?.path];
+    const [pod, path] = [
+      decode(entry.value),
+      catalog.locate(site, catalog.ownerOf(entry.key)?.key ?? '')?.path,
+    ];
     if (pod === null || path === undefined) continue;
     const renamed = toHub(site, path, toSite(path, pod));
     if (textAt(renamed.tree, 'spec', 'nodeName') !== textAt(pod.tree, 'spec', 'nodeName'))

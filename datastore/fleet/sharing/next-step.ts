@@ -25,11 +25,16 @@ const sitesText = (count: number): string => (count === 1 ? '1 site is' : `${cou
 /** A site that has failed stays failed when it disconnects: the change may be what has cut it off. */
 function stateOf(site: FleetSite, copies: readonly CopyProgress[]): SiteState {
   const { released } = worstOf(copies, (copy) => copy.released);
-  const hasFailedWithLatest = copies.some(({ released: state, copy }) => state === 'failing' && copy !== undefined);
+  const hasFailedWithLatest = copies.some(
+    ({ released: state, copy }) => state === 'failing' && copy !== undefined,
+  );
   return site.isConnected || hasFailedWithLatest ? released : 'away';
 }
 
-export function nextStepOf({ rollout, objects, progress }: Application, sites: readonly FleetSite[]): NextStep {
+export function nextStepOf(
+  { rollout, objects, progress }: Application,
+  sites: readonly FleetSite[],
+): NextStep {
   const { waves } = rollout;
   const latest = latestRevisionOf(objects);
   const lacking = waves.findIndex((_, i) => releasedTo(rollout, i) < latest);
@@ -43,9 +48,13 @@ export function nextStepOf({ rollout, objects, progress }: Application, sites: r
   const since = lacking < 0 ? 0 : releasedTo(rollout, wave);
   const isChanged = ({ latest: { revision } }: SharedObject): boolean => revision > since;
   const concernsAll = objects.some((object) => object.path.resource === NAMESPACES && isChanged(object));
-  const counted = progress.filter(({ object, site }) => concernsAll || isChanged(object) || (keepsPods(object) && site.isConnected));
+  const counted = progress.filter(
+    ({ object, site }) => concernsAll || isChanged(object) || (keepsPods(object) && site.isConnected),
+  );
   const bySite = Map.groupBy(counted, ({ site }) => site);
-  const states = [...bySite].flatMap(([site, copies]) => (waveOf(rollout, site.labels) < wave ? [stateOf(site, copies)] : []));
+  const states = [...bySite].flatMap(([site, copies]) =>
+    waveOf(rollout, site.labels) < wave ? [stateOf(site, copies)] : [],
+  );
   const count = (...wanted: SiteState[]): number => states.filter((state) => wanted.includes(state)).length;
   const [failing, hasProof] = [count('failing'), count('ready', 'changed', 'kept') > 0];
   if (failing > toleratedOf(rollout, states.length)) return step('stop', `${sitesText(failing)} failing`);

@@ -23,9 +23,15 @@ export interface Offer {
 }
 
 /** The last version that is released to the site's wave. */
-export function releasedVersion(state: SharedState, object: SharedObject, { labels }: LabelledSite): SharedVersion | undefined {
+export function releasedVersion(
+  state: SharedState,
+  object: SharedObject,
+  { labels }: LabelledSite,
+): SharedVersion | undefined {
   const rollout = state.rollouts.get(object.latest.application);
-  return rollout === undefined ? object.latest : versionAt(object, releasedTo(rollout, waveOf(rollout, labels)));
+  return rollout === undefined
+    ? object.latest
+    : versionAt(object, releasedTo(rollout, waveOf(rollout, labels)));
 }
 
 /** A site pulls when the revision changes, so that of a template also depends on what is filled in. */

@@ -6,7 +6,16 @@ import type { SharedObject, SharedState } from './state.ts';
 import type { LabelledSite } from './templates.ts';
 
 /** The worst first. A site is in the worst state of its copies. */
-export const SITE_STATES = ['away', 'failing', 'progressing', 'waiting', 'held', 'kept', 'changed', 'ready'] as const;
+export const SITE_STATES = [
+  'away',
+  'failing',
+  'progressing',
+  'waiting',
+  'held',
+  'kept',
+  'changed',
+  'ready',
+] as const;
 export type SiteState = (typeof SITE_STATES)[number];
 export type StateCounts = Record<SiteState, number>;
 
@@ -42,18 +51,25 @@ const READY: Standing = { state: 'ready', message: '' };
 const WAITING: Standing = { state: 'waiting', message: 'its wave is not released' };
 const AWAY: Standing = { state: 'away', message: 'the site is not connected' };
 
-export const runsOnce = ({ path }: SharedObject): boolean => path.resource === 'jobs' || path.resource === 'pods';
-export const keepsPods = ({ path }: SharedObject): boolean => ['deployments', 'statefulsets', 'daemonsets'].includes(path.resource);
-export const isUnfinished = (state: SiteState): boolean => state === 'failing' || state === 'progressing' || state === 'waiting';
+export const runsOnce = ({ path }: SharedObject): boolean =>
+  path.resource === 'jobs' || path.resource === 'pods';
+export const keepsPods = ({ path }: SharedObject): boolean =>
+  ['deployments', 'statefulsets', 'daemonsets'].includes(path.resource);
+export const isUnfinished = (state: SiteState): boolean =>
+  state === 'failing' || state === 'progressing' || state === 'waiting';
 
 export const worstOf = <T>(items: readonly T[], stateOf: (item: T) => SiteState): T =>
-  items.reduce((worst, item) => (SITE_STATES.indexOf(stateOf(item)) < SITE_STATES.indexOf(stateOf(worst)) ? item : worst));
+  items.reduce((worst, item) =>
+    SITE_STATES.indexOf(stateOf(item)) < SITE_STATES.indexOf(stateOf(worst)) ? item : worst,
+  );
 
 function ofWithdrawal({ hold }: FleetSite, copy: KnownCopy | undefined): Standing {
   if (copy === undefined) return READY;
   if (hold !== '') return { state: 'held', message: hold };
   const { refused } = copy.report;
-  return refused === '' ? { state: 'progressing', message: 'it is being withdrawn' } : { state: 'kept', message: refused };
+  return refused === ''
+    ? { state: 'progressing', message: 'it is being withdrawn' }
+    : { state: 'kept', message: refused };
 }
 
 function ofDelivery(offer: Offer, { hold }: FleetSite, copy: KnownCopy | undefined): Standing {
@@ -63,13 +79,18 @@ function ofDelivery(offer: Offer, { hold }: FleetSite, copy: KnownCopy | undefin
   if (!hasArrived) return { state: 'progressing', message: 'it has not arrived yet' };
   const { refused, isDeleted, health, message, differs } = copy.report;
   if (refused !== '' || copy.stuck !== '') return { state: 'failing', message: refused || copy.stuck };
-  if (isDeleted && !runsOnce(offer.object)) return { state: 'changed', message: 'it was deleted at the site' };
+  if (isDeleted && !runsOnce(offer.object))
+    return { state: 'changed', message: 'it was deleted at the site' };
   if (health !== 'ready') return { state: health, message };
   return differs.length === 0 ? READY : { state: 'changed', message: differs.join(', ') };
 }
 
 /** @returns null if the object does not concern the site */
-function progressAt({ state, copies }: FleetFacts, object: SharedObject, site: FleetSite): CopyProgress | null {
+function progressAt(
+  { state, copies }: FleetFacts,
+  object: SharedObject,
+  site: FleetSite,
+): CopyProgress | null {
   const { key } = object.latest;
   const [now, last] = [offerFor(state, key, site), offerOf(state, object, site, 'latest')];
   const copy = copies.byKey.get(key)?.get(site.name);
@@ -80,7 +101,8 @@ function progressAt({ state, copies }: FleetFacts, object: SharedObject, site: F
   }
   if (now === null && last === null && copy === undefined) return null;
   // What is about to be withdrawn holds up nothing.
-  const released = now === null ? ofWithdrawal(site, copy) : last === null ? READY : ofDelivery(now, site, copy);
+  const released =
+    now === null ? ofWithdrawal(site, copy) : last === null ? READY : ofDelivery(now, site, copy);
   const behind: Standing = site.hold === '' ? WAITING : { state: 'held', message: site.hold };
   const standing = !site.isConnected ? AWAY : now?.revision === last?.revision ? released : behind;
   const isCurrent = last !== null && copy?.report.revision === last.revision && copy.report.refused === '';
