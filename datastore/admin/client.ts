@@ -199,7 +199,7 @@ export function openPage(
   files: ClientCredentials,
   path: string,
   timeoutMs: number,
-  method: 'GET' | 'POST' = 'GET',
+  method: 'GET' | 'POST' | 'PATCH' | 'DELETE' = 'GET',
   headers: Readonly<Record<string, string>> = {},
   body?: string,
 ): Promise<IncomingMessage> {

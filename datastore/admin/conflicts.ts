@@ -19,8 +19,17 @@ import type { AdminTarget } from './target.ts';
 const flags = {
   ...adminEndpointsFlags,
   ...adminTokenFlag,
-  prefix: { type: 'string', value: 'PREFIX', default: '', help: 'Only show keys with this prefix.' },
-  all: { type: 'boolean', default: false, help: 'Also show heartbeats, status and what controllers make.' },
+  prefix: {
+    type: 'string',
+    value: 'PREFIX',
+    default: '',
+    help: 'Only show keys with this prefix, from all partitions.',
+  },
+  all: {
+    type: 'boolean',
+    default: false,
+    help: 'Also show earlier partitions, heartbeats, status and what controllers make.',
+  },
   show: { type: 'string', value: 'KEY', help: 'Print the lost value of a key, for "kubectl apply -f -".' },
   write: { type: 'string', value: 'WRITE', help: 'With --show: this write, instead of the latest.' },
   raw: { type: 'boolean', default: false, help: 'With --show: the stored bytes, for "etcdctl put KEY".' },
@@ -34,8 +43,8 @@ export const conflictsUsage = usage(
   'edgestore conflicts [flags]',
   [
     `
-      Shows what needs a person after a reconnection, the edits that lost to a concurrent write, and what was
-      taken back. -o json has all entries, the oldest first.`,
+      Shows what needs a person, and what the last partition has cost: deletions that were reverted, edits that
+      lost to a concurrent write, and pods that have ended. -o json has all entries, the oldest first.`,
     `  KEY    with escapes such as \\n and \\xff; -o json has the exact bytes as keyBase64
   FIELD  of the Kubernetes object; empty for the whole value
   LOST   the value of a short field, or the size
@@ -69,6 +78,9 @@ async function fetchConflicts(target: AdminTarget, prefix: string): Promise<Endp
       conflicts: page.conflicts.filter(isWanted),
       needsPerson: page.needsPerson?.filter(isWanted),
       takenBack: page.takenBack?.filter(isWanted),
+      endedPods: page.endedPods?.filter(isWanted),
+      partitionSince: page.partitionSince,
+      reconnecting: page.reconnecting,
     };
   } catch (error) {
     return { endpoint, error: error instanceof Error ? error.message : String(error) };

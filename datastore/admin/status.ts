@@ -48,6 +48,8 @@ interface EndpointStatus extends Partial<ReplicaFigures> {
   readonly lagSeconds?: number;
   /** Age of the oldest write of a peer that the replica does not have on disk. */
   readonly behindSeconds?: number;
+  /** What it waits for after a partition; missing if nothing. */
+  readonly reconnecting?: readonly string[];
   readonly problems?: readonly string[];
   readonly quarantined?: readonly QuarantinedStatus[];
 }
@@ -86,9 +88,15 @@ async function fetchEndpointStatus(
     const notReady = /^\[-\](.*)$/m.exec(ready.body)?.[1];
     // A replica that is catching up or drained refuses gRPC calls, but serves its pages.
     if (status instanceof Error && (ready.status !== 503 || notReady === undefined)) throw status;
-    const { behindSeconds, problems, quarantined } = (
-      admin.status === 200 ? JSON.parse(admin.body) : {}
-    ) as Pick<EndpointStatus, 'behindSeconds' | 'problems' | 'quarantined'>;
+    const {
+      behindSeconds,
+      reconnecting = [],
+      problems,
+      quarantined,
+    } = (admin.status === 200 ? JSON.parse(admin.body) : {}) as Pick<
+      EndpointStatus,
+      'behindSeconds' | 'reconnecting' | 'problems' | 'quarantined'
+    >;
     const figures = parseFigures(metrics.status === 200 ? metrics.body : '');
     return {
       endpoint: endpoint.address,
@@ -99,6 +107,7 @@ async function fetchEndpointStatus(
       peers: figures.links.length,
       lagSeconds: maxLagSeconds(figures),
       ...(behindSeconds === undefined ? {} : { behindSeconds }),
+      ...(reconnecting.length === 0 ? {} : { reconnecting }),
       ...(problems === undefined ? {} : { problems }),
       ...(quarantined === undefined ? {} : { quarantined }),
     };
@@ -140,6 +149,7 @@ function tableRow(replica: EndpointStatus): string[] {
       ...((replica.behindSeconds ?? 0) > BEHIND_S
         ? [`${Math.round(replica.behindSeconds!)} s behind its peers`]
         : []),
+      ...(replica.reconnecting === undefined ? [] : ['reconnecting']),
       ...alarms.map((alarm) => `alarm ${alarm}`),
     ].join(', '),
   ];

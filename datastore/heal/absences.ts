@@ -3,12 +3,13 @@
  *
  * The home of a node is where its Lease is renewed. A peer's write about a node or its pods is provisional if
  * its author did not know a renewal that was made on this side while that peer was away. So nothing is
- * provisional between replicas that hear of each other, however slow the link, and no clocks are compared.
+ * provisional between replicas that hear of each other, however slow the link, and the clocks of sites are
+ * not compared. A node whose Lease has expired by the reconnection counts as dead.
  */
 import { limits } from '../base/limits.ts';
 import type { Clock } from '../host/host.ts';
 import { inContext, slotOf } from '../replica/types.ts';
-import type { Key, LogId, LogRecord, Stamp } from '../replica/types.ts';
+import type { LogId, LogRecord, Stamp } from '../replica/types.ts';
 
 /**
  * What the author of a write knew about a node of this side.
@@ -24,14 +25,29 @@ interface Renewal {
   readonly renewTime: string;
 }
 
+/** What a node's Lease says. */
+export interface Heartbeat {
+  readonly renewTime: string;
+  /** How much longer it shows that the node is alive. */
+  readonly validMs: number;
+}
+
+export interface StoredRenewal extends Renewal, Heartbeat {
+  readonly node: string;
+}
+
 interface Absence {
+  /** When it began, in ms since the epoch. */
+  sinceMs: number;
   /** The log that the peer writes, as far as its records have shown. */
   log: LogId | null;
   /** A late write of this side that the peer could not receive. */
   missed: Stamp;
   /** By node. */
   readonly renewals: Map<string, Renewal>;
-  readonly corrections: Map<Key, Stamp>;
+  /** By path. */
+  readonly corrections: Map<string, Stamp>;
+  lastCorrection: Stamp | null;
   /** Until then the peer's controllers may act on what they believed during the absence. */
   settledAtMs: number;
 }
@@ -43,6 +59,7 @@ export interface AbsencePorts {
   /** null if the member is evicted, or has not joined yet. */
   logOf(slot: number): LogId | null;
   awayMs(slot: number): number;
+  holds(slot: number, stamp: Stamp): boolean;
 }
 
 const stampOf = ({ log, lamport }: Stamp): Stamp => ({ log, lamport });
@@ -52,12 +69,19 @@ export type Authorship = Pick<LogRecord, 'log' | 'context'>;
 const knows = (record: Authorship, stamp: Stamp): boolean => inContext(record.context(), stamp);
 
 export class Absences {
+  /** When the last partition began whose writes have arrived, in ms since the epoch. */
+  partitionSinceMs: number | null = null;
   readonly #ports: AbsencePorts;
+  readonly #onReconnection: () => void;
+  /** By node, while there is an absence: when its Lease expires; monotonic. */
+  readonly #expiries = new Map<string, number>();
   readonly #bySlot = new Map<number, Absence>();
   #lookedAtMs = -Infinity;
   #healedAtMs = -Infinity;
 
-  constructor(ports: AbsencePorts) {
+  /** @param onReconnection called before the first write of a partition is applied */
+  constructor(ports: AbsencePorts, onReconnection: () => void) {
+    this.#onReconnection = onReconnection;
     this.#ports = ports;
   }
 
@@ -73,9 +97,25 @@ export class Absences {
     return [...this.#bySlot.values()].some(({ settledAtMs }) => nowMs < settledAtMs);
   }
 
-  /** How long ago the last of such writes has arrived. */
-  get sinceHealMs(): number {
-    return this.#ports.clock.monotonicMs() - this.#healedAtMs;
+  /** Whether a member that has returned lacks a correction. */
+  get awaitsConfirmation(): boolean {
+    for (const [slot, { lastCorrection }] of this.#bySlot)
+      if (lastCorrection !== null && !this.#isAway(slot) && !this.#ports.holds(slot, lastCorrection))
+        return true;
+    return false;
+  }
+
+  /** Whether the author of a record had not heard of this side again. */
+  isFromAbsence(record: Authorship): boolean {
+    const absence = this.#bySlot.get(slotOf(record.log));
+    return absence !== undefined && !knows(record, absence.missed);
+  }
+
+  /** The controllers have more to take in. */
+  prolong(): void {
+    const nowMs = this.#ports.clock.monotonicMs();
+    for (const absence of this.#bySlot.values())
+      if (nowMs < absence.settledAtMs) absence.settledAtMs = nowMs + limits.heal_settle_ms;
   }
 
   /** Notes who misses a write of this replica. It need not look at each, and most writes must stay cheap. */
@@ -86,37 +126,54 @@ export class Absences {
     for (const slot of this.away()) this.#missed(slot, stamp);
   }
 
-  /** @param renewTime is only read while somebody is away */
-  renewedHere(node: string, stamp: Stamp, renewTime: () => string): void {
-    for (const slot of this.away())
-      this.#missed(slot, stamp).renewals.set(node, { stamp: stampOf(stamp), renewTime: renewTime() });
+  /** @param read is only called during an absence */
+  renewedHere(node: string, stamp: Stamp, read: () => Heartbeat): void {
+    const away = this.away();
+    if (away.length + this.#bySlot.size === 0) return;
+    const renewal = this.#renewal(node, stamp, read());
+    for (const slot of away) this.#missed(slot, stamp).renewals.set(node, renewal);
     // A node that has only just started is as unknown to the controllers of a peer that has returned.
     for (const { renewals, settledAtMs } of this.#bySlot.values())
-      if (!renewals.has(node) && this.#ports.clock.monotonicMs() < settledAtMs)
-        renewals.set(node, { stamp: stampOf(stamp), renewTime: renewTime() });
+      if (!renewals.has(node) && this.#ports.clock.monotonicMs() < settledAtMs) renewals.set(node, renewal);
   }
 
-  /** For a renewal from before the start of this process, which any peer may have missed. */
-  renewedEarlier(node: string, stamp: Stamp, renewTime: string): void {
-    for (const slot of this.#ports.peers())
-      this.#missed(slot, stamp).renewals.set(node, { stamp: stampOf(stamp), renewTime });
+  /** For a renewal from before this store was opened, which any peer may have missed. */
+  renewedEarlier({ node, stamp, ...heartbeat }: StoredRenewal): void {
+    const renewal = this.#renewal(node, stamp, heartbeat);
+    for (const slot of this.#ports.peers()) {
+      const { renewals } = this.#missed(slot, stamp);
+      if (heartbeat.validMs > 0) renewals.set(node, renewal);
+    }
   }
 
-  renewedAtPeer(node: string, record: LogRecord, renewTime: () => string): void {
+  renewedAtPeer(node: string, record: LogRecord, read: () => Heartbeat): void {
     if (this.#bySlot.size === 0) return;
     const renewals = this.#bySlot.get(slotOf(record.log))?.renewals;
     if (renewals !== undefined) {
       // The kubelet has moved to the other side.
-      if ((renewals.get(node)?.renewTime ?? '') < renewTime()) renewals.delete(node);
+      if (renewals.has(node) && renewals.get(node)!.renewTime < read().renewTime) renewals.delete(node);
       return;
     }
     // The author is of this side: a site may have several replicas.
-    for (const slot of this.away())
-      this.#bySlot.get(slot)?.renewals.set(node, { stamp: stampOf(record), renewTime: renewTime() });
+    const renewal = this.#renewal(node, record, read());
+    for (const slot of this.away()) this.#bySlot.get(slot)?.renewals.set(node, renewal);
+  }
+
+  #renewal(node: string, stamp: Stamp, { renewTime, validMs }: Heartbeat): Renewal {
+    this.#expiries.set(node, this.#ports.clock.monotonicMs() + validMs);
+    return { stamp: stampOf(stamp), renewTime };
+  }
+
+  #forgetDeadNodes(nowMs: number): void {
+    for (const [node, expiryMs] of this.#expiries) {
+      if (nowMs < expiryMs) continue;
+      this.#expiries.delete(node);
+      for (const { renewals } of this.#bySlot.values()) renewals.delete(node);
+    }
   }
 
   /** Must be called with each record of a peer. Ends the absence of its author when that has settled. */
-  received(record: LogRecord): void {
+  received(record: Authorship): void {
     const slot = slotOf(record.log);
     const absence = this.#bySlot.get(slot);
     if (absence === undefined) return;
@@ -125,32 +182,46 @@ export class Absences {
     // These writes know everything, and those of its absence are still to come.
     if (record.log !== absence.log && record.log === this.#ports.logOf(slot)) {
       absence.log = record.log;
-      absence.settledAtMs = nowMs + limits.heal_settle_ms;
+      this.#unsettle(absence, nowMs);
     }
     const hadSettled = nowMs >= absence.settledAtMs;
     if (knows(record, absence.missed)) {
-      if (hadSettled) this.#bySlot.delete(slot);
+      const { lastCorrection } = absence;
+      if (hadSettled && (lastCorrection === null || knows(record, lastCorrection))) this.#bySlot.delete(slot);
       return;
     }
+    // Not within a batch, during which no kubelet can renew anything.
+    if (nowMs - this.#healedAtMs > limits.heal_away_ms) this.#forgetDeadNodes(nowMs);
     this.#healedAtMs = nowMs;
-    absence.settledAtMs = nowMs + limits.heal_settle_ms;
+    this.#unsettle(absence, nowMs);
     // These are of an earlier absence, and do not show that the node was alive during this one.
     if (hadSettled)
       for (const [node, { stamp }] of absence.renewals)
         if (knows(record, stamp)) absence.renewals.delete(node);
   }
 
-  /** This replica has written its own version of an object. */
-  corrected(key: Key, stamp: Stamp): void {
-    for (const { corrections } of this.#bySlot.values()) corrections.set(key, stampOf(stamp));
+  #unsettle(absence: Absence, nowMs: number): void {
+    if (nowMs >= absence.settledAtMs && !this.isSettling) {
+      this.partitionSinceMs = absence.sinceMs;
+      this.#onReconnection();
+    }
+    absence.settledAtMs = nowMs + limits.heal_settle_ms;
   }
 
-  /** @param key of the object that the record changes: the node, one of its pods, or their endpoints */
-  knowledge(record: Authorship, node: string, key: Key): Knowledge {
+  /** This replica has written its own version of an object. */
+  corrected(path: string, stamp: Stamp): void {
+    for (const absence of this.#bySlot.values()) {
+      absence.corrections.set(path, stamp);
+      absence.lastCorrection = stamp;
+    }
+  }
+
+  /** @param path of the object that the record changes: the node, one of its pods, or their endpoints */
+  knowledge(record: Authorship, node: string, path: string): Knowledge {
     const absence = this.#bySlot.get(slotOf(record.log));
     const renewal = absence?.renewals.get(node);
     if (absence === undefined || renewal === undefined) return 'informed';
-    const correction = absence.corrections.get(key);
+    const correction = absence.corrections.get(path);
     if (!knows(record, renewal.stamp) || (correction !== undefined && !knows(record, correction)))
       return 'blind';
     return 'settling';
@@ -158,16 +229,29 @@ export class Absences {
 
   /** The slots of the members that are out of reach now. */
   away(): number[] {
-    return this.#ports.peers().filter((slot) => this.#ports.awayMs(slot) > limits.heal_away_ms);
+    return this.#ports.peers().filter((slot) => this.#isAway(slot));
+  }
+
+  #isAway(slot: number): boolean {
+    return this.#ports.awayMs(slot) > limits.heal_away_ms;
   }
 
   #missed(slot: number, stamp: Stamp): Absence {
     let absence = this.#bySlot.get(slot);
     if (absence === undefined) {
       const log = this.#ports.logOf(slot);
-      absence = { log, missed: stampOf(stamp), renewals: new Map(), corrections: new Map(), settledAtMs: 0 };
+      absence = {
+        sinceMs: 0,
+        lastCorrection: null,
+        log,
+        missed: stampOf(stamp),
+        renewals: new Map(),
+        corrections: new Map(),
+        settledAtMs: 0,
+      };
       this.#bySlot.set(slot, absence);
     }
+    absence.sinceMs = this.#ports.clock.wallMs() - this.#ports.awayMs(slot);
     if (stamp.lamport > absence.missed.lamport) absence.missed = stampOf(stamp);
     return absence;
   }

@@ -10,7 +10,7 @@ import { controllerOf, namespaceOf, withItems } from './fields.ts';
 import { JOBS } from './jobs.ts';
 import type { HealRule, Objects } from './rule.ts';
 
-const CRON_JOBS = 'cronjobs/';
+export const CRON_JOBS = 'cronjobs/';
 
 /** The controller names a Job after its CronJob and the minute of the tick. @returns null for others */
 export function tickOf(
@@ -49,8 +49,8 @@ export function cronJobRules(objects: Objects): HealRule[] {
   const cronJobs: HealRule = {
     resource: CRON_JOBS,
     when: 'either',
-    amend({ path }) {
-      lastTicksMs.set(path, lastTickMsBefore(path));
+    amend({ path, shown }) {
+      lastTicksMs.set(path, lastTicksMs.get(path) ?? lastTickMsOf(shown));
       return null;
     },
     review(path) {

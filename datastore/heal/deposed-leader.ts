@@ -1,20 +1,16 @@
 /**
  * During a cut each side elects a kube-controller-manager. The one whose Lease loses at the heal works on
  * until its renew deadline. If both then reduce a workload, each may choose other pods, and too few remain.
- * So for the duration of that Lease, the losing side refuses to begin the deletion of a pod on a node.
- * Nor does it start the work of a Job or CronJob, which would run twice.
+ * So until that Lease has expired, the writes with which it could do harm wait at its site. Those of the
+ * controller manager end with it, and those of people are carried out afterwards.
  */
-import { errUnavailable } from '../base/errors.ts';
-import type { EtcdError } from '../base/errors.ts';
 import { limits } from '../base/limits.ts';
 import type { Clock } from '../host/host.ts';
-import { decode } from '../merge/codec/codec.ts';
 import type { DecodedObject } from '../merge/codec/codec.ts';
 import { textAt } from '../merge/tree.ts';
 import { tickOf } from './cron-jobs.ts';
 import { controllerOf, numberAt } from './fields.ts';
-import { JOBS } from './jobs.ts';
-import { beginsDeletion, PODS } from './pods.ts';
+import { beginsDeletion } from './pods.ts';
 import type { Arrival, HealRule, Objects } from './rule.ts';
 
 const startsWork = (object: DecodedObject): boolean =>
@@ -45,18 +41,15 @@ export class DeposedLeader implements HealRule {
     return this.#stopsAtMs !== null;
   }
 
-  /** For a put of a client while `mayBeWorking`. */
-  refusalOf(path: string, value: Uint8Array): EtcdError | null {
-    if (!path.startsWith(PODS) && !path.startsWith(JOBS)) return null;
-    const [before, after] = [this.#objects.get(path), decode(value)];
-    if (before === null && after !== null && startsWork(after))
-      return errUnavailable(
-        'the sites have just reconnected, and the controller manager of another one leads',
-      );
-    if (!beginsDeletion(before, after)) return null;
-    const seconds = Math.ceil((this.#stopsAtMs! - this.#clock.monotonicMs()) / 1_000);
-    return errUnavailable(
-      `the sites have just reconnected, and two controller managers may lead; delete the pod in ${seconds} s`,
-    );
+  /** False if the leader uses another replica, so that no write here is one of its controllers'. */
+  get mayLeadHere(): boolean {
+    return this.#objects.writerOf(this.resource) === null || this.#objects.isWrittenHere(this.resource);
+  }
+
+  /** Whether a client's put must wait: it stops a pod, changes a ReplicaSet, or starts the work of a Job. */
+  holdsBack(before: DecodedObject | null, after: DecodedObject): boolean {
+    if (!this.mayBeWorking) return false;
+    if (after.kind === 'ReplicaSet') return true;
+    return before === null ? startsWork(after) : beginsDeletion(before, after);
   }
 }

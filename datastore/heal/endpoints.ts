@@ -34,7 +34,7 @@ type Misjudged = (
 
 const misjudged =
   (absences: Absences, objects: Objects): Misjudged =>
-  ({ key, record }, shown, arrived) => {
+  ({ path, record }, shown, arrived) => {
     const [before, after] = [shown, arrived].map((all) => new Set(all.filter((e) => e.isReady).map(podOf)));
     const pods = new Set<string>();
     for (const endpoint of [...shown, ...arrived]) {
@@ -44,7 +44,7 @@ const misjudged =
       // A node of this side that has died has renewed nothing, and its pods must not get traffic again.
       const home = objects.writerOf(NODE_LEASES + node);
       const isOfThisSide = home !== null && !absences.has(home);
-      if (!isOfThisSide && absences.knowledge(record, node, key) === 'informed') continue;
+      if (!isOfThisSide && absences.knowledge(record, node, path) === 'informed') continue;
       const pod = objects.get(pathOf(endpoint));
       const serves = pod?.uid === uid && conditionOf(pod, 'Ready') === 'True' && !isTerminating(pod);
       if (serves !== after!.has(uid)) pods.add(uid);
@@ -81,7 +81,7 @@ export const endpointSliceRule = (absences: Absences, objects: Objects): HealRul
       const path = `services/specs/${textAt(tree, 'metadata', 'namespace')}/${service}`;
       // The peer has found it empty, and did not know of the pods that were added here.
       const isBlind = before.some(
-        ({ node }) => absences.knowledge(arrival.record, textAt(node, 'nodeName'), arrival.key) === 'blind',
+        ({ node }) => absences.knowledge(arrival.record, textAt(node, 'nodeName'), arrival.path) === 'blind',
       );
       return pods.size > 0 && isBlind ? { object: shown, stillHolds: () => objects.has(path) } : null;
     }

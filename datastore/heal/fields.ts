@@ -1,6 +1,6 @@
 /** Reads and changes the fields of decoded objects that several rules of the heal need. */
 import type { DecodedObject } from '../merge/codec/codec.ts';
-import { itemsAt, list, nodeAt, replaceAt, textAt } from '../merge/tree.ts';
+import { equal, itemsAt, list, nodeAt, replaceAt, textAt } from '../merge/tree.ts';
 import type { TreeNode } from '../merge/tree.ts';
 
 /** @param value undefined removes the field */
@@ -38,16 +38,40 @@ export const isSameObject = (a: DecodedObject, b: DecodedObject): boolean =>
 
 export const namespaceOf = ({ tree }: DecodedObject): string => textAt(tree, 'metadata', 'namespace');
 
-/** The owner that controls the object; undefined unless it has one of this kind. */
-export function controllerOf(
-  { tree }: DecodedObject,
-  apiVersion: string,
-  kind: string,
-): { readonly name: string; readonly uid: string } | undefined {
-  const owner = itemsAt(tree, 'metadata', 'ownerReferences').find((one) => {
+export const nameOf = ({ tree }: DecodedObject): string => textAt(tree, 'metadata', 'name');
+
+/** A field such as `maxUnavailable`, which is a number or a percentage of `total`. Not rounded. */
+export const shareOf = (field: TreeNode | undefined, total: number): number =>
+  textAt(field) === '' ? numberAt(field) : (total * Number.parseInt(textAt(field))) / 100;
+
+/** With the finalizers that the peer's controllers have removed because the object was ending. */
+export function withoutDeletion(shown: DecodedObject, arrived: DecodedObject): DecodedObject {
+  const kept = itemsAt(shown.tree, 'metadata', 'finalizers');
+  const added = itemsAt(arrived.tree, 'metadata', 'finalizers').filter(
+    (finalizer) => !kept.some((one) => equal(one, finalizer)),
+  );
+  return ['deletionTimestamp', 'deletionGracePeriodSeconds'].reduce(
+    (object, name) => withFieldOf(shown, object, 'metadata', name),
+    withItems(arrived, ['metadata', 'finalizers'], [...kept, ...added]),
+  );
+}
+
+export const ownersOf = ({ tree }: DecodedObject): readonly TreeNode[] =>
+  itemsAt(tree, 'metadata', 'ownerReferences');
+
+export const controllerReferenceOf = (object: DecodedObject): TreeNode | undefined =>
+  ownersOf(object).find((one) => {
     const flag = nodeAt(one, 'controller');
     return flag?.kind === 'bool' && flag.value;
   });
+
+/** The owner that controls the object; undefined unless it has one of this kind. */
+export function controllerOf(
+  object: DecodedObject,
+  apiVersion: string,
+  kind: string,
+): { readonly name: string; readonly uid: string } | undefined {
+  const owner = controllerReferenceOf(object);
   const isOfKind = textAt(owner, 'apiVersion') === apiVersion && textAt(owner, 'kind') === kind;
   return isOfKind ? { name: textAt(owner, 'name'), uid: textAt(owner, 'uid') } : undefined;
 }

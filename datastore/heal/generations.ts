@@ -29,7 +29,7 @@ export const generationRule: HealRule = {
   },
 };
 
-const TEMPLATE_GENERATION = ['metadata', 'annotations', 'deprecated.daemonset.template.generation'];
+export const TEMPLATE_GENERATION = ['metadata', 'annotations', 'deprecated.daemonset.template.generation'];
 
 /**
  * A DaemonSet also counts its templates, and takes a pod with the present number for updated. If two sides
@@ -42,7 +42,7 @@ export const daemonSetRule: HealRule = {
     if (arrived === null) return null;
     const templateOf = ({ tree }: DecodedObject): TreeNode => nodeAt(tree, 'spec', 'template') ?? EMPTY;
     const numberOf = ({ tree }: DecodedObject): number => Number(textAt(tree, ...TEMPLATE_GENERATION)) || 0;
-    const others = versions.filter(
+    const others = versions().filter(
       (one) => isSameObject(one, arrived) && !equal(templateOf(one), templateOf(arrived)),
     );
     const used = Math.max(0, ...others.map(numberOf));

@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import { limits } from '../base/limits.ts';
-import { A, B, lease, Sites } from './testing.ts';
+import { A, B, lease, Sites, WAITS } from './testing.ts';
 
 const POD = 'pods/shop/web';
 const NODE = 'minions/b1';
@@ -15,6 +15,11 @@ const pod = (ready = 'True', metadata = {}, node = 'b1', name = 'web') => ({
   spec: { nodeName: node },
   status: { phase: 'Running', conditions: [{ type: 'Ready', status: ready }] },
 });
+const evicted = (metadata = {}) => {
+  const object = pod('False', { ...metadata, ...deleted });
+  const condition = { type: 'DisruptionTarget', status: 'True', reason: 'DeletionByTaintManager' };
+  return { ...object, status: { ...object.status, conditions: [...object.status.conditions, condition] } };
+};
 const node = (ready, ...taints) => ({
   kind: 'Node',
   apiVersion: 'v1',
@@ -67,17 +72,17 @@ describe('a pod that the other site has given up', () => {
   test('never ends for its own kubelet, and is shown there as deleted and created', async () => {
     const sites = await cutSites();
     await sites.set(A, POD, pod('False'));
-    await sites.set(A, POD, pod('False', deleted));
+    await sites.set(A, POD, evicted());
     await sites.heal();
     expect(distinct(sites.history(B, POD))).toEqual([pod()]);
-    expect(sites.history(A, POD).slice(-3)).toEqual([pod('False', deleted), null, pod()]);
+    expect(sites.history(A, POD).slice(-3)).toEqual([evicted(), null, pod()]);
     expect(sites.failures).toEqual([]);
   });
 
   test('keeps what else both sites have changed, and its finalizers', async () => {
     const finalizers = ['batch.kubernetes.io/job-tracking'];
     const sites = await cutSites({ [POD]: pod('True', { finalizers }) });
-    await sites.set(A, POD, pod('False', { ...deleted, labels: { a: '1' } }));
+    await sites.set(A, POD, evicted({ labels: { a: '1' } }));
     await sites.set(B, POD, pod('True', { finalizers, annotations: { b: '1' } }));
     await sites.heal();
     const merged = pod('True', { finalizers, labels: { a: '1' }, annotations: { b: '1' } });
@@ -89,7 +94,7 @@ describe('a pod that the other site has given up', () => {
     const sites = await cutSites({}, 3);
     await sites.set(2, 'configmaps/shop/c', { kind: 'ConfigMap', apiVersion: 'v1', metadata: { uid: 'c' } });
     await sites.exchange(1, B, 2);
-    await sites.set(A, POD, pod('False', deleted));
+    await sites.set(A, POD, evicted());
     sites.connect();
     await sites.pull(sites.stores[2], sites.stores[A]);
     await sites.heal();
@@ -101,7 +106,7 @@ describe('a pod that the other site has given up', () => {
     'is written back after a restart in between, from the %s',
     async (from) => {
       const sites = await cutSites();
-      await sites.set(A, POD, pod('False', deleted));
+      await sites.set(A, POD, evicted());
       // A replica that has just started catches up before it may write.
       await sites.restart(B);
       sites.connect();
@@ -117,14 +122,9 @@ describe('a pod that the other site has given up', () => {
 
   test('ends if that site deletes it again when its controllers know better', async () => {
     const sites = await cutSites();
-    await sites.set(A, POD, pod('False', deleted));
+    await sites.set(A, POD, evicted());
     sites.connect();
     await sites.exchange(2, A, B);
-    await expect(sites.set(A, POD, pod('True', deleted))).rejects.toThrow(
-      /reconnected; delete the pod in \d+ s/,
-    );
-    await expect(sites.set(B, POD, pod('True', deleted))).rejects.toThrow('just reconnected');
-    await sites.clock.run(limits.heal_caches_ms);
     await sites.set(A, POD, pod('True', deleted));
     await sites.heal();
     expect(everywhere(sites, POD)).toEqual([pod('True', deleted), pod('True', deleted)]);
@@ -147,7 +147,7 @@ describe('a pod that the other site has given up', () => {
     await sites.set(A, POD, pod('False'));
     sites.connect();
     await sites.pull(sites.stores[A], sites.stores[B]);
-    await sites.set(A, POD, pod('False', deleted));
+    await sites.set(A, POD, evicted());
     await sites.heal();
     expect(everywhere(sites, POD)).toEqual([pod(), pod()]);
   });
@@ -202,9 +202,9 @@ test('the pods of a machine that has died end', async () => {
   await sites.clock.run(limits.heal_settle_ms);
   await sites.cut();
   await sites.set(B, 'configmaps/shop/c', { kind: 'ConfigMap', apiVersion: 'v1', metadata: { uid: 'c' } });
-  await sites.set(A, POD, pod('False', deleted));
+  await sites.set(A, POD, evicted());
   await sites.heal();
-  expect(everywhere(sites, POD)).toEqual([pod('False', deleted), pod('False', deleted)]);
+  expect(everywhere(sites, POD)).toEqual([evicted(), evicted()]);
 });
 
 test('pods run on if an evicted site returns, and its new log arrives before the old one', async () => {
@@ -213,21 +213,22 @@ test('pods run on if an evicted site returns, and its new log arrives before the
   await sites.heal();
   await sites.cut(2);
   await sites.renew(B, 'b1');
-  await sites.set(2, POD, pod('False', deleted));
+  await sites.set(2, POD, evicted());
   await sites.evict();
   sites.connect();
   await sites.joinAgain();
   await sites.raiseStamps(2, 2);
   await sites.exchange(1, B, 2);
   await sites.clock.run(limits.heal_settle_ms);
+  await sites.renew(B, 'b1');
   await sites.salvage();
   await sites.serve();
   expect(distinct(sites.history(B, POD))).toEqual([pod()]);
   expect(everywhere(sites, POD)).toEqual([pod(), pod(), pod()]);
   await sites.clock.run(limits.heal_settle_ms);
-  await sites.set(2, POD, pod('False', deleted));
+  await sites.set(2, POD, evicted());
   await sites.heal();
-  expect(sites.object(B, POD)).toEqual(pod('False', deleted));
+  expect(sites.object(B, POD)).toEqual(evicted());
 });
 
 test('between connected sites a deletion holds, even if it crosses a renewal', async () => {
@@ -344,7 +345,7 @@ test('the site whose controller manager has lost deletes no pod until that has s
   await sites.raiseStamps(A, 5);
   await sites.set(A, path, heldBy('a'));
   await sites.heal();
-  await expect(sites.set(B, POD, pod('True', deleted))).rejects.toThrow(/two controller managers.* in \d+ s/);
+  await expect(sites.set(B, POD, pod('True', deleted))).rejects.toThrow(WAITS);
   await sites.set(B, POD, pod('False'));
   await sites.set(A, 'pods/shop/other', other(deleted));
   await sites.clock.run(15_000);
@@ -378,21 +379,8 @@ test('an old ReplicaSet is not scaled down for pods that the new one is about to
   await set(B, 'old', 1, 1);
   await sites.clock.run(limits.heal_settle_ms);
   await expect(set(B, 'old', 0, 1)).rejects.toThrow('too few available pods');
-  await sites.clock.run(limits.heal_rollout_ms);
+  await set(B, 'new', 2, 2);
   await set(B, 'old', 0, 1);
-});
-
-test('a pod whose deletion was refused is written again, so that its controller need not wait', async () => {
-  const sites = await cutSites({ 'pods/shop/lost': pod('False', {}, 'dead', 'lost') });
-  await sites.set(A, POD, pod('False'));
-  sites.connect();
-  await sites.exchange(2, A, B);
-  await expect(sites.set(A, POD, pod('True', deleted))).rejects.toThrow('just reconnected');
-  const events = sites.history(A, POD).length;
-  // Kubernetes tries an eviction only for a moment.
-  await sites.set(A, 'pods/shop/lost', pod('False', deleted, 'dead', 'lost'));
-  await sites.clock.run(60_000);
-  expect(sites.history(A, POD).slice(events)).toEqual([pod()]);
 });
 
 test('if both sites have updated a DaemonSet, no pod of the loser counts as updated', async () => {

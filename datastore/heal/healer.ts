@@ -3,37 +3,44 @@
  * change, this replica shows the amended object at once, so that its watchers never see the peer's version.
  * Then it puts what it shows. For all other replicas, of any release, that is an ordinary write.
  */
-import { errUnavailable } from '../base/errors.ts';
 import type { EtcdError } from '../base/errors.ts';
 import { limits } from '../base/limits.ts';
 import type { Service } from '../base/service.ts';
 import type { Clock } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
-import { unlessDamaged } from '../journal/errors.ts';
+import type { Pause } from '../host/time-slices.ts';
 import type { Keyspace } from '../keyspace/keyspace.ts';
 import { decode, encode } from '../merge/codec/codec.ts';
+import type { DecodedObject } from '../merge/codec/codec.ts';
 import { sameValue } from '../merge/heads.ts';
-import { textAt } from '../merge/tree.ts';
+import { equal } from '../merge/tree.ts';
 import { inContext, slotOf, Space } from '../replica/types.ts';
-import type { Key, LogId, LogRecord } from '../replica/types.ts';
+import type { Key, LogId, LogRecord, Stamp } from '../replica/types.ts';
 import { Absences } from './absences.ts';
-import { cronJobRules } from './cron-jobs.ts';
+import type { Authorship, Heartbeat } from './absences.ts';
+import { Backlog } from './backlog.ts';
+import type { Decision } from './backlog.ts';
+import { claimRule } from './claims.ts';
+import { CRON_JOBS, cronJobRules } from './cron-jobs.ts';
 import { DeposedLeader } from './deposed-leader.ts';
+import { endedPodsRule } from './ended-pods.ts';
 import { endpointSliceRule, endpointsRule } from './endpoints.ts';
 import { daemonSetRule, generationRule } from './generations.ts';
-import { refusalOfBinding } from './identities.ts';
-import { jobRules, refusalOfJobPod } from './jobs.ts';
-import { NODE_LEASES, nodeRule } from './nodes.ts';
-import { podRule, PODS } from './pods.ts';
-import { Reminders } from './reminders.ts';
+import { HomePods } from './home-pods.ts';
+import { jobRules, JOBS } from './jobs.ts';
+import { Namesakes } from './namesakes.ts';
+import { heartbeatOf, NODE_LEASES, nodeRule, NODES, renewalsIn } from './nodes.ts';
+import { PODS } from './pods.ts';
+import { Reconnection } from './reconnection.ts';
 import { Replacements } from './replacements.ts';
-import { refusalOfScaleDown, REPLICA_SETS } from './rollouts.ts';
-import type { Amendment, HealRule, Objects } from './rule.ts';
-import { StaleCaches } from './stale-caches.ts';
+import { replicaSetRule } from './rollouts.ts';
+import type { HealRule, PodEnded } from './rule.ts';
 import { StoredObjects } from './stored-objects.ts';
 import type { PutObject } from './stored-objects.ts';
 import { EndangeredVolumes } from './volumes.ts';
 
+/** The rules of other resources read these, and those of the later ones read the earlier. */
+const REPLAYED_FIRST = [NODES, CRON_JOBS, JOBS, PODS];
 /** No rule looks at their conflicts, and they have the most. */
 const HEARTBEATS = /^(leases|events)\//;
 
@@ -44,32 +51,42 @@ export interface HealerPorts {
   /** --merge-prefix. */
   readonly prefix: string;
   readonly slot: number;
+  /** Whether a member's writes count as this replica's: a follower notes its group's, to be able to take over. */
+  readonly isOwn: (slot: number) => boolean;
   /** The slots of the other members. */
   readonly peers: () => readonly number[];
   readonly logOf: (slot: number) => LogId | null;
   readonly awayMs: (slot: number) => number;
+  /** Whether a member has reported that it holds a write. */
+  readonly holds: (slot: number, stamp: Stamp) => boolean;
   /** Calls a function when no change of a peer is partly applied. */
-  readonly betweenChanges: (run: () => void) => void;
+  readonly betweenChanges: (run: () => void) => Promise<void>;
   readonly mayWrite: () => boolean;
   readonly put: PutObject;
-  readonly takenBack: (key: Key, what: string) => void;
+  readonly takenBack: (key: Key, what: string, byPerson: boolean) => void;
+  readonly podEnded: (key: Key, why: string) => void;
   readonly needsPerson: (key: Key, what: string, cure: readonly string[]) => void;
 }
 
+/** A change of a peer, before it is decoded. */
+interface Change {
+  readonly path: string;
+  readonly record: Authorship;
+  readonly shown: Uint8Array | null;
+  readonly arrived: Uint8Array | null;
+  readonly wasUnseen: boolean;
+}
+
 export class Healer implements Service {
+  readonly reconnection: Reconnection;
   readonly #ports: HealerPorts;
   readonly #objects: StoredObjects;
   readonly #absences: Absences;
-  readonly #deposed: DeposedLeader;
-  readonly #caches: StaleCaches;
-  readonly #reminders: Reminders;
-  readonly #volumes: EndangeredVolumes;
+  readonly #namesakes: Namesakes;
   readonly #rules: readonly HealRule[];
+  readonly #backlog: Backlog;
   readonly #nodeLeases: string;
-  /** The keys that show an amended object which has not been written yet. */
-  readonly #amended = new Map<Key, Omit<Amendment, 'object'>>();
-  /** Paths by rule. */
-  readonly #unreviewed = new Map<HealRule, Set<string>>();
+  readonly #openedAtMs: number;
   #isRunning = false;
   #isScheduled = false;
 
@@ -78,19 +95,44 @@ export class Healer implements Service {
     const { clock, keyspace, prefix } = ports;
     this.#ports = ports;
     this.#nodeLeases = prefix + NODE_LEASES;
-    const objects = (this.#objects = new StoredObjects(keyspace, prefix, ports.put));
-    const absences = (this.#absences = new Absences(ports));
-    this.#deposed = new DeposedLeader(clock, objects);
-    this.#caches = new StaleCaches(clock, objects);
-    this.#reminders = new Reminders(clock, objects, (write) =>
-      ports.betweenChanges(() => {
-        if (this.#isRunning && ports.mayWrite()) write();
-      }),
-    );
-    this.#volumes = new EndangeredVolumes(objects, (path, what, cure) =>
+    this.#openedAtMs = clock.wallMs();
+    const ended: PodEnded = (path, why) => ports.podEnded(prefix + path, why);
+    const objects = (this.#objects = new StoredObjects(ports));
+    const absences = (this.#absences = new Absences(ports, () => this.#reset()));
+    const namesakes = (this.#namesakes = new Namesakes(objects, ended));
+    const leader = new DeposedLeader(clock, objects);
+    const volumes = new EndangeredVolumes(objects, (path, what, cure) =>
       ports.needsPerson(prefix + path, what, cure),
     );
-    this.#rules = [...rulesOf(absences, objects, this.#volumes), this.#deposed, this.#caches];
+    // The corrections are written in this order, which is the one in which controllers derive them.
+    this.#rules = [
+      nodeRule(absences),
+      replicaSetRule,
+      endedPodsRule(absences, objects, ended),
+      new Replacements(absences, objects),
+      new HomePods(absences, objects),
+      ...volumes.rules,
+      claimRule(absences, objects),
+      endpointSliceRule(absences, objects),
+      endpointsRule(absences, objects),
+      ...cronJobRules(objects),
+      ...jobRules(objects),
+      daemonSetRule,
+      generationRule,
+      namesakes,
+      leader,
+    ];
+    this.#backlog = new Backlog(this.#rules);
+    this.reconnection = new Reconnection({
+      clock,
+      objects,
+      absences,
+      leader,
+      namesakes,
+      volumes,
+      later: (path, write) => this.#later(path, write),
+      isCorrecting: () => this.#hasWork,
+    });
     this.#recover();
     keyspace.sink.beforeRecord((record) => this.#observe(record));
     keyspace.sink.amend = (key, record, read) => this.#amend(key, record, read);
@@ -105,195 +147,224 @@ export class Healer implements Service {
     this.#isRunning = false;
   }
 
-  /** The error for a put of a client that must wait; null for nearly all. */
-  refusalOfPut(key: Key, value: Uint8Array): EtcdError | null {
+  /** The error for a write of a client that must wait; null for nearly all. @param value null: a deletion */
+  refusalOf(key: Key, value: Uint8Array | null): EtcdError | null {
     const { prefix } = this.#ports;
     if (!key.startsWith(prefix)) return null;
-    return this.#guarded(key, () => this.#refusalOf(key.slice(prefix.length), value)) ?? null;
+    const path = key.slice(prefix.length);
+    return this.#guarded(path, () => this.reconnection.refusalOf(path, value)) ?? null;
   }
 
-  #refusalOf(path: string, value: Uint8Array): EtcdError | null {
-    const objects = this.#objects;
-    if (this.#volumes.holdsBack(path))
-      return errUnavailable('the claims of another site are being merged; try again');
-    if (path.startsWith(REPLICA_SETS))
-      return this.#absences.sinceHealMs < limits.heal_rollout_ms
-        ? this.#reminders.after(refusalOfScaleDown(objects, path, value), path)
-        : null;
-    const deposed = this.#deposed.mayBeWorking
-      ? this.#reminders.after(this.#deposed.refusalOf(path, value), path)
-      : null;
-    if (deposed !== null || !path.startsWith(PODS)) return deposed;
-    const away = this.#absences.away();
-    return (
-      this.#reminders.after(this.#caches.refusalOf(path, value), path) ??
-      (away.length > 0 ? refusalOfBinding(objects, away, path, value) : null) ??
-      (this.#absences.isSettling ? refusalOfJobPod(objects, path, value) : null)
+  /**
+   * For a replica that was evicted, and has joined again with an empty disk: nothing that the others have
+   * decided has passed the rules. So before it serves, each difference from its old disk counts as such a change.
+   * @param old what its clients saw last
+   */
+  async returned(old: Keyspace, pause: Pause): Promise<void> {
+    const { peers, logOf, betweenChanges } = this.#ports;
+    const before = new StoredObjects({ ...this.#ports, keyspace: old });
+    const records = peers()
+      .flatMap((slot) => logOf(slot) ?? [])
+      .map((log) => ({ log, context: () => new Map<LogId, number>() }));
+    // Since this store was opened, no kubelet could renew anything here. One may have moved to another replica.
+    const renewals = renewalsIn(before, this.#openedAtMs).filter(({ node, renewTime }) =>
+      this.#guarded(
+        NODE_LEASES + node,
+        () => heartbeatOf(this.#objects.get(NODE_LEASES + node)).renewTime <= renewTime,
+      ),
     );
+    if (renewals.length === 0 || records.length === 0) return;
+    for (const renewal of renewals) this.#absences.renewedEarlier(renewal);
+    const paths = [...REPLAYED_FIRST, ''].flatMap((resource) =>
+      before.list(resource).concat(this.#objects.list(resource)),
+    );
+    for (const path of new Set(paths)) {
+      await pause();
+      await betweenChanges(() => {
+        for (const record of records) this.#absences.received(record);
+        this.#guarded(path, () => this.#replay(path, records[0]!, before));
+      });
+    }
   }
 
-  /** The last process may have ended during a cut, or between showing an object and writing it. */
+  #replay(path: string, record: Authorship, before: StoredObjects): void {
+    const rules = this.#rulesFor(path, true);
+    if (rules.length === 0) return;
+    const [shown, arrived] = [before.value(path), this.#objects.value(path)];
+    if (sameValue(shown, arrived)) return;
+    const outcome = this.#apply(rules, {
+      path,
+      record,
+      shown,
+      arrived,
+      wasUnseen: before.isWrittenHere(path),
+    });
+    if (outcome === undefined) return;
+    const object = outcome.value && decode(outcome.value);
+    if (outcome.decision.stillHolds?.(object) === false) return;
+    this.#objects.write(path, object);
+    this.#corrected(path, outcome.decision, object);
+  }
+
+  /** The last process may have ended during a partition, or between showing an object and writing it. */
   #recover(): void {
-    const { prefix, slot, keyspace, peers } = this.#ports;
-    if (peers().length === 0) return;
-    for (const path of this.#objects.list(NODE_LEASES)) {
-      const version = keyspace.get(prefix + path, keyspace.appliedRevision)!;
-      const { record } = version;
-      if (record.log >= 0 && slotOf(record.log) === slot)
-        this.#absences.renewedEarlier(
-          path.slice(NODE_LEASES.length),
-          record,
-          unlessDamaged(() => renewTimeOf(version.value), ''),
-        );
-    }
-    for (const key of this.#objects.unwritten()) this.#amended.set(key, {});
+    if (this.#ports.peers().length === 0) return;
+    for (const renewal of renewalsIn(this.#objects, this.#openedAtMs)) this.#absences.renewedEarlier(renewal);
+    for (const path of this.#objects.unwritten()) this.#backlog.addAmendment(path, {});
+  }
+
+  #reset(): void {
+    for (const rule of this.#rules) rule.reset?.();
+    this.reconnection.reset();
   }
 
   #observe(record: LogRecord): void {
-    const isOwn = slotOf(record.log) === this.#ports.slot;
+    const isOwn = this.#ports.isOwn(slotOf(record.log));
     if (isOwn) this.#absences.wroteHere(record);
-    else this.#absences.received(record);
+    if (slotOf(record.log) !== this.#ports.slot) this.#absences.received(record);
     // kube-apiserver writes one key at a time.
     const write = record.writes[0];
     if (write?.space !== Space.client || write.valueLength < 0 || write.merged === true) return;
     if (!write.key.startsWith(this.#nodeLeases)) return;
     const node = write.key.slice(this.#nodeLeases.length);
-    const renewTime = (): string => renewTimeOf(write.value);
-    if (isOwn) this.#absences.renewedHere(node, record, renewTime);
-    else this.#absences.renewedAtPeer(node, record, renewTime);
+    const read = (): Heartbeat => heartbeatOf(decode(write.value));
+    if (isOwn) this.#absences.renewedHere(node, record, read);
+    else this.#absences.renewedAtPeer(node, record, read);
+  }
+
+  #rulesFor(path: string, wasAway: boolean): HealRule[] {
+    const isMerged = this.#objects.hasConflict(path) || this.#backlog.isAmended(path);
+    const conflict = isMerged && !HEARTBEATS.test(path);
+    const applies = { absence: wasAway, conflict, either: wasAway || conflict };
+    return this.#rules.filter(({ resource, when = 'absence' }) => applies[when] && path.startsWith(resource));
   }
 
   #amend(key: Key, record: LogRecord, read: () => Uint8Array | null): Uint8Array | null | undefined {
-    const { keyspace, prefix, slot } = this.#ports;
-    if (slotOf(record.log) === slot) return undefined;
+    const { keyspace, prefix, isOwn } = this.#ports;
+    if (isOwn(slotOf(record.log))) return undefined;
     const wasAway = this.#absences.has(slotOf(record.log));
-    const isMerged = keyspace.siblings!.get(key) !== undefined || this.#amended.has(key);
-    if (!wasAway && !isMerged) return undefined;
     const path = key.slice(prefix.length);
-    const conflict = isMerged && !HEARTBEATS.test(path);
-    const applies = { absence: wasAway, conflict, either: wasAway || conflict };
-    const rules = this.#rules.filter(
-      ({ resource, when = 'absence' }) => applies[when] && path.startsWith(resource),
-    );
+    if (!wasAway && keyspace.siblings!.get(key) === undefined && !this.#backlog.isAmended(path))
+      return undefined;
+    const rules = this.#rulesFor(path, wasAway);
     if (rules.length === 0) return undefined;
-    for (const rule of rules)
-      if (rule.review !== undefined)
-        this.#unreviewed.set(rule, (this.#unreviewed.get(rule) ?? new Set<string>()).add(path));
-    const amending = rules.filter((rule) => rule.amend !== undefined);
-    const amended =
-      amending.length === 0
-        ? undefined
-        : this.#guarded(key, () => this.#apply(amending, key, record, read()));
+    const outcome = this.#guarded(path, () => {
+      const version = keyspace.get(key, keyspace.appliedRevision);
+      const author = version?.record.log ?? -1;
+      const authorship = authorshipOf(record);
+      const wasUnseen =
+        author >= 0 &&
+        !this.#absences.has(slotOf(author)) &&
+        !inContext(authorship.context(), version!.record);
+      return this.#apply(rules, {
+        path,
+        record: authorship,
+        shown: version?.value ?? null,
+        arrived: read(),
+        wasUnseen,
+      });
+    });
+    if (outcome !== undefined) this.#backlog.addAmendment(path, outcome.decision);
     this.#schedule();
-    return amended;
+    return outcome?.value;
   }
 
+  /** @returns undefined if the change passes as it is */
   #apply(
     rules: readonly HealRule[],
-    key: Key,
-    record: LogRecord,
-    value: Uint8Array | null,
-  ): Uint8Array | null | undefined {
-    const { keyspace, prefix } = this.#ports;
-    const version = keyspace.get(key, keyspace.appliedRevision);
-    const shown = version === null ? null : decode(version.value);
-    let arrived = value === null ? null : decode(value);
+    change: Change,
+  ): { value: Uint8Array | null; decision: Decision } | undefined {
+    const { path, record, wasUnseen } = change;
+    for (const rule of rules) this.#backlog.addReview(rule, path);
+    const shown = change.shown && decode(change.shown);
+    const original = change.arrived && decode(change.arrived);
     // Encrypted, for example.
-    if ((version !== null && shown === null) || (value !== null && arrived === null)) return undefined;
-    const author = version?.record.log ?? -1;
-    const wasUnseen =
-      author >= 0 && !this.#absences.has(slotOf(author)) && !inContext(record.context(), version!.record);
-    const versions = this.#objects.versions(key);
-    let decided: Omit<Amendment, 'object'> | undefined;
+    if ((change.shown !== null && shown === null) || (change.arrived !== null && original === null))
+      return undefined;
+    let siblings: DecodedObject[] | undefined;
+    const versions = (): DecodedObject[] => (siblings ??= this.#objects.versions(path));
+    let arrived = original;
+    let decision: Decision = {};
     for (const rule of rules) {
-      const amendment = rule.amend!({
-        key,
-        path: key.slice(prefix.length),
-        record,
-        shown,
-        arrived,
-        wasUnseen,
-        versions,
-      });
+      const amendment = rule.amend?.({ path, record, shown, arrived, wasUnseen, versions }) ?? null;
       if (amendment === null) continue;
       const { object, ...rest } = amendment;
       arrived = object;
-      decided = { ...decided, ...rest };
+      decision = { ...decision, ...rest };
     }
-    if (decided === undefined) return undefined;
-    const amended = arrived === null ? null : encode(arrived);
-    if (sameValue(amended, value)) return undefined;
-    this.#amended.set(key, decided);
-    if (key.startsWith(prefix + PODS)) this.#caches.corrected();
-    return amended;
+    if (arrived === original || (arrived !== null && original !== null && equal(arrived.tree, original.tree)))
+      return undefined;
+    const value = arrived && encode(arrived);
+    return sameValue(value, change.arrived) ? undefined : { value, decision };
+  }
+
+  get #hasWork(): boolean {
+    return !this.#backlog.isEmpty || this.#namesakes.isSearching;
   }
 
   #schedule(): void {
-    if (this.#isScheduled || !this.#isRunning || this.#amended.size + this.#unreviewed.size === 0) return;
+    if (this.#isScheduled || !this.#isRunning || !this.#hasWork) return;
     this.#isScheduled = true;
-    this.#ports.clock.soon(() => this.#ports.betweenChanges(() => this.#finish()));
+    this.#ports.clock.soon(() => void this.#ports.betweenChanges(() => this.#work()));
   }
 
-  /** Writes what was amended, in the order of the rules, and then lets them review the outcome. */
-  #finish(): void {
+  #later(path: string, write: () => void): void {
+    const { clock, betweenChanges, mayWrite } = this.#ports;
+    const run = (): void => {
+      if (this.#isRunning && mayWrite()) this.#guarded(path, write);
+    };
+    clock.soon(() => void betweenChanges(run));
+  }
+
+  /** Writes what was amended, lets the rules review the outcome, and then hands dependents over. */
+  #work(): void {
     this.#isScheduled = false;
     if (!this.#isRunning) return;
     if (!this.#ports.mayWrite())
       return void this.#ports.clock.after(limits.heal_look_ms, () => this.#schedule());
-    const { prefix } = this.#ports;
-    const rank = (key: Key): number =>
-      this.#rules.findIndex(({ resource }) => resource !== '' && key.startsWith(prefix + resource));
-    const keys = [...Map.groupBy(this.#amended.keys(), rank)]
-      .sort(([a], [b]) => a - b)
-      .flatMap(([, all]) => all);
-    for (const key of keys.slice(0, limits.heal_batch)) this.#guarded(key, () => this.#write(key));
-    let left = limits.heal_batch - keys.length;
-    for (const rule of this.#rules) {
-      const paths = this.#unreviewed.get(rule) ?? new Set<string>();
-      for (const path of paths) {
-        if (left-- <= 0) break;
-        paths.delete(path);
-        this.#guarded(prefix + path, () => rule.review!(path));
-      }
-      if (paths.size === 0) this.#unreviewed.delete(rule);
+    let left: number = limits.heal_batch;
+    for (const { path, decision, reviewer } of this.#backlog.drain()) {
+      this.#guarded(path, () =>
+        decision === undefined ? reviewer!.review!(path) : this.#write(path, decision),
+      );
+      if (--left === 0) break;
     }
+    if (this.#backlog.isEmpty && this.#namesakes.isSearching)
+      this.#guarded('', () => this.#namesakes.search());
+    if (!this.#absences.isSettling) this.#namesakes.reset();
     this.#schedule();
   }
 
-  #write(key: Key): void {
-    const { takenBack, stillHolds } = this.#amended.get(key)!;
-    this.#amended.delete(key);
-    const holds = stillHolds?.() ?? true;
+  #write(path: string, decision: Decision): void {
+    const value = this.#objects.value(path);
+    const object = value && decode(value);
+    const holds = decision.stillHolds?.(object) ?? true;
     // A client may have written the key since. Its write is based on the amended object.
-    const head = this.#objects.settle(key, holds ? 'shown' : 'written');
-    if (!holds) return;
-    if (head !== null) this.#absences.corrected(key, head);
-    if (takenBack !== undefined) this.#ports.takenBack(key, takenBack);
+    this.#objects.settle(path, holds ? 'shown' : 'written');
+    if (holds) this.#corrected(path, decision, object);
+  }
+
+  #corrected(path: string, { takenBack, byPerson }: Decision, object: DecodedObject | null): void {
+    const head = this.#objects.stampOf(path);
+    if (head !== null) this.#absences.corrected(path, head);
+    if (takenBack !== undefined)
+      this.#ports.takenBack(this.#ports.prefix + path, takenBack, byPerson?.(object) ?? false);
   }
 
   /** Clients can store anything under the prefix, and no such value may stop replication. */
-  #guarded<T>(key: Key, run: () => T): T | undefined {
+  #guarded<T>(path: string, run: () => T): T | undefined {
     try {
       return run();
     } catch (error) {
+      const key = this.#ports.prefix + path;
       this.#ports.log.error('cannot apply the rules of a heal to an object', { key, error });
       return undefined;
     }
   }
 }
 
-/** The corrections are written in this order, which is the one in which controllers derive them. */
-const rulesOf = (absences: Absences, objects: Objects, volumes: EndangeredVolumes): HealRule[] => [
-  ...volumes.rules,
-  nodeRule(absences),
-  new Replacements(absences, objects),
-  podRule(absences, objects),
-  endpointSliceRule(absences, objects),
-  endpointsRule(absences, objects),
-  ...cronJobRules(objects),
-  ...jobRules(objects),
-  daemonSetRule,
-  generationRule,
-];
-
-const renewTimeOf = (lease: Uint8Array): string => textAt(decode(lease)?.tree, 'spec', 'renewTime');
+/** The record itself may have left its log when a decision about it is written. */
+function authorshipOf(record: LogRecord): Authorship {
+  const context = record.context();
+  return { log: record.log, context: () => context };
+}

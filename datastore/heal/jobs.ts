@@ -3,9 +3,6 @@
  * counts (merge/kinds/). These rules remove the pods that are left without work: they would start before a
  * controller deletes them, and those of a finished Job are never deleted.
  */
-import { errUnavailable } from '../base/errors.ts';
-import type { EtcdError } from '../base/errors.ts';
-import { decode } from '../merge/codec/codec.ts';
 import type { DecodedObject } from '../merge/codec/codec.ts';
 import { hasIndex, parseIndexes } from '../merge/kinds/index-ranges.ts';
 import { hasEnded } from '../merge/kinds/job-status.ts';
@@ -13,13 +10,11 @@ import { hasStarted } from '../merge/kinds/preferences.ts';
 import { isTerminating } from '../merge/terminating.ts';
 import { itemsAt, nodeAt, number, textAt } from '../merge/tree.ts';
 import { controllerOf, namespaceOf, numberAt, withField } from './fields.ts';
-import { PODS } from './pods.ts';
-import type { HealRule, Objects } from './rule.ts';
+import { NAME_IN_PODS_LENGTH, PODS } from './pods.ts';
+import type { HealRule, Objects, Verdict } from './rule.ts';
 
 export const JOBS = 'jobs/';
 const TRACKING = 'batch.kubernetes.io/job-tracking';
-/** The name of a pod begins with at least this much of its Job's. */
-const NAME_IN_PODS_LENGTH = 50;
 
 const phaseOf = ({ tree }: DecodedObject): string => textAt(tree, 'status', 'phase');
 const hasSucceeded = (pod: DecodedObject): boolean => phaseOf(pod) === 'Succeeded';
@@ -100,18 +95,15 @@ function reviewJob(objects: Objects, path: string, isNew: (path: string) => bool
 }
 
 /**
- * For a client's put of a pod just after a heal. The Job controller learns of Jobs and of pods separately, so
+ * For a client's creation of a pod while sites reconnect. The Job controller learns of Jobs and of pods separately, so
  * it may make one for a Job that has lost, or whose pods from the other side it has not seen yet.
  */
-export function refusalOfJobPod(objects: Objects, path: string, value: Uint8Array): EtcdError | null {
-  const pod = objects.has(path) ? null : decode(value);
-  if (pod === null || !isWaiting(pod) || controllerOf(pod, 'batch/v1', 'Job') === undefined) return null;
+export function verdictOnJobPod(objects: Objects, pod: DecodedObject): Verdict {
+  if (!isWaiting(pod) || controllerOf(pod, 'batch/v1', 'Job') === undefined) return null;
   const job = objects.get(jobPathOf(pod));
   const isNeeded =
     !hasNoWork(objects, pod) && (job === null || needs(job, pod, [...podsOf(objects, job).values()]));
-  return isNeeded
-    ? null
-    : errUnavailable('the sites have just reconnected, and the Job needs no further pod');
+  return isNeeded ? null : { refused: 'the Job needs no further pod' };
 }
 
 export function jobRules(objects: Objects): HealRule[] {

@@ -1,54 +1,54 @@
 /**
  * A site that evicts a pod of this side also creates a replacement, which waits if it fits nowhere else. At
  * the heal it would start beside the pod that has run on, and Kubernetes might keep the wrong one. So it is
- * deleted. If its ReplicaSet still needs a pod, it creates another.
+ * deleted. If its workload still needs a pod, it creates another.
  */
-import type { Key } from '../replica/types.ts';
+import type { DecodedObject } from '../merge/codec/codec.ts';
 import { isTerminating } from '../merge/terminating.ts';
 import type { Absences, Authorship } from './absences.ts';
 import { controllerOf } from './fields.ts';
 import { isUnstarted, nodeOf, PODS } from './pods.ts';
 import type { Arrival, HealRule, Objects } from './rule.ts';
 
-/** It must see a change before `podRule` amends it. */
+const workloadUidOf = (pod: DecodedObject): string | undefined =>
+  (controllerOf(pod, 'apps/v1', 'ReplicaSet') ?? controllerOf(pod, 'apps/v1', 'DaemonSet'))?.uid;
+
+/** It must see a change before `HomePods` amends it. */
 export class Replacements implements HealRule {
   readonly resource = PODS;
   readonly #absences: Absences;
   readonly #objects: Objects;
-  /** By the uid of a ReplicaSet: a node of this side on which a peer has given up one of its pods. */
+  /** By the uid of a workload: a node of this side on which a peer has given up one of its pods. */
   readonly #evictedFrom = new Map<string, string>();
   /** By path: the waiting pods that have arrived, until they are reviewed. */
-  readonly #waiting = new Map<string, { readonly key: Key; readonly record: Authorship }>();
+  readonly #waiting = new Map<string, Authorship>();
 
   constructor(absences: Absences, objects: Objects) {
     this.#absences = absences;
     this.#objects = objects;
   }
 
-  amend({ key, path, record, shown, arrived }: Arrival): null {
-    if (!this.#absences.isSettling) this.#evictedFrom.clear();
-    const owner = arrived && controllerOf(arrived, 'apps/v1', 'ReplicaSet');
-    if (arrived === null || !owner) return null;
-    if (isUnstarted(arrived)) {
-      // The record itself may have left its log by the review.
-      const context = record.context();
-      this.#waiting.set(path, { key, record: { log: record.log, context: () => context } });
-    }
-    const isEvicted = shown !== null && !isTerminating(shown) && isTerminating(arrived);
-    if (isEvicted && this.#absences.knowledge(record, nodeOf(shown), key) === 'blind')
-      this.#evictedFrom.set(owner.uid, nodeOf(shown));
+  reset(): void {
+    this.#evictedFrom.clear();
+  }
+
+  amend({ path, record, shown, arrived }: Arrival): null {
+    if (arrived !== null && isUnstarted(arrived)) this.#waiting.set(path, record);
+    if (shown === null || isTerminating(shown) || (arrived !== null && !isTerminating(arrived))) return null;
+    const workload = workloadUidOf(shown);
+    if (workload !== undefined && this.#absences.knowledge(record, nodeOf(shown), path) === 'blind')
+      this.#evictedFrom.set(workload, nodeOf(shown));
     return null;
   }
 
   review(path: string): void {
-    const arrival = this.#waiting.get(path);
+    const record = this.#waiting.get(path);
     this.#waiting.delete(path);
-    const pod = arrival === undefined ? null : this.#objects.get(path);
-    if (arrival === undefined || pod === null || !isUnstarted(pod)) return;
-    const node = this.#evictedFrom.get(controllerOf(pod, 'apps/v1', 'ReplicaSet')?.uid ?? '');
+    const pod = record === undefined ? null : this.#objects.get(path);
+    if (record === undefined || pod === null || !isUnstarted(pod)) return;
+    const node = this.#evictedFrom.get(workloadUidOf(pod) ?? '');
     // On a node of the other side it may be starting.
-    const isBlindTo = (one: string): boolean =>
-      this.#absences.knowledge(arrival.record, one, arrival.key) === 'blind';
+    const isBlindTo = (one: string): boolean => this.#absences.knowledge(record, one, path) === 'blind';
     if (node !== undefined && isBlindTo(nodeOf(pod) || node)) this.#objects.write(path, null);
   }
 }

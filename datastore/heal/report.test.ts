@@ -157,7 +157,11 @@ test.each(['plain', 'encrypted'])(
     const upgrade = (slot: number, revision: number): Promise<void> => {
       const path = `secrets/shop/sh.helm.release.v1.web.v${revision}`;
       const secret = `kind: Secret\nmetadata: {name: "of ${slot}"}`;
-      const manifest = `kind: Service\nmetadata: {name: web}\n---\n${secret}`;
+      const precious = [
+        `kind: PersistentVolumeClaim\nmetadata: {name: data-${slot}}`,
+        `kind: Secret\nmetadata: {name: key-${slot}, annotations: {helm.sh/resource-policy: keep}}`,
+      ];
+      const manifest = `kind: Service\nmetadata: {name: web}\n---\n${[secret, ...precious].join('\n---\n')}`;
       const data = { release: btoa(gzipSync(JSON.stringify({ manifest })).toString('base64')) };
       return how === 'plain'
         ? sites.set(slot, path, object('Secret', path, `${slot}-${revision}`, { data }))
@@ -171,6 +175,7 @@ test.each(['plain', 'encrypted'])(
     expect(text(sites).match(/\$ kubectl.*/g)).toEqual(
       how === 'plain' ? ["$ kubectl -n shop delete --ignore-not-found 'secret/of 1'"] : null,
     );
+    expect(/claim\/data-1 in shop, which may[^]*secret\/key-1/.test(text(sites))).toBe(how === 'plain');
     await upgrade(B, 4);
     await sites.exchange(2, A, B);
     expect(keys(sites)).toEqual([[], []]);

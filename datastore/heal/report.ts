@@ -12,11 +12,17 @@ import { TakenBack } from './taken-back.ts';
 export class HealReport implements Service {
   readonly attention: Attention;
   readonly changes: TakenBack;
+  /** The changes that a person may have asked for. They are not in `changes`. */
+  readonly changesOfPeople: TakenBack;
+  /** Running pods that a merge has ended, with the reason. */
+  readonly endedPods: TakenBack;
 
   /** The journal must have been replayed: what it repeats has been reported before. */
   constructor(ports: ReportPorts) {
     this.attention = new Attention(ports);
-    this.changes = new TakenBack(ports);
+    this.changes = new TakenBack(ports, '');
+    this.changesOfPeople = new TakenBack(ports, 'people/');
+    this.endedPods = new TakenBack(ports, 'ended/');
   }
 
   run(): void {
@@ -25,7 +31,7 @@ export class HealReport implements Service {
 
   stop(): void {
     this.attention.stop();
-    this.changes.stop();
+    for (const list of [this.changes, this.changesOfPeople, this.endedPods]) list.stop();
   }
 
   /**
@@ -33,8 +39,8 @@ export class HealReport implements Service {
    * methods below it writes later, so it may be called while a record is applied.
    * @param change `what` is a noun, such as "the request to delete". The list is grouped by it
    */
-  takenBack(change: { readonly key: Key; readonly what: string }): void {
-    this.changes.add(change.key, change.what);
+  takenBack(change: { readonly key: Key; readonly what: string; readonly byPerson?: boolean }): void {
+    (change.byPerson === true ? this.changesOfPeople : this.changes).add(change.key, change.what);
   }
 
   /**

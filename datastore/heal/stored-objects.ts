@@ -15,20 +15,66 @@ import type { Objects } from './rule.ts';
 /** Commits a write of this replica. @param value null deletes the key */
 export type PutObject = (key: Key, value: Uint8Array | null, lease: bigint) => void;
 
+export interface StoredObjectsPorts {
+  readonly keyspace: Keyspace;
+  readonly prefix: string;
+  readonly isOwn: (slot: number) => boolean;
+  readonly put: PutObject;
+}
+
 export class StoredObjects implements Objects {
   readonly #keyspace: Keyspace;
   readonly #prefix: string;
+  readonly #isOwn: (slot: number) => boolean;
   readonly #put: PutObject;
 
-  constructor(keyspace: Keyspace, prefix: string, put: PutObject) {
+  constructor({ keyspace, prefix, isOwn, put }: StoredObjectsPorts) {
+    this.#isOwn = isOwn;
     this.#keyspace = keyspace;
     this.#prefix = prefix;
     this.#put = put;
   }
 
   get(path: string): DecodedObject | null {
-    const value = this.#entry(this.#prefix + path)?.live?.value;
-    return value === undefined ? null : decode(value);
+    const value = this.value(path);
+    return value && decode(value);
+  }
+
+  value(path: string): Uint8Array | null {
+    return this.#entry(this.#prefix + path)?.live?.value ?? null;
+  }
+
+  text(path: string): string {
+    const value = this.value(path);
+    return value === null ? '' : Buffer.from(value.buffer, value.byteOffset, value.length).toString('latin1');
+  }
+
+  revisionOf(path: string): number {
+    return this.#entry(this.#prefix + path)?.live?.modRevision ?? 0;
+  }
+
+  stampOf(path: string): Stamp | null {
+    const record = this.#entry(this.#prefix + path)?.record ?? null;
+    return record && { lamport: record.lamport, log: record.log };
+  }
+
+  hasConflict(path: string): boolean {
+    return this.#keyspace.siblings?.get(this.#prefix + path) !== undefined;
+  }
+
+  isWrittenHere(path: string): boolean {
+    const writer = this.writerOf(path);
+    return writer !== null && this.#isOwn(writer);
+  }
+
+  page(from: string, count: number): string[] {
+    const paths: string[] = [];
+    this.#keyspace.state.keys.walk(
+      this.#prefix + from,
+      undefined,
+      ({ key }) => !key.startsWith(this.#prefix) || paths.push(key.slice(this.#prefix.length)) === count,
+    );
+    return paths;
   }
 
   has(path: string): boolean {
@@ -54,9 +100,9 @@ export class StoredObjects implements Objects {
   }
 
   /** The siblings of a key that are objects. */
-  versions(key: Key): DecodedObject[] {
-    const { heads = [], values = [] } = this.#merged(key) ?? {};
-    return heads.flatMap(({ object }, i) => (object === 'opaque' ? decode(values[i]!) : object) ?? []);
+  versions(path: string): DecodedObject[] {
+    const values = this.#merged(this.#prefix + path)?.values ?? [];
+    return values.flatMap((value) => (value && decode(value)) ?? []);
   }
 
   writerOf(path: string): number | null {
@@ -71,10 +117,10 @@ export class StoredObjects implements Objects {
   }
 
   /**
-   * The keys that show an amended object which no log has. Those with siblings are left out: finding them
+   * The paths that show an amended object which no log has. Those with siblings are left out: finding them
    * takes a merge, and their merge record will have what they show.
    */
-  unwritten(): Key[] {
+  unwritten(): string[] {
     const { siblings, state } = this.#keyspace;
     const isUnwritten = (entry: KeyEntry): boolean =>
       entry.record !== null &&
@@ -83,23 +129,21 @@ export class StoredObjects implements Objects {
       siblings?.get(entry.key) === undefined &&
       !hasPrefix(entry.key, state.localPrefixes) &&
       unlessDamaged(() => !sameValue(entry.live?.value ?? null, this.#written(entry)), false);
-    return this.#entries('', isUnwritten).map(({ key }) => key);
+    return this.#entries('', isUnwritten).map(({ key }) => key.slice(this.#prefix.length));
   }
 
-  /**
-   * If a key shows something else than the logs have, writes one of the two.
-   * @returns the stamp of the key's newest write
-   */
-  settle(key: Key, winner: 'shown' | 'written'): Stamp | null {
+  /** If a key shows something else than the logs have, writes one of the two. */
+  settle(path: string, winner: 'shown' | 'written'): void {
+    const key = this.#prefix + path;
     const entry = this.#entry(key);
-    if (entry === undefined || entry.record === null) return null;
+    if (entry === undefined || entry.record === null) return;
     const [shown, written] = [entry.live?.value ?? null, this.#written(entry)];
-    if (!sameValue(shown, written)) {
-      const value = winner === 'shown' ? shown : written;
-      this.#put(key, value, value === null ? 0n : entry.lease);
-    }
-    const { lamport, log } = entry.record;
-    return { lamport, log };
+    if (sameValue(shown, written)) return;
+    // A watcher must never see one object turn into another. The other has not started, and is made again.
+    const isAnother = (): boolean =>
+      shown !== null && written !== null && decode(shown)?.uid !== decode(written)?.uid;
+    const value = winner === 'shown' ? shown : isAnother() ? null : written;
+    this.#put(key, value, value === null ? 0n : entry.lease);
   }
 
   /** What the heads of a key merge to. */

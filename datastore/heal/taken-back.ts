@@ -1,6 +1,6 @@
 /**
- * The changes that replicas have taken back. Each replica keeps its latest ones as JSON in one system key,
- * `taken-back/<slot>`, which it writes at most once a second: a reconnection can take back thousands.
+ * A list of what reconnections have done. Each replica keeps its latest entries as JSON in one system key,
+ * `taken-back/<list><slot>`, which it writes at most once a second: a reconnection can add thousands.
  */
 import { limits } from '../base/limits.ts';
 import type { Timer } from '../host/host.ts';
@@ -19,11 +19,14 @@ export const TAKEN_BACK_PREFIX = 'taken-back/';
 
 export class TakenBack {
   readonly #ports: ReportPorts;
+  readonly #prefix: string;
   readonly #unwritten = new Map<string, TakenBackChange>();
   #timer: Timer | null = null;
   #stopped = false;
 
-  constructor(ports: ReportPorts) {
+  /** @param list each has its own room, so that routine entries displace no important one */
+  constructor(ports: ReportPorts, list: '' | 'people/' | 'ended/') {
+    this.#prefix = TAKEN_BACK_PREFIX + list;
     this.#ports = ports;
   }
 
@@ -35,7 +38,7 @@ export class TakenBack {
 
   /** What the replica in a slot has taken back, the oldest first. */
   of(slot: number): TakenBackChange[] {
-    const value = this.#ports.keyspace.system.get(TAKEN_BACK_PREFIX + slot);
+    const value = this.#ports.keyspace.system.get(this.#prefix + slot);
     const written = value === null ? [] : (JSON.parse(Buffer.from(value).toString()) as TakenBackChange[]);
     const sinceMs = this.#ports.clock.wallMs() - limits.conflict_age_ms;
     const latest = new Map<string, TakenBackChange>();
@@ -56,7 +59,7 @@ export class TakenBack {
       const { slot } = this.#ports;
       const value = Buffer.from(JSON.stringify(this.of(slot)));
       this.#unwritten.clear();
-      this.#ports.commit([{ space: Space.system, key: TAKEN_BACK_PREFIX + slot, value, lease: 0n }]);
+      this.#ports.commit([{ space: Space.system, key: this.#prefix + slot, value, lease: 0n }]);
     });
   }
 }

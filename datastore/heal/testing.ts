@@ -6,13 +6,15 @@ import { SalvageCluster } from '../testing/salvage-cluster.ts';
 
 export type Json = Record<string, unknown>;
 
+/** The error after which kube-apiserver's client sends a write again. */
+export const WAITS = /^there is no connection available$/;
+
 export const A = 0;
 export const B = 1;
 
 export class Sites extends SalvageCluster {
   /** The slots on the other side of a cut; empty: all are connected. */
   #apart: readonly number[] = [];
-  #renewals = 0;
 
   static async start(size = 2): Promise<Sites> {
     const sites = new Sites(size);
@@ -56,8 +58,9 @@ export class Sites extends SalvageCluster {
   }
 
   /** The kubelet of a node renews its Lease at a replica. */
-  renew(slot: number, node: string): Promise<void> {
-    const renewTime = new Date(++this.#renewals * 10_000).toISOString().replace('Z', '000Z');
+  async renew(slot: number, node: string): Promise<void> {
+    await this.clock.run(1);
+    const renewTime = new Date(this.clock.wallMs()).toISOString().replace('Z', '000Z');
     return this.set(slot, `leases/kube-node-lease/${node}`, lease(node, { holderIdentity: node, renewTime }));
   }
 

@@ -6,18 +6,15 @@ import type { DecodedObject } from '../merge/codec/codec.ts';
 import { isTerminating } from '../merge/terminating.ts';
 import { equal, itemsAt, string, textAt } from '../merge/tree.ts';
 import { recoveryOf } from './attention/volumes.ts';
-import { namespaceOf, withField } from './fields.ts';
-import { nodeOf, PODS } from './pods.ts';
+import { CLAIMS, usersOf } from './claims.ts';
+import { nameOf, namespaceOf, withField } from './fields.ts';
+import { inherits, losersOf } from './namesakes.ts';
 import type { HealRule, Objects } from './rule.ts';
 
-const CLAIMS = 'persistentvolumeclaims/';
 const VOLUMES = 'persistentvolumes/';
-/** The claims of a pod are meant to end with it, and the others own none. */
-const NO_OWNERS = new Set(['Pod', 'Job', 'Lease', 'Event', 'Endpoints', 'EndpointSlice']);
 
 export type NeedsPerson = (path: string, what: string, cure: readonly string[]) => void;
 
-const nameOf = ({ tree }: DecodedObject): string => textAt(tree, 'metadata', 'name');
 const volumeOf = ({ tree }: DecodedObject): string => textAt(tree, 'spec', 'volumeName');
 
 export class EndangeredVolumes {
@@ -34,7 +31,7 @@ export class EndangeredVolumes {
       resource: CLAIMS,
       when: 'either',
       amend: ({ path, shown, arrived, versions }) => {
-        if (versions.length > 0) this.#claims.set(path, versions);
+        if (versions().length > 0) this.#claims.set(path, versions());
         if (shown !== null && arrived === null) this.#deleted.set(path, shown);
         return null;
       },
@@ -43,9 +40,9 @@ export class EndangeredVolumes {
     {
       resource: '',
       when: 'conflict',
-      amend: ({ path, versions }) => {
-        const hasNamesakes = versions.some(({ uid }) => uid !== versions[0]!.uid);
-        if (hasNamesakes && !NO_OWNERS.has(versions[0]!.kind)) this.#namesakes.set(path, versions);
+      amend: (arrival) => {
+        const losers = losersOf(arrival).filter(({ kind }) => kind !== 'Job');
+        if (losers.length > 0) this.#namesakes.set(arrival.path, losers);
         return null;
       },
       review: (path) => this.#reviewOwner(path),
@@ -76,18 +73,19 @@ export class EndangeredVolumes {
         claim === null ? 'One site has deleted the claim while another changed it' : null,
       );
     }
-    if (deleted !== undefined && claim?.uid !== deleted.uid && this.#isInUse(deleted))
+    // Kubernetes keeps a claim while a pod uses it, but the site that deleted it did not know this pod.
+    if (deleted !== undefined && claim?.uid !== deleted.uid && usersOf(this.#objects, deleted).length > 0)
       this.#retain(deleted, 'One site has deleted the claim while a pod at another used it');
   }
 
-  /** The garbage collector deletes the claims of an object that has lost to a namesake. */
+  /** The garbage collector deletes the claims of an object that has lost to a different one of its name. */
   #reviewOwner(path: string): void {
     const versions = this.#namesakes.get(path);
     if (versions === undefined) return;
     this.#namesakes.delete(path);
     const winner = this.#objects.get(path);
     for (const lost of versions) {
-      if (lost.uid === winner?.uid || isTerminating(lost)) continue;
+      if (lost.uid === winner?.uid || (winner !== null && inherits(winner, lost))) continue;
       for (const owner of [lost, ...this.#ownedBy(lost, 'statefulsets/')])
         for (const claim of this.#ownedBy(owner, CLAIMS))
           this.#retain(
@@ -100,17 +98,6 @@ export class EndangeredVolumes {
   #ownedBy(owner: DecodedObject, resource: string): DecodedObject[] {
     return this.#find(resource, namespaceOf(owner), owner.uid).filter(({ tree }) =>
       itemsAt(tree, 'metadata', 'ownerReferences').some((one) => textAt(one, 'uid') === owner.uid),
-    );
-  }
-
-  /** Kubernetes keeps a claim while a pod uses it, but the site that deleted it did not know this pod. */
-  #isInUse(claim: DecodedObject): boolean {
-    return this.#find(PODS, namespaceOf(claim), nameOf(claim)).some(
-      (pod) =>
-        nodeOf(pod) !== '' &&
-        itemsAt(pod.tree, 'spec', 'volumes').some(
-          (volume) => textAt(volume, 'persistentVolumeClaim', 'claimName') === nameOf(claim),
-        ),
     );
   }
 

@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { A, B, lease, Sites } from './testing.ts';
+import { A, B, lease, Sites, WAITS } from './testing.ts';
 
 const JOB = 'jobs/shop/report-29450000';
 const CRON_JOB = 'cronjobs/shop/report';
@@ -187,7 +187,7 @@ describe('Jobs', () => {
       sites.object(A, 'leases/kube-system/kube-controller-manager').spec.holderIdentity === 'at 0' ? A : B;
     const work = { [JOB]: job('j', {}), 'pods/shop/p': pod('p', job('j', {}), 'Pending') };
     for (const [path, value] of Object.entries(work))
-      await expect(sites.set(1 - leads, path, value)).rejects.toThrow('another one leads');
+      await expect(sites.set(1 - leads, path, value)).rejects.toThrow(WAITS);
     await sites.set(1 - leads, 'jobs/shop/by-hand', object('batch/v1', 'Job', 'by-hand', 'h'));
     await setAll(sites, leads, work);
   });
@@ -271,9 +271,9 @@ describe('volumes', () => {
     expect([...policies(sites, 'v'), alarms(sites)]).toEqual([policy, raised]);
   });
 
-  test('the claim of a StatefulSet whose own owner loses to a namesake', async () => {
+  test('the claim of a StatefulSet whose own owner loses to a different one of its name', async () => {
     const sites = await cutSites();
-    const database = (uid) => object('example.test/v1', 'Database', 'db', uid);
+    const database = (uid) => object('example.test/v1', 'Database', 'db', uid, { spec: { engine: uid } });
     const set = object('apps/v1', 'StatefulSet', 'db', 'set', { metadata: ownedBy(database('of-b')) });
     const path = 'example.test/databases/shop/db';
     await sites.set(A, path, database('of-a'));

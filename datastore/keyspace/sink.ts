@@ -166,7 +166,17 @@ export class KeyspaceSink implements RecordSink {
     const amended = this.#outcomes.amendmentOf(write, () => this.amend?.(write.key, record, read));
     if (amended !== undefined) {
       if (sameValue(amended, entry.live?.value ?? null)) return false;
-      state.addComputedVersion(entry, amended, amended === null ? 0n : write.lease, revision);
+      const replaces =
+        hasSecondRevision &&
+        entry.exists &&
+        amended !== null &&
+        result !== null &&
+        hasDifferentUid(entry.live!.value, result, earlier);
+      const lease = amended === null ? 0n : write.lease;
+      if (replaces) {
+        state.addComputedVersion(entry, null, 0n, revision);
+        this.#replacements.push((second) => state.addComputedVersion(entry, amended, lease, second));
+      } else state.addComputedVersion(entry, amended, lease, revision);
       return true;
     }
     if (siblings !== undefined && result !== null) {
@@ -201,7 +211,8 @@ export class KeyspaceSink implements RecordSink {
       (hadSiblings || !isPlainUpdate(entry, old, write)) &&
       unlessDamaged(
         () =>
-          (hadSiblings
+          // After a merge or an amendment, the key does not show what `old` has written.
+          (hadSiblings || !old.record.is(entry.latestRecord)
             ? writesDifferentUid(entry.live!.value, encodedHead(write), earlier)
             : merger.isDifferentObject(encodedHead(old), encodedHead(write))) ||
           isRevived(entry.live!.value, write.value),

@@ -122,7 +122,10 @@ export class Salvage {
         return this.#report(dir, writes, writes.length);
       }
       await this.#mergeDirectory(old, dir, damaged);
-      if (isDirectoryOf(store, old, saved)) await this.#copyLocalKeys(old, dir);
+      if (!isDirectoryOf(store, old, saved)) return;
+      // A follower shows what its primary does.
+      if (!store.history.isFollowing) await store.healer?.returned(old.keyspace, () => this.#pause());
+      await this.#copyLocalKeys(old, dir);
     };
     for (let attempt = 1; ;) {
       try {

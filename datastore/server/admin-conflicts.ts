@@ -1,6 +1,7 @@
 /** The part of the admin API behind `edgestore conflicts`. admin-routes.ts lists the requests. */
 import { sendJson } from '../api/http/types.ts';
 import type { HttpHandler } from '../api/http/types.ts';
+import type { TakenBack } from '../heal/taken-back.ts';
 import type { Key } from '../replica/types.ts';
 import { systemCommitter } from '../store/committer.ts';
 import type { AdminAccess } from './admin-access.ts';
@@ -20,6 +21,11 @@ function listBody({ store }: ReplicaParts): object {
   const { conflicts, report, membership } = store;
   const { members } = membership.configuration;
   const names = new Map(members.map(({ slot, name }) => [slot, name]));
+  const entriesOf = (list: TakenBack): object[] =>
+    members.flatMap(({ slot, name }) =>
+      list.of(slot).map(({ timeMs, key, what }) => ({ ...keyAndTime(key, timeMs), what, by: name })),
+    );
+  const { partitionSinceMs = null, waitsFor = [] } = store.healer?.reconnection ?? {};
   return {
     dropped: conflicts.dropped,
     conflicts: conflicts.entries.map(({ timeMs, key, value, ...rest }) => ({
@@ -32,11 +38,13 @@ function listBody({ store }: ReplicaParts): object {
       ...keyAndTime(key, timeMs),
       ...rest,
     })),
-    takenBack: members.flatMap(({ slot, name }) =>
-      report.changes
-        .of(slot)
-        .map(({ timeMs, key, what }) => ({ ...keyAndTime(key, timeMs), what, by: name })),
-    ),
+    takenBack: [
+      ...entriesOf(report.changesOfPeople).map((entry) => ({ ...entry, byPerson: true })),
+      ...entriesOf(report.changes),
+    ],
+    endedPods: entriesOf(report.endedPods),
+    partitionSince: partitionSinceMs === null ? null : new Date(partitionSinceMs).toISOString(),
+    reconnecting: waitsFor,
   };
 }
 

@@ -270,6 +270,7 @@ function statusBody(parts: ReplicaParts): object {
     })),
     behindSeconds: replication.gossip.behindMs() / 1_000,
     group: replication.group?.status ?? null,
+    reconnecting: store.healer?.reconnection.waitsFor ?? [],
     writeAcks: parts.settings.writeAcks,
     fleet: parts.fleet?.status ?? null,
     alarms: alarmsOf(parts),

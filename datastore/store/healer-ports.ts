@@ -7,6 +7,7 @@ import type { Keyspace } from '../keyspace/keyspace.ts';
 import type { Membership } from '../membership/membership.ts';
 import type { Replica } from '../replica/replica.ts';
 import { Space } from '../replica/types.ts';
+import type { LogId } from '../replica/types.ts';
 import type { MemberInfo } from './members.ts';
 import type { SharedHistory } from './shared-history.ts';
 import type { StoreOptions } from './types.ts';
@@ -28,22 +29,31 @@ export function healerPorts(
   log: Logger,
 ): HealerPorts | null {
   if (merging === undefined || merging === null) return null;
+  const logOf = (slot: number): LogId | null =>
+    membership.configuration.members.find((member) => member.slot === slot)?.log ?? null;
   return {
     clock,
     log,
     keyspace,
     prefix: merging.prefix,
     slot: self.slot,
+    isOwn: (slot) => slot === self.slot || (history.isFollowing && history.isInGroup(slot)),
     peers: () => membership.configuration.members.flatMap(({ slot }) => (slot === self.slot ? [] : slot)),
-    logOf: (slot) => membership.configuration.members.find((member) => member.slot === slot)?.log ?? null,
+    logOf,
+    holds(slot, { log: written, lamport }) {
+      const own = logOf(slot);
+      if (own === null || replica.logs.retired.has(written)) return true;
+      return (replica.stability.reportOf(own)?.held.get(written)?.lamport ?? 0) >= lamport;
+    },
     awayMs,
     // If a change or a commit fails, the process ends.
-    betweenChanges: (run) => void replica.writeQueue.enqueue(run).catch(() => {}),
+    betweenChanges: (run) => replica.writeQueue.enqueue(run).catch(() => {}),
     mayWrite: () => history.mayWrite && replica.writable && !replica.writesSuspended,
     put(key, value, lease) {
       replica.commit([{ space: Space.client, key, value, lease }]).durable.catch(() => {});
     },
-    takenBack: (key, what) => report.takenBack({ key, what }),
+    takenBack: (key, what, byPerson) => report.takenBack({ key, what, byPerson }),
+    podEnded: (key, why) => report.endedPods.add(key, why),
     needsPerson: (key, what, cure) => report.needsPerson({ key, what, cure }),
   };
 }

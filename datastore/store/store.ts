@@ -74,6 +74,7 @@ export class Store implements Service {
   readonly maintenance: Maintenance;
   readonly conflicts: Conflicts;
   readonly report: ReturnType<typeof healReportOf>;
+  readonly healer: Healer | null;
   readonly mergeTables: MergeTables;
   readonly localKeys: LocalKeysSetting;
   readonly notes: StateMachine['notes'];
@@ -90,7 +91,6 @@ export class Store implements Service {
   readonly #compaction: AutoCompaction;
   readonly #sharedCompaction: SharedCompaction;
   readonly #mergeRecords: MergeRecords;
-  readonly #healer: Healer | null;
   readonly #incarnation: number;
   readonly #settings: SettingsPublisher;
   #started = false;
@@ -155,7 +155,8 @@ export class Store implements Service {
       isLocal,
       checkWritable: (bytes) => quota.check(bytes),
       refusalOfNewKey: () => deletions.refusal(),
-      refusalOfPut: (key, value) => this.#healer?.refusalOfPut(key, value) ?? null,
+      refusalOfPut: (key, value) => this.healer?.refusalOf(key, value) ?? null,
+      refusalOfDelete: (key) => this.healer?.refusalOf(key, null) ?? null,
       onCompacted: (revision) => this.#sharedCompaction.announce(revision),
       txnOps: options.txnOps,
       requestBytes: options.requestBytes,
@@ -205,7 +206,7 @@ export class Store implements Service {
     });
     this.#mergeRecords = mergeRecordsOf(host.clock, this);
     const healing = healerPorts(this, options, host.clock, log);
-    this.#healer = healing && new Healer(healing);
+    this.healer = healing && new Healer(healing);
     this.#compaction = this.#createCompaction();
   }
 
@@ -261,7 +262,7 @@ export class Store implements Service {
     this.#compaction.stop();
     this.#sharedCompaction.stop();
     this.#mergeRecords.stop();
-    this.#healer?.stop();
+    this.healer?.stop();
     this.report.stop();
     this.floor.stop();
     this.counter.stop();
@@ -393,7 +394,7 @@ export class Store implements Service {
 
   async #startServices(): Promise<void> {
     this.#createCompactKey();
-    this.#healer?.run();
+    this.healer?.run();
     await this.cluster.publish();
     this.#forgetSettings();
     if (!this.sequentialRevisions) await this.#settings.publish();

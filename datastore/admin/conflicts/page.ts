@@ -36,6 +36,8 @@ export interface FindingEntry extends Keyed {
 export interface TakenBackEntry extends Keyed {
   readonly what: string;
   readonly by: string;
+  /** A person may have asked for it, and no controller repeats it. */
+  readonly byPerson?: true;
 }
 
 export interface ConflictPage {
@@ -44,6 +46,12 @@ export interface ConflictPage {
   readonly conflicts: readonly ConflictEntry[];
   readonly needsPerson?: readonly FindingEntry[] | undefined;
   readonly takenBack?: readonly TakenBackEntry[] | undefined;
+  /** Running pods that a merge has ended. `what` says why, and `by` is the site that has seen it. */
+  readonly endedPods?: readonly TakenBackEntry[] | undefined;
+  /** When the last partition began; null if the replica has seen none end since it started. */
+  readonly partitionSince?: string | null | undefined;
+  /** What the replica waits for while it reconnects. */
+  readonly reconnecting?: readonly string[] | undefined;
 }
 
 /** As printed by -o json. */

@@ -65,3 +65,24 @@ test('a manifest is the present object with the lost fields, without what the se
   expect([printed('u'), printed('another')]).toEqual([`${start},"c":"new"}}`, `${start},"c":"old"}}`]);
   expect(manifestOf(Buffer.from('k8s:enc:x'), [], null)).toBeNull();
 });
+
+const change = (key: string, more = {}) => ({ time, key, what: 'what', by: 'b', ...more });
+
+test.each([
+  ['a pod has ended', { endedPods: [change('/pod')] }, /merge has ended: 1[^]*\/pod/],
+  ["a person's deletion is reverted", { takenBack: [change('/pod', { byPerson: true })] }, /^Reverted/],
+  ['the sites are reconnecting', { reconnecting: ['its corrections'] }, /Waiting for its corrections/],
+])('it does not say that all is well if %s', (_, more, expected) => {
+  const text = conflictsText([{ endpoint: 'a', ...more }], false, false);
+  expect(text).toMatch(expected);
+  expect(text).not.toContain('nothing needs a person');
+});
+
+test('earlier partitions are only counted, and --all shows them with their own times', () => {
+  const endedPods = [change('/old'), change('/new', { time: '2026-02-01T00:01:00.000Z' })];
+  const replicas = [{ endpoint: 'a', ...page, endedPods, partitionSince: '2026-02-01T00:00:00.000Z' }];
+  const text = conflictsText(replicas, false, false);
+  expect(text.match(/ \/\w+/g)).toEqual([' /account', ' /new']);
+  expect(text).toContain('before: 3 lost edits, 1 ended pod.');
+  expect(conflictsText(replicas, true, false)).toMatch(/\/new +b +2026-02-01.*\n +\/old +b +2026-01-02/);
+});

@@ -8,6 +8,7 @@ import type { ConflictEntry, EndpointConflicts, FindingEntry, Keyed, TakenBackEn
 const FINDINGS_MAX = 10;
 const FIELDS_MAX = 5;
 const TAKEN_BACK_NAMES_MAX = 3;
+const IMPORTANT_NAMES_MAX = 20;
 const VALUE_LENGTH_MAX = 40;
 
 const counted = (count: number, noun: string): string => `${count} ${noun}${count === 1 ? '' : 's'}`;
@@ -39,7 +40,8 @@ function lostText({ kind, path = '', size, value }: ConflictEntry): string {
   return Buffer.from(value, 'base64').toString();
 }
 
-const timeText = ({ time }: Keyed): string => time?.replace(/\.\d+Z$/, 'Z') ?? 'before the restart';
+const timeText = ({ time }: Pick<Keyed, 'time'>): string =>
+  time?.replace(/\.\d+Z$/, 'Z') ?? 'before the restart';
 
 /** @param entries the oldest first */
 function objectsText(heading: string, entries: readonly ConflictEntry[], all: boolean): string[] {
@@ -63,20 +65,20 @@ function objectsText(heading: string, entries: readonly ConflictEntry[], all: bo
   return [`${heading}: ${counted(objects.size, 'key')}.\n${table}`];
 }
 
-/** One row for each kind of change at each replica. */
-function takenBackText(changes: readonly TakenBackEntry[], all: boolean): string[] {
+/** One group of rows for each kind of change at each replica. */
+function changesText(
+  heading: string,
+  columns: readonly string[],
+  changes: readonly TakenBackEntry[],
+  rowsMax: number,
+): string[] {
   if (changes.length === 0) return [];
   const groups = Map.groupBy(changes.toReversed(), ({ by, what }) => `${by}\0${what}`);
-  const rows = [...groups.values()].flatMap((own) => {
-    const names = (all ? own : own.slice(0, TAKEN_BACK_NAMES_MAX)).map(keyText);
-    if (names.length < own.length) names.push(`and ${own.length - names.length} more`);
-    const { what, by } = own[0]!;
-    return names.map((name, i) => (i === 0 ? [what, name, by, timeText(own[0]!)] : ['', name]));
-  });
-  const table = textTable(['CHANGE', 'KEY', 'TAKEN BACK BY', 'TIME'], rows);
-  return [
-    `Taken back, because it was decided about a site that was out of reach: ${changes.length}.\n${table}`,
-  ];
+  const rows = [...groups.values()].flatMap((own) => [
+    ...own.slice(0, rowsMax).map((one, i) => [i === 0 ? one.what : '', keyText(one), one.by, timeText(one)]),
+    ...(own.length > rowsMax ? [['', `and ${own.length - rowsMax} more`]] : []),
+  ]);
+  return [`${heading}: ${changes.length}.\n${textTable(columns, rows)}`];
 }
 
 function hiddenText(controllers: readonly ConflictEntry[], routine: readonly ConflictEntry[]): string[] {
@@ -91,6 +93,81 @@ function hiddenText(controllers: readonly ConflictEntry[], routine: readonly Con
   return parts.length === 0 ? [] : [`--all also shows ${parts.join(' and ')}.`];
 }
 
+interface Happenings {
+  readonly ofPeople: readonly TakenBackEntry[];
+  readonly edit: readonly ConflictEntry[];
+  readonly endedPods: readonly TakenBackEntry[];
+  readonly takenBack: readonly TakenBackEntry[];
+  readonly controller: readonly ConflictEntry[];
+  readonly routine: readonly ConflictEntry[];
+}
+
+/** @param since in ISO 8601; '' for all */
+function happeningsOf(replicas: readonly EndpointConflicts[], since: string): Happenings {
+  const isRecent = ({ time }: Keyed): boolean => (time ?? '') >= since;
+  const changesIn = (list: 'takenBack' | 'endedPods'): TakenBackEntry[] =>
+    distinct(
+      replicas.flatMap((replica) => replica[list] ?? []).filter(isRecent),
+      ({ key, what, by, byPerson }) => JSON.stringify([key, what, list === 'takenBack' && by, byPerson]),
+    );
+  const entries = distinct(replicas.flatMap(({ conflicts = [] }) => conflicts).filter(isRecent), (entry) =>
+    JSON.stringify([keyText(entry), entry.space, entry.rule, entry.path, entry.loser]),
+  ).sort((a, b) => (a.time ?? '').localeCompare(b.time ?? ''));
+  const { edit = [], controller = [], routine = [] } = Object.groupBy(entries, (e) => e.category ?? 'edit');
+  const { ofPeople = [], takenBack = [] } = Object.groupBy(changesIn('takenBack'), ({ byPerson }) =>
+    byPerson ? 'ofPeople' : 'takenBack',
+  );
+  return { ofPeople, edit, endedPods: changesIn('endedPods'), takenBack, controller, routine };
+}
+
+/** What a person would miss, and its name. */
+const LOSSES = [
+  ['ofPeople', 'reverted deletion'],
+  ['edit', 'lost edit'],
+  ['endedPods', 'ended pod'],
+] as const;
+
+function earlierText(ever: Happenings, shown: Happenings): string[] {
+  const counts = LOSSES.flatMap(([list, noun]) => {
+    const count = ever[list].length - shown[list].length;
+    return count === 0 ? [] : counted(count, noun);
+  });
+  return counts.length === 0 ? [] : [`--all also shows what happened before: ${counts.join(', ')}.`];
+}
+
+function happeningsText(shown: Happenings, all: boolean, showsRest: boolean): string[] {
+  const [important, routine] = all ? [Infinity, Infinity] : [IMPORTANT_NAMES_MAX, TAKEN_BACK_NAMES_MAX];
+  const columns = ['CHANGE', 'KEY', 'TAKEN BACK BY', 'TIME'];
+  return [
+    ...changesText(
+      'Reverted deletions, to be repeated if a person has asked for them',
+      columns,
+      shown.ofPeople,
+      important,
+    ),
+    ...objectsText('Lost edits', shown.edit, all),
+    ...changesText(
+      'Pods that the merge has ended',
+      ['REASON', 'KEY', 'SITE', 'TIME'],
+      shown.endedPods,
+      important,
+    ),
+    ...changesText(
+      'Taken back, because it was decided about a site that was out of reach',
+      columns,
+      shown.takenBack,
+      routine,
+    ),
+    ...objectsText('Lost writes of controllers', showsRest ? shown.controller : [], all),
+    ...objectsText('Lost heartbeats and status', showsRest ? shown.routine : [], all),
+  ];
+}
+
+const notesOf = ({ endpoint, error, dropped = 0 }: EndpointConflicts): string[] => [
+  ...(error === undefined ? [] : [`${endpoint}: unreachable: ${printable(error)}`]),
+  ...(dropped > 0 ? [`${endpoint}: ${dropped} older conflicts have been discarded`] : []),
+];
+
 /** @param isFiltered whether the user has asked for certain keys. If all are unimportant, they are shown */
 export function conflictsText(
   replicas: readonly EndpointConflicts[],
@@ -101,36 +178,27 @@ export function conflictsText(
     replicas.flatMap(({ needsPerson = [] }) => needsPerson),
     ({ id }) => id,
   );
-  const takenBack = distinct(
-    replicas.flatMap((replica) => replica.takenBack ?? []),
-    ({ key, what, by }) => JSON.stringify([key, what, by]),
-  );
-  const entries = distinct(
-    replicas.flatMap(({ conflicts = [] }) => conflicts),
-    (entry) => JSON.stringify([keyText(entry), entry.space, entry.rule, entry.path, entry.loser]),
-  ).sort((a, b) => (a.time ?? '').localeCompare(b.time ?? ''));
-  const { edit = [], controller = [], routine = [] } = Object.groupBy(entries, (e) => e.category ?? 'edit');
-  const showsRest = all || (isFiltered && edit.length === 0);
-  const parts = [
-    ...findingsText(findings, all),
-    ...objectsText('Lost edits', edit, all),
-    ...takenBackText(takenBack, all),
+  const [since = ''] = all || isFiltered ? [] : replicas.flatMap((one) => one.partitionSince ?? []).sort();
+  const [ever, shown] = [happeningsOf(replicas, ''), happeningsOf(replicas, since)];
+  const showsRest = all || (isFiltered && shown.edit.length === 0);
+  const lists = [...findingsText(findings, all), ...happeningsText(shown, all, showsRest)];
+  const awaited = [...new Set(replicas.flatMap(({ reconnecting = [] }) => reconnecting))];
+  const hasAnswer = replicas.some(({ error }) => error === undefined);
+  // Earlier losses count, too: the clock of the site that has listed them may be behind.
+  const isWell = findings.length + awaited.length === 0 && LOSSES.every(([list]) => ever[list].length === 0);
+  const heading = [
+    ...(since === '' ? [] : [printable(`The last partition began at ${timeText({ time: since })}.`)]),
+    ...(awaited.length === 0
+      ? []
+      : [printable(`Still reconnecting, so more may follow. Waiting for ${awaited.join(', and for ')}.`)]),
+    ...(hasAnswer && isWell && !isFiltered ? ['No edit was lost, and nothing needs a person.'] : []),
+    ...(hasAnswer && isFiltered && lists.length === 0 ? ['No such key is listed.'] : []),
   ];
-  const isQuiet = findings.length + edit.length === 0 && replicas.some(({ error }) => error === undefined);
-  if (isQuiet && !isFiltered) parts.unshift('No edit was lost, and nothing needs a person.');
-  if (isQuiet && isFiltered && entries.length + takenBack.length === 0) parts.push('No such key is listed.');
   const notes = [
-    ...(edit.length > 0 ? ['--show KEY prints a lost edit, so that it can be applied again.'] : []),
-    ...(showsRest ? [] : hiddenText(controller, routine)),
-    ...replicas.flatMap(({ endpoint, error, dropped = 0 }) => [
-      ...(error === undefined ? [] : [`${endpoint}: unreachable: ${printable(error)}`]),
-      ...(dropped > 0 ? [`${endpoint}: ${dropped} older conflicts have been discarded`] : []),
-    ]),
+    ...(shown.edit.length > 0 ? ['--show KEY prints a lost edit, so that it can be applied again.'] : []),
+    ...earlierText(ever, shown),
+    ...(showsRest ? [] : hiddenText(shown.controller, shown.routine)),
+    ...replicas.flatMap(notesOf),
   ];
-  if (showsRest)
-    parts.push(
-      ...objectsText('Lost writes of controllers', controller, all),
-      ...objectsText('Lost heartbeats and status', routine, all),
-    );
-  return [...parts, ...(notes.length === 0 ? [] : [notes.join('\n')])].join('\n\n');
+  return [heading.join('\n'), ...lists, notes.join('\n')].filter((part) => part !== '').join('\n\n');
 }

@@ -18,11 +18,20 @@ import type { Advice, NewSuspicion, Suspicion } from './types.ts';
 const REVISION = /^(.*\/(secrets|configmaps)\/([^/]+)\/sh\.helm\.release\.v1\.([^/]+)\.v)(\d+)$/;
 const LEFTOVERS_MAX = 50;
 
+/** Deleting one of these deletes data, or other objects. */
+const HOLDS_DATA = /^(persistentvolumeclaim|persistentvolume|namespace|customresourcedefinition\.[^/]+)\//;
+
+/** `isKept`: it has `helm.sh/resource-policy: keep`. */
+type Leftover = readonly [namespace: string, object: string, isKept?: boolean];
+
+const nameOf = ([namespace, object]: Leftover): string => `${object} in ${namespace}`;
+const isPrecious = ([, object, isKept]: Leftover): boolean => isKept === true || HOLDS_DATA.test(object);
+
 export interface HelmDetails {
   /** The two writes. */
   readonly stamps: readonly Stamp[];
   /** Objects that only the lost revision has, as namespace and KIND/NAME; null if that cannot be read. */
-  readonly leftovers: readonly (readonly [string, string])[] | null;
+  readonly leftovers: readonly Leftover[] | null;
 }
 
 /** Encrypted revisions have no uid to compare, so the later write wins. */
@@ -31,14 +40,13 @@ export const isLostRevision = ({ key, rule, value }: Conflict): boolean =>
 
 export function helmDetails(conflict: Conflict): HelmDetails {
   const namespace = REVISION.exec(conflict.key)![3]!;
-  const [lost, won] = [lostObjectOf(conflict), conflict.merge?.object ?? null].map((revision) =>
-    objectsOf(revision, namespace),
-  );
-  const kept = new Set(won?.map(String));
+  const lost = objectsOf(lostObjectOf(conflict), namespace);
+  const won = objectsOf(conflict.merge?.object ?? null, namespace);
+  const kept = new Set(won?.map(nameOf));
   return {
     stamps: [conflict.winner, conflict.loser],
     leftovers:
-      lost && won ? lost.filter((object) => !kept.has(String(object))).slice(0, LEFTOVERS_MAX) : null,
+      lost && won ? lost.filter((object) => !kept.has(nameOf(object))).slice(0, LEFTOVERS_MAX) : null,
   };
 }
 
@@ -51,22 +59,29 @@ export const helmSuspicion = (conflict: Conflict): Omit<NewSuspicion, 'details'>
 interface Manifest {
   readonly apiVersion?: string;
   readonly kind?: string;
-  readonly metadata?: { readonly name?: string; readonly namespace?: string };
+  readonly metadata?: {
+    readonly name?: string;
+    readonly namespace?: string;
+    readonly annotations?: Readonly<Record<string, string>>;
+  };
 }
 
 /** Helm writes a release as JSON, compressed with gzip, in base64. @returns null if it is anything else */
-function objectsOf(revision: DecodedObject | null, namespace: string): [string, string][] | null {
+function objectsOf(revision: DecodedObject | null, namespace: string): Leftover[] | null {
   const node = nodeAt(revision?.tree, 'data', 'release');
   if (node?.kind !== 'bytes' && node?.kind !== 'string') return null;
   try {
     const packed = Buffer.from(Buffer.from(node.value).toString(), 'base64');
     const release = gunzipSync(packed, { maxOutputLength: limits.report_release_bytes }).toString();
     const manifests = loadAll((JSON.parse(release) as { manifest: string }).manifest) as (Manifest | null)[];
-    return manifests.flatMap((manifest): [string, string][] => {
+    return manifests.flatMap((manifest): Leftover[] => {
       const { apiVersion = '', kind, metadata } = manifest ?? {};
       if (kind === undefined || metadata?.name === undefined) return [];
       const group = apiVersion.includes('/') ? `.${apiVersion.split('/')[0]}` : '';
-      return [[String(metadata.namespace ?? namespace), `${kind.toLowerCase()}${group}/${metadata.name}`]];
+      const isKept = metadata.annotations?.['helm.sh/resource-policy'] === 'keep';
+      return [
+        [String(metadata.namespace ?? namespace), `${kind.toLowerCase()}${group}/${metadata.name}`, isKept],
+      ];
     });
   } catch {
     return null;
@@ -87,22 +102,27 @@ export function lostRevision({ key, details }: Suspicion<HelmDetails>, keyspace:
   const helm = [...(storage === 'secrets' ? [] : ['HELM_DRIVER=configmap']), 'helm', '-n', namespace];
   const unpack = `jq -r .data.release | ${storage === 'secrets' ? 'base64 -d | ' : ''}base64 -d | gunzip`;
   const { leftovers } = details;
+  const precious = leftovers?.filter(isPrecious) ?? [];
+  const disposable = leftovers?.filter((one) => !isPrecious(one)) ?? [];
   return {
     what:
       `Two sites have each written revision ${revision} of the Helm release ${namespace}/${release}. Helm ` +
       'knows only one, but the objects have the changes of both.',
     cure: [
       ...(leftovers === null
-        ? ['Delete the objects that only the lost revision has created.']
+        ? ['Delete the objects that only the lost revision has created, unless they hold data.']
         : [
             'These were the values of the lost revision:',
             `${command('edgestore', 'conflicts', '--show', textOf(key))} | ${unpack} | jq .config`,
           ]),
-      ...(leftovers?.length
+      ...(disposable.length > 0
         ? ['Only it has these objects. Delete them, unless your next upgrade has them:']
         : []),
-      ...(leftovers ?? []).map(([where, object]) =>
+      ...disposable.map(([where, object]) =>
         command('kubectl', '-n', where, 'delete', '--ignore-not-found', object),
+      ),
+      ...precious.map(
+        (one) => `Only it has ${nameOf(one)}, which may hold data. Keep that unless you are sure.`,
       ),
       'Then run "helm upgrade" with the values that you want, or apply the revision that remains again:',
       `$ ${shellWords(...helm, 'rollback', release, String(latest.number))}`,

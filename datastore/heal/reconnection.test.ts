@@ -1,0 +1,260 @@
+import { describe, expect, test } from '@jest/globals';
+import { limits } from '../base/limits.ts';
+import { A, B, lease, Sites, WAITS } from './testing.ts';
+
+const POD = 'pods/shop/web-1';
+const SET = 'replicasets/shop/web';
+const CLAIM = 'persistentvolumeclaims/shop/data';
+const deleted = { deletionTimestamp: '2030-01-01T00:00:30Z' };
+const EVICTION = { type: 'DisruptionTarget', status: 'True', reason: 'DeletionByTaintManager' };
+
+const uid = (n) => `0000000${n}-0000-4000-8000-000000000000`;
+const object = (apiVersion, kind, name, id, { metadata = {}, ...rest } = {}) => ({
+  kind,
+  apiVersion,
+  metadata: { name, namespace: 'shop', uid: id, ...metadata },
+  ...rest,
+});
+const ownedBy = ({ apiVersion, kind, metadata }) => ({
+  ownerReferences: [{ apiVersion, kind, name: metadata.name, uid: metadata.uid, controller: true }],
+});
+const replicaSet = (replicas, { id = uid(1), available = replicas, app = 'web' } = {}) =>
+  object('apps/v1', 'ReplicaSet', 'web', id, {
+    metadata: {
+      ...ownedBy(object('apps/v1', 'Deployment', 'web', uid(9))),
+      annotations: { 'deployment.kubernetes.io/desired-replicas': '4' },
+    },
+    spec: { replicas, selector: { matchLabels: { app } } },
+    status: { availableReplicas: available, observedGeneration: 1 },
+  });
+const pod = (metadata = {}, spec = {}) =>
+  object('v1', 'Pod', 'web-1', 'pod', {
+    metadata,
+    spec: { nodeName: 'b1', ...spec },
+    status: { phase: 'Running', conditions: [{ type: 'Ready', status: 'True' }] },
+  });
+const owned = pod(ownedBy(replicaSet(1)));
+const ending = (one) => ({ ...one, metadata: { ...one.metadata, ...deleted } });
+const unready = (one, ...more) => ({
+  ...one,
+  status: { phase: 'Running', conditions: [{ type: 'Ready', status: 'False' }, ...more] },
+});
+const evicted = (one) => ending(unready(one, EVICTION));
+
+async function setAll(sites, slot, objects) {
+  for (const [path, value] of Object.entries(objects)) await sites.set(slot, path, value);
+}
+
+/** The node b1 is at the last site, which is cut off. */
+async function cutSites(objects = {}, size = 2) {
+  const sites = await Sites.start(size);
+  await setAll(sites, size - 1, objects);
+  await sites.heal();
+  await sites.cut(size - 1);
+  await sites.renew(A, 'a1');
+  await sites.renew(size - 1, 'b1');
+  return sites;
+}
+
+function agreed(sites, path) {
+  const [first, ...others] = [...sites.stores.keys()].map((slot) => sites.object(slot, path));
+  for (const other of others) expect(other).toEqual(first);
+  expect(sites.failures).toEqual([]);
+  return first;
+}
+
+/** What a has learnt of b's report. */
+const listed = (sites, list) =>
+  sites.stores[A].report[list].of(B).map(({ key }) => key.slice('/registry/'.length));
+const uidsSeen = (sites, slot, path) =>
+  sites
+    .history(slot, path)
+    .map((one) => one?.metadata.uid ?? null)
+    .filter((id, i, all) => id !== all[i - 1]);
+
+describe('an object that both sites have created', () => {
+  test('a ReplicaSet gets the pods and the size of the rollout that has come further', async () => {
+    const sites = await cutSites();
+    const lost = replicaSet(4, { id: uid(2) });
+    await sites.set(A, SET, replicaSet(1, { available: 0 }));
+    await setAll(sites, B, { [SET]: lost, [POD]: pod(ownedBy(lost)) });
+    await sites.heal();
+    expect([agreed(sites, POD), agreed(sites, SET).spec.replicas]).toEqual([owned, 4]);
+    expect(sites.history(B, SET).filter((one) => one?.spec.replicas < 4)).toEqual([]);
+    expect(uidsSeen(sites, B, SET)).toEqual([uid(2), null, uid(1)]);
+    const history = sites.history(B, SET);
+    await sites.restart(B);
+    expect(sites.history(B, SET)).toEqual(history);
+  });
+
+  test('of any kind passes on its dependents, also one that the garbage collector is about to delete', async () => {
+    const sites = await cutSites();
+    const widget = (n) => object('example.test/v1', 'Widget', 'w', uid(n), { spec: { size: 1 } });
+    const secret = (n) => object('v1', 'Secret', 's', 's', { metadata: ownedBy(widget(n)) });
+    for (const slot of [A, B]) await sites.set(slot, 'example.test/widgets/shop/w', widget(slot));
+    await sites.set(B, 'secrets/shop/s', secret(B));
+    await sites.heal();
+    expect(agreed(sites, 'secrets/shop/s')).toEqual(secret(A));
+    await sites.set(B, 'secrets/shop/late', secret(B));
+    const success = [
+      { type: 'delete', request: { range: { start: '/registry/secrets/shop/late' }, prevKv: false } },
+    ];
+    await expect(sites.wait(sites.stores[B].kv.txn({ compare: [], success, failure: [] }))).rejects.toThrow(
+      WAITS,
+    );
+    await sites.heal();
+    expect(agreed(sites, 'secrets/shop/late')).toEqual(secret(A));
+  });
+
+  test('keeps no pods that it does not select, and they are listed', async () => {
+    const sites = await cutSites();
+    const lost = replicaSet(1, { id: uid(2), app: 'other' });
+    await sites.set(A, SET, replicaSet(1));
+    await setAll(sites, B, { [SET]: lost, [POD]: pod(ownedBy(lost)) });
+    await sites.pull(sites.stores[B], sites.stores[A]);
+    await sites.heal();
+    expect([agreed(sites, POD), listed(sites, 'endedPods')]).toEqual([pod(ownedBy(lost)), [POD]]);
+  });
+});
+
+test.each([
+  [0, 0],
+  [2, 3],
+])(
+  'a ReplicaSet that one site has retired, with %i pods that serve at the other, gets the size %i',
+  async (available, size) => {
+    const sites = await cutSites({ [SET]: replicaSet(4) });
+    await sites.set(A, SET, replicaSet(3, { available }));
+    await sites.set(B, SET, replicaSet(0));
+    await sites.heal();
+    expect(agreed(sites, SET).spec.replicas).toBe(size);
+  },
+);
+
+test('the pods of an evicted site run on when it returns', async () => {
+  const quick = pod({}, { terminationGracePeriodSeconds: 0 });
+  const sites = await cutSites({ [POD]: pod(), 'pods/shop/quick': quick, 'pods/shop/forced': pod() }, 3);
+  await setAll(sites, A, { [POD]: evicted(pod()), 'pods/shop/quick': null, 'pods/shop/forced': null });
+  await sites.evict();
+  await sites.renew(2, 'b1');
+  sites.connect();
+  await sites.joinAgain();
+  await sites.salvage();
+  await sites.clock.run(1);
+  expect(sites.object(2, POD)).toEqual(pod());
+  await sites.serve();
+  expect(['web-1', 'quick', 'forced'].map((name) => agreed(sites, `pods/shop/${name}`))).toEqual([
+    pod(),
+    quick,
+    null,
+  ]);
+});
+
+test.each([false, true])(
+  'the pods of a node that has stopped renewing end, and are listed; restart: %s',
+  async (restarts) => {
+    const sites = await cutSites({ [POD]: pod() });
+    await sites.set(A, POD, evicted(pod()));
+    await sites.clock.run(41_000);
+    if (restarts) await sites.restart(B).then(() => sites.wait(sites.stores[B].resume()));
+    await sites.heal();
+    expect([agreed(sites, POD), listed(sites, 'endedPods')]).toEqual([evicted(pod()), [POD]]);
+  },
+);
+
+describe('a pod without a grace period', () => {
+  const quick = pod({}, { terminationGracePeriodSeconds: 0 });
+  const successor = (nodeName) => ({ ...pod({ uid: 'next' }, { nodeName }), status: { phase: 'Pending' } });
+
+  test.each([
+    ['runs on if the other site has removed it', [], ['pod']],
+    ['runs on if its successor waits there', [successor('')], ['pod']],
+    ['ends if its successor may run there', [successor(''), successor('a1')], ['pod', null, 'next']],
+  ])('%s', async (_, later, seen) => {
+    const sites = await cutSites({ [POD]: quick });
+    for (const version of [evicted(quick), null, ...later]) await sites.set(A, POD, version);
+    await sites.heal();
+    expect([uidsSeen(sites, B, POD), agreed(sites, POD).metadata.uid]).toEqual([seen, seen.at(-1)]);
+    expect(listed(sites, 'endedPods')).toEqual(seen.length === 1 ? [] : [POD]);
+  });
+});
+
+describe('what a person has deleted at the other site', () => {
+  test.each([
+    ['a pod that was ready', owned, ending(owned)],
+    ['a pod without an owner', pod(), ending(unready(pod()))],
+  ])('%s ends', async (_, before, after) => {
+    const sites = await cutSites({ [POD]: before, [SET]: replicaSet(1) });
+    await sites.set(A, POD, after);
+    await sites.heal();
+    expect([agreed(sites, POD), listed(sites, 'endedPods')]).toEqual([after, [POD]]);
+  });
+
+  test.each([
+    ['run on together, and are listed', {}, [POD, CLAIM]],
+    ['end together with their workload', { [SET]: null }, []],
+  ])('a pod that seemed lost and its claim %s', async (_, more, kept) => {
+    const claim = object('v1', 'PersistentVolumeClaim', 'data', 'c', {
+      metadata: { finalizers: ['kubernetes.io/pvc-protection'] },
+    });
+    const user = pod(owned.metadata, {
+      volumes: [{ name: 'd', persistentVolumeClaim: { claimName: 'data' } }],
+    });
+    const sites = await cutSites({ [POD]: user, [CLAIM]: claim, [SET]: replicaSet(1) });
+    const replacement = pod({ ...owned.metadata, uid: 'next' }, { nodeName: 'a1' });
+    await setAll(sites, A, {
+      [CLAIM]: ending(claim),
+      [POD]: ending(unready(user)),
+      'pods/shop/web-2': replacement,
+      ...more,
+    });
+    await sites.heal();
+    expect([POD, CLAIM].filter((path) => !agreed(sites, path).metadata.deletionTimestamp)).toEqual(kept);
+    expect(listed(sites, 'changesOfPeople')).toEqual(kept);
+  });
+});
+
+describe('while the sites reconnect', () => {
+  async function reconnecting(objects = {}) {
+    const sites = await cutSites({ [POD]: owned, [SET]: replicaSet(1), ...objects });
+    await sites.heal();
+    return sites;
+  }
+
+  test('surplus pods are deleted at once, and no more', async () => {
+    const sites = await reconnecting({ 'pods/shop/web-2': owned });
+    await sites.set(B, 'pods/shop/web-2', ending(owned));
+    for (let tries = 1; tries < limits.heal_deletion_tries; tries++)
+      await expect(sites.set(B, POD, ending(owned))).rejects.toThrow(WAITS);
+    await expect(sites.set(B, POD, ending(owned))).rejects.toThrow('the ReplicaSet needs this pod');
+  });
+
+  test('a needed pod is deleted when its controller has shown that it is not the one who waits', async () => {
+    const sites = await reconnecting();
+    await expect(sites.set(B, POD, ending(owned))).rejects.toThrow(WAITS);
+    await sites.clock.run(1);
+    expect(sites.object(B, SET).status.observedGeneration).toBe(0);
+    await setAll(sites, B, { [SET]: replicaSet(1), [POD]: ending(owned) });
+  });
+
+  test('nothing waits at a site without a leader', async () => {
+    const sites = await reconnecting({
+      'leases/kube-system/kube-controller-manager': lease('kcm', { holderIdentity: 'b' }),
+    });
+    await sites.set(A, POD, ending(owned));
+    expect(sites.object(A, POD)).toEqual(ending(owned));
+  });
+
+  test('the state lasts until the other site has the corrections, however slow the link', async () => {
+    const sites = await cutSites({ [POD]: pod() });
+    const { reconnection } = sites.stores[B].healer;
+    await sites.set(A, POD, evicted(pod()));
+    expect(reconnection.waitsFor).toEqual([]);
+    sites.connect();
+    await sites.pull(sites.stores[B], sites.stores[A]);
+    await sites.clock.run(10 * limits.heal_settle_ms);
+    expect(reconnection.waitsFor).toEqual(['the other sites to receive its corrections']);
+    await sites.heal();
+    expect([reconnection.waitsFor, listed(sites, 'changes')]).toEqual([[], [POD]]);
+  });
+});
