@@ -215,7 +215,7 @@ export const longSuites: readonly Suite[] = [
     'kubernetes/workloads-random',
     'kubernetes/workloads with 30 random schedules',
     ['e2e/kubernetes/workloads/main.ts', '--count', '30', '--together'],
-    30,
+    50,
     { tools: ['k8s'], long: true },
   ),
   suite(

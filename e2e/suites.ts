@@ -111,7 +111,11 @@ export const suites: readonly Suite[] = [
   suite(
     'kubernetes/workloads',
     'A reconnection ends no needed pod, drops no endpoint, runs nothing twice and releases no volume',
-    ['e2e/kubernetes/workloads/main.ts', '--case', 'scale-down,untouched,cron-job,same-claim,stateful-set'],
+    [
+      'e2e/kubernetes/workloads/main.ts',
+      '--case',
+      'scale-down,untouched,cron-job,same-claim,stateful-set,same-manifests,work-after-heal',
+    ],
     6,
     { tools: ['k8s'] },
   ),

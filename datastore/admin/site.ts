@@ -8,12 +8,19 @@ import { parseArgs } from 'node:util';
 import { ConfigError } from '../config/errors.ts';
 import { EDGESTORE_VERSION } from '../config/version.ts';
 import { helpFlag, helpOf, subcommandOf, usage } from './flags.ts';
+import { failover } from './site/failover.ts';
 import { fleetAccess, joinFleet } from './site/fleet.ts';
 import type { FleetAccess } from './site/fleet.ts';
 import { EditedFilesError, SiteInstallation } from './site/installation.ts';
 import { acceptInvitation, openInvitation, parseLine, previewInvitation } from './site/invitation.ts';
 import { createClusterKeys } from './site/keys.ts';
-import { checkMachine, checkSettings, settingsOfGuest, withPeer } from './site/settings.ts';
+import {
+  TOLERATION_SECONDS,
+  checkMachine,
+  checkSettings,
+  settingsOfGuest,
+  withPeer,
+} from './site/settings.ts';
 import type { SiteMember, SiteSettings } from './site/settings.ts';
 import { fetchLocalReplica, membersOf, siteStatus } from './site/status.ts';
 
@@ -87,6 +94,13 @@ const flags = {
     value: 'on|off',
     help: 'Whether the StatefulSet controller runs here. It must run at exactly one site.',
   },
+  'toleration-seconds': {
+    type: 'string',
+    value: 'N',
+    help: `
+      How long new pods stay on an unreachable node before they are replaced. Sites that join get the same.
+      Default: ${TOLERATION_SECONDS}, a day.`,
+  },
   'new-keys': {
     type: 'boolean',
     help: 'Replace the CAs and the key of service accounts. Read docs/operations/sites.md first.',
@@ -114,7 +128,17 @@ export const siteUsage = usage(
   {
     init: {
       summary: 'Set up the first site of a cluster, and invite the second.',
-      flags: [...MACHINE, ...VERSIONS, ...FLEET, ...INSTALL, 'layout', 'service-range', 'max-sites', 'alone'],
+      flags: [
+        ...MACHINE,
+        ...VERSIONS,
+        ...FLEET,
+        ...INSTALL,
+        'layout',
+        'service-range',
+        'max-sites',
+        'toleration-seconds',
+        'alone',
+      ],
     },
     invite: {
       summary: 'Print a join token for one machine, and wait for that machine.',
@@ -132,7 +156,17 @@ export const siteUsage = usage(
     },
     apply: {
       summary: 'Write the files again, after an upgrade or with other flags.',
-      flags: [...VERSIONS, ...FLEET, ...INSTALL, 'statefulsets', 'new-keys'],
+      flags: [...VERSIONS, ...FLEET, ...INSTALL, 'statefulsets', 'toleration-seconds', 'new-keys'],
+    },
+    failover: {
+      words: 'NODE,…',
+      summary: 'Move all pods off nodes whose machines are off, also those of StatefulSets.',
+      description: [
+        `
+          It marks the nodes as out of service, and starts the StatefulSet controller here unless a connected
+          site runs it. If the machines still run, so do their pods, and these then run twice.`,
+      ],
+      flags: ['root'],
     },
     renew: {
       summary: 'Renew the certificates that are due. A timer does this daily and at boot.',
@@ -160,6 +194,13 @@ const settingFlags = Object.keys(fields) as (keyof typeof fields)[];
 const withReplicaFlags = (settings: SiteSettings, { 'replica-flag': given }: SiteFlags): SiteSettings =>
   given === undefined ? settings : { ...settings, replicaFlags: given.filter((flag) => flag !== '') };
 
+function withToleration(settings: SiteSettings, { 'toleration-seconds': given }: SiteFlags): SiteSettings {
+  if (given === undefined) return settings;
+  if (!/^\d{1,9}$/.test(given))
+    throw new ConfigError(`--toleration-seconds must be a whole number, not ${JSON.stringify(given)}`);
+  return { ...settings, tolerationSeconds: Number(given) };
+}
+
 function withFlags(settings: SiteSettings, values: SiteFlags): SiteSettings {
   if (
     settings.layout !== 'static-pods' &&
@@ -175,7 +216,7 @@ function withFlags(settings: SiteSettings, values: SiteFlags): SiteSettings {
   if (![undefined, 'on', 'off'].includes(values.statefulsets))
     throw new ConfigError(`--statefulsets must be on or off, not ${values.statefulsets}`);
   return checkSettings({
-    ...withReplicaFlags(settings, values),
+    ...withToleration(withReplicaFlags(settings, values), values),
     ...Object.fromEntries(settingFlags.map((flag) => [fields[flag], values[flag] ?? settings[fields[flag]]])),
     maxSites: Number(values['max-sites'] ?? settings.maxSites),
     statefulSets: values.statefulsets === undefined ? settings.statefulSets : values.statefulsets === 'on',
@@ -214,7 +255,7 @@ function resume(installation: SiteInstallation, values: SiteFlags): Promise<void
   if (changed !== undefined)
     throw new ConfigError(`this machine is a site already, with --${changed} ${saved[fields[changed]]}`);
   installation.print(`This machine is the site ${saved.name} already.`);
-  return installation.install(withReplicaFlags(saved, values), installation.keys());
+  return installation.install(withToleration(withReplicaFlags(saved, values), values), installation.keys());
 }
 
 async function linkToHub(installation: SiteInstallation, fleet: FleetAccess | null): Promise<void> {
@@ -333,6 +374,7 @@ export async function site(args: readonly string[], print: (text: string) => voi
   if (command === 'init') await init(installation, values, fleet);
   else if (command === 'join')
     await join(installation, line === '-' ? await readText(process.stdin) : line, values);
+  else if (command === 'failover') await failover(installation, line);
   else if (command === 'renew') await installation.renew(Date.now());
   else {
     await installation.install(

@@ -5,6 +5,7 @@
 import { edgestoreCluster } from '../support/edgestore.ts';
 import { fetch } from '../support/fetch.ts';
 import type { Cluster, EtcdLike } from '../support/member.ts';
+import { ownsPort } from '../support/socket-owner.ts';
 import type { TempDir } from '../support/temp.ts';
 import { secondsUntil } from '../support/until.ts';
 import { ControlPlane, type ControlPlaneOptions } from './control-plane.ts';
@@ -95,6 +96,13 @@ export class Cells implements AsyncDisposable {
 
   cut(): void {
     for (const proxy of this.store.peerProxies) proxy.cut();
+  }
+
+  /** Cuts one cell off, and connects all others. */
+  isolate(name: string): void {
+    const { store } = this.cells.find((cell) => cell.name === name)!;
+    for (const [i, proxy] of this.store.peerProxies.entries())
+      proxy.cut((client) => this.store.members[i] === store || ownsPort(store.pid, client.remotePort));
   }
 
   heal(): void {

@@ -101,7 +101,7 @@ export class TcpProxy {
   private readonly targetPort: number;
   private readonly server: Server;
   private readonly sockets = new Set<Socket>();
-  private isCut = false;
+  private isCut: (client: Socket) => boolean = () => false;
 
   private constructor(targetPort: number, forth: Direction, back: Direction) {
     this.targetPort = targetPort;
@@ -140,10 +140,10 @@ export class TcpProxy {
     return (this.server.address() as AddressInfo).port;
   }
 
-  /** Breaks all connections and refuses new ones until `heal`. */
-  cut(): void {
-    this.isCut = true;
-    this.reset();
+  /** Breaks all connections, or those of some clients, and refuses new ones until `heal`. */
+  cut(which: (client: Socket) => boolean = () => true): void {
+    this.isCut = which;
+    for (const socket of this.sockets) if (which(socket)) socket.destroy();
   }
 
   /** Breaks all connections. */
@@ -153,7 +153,7 @@ export class TcpProxy {
 
   /** Lets connections through again. */
   heal(): void {
-    this.isCut = false;
+    this.isCut = () => false;
   }
 
   /** Breaks all connections and stops listening. */
@@ -164,7 +164,7 @@ export class TcpProxy {
 
   private accept(client: Socket): void {
     this.keep(client);
-    if (this.isCut) {
+    if (this.isCut(client)) {
       client.destroy();
       return;
     }

@@ -5,7 +5,15 @@ import { dump } from 'js-yaml';
 import { staticPod } from '../manifest.ts';
 import type { SiteFile } from './files.ts';
 import { KUBERNETES_PKI, STORE_PKI } from './keys.ts';
-import { CLIENT_URL, DATA_DIR, TOLERATIONS, controlPlane, kubeconfigPath, replicaFlags } from './programs.ts';
+import {
+  CLIENT_URL,
+  DATA_DIR,
+  EVICTION_ARG,
+  controlPlane,
+  kubeconfigPath,
+  replicaFlags,
+  tolerationArgs,
+} from './programs.ts';
 import type { CellProgram } from './programs.ts';
 import { PORTS, rangesOf } from './settings.ts';
 import type { SiteSettings } from './settings.ts';
@@ -144,7 +152,8 @@ const layouts: Record<SiteSettings['layout'], (site: SiteSettings) => SiteFile[]
       // Its tunnels lead from an agent only to the server of its own site.
       'egress-selector-mode': 'disabled',
       'tls-san+': [site.address],
-      'kube-apiserver-arg+': TOLERATIONS,
+      'kube-apiserver-arg+': tolerationArgs(site),
+      'kube-controller-manager-arg+': [EVICTION_ARG],
     }),
   ],
 };

@@ -3,7 +3,7 @@ import { ConfigError } from '../../config/errors.ts';
 import { settingsFrom } from '../../config/settings.ts';
 import { fromFlags } from '../../config/sources.ts';
 import { KUBERNETES_PKI, STORE_PKI } from './keys.ts';
-import { PORTS, rangesOf } from './settings.ts';
+import { PORTS, TOLERATION_SECONDS, rangesOf } from './settings.ts';
 import type { SiteMember, SiteSettings } from './settings.ts';
 
 export const DATA_DIR = '/var/lib/edgestore';
@@ -19,10 +19,14 @@ export const LOCAL_KEYS = [
   'ranges/',
 ].map((key) => `/registry/${key}`);
 
-/** Pods of a disconnected site are kept for a day. */
-export const TOLERATIONS = ['unreachable', 'not-ready'].map(
-  (taint) => `default-${taint}-toleration-seconds=86400`,
-);
+export const tolerationArgs = ({ tolerationSeconds = TOLERATION_SECONDS }: SiteSettings): string[] =>
+  ['unreachable', 'not-ready'].map((taint) => `default-${taint}-toleration-seconds=${tolerationSeconds}`);
+
+/**
+ * By default Kubernetes stops evicting when 55 % of the nodes are unreachable, as they are for most sites in a
+ * partition. The pods of a node that dies there would never move.
+ */
+export const EVICTION_ARG = 'unhealthy-zone-threshold=1';
 
 export const kubeconfigPath = (user: string): string => `/etc/kubernetes/${user}.conf`;
 
@@ -126,12 +130,13 @@ export function controlPlane(site: SiteSettings): CellProgram[] {
         '--service-account-issuer=https://kubernetes.default.svc',
         `--service-cluster-ip-range=${services}`,
         `--service-node-port-range=${nodePorts}`,
-        ...TOLERATIONS.map((flag) => `--${flag}`),
+        ...tolerationArgs(site).map((flag) => `--${flag}`),
       ],
     },
     controller('controller-manager', [
       ...serving('health'),
       '--controllers=*,-statefulset-controller',
+      `--${EVICTION_ARG}`,
       '--use-service-account-credentials',
       `--service-account-private-key-file=${KUBERNETES_PKI}/sa.key`,
       `--root-ca-file=${KUBERNETES_PKI}/ca.crt`,

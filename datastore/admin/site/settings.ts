@@ -24,11 +24,16 @@ export interface SiteSettings extends SiteMember {
   readonly image: string;
   readonly kubernetesVersion: string;
   readonly statefulSets: boolean;
+  /** How long pods stay on an unreachable node, unless they say otherwise. */
+  readonly tolerationSeconds?: number;
   /** Further flags of the replica. A guest gets those of the site that invites it. */
   readonly replicaFlags?: readonly string[];
   /** Whom a replica with an empty disk asks for the data. Without any, it creates the cluster. */
   readonly peers: readonly SiteMember[];
 }
+
+/** A day, so that most partitions start no second copy of a pod. */
+export const TOLERATION_SECONDS = 86_400;
 
 export const PORTS = {
   client: 2379,
@@ -71,6 +76,13 @@ export function checkSettings(site: SiteSettings): SiteSettings {
   check(LAYOUTS.includes(layout), '--layout', `one of ${LAYOUTS.join(', ')}`, layout);
   check([2, 4, 8, 16, 32, 64].includes(maxSites), '--max-sites', 'a power of two from 2 to 64', maxSites);
   check(Number.isInteger(slot) && slot >= 0 && slot < maxSites, 'slot', `below ${maxSites}`, slot);
+  const { tolerationSeconds = 0 } = site;
+  check(
+    /^\d{1,9}$/.test(String(tolerationSeconds)),
+    '--toleration-seconds',
+    'a whole number',
+    tolerationSeconds,
+  );
   check(matches(/^\w[\w./:@-]*$/, image), '--image', 'the name of an image', image);
   check(
     matches(/^v\d+\.\d+\.\d+$/, kubernetesVersion),

@@ -577,3 +577,13 @@ test('the flags of a fleet are checked before anything is written', async () => 
   expect(await a.run(...INIT, hub, token, '--dry-run')).toContain('wss://127.0.0.1:1 as berlin');
   expect(a.files()).toEqual({});
 });
+
+test('the toleration is a day unless it is set, and then stays', async () => {
+  const a = await TestMachine.first();
+  const unit = (): string => a.files()['etc/systemd/system/kube-apiserver.service']!;
+  expect(unit()).toContain('--default-unreachable-toleration-seconds=86400 ');
+  await a.run('apply', '--toleration-seconds=300');
+  await expect(a.run('apply', '--toleration-seconds=5m')).rejects.toThrow('a whole number, not "5m"');
+  await a.run('apply');
+  expect(unit()).toContain('--default-unreachable-toleration-seconds=300 ');
+});

@@ -1,8 +1,9 @@
 /** `edgestore site status`: whether the cluster would go on, with all data, if one machine died now. */
 import { join } from 'node:path';
 import { printable } from '../../base/printable.ts';
+import { alarmParagraphs } from '../alarm-text.ts';
 import { fetchPage } from '../client.ts';
-import type { Page } from '../client.ts';
+import type { ClientCredentials, Page } from '../client.ts';
 import { textTable } from '../table.ts';
 import { requestAdmin } from '../target.ts';
 import type { AdminTarget } from '../target.ts';
@@ -51,6 +52,8 @@ export interface LocalReplica {
   readonly behindSeconds: number;
   /** Absent in release 0.3.0. */
   readonly writeAcks?: number;
+  /** Absent up to release 0.5.0. */
+  readonly reconnecting?: readonly string[];
   readonly alarms: readonly string[];
   readonly problems: readonly string[];
   readonly peers: readonly { name: string; lagSeconds: number }[];
@@ -99,18 +102,24 @@ function readyNodes(slices: Page | null): string[] {
   return [...new Set(ready.flatMap(({ nodeName }) => nodeName ?? []))];
 }
 
-async function probeControlPlane(
-  root: string,
-  { layout }: SiteSettings,
-  address: string,
-  fetch: typeof fetchPage,
-): Promise<ControlPlane> {
+/** Those of Kubernetes' administrator. */
+export function kubernetesCredentials(root: string, { layout }: SiteSettings): ClientCredentials {
   const [ca, cert, key] =
     layout === 'k3s'
       ? (['server-ca.crt', 'client-admin.crt', 'client-admin.key'] as const)
       : (['ca.crt', 'admin.pem', 'admin.pem'] as const);
   const pki = join(root, layout === 'k3s' ? K3S_PKI : KUBERNETES_PKI);
-  const credentials = { caFile: join(pki, ca), certFile: join(pki, cert), keyFile: join(pki, key) };
+  return { caFile: join(pki, ca), certFile: join(pki, cert), keyFile: join(pki, key) };
+}
+
+async function probeControlPlane(
+  root: string,
+  site: SiteSettings,
+  address: string,
+  fetch: typeof fetchPage,
+): Promise<ControlPlane> {
+  const { layout } = site;
+  const credentials = kubernetesCredentials(root, site);
   const request = (program: keyof typeof PORTS, path: string, body?: string): Promise<Page | null> =>
     fetch(
       { address: `${address}:${PORTS[program]}`, tls: true },
@@ -202,6 +211,12 @@ async function survey(
   return { replica, planes: new Map(planes), problems };
 }
 
+/** The names of the connected sites whose StatefulSet controller answers. */
+export async function statefulSetSites(root: string, site: SiteSettings): Promise<string[]> {
+  const { planes } = await survey(root, site, network);
+  return [...planes].filter(([, plane]) => plane.runsStatefulSets).map(([name]) => name);
+}
+
 /** The alarm `needsPerson` and its sentence. They do not change which machine may die. */
 const isAboutObjects = (problem: string): boolean =>
   problem === 'Alarm: needsPerson' || problem.startsWith('after a reconnection, ');
@@ -277,6 +292,9 @@ export async function siteStatus(
   });
   print(`\n${textTable(['NAME', 'ADDRESS', 'REPLICA', 'CONTROL PLANE', 'MAY DIE'], rows)}\n`);
   for (const problem of problems) print(printable(problem));
+  for (const text of alarmParagraphs([{ name: site.name, alarms: replica.alarms }])) print(text);
+  if (replica.reconnecting?.length)
+    print(printable(`Reconnecting: this site waits for ${replica.reconnecting.join(', and for ')}.`));
   const isSafe =
     members.length > 1 && reasons.every((reason) => reason === null) && problems.every(isAboutObjects);
   print(isSafe ? 'Any one machine may die now.' : UNSAFE);

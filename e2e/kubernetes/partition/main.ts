@@ -10,6 +10,7 @@
  */
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { EVICTION_ARG } from '../../../datastore/admin/site/programs.ts';
 import { check, step } from '../../support/steps.ts';
 import { TempDir } from '../../support/temp.ts';
 import { secondsUntil, until } from '../../support/until.ts';
@@ -56,8 +57,7 @@ await using cells = await Cells.start({
       '--node-monitor-period=1s',
       '--node-monitor-grace-period=10s',
       '--node-eviction-rate=10',
-      '--secondary-node-eviction-rate=10',
-      '--unhealthy-zone-threshold=0.9',
+      `--${EVICTION_ARG}`,
     ],
     schedulerFlags: elections,
   }),

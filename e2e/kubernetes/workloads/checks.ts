@@ -71,6 +71,8 @@ export function isComplete({ metadata, spec, status = {} }: Item): boolean {
 export class Checks {
   /** By the label `app` of the pods, which is the name of the workload. */
   readonly floors = new Map<string, Floor>();
+  /** Services that both sites have created. Their Endpoints object is replaced; their slices must stay. */
+  readonly createdTwice = new Set<string>();
   private readonly namespace: string;
   private readonly observed: Observed;
   private readonly found: Violation[] = [];
@@ -188,6 +190,7 @@ export class Checks {
 
   private checkEndpoints({ site, kind, item }: Change): void {
     const service = serviceOf(kind, item);
+    if (kind === 'Endpoints' && this.createdTwice.has(service)) return;
     // An endpoint may move from one slice to another.
     const ready = this.observed.views[site]
       .list(kind, this.namespace)

@@ -42,7 +42,7 @@ export function shell(scene: Scene, site: SiteName, line: string): Promise<strin
   const endpoints = `--endpoints=${new URL(scene.sites.cells[site].store.endpoint).host}`;
   const programs = {
     kubectl: [tool('kubectl'), kubeconfig, `--cache-dir=${scene.sites.dir.join(site, 'kubectl')}`],
-    helm: [tool('helm'), kubeconfig],
+    ...(/\bhelm /.test(line) ? { helm: [tool('helm'), kubeconfig] } : {}),
   };
   const functions = [
     ...Object.entries(programs).map(

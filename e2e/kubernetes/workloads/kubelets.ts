@@ -7,10 +7,13 @@ import { KubeError, type KubeApi } from '../kube-api.ts';
 import type { Container, Containers } from './containers.ts';
 import { claimsOf, hasCondition, hasEnded, isDeleting, nodesOf, pathOf } from './objects.ts';
 import type { Item, SiteName } from './objects.ts';
+import { NODE_LEASE_SECONDS } from './shipped.ts';
 import type { Change, View } from './view.ts';
 
 /** The annotation of a pod that completes after so many seconds. */
 export const RUN_SECONDS = 'example.test/run-seconds';
+/** The annotation of a pod that is slow to start after a reconnection. */
+export const SLOW = 'example.test/slow';
 const HEARTBEAT_MS = 1_000;
 /** A pod takes time to start and to end, so that pods which are replaced together are missing together. */
 const START_MS = 300;
@@ -39,13 +42,21 @@ export class SimulatedKubelets implements Kubelets {
   private readonly api: KubeApi;
   private readonly view: View;
   private readonly containers: Containers;
+  private readonly maySlowPodsStart: () => boolean;
   private readonly alive: Set<string>;
   /** By the uid of the pod. */
   private readonly workers = new Map<string, Worker>();
   private readonly timer: NodeJS.Timeout;
   private addresses = 0;
 
-  constructor(site: SiteName, api: KubeApi, view: View, containers: Containers) {
+  constructor(
+    site: SiteName,
+    api: KubeApi,
+    view: View,
+    containers: Containers,
+    maySlowPodsStart: () => boolean = () => true,
+  ) {
+    this.maySlowPodsStart = maySlowPodsStart;
     this.site = site;
     this.api = api;
     this.view = view;
@@ -92,7 +103,11 @@ export class SimulatedKubelets implements Kubelets {
     const now = new Date().toISOString();
     const lease = {
       metadata: { name, ownerReferences: [{ apiVersion: 'v1', kind: 'Node', name, uid: node.metadata.uid }] },
-      spec: { holderIdentity: name, leaseDurationSeconds: 40, renewTime: now.replace('Z', '000Z') },
+      spec: {
+        holderIdentity: name,
+        leaseDurationSeconds: NODE_LEASE_SECONDS,
+        renewTime: now.replace('Z', '000Z'),
+      },
     };
     await this.api.patch(pathOf('Lease', 'kube-node-lease', name) + AS_KUBELET, lease).catch((error) => {
       if (!(error instanceof KubeError && error.status === 404)) throw error;
@@ -193,6 +208,7 @@ export class SimulatedKubelets implements Kubelets {
     const { namespace = '', name, uid } = worker.pod.metadata;
     if (worker.phase === 'Pending') {
       await sleep(START_MS);
+      if (worker.pod.metadata.annotations?.[SLOW] !== undefined && !this.maySlowPodsStart()) return;
       const mountable = claimsOf(worker.pod).every(
         (claim) => this.view.get('PersistentVolumeClaim', namespace, claim)?.status?.phase === 'Bound',
       );

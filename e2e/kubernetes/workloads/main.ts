@@ -19,7 +19,7 @@ import { TempDir } from '../../support/temp.ts';
 import { CASES } from './cases/all.ts';
 import { clock } from './history.ts';
 import { pathOf } from './objects.ts';
-import { randomSchedule } from './random.ts';
+import { SEEDS_PER_SITE, randomSchedule } from './random.ts';
 import { realKubelets } from './real-kubelets.ts';
 import { play, type Outcome, type Schedule } from './scene.ts';
 import { Sites, simulatedKubelets } from './sites.ts';
@@ -57,7 +57,7 @@ function fixedRounds(): Schedule[][] {
 
 function randomRounds(): Schedule[][] {
   if (flags.case !== undefined) throw new Error('--case cannot be combined with --seed or --count');
-  const [seed, count] = [flags.seed ?? String(randomInt(1e9)), flags.count ?? '1'];
+  const [seed, count] = [flags.seed ?? String(randomInt(1e7) * SEEDS_PER_SITE), flags.count ?? '1'];
   if (!/^\d{1,9}(,\d{1,9})*$/.test(seed))
     throw new Error(`--seed must be numbers of at most 9 digits, not '${seed}'`);
   if (!/^[1-9]\d*$/.test(count)) throw new Error(`--count must be a positive number, not '${count}'`);
@@ -87,20 +87,27 @@ async function report({ schedule, seconds, remarks, problems }: Outcome): Promis
   return [`${passed ? 'ok' : 'FAILED'} ${title(schedule)} (${facts})`, ...summaries].join('\n    ');
 }
 
+async function playRounds(rounds: readonly Schedule[][], hasThirdSite: boolean): Promise<void> {
+  await using dir = TempDir.create('workloads');
+  const kubelets = flags['real-kubelets'] ? realKubelets : simulatedKubelets;
+  await using sites = await Sites.start(dir, kubelets, hasThirdSite);
+  console.log(`the sites are up after ${clock(performance.now())}, in ${dir.path}`);
+  for (const round of rounds) {
+    await sites.restore();
+    sites.slowStartMs = 0;
+    await removeObjects(sites);
+    const lines: string[] = [];
+    for (const outcome of await play(sites, round)) lines.push(await report(outcome));
+    console.log(lines.join('\n').replace(/^/gm, '= '));
+  }
+}
+
 if (flags.list) {
   for (const schedule of CASES) console.log(`${title(schedule)}: ${schedule.description}`);
 } else {
   const rounds = isRandom ? randomRounds() : fixedRounds();
   if (flags.checkout !== undefined)
     process.env['EDGESTORE_MAIN'] = resolve(flags.checkout, 'datastore/main.ts');
-  await using dir = TempDir.create('workloads');
-  await using sites = await Sites.start(dir, flags['real-kubelets'] ? realKubelets : simulatedKubelets);
-  console.log(`both sites are up after ${clock(performance.now())}, in ${dir.path}`);
-  for (const round of rounds) {
-    await sites.restore();
-    await removeObjects(sites);
-    const lines: string[] = [];
-    for (const outcome of await play(sites, round)) lines.push(await report(outcome));
-    console.log(lines.join('\n').replace(/^/gm, '= '));
-  }
+  for (const [hasThirdSite, own] of Map.groupBy(rounds, ([first]) => first!.needsThirdSite === true))
+    await playRounds(own, hasThirdSite);
 }

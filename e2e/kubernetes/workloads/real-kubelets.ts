@@ -12,6 +12,7 @@ import { KUBELET_SETTINGS, startContainerd } from '../../guides/node.ts';
 import { LOOPBACK } from '../../support/ports.ts';
 import type { Container } from './containers.ts';
 import { NODES, hasEnded, isDeleting, nodesOf, siteOfNode, type SiteName } from './objects.ts';
+import { NODE_LEASE_SECONDS } from './shipped.ts';
 import type { Sites, StartKubelets } from './sites.ts';
 import { image } from './workloads.ts';
 
@@ -56,7 +57,7 @@ async function startKubelet(machine: Machine, sites: Sites, socket: string, port
     cgroupRoot: cgroupOf(name),
     enableServer: false,
     // A heartbeat every second, for the short grace period.
-    nodeLeaseDurationSeconds: 4,
+    nodeLeaseDurationSeconds: NODE_LEASE_SECONDS,
     nodeStatusUpdateFrequency: '2s',
   };
   await machine.write('/etc/kubelet.yaml', JSON.stringify(settings));

@@ -1,5 +1,4 @@
 /** A schedule runs in a namespace of its own, under the checks. Several schedules can share one cut. */
-import { setTimeout as sleep } from 'node:timers/promises';
 import { edgestoreMain } from '../../support/edgestore.ts';
 import { run } from '../../support/process.ts';
 import { secondsUntil } from '../../support/until.ts';
@@ -11,12 +10,10 @@ import { Round } from './round.ts';
 import type { Sites } from './sites.ts';
 import type { Change } from './view.ts';
 
-/** A controller whose deletions were refused after a reconnection backs off for up to 45 s. */
-const PATIENCE_SECONDS = 75;
+/** Slow pods take half a minute. */
+const PATIENCE_SECONDS = 90;
 /** The workloads are at rest if no container has started or ended for this long. */
 const REST_MS = 2_000;
-/** The checks go on for this long after a reconnection, because the store delays deletions at first. */
-const AFTERMATH_MS = 15_000;
 
 export interface Schedule {
   /** Also the name of its namespace. */
@@ -24,6 +21,7 @@ export interface Schedule {
   readonly description: string;
   /** Whether it would disturb others, and needs a cut of its own. */
   readonly alone?: boolean;
+  readonly needsThirdSite?: boolean;
   run(scene: Scene): Promise<void>;
 }
 
@@ -80,13 +78,13 @@ export class Scene {
   }
 
   /** Waits for the goals, and cuts the link when all schedules are ready. `lastly` runs just before that. */
-  async cut(lastly?: () => Promise<void>): Promise<void> {
+  async cut(lastly?: () => Promise<void>, only?: SiteName): Promise<void> {
     await this.reachGoals();
     await this.together('prepared', () => undefined);
     await lastly?.();
     await this.together('cut', async () => {
       await this.sites.exchange();
-      this.sites.cut();
+      this.sites.cut(only);
     });
   }
 
@@ -249,9 +247,7 @@ export async function play(sites: Sites, schedules: readonly Schedule[]): Promis
       }
       const seconds = (performance.now() - fromMs) / 1000;
       round.leave(schedule.name);
-      await scene.together('end', () =>
-        sleep(Math.max(0, sites.reconnectedMs + AFTERMATH_MS - performance.now())),
-      );
+      await scene.together('end', () => sites.untilReconnected());
       stop();
       const explain = ({ check, text, names, atMs }: Violation): Outcome['problems'][number] => ({
         summary: `${check}: ${text} (at ${clock(atMs)})`,

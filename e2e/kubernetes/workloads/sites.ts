@@ -1,9 +1,12 @@
 /**
  * Two sites as `edgestore site` makes them, 25 ms apart, each a machine with a replica and a control plane,
- * and two nodes. Only Kubernetes' timers are shorter.
+ * and two nodes. Only Kubernetes' timers are shorter. A third site, if there is one, has no nodes.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { LOCAL_KEYS, TOLERATIONS } from '../../../datastore/admin/site/programs.ts';
+import { limits } from '../../../datastore/base/limits.ts';
+import { edgestoreMain } from '../../support/edgestore.ts';
+import { fetch } from '../../support/fetch.ts';
+import { output } from '../../support/output.ts';
 import { Program } from '../../support/process.ts';
 import type { TempDir } from '../../support/temp.ts';
 import { tool } from '../../tools/tools.ts';
@@ -15,32 +18,28 @@ import { History } from './history.ts';
 import { SimulatedKubelets, type Kubelets } from './kubelets.ts';
 import { NODES, SITES, hasCondition, nodesOf, otherSite, pathOf, siteOfNode } from './objects.ts';
 import type { Item, SiteName } from './objects.ts';
+import { ELECTION_SECONDS, flagsOf, planeFlags, storeFlags } from './shipped.ts';
 import { View } from './view.ts';
 
-export const ELECTION_SECONDS = 5;
-export const NODE_GRACE_SECONDS = 6;
 export const STORAGE_DRIVER = 'disks.example.test';
 const PATIENCE_SECONDS = 90;
+/** For this long after the link is back, no slow pod starts. That is longer than the store waits for anything. */
+const SLOW_START_MS = limits.heal_settle_ms + 10_000;
 
-const ELECTIONS = [
-  `--leader-elect-lease-duration=${ELECTION_SECONDS}s`,
-  `--leader-elect-renew-deadline=${ELECTION_SECONDS - 1}s`,
-  '--leader-elect-retry-period=1s',
-];
-const CONTROLLERS = [
-  ...ELECTIONS,
-  '--controllers=-statefulset-controller',
-  '--node-monitor-period=1s',
-  `--node-monitor-grace-period=${NODE_GRACE_SECONDS}s`,
-  // Lost nodes are tainted at once, as long as one node is left.
-  '--node-eviction-rate=10',
-  '--unhealthy-zone-threshold=0.99',
-  '--pvclaimbinder-sync-period=3s',
-];
+interface ReplicaStatus {
+  readonly memberId: string;
+  readonly reconnecting?: readonly string[];
+}
 
 export type StartKubelets = (site: SiteName, sites: Sites) => Kubelets | Promise<Kubelets>;
 export const simulatedKubelets: StartKubelets = (site, sites) =>
-  new SimulatedKubelets(site, sites.api(site), sites.views[site], sites.containers);
+  new SimulatedKubelets(
+    site,
+    sites.api(site),
+    sites.views[site],
+    sites.containers,
+    () => performance.now() >= sites.slowStartMs,
+  );
 
 export class Sites implements AsyncDisposable {
   readonly dir: TempDir;
@@ -50,8 +49,8 @@ export class Sites implements AsyncDisposable {
   readonly history: History;
   /** Whether each site gets the writes of the other. */
   connected = true;
-  /** When that last began again. */
-  reconnectedMs = -Infinity;
+  /** When slow pods can start again. */
+  slowStartMs = 0;
   private readonly kubelets = new Map<SiteName, Kubelets>();
   private readonly statefulSets: Program;
   private readonly deadMachines = new Set<SiteName>();
@@ -74,30 +73,21 @@ export class Sites implements AsyncDisposable {
       command: tool('kube-controller-manager'),
       args: [
         `--kubeconfig=${this.kubeconfig('a')}`,
-        '--controllers=statefulset-controller',
-        '--leader-elect=false',
+        ...flagsOf('kube-statefulset-controller'),
         '--secure-port=0',
       ],
       logFile: dir.join('a', 'kube-statefulset-controller.log'),
     });
   }
 
-  static async start(dir: TempDir, startKubelets: StartKubelets): Promise<Sites> {
+  static async start(dir: TempDir, startKubelets: StartKubelets, hasThirdSite: boolean): Promise<Sites> {
+    const names: readonly string[] = hasThirdSite ? [...SITES, 'c'] : SITES;
     const cells = await Cells.start({
       dir,
       peerDelayMs: 25,
-      storeFlags: ['--strided-revisions', `--local-keys=${LOCAL_KEYS.join(',')}`],
-      plane: (cell) => ({
-        restart: true,
-        kwok: false,
-        apiserverFlags: [
-          `--service-cluster-ip-range=10.96.${cell === 'a' ? 0 : 16}.0/20`,
-          '--allow-privileged',
-          ...TOLERATIONS.map((flag) => `--${flag}`),
-        ],
-        controllerFlags: CONTROLLERS,
-        schedulerFlags: ELECTIONS,
-      }),
+      names,
+      storeFlags: storeFlags(),
+      plane: (cell) => ({ restart: true, kwok: false, ...planeFlags(names.indexOf(cell)) }),
     });
     const sites = new Sites(dir, cells);
     sites.statefulSets.start();
@@ -117,10 +107,34 @@ export class Sites implements AsyncDisposable {
     return this.dir.join(site, 'kubeconfig');
   }
 
-  cut(): void {
+  /** @param only the site that is cut off; by default each from all others */
+  cut(only?: SiteName): void {
     this.connected = false;
-    this.cells.cut();
+    if (only === undefined) this.cells.cut();
+    else this.cells.isolate(only);
     this.history.note('THE LINK IS CUT');
+  }
+
+  /** The other two sites evict the replica of one that is cut off. */
+  async evict(site: SiteName): Promise<void> {
+    const endpoint = `--endpoints=${new URL(this.cells[otherSite(site)].store.endpoint).host}`;
+    const { memberId } = await this.status(site);
+    await output(process.execPath, [edgestoreMain(), 'member', 'evict', memberId, endpoint]);
+    this.history.note(`${site} IS EVICTED`);
+  }
+
+  private async status(site: SiteName): Promise<ReplicaStatus> {
+    return (await (await fetch(`${this.cells[site].store.endpoint}/admin/status`)).json()) as ReplicaStatus;
+  }
+
+  /** Waits until no replica says that it is reconnecting. */
+  async untilReconnected(): Promise<void> {
+    for (const site of SITES)
+      await until(
+        `${site} has reconnected`,
+        PATIENCE_SECONDS,
+        async () => !(await this.status(site)).reconnecting?.length,
+      );
   }
 
   /** Waits until each living site has tainted the other's nodes, and takes their pods for unready. */
@@ -155,10 +169,17 @@ export class Sites implements AsyncDisposable {
     await Promise.all([this.cells[site].store.kill(), this.cells[site].plane.kill()]);
   }
 
-  /** Mends the link and starts what has died. Returns when the sites have each other's writes. */
-  async reconnect(): Promise<void> {
-    if (!this.connected) this.history.note('THE LINK IS BACK');
-    this.cells.heal();
+  /**
+   * Mends the link and starts the control planes that have died. Returns when the sites have each other's writes.
+   * @param without a site that stays cut off
+   */
+  async reconnect(without?: 'c'): Promise<void> {
+    if (!this.connected) {
+      this.history.note('THE LINK IS BACK');
+      this.slowStartMs = Infinity;
+    }
+    if (without === undefined) this.cells.heal();
+    else this.cells.isolate(without);
     for (const site of this.deadMachines) {
       await this.cells[site].store.start();
       await this.cells[site].plane.start();
@@ -168,9 +189,12 @@ export class Sites implements AsyncDisposable {
     await this.exchange();
     if (!this.connected) {
       this.history.note("THE SITES HAVE EACH OTHER'S WRITES");
-      this.reconnectedMs = performance.now();
+      this.slowStartMs = performance.now() + SLOW_START_MS;
     }
     this.connected = true;
+  }
+
+  private bootNodes(): void {
     for (const node of this.deadNodes) {
       this.history.note(`${node} BOOTS`);
       this.kubelets.get(siteOfNode(node)!)!.boot(node);
@@ -178,9 +202,10 @@ export class Sites implements AsyncDisposable {
     this.deadNodes.clear();
   }
 
-  /** Reconnects, and waits until both sites see all nodes as ready. */
+  /** Reconnects, boots the dead nodes, and waits until both sites see all nodes as ready. */
   async restore(): Promise<void> {
     await this.reconnect();
+    this.bootNodes();
     const isWell = (node: Item | undefined): boolean =>
       hasCondition(node, 'Ready') && (node?.spec?.taints ?? []).length === 0;
     await until('both sites see all nodes ready and without taints', PATIENCE_SECONDS, async () =>
@@ -197,8 +222,14 @@ export class Sites implements AsyncDisposable {
   async exchange(): Promise<void> {
     await Promise.all(
       SITES.map(async (site) => {
-        const name = `marker-${this.markers++}`;
-        await this.api(site).create(pathOf('Secret', 'kube-system'), { metadata: { name } });
+        let name = '';
+        // An evicted replica refuses writes while it joins again.
+        await until(`${site} takes a write`, PATIENCE_SECONDS, async () => {
+          name = `marker-${this.markers++}`;
+          return Boolean(
+            await this.api(site).create(pathOf('Secret', 'kube-system'), { metadata: { name } }),
+          );
+        });
         await until(
           `the writes of ${site} reach the other site`,
           PATIENCE_SECONDS,

@@ -1,6 +1,6 @@
 /** What people create and change. Each workload says how many pods it needs, and when it is done. */
 import { COMPLETIONS, Floor, isComplete } from './checks.ts';
-import { RUN_SECONDS } from './kubelets.ts';
+import { RUN_SECONDS, SLOW } from './kubelets.ts';
 import { NODES, SITES, hasCondition, imageOf, ownerOf, pathOf, type SiteName } from './objects.ts';
 import type { Scene } from './scene.ts';
 import { STORAGE_DRIVER } from './sites.ts';
@@ -12,6 +12,8 @@ export interface PodOptions {
   readonly pinned?: SiteName | undefined;
   /** How long the pods stay on an unreachable node; a day by default. */
   readonly tolerationSeconds?: number | undefined;
+  /** 2 by default. */
+  readonly graceSeconds?: number;
   /** Further fields of the pods' spec. */
   readonly pod?: object;
 }
@@ -21,16 +23,18 @@ export interface WorkloadOptions extends PodOptions {
   readonly replicas?: number;
   /** In a rollout; 1 by default. Only a Deployment can have another number. */
   readonly maxUnavailable?: number;
+  /** Whether its pods are slow to start after a reconnection. */
+  readonly isSlow?: boolean;
   /** Where it is created; a by default. */
   readonly at?: SiteName;
 }
 
-function podSpec({ pinned, tolerationSeconds, pod }: PodOptions): object {
+function podSpec({ pinned, tolerationSeconds, graceSeconds = 2, pod }: PodOptions): object {
   const toleration = { key: 'node.kubernetes.io/unreachable', operator: 'Exists', effect: 'NoExecute' };
   return {
     containers: [{ name: 'main', image: image('1') }],
     automountServiceAccountToken: false,
-    terminationGracePeriodSeconds: 2,
+    terminationGracePeriodSeconds: graceSeconds,
     ...(pinned === undefined ? {} : { nodeSelector: { cell: pinned } }),
     ...(tolerationSeconds === undefined ? {} : { tolerations: [{ ...toleration, tolerationSeconds }] }),
     ...pod,
@@ -63,6 +67,7 @@ export class Workload {
   ): Promise<Workload> {
     const { replicas = NODES.length, maxUnavailable = 1, at = 'a' } = options;
     const labels = { app: name };
+    const annotations = options.isSlow === true ? { [SLOW]: '' } : {};
     const spread = {
       maxSkew: 1,
       topologyKey: 'cell',
@@ -84,7 +89,11 @@ export class Workload {
     scene.checks.floors.set(name, workload.floor);
     scene.goals.set(name, () => workload.unsettled());
     await scene.create(at, kind, name, {
-      spec: { ...own[kind], selector: { matchLabels: labels }, template: { metadata: { labels }, spec } },
+      spec: {
+        ...own[kind],
+        selector: { matchLabels: labels },
+        template: { metadata: { labels, annotations }, spec },
+      },
     });
     await scene.create(at, 'Service', name, { spec: { selector: labels, ports: [{ port: 80 }] } });
     return workload;

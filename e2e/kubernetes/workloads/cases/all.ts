@@ -3,8 +3,9 @@ import type { Schedule } from '../scene.ts';
 import { generation, secretKeys, validEdits } from './edits.ts';
 import { cronJob, job, statefulSet } from './jobs.ts';
 import { lostEdits } from './lost-edits.ts';
-import { deadMachine, deadNode } from './machines.ts';
+import { deadMachine, deadNode, deadNodeInPartition } from './machines.ts';
 import { deletedNamespace, droppedVersion, helmUpgrades, sameAccount } from './needs-a-person.ts';
+import { deletedClaim, sameManifests, workAfterHeal } from './people.ts';
 import { daemonSet, rollouts, scaleDown, tolerations, untouched } from './pods.ts';
 import { sameClaim, sameVolume } from './volumes.ts';
 
@@ -30,4 +31,8 @@ export const CASES: readonly Schedule[] = [
   deadMachine('b'),
   deadNode,
   lostEdits,
+  sameManifests,
+  deletedClaim,
+  workAfterHeal,
+  deadNodeInPartition,
 ];

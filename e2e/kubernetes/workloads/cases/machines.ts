@@ -1,7 +1,7 @@
 /** The pods of a machine that has really died are replaced as soon as Kubernetes' timers allow. */
 import { nodesOf, otherSite, type SiteName } from '../objects.ts';
 import type { Scene, Schedule } from '../scene.ts';
-import { ELECTION_SECONDS, NODE_GRACE_SECONDS } from '../sites.ts';
+import { ELECTION_SECONDS, NODE_GRACE_SECONDS } from '../shipped.ts';
 import { Workload } from '../workloads.ts';
 
 const TOLERATION_SECONDS = 1;
@@ -41,6 +41,23 @@ export const deadNode: Schedule = {
     await scene.reachGoals();
     for (const site of ['a', 'b'] as const) scene.sites.killNode(nodesOf(site)[0]!);
     await expectReplaced(scene, 8, 0);
+    await scene.heal();
+  },
+};
+
+export const deadNodeInPartition: Schedule = {
+  name: 'dead-node-in-partition',
+  description: 'a site that is cut off replaces the pods of its own dead node',
+  alone: true,
+  async run(scene) {
+    await Workload.create(scene, 'Deployment', 'web', {
+      replicas: 4,
+      pinned: 'b',
+      tolerationSeconds: TOLERATION_SECONDS,
+    });
+    await scene.separate();
+    scene.sites.killNode(scene.running('web')[0]!.node);
+    await expectReplaced(scene, 4, 0);
     await scene.heal();
   },
 };

@@ -73,7 +73,9 @@ export const daemonSet: Schedule = {
   description: 'a DaemonSet that was updated at a is updated one pod at a time at b',
   async run(scene) {
     const agent = await Workload.create(scene, 'DaemonSet', 'agent');
+    const network = await Workload.create(scene, 'DaemonSet', 'network', { graceSeconds: 0, isSlow: true });
     await scene.separate();
+    await network.rollOut('a', '2');
     await agent.rollOut('a', '2');
     await scene.until('a has begun the update', () => scene.pods('a', 'agent').some(isDeleting));
     await scene.heal();
