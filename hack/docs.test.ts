@@ -79,7 +79,7 @@ const OTHERS = new Set(
   `
   --use-largepages --datastore-endpoint
   --all-namespaces --cluster-cidr --pod-cidr --allocate-node-cidrs --etcd-servers --etcd-prefix
-  --etcd-cafile --etcd-certfile --etcd-keyfile --node-monitor-grace-period --keys-only
+  --etcd-cafile --etcd-certfile --etcd-keyfile --node-monitor-grace-period --unhealthy-zone-threshold --keys-only
   --leader-elect-lease-duration --default-unreachable-toleration-seconds
   --default-not-ready-toleration-seconds --etcd-upgrade --service-cluster-ip-range --service-node-port-range
 `.split(/\s+/),
