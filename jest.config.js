@@ -22,7 +22,8 @@ const SLOW = [
   '**/datastore/merge/policy/rows.test.ts',
   '**/datastore/merge/diff/json.test.ts',
   '**/datastore/lifecycle/(removal|split-cluster).test.ts',
-  '**/datastore/fleet/carrier/link.test.ts',
+  '**/datastore/fleet/carrier/{link,copies,warnings}.test.ts',
+  '**/datastore/fleet/apiserver/objects.test.ts',
   // Many connections, and waits for their timeouts.
   '**/datastore/api/grpc/listener-handshakes.test.ts',
   '**/datastore/api/http/websocket.test.ts',

@@ -18,6 +18,24 @@ export const longSuites: readonly Suite[] = [
     { tools: ['etcd', 'k8s'], long: true },
   ),
   suite(
+    'fleet/apiserver',
+    'A site writes through its apiserver: encryption, allocation, refusals, Jobs and CRDs',
+    ['e2e/fleet/apiserver.ts'],
+    8,
+    { tools: ['etcd', 'k8s'], long: true },
+  ),
+  suite(
+    'fleet/readme',
+    "The README's fleet example as it is typed; logs, warnings and drain at the hub",
+    ['e2e/fleet/readme.ts'],
+    8,
+    { tools: ['etcd', 'k8s'], long: true },
+  ),
+  suite('fleet/mixed', 'A hub and sites of 0.5.0 are upgraded one after another', ['e2e/fleet/mixed.ts'], 8, {
+    tools: ['etcd', 'k8s'],
+    long: true,
+  }),
+  suite(
     'fleet/lists',
     "The hub's apiserver starts on, and lists, all that a gateway admits of damaged objects",
     ['e2e/fleet/lists.ts'],

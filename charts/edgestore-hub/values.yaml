@@ -61,6 +61,8 @@ apiserver:
   # default the chart makes these and a kubeconfig, and keeps them in upgrades. Tools that use `helm
   # template`, such as Argo CD, would make new ones each time, and need this.
   secretName: ""
+  # Pass `kubectl logs` on to the sites that allow it. This adds a gateway to each of its pods.
+  logs: false
   # Requests and limits of each pod.
   resources: {"requests":{"cpu":"100m","memory":"1Gi"}}
   # Additional flags.

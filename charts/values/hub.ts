@@ -55,6 +55,10 @@ export const hubValues = group('', {
       '',
       secretName,
     ),
+    logs: flag(
+      'Pass `kubectl logs` on to the sites that allow it. This adds a gateway to each of its pods.',
+      false,
+    ),
     resources: resources('1Gi'),
     extraArgs,
   }),

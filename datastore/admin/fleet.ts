@@ -5,21 +5,27 @@ import { duration } from '../config/durations.ts';
 import { ConfigError } from '../config/errors.ts';
 import { GATEWAY_PORT, parseHubUrl } from '../config/fleet-options.ts';
 import { orderTakeover } from '../fleet/gateway/hub-keys.ts';
-import { hubApiserverFlags, hubEgressConfiguration } from '../fleet/hub/apiserver-flags.ts';
+import {
+  egressConfigurationFor,
+  hubApiserverFlags,
+  hubEgressConfiguration,
+} from '../fleet/hub/apiserver-flags.ts';
 import { readAuthority } from '../fleet/hub/authority.ts';
 import { edgeSitesPrefix } from '../fleet/hub/edge-site.ts';
+import { newEnrolmentToken, revokeEnrolmentTokens } from '../fleet/hub/enrolment.ts';
 import { addSite, NOT_A_HUB, removeSite } from '../fleet/hub/sites.ts';
 import type { HubStore } from '../fleet/hub/sites.ts';
 import { read } from '../fleet/kv.ts';
-import { join, leave, moveHub, readCredentials } from '../fleet/link/join.ts';
+import { approvalCommand, join, leave, moveHub, readCredentials } from '../fleet/link/join.ts';
 import { RejectedError } from '../fleet/transport/dial.ts';
-import { parseToken } from '../fleet/transport/token.ts';
+import { isEnrolmentToken, parseToken, tokenFor } from '../fleet/transport/token.ts';
 import { nodeClock } from '../host/node-clock.ts';
 import { nodeRandom } from '../host/node-random.ts';
 import { readTextFile } from '../host/text-file.ts';
 import { helpOf, subcommandOf } from './flags.ts';
 import { printConflicts } from './fleet/conflicts.ts';
 import { printDifferences, resetCopies, withdrawCopies } from './fleet/copies.ts';
+import { approve } from './fleet/enrolment.ts';
 import { fleetUsage, parseFleetArguments, prefixFrom } from './fleet/flags.ts';
 import type { Invocation } from './fleet/flags.ts';
 import { runLive } from './fleet/live-view.ts';
@@ -68,20 +74,28 @@ async function connect([target, ...others]: readonly AdminTarget[]): Promise<{
   }
 }
 
+/** For one site, or without a name an enrolment token. */
+async function printToken(hub: HubStore, { values, words: [site], print }: Invocation): Promise<void> {
+  const [labels, ttlMs] = [parseLabels(values.label ?? []), duration().parse(values.ttl, 'ttl')];
+  if (ttlMs === 0) throw new ConfigError('--ttl must be more than 0');
+  print(
+    await (site === undefined ? newEnrolmentToken(hub, labels, ttlMs) : addSite(hub, site, labels, ttlMs)),
+  );
+  const command = `edgestore fleet join wss://HUB:${GATEWAY_PORT} --token=TOKEN`;
+  // Scripts get the token alone.
+  if (process.stdout.isTTY)
+    print(`\nAt the site, within ${values.ttl}: ${command}${site === undefined ? ' --site=NAME' : ''}`);
+}
+
 async function atHub(command: string, hub: HubStore, invocation: Invocation): Promise<void> {
   const { values, words, print } = invocation;
   const site = words[0]!;
-  if (command === 'add') {
-    const ttlMs = duration().parse(values.ttl, 'ttl');
-    if (ttlMs === 0) throw new ConfigError('--ttl must be more than 0');
-    print(await addSite(hub, site, parseLabels(values.label ?? []), ttlMs));
-    // Scripts get the token alone.
-    if (process.stdout.isTTY)
-      print(
-        `\nAt the site, within ${values.ttl}: edgestore fleet join wss://HUB:${GATEWAY_PORT} --token=TOKEN`,
-      );
-    return;
-  }
+  if (command === 'token' && values.revoke)
+    return print(
+      `Revoked all enrolment tokens (${await revokeEnrolmentTokens(hub)}). Sites that have used them stay.`,
+    );
+  if (command === 'add' || command === 'token') return printToken(hub, invocation);
+  if (command === 'approve') return approve(hub, invocation);
   if (command === 'remove') {
     const deleted = await removeSite(hub, site, values['keep-objects']);
     return print(
@@ -106,15 +120,22 @@ async function joinHub(kv: RemoteKv, { values, words, print }: Invocation): Prom
   } catch (error) {
     throw new ConfigError(`--token-file: ${(error as Error).message}`);
   }
+  const token = text === undefined ? null : parseToken(text);
   const joining =
-    text === undefined ? moveHub(kv, url, nodeClock) : join(kv, url, parseToken(text), 'command', nodeClock);
-  const { site } = await joining.catch((error: Error) => {
+    token === null
+      ? moveHub(kv, url, nodeClock)
+      : join(kv, url, tokenFor(token, values.site ?? '', '--site'), 'command', nodeClock);
+  const joined = await joining.catch((error: Error) => {
     if (error instanceof ConfigError) throw error;
     if (error instanceof RejectedError) throw new ConfigError(error.message);
     const hint = port === 443 ? `. That is port 443; a gateway's own is ${GATEWAY_PORT} by default` : '';
     throw new ConfigError(`cannot join ${url}: ${error.message}${hint}`);
   });
-  print(`This site is ${site} in the fleet of ${url}. "edgestore fleet status" shows its link.`);
+  if (token !== null && isEnrolmentToken(token))
+    return print(
+      `This site has enrolled. It gets nothing until you run at the hub: ${approvalCommand(joined)}`,
+    );
+  print(`This site is ${joined.site} in the fleet of ${url}. "edgestore fleet status" shows its link.`);
 }
 
 async function withStore(command: string, invocation: Invocation): Promise<number> {
@@ -170,9 +191,12 @@ export async function fleet(
   if (command === 'dev') return (await import('./fleet/dev.ts')).runDemo(invocation, program);
   if (command !== 'apiserver-flags') return withStore(command, invocation);
   const file = resolve(words[0]!);
-  await writeFile(file, hubEgressConfiguration).catch((error: Error) => {
-    throw new ConfigError(error.message);
-  });
+  const socket = values['logs-socket'];
+  await writeFile(file, socket ? egressConfigurationFor(resolve(socket)) : hubEgressConfiguration).catch(
+    (error: Error) => {
+      throw new ConfigError(error.message);
+    },
+  );
   print(hubApiserverFlags(file).join('\n'));
   return 0;
 }

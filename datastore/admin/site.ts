@@ -6,6 +6,7 @@ import { text as readText } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { ConfigError } from '../config/errors.ts';
+import { isEnrolmentToken } from '../fleet/transport/token.ts';
 import { EDGESTORE_VERSION } from '../config/version.ts';
 import { helpFlag, helpOf, subcommandOf, usage } from './flags.ts';
 import { failover } from './site/failover.ts';
@@ -191,8 +192,14 @@ const fields = {
 } as const;
 const settingFlags = Object.keys(fields) as (keyof typeof fields)[];
 
-const withReplicaFlags = (settings: SiteSettings, { 'replica-flag': given }: SiteFlags): SiteSettings =>
-  given === undefined ? settings : { ...settings, replicaFlags: given.filter((flag) => flag !== '') };
+const withReplicaFlags = (
+  settings: SiteSettings,
+  { 'replica-flag': given, 'fleet-hub': hub }: SiteFlags,
+): SiteSettings => ({
+  ...settings,
+  ...(given && { replicaFlags: given.filter((flag) => flag !== '') }),
+  ...(hub !== undefined && { isInFleet: true }),
+});
 
 function withToleration(settings: SiteSettings, { 'toleration-seconds': given }: SiteFlags): SiteSettings {
   if (given === undefined) return settings;
@@ -261,11 +268,11 @@ function resume(installation: SiteInstallation, values: SiteFlags): Promise<void
 async function linkToHub(installation: SiteInstallation, fleet: FleetAccess | null): Promise<void> {
   if (fleet === null) return;
   const { root, dryRun, print } = installation;
-  if (dryRun) return print(`A real run then joins the fleet of ${fleet.url} as ${fleet.token.site}.`);
+  const as = isEnrolmentToken(fleet.token) ? 'under the name of this machine' : `as ${fleet.token.site}`;
+  if (dryRun) return print(`A real run then joins the fleet of ${fleet.url} ${as}.`);
   print(`Waiting for the replica, to join the fleet of ${fleet.url}.`);
   await awaitMembers(root);
-  await joinFleet(root, fleet);
-  print(`This site is ${fleet.token.site} in the fleet. "edgestore fleet status" shows its link.`);
+  print(await joinFleet(root, fleet, installation.settings().name));
 }
 
 async function init(

@@ -35,8 +35,15 @@ export const fleetOptions = grouped('Replication', {
     type: file,
     default: '',
     help: `
-      Path to a file with the token of "edgestore fleet add", to join the hub of --fleet-hub. All replicas of
-      a site may have the same. It is read only while the site has no certificate that the hub accepts.`,
+      Path to a file with the token of "edgestore fleet add" or "edgestore fleet token", to join the hub of
+      --fleet-hub. All replicas of a site may have the same. It is read only while the site has no
+      certificate that the hub accepts.`,
+  },
+  fleetSite: {
+    name: 'fleet-site',
+    type: text,
+    default: '',
+    help: 'The name of this site, if --fleet-token-file has an enrolment token. The same on all replicas.',
   },
   fleetKubeconfig: {
     name: 'fleet-kubeconfig',

@@ -91,6 +91,7 @@ export class FleetLink implements Service {
       // Of a group, only the primary carries.
       isReachable: (slot) => replication.reachable(slot) && !store.history.isInGroup(slot),
       url,
+      siteName: settings.fleetSite,
       pingMs: settings.fleetPingIntervalMs,
       readToken: tokenFile === '' ? null : () => readFile(tokenFile, 'utf8'),
     });

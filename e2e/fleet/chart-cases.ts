@@ -20,6 +20,7 @@ export const ALL_PARTS: Readonly<Record<string, unknown>> = {
   'gateway.localResources': ['secrets'],
   'gateway.service.annotations': { a: 'b' },
   'apiserver.hosts': ['hub.example', '192.0.2.1', '2001:db8::1'],
+  'apiserver.logs': true,
   'store.spec.logLevel': 'warn',
 };
 export const OWN_ETCD_AND_KEYS: Readonly<Record<string, unknown>> = {
@@ -69,6 +70,16 @@ export const hubCases: readonly ChartCase[] = [
       );
       assert.doesNotMatch(JSON.stringify(plain.all('EdgeStore')), /adopt-volumes/);
       assert.match(JSON.stringify(adopting.all('EdgeStore')), /"edgestore.dev\/adopt-volumes":"true"/);
+    },
+  },
+  {
+    name: 'hub: for logs, the apiserver and a gateway share a socket',
+    async run() {
+      const { one } = await render({ 'apiserver.logs': true }, HUB_CHART);
+      assert.match(JSON.stringify(one('ConfigMap', 'apiserver')), /udsName: \/run\/hub\/logs.sock/);
+      const pod = JSON.stringify(one('Deployment', 'apiserver'));
+      assert.match(pod, /"--logs-socket=\/run\/hub\/logs.sock"/);
+      assert.equal(pod.split('{"name":"logs","mountPath":"/run/hub"}').length - 1, 2);
     },
   },
   {

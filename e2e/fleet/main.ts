@@ -28,7 +28,8 @@ const random = new SimRandom(Number(values.seed));
 
 await using dir = TempDir.create('fleet');
 await using hub = await Hub.start(dir);
-await using storeA = await SiteStore.start(hub);
+// One site writes through its apiserver, and the other into its store.
+await using storeA = await SiteStore.start(hub, [`--fleet-kubeconfig=${dir.join('a', 'kubeconfig')}`]);
 await using storeB = await SiteStore.start(hub);
 const started = await Promise.all([
   Kubernetes.start(dir, 'a', storeA.replica.endpoint),

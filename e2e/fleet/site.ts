@@ -82,9 +82,10 @@ export class SiteStore implements AsyncDisposable {
     this.uplink = uplink;
   }
 
-  static async start(hub: Hub): Promise<SiteStore> {
+  /** @param flags of the replica */
+  static async start(hub: Hub, flags: readonly string[] = []): Promise<SiteStore> {
     const dir = TempDir.create('fleet-site');
-    const replica = (await edgestoreCluster({ dir })).members[0]!;
+    const replica = (await edgestoreCluster({ dir, flags })).members[0]!;
     await replica.start();
     return new SiteStore(dir, replica, await TcpProxy.start(hub.port, { delayMs: DELAY_MS }));
   }

@@ -411,3 +411,26 @@ test('replicas in a fleet get the hub and the token, and start without its Secre
   expect(dig(pod, 'volumes')).toContainEqual({ name, secret });
   expect(JSON.stringify(statefulSet(input()))).not.toMatch(/fleet/i);
 });
+
+test('replicas in a fleet get their name, and a kubeconfig that may come later', () => {
+  const apiserver = { kubeconfigSecretName: 'admin', logs: true, sendEncrypted: false };
+  const store = edgestore({
+    fleet: { hub: 'wss://hub.example', tokenSecretName: 'join', site: 'berlin', apiserver },
+  });
+  const pod = dig(statefulSet(input({ store })).object, 'spec', 'template', 'spec');
+  expect(
+    dig(pod, 'containers', 0, 'env')
+      .filter(({ name }) => name.includes('FLEET'))
+      .slice(2),
+  ).toEqual([
+    { name: 'EDGESTORE_FLEET_SITE', value: 'berlin' },
+    { name: 'EDGESTORE_FLEET_KUBECONFIG', value: '/etc/edgestore/fleet-apiserver/kubeconfig' },
+    { name: 'EDGESTORE_FLEET_LOGS', value: 'true' },
+  ]);
+  const [name, mountPath] = ['fleet-kubeconfig', '/etc/edgestore/fleet-apiserver'];
+  expect(dig(pod, 'containers', 0, 'volumeMounts')).toContainEqual({ name, mountPath, readOnly: true });
+  expect(dig(pod, 'volumes')).toContainEqual({
+    name,
+    secret: { secretName: 'admin', defaultMode: 0o440, optional: true },
+  });
+});

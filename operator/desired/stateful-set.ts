@@ -13,6 +13,7 @@ import type { EdgeStore } from '../resource/edgestore.ts';
 import { hashOf } from '../runtime/apply.ts';
 import type { Plain } from '../plain.ts';
 import { replicaArguments } from './arguments.ts';
+import { fleetParts } from './fleet.ts';
 import { mergeFields } from './pod-template.ts';
 import { kinds, owned } from './kinds.ts';
 import type { DesiredObject } from './kinds.ts';
@@ -35,8 +36,6 @@ import {
 /** Defined by the image (hack/image). */
 const USER = 65532;
 export const HOME = '/var/lib/edgestore';
-
-const FLEET_DIR = '/etc/edgestore/fleet';
 
 /** Annotation with the hash of the pod template. It shows that the desired template has changed. */
 export const TEMPLATE_ANNOTATION = 'edgestore.dev/template';
@@ -133,12 +132,7 @@ function environment(store: EdgeStore, host: string): Plain<V1EnvVar>[] {
           { name: 'ETCDCTL_CERT', value: file('tls.crt') },
           { name: 'ETCDCTL_KEY', value: file('tls.key') },
         ]),
-    ...(store.spec.fleet === undefined
-      ? []
-      : [
-          { name: 'EDGESTORE_FLEET_HUB', value: store.spec.fleet.hub },
-          { name: 'EDGESTORE_FLEET_TOKEN_FILE', value: `${FLEET_DIR}/token` },
-        ]),
+    ...fleetParts(store.spec).env,
   ];
 }
 
@@ -219,9 +213,7 @@ function podSpec(input: PodTemplateInput): Plain<V1PodSpec> {
           { name: VOLUME, mountPath: HOME },
           { name: 'admin-token', mountPath: '/etc/edgestore/admin', readOnly: true },
           ...tls.mounts,
-          ...(spec.fleet === undefined
-            ? []
-            : [{ name: 'fleet-token', mountPath: FLEET_DIR, readOnly: true }]),
+          ...fleetParts(spec).mounts,
         ],
       },
     ],
@@ -229,14 +221,7 @@ function podSpec(input: PodTemplateInput): Plain<V1PodSpec> {
       { name: 'admin-token', secret: { secretName: adminSecretName(name), defaultMode: 0o440 } },
       ...tls.volumes,
       // Optional, because a site must start without its hub, and needs the token only once.
-      ...(spec.fleet === undefined
-        ? []
-        : [
-            {
-              name: 'fleet-token',
-              secret: { secretName: spec.fleet.tokenSecretName, defaultMode: 0o440, optional: true },
-            },
-          ]),
+      ...fleetParts(spec).volumes,
     ],
   };
 }

@@ -18,5 +18,5 @@ egressSelections:
       proxyProtocol: HTTPConnect
       transport:
         uds:
-          udsName: /dev/null/the-hub-does-not-connect-to-sites
+          udsName: "/dev/null/the-hub-does-not-connect-to-sites"
 {{- end }}

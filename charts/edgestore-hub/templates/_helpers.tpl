@@ -115,3 +115,37 @@ spec:
 {{- $name -}}
 {{- end -}}
 {{- end }}
+
+{{- /* What the container of a gateway runs. Takes the root and a list of further flags. */ -}}
+{{- define "hub.gatewayCommand" -}}
+{{- $flags := last . -}}
+{{- with first . -}}
+{{- $storeSecret := include "hub.storeSecret" . -}}
+image: {{ include "hub.image" . | quote }}
+imagePullPolicy: {{ .Values.image.pullPolicy }}
+command: [edgestore]
+args:
+  - fleet
+  - hub
+  - --etcd={{ include "hub.storeUrls" . }}
+  {{- toYaml $flags | nindent 2 }}
+  {{- with .Values.gateway.localResources }}
+  - {{ printf "--local-resources=%s" (join "," .) | quote }}
+  {{- end }}
+  {{- range .Values.gateway.extraArgs }}
+  - {{ . | quote }}
+  {{- end }}
+# With these, `edgestore fleet` needs no flags in the pod.
+env:
+  - name: ETCDCTL_ENDPOINTS
+    value: {{ include "hub.storeUrls" . | quote }}
+  {{- if $storeSecret }}
+  - name: ETCDCTL_CACERT
+    value: /etc/hub/store/ca.crt
+  - name: ETCDCTL_CERT
+    value: /etc/hub/store/tls.crt
+  - name: ETCDCTL_KEY
+    value: /etc/hub/store/tls.key
+  {{- end }}
+{{- end }}
+{{- end }}

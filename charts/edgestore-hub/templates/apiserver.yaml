@@ -3,6 +3,10 @@
 {{- $storeSecret := include "hub.storeSecret" . }}
 {{- $ownKeys := not .Values.apiserver.secretName }}
 {{- $egress := include "hub.egressConfiguration" . }}
+{{- $logsSocket := "/run/hub/logs.sock" }}
+{{- if .Values.apiserver.logs }}
+{{- $egress = regexReplaceAll "udsName: .*" $egress (printf "udsName: %s" $logsSocket) }}
+{{- end }}
 {{- $readAtStart := list $egress }}
 {{- if $ownKeys }}
 {{- /* An upgrade keeps the CA, the signing key and the token, and issues a new serving certificate. */}}
@@ -56,7 +60,10 @@ data:
   {{- $cluster := dict "name" "hub" "cluster" (dict "server" $server "certificate-authority-data" (get $kept "ca.crt")) }}
   {{- $context := dict "name" "hub" "context" (dict "cluster" "hub" "user" "hub-admin") }}
   {{- $user := dict "name" "hub-admin" "user" (dict "token" $token) }}
-  kubeconfig: {{ dict "apiVersion" "v1" "kind" "Config" "current-context" "hub" "clusters" (list $cluster) "contexts" (list $context) "users" (list $user) | toYaml | b64enc }}
+  {{- /* What is created in this context is shared with the sites. */}}
+  {{- $fleet := dict "name" "fleet" "context" (dict "cluster" "hub" "user" "hub-sharer") }}
+  {{- $sharer := dict "name" "hub-sharer" "user" (dict "token" $token "as" "admin" "as-groups" (list "system:masters" "edgestore:share")) }}
+  kubeconfig: {{ dict "apiVersion" "v1" "kind" "Config" "current-context" "hub" "clusters" (list $cluster) "contexts" (list $context $fleet) "users" (list $user $sharer) | toYaml | b64enc }}
 ---
 {{- end }}
 apiVersion: v1
@@ -143,7 +150,26 @@ spec:
             {{- if $storeSecret }}
             - {name: store, mountPath: /etc/hub/store, readOnly: true}
             {{- end }}
+        {{- if .Values.apiserver.logs }}
+            - {name: logs, mountPath: {{ dir $logsSocket }}}
+        # A gateway that no site reaches. It asks the others for the logs of pods.
+        - name: logs
+          {{- include "hub.gatewayCommand" (list . (list "--listen=127.0.0.1:2390" "--listen-metrics=" (printf "--logs-socket=%s" $logsSocket))) | nindent 10 }}
+          securityContext:
+            {{- include "hub.securityContext" . | nindent 12 }}
+          resources:
+            {{- toYaml .Values.gateway.resources | nindent 12 }}
+          volumeMounts:
+            - {name: logs, mountPath: {{ dir $logsSocket }}}
+            {{- if $storeSecret }}
+            - {name: store, mountPath: /etc/hub/store, readOnly: true}
+            {{- end }}
+        {{- end }}
       volumes:
+        {{- if .Values.apiserver.logs }}
+        - name: logs
+          emptyDir: {}
+        {{- end }}
         - name: pki
           secret: {secretName: {{ default $name .Values.apiserver.secretName | quote }}, defaultMode: 288}
         - name: config

@@ -17,33 +17,7 @@ spec:
       {{- include "hub.pod" $gateway | nindent 6 }}
       containers:
         - name: gateway
-          image: {{ include "hub.image" . | quote }}
-          imagePullPolicy: {{ .Values.image.pullPolicy }}
-          command: [edgestore]
-          args:
-            - fleet
-            - hub
-            - --etcd={{ include "hub.storeUrls" . }}
-            - --listen=0.0.0.0:2390
-            - --listen-metrics=0.0.0.0:2391
-            {{- with .Values.gateway.localResources }}
-            - {{ printf "--local-resources=%s" (join "," .) | quote }}
-            {{- end }}
-            {{- range .Values.gateway.extraArgs }}
-            - {{ . | quote }}
-            {{- end }}
-          # With these, `edgestore fleet` needs no flags in the pod.
-          env:
-            - name: ETCDCTL_ENDPOINTS
-              value: {{ include "hub.storeUrls" . | quote }}
-            {{- if $storeSecret }}
-            - name: ETCDCTL_CACERT
-              value: /etc/hub/store/ca.crt
-            - name: ETCDCTL_CERT
-              value: /etc/hub/store/tls.crt
-            - name: ETCDCTL_KEY
-              value: /etc/hub/store/tls.key
-            {{- end }}
+          {{- include "hub.gatewayCommand" (list . (list "--listen=0.0.0.0:2390" "--listen-metrics=0.0.0.0:2391")) | nindent 10 }}
           ports:
             - name: tls
               containerPort: 2390

@@ -1261,6 +1261,32 @@ spec:
                         may be deleted once the site has joined.
                       pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                       maxLength: 253
+                    site:
+                      type: string
+                      description: Name of this site in the fleet. Needed with an enrolment token, from `edgestore fleet token`.
+                      pattern: ^[a-z0-9]+(-[a-z0-9]+)*$
+                      maxLength: 40
+                    apiserver:
+                      type: object
+                      description: >-
+                        The kube-apiserver that uses this store. What the hub sends is written through it, so that its validation, admission and encryption
+                        apply. Without it, objects are written into the store.
+                      required:
+                        - kubeconfigSecretName
+                      properties:
+                        kubeconfigSecretName:
+                          type: string
+                          description: >-
+                            Name of a Secret in the same namespace whose key kubeconfig gives the rights of cluster-admin. The replicas serve without it, so it
+                            may be created later.
+                          pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                          maxLength: 253
+                        logs:
+                          type: boolean
+                          description: Answer `kubectl logs` at the hub. Defaults to false.
+                        sendEncrypted:
+                          type: boolean
+                          description: Also send what the apiserver encrypts to the hub. Defaults to false.
                 logLevel:
                   type: string
                   description: Lowest level of the messages that replicas log. Defaults to info.

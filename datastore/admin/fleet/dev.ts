@@ -2,13 +2,23 @@
 import { spawn } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
 import { generateKeyPairSync, randomBytes } from 'node:crypto';
-import { closeSync, existsSync, mkdirSync, openSync, readFileSync, writeFileSync } from 'node:fs';
-import { delimiter, join, resolve } from 'node:path';
+import {
+  closeSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  openSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
+import { tmpdir } from 'node:os';
+import { delimiter, dirname, join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { shellWord } from '../../base/printable.ts';
 import { ConfigError } from '../../config/errors.ts';
 import { GATEWAY_PORT } from '../../config/fleet-options.ts';
-import { hubApiserverFlags, hubEgressConfiguration } from '../../fleet/hub/apiserver-flags.ts';
+import { egressConfigurationFor, hubApiserverFlags } from '../../fleet/hub/apiserver-flags.ts';
 import { addSite } from '../../fleet/hub/sites.ts';
 import { nodeClock } from '../../host/node-clock.ts';
 import { nodeRandom } from '../../host/node-random.ts';
@@ -19,10 +29,12 @@ import { textTable } from '../table.ts';
 import { DEMO_DIRECTORY } from './flags.ts';
 import type { Invocation } from './flags.ts';
 import { RemoteKv } from './remote-kv.ts';
+import { SimulatedNode } from './simulated-node.ts';
 
 const LOOPBACK = '127.0.0.1';
 const NAMES = ['hub', 'berlin', 'paris'];
 const CONTROLLERS = ['kube-controller-manager', 'kube-scheduler'];
+const KUBERNETES_VERSION = 'v1.36.3';
 const START_TIMEOUT_MS = 240_000;
 const NO_FILES = { caFile: '', certFile: '', keyFile: '' };
 
@@ -36,6 +48,9 @@ const isOnPath = (program: string): boolean =>
 class Demo {
   /** In the order of their start. */
   readonly children: ChildProcess[] = [];
+  readonly nodes: SimulatedNode[] = [];
+  /** Not with the data, whose path may be too long for a socket. */
+  readonly logsSocket = join(mkdtempSync(join(tmpdir(), 'edgestore-')), 'logs.sock');
   isEnding = false;
   readonly #directory: string;
   readonly #program: string;
@@ -50,8 +65,16 @@ class Demo {
     return join(this.#directory, name);
   }
 
-  async startStores([hub, ...sites]: readonly Cluster[], gatewayPort: number): Promise<void> {
-    const ownFlags = [`--listen=${LOOPBACK}:${gatewayPort}`, '--listen-metrics='];
+  async startStores(
+    [hub, ...sites]: readonly Cluster[],
+    gatewayPort: number,
+    hasKubernetes: boolean,
+  ): Promise<void> {
+    const ownFlags = [
+      `--listen=${LOOPBACK}:${gatewayPort}`,
+      '--listen-metrics=',
+      `--logs-socket=${this.logsSocket}`,
+    ];
     await this.#startStore(hub!, ['fleet', 'hub', ...ownFlags, '--'], 'the gateway is ready');
     const kv = new RemoteKv({ address: `${LOOPBACK}:${hub!.clientPort}`, tls: false }, NO_FILES);
     const store = { kv, prefix: '/registry/', clock: nodeClock, random: nodeRandom };
@@ -59,6 +82,8 @@ class Demo {
       const token = await addSite(store, site.name, { city: site.name }, START_TIMEOUT_MS);
       const file = this.#write(`${site.name}.token`, token);
       const flags = [`--fleet-hub=wss://${LOOPBACK}:${gatewayPort}`, `--fleet-token-file=${file}`];
+      if (hasKubernetes)
+        flags.push(`--fleet-kubeconfig=${this.path(`${site.name}.kubeconfig`)}`, '--fleet-logs');
       await this.#startStore(site, ['serve', ...flags], '"linked to the hub');
     });
     await Promise.all(started).finally(() => kv.close());
@@ -84,9 +109,10 @@ class Demo {
         `--service-account-issuer=https://${name}.invalid`,
         '--shutdown-watch-termination-grace-period=1s',
         ...(name === 'hub'
-          ? hubApiserverFlags(this.#write('egress.yaml', hubEgressConfiguration))
+          ? hubApiserverFlags(this.#write('egress.yaml', egressConfigurationFor(this.logsSocket)))
           : [
               '--authorization-mode=RBAC',
+              '--allow-privileged',
               '--service-cluster-ip-range=10.96.0.0/16',
               '--endpoint-reconciler-type=none',
             ]),
@@ -98,16 +124,25 @@ class Demo {
             .status === 200
         );
       });
-      const kubeconfig = `--kubeconfig=${this.#write(`${name}.kubeconfig`, this.#kubeconfig([cluster]))}`;
-      for (const program of name === 'hub' ? [] : controllers)
-        await this.#start(`${name}-${program}`, [
-          program,
-          kubeconfig,
-          '--secure-port=0',
-          '--leader-elect=false',
-        ]);
+      const kubeconfig = this.#write(`${name}.kubeconfig`, this.#kubeconfig([cluster]));
+      if (name !== 'hub') await this.#startWorkers(name, kubeconfig, controllers);
     });
     await Promise.all(started);
+  }
+
+  async #startWorkers(site: string, kubeconfig: string, controllers: readonly string[]): Promise<void> {
+    for (const program of controllers)
+      await this.#start(`${site}-${program}`, [
+        program,
+        `--kubeconfig=${kubeconfig}`,
+        '--secure-port=0',
+        '--leader-elect=false',
+      ]);
+    const node = new SimulatedNode(kubeconfig);
+    this.nodes.push(node);
+    const pem = (ending: string): string =>
+      readFileSync(this.path(`${site}-tls/apiserver.${ending}`), 'utf8');
+    await node.run({ certPem: pem('crt'), keyPem: pem('key') });
   }
 
   #caFile(cluster: string): string {
@@ -115,12 +150,22 @@ class Demo {
   }
 
   #kubeconfig(clusters: readonly Cluster[]): string {
+    const users: object[] = [{ name: 'admin', user: { token: this.#token } }];
+    const contexts = clusters.map(({ name }) => ({ name, context: { cluster: name, user: 'admin' } }));
+    if (clusters[0]!.name === 'hub') {
+      // What this group creates at the hub is shared with the sites.
+      users.push({
+        name: 'sharer',
+        user: { token: this.#token, as: 'admin', 'as-groups': ['system:masters', 'edgestore:share'] },
+      });
+      contexts.push({ name: 'fleet', context: { cluster: 'hub', user: 'sharer' } });
+    }
     return JSON.stringify({
       apiVersion: 'v1',
       kind: 'Config',
       'current-context': clusters[0]!.name,
-      users: [{ name: 'admin', user: { token: this.#token } }],
-      contexts: clusters.map(({ name }) => ({ name, context: { cluster: name, user: 'admin' } })),
+      users,
+      contexts,
       clusters: clusters.map(({ name, apiPort }) => ({
         name,
         cluster: { server: `https://${LOOPBACK}:${apiPort}`, 'certificate-authority': this.#caFile(name) },
@@ -176,6 +221,19 @@ class Demo {
   }
 }
 
+function howToGet(missing: readonly string[], folder: string): string {
+  const effect = missing.includes('kube-apiserver') ? ', so only the stores and their links run' : '';
+  const release = `https://dl.k8s.io/release/${KUBERNETES_VERSION}/bin/linux/${process.arch === 'x64' ? 'amd64' : process.arch}`;
+  return `PATH lacks ${missing.join(', ')}${effect}.
+Get them from the Kubernetes project, and start again:
+
+  for name in ${missing.join(' ')}; do
+    curl -fL --create-dirs -o ${shellWord(folder)}/$name ${release}/$name
+  done
+  chmod +x ${shellWord(folder)}/*
+  export PATH=${shellWord(folder)}:$PATH`;
+}
+
 function welcome(demo: Demo, clusters: readonly Cluster[], missing: readonly string[]): string {
   const stores = clusters.map(({ name, clientPort }) => {
     const pid = demo.children.find(({ spawnargs }) => spawnargs.includes(`--name=${name}`))!.pid;
@@ -185,20 +243,23 @@ function welcome(demo: Demo, clusters: readonly Cluster[], missing: readonly str
 
   export KUBECONFIG=${shellWord(demo.path('kubeconfig'))}
   kubectl get edgesites
-  kubectl create namespace fleet--shop
-  kubectl -n fleet--shop create deployment web --image=nginx
+  kubectl --context fleet create namespace shop
+  kubectl --context fleet -n shop create deployment web --image=nginx
+  kubectl -n shop rollout status deployment web
   kubectl --context berlin -n shop scale deployment web --replicas=3
-  kubectl get deployments -A
+  kubectl get pods -A
 
-The sites have no nodes, so no pod starts.${missing.map((name) => `\n${name} is not on PATH.`).join('')}`;
-  const withoutKubernetes = `kube-apiserver is not on PATH, so only the stores and their links run.
-For kubectl, put it there with ${CONTROLLERS.join(' and ')}, and start again.`;
+Each site has a simulated node: pods become ready, but no container runs. An image with the tag "bad" fails.`;
+  const advice = [
+    ...(missing.includes('kube-apiserver') ? [] : [kubectl]),
+    ...(missing.length === 0 ? [] : [howToGet(missing, demo.path('bin'))]),
+  ];
   return `
 A hub and two sites are running, each with a store of its own.
 
 ${textTable(['CLUSTER', 'STORE', 'PID'], stores)}
 
-${missing.includes('kube-apiserver') ? withoutKubernetes : kubectl}
+${advice.join('\n\n')}
 
 Show the links:
 
@@ -226,13 +287,13 @@ export async function runDemo({ values, print }: Invocation, program: string): P
   const clusters: Cluster[] = [];
   for (const [i, store] of stores.entries())
     clusters.push({ ...store, name: NAMES[i]!, apiPort: await take(16443 + i) });
-  const missing = ['kube-apiserver', ...CONTROLLERS].filter((name) => !isOnPath(name));
+  const missing = ['kube-apiserver', ...CONTROLLERS, 'kubectl'].filter((name) => !isOnPath(name));
 
   const demo = new Demo(directory, program);
   process.on('exit', () => demo.children.forEach((child) => child.kill('SIGKILL')));
   const start = async (): Promise<void> => {
     print('Starting ...');
-    await demo.startStores(clusters, await take(GATEWAY_PORT));
+    await demo.startStores(clusters, await take(GATEWAY_PORT), !missing.includes('kube-apiserver'));
     if (!missing.includes('kube-apiserver'))
       await demo.startKubernetes(
         clusters,
@@ -246,9 +307,11 @@ export async function runDemo({ values, print }: Invocation, program: string): P
   } finally {
     demo.isEnding = true;
     print('\nStopping ...');
+    for (const node of demo.nodes) node.stop();
     // An apiserver does not end in order without its store.
     await Promise.all(demo.children.slice(NAMES.length).map(stop));
     await Promise.all(demo.children.map(stop));
+    rmSync(dirname(demo.logsSocket), { recursive: true, force: true });
   }
   return 0;
 }

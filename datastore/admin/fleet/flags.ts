@@ -45,6 +45,18 @@ const flags = {
   },
   ttl: { type: 'string', value: 'DURATION', default: '24h', help: 'How long the token is valid.' },
   token: { type: 'string', value: 'TOKEN', help: 'The token. Without one, only the URL changes.' },
+  site: { type: 'string', value: 'NAME', help: 'The name that this site takes with an enrolment token.' },
+  revoke: { type: 'boolean', default: false, help: 'Revoke all enrolment tokens, and print no new one.' },
+  fingerprint: {
+    type: 'string',
+    value: 'HEX',
+    help: 'Approve the site only if it has enrolled with the key of this fingerprint.',
+  },
+  'logs-socket': {
+    type: 'string',
+    value: 'FILE',
+    help: `A Unix socket on which the hub's apiserver passes "kubectl logs" to a gateway.`,
+  },
   'token-file': { type: 'string', value: 'FILE', help: 'A file with the token.' },
   show: {
     type: 'string',
@@ -101,18 +113,28 @@ export const fleetUsage = usage(
         'listen-metrics',
         'local-resources',
         'audit-log',
+        'logs-socket',
         'data-dir',
       ],
     },
     'apiserver-flags': {
       words: 'FILE',
       summary: "Print the flags for the hub's kube-apiserver, and write a FILE that they name.",
-      flags: [],
+      flags: ['logs-socket'],
     },
     add: {
       words: 'SITE',
       summary: 'Print a join token for one use. Run it again for a site that is replaced.',
       flags: [...STORE, 'label', 'ttl'],
+    },
+    token: {
+      summary: 'Print an enrolment token for many sites, each of which then needs approval.',
+      flags: [...STORE, 'label', 'ttl', 'revoke'],
+    },
+    approve: {
+      words: '[SITE]',
+      summary: 'Let in a site that has used an enrolment token, or list those that wait.',
+      flags: [...STORE, 'fingerprint', 'output'],
     },
     status: {
       words: '[SITE]',
@@ -175,7 +197,7 @@ export const fleetUsage = usage(
     join: {
       words: 'URL',
       summary: 'Join the hub at wss://HOST:PORT, with all replicas of this site.',
-      flags: [...STORE, 'token', 'token-file'],
+      flags: [...STORE, 'token', 'token-file', 'site'],
     },
     leave: {
       summary: 'End the link of this site. Both ends keep their objects.',

@@ -24,8 +24,11 @@ export function gatewayMetrics(service: GatewayService, counts: GatewayCounts): 
   metrics.readEach('edgestore_fleet_rejections_total', () => samplesOf(counts.rejections));
   const joined = metrics.oncePerScrape(() => {
     const roster = service.hub?.roster;
+    // A store that is full takes the deletion of a link, but no new status.
     return [...(roster?.sites ?? [])].flatMap(([name, { value }]): [string, EdgeSiteStatus][] =>
-      roster!.identityOf(name)?.value.keyHash && value.status ? [[name, value.status]] : [],
+      roster!.identityOf(name)?.value.keyHash && value.status
+        ? [[name, { ...value.status, connected: value.status.connected && roster!.links.has(name) }]]
+        : [],
     );
   });
   for (const field of ['connected', 'pending', 'conflicts', 'refused'] as const)

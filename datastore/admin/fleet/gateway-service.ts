@@ -81,7 +81,9 @@ export class GatewayService {
     try {
       const port = await hub.run().catch((error: NodeJS.ErrnoException) => {
         const isPort = error.syscall === 'listen' || error.syscall === 'getaddrinfo';
-        throw isPort ? new UnfitError(`--listen: ${error.message}`) : error;
+        const { logsSocket } = this.#options;
+        const flag = logsSocket && error.message.includes(logsSocket) ? 'logs-socket' : 'listen';
+        throw isPort ? new UnfitError(`--${flag}: ${error.message}`) : error;
       });
       if (!signal.aborted) {
         this.hub = hub;

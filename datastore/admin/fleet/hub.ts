@@ -89,6 +89,7 @@ export async function runHub(invocation: Invocation): Promise<number> {
     ...parseAddress('listen', values.listen),
     endpoints: ownEndpoint ? [ownEndpoint] : endpointsFrom({ endpoints: values.etcd }, {}, credentials),
     credentials,
+    logsSocket: values['logs-socket'],
     prefix: prefixFrom(values),
     localResources: parseResources(values['local-resources']),
     clock: nodeClock,

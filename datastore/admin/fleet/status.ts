@@ -82,6 +82,8 @@ export async function siteStatus(
       [endpoint, state, pending, refused, reason].map(String),
     );
     print(textTable(['ENDPOINT', 'LINK', 'PENDING', 'REFUSED', 'NOTE'], rows));
+    for (const { endpoint, state, lacks } of reports)
+      if (lacks && state !== 'standby') print(printable(`${endpoint}: ${lacks}`));
     if (reports.some(({ refused }) => refused))
       print('"edgestore fleet status" at the hub names what is refused.');
   }

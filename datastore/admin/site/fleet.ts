@@ -1,9 +1,9 @@
 /** Lets the cluster of this machine join a fleet. The certificate is kept in the store, for all machines. */
 import { ConfigError } from '../../config/errors.ts';
 import { parseHubUrl } from '../../config/fleet-options.ts';
-import { join, moveHub, readCredentials } from '../../fleet/link/join.ts';
+import { approvalCommand, join, moveHub, readCredentials } from '../../fleet/link/join.ts';
 import { RejectedError } from '../../fleet/transport/dial.ts';
-import { parseToken } from '../../fleet/transport/token.ts';
+import { isEnrolmentToken, parseToken, tokenFor } from '../../fleet/transport/token.ts';
 import type { JoinToken } from '../../fleet/transport/token.ts';
 import { nodeClock } from '../../host/node-clock.ts';
 import { RemoteKv } from '../fleet/remote-kv.ts';
@@ -26,16 +26,26 @@ export function fleetAccess(url: string | undefined, tokenFile: string | undefin
   return { url, token: parseToken(text) };
 }
 
-/** The replica must be serving. @throws ConfigError */
-export async function joinFleet(root: string, { url, token }: FleetAccess): Promise<void> {
+/**
+ * The replica must be serving.
+ * @param machine with an enrolment token, the site gets this name unless it has one
+ * @returns what to tell the user
+ * @throws ConfigError
+ */
+export async function joinFleet(root: string, { url, token }: FleetAccess, machine: string): Promise<string> {
   const { endpoint, credentials } = localTarget(root);
   const kv = new RemoteKv(endpoint, credentials);
   try {
-    await join(kv, url, token, 'command', nodeClock).catch(async (error: unknown) => {
-      if (!(error instanceof RejectedError) || (await readCredentials(kv)) === null) throw error;
+    const before = await readCredentials(kv);
+    const named = isEnrolmentToken(token) ? tokenFor(token, before?.site ?? machine, '--name') : token;
+    const joined = await join(kv, url, named, 'command', nodeClock).catch(async (error: unknown) => {
+      if (!(error instanceof RejectedError) || before === null) throw error;
       // An earlier run has used the token. This fails unless the hub accepts the certificate of that run.
-      await moveHub(kv, url, nodeClock);
+      return moveHub(kv, url, nodeClock);
     });
+    return isEnrolmentToken(token) && joined.cert !== before?.cert
+      ? `This site has enrolled. It gets nothing until you run at the hub: ${approvalCommand(joined)}`
+      : `This site is ${joined.site} in the fleet. "edgestore fleet status" shows its link.`;
   } catch (error) {
     const reason = (error as Error).message;
     throw new ConfigError(`the site is set up, but cannot join ${url}: ${reason}. Run this command again`);

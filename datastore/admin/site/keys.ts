@@ -17,6 +17,12 @@ export interface ClusterKeys {
 
 export const STORE_PKI = '/etc/edgestore/pki';
 export const KUBERNETES_PKI = '/etc/kubernetes/pki';
+/** How the replica of a fleet's site reaches its apiserver. It may not read the keys in /etc/kubernetes. */
+export const FLEET_FILES = {
+  kubeconfig: `${STORE_PKI}/fleet.conf`,
+  pem: `${STORE_PKI}/fleet.pem`,
+  ca: `${STORE_PKI}/kubernetes-ca.crt`,
+};
 
 export const DAY_MS = 86_400_000;
 const CA_DAYS = 36_500;
@@ -67,8 +73,16 @@ export function certificatesOf(site: SiteSettings): SiteCertificate[] {
     scheduler: { name: 'system:kube-scheduler' },
     kubelet: { name: `system:node:${site.name}`, organization: 'system:nodes' },
   };
+  const ofFleet: SiteCertificate = {
+    ca: 'kubernetes',
+    path: FLEET_FILES.pem,
+    name: 'edgestore-fleet',
+    organization: 'system:masters',
+    hosts: [],
+  };
   return [
     ...ofStore,
+    ...(site.isInFleet === true ? [ofFleet] : []),
     ...Object.entries(subjects).map(([file, subject]): SiteCertificate => ({
       ca: 'kubernetes',
       path: `${KUBERNETES_PKI}/${file}.pem`,
@@ -104,6 +118,7 @@ export async function keyFiles(
       { path: `${KUBERNETES_PKI}/sa.pub`, text: String(publicKey) },
       { path: `${KUBERNETES_PKI}/sa.key`, text: keys.serviceAccountKey, secret: true },
     );
+    if (site.isInFleet === true) files.push({ path: FLEET_FILES.ca, text: keys.kubernetes.certPem });
   }
   for (const { path, ca, ...subject } of certificatesOf(site)) {
     const present = readCertificate(join(root, path));

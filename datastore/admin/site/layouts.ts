@@ -4,7 +4,7 @@ import { basename } from 'node:path';
 import { dump } from 'js-yaml';
 import { staticPod } from '../manifest.ts';
 import type { SiteFile } from './files.ts';
-import { KUBERNETES_PKI, STORE_PKI } from './keys.ts';
+import { FLEET_FILES, KUBERNETES_PKI, STORE_PKI } from './keys.ts';
 import {
   CLIENT_URL,
   DATA_DIR,
@@ -90,14 +90,23 @@ const pod = ({ name, command, reads }: CellProgram, version: string): object => 
   },
 });
 
+const filesOf = (user: string): typeof FLEET_FILES => ({
+  kubeconfig: kubeconfigPath(user),
+  pem: `${KUBERNETES_PKI}/${user}.pem`,
+  ca: `${KUBERNETES_PKI}/ca.crt`,
+});
+
 /** It names the certificate's file, which clients read again after a renewal. */
-function kubeconfig({ name }: SiteSettings, user: string): SiteFile {
-  const pem = `${KUBERNETES_PKI}/${user}.pem`;
+function kubeconfig(
+  { name }: SiteSettings,
+  user: string,
+  { kubeconfig: path, pem, ca } = filesOf(user),
+): SiteFile {
   const server = `https://127.0.0.1:${PORTS.apiserver}`;
-  return yaml(kubeconfigPath(user), {
+  return yaml(path, {
     apiVersion: 'v1',
     kind: 'Config',
-    clusters: [{ name, cluster: { server, 'certificate-authority': `${KUBERNETES_PKI}/ca.crt` } }],
+    clusters: [{ name, cluster: { server, 'certificate-authority': ca } }],
     users: [{ name: user, user: { 'client-certificate': pem, 'client-key': pem } }],
     contexts: [{ name, context: { cluster: name, user } }],
     'current-context': name,
@@ -107,6 +116,7 @@ function kubeconfig({ name }: SiteSettings, user: string): SiteFile {
 function kubernetesFiles(site: SiteSettings, fileOf: (program: CellProgram) => SiteFile): SiteFile[] {
   return [
     ...['admin', 'controller-manager', 'scheduler', 'kubelet'].map((user) => kubeconfig(site, user)),
+    ...(site.isInFleet === true ? [kubeconfig(site, 'fleet', FLEET_FILES)] : []),
     ...controlPlane(site).map((one) =>
       one.disabled === true ? { ...fileOf(one), text: null } : fileOf(one),
     ),

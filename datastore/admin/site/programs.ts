@@ -2,7 +2,7 @@
 import { ConfigError } from '../../config/errors.ts';
 import { settingsFrom } from '../../config/settings.ts';
 import { fromFlags } from '../../config/sources.ts';
-import { KUBERNETES_PKI, STORE_PKI } from './keys.ts';
+import { FLEET_FILES, KUBERNETES_PKI, STORE_PKI } from './keys.ts';
 import { PORTS, TOLERATION_SECONDS, rangesOf } from './settings.ts';
 import type { SiteMember, SiteSettings } from './settings.ts';
 
@@ -79,6 +79,9 @@ function ownFlags(site: SiteSettings): string[] {
       `${prefix}trusted-ca-file=${STORE_PKI}/ca.crt`,
       `${prefix}client-cert-auth`,
     ]),
+    ...(site.isInFleet === true
+      ? [`--fleet-kubeconfig=${site.layout === 'k3s' ? '/etc/rancher/k3s/k3s.yaml' : FLEET_FILES.kubeconfig}`]
+      : []),
   ];
 }
 

@@ -26,6 +26,8 @@ export interface SiteSettings extends SiteMember {
   readonly statefulSets: boolean;
   /** How long pods stay on an unreachable node, unless they say otherwise. */
   readonly tolerationSeconds?: number;
+  /** Whether it was given a hub. Its replica then has access to the apiserver. Guests inherit it. */
+  readonly isInFleet?: boolean;
   /** Further flags of the replica. A guest gets those of the site that invites it. */
   readonly replicaFlags?: readonly string[];
   /** Whom a replica with an empty disk asks for the data. Without any, it creates the cluster. */

@@ -587,3 +587,16 @@ test('the toleration is a day unless it is set, and then stays', async () => {
   await a.run('apply');
   expect(unit()).toContain('--default-unreachable-toleration-seconds=300 ');
 });
+
+test('a site of a fleet gives its replica a kubeconfig that needs nothing of /etc/kubernetes', async () => {
+  const a = await TestMachine.first();
+  await a.install({ ...a.settings(), isInFleet: true }, a.keys());
+  await a.run('apply');
+  const files = a.files();
+  expect(Object.values(files).join()).toContain('--fleet-kubeconfig=/etc/edgestore/pki/fleet.conf');
+  const { clusters, users } = load(files['etc/edgestore/pki/fleet.conf']);
+  const paths = [clusters[0].cluster['certificate-authority'], users[0].user['client-certificate']];
+  expect(paths.map(dirname)).toEqual(['/etc/edgestore/pki', '/etc/edgestore/pki']);
+  const [ca, own] = paths.map((path) => readCertificate(join(a.root, path)));
+  expect([own.verify(ca.publicKey), ca.subject]).toEqual([true, 'CN=kubernetes-ca']);
+});

@@ -69,7 +69,7 @@ export async function planRound(parts: PlanParts, record: SiteRecord, mayPush: b
     const isUnsure = bases.length > 1 || bases.some(({ round }) => isForgotten(record, round));
     // A refused pull has its own time for the next attempt.
     if (!isNews && backlog.refusedPulls.get(key) !== undefined) return;
-    if (isNews || isUnsure || (await needsSealing(parts, bases[0]))) {
+    if (isNews || isUnsure || (await isSealedWrongly(parts, bases[0]))) {
       // A round writes an object once, and a shared one has the path of its copy.
       if (plan.pull.some((other) => pathOfLinkKey(other) === pathOfLinkKey(key))) deferred.push(key);
       else plan.pull.push(key);
@@ -104,11 +104,12 @@ export async function planRound(parts: PlanParts, record: SiteRecord, mayPush: b
   return plan;
 }
 
-/** The site has begun to encrypt the object. A pull writes its base anew. */
-const needsSealing = async ({ site, objects }: PlanParts, base: Base | undefined): Promise<boolean> =>
-  base?.isSealed === false &&
-  objects.encrypted !== 'refused' &&
-  isEncrypted(await read(site.kv, objectKeyOf(site, base.key)));
+/** Whether the site has begun to encrypt the object, or a crash has left its base sealed. A pull mends that. */
+async function isSealedWrongly({ site, objects }: PlanParts, base: Base | undefined): Promise<boolean> {
+  if (base === undefined || objects.encrypted === 'refused') return false;
+  const entry = await read(site.kv, objectKeyOf(site, base.key));
+  return entry !== null && isEncrypted(entry) !== base.isSealed;
+}
 
 /** @param versions those with which the base will be compared @throws RefusedError */
 export async function objectOfBase(

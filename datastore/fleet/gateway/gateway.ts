@@ -30,6 +30,7 @@ export interface GatewayOptions {
   /** Why a site gets no changes of shared objects now; '' if it does. Without it, none is held. */
   readonly holdOf?: (site: string) => string;
   readonly onChange: (session: Session) => void;
+  readonly onLog?: NonNullable<SessionParts['onLog']>;
   readonly onPushed: (session: Session, pushed: Pushed) => void;
   /** It has stopped, because it may have missed changes at the hub. */
   readonly onFailed: (error: Error) => void;

@@ -20,11 +20,13 @@ import type { ReportWriter } from './report-writer.ts';
 import { Rounds } from './rounds.ts';
 import type { Pushed, SiteInfo } from './rounds.ts';
 import { SharedLink } from './shared-link.ts';
+import { SiteWarnings } from './site-warnings.ts';
 import { tidyUp } from './tidy.ts';
 
 export interface SessionParts {
   readonly kv: Kv;
   readonly clock: Clock;
+  readonly prefix: string;
   readonly catalog: Catalog;
   readonly state: SharedState;
   readonly reportWriter: ReportWriter;
@@ -38,6 +40,8 @@ export interface SessionParts {
   /** Something that `kubectl get edgesites` shows has changed; also called at the end. */
   readonly onChange: (session: Session) => void;
   readonly onPushed: (session: Session, pushed: Pushed) => void;
+  /** @returns whether somebody waits for it */
+  readonly onLog?: (session: Session, piece: LinkMessage<'log'>) => boolean;
 }
 
 /** A carrier waits for each answer, and sends a status in between. */
@@ -63,6 +67,7 @@ export class Session {
   readonly #channel: Channel;
   readonly #pace: Pace;
   readonly #statusPace: Pace;
+  readonly #warnings: SiteWarnings;
   #rounds: Rounds | null = null;
   #linkRevision = 0;
   /** Hints that are not sent yet; null before the digest. */
@@ -77,6 +82,7 @@ export class Session {
     this.site = site;
     this.#channel = channel;
     this.#pace = pace;
+    this.#warnings = new SiteWarnings(parts.kv, parts.prefix, site.name);
     this.#statusPace = new Pace(parts.clock);
     const timer = parts.clock.after(fleetLimits.answer_ms, () => {
       if (this.#hints === null) this.close('the site has not begun in time');
@@ -111,7 +117,7 @@ export class Session {
   addResources(): void {
     // Before the digest, the site may be comparing by the old list.
     const canFollow = this.features.includes('resources') && this.#hints !== null && !this.#isListing;
-    if (canFollow) this.#send({ type: 'resources', ...this.#resources() });
+    if (canFollow) this.send({ type: 'resources', ...this.#resources() });
     else this.close(OTHER_RESOURCES);
   }
 
@@ -127,19 +133,27 @@ export class Session {
 
   #sendHints(): void {
     if (this.#hints === null || this.#hints.size === 0 || this.#isListing) return;
-    this.#send({ type: 'news', hints: [...this.#hints.values()], isList: false });
+    this.send({ type: 'news', hints: [...this.#hints.values()], isList: false });
     this.#hints.clear();
   }
 
-  #send(message: HubMessage): void {
+  send(message: HubMessage): void {
     if (this.endedBecause === null) this.#channel.send(encodeMessage(message));
   }
 
   #receive(bytes: Uint8Array): void {
     if (this.endedBecause !== null) return;
+    let message: SiteMessage;
+    try {
+      message = decodeSiteMessage(bytes);
+    } catch (error) {
+      return this.close((error as Error).message);
+    }
+    // The pieces of a log that was asked for do not wait for rounds, and have a limit of their own.
+    if (message.type === 'log' && this.#parts.onLog?.(this, message) === true) return;
     if (++this.#queued > QUEUED_MAX) return this.close('the site does not wait for answers');
     this.#work = this.#work
-      .then(() => this.#handle(decodeSiteMessage(bytes)))
+      .then(() => this.#handle(message))
       .catch((error: unknown) => this.close((error as Error).message))
       .finally(() => this.#queued--);
   }
@@ -147,14 +161,18 @@ export class Session {
   async #handle(message: SiteMessage): Promise<void> {
     if (message.type === 'waiting') this.waitsFor = message.for;
     if (this.endedBecause !== null) return;
-    if (message.type === 'status') await this.#statusPace.spend(STATUSES_A_MINUTE);
-    else if (message.type === 'copies') await this.#statusPace.spend(2 * STATUSES_A_MINUTE);
+    if (message.type === 'status' || message.type === 'warnings')
+      await this.#statusPace.spend(STATUSES_A_MINUTE);
+    else if (message.type === 'copies' || message.type === 'log')
+      await this.#statusPace.spend(2 * STATUSES_A_MINUTE);
     else if (message.type !== 'round') await this.#pace.spend(this.site.limits.roundsPerMinute);
     if (this.endedBecause !== null) return;
     if ((message.type === 'hello') !== (this.#rounds === null))
       throw new Error('hello must come first, and once');
     if (message.type === 'hello') return this.#greet(message);
     if (message.type === 'digest') return this.#compare(message.digest);
+    if (message.type === 'log') return;
+    if (message.type === 'warnings') return this.#warnings.store(message);
     if (message.type === 'copies') return this.shared!.reports.receive(message);
     if (message.type === 'status') {
       this.status = message;
@@ -162,7 +180,7 @@ export class Session {
     }
     if (message.type === 'round') {
       const answer = await this.#rounds!.open(message);
-      this.#send(answer);
+      this.send(answer);
       if (answer.type !== 'opened' || message.losses.length === 0) return;
     }
     this.#parts.onChange(this);
@@ -207,9 +225,9 @@ export class Session {
     );
     this.replica = replica;
     this.#parts.onLinked(this);
-    this.#send({
+    this.send({
       type: 'welcome',
-      features: ['copies'],
+      features: ['warnings', 'logs', 'copies'],
       record: stored.record,
       recordRevision,
       ...this.#resources(),
@@ -224,7 +242,7 @@ export class Session {
       reportsCopies: this.features.includes('copies'),
       hold: () => this.#parts.holdOf(this.site.name),
       tell: (hint) => this.tell(hint),
-      send: (message) => this.#send(message),
+      send: (message) => this.send(message),
     });
   }
 
@@ -244,7 +262,7 @@ export class Session {
         if (owner?.site === this.site.name) hints.push(hintOf(owner.key, entry));
       }
     const isList = digestOf(hints) !== digest;
-    this.#send({ type: 'news', hints: isList ? hints : [], isList });
+    this.send({ type: 'news', hints: isList ? hints : [], isList });
     derived?.begin(!isList);
     this.#isListing = false;
     this.#sendHints();

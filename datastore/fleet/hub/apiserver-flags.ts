@@ -2,9 +2,10 @@
 
 /**
  * Sites write the addresses of Nodes and Pods, and `kubectl logs` or a proxy request would make the apiserver
- * connect to them. This sends all such connections to a socket that cannot exist.
+ * connect to them. This sends all such connections to a socket: that of a gateway, which answers only
+ * requests for logs, or by default one that cannot exist.
  */
-export const hubEgressConfiguration = `apiVersion: apiserver.k8s.io/v1beta1
+export const egressConfigurationFor = (socket: string): string => `apiVersion: apiserver.k8s.io/v1beta1
 kind: EgressSelectorConfiguration
 egressSelections:
   - name: cluster
@@ -12,8 +13,9 @@ egressSelections:
       proxyProtocol: HTTPConnect
       transport:
         uds:
-          udsName: /dev/null/the-hub-does-not-connect-to-sites
+          udsName: ${JSON.stringify(socket)}
 `;
+export const hubEgressConfiguration = egressConfigurationFor('/dev/null/the-hub-does-not-connect-to-sites');
 
 /** These judge or complete an object by classes, accounts and controllers that only the sites have. */
 const ADMISSION_OF_SITES = [

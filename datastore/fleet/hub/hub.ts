@@ -4,6 +4,7 @@
  */
 import type { X509Certificate } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
+import type { KeyPair } from '../../host/certificates.ts';
 import type { Logger } from '../../host/log.ts';
 import { HubController } from '../controller/controller.ts';
 import { Gateway } from '../gateway/gateway.ts';
@@ -14,12 +15,15 @@ import { holdOf } from '../sharing/hold.ts';
 import { linkLimits } from '../transport/limits.ts';
 import { listenForSites, Rejection } from '../transport/listener.ts';
 import type { Listener } from '../transport/listener.ts';
+import { listenForLogs } from '../transport/log-socket.ts';
 import type { SocketChannel } from '../transport/socket-channel.ts';
 import { keyHashOf } from '../transport/token.ts';
 import { ensureAuthority } from './authority.ts';
 import { installDefinition } from './definition.ts';
 import { siteInfoOf } from './edge-site.ts';
+import { awaitsApproval } from './enrolment.ts';
 import { joinSite } from './joining.ts';
+import { LOG_REQUESTS, LogRelay } from './log-relay.ts';
 import { installPolicies } from './policies.ts';
 import { Roster } from './roster.ts';
 import type { HubStore } from './sites.ts';
@@ -34,6 +38,8 @@ export interface HubOptions extends HubStore {
   readonly port: number;
   readonly log: Logger;
   readonly localResources: readonly string[];
+  /** Where the hub's apiserver asks for the logs of pods. */
+  readonly logsSocket?: string | undefined;
   /** Must be kept alive. */
   readonly lease: bigint;
   readonly onPushed: (site: string, replica: string, pushed: Pushed) => void;
@@ -57,11 +63,13 @@ export class HubServer {
   readonly #probed = new Set<string>();
   #gateway: Gateway | null = null;
   #listener: Listener | null = null;
-  #stopProbes = (): void => {};
+  readonly #logs: LogRelay;
+  readonly #stops: (() => void)[] = [];
 
   constructor(options: HubOptions) {
     this.#options = options;
     this.statuses = new SiteStatusWriter(options, this.roster, options.lease);
+    this.#logs = new LogRelay(options, options.lease);
   }
 
   get links(): number {
@@ -78,26 +86,33 @@ export class HubServer {
     this.roster.onChange = (site) => this.#changed(site);
     await this.roster.load(kv, prefix, onFailed);
     const { revision } = await kv.txn({});
-    this.#stopProbes = kv.watch(
-      PROBES,
-      revision,
-      ({ key, entry }) => entry && this.#probe(key.slice(PROBES.length)),
-      onFailed,
+    this.#stops.push(
+      kv.watch(
+        PROBES,
+        revision,
+        ({ key, entry }) => entry && this.#probe(key.slice(PROBES.length)),
+        onFailed,
+      ),
     );
     this.#gateway = await Gateway.start({
       ...options,
       holdOf: (site) => holdOf(this.roster.sites.get(site)?.value.spec, clock.wallMs()),
-      onChange: (session) => this.statuses.report(session),
+      onChange: (session) => {
+        this.statuses.report(session);
+        if (session.endedBecause !== null) this.#logs.sessionEnded(session);
+      },
+      onLog: (session, piece) => this.#logs.received(session, piece),
       onPushed: ({ site, replica }, pushed) => options.onPushed(site.name, replica, pushed),
     });
     await this.#startController(this.#gateway);
+    await this.#relayLogs(this.#gateway, authority.gateway, revision);
     this.#listener = await listenForSites({
       ...options,
       caPem: authority.ca.certPem,
       own: authority.gateway,
       admit: (certificate) => this.#admit(certificate),
       join: async (body) => {
-        const { site, certificate } = await joinSite(options, authority, body);
+        const { site, certificate } = await joinSite(options, authority, this.roster, body);
         log.info('a site has joined the fleet', { site });
         return certificate;
       },
@@ -109,7 +124,7 @@ export class HubServer {
     this.#listener?.close();
     this.#gateway?.stop(reason);
     this.controller?.stop();
-    this.#stopProbes();
+    for (const stop of this.#stops.splice(0)) stop();
     this.roster.stop();
     this.statuses.stop();
   }
@@ -128,6 +143,15 @@ export class HubServer {
     return controller.run();
   }
 
+  async #relayLogs({ linked }: Gateway, own: KeyPair, revision: number): Promise<void> {
+    const { kv, logsSocket, onFailed } = this.#options;
+    this.#stops.push(
+      kv.watch(LOG_REQUESTS, revision, (event) => this.#logs.requested(event, linked), onFailed),
+    );
+    if (logsSocket)
+      this.#stops.push(await listenForLogs(logsSocket, own, (...asked) => this.#logs.ask(...asked)));
+  }
+
   /** @returns null unless this is the key of the site */
   #infoOf(site: string, keyHash: string): SiteInfo | null {
     if (this.roster.identityOf(site)?.value.keyHash !== keyHash) return null;
@@ -137,6 +161,8 @@ export class HubServer {
   #admit(certificate: X509Certificate): (channel: SocketChannel) => void {
     const [site, keyHash] = [certificate.subject.replace(/^CN=/, ''), keyHashOf(certificate)];
     const info = this.#infoOf(site, keyHash);
+    if (this.roster.identityOf(site)?.value.waitingKeyHash === keyHash)
+      throw new Rejection('approval', awaitsApproval(site));
     if (info === null) throw new Rejection('certificate', `${site}: ${NOT_ADMITTED}`);
     return (channel) => {
       const connections = this.#connections.get(site) ?? new Set();

@@ -4,7 +4,7 @@
  */
 import { FLEET_PREFIX } from '../kv.ts';
 import type { KvEntry, KvWrite } from '../kv.ts';
-import { count, pack, struct, text, unpack } from '../protocol/shapes.ts';
+import { count, orElse, pack, struct, text, unpack } from '../protocol/shapes.ts';
 import type { TypeOf } from '../protocol/shapes.ts';
 
 export const IDENTITIES = `${FLEET_PREFIX}identity/`;
@@ -14,6 +14,8 @@ const identity = struct({
   uid: text(Infinity),
   /** Of the key in the only certificate that is valid; '' before the site has joined. */
   keyHash: text(64),
+  /** Of the key of a site that waits for approval. Earlier gateways do not know it, and so refuse the site too. */
+  waitingKeyHash: orElse(text(64), ''),
   /** Of the secret in the latest token. */
   tokenHash: text(64),
   /** 0: the token has been used. */

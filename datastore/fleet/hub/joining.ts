@@ -8,15 +8,25 @@ import { hashOf } from '../transport/token.ts';
 import { certifySite } from './authority.ts';
 import type { Authority } from './authority.ts';
 import { edgeSiteIn, edgeSitesPrefix } from './edge-site.ts';
+import { enrolSite, readEnrolment } from './enrolment.ts';
 import { IDENTITIES, identityIn, putIdentity } from './identity.ts';
+import type { Roster } from './roster.ts';
 import { forgetting } from './sites.ts';
 import type { HubStore } from './sites.ts';
 
 const joinRequest = struct({ site: text(40), secret: text(64), publicKey: text(256), isNew: flag });
 const AGAIN = 'get a new one with "edgestore fleet add"';
+const WRONG = `the token is wrong, was replaced, or its site was removed: ${AGAIN}`;
+
+interface JoinRequest {
+  readonly site: string;
+  readonly secret: string;
+  readonly publicKey: Buffer;
+  readonly isNew: boolean;
+}
 
 /** @throws Rejection */
-function parseRequest(body: string): { site: string; secret: string; publicKey: Buffer; isNew: boolean } {
+function parseRequest(body: string): JoinRequest {
   try {
     const request = joinRequest(JSON.parse(body), 'the request');
     const key = createPublicKey({
@@ -39,14 +49,11 @@ function parseRequest(body: string): { site: string; secret: string; publicKey: 
  * The holder of the key that a token was used for may ask again: its answer may have been lost.
  * @throws Rejection
  */
-export async function joinSite(
+async function useSiteToken(
   { kv, clock, prefix }: HubStore,
-  authority: Authority,
-  body: string,
-): Promise<{ site: string; certificate: string }> {
-  const { site, secret, publicKey, isNew } = parseRequest(body);
-  const wrong = new Rejection('token', `the token is wrong, was replaced, or its site was removed: ${AGAIN}`);
-  if (problemOfSiteName(site) !== null) throw wrong;
+  { site, secret, publicKey, isNew }: JoinRequest,
+): Promise<void> {
+  const wrong = new Rejection('token', WRONG);
   // Not from the roster: a script uses a token sooner than a watch may tell of it.
   const { entries } = await kv.txn({ reads: [IDENTITIES + site, edgeSitesPrefix(prefix) + site] });
   const [stored, edgeSite] = entries;
@@ -72,5 +79,20 @@ export async function joinSite(
     });
     if (!succeeded) throw used;
   }
+}
+
+/** @throws Rejection */
+export async function joinSite(
+  hub: HubStore,
+  authority: Authority,
+  roster: Roster,
+  body: string,
+): Promise<{ site: string; certificate: string }> {
+  const request = parseRequest(body);
+  const { site, secret, publicKey } = request;
+  if (problemOfSiteName(site) !== null) throw new Rejection('token', WRONG);
+  const enrolment = await readEnrolment(hub, secret);
+  if (enrolment === null) await useSiteToken(hub, request);
+  else await enrolSite(hub, roster, enrolment, site, hashOf(publicKey));
   return { site, certificate: await certifySite(authority, site, publicKey) };
 }

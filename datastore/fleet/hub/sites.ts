@@ -3,6 +3,7 @@ import { ConfigError } from '../../config/errors.ts';
 import type { Clock, Random } from '../../host/host.ts';
 import { Catalog } from '../gateway/catalog.ts';
 import { linkKeyOf, lossesPrefix, recordKey, takeoverKey } from '../gateway/hub-keys.ts';
+import { EVENTS } from '../gateway/site-warnings.ts';
 import { deleteKeys } from '../kv.ts';
 import type { Kv, KvWrite } from '../kv.ts';
 import { hubPrefixOf, problemOfSiteName } from '../objects/names.ts';
@@ -78,6 +79,7 @@ export async function addSite(
       putIdentity(name, {
         uid: metadata.uid,
         keyHash: isKnown ? before.keyHash : '',
+        waitingKeyHash: '',
         tokenHash: hashOf(secret),
         tokenExpiresMs: Math.ceil(clock.wallMs() + ttlMs),
       }),
@@ -106,6 +108,7 @@ export async function removeSite(
   let deleted = 0;
   if (!keepObjects) {
     await deleteKeys(kv, lossesPrefix(name));
+    await deleteKeys(kv, prefix + hubPrefixOf(name, EVENTS.name));
     const catalog = new Catalog(prefix, []);
     await catalog.load(kv);
     // Namespaces are the first resource, and go last.

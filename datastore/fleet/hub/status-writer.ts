@@ -94,7 +94,7 @@ export class SiteStatusWriter {
 
   #disconnected(name: string, before: EdgeSiteStatus, session: Session | undefined): EdgeSiteStatus {
     const waitsFor = session?.waitsFor ?? '';
-    if (!before.connected && waitsFor === '') return before;
+    if (!before.connected && session === undefined) return before;
     const heardAtMs = this.#heardAtMs.get(name) ?? this.#hub.clock.wallMs();
     const message =
       waitsFor === ''

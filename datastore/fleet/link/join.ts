@@ -8,7 +8,7 @@ import type { Kv } from '../kv.ts';
 import { pack, struct, text, unpack } from '../protocol/shapes.ts';
 import type { TypeOf } from '../protocol/shapes.ts';
 import { ask, dial } from '../transport/dial.ts';
-import { pinOf } from '../transport/token.ts';
+import { fingerprintOfKey, pinOf } from '../transport/token.ts';
 import type { JoinToken } from '../transport/token.ts';
 import { CARRIER_KEY, CREDENTIALS_KEY, JOINING } from './keys.ts';
 
@@ -90,3 +90,7 @@ export async function moveHub(kv: Kv, url: string, clock: Clock): Promise<Creden
 export async function leave(kv: Kv): Promise<void> {
   await kv.txn({ writes: [CREDENTIALS_KEY, CARRIER_KEY].map((key) => ({ key, value: null })) });
 }
+
+/** What must be run at the hub for a site that has used an enrolment token. */
+export const approvalCommand = ({ site, cert }: Credentials): string =>
+  `edgestore fleet approve ${site} --fingerprint=${fingerprintOfKey(pinOf(cert))}`;

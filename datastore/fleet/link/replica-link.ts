@@ -8,9 +8,9 @@ import type { Site } from '../carrier/site.ts';
 import { read } from '../kv.ts';
 import type { Channel } from '../protocol/messages.ts';
 import { dial, RejectedError } from '../transport/dial.ts';
-import { parseToken } from '../transport/token.ts';
+import { isEnrolmentToken, parseToken, tokenFor } from '../transport/token.ts';
 import type { ApiserverAccess } from './apiserver-access.ts';
-import { join, readCredentials } from './join.ts';
+import { approvalCommand, join, readCredentials } from './join.ts';
 import type { Credentials } from './join.ts';
 import { CARRIER_KEY } from './keys.ts';
 
@@ -29,8 +29,9 @@ export interface ReplicaLinkOptions extends Site {
   readonly reachesOthers: () => boolean;
   /** null without `--fleet-kubeconfig`. */
   readonly apiserver: ApiserverAccess | null;
-  /** '' unless it was given as a flag. */
+  /** Both are '' unless they were given as flags. */
   readonly url: string;
+  readonly siteName: string;
   readonly pingMs: number;
   /** null unless a token was given as a flag. */
   readonly readToken: (() => Promise<string>) | null;
@@ -139,7 +140,7 @@ export class ReplicaLink {
   }
 
   async #connect(): Promise<Channel> {
-    const { kv, clock, url, readToken, replica, pingMs } = this.#options;
+    const { kv, clock, url, readToken, replica, pingMs, siteName, log } = this.#options;
     const stored = await readCredentials(kv);
     let rejection: Error | null = null;
     if (stored !== null) {
@@ -154,7 +155,12 @@ export class ReplicaLink {
     }
     if (readToken === null) throw rejection ?? new Error('the site has not joined: it needs a token');
     try {
-      this.#credentials = await join(kv, url, parseToken(await readToken()), replica, clock);
+      const token = parseToken(await readToken());
+      this.#credentials = await join(kv, url, tokenFor(token, siteName, '--fleet-site'), replica, clock);
+      if (isEnrolmentToken(token))
+        log.info('the site has enrolled, and needs approval at the hub', {
+          command: approvalCommand(this.#credentials),
+        });
     } catch (error) {
       throw rejection === null ? error : new Error(`${rejection.message}; ${(error as Error).message}`);
     }

@@ -5,7 +5,8 @@
  *     POST /join    {site, secret, publicKey, isNew}; the answer is the site's certificate
  *     GET  /link    a WebSocket, only with that certificate
  *
- * A refusal is a line of text. Status 403 says that the token or certificate is not valid.
+ * A refusal is a line of text. Status 403 says that the token or certificate is not valid, and 409
+ * that the site is not approved yet.
  */
 import type { X509Certificate } from 'node:crypto';
 import { STATUS_CODES } from 'node:http';
@@ -26,7 +27,7 @@ import { fleetLimits } from '../limits.ts';
 import { linkLimits } from './limits.ts';
 import { SocketChannel } from './socket-channel.ts';
 
-const STATUS = { request: 400, token: 403, certificate: 403 } as const;
+const STATUS = { request: 400, token: 403, certificate: 403, approval: 409 } as const;
 export const rejectionCauses = Object.keys(STATUS) as RejectionCause[];
 export type RejectionCause = keyof typeof STATUS;
 

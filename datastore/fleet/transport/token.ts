@@ -1,6 +1,10 @@
-/** The token with which a site joins: `SITE.SECRET.PIN`. The pin is a hash of the key of the fleet's CA. */
+/**
+ * The token with which a site joins: `SITE.SECRET.PIN`. The pin is a hash of the key of the fleet's CA. An
+ * enrolment token has `fleet` in place of a site, and its user chooses the name.
+ */
 import { createHash, X509Certificate } from 'node:crypto';
 import { ConfigError } from '../../config/errors.ts';
+import { FLEET, problemOfSiteName } from '../objects/names.ts';
 
 export interface JoinToken {
   readonly site: string;
@@ -12,6 +16,9 @@ export const hashOf = (data: Uint8Array | string): string => createHash('sha256'
 
 export const keyHashOf = ({ publicKey }: X509Certificate): string =>
   hashOf(publicKey.export({ type: 'spki', format: 'der' }));
+
+/** What a person compares before approving a site. */
+export const fingerprintOfKey = (keyHash: string): string => keyHash.slice(0, 20);
 
 export const pinOf = (caPem: string): string => keyHashOf(new X509Certificate(caPem));
 
@@ -25,4 +32,21 @@ export function parseToken(text: string): JoinToken {
       'the token is damaged or incomplete: it must be as "edgestore fleet add" prints it',
     );
   return { site, secret: secret!, pin: pin! };
+}
+
+export const isEnrolmentToken = ({ site }: JoinToken): boolean => site === FLEET;
+
+/**
+ * The token as a site of this name uses it.
+ * @param name '' if `flag` was not given
+ * @throws ConfigError
+ */
+export function tokenFor(token: JoinToken, name: string, flag: string): JoinToken {
+  if (!isEnrolmentToken(token)) {
+    if (name === '' || name === token.site) return token;
+    throw new ConfigError(`${flag} is ${name}, but the token is for ${token.site}`);
+  }
+  const problem = name === '' ? 'an enrolment token needs the name of this site' : problemOfSiteName(name);
+  if (problem !== null) throw new ConfigError(`${flag}: ${problem}`);
+  return { ...token, site: name };
 }

@@ -84,7 +84,13 @@ export async function enrolment(hub: Hub, kv: Kv): Promise<(i: number) => Promis
     const name = nameOf(i);
     const metadata = { ...newMetadata(name, clock, random), labels: { simulated: 'true' } };
     const edgeSite = { apiVersion: `${GROUP}/${VERSION}`, kind: 'EdgeSite', metadata, status: NOT_JOINED };
-    const identity = { uid: metadata.uid, keyHash: hashOf(spki), tokenHash: '', tokenExpiresMs: 0 };
+    const identity = {
+      uid: metadata.uid,
+      keyHash: hashOf(spki),
+      waitingKeyHash: '',
+      tokenHash: '',
+      tokenExpiresMs: 0,
+    };
     await kv.txn({
       writes: [
         { key: edgeSitesPrefix(PREFIX) + name, value: storedJson(edgeSite) },
