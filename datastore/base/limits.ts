@@ -315,6 +315,8 @@ export const limits = {
   /** Interval at which siblings are merged for good, and how many in one turn (protocol rule 4). */
   merge_look_ms: 500,
   merge_batch: 256,
+  /** Keys with siblings whose objects stay decoded. The others keep a summary (keyspace/merge-summary.ts). */
+  decoded_conflicts: 4,
   /** How long stable siblings wait for their merge record before another member writes it, at least. */
   merge_takeover_ms: 600_000,
 

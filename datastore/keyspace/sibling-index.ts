@@ -7,6 +7,7 @@ import { ForgottenDeletionError } from '../replica/update-errors.ts';
 import type { Key, LogRecord, RecordWrite } from '../replica/types.ts';
 import { compareStamps, Space } from '../replica/types.ts';
 import type { ConflictListener } from './conflict.ts';
+import { EarlyMerges } from './early-merges.ts';
 import type { KeyHead } from './head.ts';
 import type { KeyEntry } from '../storage/key-entry.ts';
 import { KeyMap } from './key-map.ts';
@@ -24,11 +25,13 @@ export type WritePlacement = 'superseded' | 'only-head' | 'sibling';
  */
 export class SiblingIndex {
   readonly merger: Merger;
+  readonly early: EarlyMerges;
   readonly #keys = new KeyMap<Siblings>();
   readonly #onConflict: ConflictListener;
 
   constructor(merger: Merger, onConflict: ConflictListener) {
     this.merger = merger;
+    this.early = new EarlyMerges(merger, (key) => this.get(key));
     this.#onConflict = onConflict;
   }
 
@@ -81,7 +84,7 @@ export class SiblingIndex {
     }
     record.countCurrent(write, 1);
     left.push(new Sibling(write));
-    siblings.result = null;
+    siblings.reset();
     if (left.length === 1) {
       this.#keys.delete(write.key);
       entry.write = write;
@@ -114,6 +117,7 @@ export class SiblingIndex {
 
   /** What siblings merge to. Reports what is lost by that, each loss once. */
   merge(siblings: Siblings): MergeResult {
+    this.early.giveTo(siblings);
     const result = siblings.merged(this.merger);
     this.#reportConflicts(siblings, result);
     return result;
@@ -128,6 +132,7 @@ export class SiblingIndex {
   }
 
   #reportConflicts(siblings: Siblings, merge: MergeResult): void {
+    if (merge.decisions.length === 0) return;
     const { kind, decisions, value, values } = merge;
     // Members that cannot reach each other may each have written the same merge record.
     if (siblings.heads.every(({ write }, i) => write.merged === true && sameValue(values[i]!, value))) return;
@@ -188,7 +193,7 @@ export class SiblingIndex {
       throw new ForgottenDeletionError();
     siblings.heads[index]!.countCurrent(-1);
     siblings.heads.splice(index, 1);
-    siblings.result = null;
+    siblings.reset();
     const { highest } = siblings;
     entry.write = highest.write;
     if (siblings.heads.length === 1) this.#keys.delete(key);

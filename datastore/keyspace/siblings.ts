@@ -1,3 +1,4 @@
+import { limits } from '../base/limits.ts';
 import type { Decision } from '../merge/resolve/decision.ts';
 import type { DecodedHead } from '../merge/resolve/resolve.ts';
 import { creationOfHead } from '../merge/heads.ts';
@@ -5,6 +6,8 @@ import type { EncodedHead, MergeResult } from '../merge/heads.ts';
 import type { Merger } from '../merge/merger.ts';
 import type { Key, LogRecord, RecordWrite, Stamp } from '../replica/types.ts';
 import { compareStamps, inContext } from '../replica/types.ts';
+import { mergeHeads, RestoredMerge, summarize } from './merge-summary.ts';
+import type { MergeSummary } from './merge-summary.ts';
 
 export const encodedHead = (write: RecordWrite): EncodedHead => ({
   stamp: { lamport: write.record.lamport, log: write.record.log },
@@ -57,6 +60,11 @@ export class Sibling {
     return (this.#decoded ??= merger.decode(this.encoded));
   }
 
+  /** Frees what has been read and decoded. */
+  forget(): void {
+    this.#encoded = this.#decoded = null;
+  }
+
   /** It has become a current write, or no longer is one. */
   countCurrent(change: 1 | -1): void {
     const { write } = this;
@@ -68,14 +76,20 @@ export class Sibling {
 export const supersedes = (later: LogRecord, earlier: Stamp): boolean =>
   later.lamport > earlier.lamport && (later.log === earlier.log || inContext(later.context(), earlier));
 
+/** For the merger of each replica: the siblings that have values and trees in memory, the oldest first. */
+const recentlyUsed = new WeakMap<Merger, Set<Siblings>>();
+
 /** The heads of one key that replicas wrote concurrently. */
 export class Siblings {
   readonly key: Key;
   readonly heads: Sibling[];
-  /** What the current heads merge to; null: not computed yet. */
-  result: MergeResult | null = null;
+  /** What the current heads merge to, while they are among the recently used. */
+  #result: MergeResult | null = null;
+  /** `Merger.conditions` when they were merged. */
+  #conditions = 0;
+  #summary: MergeSummary | null = null;
   /** The paths of the conflicts that have been reported already, by rule, winner and loser. */
-  readonly #reported = new Map<string, Set<string>>();
+  #reported: Map<string, Set<string>> | null = null;
 
   constructor(key: Key, writes: readonly RecordWrite[]) {
     this.key = key;
@@ -94,6 +108,7 @@ export class Siblings {
 
   reportedPaths({ rule, winner, loser }: Decision): Set<string> {
     const name = `${rule} ${winner.log}/${winner.lamport} ${loser.log}/${loser.lamport}`;
+    this.#reported ??= new Map();
     let paths = this.#reported.get(name);
     if (paths === undefined) this.#reported.set(name, (paths = new Set()));
     return paths;
@@ -104,21 +119,45 @@ export class Siblings {
     return this.heads.find((head) => compareStamps(head.stamp, stamp) === 0)?.encoded.value ?? null;
   }
 
-  /** What the heads merge to. */
-  merged(merger: Merger): MergeResult {
-    if (this.result !== null) return this.result;
-    // Outside of the `try`: a record that cannot be read must not decide the merge.
-    const encoded = this.heads.map((head) => head.encoded);
-    try {
-      this.result = merger.resolve(
-        this.heads.map((head) => head.decodedBy(merger)),
-        encoded.map(({ value }) => value),
-      );
-    } catch {
-      // Otherwise no replica could apply these writes, nor any later one. The merger itself does not catch
-      // anything, so that its tests and the fuzzer see every exception.
-      this.result = merger.resolveAfterFailure(encoded);
+  /** What the current heads merge to; null: not computed yet. */
+  get result(): MergeResult | null {
+    const summary = this.#summary;
+    if (summary === null) return this.#result;
+    if (summary.conditions !== summary.merger.conditions) this.reset();
+    else {
+      this.#result ??= new RestoredMerge(summary, [...this.heads]);
+      this.#noteUse(summary.merger);
     }
-    return this.result;
+    return this.#result;
+  }
+
+  /** The heads have changed. @param summary of their merge, if that is known */
+  reset(summary: MergeSummary | null = null): void {
+    this.#result = null;
+    this.#summary = summary;
+  }
+
+  /** What the heads merge to. Do not keep it across a wait. */
+  merged(merger: Merger): MergeResult {
+    const known = this.result;
+    if (known !== null) return known;
+    this.#noteUse(merger);
+    this.#conditions = merger.conditions;
+    return (this.#result = mergeHeads(this.heads, merger));
+  }
+
+  #noteUse(merger: Merger): void {
+    let recent = recentlyUsed.get(merger);
+    if (recent === undefined) recentlyUsed.set(merger, (recent = new Set()));
+    if (recent.add(this).size <= limits.decoded_conflicts) return;
+    const [oldest] = recent;
+    recent.delete(oldest!);
+    oldest!.#shrink(merger);
+  }
+
+  #shrink(merger: Merger): void {
+    if (this.#result !== null) this.#summary ??= summarize(this.#result, merger, this.#conditions);
+    this.#result = null;
+    for (const head of this.heads) head.forget();
   }
 }

@@ -242,6 +242,10 @@ export class KeyspaceSink implements RecordSink {
     return mergeBytesOf(valueLength, this.#state.keys.get(key), this.#siblings.get(key));
   }
 
+  get earlyMerges(): RecordSink['earlyMerges'] {
+    return this.#siblings?.early;
+  }
+
   countsAs({ space, key }: Write): number {
     return space === Space.system && key.startsWith(AUTH_PREFIX) ? limits.auth_write_weight : 1;
   }

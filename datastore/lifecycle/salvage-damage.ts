@@ -7,7 +7,6 @@ import type { Host } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
 import type { Pause } from '../host/time-slices.ts';
 import { replay } from '../journal/replay.ts';
-import { Sibling } from '../keyspace/siblings.ts';
 import { Space } from '../replica/types.ts';
 import type { LogRecord, Write } from '../replica/types.ts';
 import { COMPACT_KEY } from '../store/compact-key.ts';
@@ -37,8 +36,8 @@ export async function loadAroundDamage(
   if ((await storage.damagedRecords(pause)).length > 0) await storage.scrub(pause);
   // Siblings keep what they have read, which may be blank.
   for (const siblings of keyspace.siblings?.values() ?? []) {
-    siblings.result = null;
-    for (const [i, { write }] of siblings.heads.entries()) siblings.heads[i] = new Sibling(write);
+    siblings.reset();
+    for (const head of siblings.heads) head.forget();
   }
   return storage.damagedRecords(pause);
 }

@@ -1,7 +1,6 @@
 /** The heads of a key, what they merge to, and which object that is. */
 import type { Context, Stamp } from '../base/stamp.ts';
 import { decode } from './codec/codec.ts';
-import type { DecodedObject } from './codec/codec.ts';
 import { sameStamp } from './dots.ts';
 import { decodeCreation } from './foreign-metadata.ts';
 import { DELETED } from './resolve/resolve.ts';
@@ -17,8 +16,22 @@ export interface EncodedHead {
   readonly mergeMetadata: Uint8Array | null;
 }
 
+/** Which writes and objects a merge is about. It remains known when their trees have been freed. */
+interface Identities {
+  /** Of the heads, in their order. */
+  readonly stamps: readonly Stamp[];
+  /** Likewise; null for a head that was not decoded. */
+  readonly uids: readonly (string | null)[];
+  /** Of the result. */
+  readonly uid: string | null;
+  /** The write that created the key or object; null if it is deleted. */
+  readonly created: Stamp | null;
+  /** The same, but also null if the heads counted as opaque. */
+  readonly objectCreated: Stamp | null;
+}
+
 /** What the heads of a key merge to. */
-export interface MergeResult extends Resolution {
+export interface MergeResult extends Resolution, Identities {
   /** null: the key is deleted. */
   readonly value: Uint8Array | null;
   /** The table by which they were merged. */
@@ -36,9 +49,17 @@ export const creationOfHead = ({
   (mergeMetadata === null ? null : decodeCreation(mergeMetadata, stamp)) ?? stamp;
 
 /** The same for what several heads merge to; null if the key is deleted. */
-export function creationOfResult({ dots, heads, from }: MergeResult): Stamp | null {
-  if (from === DELETED) return null;
-  return (dots ?? heads[from]!.dots)?.created ?? heads[from]!.keyCreated!;
+export const creationOfResult = ({ created }: MergeResult): Stamp | null => created;
+
+export function identitiesOf({ object, dots, from }: Resolution, heads: readonly DecodedHead[]): Identities {
+  const uids = heads.map((head) => (head.object === 'opaque' ? null : (head.object?.uid ?? null)));
+  return {
+    stamps: heads.map(({ stamp }) => stamp),
+    uids,
+    uid: object?.uid ?? uids[from] ?? null,
+    created: from === DELETED ? null : ((dots ?? heads[from]!.dots)?.created ?? heads[from]!.keyCreated!),
+    objectCreated: dots?.created ?? null,
+  };
 }
 
 /** Whether two values have the same bytes, or both are deletions. */
@@ -46,9 +67,9 @@ export const sameValue = (a: Uint8Array | null, b: Uint8Array | null): boolean =
   a === null || b === null ? a === b : a.length === b.length && Buffer.compare(a, b) === 0;
 
 /** Even a defect in a codec must not keep a peer's write from being applied. */
-function decodeOrNull(value: Uint8Array): DecodedObject | null {
+function uidOf(value: Uint8Array): string | null {
   try {
-    return decode(value);
+    return decode(value)?.uid ?? null;
   } catch {
     return null;
   }
@@ -63,17 +84,15 @@ export function hasDifferentUid(
   result: MergeResult,
   earlier: MergeResult | null,
 ): boolean {
-  const { heads, values, from } = result;
+  if (result.from === DELETED) return false;
   // If the tables of the heads differ, an object wins as a whole, and may not have been decoded.
-  const won = result.object ?? heads[from]?.object;
-  const object = won === 'opaque' ? decodeOrNull(result.value!) : won;
-  if (object == null) return false;
+  const uid = result.uid ?? uidOf(result.value!);
+  if (uid === null) return false;
   // The visible value has nearly always been decoded already.
   const isVisible = (value: Uint8Array | null): boolean => sameValue(value, before);
-  if (earlier?.object?.uid === object.uid && isVisible(earlier.value)) return false;
-  const known = heads[values.findIndex(isVisible)]?.object;
-  const visible = known == null || known === 'opaque' ? decodeOrNull(before) : known;
-  return visible !== null && visible.uid !== object.uid;
+  if (earlier?.uid === uid && isVisible(earlier.value)) return false;
+  const visible = result.uids[result.values.findIndex(isVisible)] ?? uidOf(before);
+  return visible !== null && visible !== uid;
 }
 
 /**
@@ -86,9 +105,9 @@ export function writesDifferentUid(
   earlier: MergeResult | null,
 ): boolean {
   if (write.value === null || continuesObject(before, write, earlier)) return false;
-  const a = ifVisible(earlier, before)?.object ?? decodeOrNull(before);
-  const b = decodeOrNull(write.value);
-  return a !== null && b !== null && a.uid !== b.uid;
+  const a = ifVisible(earlier, before)?.uid ?? uidOf(before);
+  const b = uidOf(write.value);
+  return a !== null && b !== null && a !== b;
 }
 
 /** Whether the metadata of a write shows that it updates the visible object, as it nearly always does. */

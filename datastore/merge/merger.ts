@@ -6,7 +6,7 @@ import { decode, encode, isTooLargeIfEscaped } from './codec/codec.ts';
 import { Dots, sameStamp, STABLE_DOT } from './dots.ts';
 import { DELETED, isOverwritten, MERGED, resolveHeads, resolveWrites } from './resolve/resolve.ts';
 import type { DecodedHead } from './resolve/resolve.ts';
-import { creationOfHead } from './heads.ts';
+import { creationOfHead, identitiesOf } from './heads.ts';
 import type { EncodedHead, MergeResult } from './heads.ts';
 import { deletionsOf, stillToName } from './known-deletions.ts';
 import {
@@ -57,6 +57,11 @@ export class Merger {
     this.prefix = options.prefix;
     this.tables = new KnownTables(options);
     this.#options = options;
+  }
+
+  /** While this number stays the same, the same heads merge to the same result. */
+  get conditions(): number {
+    return 2 * this.tables.size + Number(this.lastWriterWins);
   }
 
   appliesTo(key: string): boolean {
@@ -130,15 +135,12 @@ export class Merger {
   }
 
   /** The merge metadata of a merge record, whose dots are all stable. */
-  metadataForMergeRecord({ dots, value, heads, table }: MergeResult): Uint8Array {
+  metadataForMergeRecord({ objectCreated, stamps, table }: MergeResult): Uint8Array {
     const metadata =
-      value === null || dots === null
+      objectCreated === null
         ? null
-        : encodeMetadata(new Dots(dots.created, STABLE_DOT, new Map()), table.id);
-    return encodeReplaced(
-      heads.map(({ stamp }) => stamp),
-      metadata,
-    );
+        : encodeMetadata(new Dots(objectCreated, STABLE_DOT, new Map()), table.id);
+    return encodeReplaced(stamps, metadata);
   }
 
   /**
@@ -151,7 +153,7 @@ export class Merger {
     isStable: (stamp: Stamp) => boolean,
   ): Uint8Array {
     return encodeReplaced(
-      before.heads.map(({ stamp }) => stamp),
+      before.stamps,
       value === null ? null : this.metadataForWriteOverMerge(before, value, isStable),
     );
   }
@@ -221,7 +223,8 @@ export class Merger {
           ? encode(resolution.object!)
           : values[resolution.from]!;
     // With different tables, the next write continues under that of the sibling that has won.
-    return { ...resolution, value, table: heads[resolution.from]?.table ?? table, heads, values };
+    const nextTable = heads[resolution.from]?.table ?? table;
+    return { ...resolution, ...identitiesOf(resolution, heads), value, table: nextTable, heads, values };
   }
 
   /**

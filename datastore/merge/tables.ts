@@ -95,6 +95,10 @@ export class KnownTables {
     return this.#tables.get(id)!;
   }
 
+  get size(): number {
+    return this.#tables.size;
+  }
+
   /** null if it is unknown. Objects that were written under such a table do not merge by field. */
   get(id: number | null): MergeTable | null {
     return id === this.own.id ? this.own : id === null ? null : (this.#tables.get(id) ?? null);

@@ -49,6 +49,8 @@ export interface FieldsNode {
    * under its name, with schema `any`.
    */
   readonly entries: ReadonlyMap<string, TreeNode>;
+  /** Only from `decodeLazily`: the protobuf from which `entries` are read when they are first asked for. */
+  readonly raw?: Uint8Array;
 }
 
 export interface ListNode {
@@ -100,7 +102,9 @@ export function equal(a: TreeNode, b: TreeNode): boolean {
         a.items.every((item, i) => equal(item, b.items[i]!))
       );
     case 'fields':
-      return b.kind === 'fields' && a.entries.size === b.entries.size && equalEntries(a.entries, b.entries);
+      if (b.kind !== 'fields') return false;
+      if (a.raw !== undefined && b.raw !== undefined && Buffer.compare(a.raw, b.raw) === 0) return true;
+      return a.entries.size === b.entries.size && equalEntries(a.entries, b.entries);
   }
 }
 

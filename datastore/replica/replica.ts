@@ -275,9 +275,9 @@ export class Replica {
    * Stores a small piece of another module's state in the journal. The handler for `name` is called at once,
    * and again when the journal is replayed.
    */
-  note(name: string, body: Uint8Array): Promise<void> {
+  note(name: string, body: Uint8Array, value?: Uint8Array): Promise<void> {
     this.#state.applyNote(name, body);
-    return this.#parts.submit({ kind: 'note', name, body });
+    return this.#parts.submit({ kind: 'note', name, body, ...(value && { value }) });
   }
 
   onNote(name: string, handler: (body: Uint8Array) => void): void {

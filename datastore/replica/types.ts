@@ -26,6 +26,14 @@ export interface Write {
   readonly merged?: boolean;
 }
 
+/** Merges the conflicts of a sync batch before it is applied, and changes nothing. A replay does without. */
+export interface MergesOfBatch {
+  /** @returns how many merges were not known from the call before */
+  prepare(arriving: Iterable<LogRecord>, storage: Storage): Generator<void, number>;
+  /** The batch has been applied. */
+  clear(): void;
+}
+
 /**
  * What the replica needs from the keyspace. All calls are synchronous, and come in the same order when the
  * journal is replayed.
@@ -53,6 +61,7 @@ export interface RecordSink {
    * @param valueLength -1 for a deletion
    */
   mergeBytes?(write: Pick<Write, 'space' | 'key'>, valueLength: number): number;
+  readonly earlyMerges?: MergesOfBatch | undefined;
   /** As how many writes this one counts towards the limit of a record, which is applied in one step. */
   countsAs?(write: Write): number;
   /**

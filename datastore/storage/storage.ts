@@ -14,6 +14,7 @@ import { clean } from './cleaner.ts';
 import { Files } from './files.ts';
 import type { FilesOptions } from './files.ts';
 import { KeyTable } from './key-table.ts';
+import { Unlogged } from './key-version.ts';
 import { Keys } from './keys.ts';
 import { RecordList } from './record-list.ts';
 import { recount } from './recount.ts';
@@ -90,6 +91,8 @@ export class Storage {
     };
     const writes = [{ flags, space: Space.client, key, lease, ...offsets }];
     const record = this.#records.add({ lamport, log, originRevision, bytes, crc: crc32(bytes), writes });
+    // If a note takes the value to the journal, it need not wait in memory for the cleaner.
+    if (lamport === Unlogged.computed && bytes.length > 0) this.#blobs.expectIn(value!, 0, record.id, bytes);
     record.release();
     return record.writes[0]!;
   }

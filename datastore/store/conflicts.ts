@@ -95,7 +95,7 @@ export class Conflicts {
       this.#lostSwaps++;
       this.#lostSwapMs = this.#clock.wallMs();
     }
-    const whole = merge?.values[merge.heads.findIndex(({ stamp }) => compareStamps(stamp, loser) === 0)];
+    const whole = merge?.values[merge.stamps.findIndex((stamp) => compareStamps(stamp, loser) === 0)];
     const hasField = path !== '' && value !== null && value.length <= limits.conflict_value_bytes;
     const entry: ListedConflict = {
       timeMs: this.#recovering ? null : this.#clock.wallMs(),

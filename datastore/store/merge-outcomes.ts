@@ -21,17 +21,19 @@ const Kind = { unchanged: 0, sibling: 1, value: 2, deletion: 3 } as const;
 const REPLACES = 4;
 const AMENDMENT = 8;
 
+/** @param value the end of the body. Its version leaves memory when the note is durable */
+type AppendNote = (body: Uint8Array, value?: Uint8Array) => Promise<void>;
+
 export class MergeOutcomes implements OutcomeJournal {
   isReplaying = true;
   /** Whether the replay has merged siblings again, because an earlier release had not kept the outcome. */
   wereMissing = false;
-  readonly #note: (body: Uint8Array) => Promise<void>;
+  readonly #note: AppendNote;
   readonly #waiting = new Map<string, Uint8Array>();
   /** The Lamport counters of the records that amendments wait for, so that others need no search. */
   readonly #amended = new Set<number>();
 
-  /** @param note appends a note to the journal */
-  constructor(note: (body: Uint8Array) => Promise<void>) {
+  constructor(note: AppendNote) {
     this.#note = note;
   }
 
@@ -39,7 +41,8 @@ export class MergeOutcomes implements OutcomeJournal {
     const id = idOf(write);
     if (!this.isReplaying) {
       const outcome = decide();
-      this.#append(encodeOutcome(id, outcome));
+      const value = outcome !== null && 'value' in outcome.source ? outcome.source.value : null;
+      this.#append(encodeOutcome(id, outcome), value);
       return outcome;
     }
     const body = this.#waiting.get(id.join());
@@ -54,6 +57,7 @@ export class MergeOutcomes implements OutcomeJournal {
       if (value !== undefined)
         this.#append(
           encodeOutcome(idOf(write), { source: { value, lease: 0n }, replaces: false }, AMENDMENT),
+          value,
         );
       return value;
     }
@@ -83,9 +87,9 @@ export class MergeOutcomes implements OutcomeJournal {
     this.#amended.clear();
   }
 
-  #append(body: Uint8Array): void {
+  #append(body: Uint8Array, value: Uint8Array | null = null): void {
     // It rejects if the journal has failed, which ends the process.
-    this.#note(body).catch(() => {});
+    this.#note(body, value ?? undefined).catch(() => {});
   }
 }
 

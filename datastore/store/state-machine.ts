@@ -62,7 +62,7 @@ export class StateMachine implements JournaledState {
   readonly notes: Notes;
   readonly history: SharedHistory;
   readonly mergeTables: MergeTables;
-  readonly outcomes = new MergeOutcomes((body) => this.replica.note(MERGE_OUTCOME, body));
+  readonly outcomes = new MergeOutcomes((body, value) => this.replica.note(MERGE_OUTCOME, body, value));
 
   constructor(options: StateMachineOptions) {
     const { clock, onConflict, onFatal, logLayout, merging = null } = options;

@@ -33,6 +33,23 @@ export function decode(value: Uint8Array): DecodedObject | null {
   }
 }
 
+/** Larger values need the budget of `decode`. */
+const LAZY_BYTES_MAX = 32_768;
+
+/**
+ * Like `decode`, but several times faster for a caller that looks at a few fields: a struct in protobuf is
+ * read when it is first used, and throws MalformedObject only then. So it must not decide a merge.
+ */
+export function decodeLazily(value: Uint8Array): DecodedObject | null {
+  if (!isProtobuf(value) || value.length > LAZY_BYTES_MAX) return decode(value);
+  try {
+    return decodeProtobuf(value, true);
+  } catch (error) {
+    if (error instanceof MalformedObject) return null;
+    throw error;
+  }
+}
+
 /** Built-in kinds have binary fields, which CBOR encodes differently. They are not stored in CBOR. */
 function decodeCbor(value: Uint8Array): DecodedObject | null {
   const json = cborToJson(value);

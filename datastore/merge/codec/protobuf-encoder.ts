@@ -98,7 +98,8 @@ function writeValue(fieldNumber: number, schema: Schema, node: TreeNode): void {
   if (schema.kind === 'struct') {
     if (node.kind !== 'fields') return;
     const before = out.length;
-    writeLevel(layoutOf(schema), schema, node.entries);
+    if (node.raw === undefined) writeLevel(layoutOf(schema), schema, node.entries);
+    else writeRaw(out, node.raw);
     return writePrefix(out, fieldNumber, before);
   }
   if (schema.kind !== 'scalar' || node.kind === 'fields' || node.kind === 'list') return;

@@ -12,8 +12,7 @@ import { readLeafMessage } from './leaves.ts';
 import { layoutOf, type ProtobufLayout } from './protobuf-layout.ts';
 import type { DecodedObject } from './types.ts';
 import { fromUtf8 } from './utf8.ts';
-import { readWithinBudget } from './value-budget.ts';
-import type { ValueBudget } from './value-budget.ts';
+import { readWithinBudget, ValueBudget } from './value-budget.ts';
 import { BYTES, WireReader } from './wire.ts';
 
 const NO_BYTES = new Uint8Array();
@@ -26,11 +25,13 @@ export const isProtobuf = (value: Uint8Array): boolean => MAGIC.every((byte, i) 
  * Throws MalformedObject, also for kinds that the schema does not have.
  * @param value must be `isProtobuf`
  */
-export function decodeProtobuf(value: Uint8Array): DecodedObject {
+export function decodeProtobuf(value: Uint8Array, lazily = false): DecodedObject {
   const { typeMeta, raw, tail } = readUnknown(value.subarray(MAGIC.length));
   const schema = builtinKinds().struct(typeMeta.apiVersion, typeMeta.kind);
   if (schema === undefined) throw new MalformedObject(`unknown kind ${typeMeta.apiVersion} ${typeMeta.kind}`);
-  const tree = readWithinBudget((budget) => readStruct(raw, schema, budget));
+  const tree = lazily
+    ? readStruct(raw, schema, LAZY)
+    : readWithinBudget((budget) => readStruct(raw, schema, budget));
   return {
     format: 'protobuf',
     ...typeMeta,
@@ -40,6 +41,27 @@ export function decodeProtobuf(value: Uint8Array): DecodedObject {
     group: apiGroupOf(typeMeta.apiVersion),
     uid: textAt(tree, 'metadata', 'uid'),
   };
+}
+
+/** In place of a budget: structs are not read yet. */
+const LAZY = new ValueBudget(Infinity);
+
+class UnreadStruct implements FieldsNode {
+  readonly kind = 'fields';
+  readonly raw: Uint8Array;
+  readonly #schema: StructType;
+  readonly #depth: number;
+  #read: FieldsNode | null = null;
+
+  constructor(raw: Uint8Array, schema: StructType, depth: number) {
+    this.raw = raw;
+    this.#schema = schema;
+    this.#depth = depth;
+  }
+
+  get entries(): FieldsNode['entries'] {
+    return (this.#read ??= readStruct(this.raw, this.#schema, LAZY, this.#depth)).entries;
+  }
 }
 
 interface TypeMeta {
@@ -116,9 +138,9 @@ function readLevel(
   budget: ValueBudget,
   depth: number,
 ): void {
-  const seen = new Set<number>();
+  let seen: Set<number> | undefined;
   /** The occurrences of unknown fields. */
-  const unknown = new Map<string, Uint8Array[]>();
+  let unknown: Map<string, Uint8Array[]> | undefined;
   const reader = new WireReader(content);
   while (reader.next()) {
     budget.spend();
@@ -131,18 +153,20 @@ function readLevel(
     }
     const embedded = layout.embedded.get(fieldNumber);
     if (embedded !== undefined) {
+      seen ??= new Set();
       if (seen.has(fieldNumber)) throw new MalformedObject(`field ${fieldNumber} occurs twice`);
       seen.add(fieldNumber);
       readLevel(reader.bytes(), embedded, entries, budget, depth);
       continue;
     }
     const key = unknownKey(fieldNumber, layout.inline);
+    unknown ??= new Map();
     const earlier = unknown.get(key);
     const occurrence = reader.skip();
     if (earlier === undefined) unknown.set(key, [occurrence]);
     else earlier.push(occurrence);
   }
-  for (const [key, [first, ...more]] of unknown)
+  for (const [key, [first, ...more]] of unknown ?? [])
     entries.set(key, bytes(more.length === 0 ? first! : Buffer.concat([first!, ...more])));
 }
 
@@ -230,6 +254,7 @@ function isInteger(type: ScalarType): boolean {
 }
 
 function readValue(reader: WireReader, schema: Schema, budget: ValueBudget, depth: number): TreeNode {
+  if (schema.kind === 'struct' && budget === LAZY) return new UnreadStruct(reader.bytes(), schema, depth + 1);
   if (schema.kind === 'struct') return readStruct(reader.bytes(), schema, budget, depth + 1);
   if (schema.kind !== 'scalar') throw new MalformedObject('a list of lists');
   switch (schema.type) {

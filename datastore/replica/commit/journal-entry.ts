@@ -53,7 +53,8 @@ export type JournalEntry =
   | { readonly kind: 'compact'; readonly revision: number }
   | { readonly kind: 'advance'; readonly revision: number; readonly begin: boolean }
   | { readonly kind: 'stride' }
-  | { readonly kind: 'note'; readonly name: string; readonly body: Uint8Array }
+  /** `value`: the end of the body, which a version is about to get (`Storage.addUnlogged`). */
+  | { readonly kind: 'note'; readonly name: string; readonly body: Uint8Array; readonly value?: Uint8Array }
   | { readonly kind: 'batchPart'; readonly first: boolean; readonly updates: readonly LogUpdate[] }
   | BatchEnd;
 
@@ -106,7 +107,9 @@ function writeEntry(w: Writer, entry: JournalEntry, written: UpdateInEntry[]): U
     case 'stride':
       return w.view();
     case 'note':
-      return w.latin1(entry.name).bytes(entry.body).view();
+      w.latin1(entry.name).bytes(entry.body);
+      if (entry.value !== undefined) written.push([entry.value, w.length - entry.value.length]);
+      return w.view();
     case 'batchPart':
       return writeUpdates(w.u8(entry.first ? 1 : 0), entry.updates, written).view();
     case 'batchEnd':
@@ -119,6 +122,7 @@ function writeEntry(w: Writer, entry: JournalEntry, written: UpdateInEntry[]): U
 function capacityFor(entry: JournalEntry): number {
   let bytes = 256;
   if ('updates' in entry) for (const { update } of entry.updates) bytes += update.length + 32;
+  if ('body' in entry) bytes += entry.body.length;
   if ('revisions' in entry) bytes += 8 * entry.revisions.length;
   return bytes;
 }

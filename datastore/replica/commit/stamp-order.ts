@@ -54,6 +54,13 @@ export class StampOrder {
     for (const { ids } of this.#heap) for (const id of ids) yield this.#storage.record(id);
   }
 
+  /** The records that `next` would return, without taking them. */
+  *sorted(): Generator<LogRecord, void> {
+    const copy = new StampOrder(this.#storage);
+    for (const run of this.#heap) copy.#heap.push({ ...run });
+    for (let record = copy.next(); record !== undefined; record = copy.next()) yield record;
+  }
+
   #siftDown(): void {
     for (let parent = 0; ;) {
       let least = parent;

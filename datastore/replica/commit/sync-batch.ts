@@ -85,6 +85,11 @@ class BatchChanges {
     for (const record of this.#added.all()) if (record.container !== null) yield record;
   }
 
+  /** The same in the order of their stamps. */
+  *addedInOrder(): IterableIterator<LogRecord> {
+    for (const record of this.#added.sorted()) if (record.container !== null) yield record;
+  }
+
   /** The records that have been moved or removed. After the arrivals: only the removed ones. */
   *left(): IterableIterator<LogRecord> {
     for (const id of this.#left.values()) yield this.#logs.storage.record(id);

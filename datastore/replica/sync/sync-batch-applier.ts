@@ -5,7 +5,8 @@
  *
  * 1. check    every update is decoded and validated, one time slice after the other
  * 2. stage    the updates go to the journal as `batchPart` entries, which have no effect by themselves
- * 3. prepare  they are read back and applied to the documents; clients still write, to another document
+ * 3. prepare  they are read back and applied to the documents, and their conflicts are merged; clients still
+ *             write, to another document
  * 4. quiesce  new writes wait until everything applied earlier is durable; those records were written without
  *             knowledge of the batch, so they must precede it in the journal
  * 5. apply    the keyspace is changed in steps, with other work in between; nothing of the batch is visible
@@ -45,6 +46,8 @@ const SMALL_SHARE = 1 / 16;
  * everything applied durable, unless the replica itself keeps writing.
  */
 const QUIET_ROUNDS = 3;
+/** So few merges take so little time that clients outdate hardly any of them. */
+const FEW_MERGES = 256;
 
 /**
  * - applied: it contained something new.
@@ -215,6 +218,7 @@ export class SyncBatchApplier {
       await this.#apply(prepared, sender);
     } finally {
       this.#state.discardStaged();
+      this.#ports.sink.earlyMerges?.clear();
       this.#endPreparation();
       this.#resumeWrites();
     }
@@ -247,7 +251,7 @@ export class SyncBatchApplier {
     this.#preparing = Promise.withResolvers();
     this.#ports.durable.documentsAhead(this.#state.stagedLogs);
     try {
-      for (const steps = this.#state.prepareStaged(batch); ; await pause()) {
+      for (const steps = this.#preparation(batch); ; await pause()) {
         const step = steps.next();
         if (step.done === true) return step.value;
       }
@@ -257,6 +261,18 @@ export class SyncBatchApplier {
       this.#ports.failed(failure);
       throw failure;
     }
+  }
+
+  *#preparation(batch: BatchEffects): Generator<void, PreparedBatch> {
+    const prepared = yield* this.#state.prepareStaged(batch);
+    const { earlyMerges, storage } = this.#ports.sink;
+    // Each further round merges the keys that clients wrote during the last, as long as they get fewer.
+    for (let before = Infinity; earlyMerges !== undefined;) {
+      const merges = yield* earlyMerges.prepare(prepared.changes.addedInOrder(), storage);
+      if (merges <= FEW_MERGES || merges > before / 2) break;
+      before = merges;
+    }
+    return prepared;
   }
 
   #endPreparation(): void {
