@@ -45,6 +45,8 @@ export interface ClusterOptions {
   readonly peerDelayMs?: number;
   /** Whether the links between members use TLS, with self-signed certificates. */
   readonly peerTls?: boolean;
+  /** Paths of PEM files. With them, clients and peers need TLS and a certificate, as kubeadm sets it up. */
+  readonly mutualTls?: { readonly ca: string; readonly cert: string; readonly key: string };
   /** Additional flags for every member. */
   readonly flags?: readonly string[];
   /** Additional flags for one member, by its number. */
@@ -54,6 +56,11 @@ export interface ClusterOptions {
 
 /** Both etcd and EdgeStore log this when they are ready. */
 export const READY_LINE = 'ready to serve client requests';
+
+const tlsFlags = ({ ca, cert, key }: NonNullable<ClusterOptions['mutualTls']>): string[] =>
+  [`trusted-ca-file=${ca}`, `cert-file=${cert}`, `key-file=${key}`, 'client-cert-auth=true'].flatMap(
+    (flag) => [`--${flag}`, `--peer-${flag}`],
+  );
 
 class Member implements EtcdLike {
   readonly name: string;
@@ -104,15 +111,19 @@ export class Cluster implements AsyncDisposable {
   readonly members: readonly EtcdLike[];
   /** The proxies in front of the peer addresses, in the order of the members. Empty without `peerDelayMs`. */
   readonly peerProxies: readonly TcpProxy[];
+  /** Where the members listen for each other. */
+  readonly peerPorts: readonly number[];
 
   private constructor(
     kind: Launcher['kind'],
     members: readonly EtcdLike[],
     peerProxies: readonly TcpProxy[],
+    peerPorts: readonly number[],
   ) {
     this.kind = kind;
     this.members = members;
     this.peerProxies = peerProxies;
+    this.peerPorts = peerPorts;
   }
 
   /** Chooses ports and directories. `start` starts the processes. */
@@ -126,7 +137,8 @@ export class Cluster implements AsyncDisposable {
         : await Promise.all(
             peerPorts.map((port) => TcpProxy.start(port, { delayMs: options.peerDelayMs ?? 0 })),
           );
-    const url = (port: number | undefined): string => `http://${LOOPBACK}:${port}`;
+    const url = (port: number | undefined): string =>
+      `${options.mutualTls ? 'https' : 'http'}://${LOOPBACK}:${port}`;
     const peerUrl = (port: number | undefined): string =>
       options.peerTls ? `https://${LOOPBACK}:${port}` : url(port);
     const advertised = peerPorts.map((port, i) => peerUrl(proxies[i]?.port ?? port));
@@ -158,6 +170,7 @@ export class Cluster implements AsyncDisposable {
           '--initial-cluster-state',
           'new',
           ...(options.peerTls ? ['--peer-auto-tls'] : []),
+          ...(options.mutualTls ? tlsFlags(options.mutualTls) : []),
           ...(options.flags ?? []),
           ...(options.memberFlags?.(i) ?? []),
         ],
@@ -166,7 +179,7 @@ export class Cluster implements AsyncDisposable {
       });
       return new Member(name, url(port), dataDir, program, options.readyTimeoutMs ?? 60_000);
     });
-    return new Cluster(launcher.kind, members, proxies);
+    return new Cluster(launcher.kind, members, proxies, peerPorts);
   }
 
   /** The client URLs of all members. */

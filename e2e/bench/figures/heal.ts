@@ -1,0 +1,114 @@
+/** What it costs two sites to merge thousands of pods after a partition. etcd has nothing to compare. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Launcher } from '../../support/member.ts';
+import { until } from '../../support/until.ts';
+import { inParallel } from '../traffic/apiserver.ts';
+import type { Apiserver } from '../traffic/apiserver.ts';
+import { nodeLease } from '../traffic/objects.ts';
+import { NODE_COUNT, Pod, PODS, Stage } from '../traffic/pods.ts';
+import { times } from '../traffic/template.ts';
+import { startTestbed } from '../traffic/testbed.ts';
+import { figure, markdownTable } from './pages.ts';
+import { progress } from './part.ts';
+import type { BenchOptions, Findings } from './part.ts';
+
+/** Long enough that the rules for an absent site apply. */
+const PARTITION_MS = 6_000;
+/** Corrections, merge records and a checkpoint follow the merge. */
+const AFTERMATH_MS = 5_000;
+const RENEWAL_MS = 50;
+const TIMEOUT_S = 1_200;
+const NOTE = 'edited';
+
+interface Case {
+  readonly pods: number;
+  readonly kbitPerSecond?: number;
+}
+
+async function shows(site: Apiserver, key: string, value: Buffer): Promise<boolean> {
+  const kv = await site.clientFor(PODS).get(key, true);
+  return kv !== undefined && site.podRevision >= kv.mod_revision && value.equals(kv.value);
+}
+
+/** The pods run at the first site, which changes their status. The second site annotates them. */
+export async function measureHeal(
+  launcher: Launcher,
+  { pods: count, kbitPerSecond = Infinity }: Case,
+): Promise<string[]> {
+  await using bed = await startTestbed(launcher, { members: 2, peerDelayMs: 0 });
+  const [home, other] = bed.apiservers as [Apiserver, Apiserver];
+  const pods = times(count, (id) => new Pod(id, Stage.ready));
+  const leases = times(NODE_COUNT, nodeLease);
+  const renewAll = (): Promise<void> => inParallel(leases, (lease) => home.write(lease, lease.next()));
+  const untilShown = (which: readonly Pod[], note?: string): Promise<void> =>
+    inParallel(which, async (pod) => {
+      for (const site of bed.apiservers)
+        await until(`both sites show all changes of ${pod.key}`, TIMEOUT_S, () =>
+          shows(site, pod.key, pod.value(note)),
+        );
+    });
+  for (const site of bed.apiservers) await site.watch();
+  await renewAll();
+  await inParallel(pods, (pod) => home.write(pod, pod.value()));
+  await untilShown(pods.slice(-1));
+
+  for (const proxy of bed.cluster.peerProxies) proxy.cut();
+  const partition = sleep(PARTITION_MS);
+  await inParallel(pods, async (pod) => {
+    await other.write({ key: pod.key, revision: 0n }, pod.value(NOTE));
+    pod.advanceTo(Stage.running);
+    await home.write(pod, pod.value());
+  });
+  await partition;
+  await renewAll();
+
+  let [isOver, longestMs, seconds, bytes] = [false, 0, 0, 0];
+  const keepRenewing = async (site: Apiserver, i: number): Promise<void> => {
+    const lease = { ...nodeLease(0), key: `/registry/leases/kube-system/leader-${i}` };
+    for (; !isOver; await sleep(RENEWAL_MS)) {
+      const startMs = performance.now();
+      await site.write(lease, lease.next());
+      longestMs = Math.max(longestMs, performance.now() - startMs);
+    }
+  };
+  const reconnect = async (): Promise<void> => {
+    for (const proxy of bed.cluster.peerProxies) {
+      proxy.forth.bytesPerSecond = proxy.back.bytesPerSecond = kbitPerSecond * 125;
+      proxy.heal();
+    }
+    await until('the link is back', 60, () => bed.peerBytes() > 0);
+    progress(`the sites merge ${figure(count)} pods`);
+    const startMs = performance.now();
+    await untilShown(pods.slice(-1), NOTE);
+    [seconds, bytes] = [(performance.now() - startMs) / 1_000, bed.peerBytes()];
+    await sleep(AFTERMATH_MS);
+  };
+  const peak = await bed.peakMiB(() =>
+    Promise.all([reconnect().finally(() => (isOver = true)), ...bed.apiservers.map(keepRenewing)]),
+  );
+  await untilShown(pods, NOTE);
+  return [
+    figure(count) + (kbitPerSecond === Infinity ? '' : `, over ${kbitPerSecond} kbit/s`),
+    figure(seconds, 's'),
+    figure(longestMs / 1_000, 's'),
+    figure(peak, 'MiB'),
+    figure(bytes / 1e6, 'MB'),
+  ];
+}
+
+async function table({ edgestore, scaled }: BenchOptions, cases: readonly Case[]): Promise<string> {
+  const rows: string[][] = [];
+  for (const each of cases) rows.push(await measureHeal(edgestore, { ...each, pods: scaled(each.pods) }));
+  return markdownTable(
+    ['pods', 'until merged', 'longest write', 'peak of anonymous memory', 'on the link'],
+    rows,
+  );
+}
+
+export const heal = async (options: BenchOptions): Promise<Findings> => ({
+  text: { heal: await table(options, [{ pods: 5_000 }]) },
+});
+
+export const hardHeals = async (options: BenchOptions): Promise<Findings> => ({
+  text: { 'hard-heals': await table(options, [{ pods: 5_000, kbitPerSecond: 512 }, { pods: 50_000 }]) },
+});
