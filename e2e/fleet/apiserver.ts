@@ -12,7 +12,7 @@ import { at } from '../operator/chart/helm.ts';
 import { step } from '../support/steps.ts';
 import { TempDir } from '../support/temp.ts';
 import { until } from '../support/until.ts';
-import { Hub } from './hub.ts';
+import { fleet, Hub } from './hub.ts';
 import { PATIENCE_SECONDS, SiteStore } from './site.ts';
 
 await using dir = TempDir.create('fleet-apiserver');
@@ -206,7 +206,7 @@ await step('what is created for one site at the hub keeps its owner, and can be 
       atHub,
     );
   }
-  await has(EDGE_SITE, 'status.conflicts', 0, atHub);
+  assert.deepEqual(JSON.parse(await fleet(hub.etcd, 'conflicts', 'a', '-o', 'json')), []);
 });
 
 await step("the site's namespace default outlasts its deletion at the hub", async () => {

@@ -3,8 +3,8 @@ import type { DecodedObject } from '../../merge/codec/codec.ts';
 import { bool, itemsAt, list, nodeAt, number, replaceAt, string, textAt } from '../../merge/tree.ts';
 import type { FieldsNode, TreeNode } from '../../merge/tree.ts';
 import { withoutAnnotation } from '../objects/delivery-notes.ts';
-import { isProtobuf } from '../objects/formats.ts';
 import { numberAt } from '../objects/health.ts';
+import type { MaybeObject } from '../objects/pull.ts';
 import { UID_LABELS } from '../objects/shared.ts';
 import { same } from '../objects/three-way.ts';
 
@@ -21,37 +21,49 @@ const authoredSpecs = ({ tree }: DecodedObject): FieldSet[] =>
       : {};
   });
 
-function serviceWithoutAllocated(service: DecodedObject): FieldsNode {
-  const specs = authoredSpecs(service);
-  const isAuthored = (name: string): boolean => specs.some((spec) => `f:${name}` in spec);
-  const unset = (zero: TreeNode): TreeNode | undefined => (isProtobuf(service) ? zero : undefined);
-  let { tree } = service;
-  if (specs.length === 0) return tree;
-  if (!isAuthored('clusterIP') && !isAuthored('clusterIPs') && textAt(tree, 'spec', 'clusterIP') !== 'None')
-    tree = replaceAt(
-      replaceAt(tree, ['spec', 'clusterIP'], unset(string(''))),
-      ['spec', 'clusterIPs'],
-      undefined,
-    );
-  for (const name of ['ipFamilies', 'ipFamilyPolicy'])
-    if (!isAuthored(name)) tree = replaceAt(tree, ['spec', name], undefined);
-  if (!isAuthored('healthCheckNodePort'))
-    tree = replaceAt(tree, ['spec', 'healthCheckNodePort'], unset(number('0')));
-  const ports = itemsAt(tree, 'spec', 'ports').map((port) => {
-    const key = `k:${JSON.stringify({ port: numberAt(port, 'port'), protocol: textAt(port, 'protocol') })}`;
-    const stays = specs.some((spec) => spec['f:ports']?.[key]?.['f:nodePort'] !== undefined);
-    return stays || port.kind !== 'fields' ? port : replaceAt(port, ['nodePort'], unset(number('0')));
+const ALLOCATED = ['clusterIP', 'clusterIPs', 'ipFamilies', 'ipFamilyPolicy', 'healthCheckNodePort'];
+
+/** As in `managedFields`. */
+const keyOfPort = (port: TreeNode): string =>
+  `k:${JSON.stringify({ port: numberAt(port, 'port'), protocol: textAt(port, 'protocol') })}`;
+
+/** If the hub has a value in this field, the site's takes its place, or none. */
+function withOwnValue(ofHub: FieldsNode, ofSite: TreeNode | undefined, name: string): FieldsNode {
+  const isUnset = [undefined, string(''), number('0')].some((unset) => same(nodeAt(ofHub, name), unset));
+  return isUnset ? ofHub : replaceAt(ofHub, [name], nodeAt(ofSite, name));
+}
+
+/** A Service's addresses and ports merge as one value, so merely leaving them out would make conflicts. */
+function serviceAsAllocated(service: DecodedObject, site: MaybeObject): FieldsNode {
+  const authored = authoredSpecs(service);
+  const [ofHub, ofSite] = [service, site].map((one) => nodeAt(one?.tree, 'spec'));
+  if (authored.length === 0 || ofHub?.kind !== 'fields') return service.tree;
+  const isAuthored = (name: string): boolean => authored.some((spec) => `f:${name}` in spec);
+  const hasAddress =
+    isAuthored('clusterIP') || isAuthored('clusterIPs') || textAt(ofHub, 'clusterIP') === 'None';
+  const open = ALLOCATED.filter((name) => !(name.startsWith('clusterIP') ? hasAddress : isAuthored(name)));
+  const spec = open.reduce((one, name) => withOwnValue(one, ofSite, name), ofHub);
+  const portsOfSite = new Map(itemsAt(ofSite, 'ports').map((port) => [keyOfPort(port), port]));
+  const ports = itemsAt(spec, 'ports').map((port) => {
+    const stays = authored.some((one) => one['f:ports']?.[keyOfPort(port)]?.['f:nodePort'] !== undefined);
+    return stays || port.kind !== 'fields'
+      ? port
+      : withOwnValue(port, portsOfSite.get(keyOfPort(port)), 'nodePort');
   });
-  return ports.length === 0 ? tree : replaceAt(tree, ['spec', 'ports'], list(ports));
+  return replaceAt(
+    service.tree,
+    ['spec'],
+    ports.length === 0 ? spec : replaceAt(spec, ['ports'], list(ports)),
+  );
 }
 
 /**
- * A version of the hub without the addresses and node ports that its author has left open, and without the
- * count of a DaemonSet's templates.
+ * A version of the hub with the site's addresses and node ports where its author has left them open, and
+ * without the hub's count of a DaemonSet's templates.
  */
-export function withoutAllocated(object: DecodedObject): DecodedObject {
+export function asAllocatedAtSite(object: DecodedObject, site: MaybeObject): DecodedObject {
   if (object.group === '' && object.kind === 'Service')
-    return { ...object, tree: serviceWithoutAllocated(object) };
+    return { ...object, tree: serviceAsAllocated(object, site) };
   return object.kind === 'DaemonSet'
     ? withoutAnnotation(object, 'deprecated.daemonset.template.generation')
     : object;

@@ -19,7 +19,7 @@ import { isShared, OWN, parsePath, pathOfLinkKey, SHARED } from '../objects/scop
 import type { ObjectPath } from '../objects/scope.ts';
 import type { Sealer } from '../objects/sealed.ts';
 import type { LinkVersion } from '../protocol/messages.ts';
-import { withoutAllocated } from './allocated.ts';
+import { asAllocatedAtSite } from './allocated.ts';
 import { UnansweredError } from './site-apiserver.ts';
 import type { SiteApiserver } from './site-apiserver.ts';
 import { stepsOf } from './steps.ts';
@@ -100,8 +100,8 @@ export class ApiserverObjects implements SiteObjects {
     return this.#api.sealer();
   }
 
-  asWanted(version: DecodedObject): DecodedObject {
-    return withoutAllocated(version);
+  asWanted(version: DecodedObject, site: MaybeObject): DecodedObject {
+    return asAllocatedAtSite(version, site);
   }
 
   async deliver(round: OpenRound): Promise<void> {

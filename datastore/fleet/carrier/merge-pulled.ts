@@ -43,13 +43,10 @@ async function versionsOf(
   bases: readonly Base[],
   site: MaybeObject,
 ): Promise<Versions> {
-  const comparable = (version: DecodedObject): DecodedObject =>
-    objects.asWanted(
-      withoutAnnotation(
-        !isShared(key) && site !== null && isSameObject(site, version) ? withUid(version, site.uid) : version,
-        DELIVERY,
-      ),
-    );
+  const comparable = (version: DecodedObject): DecodedObject => {
+    const isSame = !isShared(key) && site !== null && isSameObject(site, version);
+    return objects.asWanted(withoutAnnotation(isSame ? withUid(version, site.uid) : version, DELIVERY), site);
+  };
   const hub = value && objectIn(value);
   const opened: MaybeObject[] = bases.length === 0 ? [null] : [];
   for (const base of bases) opened.push(comparable(await objectOfBase(objects, base, [site, hub])));

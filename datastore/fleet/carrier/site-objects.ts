@@ -60,8 +60,8 @@ export interface SiteObjects {
   read(key: string): Promise<Present>;
   /** @throws RefusedError */
   sealer(): Promise<Sealer>;
-  /** A version of the hub without what the site chooses for itself. */
-  asWanted(version: DecodedObject): DecodedObject;
+  /** A version of the hub in which what each cluster chooses for itself is as in the site's object. */
+  asWanted(version: DecodedObject, site: MaybeObject): DecodedObject;
   /** Writes what the round has pulled, and commits it. */
   deliver(round: OpenRound): Promise<void>;
 }
