@@ -17,8 +17,15 @@ import { PATIENCE_SECONDS, SiteStore } from './site.ts';
 
 await using dir = TempDir.create('fleet-apiserver');
 await using hub = await Hub.start(dir);
-await using store = await SiteStore.start(hub, [`--fleet-kubeconfig=${dir.join('a', 'kubeconfig')}`]);
+await using store = await SiteStore.start(hub, [`--fleet-kubeconfig=${dir.join('a', 'kubeconfig')}`], 2);
 await store.join(hub, 'a');
+await until(
+  'the site is linked',
+  PATIENCE_SECONDS,
+  async () => (await hub.metric('edgestore_fleet_links')) === 1,
+  1_000,
+);
+const isFirstCarrying = (await fleet(store.replica, 'status').catch(() => '')).includes(' carrying ');
 const providers = [{ secretbox: { keys: [{ name: 'one', secret: randomBytes(32).toString('base64') }] } }];
 const encryption = {
   apiVersion: 'apiserver.config.k8s.io/v1',
@@ -29,7 +36,7 @@ writeFileSync(dir.join('encryption.json'), JSON.stringify(encryption));
 await using plane = await ControlPlane.create({
   dir,
   name: 'a',
-  etcd: store.replica.endpoint,
+  etcd: (isFirstCarrying ? store.others[0]! : store.replica).endpoint,
   apiserverOnly: true,
   apiserverFlags: [
     `--encryption-provider-config=${dir.join('encryption.json')}`,
@@ -63,7 +70,10 @@ const template = (image: string, more = {}): object => ({
   spec: { containers: [{ name: 'main', image }], ...more },
 });
 
-await atHub.create('/api/v1/namespaces', named('fleet--shop'));
+await step('the link moves to the replica that the apiserver uses', async () => {
+  await atHub.create('/api/v1/namespaces', named('fleet--shop'));
+  await until('the namespace arrives', PATIENCE_SECONDS, () => atSite.get('/api/v1/namespaces/shop'), 1_000);
+});
 
 await step(
   'a shared Secret merges with a local fix, and no file of the site has it in clear text',

@@ -73,21 +73,24 @@ export class Kubernetes implements AsyncDisposable {
 /** The replica of a site, and its way to the hub. */
 export class SiteStore implements AsyncDisposable {
   readonly replica: EtcdLike;
+  /** Its further replicas. */
+  readonly others: readonly EtcdLike[];
   readonly uplink: TcpProxy;
   private readonly dir: TempDir;
 
-  private constructor(dir: TempDir, replica: EtcdLike, uplink: TcpProxy) {
+  private constructor(dir: TempDir, [replica, ...others]: readonly EtcdLike[], uplink: TcpProxy) {
     this.dir = dir;
-    this.replica = replica;
+    this.replica = replica!;
+    this.others = others;
     this.uplink = uplink;
   }
 
   /** @param flags of the replica */
-  static async start(hub: Hub, flags: readonly string[] = []): Promise<SiteStore> {
+  static async start(hub: Hub, flags: readonly string[] = [], count = 1): Promise<SiteStore> {
     const dir = TempDir.create('fleet-site');
-    const replica = (await edgestoreCluster({ dir, flags })).members[0]!;
-    await replica.start();
-    return new SiteStore(dir, replica, await TcpProxy.start(hub.port, { delayMs: DELAY_MS }));
+    const { members } = await edgestoreCluster({ dir, flags, members: count });
+    await Promise.all(members.map((member) => member.start()));
+    return new SiteStore(dir, members, await TcpProxy.start(hub.port, { delayMs: DELAY_MS }));
   }
 
   /** @param flags of `edgestore fleet add` */
@@ -97,7 +100,7 @@ export class SiteStore implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await Promise.all([this.replica.kill(), this.uplink.stop()]);
+    await Promise.all([...[this.replica, ...this.others].map((one) => one.kill()), this.uplink.stop()]);
     this.dir.remove();
   }
 }
