@@ -44,7 +44,7 @@ export const taintsOf = ({ tree }: DecodedObject): readonly TreeNode[] => itemsA
 const isAboutHealth = (taint: TreeNode): boolean =>
   ['node.kubernetes.io/unreachable', 'node.kubernetes.io/not-ready'].includes(textAt(taint, 'key'));
 
-const seemsLost = (node: DecodedObject): boolean =>
+export const seemsLost = (node: DecodedObject): boolean =>
   conditionOf(node, 'Ready') === 'Unknown' || taintsOf(node).some(isAboutHealth);
 
 export const nodeRule = (absences: Absences): HealRule => ({

@@ -11,24 +11,20 @@ import { limits } from '../base/limits.ts';
 import type { Clock } from '../host/host.ts';
 import type { DecodedObject } from '../merge/codec/codec.ts';
 import { isTerminating } from '../merge/terminating.ts';
-import { nodeAt, number, textAt } from '../merge/tree.ts';
-import { controllerReferenceOf, nameOf, namespaceOf, numberAt, shareOf, withField } from './fields.ts';
-import { NODES, taintsOf } from './nodes.ts';
+import { number, textAt } from '../merge/tree.ts';
+import { controllerReferenceOf, nameOf, namespaceOf, numberAt, withField } from './fields.ts';
+import { NODES, seemsLost, taintsOf } from './nodes.ts';
 import { workloadOf } from './owners.ts';
 import { isEvicted, NAME_IN_PODS_LENGTH, nodeOf, PODS, serves } from './pods.ts';
 import type { Objects, Verdict, WriteLater } from './rule.ts';
 
 const OBSERVED = ['status', 'observedGeneration'];
 
-/** How many ready pods the controller of a workload never goes below by itself. */
+/** How many ready pods the controller of a workload must leave. */
 function demandOf({ kind, tree }: DecodedObject): number {
   if (kind === 'ReplicaSet' || kind === 'ReplicationController') return numberAt(tree, 'spec', 'replicas');
-  if (kind !== 'DaemonSet') return 0;
-  // During a partition, the pods on unreachable nodes count as misscheduled.
-  const nodes =
-    numberAt(tree, 'status', 'desiredNumberScheduled') + numberAt(tree, 'status', 'numberMisscheduled');
-  const allowed = shareOf(nodeAt(tree, 'spec', 'updateStrategy', 'rollingUpdate', 'maxUnavailable'), nodes);
-  return nodes - Math.ceil(allowed);
+  // A DaemonSet leaves out the nodes that it still takes for unreachable, so its updates pause.
+  return kind === 'DaemonSet' ? Infinity : 0;
 }
 
 interface WaitingDeletion {
@@ -39,14 +35,23 @@ interface WaitingDeletion {
   hasControllerAnswered: boolean;
 }
 
+/** Of a pod or a node. */
+interface Facts {
+  readonly revision: number;
+  readonly isWell: boolean;
+  /** The uid of a pod's workload, and the name of its node. */
+  readonly workload: string;
+  readonly node: string;
+}
+
 export class PodDeletions {
   readonly #clock: Clock;
   readonly #objects: Objects;
   readonly #later: WriteLater;
   /** By the path of the pod, the oldest first. */
   readonly #waiting = new Map<string, WaitingDeletion>();
-  /** By path: the uid of the workload for which a pod serves. Else each deletion would decode all pods. */
-  readonly #serving = new Map<string, { readonly revision: number; readonly workload: string }>();
+  /** By path. Without it, each deletion would decode all pods of the workload, and their nodes. */
+  readonly #facts = new Map<string, Facts>();
 
   constructor(clock: Clock, objects: Objects, later: WriteLater) {
     this.#clock = clock;
@@ -63,8 +68,12 @@ export class PodDeletions {
     return false;
   }
 
+  isWaiting(path: string): boolean {
+    return this.#waiting.has(path);
+  }
+
   reset(): void {
-    this.#serving.clear();
+    this.#facts.clear();
   }
 
   /** Must be called with each put of a workload by a client. */
@@ -88,7 +97,8 @@ export class PodDeletions {
     const workload = workloadOf(this.#objects, pod);
     if (workload === null || isTerminating(workload.object)) return null;
     const demand = demandOf(workload.object);
-    if (demand <= 0 || this.#readyPodsOf(workload.object) > demand) return null;
+    if (demand <= 0 || this.#readyPodsOf(workload.object).filter((other) => other !== path).length >= demand)
+      return null;
     const waiting = this.#waiting.get(path) ?? {
       workload: workload.path,
       sinceMs: this.#clock.monotonicMs(),
@@ -114,18 +124,27 @@ export class PodDeletions {
     return node === null || taintsOf(node).some((taint) => textAt(taint, 'effect') === 'NoExecute');
   }
 
-  #readyPodsOf(workload: DecodedObject): number {
+  /** The pods of a site that has lost power arrive as ready, and only their nodes tell. */
+  #readyPodsOf(workload: DecodedObject): string[] {
     const prefix = `${PODS}${namespaceOf(workload)}/${nameOf(workload).slice(0, NAME_IN_PODS_LENGTH)}`;
-    return this.#objects.list(prefix).filter((path) => this.#servedBy(path) === workload.uid).length;
+    return this.#objects.list(prefix).filter((path) => {
+      const pod = this.#factsOf(path);
+      return pod.workload === workload.uid && pod.isWell && this.#factsOf(NODES + pod.node).isWell;
+    });
   }
 
-  #servedBy(path: string): string {
+  #factsOf(path: string): Facts {
     const revision = this.#objects.revisionOf(path);
-    const known = this.#serving.get(path);
-    if (known?.revision === revision) return known.workload;
-    const pod = this.#objects.get(path);
-    const workload = pod !== null && serves(pod) ? textAt(controllerReferenceOf(pod), 'uid') : '';
-    this.#serving.set(path, { revision, workload });
-    return workload;
+    const known = this.#facts.get(path);
+    if (known?.revision === revision) return known;
+    const object = this.#objects.get(path);
+    const facts = {
+      revision,
+      isWell: object === null || (object.kind === 'Node' ? !seemsLost(object) : serves(object)),
+      workload: object === null ? '' : textAt(controllerReferenceOf(object), 'uid'),
+      node: object === null ? '' : nodeOf(object),
+    };
+    this.#facts.set(path, facts);
+    return facts;
   }
 }

@@ -237,6 +237,24 @@ describe('while the sites reconnect', () => {
     await setAll(sites, B, { [SET]: replicaSet(1), [POD]: ending(owned) });
   });
 
+  test('a pod on a dead node is no surplus, although it has arrived as ready', async () => {
+    const dead = object('v1', 'Node', 'dead', 'n', {
+      status: { conditions: [{ type: 'Ready', status: 'Unknown' }] },
+    });
+    const ghost = pod(owned.metadata, { nodeName: 'dead' });
+    const sites = await reconnecting({ 'minions/dead': dead, 'pods/shop/web-2': ghost });
+    await expect(sites.set(B, POD, ending(owned))).rejects.toThrow(WAITS);
+    await sites.set(B, 'pods/shop/web-2', ending(ghost));
+  });
+
+  test('a deletion that waits beyond the end delays no other', async () => {
+    const sites = await reconnecting({ [SET]: replicaSet(2), 'pods/shop/web-2': owned });
+    await expect(sites.set(B, POD, ending(owned))).rejects.toThrow(WAITS);
+    await sites.clock.run(limits.heal_settle_ms - 1_000);
+    await expect(sites.set(B, POD, ending(owned))).rejects.toThrow(WAITS);
+    await sites.set(B, 'pods/shop/web-2', ending(owned));
+  });
+
   test('nothing waits at a site without a leader', async () => {
     const sites = await reconnecting({
       'leases/kube-system/kube-controller-manager': lease('kcm', { holderIdentity: 'b' }),

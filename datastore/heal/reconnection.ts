@@ -85,11 +85,11 @@ export class Reconnection {
 
   #verdictOn(path: string, value: Uint8Array | null): Verdict {
     const { objects, absences, leader, namesakes, volumes, later } = this.#parts;
+    const hasBegunWaiting =
+      this.#deletions.hasWaiting() && (!path.startsWith(PODS) || this.#deletions.isWaiting(path));
+    // A deletion that waits is judged to the end, but must not keep the state alive for others.
     const isActive =
-      absences.isSettling ||
-      absences.awaitsConfirmation ||
-      leader.mayBeWorking ||
-      this.#deletions.hasWaiting();
+      absences.isSettling || absences.awaitsConfirmation || leader.mayBeWorking || hasBegunWaiting;
     if (volumes.holdsBack(path)) return 'wait';
     if ((isActive || namesakes.isSearching) && namesakes.awaitsHeir(path)) {
       later(path, () => namesakes.handOver(path));

@@ -30,12 +30,16 @@ export interface Violation {
 export interface Observed {
   readonly views: Readonly<Record<SiteName, Pick<View, 'get' | 'list'>>>;
   readonly containers: Containers;
+  readonly connected?: boolean;
+  readonly deadNodes?: ReadonlySet<string>;
 }
 
 /** How many pods of a workload must run. */
 export class Floor {
   /** What the strategy allows; 0 until a rollout begins. */
   unavailable = 0;
+  /** For a DaemonSet: the sites that have begun a rollout. Kubernetes counts only the nodes that it reaches. */
+  rollingSites: Set<SiteName> | undefined;
   private readonly asked: Record<SiteName, number>;
   /** A higher number counts only once the site has reached it. */
   private readonly wanted: Record<SiteName, number>;
@@ -126,9 +130,18 @@ export class Checks {
     const all = this.observed.containers.ever(this.namespace, app);
     const running = all.filter((one) => one.ending === undefined).length;
     // No controller can know at once that a node has died.
-    const needed = floor.pods - all.filter((one) => one.ending === 'lost').length;
+    const lost = all.filter((one) => one.ending === 'lost');
+    const needed = floor.pods - lost.length - this.unreachedBy(floor, lost);
     if (running < needed)
       this.report('too few pods', [app], `${app} has ${running} running pods and needs ${needed}`);
+  }
+
+  /** How many pods of a DaemonSet may be missing on nodes that its controller does not reach. */
+  private unreachedBy({ rollingSites, unavailable }: Floor, lost: readonly Container[]): number {
+    if (rollingSites === undefined) return 0;
+    const { connected = true, deadNodes = [] } = this.observed;
+    const diedEmpty = [...deadNodes].filter((node) => !lost.some((one) => one.node === node)).length;
+    return diedEmpty + (!connected && rollingSites.size > 1 ? unavailable : 0);
   }
 
   changed(change: Change): void {

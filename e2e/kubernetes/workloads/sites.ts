@@ -49,12 +49,12 @@ export class Sites implements AsyncDisposable {
   readonly history: History;
   /** Whether each site gets the writes of the other. */
   connected = true;
+  readonly deadNodes = new Set<string>();
   /** When slow pods can start again. */
   slowStartMs = 0;
   private readonly kubelets = new Map<SiteName, Kubelets>();
   private readonly statefulSets: Program;
   private readonly deadMachines = new Set<SiteName>();
-  private readonly deadNodes = new Set<string>();
   private markers = 0;
 
   private constructor(dir: TempDir, cells: Cells) {

@@ -106,6 +106,7 @@ export class Workload {
 
   async rollOut(site: SiteName, tag: string): Promise<void> {
     this.floor.unavailable = this.maxUnavailable;
+    if (this.kind === 'DaemonSet') (this.floor.rollingSites ??= new Set()).add(site);
     const containers = [{ name: 'main', image: image(tag) }];
     await this.scene.patch(site, this.kind, this.name, { spec: { template: { spec: { containers } } } });
   }
