@@ -10,7 +10,7 @@ import type { Clock } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
 import type { Pause } from '../host/time-slices.ts';
 import type { Keyspace } from '../keyspace/keyspace.ts';
-import { decode, encode } from '../merge/codec/codec.ts';
+import { decode, decodeLazily, encode } from '../merge/codec/codec.ts';
 import type { DecodedObject } from '../merge/codec/codec.ts';
 import { sameValue } from '../merge/heads.ts';
 import { equal } from '../merge/tree.ts';
@@ -200,7 +200,7 @@ export class Healer implements Service {
       wasUnseen: before.isWrittenHere(path),
     });
     if (outcome === undefined) return;
-    const object = outcome.value && decode(outcome.value);
+    const object = outcome.value && decodeLazily(outcome.value);
     if (outcome.decision.stillHolds?.(object) === false) return;
     this.#objects.write(path, object);
     this.#corrected(path, outcome.decision, object);
@@ -276,8 +276,9 @@ export class Healer implements Service {
   ): { value: Uint8Array | null; decision: Decision } | undefined {
     const { path, record, wasUnseen } = change;
     for (const rule of rules) this.#backlog.addReview(rule, path);
-    const shown = change.shown && decode(change.shown);
-    const original = change.arrived && decode(change.arrived);
+    // The rules look at a few fields, and only those are decoded.
+    const shown = change.shown && decodeLazily(change.shown);
+    const original = change.arrived && decodeLazily(change.arrived);
     // Encrypted, for example.
     if ((change.shown !== null && shown === null) || (change.arrived !== null && original === null))
       return undefined;
@@ -337,7 +338,7 @@ export class Healer implements Service {
 
   #write(path: string, decision: Decision): void {
     const value = this.#objects.value(path);
-    const object = value && decode(value);
+    const object = value && decodeLazily(value);
     const holds = decision.stillHolds?.(object) ?? true;
     // A client may have written the key since. Its write is based on the amended object.
     this.#objects.settle(path, holds ? 'shown' : 'written');

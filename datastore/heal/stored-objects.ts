@@ -4,7 +4,7 @@ import { unlessDamaged } from '../journal/errors.ts';
 import type { Keyspace } from '../keyspace/keyspace.ts';
 import { hasPrefix } from '../keyspace/prefixes.ts';
 import { creationOfWrite } from '../keyspace/siblings.ts';
-import { decode, encode } from '../merge/codec/codec.ts';
+import { decode, decodeLazily, encode } from '../merge/codec/codec.ts';
 import type { DecodedObject } from '../merge/codec/codec.ts';
 import { creationOfResult, sameValue } from '../merge/heads.ts';
 import type { MergeResult } from '../merge/heads.ts';
@@ -102,7 +102,7 @@ export class StoredObjects implements Objects {
   /** The siblings of a key that are objects. */
   versions(path: string): DecodedObject[] {
     const values = this.#merged(this.#prefix + path)?.values ?? [];
-    return values.flatMap((value) => (value && decode(value)) ?? []);
+    return values.flatMap((value) => (value && decodeLazily(value)) ?? []);
   }
 
   writerOf(path: string): number | null {
