@@ -3,6 +3,7 @@ import { parseArgs } from 'node:util';
 import type { StatusResponse } from '../api/generated/etcdserverpb/rpc.ts';
 import { printable } from '../base/printable.ts';
 import { ConfigError } from '../config/errors.ts';
+import type { GroupStatus } from '../group/status.ts';
 import { alarmParagraphs } from './alarm-text.ts';
 import { fetchPage, fetchStatus } from './client.ts';
 import type { ClientCredentials, Endpoint } from './client.ts';
@@ -24,7 +25,7 @@ export const statusUsage = usage(
   'edgestore status [flags]',
   [
     'Shows the state of each replica, and the replication lag of each pair.',
-    `  REVISION  each replica counts its own revisions, so they differ
+    `  REVISION  only the members of a group count their revisions alike
   PEERS     connected peers / all peers
   LAG S     age in seconds of the oldest write made there that some peer does not hold on disk yet`,
     'In the table of pairs, "x" marks replicas that are not connected.',
@@ -50,6 +51,7 @@ interface EndpointStatus extends Partial<ReplicaFigures> {
   readonly behindSeconds?: number;
   /** What it waits for after a partition; missing if nothing. */
   readonly reconnecting?: readonly string[];
+  readonly group?: GroupStatus | null;
   readonly problems?: readonly string[];
   readonly quarantined?: readonly QuarantinedStatus[];
 }
@@ -91,11 +93,12 @@ async function fetchEndpointStatus(
     const {
       behindSeconds,
       reconnecting = [],
+      group,
       problems,
       quarantined,
     } = (admin.status === 200 ? JSON.parse(admin.body) : {}) as Pick<
       EndpointStatus,
-      'behindSeconds' | 'reconnecting' | 'problems' | 'quarantined'
+      'behindSeconds' | 'reconnecting' | 'group' | 'problems' | 'quarantined'
     >;
     const figures = parseFigures(metrics.status === 200 ? metrics.body : '');
     return {
@@ -108,6 +111,7 @@ async function fetchEndpointStatus(
       lagSeconds: maxLagSeconds(figures),
       ...(behindSeconds === undefined ? {} : { behindSeconds }),
       ...(reconnecting.length === 0 ? {} : { reconnecting }),
+      ...(group ? { group } : {}),
       ...(problems === undefined ? {} : { problems }),
       ...(quarantined === undefined ? {} : { quarantined }),
     };
@@ -146,6 +150,7 @@ function tableRow(replica: EndpointStatus): string[] {
     (replica.lagSeconds ?? 0).toFixed(1),
     [
       ready,
+      ...(replica.group ? [`${replica.group.role} in group ${replica.group.name}`] : []),
       ...((replica.behindSeconds ?? 0) > BEHIND_S
         ? [`${Math.round(replica.behindSeconds!)} s behind its peers`]
         : []),

@@ -73,7 +73,8 @@ export class Gossip {
     );
     const members = () => this.#peers.size + 1;
     this.#batcher = new PushBatcher(clock, members, (batch) => {
-      for (const peer of this.#peers.values()) peer.link?.donor.push(batch);
+      for (const { link } of this.#peers.values())
+        if (link !== null && !this.groupLinks.has(link.session.hello!.slot)) link.donor.push(batch);
     });
     this.#batcher.ackWanted = options.ackWanted ?? false;
     const links = () => this.#peers.links;
@@ -96,7 +97,7 @@ export class Gossip {
       alarm: (alarm) => options.alarm?.(alarm),
     });
     this.#antiEntropy = new AntiEntropy(clock, random, links);
-    this.groupLinks = new GroupLinks(this.#batcher, this.#antiEntropy);
+    this.groupLinks = new GroupLinks(clock, this.#antiEntropy, this.#batcher.ackWanted);
     this.#bootstrap = new Bootstrap(
       options.state,
       members,
@@ -154,6 +155,7 @@ export class Gossip {
       peers: this.#peers,
       acks: this.#acks,
       batcher: this.#batcher,
+      groupLinks: this.groupLinks,
       reporter: this.#reporter,
       reconnect: () => this.reconnect(),
     });
@@ -176,6 +178,7 @@ export class Gossip {
   async stop(): Promise<void> {
     if (this.#state === 'stopped') return;
     this.#batcher.flush();
+    this.groupLinks.flushFrames();
     for (const { donor } of this.#peers.links) donor.flush();
     this.#state = 'stopped';
     this.#unsubscribe?.();

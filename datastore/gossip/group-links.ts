@@ -1,7 +1,8 @@
 /** What a group (group/) needs of the links to its members, which it names by their slots. */
+import type { Clock } from '../host/host.ts';
 import type { AntiEntropy } from './anti-entropy.ts';
 import type { ActiveLink } from './peer.ts';
-import type { PushBatcher } from './push-batcher.ts';
+import { PushBatcher } from './push-batcher.ts';
 import type { Session } from './session.ts';
 import { encodeMessage } from './wire.ts';
 
@@ -15,13 +16,21 @@ export interface GroupListener {
 
 export class GroupLinks {
   listener: GroupListener | null = null;
+  /** The group gets its frames at once. Other peers are better off with fewer and larger messages. */
   readonly #batcher: PushBatcher;
   readonly #antiEntropy: AntiEntropy;
   /** Only those within the group: earlier releases would close a link on which they get its messages. */
   readonly #links = new Map<number, ActiveLink>();
 
-  constructor(batcher: PushBatcher, antiEntropy: AntiEntropy) {
-    this.#batcher = batcher;
+  constructor(clock: Clock, antiEntropy: AntiEntropy, ackWanted: boolean) {
+    this.#batcher = new PushBatcher(
+      clock,
+      () => this.size + 1,
+      (batch) => {
+        for (const { donor } of this.#links.values()) donor.push(batch);
+      },
+    );
+    this.#batcher.ackWanted = ackWanted;
     this.#antiEntropy = antiEntropy;
   }
 
@@ -41,13 +50,25 @@ export class GroupLinks {
     if (this.#isInUse(session)) this.listener?.receive(session.hello!.slot, bytes);
   }
 
+  get size(): number {
+    return this.#links.size;
+  }
+
   has(slot: number): boolean {
     return this.#links.has(slot);
   }
 
   /** Without a link, the message is lost. */
   send(slot: number, bytes: Uint8Array): void {
-    this.#links.get(slot)?.session.send({ type: 'group', bytes });
+    const session = this.#links.get(slot)?.session;
+    // The frames follow in the same turn, and the follower should read both at once.
+    if (this.#batcher.isHeld) session?.cork();
+    session?.send({ type: 'group', bytes });
+  }
+
+  /** @param clock that of this replica's log after the frame */
+  push(frame: Uint8Array, clock: number): void {
+    if (this.size > 0) this.#batcher.add(frame, clock);
   }
 
   /** While this is set, a frame of this replica waits a moment for `flushFrames`. */

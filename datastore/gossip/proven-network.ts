@@ -199,6 +199,10 @@ class ReopenedLink implements Link {
     this.link.allow(bytes);
   }
 
+  cork(): void {
+    this.link.cork?.();
+  }
+
   setKeepalive(enabled: boolean): void {
     this.link.setKeepalive?.(enabled);
   }

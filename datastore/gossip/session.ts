@@ -246,6 +246,11 @@ export class Session {
     this.#output.send(partsOf(bytes, limits.part_bytes), bytes.length);
   }
 
+  /** See `Link.cork`. */
+  cork(): void {
+    this.#link.cork?.();
+  }
+
   ping(): void {
     this.send(this.#pings.ping());
   }

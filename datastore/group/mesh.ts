@@ -68,6 +68,10 @@ export class Mesh {
     return this.#routes.get(slot)?.via ?? slot;
   }
 
+  hasRoute(slot: number): boolean {
+    return this.#routes.has(slot);
+  }
+
   /** The neighbours that hear some member only through this replica. */
   get dependents(): Iterable<number> {
     return this.#relayedMs.keys();
@@ -117,6 +121,7 @@ export class Mesh {
   unlinked(slot: number): void {
     this.#beacons.delete(slot);
     this.#findRoutes();
+    for (const neighbour of this.#beacons.keys()) this.sendBeacon(neighbour);
   }
 
   /** @throws MalformedError */

@@ -258,13 +258,16 @@ export class Primary {
     }
   }
 
-  /** Group rule 11: a follower neither renews nor ends the leases that it kept as a primary. */
+  /** Group rule 11: a former primary neither renews nor ends its leases, unless it is cut off. */
   #adoptLeases(): void {
     if (this.#isAdopting || !this.isOpen) return;
     this.#isAdopting = true;
+    const stopped = this.#parts.roster.fellows.flatMap(({ slot, standing }) =>
+      standing?.role === 'stopped' ? slot : [],
+    );
     // If this replica cannot write now, the next tick tries again.
     void this.#parts.store.leases
-      .adopt([...this.#feeds.keys()])
+      .adopt([...this.#feeds.keys(), ...stopped])
       .catch(ignore)
       .then(() => (this.#isAdopting = false));
   }

@@ -128,7 +128,9 @@ export class Router {
       for (; ; await this.#nextChange(call)) {
         const { primary, follower } = this.#roles;
         try {
-          if (follower?.isOpen === true) return await this.#passed!.pass(follower, method, request, call);
+          // A call that is sent to a crashed primary must fail, while one that waits can go to the next.
+          if (follower?.isOpen === true && this.#parts.mesh.hasRoute(follower.primary))
+            return await this.#passed!.pass(follower, method, request, call);
           if (primary?.isOpen !== true) continue;
           const evaluation = new Evaluation(method, call);
           if (waitsInQueue(method)) call.onEnded(() => evaluation.end());

@@ -122,6 +122,8 @@ export interface Link {
   allow(bytes: number): void;
   /** Switches the transport's own pings, and its closing of a silent link, off or on again. */
   setKeepalive?(enabled: boolean): void;
+  /** What is sent until the running callback returns may leave in one system call. */
+  cork?(): void;
   /** Stops reading, or continues. Messages that have been read already are still delivered. */
   setPaused?(paused: boolean): void;
   /** Messages that arrive before this is set are kept for it. */

@@ -165,6 +165,11 @@ export class NodeLink implements Link {
     this.#socket.send(message, { binary: true, compress: false }, ignore);
   }
 
+  cork(): void {
+    this.#connection.cork();
+    queueMicrotask(() => this.#connection.uncork());
+  }
+
   close(code: number, reason: string): void {
     if (this.#socket.readyState !== this.#socket.OPEN) return;
     this.#socket.close(code, Buffer.from(reason).subarray(0, REASON_BYTES));

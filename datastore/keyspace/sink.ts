@@ -109,8 +109,12 @@ export class KeyspaceSink implements RecordSink {
         if (recorded === 0) state.amendAppliedRevision(entry, write);
         else if (state.addVersion(entry, write, revision)) changed = true;
       } else if (isHidden) {
+        const placement = siblings.place(entry, write);
         // The merge reports the conflicts.
-        if (siblings.place(entry, write) === 'sibling') siblings.merge(siblings.get(write.key)!);
+        if (placement === 'sibling') siblings.merge(siblings.get(write.key)!);
+        // A follower gets no version for a merge record.
+        else if (placement === 'only-head' && write.merged && entry.live?.isLocal === false)
+          sharesBytes(entry, write);
       } else if (this.#applyMerging(siblings, entry, write, revision, hasSecondRevision, recorded))
         changed = true;
     }

@@ -32,6 +32,7 @@ export function healReportOf(clock: Clock, log: Logger, store: HealReportParts):
     log,
     keyspace,
     slot: self.slot,
+    isInGroup: (slot) => store.history.isInGroup(slot),
     ownLog: () => replica.log,
     mayWrite: () =>
       store.history.mayWrite && replica.writable && !replica.writesSuspended && store.readiness === 'ready',

@@ -112,6 +112,8 @@ export class Attention {
 
   #inspect(record: LogRecord): void {
     if (record.log === this.#ports.ownLog()) return;
+    // The primary has written it knowing all that a follower shows.
+    if (this.#ports.keyspace.state.isFollowing && this.#ports.isInGroup?.(slotOf(record.log))) return;
     for (const write of record.writes) {
       if (write.space !== Space.client || !isWatched(write) || !this.#merges(write.key)) continue;
       this.#guarded(write.key, () => {
@@ -187,7 +189,7 @@ export class Attention {
     const raised = ports.keyspace.system.heads.get(ATTENTION_PREFIX + id)!.record!;
     // Until then, objects that would change the answer may be on their way.
     const isSettled = ports.isStable(raised) && ports.mayWrite();
-    const isOwn = slotOf(raised.log) === ports.slot;
+    const isOwn = slotOf(raised.log) === ports.slot || ports.isInGroup?.(slotOf(raised.log)) === true;
     const isBusy =
       type === 'namespace' &&
       this.#endNamespace(id, suspicion as Suspicion<NamespaceDetails>, isOwn, isSettled);

@@ -15,6 +15,8 @@ export interface ReportPorts {
   readonly keyspace: Keyspace;
   readonly slot: number;
   ownLog(): LogId;
+  /** Whether another member is in this replica's group, whose primary finishes what any of them began. */
+  isInGroup?(slot: number): boolean;
   mayWrite(): boolean;
   commit(writes: readonly Write[]): void;
   /** Whether all members hold a write. Then everything that they wrote before is here. */
