@@ -7,6 +7,7 @@ import type { Settings } from '../config/settings.ts';
 import { EDGESTORE_VERSION, ETCD_API_LEVEL } from '../config/version.ts';
 import { limitHeapGrowth } from '../host/heap.ts';
 import type { Timer } from '../host/host.ts';
+import { checkTlsVerification } from '../host/inspection/self-test.ts';
 import type { Logger } from '../host/log.ts';
 import { nodeClock } from '../host/node-clock.ts';
 import { nodeDisk } from '../host/node-disk.ts';
@@ -66,6 +67,7 @@ export async function serveReplica(
   process.on('SIGHUP', () => void reload());
 
   try {
+    if (clientTls !== undefined || settings.peerTls !== undefined) await checkTlsVerification();
     const quarantined = await finishQuarantine(nodeDisk, settings.dataDir);
     let joining = settings.joining || quarantined;
     const blockedPeers = new BlockedPeers(nodeClock);

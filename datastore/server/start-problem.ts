@@ -30,6 +30,7 @@ const selfExplanatory = new Set([
   'DiskFullError',
   'StaleDataError',
   'RemovedError',
+  'UnsupportedNodeError',
 ]);
 
 /** Returns undefined for an error that only a developer can explain. Then the stack should be logged. */

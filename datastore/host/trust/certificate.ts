@@ -1,19 +1,11 @@
 /** The fields of an X.509 certificate (RFC 5280) that decide whether it is valid. Node shows few of them. */
 import { X509Certificate } from 'node:crypto';
-import { DerReader, type Element, Tag, field, itemsOf, oidOf, tagged } from './der.ts';
+import { DerReader, type Element, Tag, field, integerOf, isTrue, itemsOf, oidOf, tagged } from './der.ts';
 import { malformed } from './errors.ts';
+import { Extension, type Extensions, extensionsIn, malformedAmong } from './extensions.ts';
 import { type NameConstraints, type Names, constraintsOf, namesOf } from './names.ts';
 
 const COMMON_NAME = '550403';
-const Extension = {
-  keyUsage: '551d0f',
-  altNames: '551d11',
-  basicConstraints: '551d13',
-  nameConstraints: '551d1e',
-  extendedKeyUsage: '551d25',
-} as const;
-/** Go takes these as critical, too: points for CRLs, and four about policies. */
-const KNOWN_EXTENSIONS = [...Object.values(Extension), '551d1f', '551d20', '551d21', '551d24', '551d36'];
 const KEY_USAGE_DIGITAL_SIGNATURE = 0x80;
 const KEY_USAGE_CERT_SIGN = 0x04;
 
@@ -52,6 +44,9 @@ export class Certificate {
   readonly names: Names;
   readonly constraints: NameConstraints | null;
   readonly hasUnknownCriticalExtension: boolean;
+  readonly extensions: Extensions;
+  /** With one, the certificate is never valid. But it does not make the rest of a CA file unusable. */
+  readonly malformedExtension: string | undefined;
   #x509: X509Certificate | undefined;
 
   /** @throws CertificateError if it is malformed */
@@ -73,6 +68,8 @@ export class Certificate {
     this.validUntilMs = timeOf(itemsOf(validity)[1]);
 
     const extensions = extensionsIn(rest.find(({ tag }) => tag === field(3)));
+    this.extensions = extensions;
+    this.malformedExtension = malformedAmong(extensions);
     const valueOf = (id: string): Element | undefined => {
       const bytes = extensions.get(id)?.value;
       return bytes === undefined ? undefined : reader.read(bytes);
@@ -95,7 +92,7 @@ export class Certificate {
     const isUnderstood = (id: string): boolean => {
       if (id === Extension.altNames) return Object.values(this.names).flat().length > 0;
       if (id === Extension.nameConstraints) return this.constraints?.hasOtherKinds === false;
-      return KNOWN_EXTENSIONS.includes(id);
+      return Object.values<string>(Extension).includes(id);
     };
     this.hasUnknownCriticalExtension = [...extensions].some(
       ([id, { isCritical }]) => isCritical && !isUnderstood(id),
@@ -111,15 +108,6 @@ export class Certificate {
   get label(): string {
     return this.commonName === '' ? 'the certificate' : `the certificate ${JSON.stringify(this.commonName)}`;
   }
-}
-
-const isTrue = (element: Element | undefined): boolean =>
-  element?.tag === Tag.boolean && element.content.some((byte) => byte !== 0);
-
-function integerOf(element: Element | undefined): bigint {
-  const { content } = tagged(element, Tag.integer);
-  if (content.length === 0) malformed();
-  return BigInt.asIntN(8 * content.length, BigInt(`0x${content.toString('hex')}`));
 }
 
 /** As in Go, the salt of RSA-PSS must be as long as the hash. */
@@ -150,14 +138,4 @@ function timeOf(element: Element | undefined): number {
   const [, year, month, day, hour, minute, second = '00', zone] = parts;
   const timeMs = Date.parse(`${year}-${month}-${day}T${hour}:${minute}:${second}${zone}`);
   return Number.isNaN(timeMs) ? malformed() : timeMs;
-}
-
-function extensionsIn(list: Element | undefined): Map<string, { isCritical: boolean; value: Buffer }> {
-  const extensions = new Map<string, { isCritical: boolean; value: Buffer }>();
-  for (const parts of list === undefined ? [] : itemsOf(list.children[0]).map(itemsOf)) {
-    const id = oidOf(parts[0]);
-    if (extensions.has(id)) malformed('x509: certificate contains duplicate extension');
-    extensions.set(id, { isCritical: isTrue(parts[1]), value: tagged(parts.at(-1), Tag.octets).content });
-  }
-  return extensions;
 }

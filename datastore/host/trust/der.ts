@@ -23,6 +23,15 @@ export const itemsOf = (element: Element | undefined): readonly Element[] =>
 export const oidOf = (element: Element | undefined): string =>
   tagged(element, Tag.oid).content.toString('hex');
 
+export const isTrue = (element: Element | undefined): boolean =>
+  element?.tag === Tag.boolean && element.content.some((byte) => byte !== 0);
+
+export function integerOf(element: Element | undefined, tag: number = Tag.integer): bigint {
+  const { content } = tagged(element, tag);
+  if (content.length === 0) malformed();
+  return BigInt.asIntN(8 * content.length, BigInt(`0x${content.toString('hex')}`));
+}
+
 /** Reads the parts of one chain, and limits their elements together. Throws `CertificateError`. */
 export class DerReader {
   readonly #countMax: number;

@@ -2,13 +2,14 @@
 import { BlockList, isIP } from 'node:net';
 import { type Element, field, itemsOf } from './der.ts';
 import { malformed } from './errors.ts';
+import { hostOfUri, isDomain, isHostName, mailboxOf } from './name-syntax.ts';
 
 /** The tags of the kinds of GeneralName that Go knows. */
 const KINDS = { email: 0x81, dns: 0x82, uri: 0x86, ip: 0x87 } as const;
 type Kind = keyof typeof KINDS;
 const kinds = Object.keys(KINDS) as Kind[];
 
-/** In lower case. In constraints, an address has the length of its prefix: `10.0.0.0/8`. */
+/** In lower case, but for mailboxes. In constraints, an address has the length of its prefix: `10.0.0.0/8`. */
 export type Names = Readonly<Record<Kind, readonly string[]>>;
 
 export interface NameConstraints {
@@ -29,7 +30,7 @@ export function namesOf(list: readonly Element[], readIp: (bytes: Buffer) => str
     list.filter(({ tag }) => tag === KINDS[kind]).map(({ content }) => content);
   const texts = (kind: Kind): string[] => all(kind).map((bytes) => bytes.toString('latin1').toLowerCase());
   return {
-    email: texts('email'),
+    email: all('email').map((bytes) => bytes.toString('latin1')),
     dns: texts('dns'),
     uri: texts('uri'),
     ip: all('ip').map((ip) => readIp(ip)),
@@ -74,16 +75,19 @@ function isInSubnet(address: string, subnet: string): boolean {
   return list.check(address, familyOf(address));
 }
 
-const plainHost = (host: string): string => host.toLowerCase().replace(/\.$/, '');
 const parentOf = (name: string): string => name.replace(/^[^.]*/, '');
-const matches = (pattern: string, host: string): boolean =>
-  pattern === host ||
-  (pattern.startsWith('*.') && !host.startsWith('.') && parentOf(pattern) === parentOf(host));
+
+function matches(pattern: string, host: string): boolean {
+  const plain = host.replace(/\.$/, '');
+  if (!isHostName(plain) || !isHostName(pattern.replace(/^\*\./, '')))
+    return plain !== '' && pattern === host;
+  return pattern === plain || pattern === `*${parentOf(plain)}`;
+}
 
 /** Whether an alternative name is this host name or address. Unlike Node, Go takes `*.etcd` as a wildcard. */
 export function hasAltName({ dns, ip }: Names, host: string): boolean {
   if (isIP(host) !== 0) return ip.some((own) => isInSubnet(host, own));
-  return dns.some((pattern) => matches(plainHost(pattern), plainHost(host)));
+  return dns.some((pattern) => matches(pattern.toLowerCase(), host.toLowerCase()));
 }
 
 /** Without any DNS name, the common name serves as one. Go refuses that, but replicas may depend on it. */
@@ -97,24 +101,41 @@ export const namesHost = (certificate: Named, host: string): boolean =>
 const isInDomain = (name: string, domain: string): boolean =>
   domain === '' || (domain.startsWith('.') ? name.endsWith(domain) : `.${name}`.endsWith(`.${domain}`));
 
-const hostOfUri = (uri: string): string => URL.parse(uri)?.hostname ?? '';
+/** An IPv4 address in the form of IPv6 is valid for that host, but is in no IPv4 subnet. */
+const isMapped = (address: string): boolean => address.startsWith('0000:0000:0000:0000:0000:ffff:');
 
-const isWithin: Readonly<Record<Kind, (name: string, constraint: string) => boolean>> = {
-  dns: isInDomain,
-  ip: isInSubnet,
-  email: (name, constraint) =>
-    constraint.includes('@') ? name === constraint : isInDomain(name.replace(/^.*@/, ''), constraint),
-  uri: (name, constraint) => isInDomain(hostOfUri(name), constraint),
-};
+/** What constraints are compared with; null if the name is such that no constraint could be enforced. */
+function domainOf(kind: Exclude<Kind, 'ip'>, name: string): string | null {
+  if (kind === 'dns') return isDomain(name) ? name : null;
+  if (kind === 'email') return mailboxOf(name)?.domain ?? null;
+  const host = hostOfUri(name) ?? '';
+  return host === '' || host.startsWith('[') || isIP(host) !== 0 ? null : host;
+}
+
+function isForbidden(kind: Kind, name: string, constraints: NameConstraints): boolean {
+  const [permitted, excluded] = [constraints.permitted[kind], constraints.excluded[kind]];
+  const violates = (covers: (constraint: string) => boolean): boolean =>
+    (permitted.length > 0 && !permitted.some(covers)) || excluded.some(covers);
+  if (kind === 'ip')
+    return isMapped(name)
+      ? permitted.length + excluded.length > 0
+      : violates((subnet) => isInSubnet(name, subnet));
+  const domain = domainOf(kind, name);
+  if (domain === null) return true;
+  const isMailbox = (constraint: string): boolean => kind === 'email' && constraint.includes('@');
+  // A wildcard must not stand for an excluded name either.
+  const isSibling = (constraint: string): boolean =>
+    !isMailbox(constraint) &&
+    parentOf(domain) !== '' &&
+    parentOf(constraint.toLowerCase()) === parentOf(domain);
+  if (domain.startsWith('*') && excluded.some(isSibling)) return true;
+  return violates((constraint) => {
+    if (!isMailbox(constraint)) return isInDomain(domain, constraint.toLowerCase());
+    const mailbox = mailboxOf(constraint);
+    return mailbox?.domain === domain && mailbox.local === mailboxOf(name)?.local;
+  });
+}
 
 /** The first name that the constraints forbid; undefined: none. */
-export function forbiddenName(names: Names, { permitted, excluded }: NameConstraints): string | undefined {
-  const isForbidden = (kind: Kind, name: string): boolean => {
-    if (kind === 'uri' && (hostOfUri(name) === '' || isIP(hostOfUri(name)) !== 0)) return true;
-    const covers = (constraint: string): boolean => isWithin[kind](name, constraint);
-    if (permitted[kind].length > 0 && !permitted[kind].some(covers)) return true;
-    // A wildcard must not stand for an excluded name either.
-    return excluded[kind].some((each) => covers(each) || (kind === 'dns' && matches(name, each)));
-  };
-  return kinds.flatMap((kind) => names[kind].filter((name) => isForbidden(kind, name)))[0];
-}
+export const forbiddenName = (names: Names, constraints: NameConstraints): string | undefined =>
+  kinds.flatMap((kind) => names[kind].filter((name) => isForbidden(kind, name, constraints)))[0];

@@ -44,6 +44,7 @@ test('without a CA file, a private CA is not trusted', async () => {
 test('the fields of the public CAs are those that OpenSSL reads', () => {
   const all = certificatesIn({ path: 'roots', content: rootCertificates.join('\n') });
   expect(all).toHaveLength(rootCertificates.length);
+  expect(all.flatMap(({ malformedExtension }) => malformedExtension ?? [])).toEqual([]);
   for (const { x509, serial, validFromMs, validUntilMs, isCa } of all)
     expect([serial, validFromMs, validUntilMs, isCa]).toEqual([
       BigInt(`0x${x509.serialNumber}`),

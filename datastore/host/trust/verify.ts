@@ -1,11 +1,13 @@
 /**
  * Verifies a chain of certificates by the rules of Go's crypto/x509, and so of etcd. Those of OpenSSL differ:
  * it trusts only self-signed CAs, takes a certificate with its CA's subject for self-signed, and wants key
- * usages that Go ignores. Certificate policies are not evaluated.
+ * usages that Go ignores. e2e/compatibility/chains compares the verdicts with those of Go.
  */
 import type { Certificate } from './certificate.ts';
 import { CertificateError } from './errors.ts';
+import { Extension } from './extensions.ts';
 import { forbiddenName, hasAltName, namesHost, withCommonName } from './names.ts';
+import { arePoliciesValid } from './policies.ts';
 
 export interface Expectation {
   /** The role of the certificate's holder. */
@@ -31,6 +33,8 @@ const SIGNATURE_CHECKS_MAX = 100;
  */
 export function verifyChain(presented: Chain, expected: Expectation, nowMs: number): Chain {
   const [own] = presented;
+  const malformed = presented.map(formProblem).find((each) => each !== null);
+  if (malformed !== undefined) throw malformed;
   let problem: CertificateError | null = null;
   for (const chain of signedChains(presented, expected.authorities)) {
     const next = chainProblem(chain, expected, nowMs);
@@ -44,20 +48,25 @@ export function verifyChain(presented: Chain, expected: Expectation, nowMs: numb
   );
 }
 
+const altNamesOf = ({ extensions }: Certificate): Buffer =>
+  extensions.get(Extension.altNames)?.value ?? Buffer.alloc(0);
+
+/** Nobody may be in a chain twice, as CAs that have signed each other could. */
+const isSameParty = (a: Certificate, b: Certificate): boolean =>
+  a.subject.equals(b.subject) && a.key.equals(b.key) && altNamesOf(a).equals(altNamesOf(b));
+
 /** It begins at the trusted end, so that no signature is checked with a key that a stranger has made up. */
 function* signedChains([own, ...others]: Chain, authorities: readonly Certificate[]): Generator<Chain> {
   if (authorities.some(({ der }) => der.equals(own.der))) return yield [own];
   let checks = 0;
-  const signs = (issuer: Certificate, certificate: Certificate): boolean =>
-    certificate.issuer.equals(issuer.subject) &&
+  const signs = (chain: Chain, certificate: Certificate): boolean =>
+    certificate.issuer.equals(chain[0].subject) &&
+    !chain.some((each) => isSameParty(each, certificate)) &&
     ++checks <= SIGNATURE_CHECKS_MAX &&
-    hasSigned(issuer, certificate);
+    hasSigned(chain[0], certificate);
   function* below(chain: Chain): Generator<Chain> {
-    if (signs(chain[0], own)) yield [own, ...chain];
-    for (const next of others) {
-      const isNew = !chain.some(({ subject, key }) => subject.equals(next.subject) && key.equals(next.key));
-      if (isNew && signs(chain[0], next)) yield* below([next, ...chain]);
-    }
+    if (signs(chain, own)) yield [own, ...chain];
+    for (const next of others) if (signs(chain, next)) yield* below([next, ...chain]);
   }
   for (const authority of authorities) yield* below([authority]);
 }
@@ -94,6 +103,8 @@ function chainProblem(chain: Chain, { usage, host }: Expectation, nowMs: number)
       (depth === 0 ? null : issuerProblem(certificate, chain.slice(0, depth), isTrusted, host));
     if (problem !== null) return problem;
   }
+  if (!arePoliciesValid(chain))
+    return new CertificateError('NO_EXPLICIT_POLICY', 'x509: the chain has invalid policies');
   if (host === undefined || namesHost(chain[0], host)) return null;
   const { dns, ip } = chain[0].names;
   const names = [...dns, ...ip].map((name) => JSON.stringify(name)).join(', ') || 'no names';
@@ -115,6 +126,14 @@ export function timeProblem(certificate: Certificate, nowMs: number): Certificat
   return nowMs > validUntilMs ? error('CERT_HAS_EXPIRED', 'until', validUntilMs) : null;
 }
 
+const formProblem = ({ malformedExtension, label }: Certificate): CertificateError | null =>
+  malformedExtension === undefined
+    ? null
+    : new CertificateError(
+        'INVALID_EXTENSION',
+        `x509: malformed extension ${malformedExtension} in ${label}`,
+      );
+
 /** The extended usages of a CA limit those of all certificates below it. */
 export function usageProblem(certificate: Certificate, usage: Expectation['usage']): CertificateError | null {
   const { extendedUsages, hasUnknownCriticalExtension, label } = certificate;
@@ -124,7 +143,7 @@ export function usageProblem(certificate: Certificate, usage: Expectation['usage
       `x509: unhandled critical extension in ${label}`,
     );
   const permits = (id: string): boolean => id === EXTENDED_USAGES[usage] || id === EXTENDED_USAGES.any;
-  if (extendedUsages.length === 0 || extendedUsages.some(permits)) return null;
+  if (extendedUsages.length === 0 || extendedUsages.some(permits)) return formProblem(certificate);
   return new CertificateError(
     'INVALID_PURPOSE',
     `x509: certificate specifies an incompatible key usage: ${label} lacks ${usage}Auth`,
