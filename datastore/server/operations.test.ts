@@ -36,7 +36,10 @@ async function valueOf(at: ReplicaUrls, series: string): Promise<number> {
   return Number(line?.slice(series.length));
 }
 
-describe.each<[string, string[]]>([['independent replicas', []]])('%s', (_kind, flags) => {
+describe.each<[string, string[]]>([
+  ['independent replicas', []],
+  ['the members of a group', ['--group=g']],
+])('%s', (_kind, flags) => {
   test('find each other at new, swapped and former addresses, and record them', async () => {
     const [first, [a, b]] = [await newPair(), await newPair()];
     const swapped: Pair = [
@@ -82,6 +85,8 @@ describe.each<[string, string[]]>([['independent replicas', []]])('%s', (_kind, 
     await replicas.until(
       async () => (await valueOf(a, 'etcd_network_peer_round_trip_time_seconds_sum{To="b"}')) > 0,
     );
+    const leaders = await Promise.all([a, b].map((at) => valueOf(at, 'etcd_server_is_leader')));
+    expect(leaders.sort()).toEqual(flags.length === 0 ? [1, 1] : [0, 1]);
     const failures = () => valueOf(a, 'etcd_network_peer_sent_failures_total{To="b"}');
     const before = await failures();
     await replicas.kill(b);
