@@ -35,7 +35,7 @@ const SLOW = [
   '**/datastore/main.test.ts',
   '**/datastore/admin/(backup|command-line|dev|environment).test.ts',
   '**/datastore/host/idle-memory.test.ts',
-  '**/datastore/server/(cluster|damaged-journal|damaged-records|operations|serve).test.ts',
+  '**/datastore/server/(cluster|damaged-journal|damaged-records|operations|other-node|serve).test.ts',
   '**/datastore/journal/processes.test.ts',
   '**/hack/(lint|imports).test.ts',
   '**/hack/build/build.test.ts',

@@ -46,6 +46,12 @@ export const suites: readonly Suite[] = [
     { tools: ['etcd'] },
   ),
   suite(
+    'compatibility/chains',
+    "The verifier of certificates agrees with Go's crypto/x509 on 5,000 generated chains",
+    ['e2e/compatibility/chains/main.ts'],
+    12,
+  ),
+  suite(
     'compatibility/gateway',
     'The JSON gateways of etcd and EdgeStore give the same answers, over HTTP and WebSockets',
     ['e2e/compatibility/gateway/main.ts'],

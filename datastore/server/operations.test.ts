@@ -74,6 +74,23 @@ describe.each<[string, string[]]>([
     for (const at of [a, b]) await replicas.until(async () => (await put(at, 'k', value)).code === undefined);
   });
 
+  test(`${flags.length === 0 ? 'cancel' : 'resume'} watches after all have lost power`, async () => {
+    const [a, b] = await newPair();
+    await replicas.startAll([a, b], flags);
+    await untilLinked([a, b]);
+    const { revision } = (await put(a, 'k', 'before')).header;
+    await replicas.killAll();
+    await replicas.start(a, [a, b], flags);
+    await put(a, 'k', 'after');
+    const body = JSON.stringify({ create_request: { key: btoa('k'), start_revision: Number(revision) + 1 } });
+    let text = '';
+    for await (const chunk of (await fetch(`${a.client}/v3/watch`, { method: 'POST', body })).body!) {
+      text += Buffer.from(chunk).toString();
+      if (/(events|compact_revision).*\n/.test(text)) break;
+    }
+    expect(text).toContain(flags.length === 0 ? 'compact_revision' : btoa('after'));
+  });
+
   test("export what etcd's mixin reads, before the first failure and after it", async () => {
     const [a, b] = await newPair();
     await replicas.startAll([a, b], flags);

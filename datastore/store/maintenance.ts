@@ -63,6 +63,11 @@ export class Maintenance {
     const { shortage } = this.#parts.journal;
     if (shortage === null) return null;
     const mebibytes = (bytes: number): string => `${Math.ceil(bytes / 1_048_576)} MiB`;
+    if (shortage.freeBytes > 2 * shortage.neededBytes)
+      return (
+        `disk is full: ${shortage.path} has ${mebibytes(shortage.freeBytes)} free, but takes no more data. ` +
+        'Raise the quota that the file system has for this user or directory'
+      );
     return (
       `disk is full: ${shortage.path} has ${mebibytes(shortage.freeBytes)} free and needs ` +
       `${mebibytes(shortage.neededBytes)}. Delete keys and compact, or enlarge the disk`

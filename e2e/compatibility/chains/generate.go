@@ -268,9 +268,14 @@ func verify(t trial) error {
 		}
 	}
 	_, err = presented[0].Verify(options)
-	// Among CAs that sign each other, Go may give up its search. Then it gets fewer of them.
-	if err != nil && strings.Contains(err.Error(), "attempts limit") {
+	// Among CAs that sign each other, Go may give up its search. Then it gets fewer of them. If it has
+	// found any chain by then, it reports only what is wrong with that one.
+	if err != nil {
 		for i := 1; i < len(t.Presented); i++ {
+			isSelfIssued := slices.Equal(presented[i].RawIssuer, presented[i].RawSubject)
+			if !isSelfIssued && !strings.Contains(err.Error(), "attempts limit") {
+				continue
+			}
 			fewer := t
 			fewer.Presented = slices.Concat(t.Presented[:i], t.Presented[i+1:])
 			if verify(fewer) == nil {
