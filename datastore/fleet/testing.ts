@@ -25,6 +25,8 @@ export class TestFleet {
   readonly cut = new Set<string>();
   /** The sites that write through an apiserver, from their next `startLink` on. */
   readonly apiservers = new Map<string, { send: SendRequest; encrypted: 'sent' | 'kept' }>();
+  holdOf = (_site: string): string => '';
+  localResources: string[] = [];
   gateway!: Gateway;
   /** Bytes that have crossed any link. */
   bytes = 0;
@@ -41,6 +43,10 @@ export class TestFleet {
   private constructor(names: readonly string[]) {
     this.#names = names;
     this.#stores = new SalvageCluster(names.length);
+  }
+
+  get clock(): SalvageCluster['clock'] {
+    return this.#stores.clock;
   }
 
   kv(at: string): Kv {
@@ -61,7 +67,8 @@ export class TestFleet {
       kv: this.kv('hub'),
       clock: this.#stores.clock,
       prefix: PREFIX,
-      localResources: [],
+      localResources: this.localResources,
+      holdOf: (site: string) => this.holdOf(site),
       lease: 0n,
     };
     this.gateway = await this.wait(

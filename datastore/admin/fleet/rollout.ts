@@ -80,7 +80,11 @@ export async function followRollout(fleet: LiveFleet, invocation: Invocation): P
     shown = line;
     if (rollout.phase === 'stopped') return hub.clock.monotonicMs() - runningAtMs >= FAILING_MS;
     runningAtMs = hub.clock.monotonicMs();
-    return rollout.phase === 'complete' && isCurrent;
+    // Otherwise an undo of the next change could go back beyond this one.
+    const isRecorded =
+      (view.state.rollouts.get(namespace)?.completed.at(-1) ?? 0) >=
+      latestRevisionOf(objectsOf(view, namespace));
+    return rollout.phase === 'complete' && isCurrent && isRecorded;
   }, 0);
   if (!hasEnded && rollout.phase === 'complete' && !(await isPublished(fleet, namespace)))
     throw new ConfigError(`no gateway has taken up the last change in ${namespace}`);

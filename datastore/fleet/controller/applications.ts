@@ -41,8 +41,7 @@ function completedWith({ rollout: { completed }, objects }: Application, latest:
 }
 
 export class ApplicationWorker {
-  /** Why the rollout has stopped; '' if it has not. */
-  stoppedBecause = '';
+  isStopped = false;
   readonly #parts: ApplicationParts;
   readonly #name: string;
   /** Since when the rollout could have taken this step. */
@@ -85,18 +84,22 @@ export class ApplicationWorker {
   async #advance(application: Application, { sites }: FleetFacts): Promise<boolean> {
     const { clock, state, log } = this.#parts;
     const { rollout, objects } = application;
-    const [latest, { wave, verdict, reason }] = [latestRevisionOf(objects), nextStepOf(application, sites)];
-    const isComplete = latest <= (rollout.completed.at(-1) ?? 0);
-    const hasStopped = verdict === 'stop' && !isComplete;
-    if (hasStopped && this.stoppedBecause === '')
+    const latest = latestRevisionOf(objects);
+    const { wave, verdict, reason, isMostlyReady } = nextStepOf(application, sites);
+    if (verdict === 'stop' && !this.isStopped)
       log.warn('a rollout has stopped', { namespace: this.#name, reason });
-    this.stoppedBecause = hasStopped ? reason : '';
+    this.isStopped = verdict === 'stop';
+    const [isLast, completed] = [wave === rollout.waves.length, rollout.completed.at(-1) ?? 0];
+    // In a large fleet some site always fails. An undo must not go back to the last day on which none did.
+    const isClear = isLast ? latest > completed && (verdict === 'go' || isMostlyReady) : verdict === 'go';
     const step = `${latest} ${wave}`;
-    if (verdict !== 'go' || isComplete) this.#clear = null;
+    if (!isClear) this.#clear = null;
     else if (this.#clear?.step !== step) this.#clear = { step, sinceMs: clock.monotonicMs() };
     if (this.#clear === null) return false;
-    const isLast = wave === rollout.waves.length;
-    if (!isLast && clock.monotonicMs() - this.#clear.sinceMs < rollout.waitMs) return true;
+    // Tools apply workloads last. Until one has changed, more may be coming.
+    const isWhole = objects.some((object) => keepsPods(object) && object.latest.revision > completed);
+    const waitMs = !isLast ? rollout.waitMs : isWhole ? 0 : ONE_WAVE.waitMs;
+    if (clock.monotonicMs() - this.#clear.sinceMs < waitMs) return true;
     const next = isLast
       ? { ...rollout, completed: completedWith(application, latest) }
       : { ...rollout, waves: rollout.waves.with(wave, { ...rollout.waves[wave]!, released: latest }) };

@@ -47,14 +47,16 @@ export class Roster {
     return identity?.value.uid === this.sites.get(site)?.value.metadata.uid ? identity : undefined;
   }
 
-  /** The sites as rollouts see them. One that has not joined yet is away. */
+  /** The sites as rollouts see them: without those that have not joined, or wait for approval. */
   fleetSites(nowMs: number): FleetSite[] {
-    return [...this.sites].map(([name, { value }]) => ({
-      name,
-      labels: new Map(Object.entries(value.metadata.labels ?? {})),
-      isConnected: this.links.has(name),
-      hold: holdOf(value.spec, nowMs),
-    }));
+    return [...this.sites]
+      .filter(([name]) => this.identityOf(name)?.value.keyHash !== '')
+      .map(([name, { value }]) => ({
+        name,
+        labels: new Map(Object.entries(value.metadata.labels ?? {})),
+        isConnected: this.links.has(name),
+        hold: holdOf(value.spec, nowMs),
+      }));
   }
 
   stop(): void {

@@ -81,6 +81,8 @@ function ofDelivery(offer: Offer, { hold }: FleetSite, copy: KnownCopy | undefin
   if (refused !== '' || copy.stuck !== '') return { state: 'failing', message: refused || copy.stuck };
   if (isDeleted && !runsOnce(offer.object))
     return { state: 'changed', message: 'it was deleted at the site' };
+  if (isDeleted && health === 'progressing')
+    return { state: 'failing', message: 'it was deleted at the site before it had completed' };
   if (health !== 'ready') return { state: health, message };
   return differs.length === 0 ? READY : { state: 'changed', message: differs.join(', ') };
 }

@@ -55,7 +55,7 @@ export const rolloutRecord = struct({
   waitMs: count,
   /** What is wrong with the annotations of the namespace. No wave is released until it is corrected. */
   problem: anyText,
-  /** The last revisions at which the rollout was complete, oldest first. */
+  /** The last revisions that all waves had and most sites were ready with, oldest first. */
   completed: listOf(count, Infinity),
 });
 export type RolloutRecord = TypeOf<typeof rolloutRecord>;
