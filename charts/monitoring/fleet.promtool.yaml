@@ -93,3 +93,21 @@ tests:
               summary: Objects cannot cross between a site and its hub.
               description: '2 objects of berlin cannot cross. All its other objects do.'
               runbook_url: https://edgestore.dev/docs/runbooks/FleetObjectsRefused.md
+
+  - name: FleetRolloutStopped, once for all gateways
+    interval: 1m
+    input_series:
+      - series: 'edgestore_fleet_rollouts_stopped{namespace="ns", job="hub", instance="g-0"}'
+        values: '2x60'
+      - series: 'edgestore_fleet_rollouts_stopped{namespace="ns", job="hub", instance="g-1"}'
+        values: '0x60'
+    alert_rule_test:
+      - { alertname: FleetRolloutStopped, eval_time: 10m, exp_alerts: [] }
+      - alertname: FleetRolloutStopped
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { severity: warning, namespace: ns, job: hub }
+            exp_annotations:
+              summary: The rollout of an application has stopped.
+              description: '2 rollouts of hub have been stopped for 15 minutes.'
+              runbook_url: https://edgestore.dev/docs/runbooks/FleetRolloutStopped.md

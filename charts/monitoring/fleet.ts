@@ -160,4 +160,14 @@ export const fleetAlerts: readonly Alert[] = [
     summary: 'Objects cannot cross between a site and its hub.',
     description: '{{ $value }} objects of {{ $labels.site }} cannot cross. All its other objects do.',
   },
+  {
+    name: 'FleetRolloutStopped',
+    severity: 'warning',
+    source: 'gateways',
+    for: '15m',
+    value: `max by (${HUB}) (edgestore_fleet_rollouts_stopped)`,
+    condition: '> 0',
+    summary: 'The rollout of an application has stopped.',
+    description: '{{ $value }} rollouts of {{ $labels.job }} have been stopped for 15 minutes.',
+  },
 ];

@@ -370,6 +370,10 @@ export const metricDefinitions = {
       ['reason'],
     ],
     edgestore_fleet_sites: ['gauge', 'EdgeSites at the hub.'],
+    edgestore_fleet_rollouts_stopped: [
+      'gauge',
+      "Rollouts that have stopped. 0 except at the gateway that runs the hub's controller.",
+    ],
     edgestore_fleet_site_connected: [
       'gauge',
       '1 if the site is linked to any gateway. Each gateway reports all sites that have joined.',

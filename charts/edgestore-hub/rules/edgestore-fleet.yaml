@@ -38,3 +38,12 @@ groups:
           summary: Objects cannot cross between a site and its hub.
           description: '{{ $value }} objects of {{ $labels.site }} cannot cross. All its other objects do.'
           runbook_url: https://edgestore.dev/docs/runbooks/FleetObjectsRefused.md
+      - alert: FleetRolloutStopped
+        expr: max by (namespace, job) (edgestore_fleet_rollouts_stopped) > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: The rollout of an application has stopped.
+          description: '{{ $value }} rollouts of {{ $labels.job }} have been stopped for 15 minutes.'
+          runbook_url: https://edgestore.dev/docs/runbooks/FleetRolloutStopped.md

@@ -20,6 +20,7 @@ export function gatewayMetrics(service: GatewayService, counts: GatewayCounts): 
   metrics.read('edgestore_fleet_gateway_restarts_total', () => service.restarts);
   metrics.read('edgestore_fleet_sites', () => service.hub?.roster.sites.size ?? 0);
   metrics.read('edgestore_fleet_links', () => service.hub?.links ?? 0);
+  metrics.read('edgestore_fleet_rollouts_stopped', () => service.hub?.controller?.stoppedRollouts ?? 0);
   metrics.readEach('edgestore_fleet_pushes_total', () => samplesOf(counts.pushes));
   metrics.readEach('edgestore_fleet_rejections_total', () => samplesOf(counts.rejections));
   const joined = metrics.oncePerScrape(() => {

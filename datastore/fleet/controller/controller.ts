@@ -46,6 +46,10 @@ export class HubController {
     this.#parts = parts;
   }
 
+  get stoppedRollouts(): number {
+    return [...this.workers.values()].filter(({ isStopped }) => isStopped).length;
+  }
+
   async run(): Promise<void> {
     const { kv, onFailed } = this.#parts;
     const revision = await this.#campaign();

@@ -14,7 +14,7 @@ import {
   WAVES,
 } from '../sharing/annotations.ts';
 import { SHARE_POLICY } from '../sharing/publisher.ts';
-import { NEVER_AT_HUB, SUBJECT_PREFIX } from '../sharing/sites-only.ts';
+import { NEVER_AT_HUB, SERVICE_AT_SITES, SUBJECT_PREFIX } from '../sharing/sites-only.ts';
 import { MAX_FAILING_PATTERN, WAVE_WAIT_PATTERN } from '../sharing/waves.ts';
 import { GROUP, newMetadata, PLURAL, storedJson } from './edge-site.ts';
 import type { HubStore } from './sites.ts';
@@ -116,13 +116,17 @@ const validation = (
 ): Installed[] =>
   policy('Validating', name, condition, { ...match, validations }, { validationActions: [action] });
 
+const annotating = (name: string, value: string): string =>
+  `(object.metadata.?annotations.orValue({}).size() > 0 ? [] :
+    [JSONPatch{op: 'add', path: '/metadata/annotations', value: {}}]) +
+  [JSONPatch{op: 'add', path: '/metadata/annotations/${name.replace('/', '~1')}', value: ${value}}]`;
+
 const KEPT_SELECTOR = `(oldObject == null ? '' : string(${annotation('oldObject', SITES_ANNOTATION)}.orValue('')))`;
 const mark = mutation(
   'edgestore-mark-shared',
   rule('*', ['*']),
   GETS_MARK,
-  `(object.metadata.?annotations.orValue({}).size() > 0 ? [] : [JSONPatch{op: 'add', path: '/metadata/annotations', value: {}}]) +
-  [JSONPatch{op: 'add', path: '/metadata/annotations/${SITES_ANNOTATION.replace('/', '~1')}', value: ${KEPT_SELECTOR}}]`,
+  annotating(SITES_ANNOTATION, KEPT_SELECTOR),
 );
 
 const NEVER = `{'name': '${NEVER_AT_HUB}', 'expression': 'false'}`;
@@ -134,6 +138,23 @@ const disarmWebhooks = mutation(
   hook.?matchConditions.orValue([]).size() > 0
     ? JSONPatch{op: 'add', path: '/webhooks/' + string(i) + '/matchConditions/-', value: ${NEVER}}
     : JSONPatch{op: 'add', path: '/webhooks/' + string(i) + '/matchConditions', value: [${NEVER}]})`,
+);
+
+const BACKEND = [
+  "service.?namespace.orValue('')",
+  'service.name',
+  'service.?port.orValue(443)',
+  '?insecureSkipTLSVerify.orValue(false)',
+  "?caBundle.orValue('')",
+];
+/** A backend that the hub cannot reach would fail the discovery of all its clients. */
+const disarmApiServices = mutation(
+  'edgestore-apiservices-at-sites',
+  rule('apiregistration.k8s.io', ['apiservices']),
+  `object.spec.?service.orValue(null) != null && ${WILL_BE_SHARED}`,
+  `${annotating(SERVICE_AT_SITES, BACKEND.map((field) => `string(object.spec.${field})`).join(" + ' ' + "))} +
+  ['service', 'insecureSkipTLSVerify', 'caBundle'].filter(name, name in object.spec)
+    .map(name, JSONPatch{op: 'remove', path: '/spec/' + name})`,
 );
 
 const FIELD = "(one.kind == 'ServiceAccount' ? 'namespace' : 'name')";
@@ -228,6 +249,7 @@ export async function installPolicies({ kv, prefix, clock, random }: HubStore): 
     role,
     rightToShare,
     disarmWebhooks,
+    disarmApiServices,
     disarmBindings,
     mark,
     namespaceSettings,

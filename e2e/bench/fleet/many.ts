@@ -17,7 +17,7 @@ const SHARED = pathOf('Deployment', 'fleet--stock');
 
 const seconds = (value: number, limit: number): string =>
   value > limit ? `over ${limit} s` : `${value.toFixed(1)} s`;
-const hasImage = ({ kv }: SimulatedSite, image: string): boolean =>
+export const hasImage = ({ kv }: SimulatedSite, image: string): boolean =>
   Buffer.from(kv.entries.get(`${PREFIX}deployments/stock/web`)?.value ?? []).includes(image);
 export const pushes = (hub: Hub): Promise<number> => hub.metric('edgestore_fleet_pushes_total');
 
