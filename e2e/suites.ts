@@ -232,6 +232,13 @@ export const suites: readonly Suite[] = [
     { tools: ['k8s', 'kwok'] },
   ),
   suite(
+    'fleet/apps',
+    'Helm and kubectl at the hub deliver an unchanged chart: hooks, rights, an undo, pruning and deletions',
+    ['e2e/fleet/apps.ts'],
+    8,
+    { tools: ['etcd', 'k8s', 'helm'] },
+  ),
+  suite(
     'operator/chart',
     'The chart: rendered objects, installation, upgrade and uninstall',
     ['e2e/operator/chart/main.ts'],

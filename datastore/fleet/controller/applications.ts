@@ -3,15 +3,18 @@ import type { Clock } from '../../host/host.ts';
 import type { Logger } from '../../host/log.ts';
 import { decode, encode } from '../../merge/codec/codec.ts';
 import { sameValue } from '../../merge/heads.ts';
+import { equal } from '../../merge/tree.ts';
 import type { KvWrite } from '../kv.ts';
 import { fleetLimits } from '../limits.ts';
+import { withoutUnset } from '../objects/formats.ts';
+import { verdictOf } from '../objects/health.ts';
 import { authoredHashOf } from '../sharing/authored.ts';
 import { nextStepOf } from '../sharing/next-step.ts';
 import type { Application } from '../sharing/next-step.ts';
 import { keepsPods, progressOf } from '../sharing/progress.ts';
 import type { CopyProgress, FleetFacts } from '../sharing/progress.ts';
 import { putRollout, versionKey } from '../sharing/records.ts';
-import type { RolloutRecord } from '../sharing/records.ts';
+import type { RolloutRecord, SharedVersion } from '../sharing/records.ts';
 import { latestRevisionOf, versionAt } from '../sharing/state.ts';
 import type { SharedObject } from '../sharing/state.ts';
 import { ONE_WAVE } from '../sharing/waves.ts';
@@ -28,6 +31,8 @@ export interface ApplicationParts extends DeletionParts {
 /** The pods of a workload that is not ready are looked at so often, and those of so many in one pass. */
 const INSPECT_MS = 3_000;
 const INSPECTED_AT_ONCE = 20;
+/** Each site that comes or goes changes every summary, and large CRDs would fill the store's history. */
+const STATUS_BYTES_PER_MS = 8;
 /** A gateway that lags behind needs the record of a deletion, or it would publish the object again. */
 const FORGET_MS = 3_600_000;
 
@@ -48,6 +53,7 @@ export class ApplicationWorker {
   #clear: { readonly step: string; readonly sinceMs: number } | null = null;
   /** When each report was first seen or last inspected, and when each deletion was first found forgettable. */
   readonly #sinceMs = new WeakMap<object, number>();
+  readonly #writtenAtMs = new WeakMap<SharedVersion, number>();
 
   constructor(parts: ApplicationParts, name: string) {
     this.#parts = parts;
@@ -60,10 +66,12 @@ export class ApplicationWorker {
     const each = objects.map((object) => progressOf(facts, object));
     const application = { rollout: this.#rollout(), objects, progress: each.flat() };
     const isWaiting = await this.#advance(application, facts);
-    for (const [i, object] of objects.entries()) await this.#writeStatus(object, each[i]!);
+    let isPutOff = false;
+    for (const [i, object] of objects.entries())
+      if (await this.#writeStatus(object, each[i]!)) isPutOff = true;
     const isWatching = await this.#inspect(application.progress);
     await this.#parts.state.update(() => this.#garbage(facts));
-    return isWaiting || isWatching;
+    return isWaiting || isPutOff || isWatching;
   }
 
   #objects(): SharedObject[] {
@@ -109,15 +117,23 @@ export class ApplicationWorker {
     return false;
   }
 
-  /** If the object has changed meanwhile, that brings another pass. */
-  async #writeStatus({ hubPath, latest }: SharedObject, progress: readonly CopyProgress[]): Promise<void> {
-    const { kv, sources } = this.#parts;
+  /** If the object has changed meanwhile, that brings another pass. @returns whether the write is put off */
+  async #writeStatus({ hubPath, latest }: SharedObject, progress: readonly CopyProgress[]): Promise<boolean> {
+    const { kv, clock, sources } = this.#parts;
     const entry = sources.get(hubPath);
     const object = entry && latest.value && decode(entry.value);
-    if (!object) return;
-    const value = encode(withSummedStatus(object, progress));
-    if (sameValue(value, entry.value) || authoredHashOf(object) !== latest.hash) return;
+    if (!object) return false;
+    const summed = withSummedStatus(object, progress);
+    if (equal(withoutUnset(summed).tree, withoutUnset(object).tree)) return false;
+    const isDue =
+      clock.monotonicMs() - (this.#writtenAtMs.get(latest) ?? -Infinity) >=
+      entry.value.length / STATUS_BYTES_PER_MS;
+    if (!isDue && verdictOf(summed).health === verdictOf(object).health) return true;
+    const value = encode(summed);
+    if (sameValue(value, entry.value) || authoredHashOf(object) !== latest.hash) return false;
+    this.#writtenAtMs.set(latest, clock.monotonicMs());
     await kv.txn({ unchanged: [[entry.key, entry.modRevision]], writes: [{ key: entry.key, value }] });
+    return false;
   }
 
   /** @returns whether any workload is not ready */

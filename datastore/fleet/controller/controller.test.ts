@@ -203,3 +203,18 @@ test('aggregated roles are filled through all levels, and lose the rules of a ro
   await shop.apply('clusterroles/get', null);
   expect(await verbs()).toEqual(['bind']);
 });
+
+test('a site that comes and goes does not have a large object written each time', async () => {
+  const shop = await TestShop.start();
+  const [{ fleet, hub }, path] = [shop, 'configmaps/shop/large'];
+  await shop.apply(path, shared('v1 ConfigMap', 'shop/large', { data: { a: 'x'.repeat(400_000) } }));
+  let writes = 0;
+  hub.kv.watch(hub.prefix + path, (await fleet.wait(hub.kv.txn({}))).revision, () => writes++);
+  for (let i = 0; i < 4; i++) {
+    await shop.connect('rome');
+    await fleet.disconnect('rome');
+    await fleet.run(2_000);
+  }
+  await fleet.run(60_000);
+  expect([writes, await shown(shop, path)]).toEqual([1, 'ready: 2 ready, 1 away']);
+});

@@ -2,6 +2,7 @@
  * The hub's controller. The gateway whose lease holds one key runs it. Each of its writes names the revision
  * from which it was computed, so a gateway that has not yet noticed the loss of its lease does no harm.
  */
+import { isDeepStrictEqual } from 'node:util';
 import type { Timer } from '../../host/host.ts';
 import { FLEET_PREFIX } from '../kv.ts';
 import { fleetLimits } from '../limits.ts';
@@ -18,7 +19,7 @@ const ROLES = 'clusterroles/';
 /** Changes are collected for the first time, and passes begin at least the second time apart. */
 const COLLECT_MS = 100;
 const PASS_MS = 1_000;
-/** Maintenance windows open and close without any write. */
+/** Maintenance windows open and close, and records of deletions age, without any write. */
 const REVIEW_MS = 60_000;
 
 export interface ControllerParts extends ApplicationParts {
@@ -39,7 +40,11 @@ export class HubController {
   #stopElection = (): void => {};
   /** Stays set while its pass runs. */
   #nextPass: Timer | null = null;
-  #passedAtMs = -Infinity;
+  #earliestPassMs = -Infinity;
+  /** How long the last pass has computed, without its waits for the store. */
+  #busyMs = 0;
+  /** As they were when all applications were last due. */
+  #sites: readonly FleetSite[] | null = null;
   #nextReview: Timer | null = null;
 
   constructor(parts: ControllerParts) {
@@ -110,30 +115,33 @@ export class HubController {
   }
 
   #review(): void {
+    this.#sites = null;
     this.sitesChanged();
     this.#nextReview = this.#parts.clock.after(REVIEW_MS, () => this.#review());
   }
 
   #schedule(): void {
-    const { clock, log } = this.#parts;
+    const { clock } = this.#parts;
     if (this.#phase !== 'elected') return;
-    this.#nextPass ??= clock.after(
-      Math.max(COLLECT_MS, this.#passedAtMs + PASS_MS - clock.monotonicMs()),
-      async () => {
-        this.#passedAtMs = clock.monotonicMs();
-        const errors = await this.#pass();
-        if (errors.length > 0 && this.#phase === 'elected')
-          log.warn("the hub's controller has failed, and tries again", { error: errors[0] });
-        this.#nextPass = null;
-        if (this.#haveSitesChanged || this.#dueSources.size + this.#dueApplications.size > 0)
-          this.#schedule();
-      },
-    );
+    const waitMs = Math.max(COLLECT_MS, this.#earliestPassMs - clock.monotonicMs());
+    this.#nextPass ??= clock.after(waitMs, () => void this.#runPass());
+  }
+
+  async #runPass(): Promise<void> {
+    const { clock, log } = this.#parts;
+    const fromMs = clock.monotonicMs();
+    const [error] = await this.#pass();
+    if (error !== undefined && this.#phase === 'elected')
+      log.warn("the hub's controller has failed, and tries again", { error });
+    // With many sites and objects, the links still get half of the gateway's time.
+    this.#earliestPassMs = fromMs + Math.max(PASS_MS, 2 * this.#busyMs);
+    this.#nextPass = null;
+    if (this.#haveSitesChanged || this.#dueSources.size + this.#dueApplications.size > 0) this.#schedule();
   }
 
   /** What fails holds up nothing else, and is due again. */
   async #pass(): Promise<Error[]> {
-    const { kv, state, sources } = this.#parts;
+    const { kv, clock, state, sources } = this.#parts;
     const errors: Error[] = [];
     const failed = (error: Error): boolean => errors.push(error) > 0;
     const paths = [...this.#dueSources];
@@ -148,8 +156,10 @@ export class HubController {
         this.#dueSources.add(path);
 
     const facts = { state, copies: this.#copies, sites: this.#parts.sites() };
-    if (this.#haveSitesChanged) {
-      this.#haveSitesChanged = false;
+    this.#haveSitesChanged = false;
+    this.#busyMs = 0;
+    if (!isDeepStrictEqual(facts.sites, this.#sites)) {
+      this.#sites = facts.sites;
       const names = new Set([...state.applications().keys(), ...state.rollouts.keys()]);
       for (const name of names) this.#dueApplications.add(name);
       for (const name of this.workers.keys()) if (!names.has(name)) this.workers.delete(name);
@@ -159,7 +169,11 @@ export class HubController {
       this.#dueApplications.delete(name);
       const worker = this.workers.get(name) ?? new ApplicationWorker(this.#parts, name);
       this.workers.set(name, worker);
-      if (await worker.reconcile(facts).catch(failed)) this.#dueApplications.add(name);
+      const fromMs = clock.monotonicMs();
+      const reconciling = worker.reconcile(facts).catch(failed);
+      this.#busyMs += clock.monotonicMs() - fromMs;
+      if (await reconciling) this.#dueApplications.add(name);
+      await new Promise<void>((resolve) => clock.soon(resolve));
     }
     return errors;
   }

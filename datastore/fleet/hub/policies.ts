@@ -50,13 +50,17 @@ const IS_CREATED = "request.operation == 'CREATE'";
  * Helm would not try again. So Helm's custom resources get no mark, and are shared with their namespace.
  */
 const followsNamespace = (object: string): string =>
-  `(${IS_CUSTOM} && ${has(object, HELM_NAMESPACE)} && !${annotation(object, HELM_NAMESPACE)}.value().matches('^default$|^kube-|--'))`;
+  `(${IS_CUSTOM} && ${has(object, HELM_NAMESPACE)} &&
+  !${annotation(object, HELM_NAMESPACE)}.value().matches('^default$|^kube-|--'))`;
 const isShared = (object: string): string =>
   `(${has(object, SITES_ANNOTATION)} || ${followsNamespace(object)})`;
-const CAN_BE_SHARED = `!(request.resource.resource in ['events', '${PLURAL}']) && !${NAME}.startsWith('${HELM_RECORD}')`;
+const CAN_BE_SHARED = `!(request.resource.group + '/' + request.resource.resource in
+  ['/events', 'events.k8s.io/events', '${GROUP}/${PLURAL}']) && !${NAME}.startsWith('${HELM_RECORD}')`;
 /** An update that replaces the whole object must not end its sharing. */
-const GETS_MARK = `(${IN_GROUP} && ${HAS_REAL_NAME} && ${CAN_BE_SHARED} && !${has('object', SITES_ANNOTATION)} && !${has('object', HUB_ONLY)} && (
-  ${has('oldObject', SITES_ANNOTATION)} || ${IS_NAMESPACE} || (${IS_CREATED} && !${followsNamespace('object')})))`;
+const GETS_MARK = `(${IN_GROUP} && ${HAS_REAL_NAME} && ${CAN_BE_SHARED} &&
+  !${has('object', SITES_ANNOTATION)} && !${has('object', HUB_ONLY)} &&
+  (${has('oldObject', SITES_ANNOTATION)} || ${IS_NAMESPACE} ||
+    (${IS_CREATED} && !${followsNamespace('object')})))`;
 /** Policies run in no fixed order. */
 const WILL_BE_SHARED = `(${HAS_REAL_NAME} && (${has('object', SITES_ANNOTATION)} || ${GETS_MARK}))`;
 
@@ -134,7 +138,8 @@ const disarmWebhooks = mutation(
   'edgestore-webhooks-at-sites',
   rule(ADMISSION, ['mutatingwebhookconfigurations', 'validatingwebhookconfigurations']),
   `has(object.webhooks) && ${WILL_BE_SHARED}`,
-  `object.webhooks.transformList(i, hook, !hook.?matchConditions.orValue([]).exists(one, one.name == '${NEVER_AT_HUB}'),
+  `object.webhooks.transformList(i, hook,
+  !hook.?matchConditions.orValue([]).exists(one, one.name == '${NEVER_AT_HUB}'),
   hook.?matchConditions.orValue([]).size() > 0
     ? JSONPatch{op: 'add', path: '/webhooks/' + string(i) + '/matchConditions/-', value: ${NEVER}}
     : JSONPatch{op: 'add', path: '/webhooks/' + string(i) + '/matchConditions', value: [${NEVER}]})`,
@@ -179,7 +184,8 @@ const rightToShare = validation(
   request.?subResource.orValue('') in ['scale', 'eviction', 'binding'])`,
   [
     {
-      expression: `authorizer.group('${GROUP}').resource('${PLURAL}').namespace(${IS_NAMESPACE} ? ${SPACE} : ${NAMESPACE}).check('share').allowed()`,
+      expression: `authorizer.group('${GROUP}').resource('${PLURAL}')
+        .namespace(${IS_NAMESPACE} ? ${SPACE} : ${NAMESPACE}).check('share').allowed()`,
       message: `it is shared with sites, which needs the verb "share" on ${PLURAL}.${GROUP}: bind the ClusterRole ${SHARE_GROUP}`,
       reason: 'Forbidden',
     },
