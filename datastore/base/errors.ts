@@ -140,6 +140,7 @@ export const errMemberNotEnoughStarted = error(
   're-configuration failed due to not enough started members',
 );
 export const errMemberNotLearner = error(Code.FAILED_PRECONDITION, 'can only promote a learner member');
+export const errNoLeader = error(Code.UNAVAILABLE, 'no leader');
 export const errNotLeader = error(Code.FAILED_PRECONDITION, 'not leader');
 export const errLeaderChanged = error(Code.UNAVAILABLE, 'leader changed');
 export const errBadLeaderTransferee = error(Code.FAILED_PRECONDITION, 'bad leader transferee');

@@ -3,6 +3,10 @@ export const groupLimits = {
   election_timeout_min_ms: 500,
   /** Members tell each other their state this often within the election timeout. */
   ticks_per_timeout: 10,
+  /** A primary hands over if one flush takes longer. */
+  stuck_disk_ticks: 30,
+  /** A member that has been unready for this long turns away the clients that require a leader. */
+  no_leader_ticks: 20,
   /** A call waits this long for its group, and twice the election timeout, as in etcd. */
   call_ms: 5_000,
   /** A new primary raises its Lamport counter by at least this, above all unanswered writes. */

@@ -1,5 +1,5 @@
 /** Runs a call at the primary, for a client of this replica or of a follower. */
-import type { GrpcFrame, GrpcResponse } from '../api/codec/grpc-frame.ts';
+import type { GrpcResponse } from '../api/codec/grpc-frame.ts';
 import type { Method, RpcCall, StreamCall } from '../api/grpc/types.ts';
 import { answerWith } from '../base/errors.ts';
 import type { Primary } from './primary.ts';
@@ -22,8 +22,7 @@ export class Evaluation implements StreamCall {
   readonly #outcome = Promise.withResolvers<GrpcResponse>();
   #onEnded: (() => void)[] | null = null;
   #heldBytes = 0;
-  /** Set while a handover must wait for this evaluation. */
-  #countedBy: Primary | null = null;
+  #primary: Primary | null = null;
 
   constructor(method: Method, { metadata, client, memory, identity }: CallHead) {
     this.method = method;
@@ -33,11 +32,15 @@ export class Evaluation implements StreamCall {
     this.identity = identity;
   }
 
+  get waitsInQueue(): boolean {
+    return waitsInQueue(this.method);
+  }
+
   /** Settles with an answer that no follower has confirmed yet. A stream must answer each message once. */
   run(primary: Primary, request: Buffer): Promise<GrpcResponse> {
     const { method } = this;
-    if (waitsInQueue(method)) this.onEnded(primary.onEnd(() => this.end(new PrimaryChanged())));
-    else (this.#countedBy = primary).evaluating++;
+    this.#primary = primary;
+    primary.evaluations.add(this);
     const fail = (error: unknown): void => answerWith(error, (answer) => this.end(answer));
     try {
       if (method.type === 'unary')
@@ -49,7 +52,7 @@ export class Evaluation implements StreamCall {
     return this.#outcome.promise;
   }
 
-  send(response: GrpcFrame | GrpcResponse): void {
+  send(response: GrpcResponse): void {
     this.#outcome.resolve(response);
     this.#finish();
   }
@@ -79,7 +82,7 @@ export class Evaluation implements StreamCall {
     if (this.ended) return;
     this.hold(-this.#heldBytes);
     this.ended = true;
-    if (this.#countedBy !== null) this.#countedBy.evaluating--;
+    this.#primary?.evaluations.delete(this);
     if (this.#onEnded !== null) for (const fn of this.#onEnded) fn();
   }
 }

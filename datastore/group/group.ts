@@ -9,8 +9,10 @@ import type { GroupLinks } from '../gossip/group-links.ts';
 import type { Host, Timer } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
 import type { Store } from '../store/store.ts';
+import { DiskWatch } from './disk-watch.ts';
 import { Election, termCounter } from './election.ts';
 import { Follower } from './follower.ts';
+import { successorsOf, until, windDown } from './handover.ts';
 import { Mesh } from './mesh.ts';
 import type { Message, Standing } from './messages.ts';
 import { ignore } from './parts.ts';
@@ -39,6 +41,7 @@ export class Group implements Service {
   readonly #name: string;
   readonly #parts: GroupParts;
   readonly #election: Election;
+  readonly #disk: DiskWatch;
   readonly #opened = Promise.withResolvers<void>();
   #state: 'forming' | 'running' | 'stopped' = 'forming';
   #isLeaving = false;
@@ -76,6 +79,7 @@ export class Group implements Service {
       changed: () => this.#update(),
     };
     this.#election = new Election(this.#parts);
+    this.#disk = new DiskWatch(store.replica);
     // Messages for an earlier process may still be on their way, so numbers do not begin at 0.
     this.#sessions = host.random.uint32();
     this.router = new Router(this.#parts, this, host.random.uint32() >>> 3);
@@ -217,17 +221,10 @@ export class Group implements Service {
     if (this.primary === null) throw errNotLeader();
     if (id === this.leader) return;
     const target = this.#parts.roster.fellows.find((fellow) => fellow.id === id.toString(16));
-    if (target === undefined || !this.#successors().includes(target.slot)) throw errBadLeaderTransferee();
+    if (target === undefined || !successorsOf(this.#parts, this.primary).includes(target.slot))
+      throw errBadLeaderTransferee();
     await this.#handOverTo(target.slot);
     if (this.leader !== id) throw errTimeout();
-  }
-
-  /** The followers that could take over, the most advanced first. */
-  #successors(): number[] {
-    const roundOf = (slot: number): number => this.primary?.roundOf(slot) ?? 0;
-    return this.#parts.roster.inReach
-      .flatMap(({ slot, standing }) => (standing?.isReluctant === false && roundOf(slot) > 0 ? slot : []))
-      .sort((a, b) => roundOf(b) - roundOf(a));
   }
 
   #handOverTo(successor: number): Promise<void> {
@@ -237,31 +234,13 @@ export class Group implements Service {
   }
 
   async #yield(primary: Primary, successor: number): Promise<void> {
-    const { store, timeoutMs, links, mesh } = this.#parts;
-    const isDeposed = (): boolean => this.primary !== primary;
-    primary.isHandingOver = true;
-    await this.#until(() => isDeposed() || primary.evaluating === 0, timeoutMs);
-    if (isDeposed()) return;
-    // From here on not even the writes of other sites get revisions, so the successor can have them all.
-    store.follow();
-    await store.replica.untilBlocked(store.replica.flushed());
-    const last = primary.nextRound();
-    // The other followers need that round to answer the calls that they have passed on.
-    const isDone = (slot: number): boolean =>
-      primary.roundOf(slot) === 0 || primary.roundOf(slot) >= last || !links.has(mesh.via(slot));
-    await this.#until(() => [...primary.followers].every(isDone), timeoutMs);
-    if (isDeposed()) return;
+    const { clock, timeoutMs } = this.#parts;
+    await windDown(this.#parts, primary);
+    if (primary.hasEnded) return;
     this.#election.resign(successor);
     this.#assumeRole();
     this.#update();
-    await this.#until(() => this.#isServing, 2 * timeoutMs);
-  }
-
-  async #until(isMet: () => boolean, withinMs: number): Promise<void> {
-    const { clock } = this.#parts;
-    const endMs = clock.monotonicMs() + withinMs;
-    while (!isMet() && this.#state !== 'stopped' && clock.monotonicMs() < endMs)
-      await new Promise<void>((resolve) => clock.after(1, resolve));
+    await until(clock, () => this.#isServing || this.#state === 'stopped', 2 * timeoutMs);
   }
 
   // ---- events
@@ -282,6 +261,7 @@ export class Group implements Service {
       this.#interrupted(slot);
       if (this.primary !== null) this.#election.outrankLoner();
     }
+    this.#disk.tick();
     this.primary?.tick(wasPaused);
     this.follower?.tick();
     this.#update(true);
@@ -344,7 +324,8 @@ export class Group implements Service {
       this.#election.decide(this.#standing);
       this.#assumeRole();
     }
-    const [successor] = this.primary !== null && this.#standing.isReluctant ? this.#successors() : [];
+    const [successor] =
+      this.primary !== null && this.#standing.isReluctant ? successorsOf(this.#parts, this.primary) : [];
     if (successor !== undefined) void this.#handOverTo(successor);
     this.#tell(tellsAnyway);
     if (this.#isServing) {
@@ -379,6 +360,9 @@ export class Group implements Service {
   get #standing(): Standing {
     const { history, replica } = this.#parts.store;
     const { term, vote, successor, primary, isCandidate } = this.#election;
+    const { isStuck } = this.#disk;
+    // Nobody has seen what a stuck disk has not written, so that must not win an election.
+    const end = Math.min(history.end, isStuck ? replica.durable.revision : Infinity);
     let role: Standing['role'];
     if (this.#state !== 'running') role = this.#state;
     else if (primary === null) role = isCandidate ? 'candidate' : 'electing';
@@ -388,8 +372,8 @@ export class Group implements Service {
       term,
       vote,
       historyTerm: history.state?.historyTerm ?? 0,
-      revision: history.state === null ? 0 : history.end,
-      isReluctant: this.#isLeaving || !replica.writable,
+      revision: history.state === null ? 0 : end,
+      isReluctant: this.#isLeaving || isStuck || !replica.writable,
       successor,
       vector: primary === null ? replica.durable.vector : new Map(),
     };

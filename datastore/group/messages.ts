@@ -74,7 +74,7 @@ const layouts = {
     historyTerm: number,
     /** Where its history ends; 0 if it has none. */
     revision: number,
-    /** It is about to leave, or its disk is full. */
+    /** It is about to leave, or its disk is full or stuck. */
     isReluctant: flag,
     /** The slot of the member to which it has handed over. */
     successor: optional(number),

@@ -11,8 +11,8 @@ import type { GroupParts } from './parts.ts';
 import { Rounds } from './rounds.ts';
 
 export class Primary {
-  /** Calls that are being evaluated. A handover waits for them. */
-  evaluating = 0;
+  /** The calls that have begun. They fail if the period ends. */
+  readonly evaluations = new Set<{ readonly waitsInQueue: boolean; end(): void }>();
   /** No further call is begun. */
   isHandingOver = false;
   readonly #parts: GroupParts;
@@ -21,7 +21,7 @@ export class Primary {
   readonly #confirmed = new Rounds();
   /** When each round began that may still prove this replica to be the primary. */
   readonly #beganMs = new Map<number, number>();
-  readonly #onEnd = new Set<() => void>();
+  readonly #unsubscribe: () => void;
   #state: 'taking over' | 'running' | 'ended' = 'taking over';
   #round = 0;
   /** What was durable when the last round began. */
@@ -38,7 +38,7 @@ export class Primary {
     this.#parts = parts;
     const { store, clock, roster } = parts;
     store.history.isConfirmed = () => this.#isConfirmed;
-    this.onEnd(store.keyspace.onVisible(() => this.nextRound()));
+    this.#unsubscribe = store.keyspace.onVisible(() => this.nextRound());
     store
       .lead(() => this.#state !== 'ended')
       .then(() => {
@@ -53,6 +53,10 @@ export class Primary {
   /** Whether calls may be evaluated. */
   get isOpen(): boolean {
     return !this.isHandingOver && this.#isConfirmed;
+  }
+
+  get hasEnded(): boolean {
+    return this.#state === 'ended';
   }
 
   get followers(): Iterable<number> {
@@ -89,19 +93,14 @@ export class Primary {
     return this.#isAlone && this.#isConfirmed ? Promise.resolve() : this.#confirmed.wait(this.nextRound());
   }
 
-  /** @returns a function that removes the listener */
-  onEnd(listener: () => void): () => void {
-    this.#onEnd.add(listener);
-    return () => this.#onEnd.delete(listener);
-  }
-
   end(): void {
     this.#state = 'ended';
     this.#parts.store.follow();
     this.#parts.links.holdsFrames = false;
     for (const slot of [...this.#feeds.keys(), ...this.#joins.keys()]) this.dismiss(slot);
     this.#confirmed.end();
-    for (const listener of this.#onEnd) listener();
+    this.#unsubscribe();
+    for (const evaluation of this.evaluations) evaluation.end();
   }
 
   tick(wasPaused: boolean): void {

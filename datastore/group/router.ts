@@ -5,7 +5,7 @@ import type { ServiceContext } from '../api/context.ts';
 import type { Method, Receiver, RpcCall, StreamCall } from '../api/grpc/types.ts';
 import { ClientMemory } from '../api/overload.ts';
 import type { Overload } from '../api/overload.ts';
-import { errStopped, errTimeout } from '../base/errors.ts';
+import { errNoLeader, errStopped, errTimeout } from '../base/errors.ts';
 import { groupLimits } from '../base/group-limits.ts';
 import { Evaluation, waitsInQueue } from './evaluation.ts';
 import type { Follower } from './follower.ts';
@@ -25,6 +25,9 @@ export interface Roles {
   readonly readProblem: string | null;
 }
 
+/** clientv3.WithRequireLeader, which kube-apiserver uses for its watches. */
+const requiresLeader = ({ metadata }: RpcCall): boolean => metadata['hasleader'] === 'true';
+
 export class Router {
   readonly #parts: GroupParts;
   readonly #roles: Roles;
@@ -35,7 +38,10 @@ export class Router {
   #change: PromiseWithResolvers<void> | null = null;
   /** The calls that depend on the group, with the tick at which they came, the oldest first. */
   readonly #pending = new Map<RpcCall, number>();
+  /** Streams whose clients would rather go elsewhere than stay with a member that has no primary. */
+  readonly #requiringLeader = new Set<RpcCall>();
   #ticks = 0;
+  #unreadyTicks = 0;
   #isStopped = false;
 
   constructor(parts: GroupParts, roles: Roles, firstId: number) {
@@ -84,7 +90,11 @@ export class Router {
   /** Ends the calls that have waited too long for a group that does not serve. */
   tick(): void {
     this.#ticks++;
-    if (this.#roles.readProblem === null) return;
+    this.#unreadyTicks = this.#roles.readProblem === null ? 0 : this.#unreadyTicks + 1;
+    if (this.#unreadyTicks === 0) return;
+    if (this.#unreadyTicks > groupLimits.no_leader_ticks)
+      for (const call of [...this.#requiringLeader, ...this.#pending.keys()])
+        if (requiresLeader(call)) call.end(errNoLeader());
     const ticksMax = (groupLimits.call_ms / this.#parts.timeoutMs + 2) * groupLimits.ticks_per_timeout;
     for (const [call, tick] of this.#pending) if (this.#ticks - tick > ticksMax) call.end(errTimeout());
   }
@@ -112,6 +122,10 @@ export class Router {
       };
     const handle = (call: StreamCall): Receiver => {
       const receiver = method.handle(call);
+      if (requiresLeader(call)) {
+        this.#requiringLeader.add(call);
+        call.onEnded(() => this.#requiringLeader.delete(call));
+      }
       const message = (request: Buffer): void | Promise<void> => {
         const plan = planOf(request);
         if (plan.place !== 'primary') return this.#here(plan, call, () => receiver.message(request));

@@ -1,0 +1,43 @@
+/** What a primary does before it resigns (group rule 10). */
+import type { Clock } from '../host/host.ts';
+import { ignore } from './parts.ts';
+import type { GroupParts } from './parts.ts';
+import type { Primary } from './primary.ts';
+
+/** The slots of the followers that could take over, the most advanced first. */
+export function successorsOf({ roster }: GroupParts, primary: Primary): number[] {
+  return roster.inReach
+    .flatMap(({ slot, standing }) =>
+      standing?.isReluctant === false && primary.roundOf(slot) > 0 ? slot : [],
+    )
+    .sort((a, b) => primary.roundOf(b) - primary.roundOf(a));
+}
+
+/** Finishes the calls that have begun, and waits until the followers hold everything. */
+export async function windDown(parts: GroupParts, primary: Primary): Promise<void> {
+  const { clock, store, timeoutMs, mesh } = parts;
+  const waitFor = (isMet: () => boolean): Promise<void> =>
+    until(clock, () => primary.hasEnded || isMet(), timeoutMs);
+  primary.isHandingOver = true;
+  await waitFor(() => [...primary.evaluations].every(({ waitsInQueue }) => waitsInQueue));
+  if (primary.hasEnded) return;
+
+  // From here on not even the writes of other sites get revisions, so the successor can have them all.
+  store.follow();
+  let isFlushed = false;
+  store.replica.flushed().then(() => (isFlushed = true), ignore);
+  await waitFor(() => isFlushed);
+
+  // Every follower needs this round to answer the calls that it has passed on.
+  const last = primary.nextRound();
+  const isDone = (slot: number): boolean =>
+    primary.roundOf(slot) === 0 || primary.roundOf(slot) >= last || !mesh.hasRoute(slot);
+  await waitFor(() => [...primary.followers].every(isDone));
+}
+
+/** Resolves when the condition is met, or the time is up. */
+export async function until(clock: Clock, isMet: () => boolean, withinMs: number): Promise<void> {
+  const endMs = clock.monotonicMs() + withinMs;
+  while (!isMet() && clock.monotonicMs() < endMs)
+    await new Promise<void>((resolve) => clock.after(1, resolve));
+}
