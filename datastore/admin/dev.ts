@@ -21,8 +21,6 @@ import { servePage } from './ui/server.ts';
 import type { PageServer } from './ui/server.ts';
 import { storeOverview } from './ui/store.ts';
 
-export { interruption };
-
 const LOOPBACK = '127.0.0.1';
 /** The client port and the peer port of each replica. */
 type Ports = readonly (readonly [client: number, peer: number])[];

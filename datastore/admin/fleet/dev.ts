@@ -23,9 +23,14 @@ import { addSite } from '../../fleet/hub/sites.ts';
 import { nodeClock } from '../../host/node-clock.ts';
 import { nodeRandom } from '../../host/node-random.ts';
 import { fetchPage } from '../client.ts';
-import { choosePort, hasExited, interruption, lastLine, ownCommand, planReplicas, stop } from '../dev.ts';
+import { choosePort, hasExited, lastLine, ownCommand, planReplicas, stop } from '../dev.ts';
 import type { DevReplica } from '../dev.ts';
+import { interruption } from '../interruption.ts';
 import { textTable } from '../table.ts';
+import { localTarget, MergeDemo } from '../ui/demo.ts';
+import { servePage, type PageServer } from '../ui/server.ts';
+import { storeOverview } from '../ui/store.ts';
+import { DemoLink } from './demo-link.ts';
 import { DEMO_DIRECTORY } from './flags.ts';
 import type { Invocation } from './flags.ts';
 import { RemoteKv } from './remote-kv.ts';
@@ -49,6 +54,8 @@ class Demo {
   /** In the order of their start. */
   readonly children: ChildProcess[] = [];
   readonly nodes: SimulatedNode[] = [];
+  /** By the names of the sites. */
+  readonly links = new Map<string, DemoLink>();
   /** Not with the data, whose path may be too long for a socket. */
   readonly logsSocket = join(mkdtempSync(join(tmpdir(), 'edgestore-')), 'logs.sock');
   isEnding = false;
@@ -81,7 +88,9 @@ class Demo {
     const started = sites.map(async (site) => {
       const token = await addSite(store, site.name, { city: site.name }, START_TIMEOUT_MS);
       const file = this.#write(`${site.name}.token`, token);
-      const flags = [`--fleet-hub=wss://${LOOPBACK}:${gatewayPort}`, `--fleet-token-file=${file}`];
+      const link = new DemoLink(gatewayPort);
+      this.links.set(site.name, link);
+      const flags = [`--fleet-hub=${await link.listen()}`, `--fleet-token-file=${file}`];
       if (hasKubernetes)
         flags.push(`--fleet-kubeconfig=${this.path(`${site.name}.kubeconfig`)}`, '--fleet-logs');
       await this.#startStore(site, ['serve', ...flags], '"linked to the hub');
@@ -234,7 +243,25 @@ Get them from the Kubernetes project, and start again:
   export PATH=${shellWord(folder)}:$PATH`;
 }
 
-function welcome(demo: Demo, clusters: readonly Cluster[], missing: readonly string[]): string {
+/** The page of the hub, with buttons for the first site. */
+function serveDemo({ links }: Demo, [hub, site]: readonly Cluster[]): Promise<PageServer> {
+  const { name, clientPort } = site!;
+  const target = localTarget(hub!.clientPort);
+  const setConnected = async (isConnected: boolean): Promise<void> =>
+    links.get(name)!.setConnected(isConnected);
+  const demo = new MergeDemo([
+    { name: 'the hub', target, namespace: `${name}--default` },
+    { name, target: localTarget(clientPort), namespace: 'default', setConnected },
+  ]);
+  return servePage({ port: 0, overview: storeOverview([target]), demo });
+}
+
+function welcome(
+  demo: Demo,
+  clusters: readonly Cluster[],
+  missing: readonly string[],
+  pageUrl: string,
+): string {
   const stores = clusters.map(({ name, clientPort }) => {
     const pid = demo.children.find(({ spawnargs }) => spawnargs.includes(`--name=${name}`))!.pid;
     return [name, `${LOOPBACK}:${clientPort}`, String(pid)];
@@ -260,6 +287,10 @@ A hub and two sites are running, each with a store of its own.
 ${textTable(['CLUSTER', 'STORE', 'PID'], stores)}
 
 ${advice.join('\n\n')}
+
+See the sites and rollouts in your browser, and disconnect a site:
+
+  ${pageUrl}
 
 Show the links:
 
@@ -299,7 +330,7 @@ export async function runDemo({ values, print }: Invocation, program: string): P
         clusters,
         CONTROLLERS.filter((name) => !missing.includes(name)),
       );
-    print(welcome(demo, clusters, missing));
+    print(welcome(demo, clusters, missing, (await serveDemo(demo, clusters)).url));
   };
   const interrupted = interruption();
   try {

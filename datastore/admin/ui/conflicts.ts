@@ -58,6 +58,8 @@ export class ConflictReader {
     const notes = answers.flatMap((answer) =>
       answer.status === 'rejected' ? [`Conflicts may be missing: ${(answer.reason as Error).message}`] : [],
     );
+    if (pages.some(({ reconnecting = [] }) => reconnecting.length > 0))
+      notes.push('Sites are still reconnecting, so more may follow.');
     const edits = pages
       .flatMap(({ conflicts, target }) => conflicts.map((entry) => ({ ...entry, target })))
       .filter(({ category = 'edit' }) => category === 'edit')
@@ -74,7 +76,11 @@ export class ConflictReader {
     );
     const reverted = distinct(
       pages
-        .flatMap((page) => page.takenBack ?? [])
+        .flatMap(({ takenBack = [], endedPods = [] }) => [
+          ...takenBack.map((one) => ({ ...one, what: `reverted: ${one.what}`, rank: one.byPerson ? 1 : 0 })),
+          ...endedPods.map((one) => ({ ...one, what: `the pod has ended: ${one.what}`, rank: 2 })),
+        ])
+        .sort((a, b) => a.rank - b.rank)
         .map((one) => ({ key: keyText(one), what: printable(one.what) })),
     ).reverse();
     if ([writes, needsPerson, reverted].some(({ length }) => length > ENTRIES_MAX))

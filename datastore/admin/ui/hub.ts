@@ -3,49 +3,28 @@ import { printable } from '../../base/printable.ts';
 import { Catalog } from '../../fleet/gateway/catalog.ts';
 import { readLosses } from '../../fleet/gateway/hub-keys.ts';
 import { readAuthority } from '../../fleet/hub/authority.ts';
-import { NOT_JOINED } from '../../fleet/hub/edge-site.ts';
-import { Roster } from '../../fleet/hub/roster.ts';
+import { readFleetOverview } from '../../fleet/hub/overview.ts';
 import { read } from '../../fleet/kv.ts';
 import type { Kv } from '../../fleet/kv.ts';
 import { OWN } from '../../fleet/objects/scope.ts';
+import { nodeClock } from '../../host/node-clock.ts';
 import type { AdminTarget } from '../target.ts';
 import { ENTRIES_MAX } from './conflicts.ts';
 import { fieldVersions, withoutValues } from './field-versions.ts';
+import { fleetView } from './fleet.ts';
 import { withKv } from './kv.ts';
 import type { FleetView, LostEdit } from './overview.ts';
 import { Recent } from './recent.ts';
 
 const KEEP_MS = 2_500;
+/** For the reports of all sites, once the store has shown that it answers. */
+const READ_MS = 45_000;
 
 interface HubReport {
   /** Missing if the store is no hub. */
   readonly fleet?: FleetView;
   readonly lost: readonly LostEdit[];
   readonly notes: readonly string[];
-}
-
-async function readFleet(kv: Kv, prefix: string): Promise<FleetView> {
-  const roster = new Roster();
-  await roster.load(kv, prefix);
-  const sites = [...roster.sites].map(
-    ([
-      name,
-      {
-        value: { metadata, status = NOT_JOINED },
-      },
-    ]) => ({
-      name,
-      labels: Object.entries(metadata.labels ?? {})
-        .map((label) => label.join('='))
-        .join(' '),
-      connected: status.connected && roster.links.has(name),
-      pending: status.pending,
-      conflicts: status.conflicts,
-      refused: status.refused,
-      note: printable(status.message ?? ''),
-    }),
-  );
-  return { sites, rollouts: [] };
 }
 
 async function readLostEdits(kv: Kv, prefix: string, site: string): Promise<LostEdit[]> {
@@ -72,8 +51,7 @@ async function readLostEdits(kv: Kv, prefix: string, site: string): Promise<Lost
 }
 
 async function readHub(kv: Kv, prefix: string, chosen: string | null): Promise<HubReport> {
-  if ((await readAuthority(kv)) === null) return { lost: [], notes: [] };
-  const fleet = await readFleet(kv, prefix);
+  const fleet = fleetView(await readFleetOverview({ kv, prefix, clock: nodeClock }));
   const affected = fleet.sites.filter(({ conflicts }) => conflicts > 0).map(({ name }) => name);
   const site = chosen ?? affected[0];
   if (site === undefined) return { fleet, lost: [], notes: [] };
@@ -100,7 +78,8 @@ export class HubReader {
       let reason = '';
       for (const target of [...this.#targets]) {
         try {
-          return await withKv(target, (kv) => readHub(kv, this.#prefix, site));
+          if ((await withKv(target, readAuthority)) === null) return { lost: [], notes: [] };
+          return await withKv({ ...target, timeoutMs: READ_MS }, (kv) => readHub(kv, this.#prefix, site));
         } catch (error) {
           reason = (error as Error).message;
           this.#targets.push(this.#targets.shift()!);

@@ -73,6 +73,8 @@ export interface SiteView {
   readonly name: string;
   readonly labels: string;
   readonly connected: boolean;
+  /** In any rollout. */
+  readonly isFailing: boolean;
   readonly pending: number;
   readonly conflicts: number;
   readonly refused: number;

@@ -1,3 +1,6 @@
+/** A slow read is kept longer, so that the page keeps a large store busy for at most a quarter of the time. */
+const PAUSE_FACTOR = 3;
+
 /** Keeps the results of expensive reads for a while, because every open page asks each second. */
 export class Recent<T> {
   readonly #results = new Map<string, Promise<T>>();
@@ -10,7 +13,11 @@ export class Recent<T> {
   get(name: string, read: () => Promise<T>): Promise<T> {
     const known = this.#results.get(name);
     if (known !== undefined) return known;
-    const result = read().finally(() => setTimeout(() => this.#results.delete(name), this.#keepMs).unref());
+    const startMs = performance.now();
+    const result = read().finally(() => {
+      const keepMs = Math.max(this.#keepMs, PAUSE_FACTOR * (performance.now() - startMs));
+      setTimeout(() => this.#results.delete(name), keepMs).unref();
+    });
     this.#results.set(name, result);
     return result;
   }

@@ -18,8 +18,8 @@ interface FleetState {
 
 const linkOf = ({ connected }: SiteView): string => (connected ? 'connected' : 'away');
 
-const siteUrgency = ({ refused, connected, pending, conflicts }: SiteView): number =>
-  [conflicts > 0, pending > 0, !connected, refused > 0].lastIndexOf(true);
+const siteUrgency = ({ isFailing, refused, connected, pending, conflicts }: SiteView): number =>
+  [conflicts > 0, pending > 0, !connected, refused > 0, isFailing].lastIndexOf(true);
 
 const rolloutUrgency = ({ isFailing, ready, sites }: RolloutView): number =>
   [ready < sites, isFailing].lastIndexOf(true);
