@@ -11,6 +11,7 @@ import { makeCgroups, removeCgroups } from '../../hack/cluster/cgroups.ts';
 import { cellNode, kwokCellConfig } from '../kubernetes/kwok.ts';
 import { step } from '../support/steps.ts';
 import { TempDir } from '../support/temp.ts';
+import { runGettingStarted } from './getting-started.ts';
 import { runGuide } from './guide.ts';
 import { runWithKubelets, runWithoutKubelet } from './kubeadm.ts';
 import { nodeImages, startNode } from './node.ts';
@@ -121,6 +122,7 @@ async function staticPods(): Promise<void> {
 
 const addresses = (...last: number[]): string[] => last.map((n) => `192.0.2.${n}`);
 
+if (wanted('getting-started')) await step('docs/getting-started.md', () => runGettingStarted(values.show));
 if (wanted('federation'))
   await twoSites('federation', ['north', addresses(11, 12, 13)], ['south', addresses(21, 22, 23)]);
 if (wanted('cells')) await twoSites('cells', ['a', addresses(1)], ['b', addresses(2)]);
