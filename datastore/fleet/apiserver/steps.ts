@@ -1,12 +1,13 @@
 /** What must be asked of an apiserver so that the site's object becomes the result of a merge. */
 import type { DecodedObject } from '../../merge/codec/codec.ts';
 import { isCustom } from '../../merge/schema/schema.ts';
+import { isTerminating } from '../../merge/terminating.ts';
 import { equal, itemsAt, list, nodeAt, replaceAt, string, textAt } from '../../merge/tree.ts';
 import type { Merge } from '../carrier/site-objects.ts';
 import { DELIVERY, HUB_UIDS, uidsOf, withAnnotation, withoutAnnotation } from '../objects/delivery-notes.ts';
 import { withoutUnset } from '../objects/formats.ts';
 import { numberAt } from '../objects/health.ts';
-import { isTerminating, withMetadata } from '../objects/pull.ts';
+import { withMetadata } from '../objects/pull.ts';
 import type { MaybeObject } from '../objects/pull.ts';
 import { isShared } from '../objects/scope.ts';
 import { CASCADE_FINALIZERS } from '../objects/shared.ts';

@@ -1,8 +1,8 @@
 /** Closes a round: the merged objects are written, and one transaction has the new bases and the mark. */
+import { isTerminating } from '../../merge/terminating.ts';
 import type { KvTxn, KvWrite } from '../kv.ts';
 import { fleetLimits } from '../limits.ts';
 import { annotationOf, DELIVERY } from '../objects/delivery-notes.ts';
-import { isTerminating } from '../objects/pull.ts';
 import { isShared } from '../objects/scope.ts';
 import type { LinkVersion } from '../protocol/messages.ts';
 import type { RoundId } from '../protocol/record.ts';

@@ -2,12 +2,13 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Timer } from '../../host/host.ts';
 import { decode } from '../../merge/codec/codec.ts';
+import { isTerminating } from '../../merge/terminating.ts';
 import type { KvEntry } from '../kv.ts';
 import { fingerprintOf } from '../objects/admitted.ts';
 import { differencesOf, DIFFERENCES_MAX, PATH_MAX } from '../objects/differences.ts';
 import { healthOf, MESSAGE_MAX } from '../objects/health.ts';
 import type { CopyHealth } from '../objects/health.ts';
-import { isTerminating, urgencyOf } from '../objects/pull.ts';
+import { urgencyOf } from '../objects/pull.ts';
 import { COPIES_MAX } from '../protocol/reports.ts';
 import type { CopyReport } from '../protocol/reports.ts';
 import type { Connection } from './connection.ts';

@@ -2,8 +2,9 @@
 import { encode } from '../../merge/codec/codec.ts';
 import type { DecodedObject } from '../../merge/codec/codec.ts';
 import { sameValue } from '../../merge/heads.ts';
+import { isTerminating } from '../../merge/terminating.ts';
 import { DELIVERY, isAdopted, isSameObject, withoutAnnotation } from '../objects/delivery-notes.ts';
-import { isTerminating, pullForgotten, pullOwn } from '../objects/pull.ts';
+import { pullForgotten, pullOwn } from '../objects/pull.ts';
 import type { MaybeObject, PullPorts, Pulled } from '../objects/pull.ts';
 import { isShared } from '../objects/scope.ts';
 import { needsNewCopy, pullShared, resetCopy, supersedes, withUid } from '../objects/shared.ts';

@@ -5,10 +5,11 @@
 import { encode } from '../../merge/codec/codec.ts';
 import type { DecodedObject } from '../../merge/codec/codec.ts';
 import { sameValue } from '../../merge/heads.ts';
+import { isTerminating } from '../../merge/terminating.ts';
 import { read } from '../kv.ts';
 import { fleetLimits } from '../limits.ts';
 import { isSameObject } from '../objects/delivery-notes.ts';
-import { isTerminating, urgencyOf } from '../objects/pull.ts';
+import { urgencyOf } from '../objects/pull.ts';
 import type { MaybeObject } from '../objects/pull.ts';
 import { isShared, pathOfLinkKey } from '../objects/scope.ts';
 import type { LinkVersion } from '../protocol/messages.ts';

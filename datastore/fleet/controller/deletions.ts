@@ -1,10 +1,10 @@
 /** Ends the deletions that wait for a controller of Kubernetes, of which none runs at a hub. */
 import { decode } from '../../merge/codec/codec.ts';
+import { isTerminating } from '../../merge/terminating.ts';
 import { itemsAt, textAt } from '../../merge/tree.ts';
 import { HELM_RECORD } from '../gateway/catalog.ts';
 import { deleteKeys } from '../kv.ts';
 import type { Kv, KvEntry } from '../kv.ts';
-import { isTerminating } from '../objects/pull.ts';
 import { DEFINITIONS, NAMESPACES, parsePath } from '../objects/scope.ts';
 import type { SharedState } from '../sharing/state.ts';
 

@@ -4,10 +4,10 @@
  */
 import { decode } from '../../merge/codec/codec.ts';
 import type { DecodedObject } from '../../merge/codec/codec.ts';
+import { isTerminating } from '../../merge/terminating.ts';
 import { itemsAt, textAt } from '../../merge/tree.ts';
 import type { Kv, KvEntry, KvEvent } from '../kv.ts';
 import { FLEET, hubPathOf, hubPrefixOf, sitePathOf } from '../objects/names.ts';
-import { isTerminating } from '../objects/pull.ts';
 import {
   builtinResources,
   DEFINITIONS,

@@ -1,5 +1,6 @@
 /** What becomes of a site's object when the hub's version is pulled: creations, deletions and uids. */
 import type { DecodedObject } from '../../merge/codec/codec.ts';
+import { isTerminating } from '../../merge/terminating.ts';
 import {
   EMPTY,
   equal,
@@ -51,9 +52,6 @@ export const withMetadata = (
   ...object,
   tree: replaceAt(object.tree, ['metadata', name], value),
 });
-
-export const isTerminating = ({ tree }: DecodedObject): boolean =>
-  textAt(tree, 'metadata', 'deletionTimestamp') !== '';
 
 /** Without what changes by itself. */
 function authored(object: DecodedObject): FieldsNode {

@@ -4,8 +4,8 @@
  */
 import type { Clock } from '../../host/host.ts';
 import { decode } from '../../merge/codec/codec.ts';
+import { isTerminating } from '../../merge/terminating.ts';
 import type { Kv, KvEntry, KvEvent, KvWrite } from '../kv.ts';
-import { isTerminating } from '../objects/pull.ts';
 import { NAMESPACES, pathOf } from '../objects/scope.ts';
 import { pack } from '../protocol/shapes.ts';
 import { endOf, propagationOf, versionOf } from './authored.ts';
