@@ -14,7 +14,7 @@ import type { Change, View } from './view.ts';
 export const RUN_SECONDS = 'example.test/run-seconds';
 /** The annotation of a pod that is slow to start after a reconnection. */
 export const SLOW = 'example.test/slow';
-const HEARTBEAT_MS = 1_000;
+const HEARTBEAT_MS = 2_000;
 /** A pod takes time to start and to end, so that pods which are replaced together are missing together. */
 const START_MS = 300;
 const STOP_MS = 200;

@@ -3,16 +3,12 @@ import { controlPlane, replicaFlags } from '../../../datastore/admin/site/progra
 import type { SiteSettings } from '../../../datastore/admin/site/settings.ts';
 import type { ControlPlaneOptions } from '../control-plane.ts';
 
-/** Kubernetes has 15, 50 and 40 s. */
-export const ELECTION_SECONDS = 9;
+/** Kubernetes' default. With less, leaders lose their Leases on a busy machine. */
+export const ELECTION_SECONDS = 15;
+/** Kubernetes has 50 and 40 s. */
 export const NODE_GRACE_SECONDS = 10;
-export const NODE_LEASE_SECONDS = 8;
+export const NODE_LEASE_SECONDS = 10;
 
-const ELECTIONS = [
-  `--leader-elect-lease-duration=${ELECTION_SECONDS}s`,
-  `--leader-elect-renew-deadline=${(ELECTION_SECONDS * 2) / 3}s`,
-  '--leader-elect-retry-period=1s',
-];
 const CONTROLLER_WAITS = [
   '--node-monitor-period=1s',
   `--node-monitor-grace-period=${NODE_GRACE_SECONDS}s`,
@@ -54,8 +50,7 @@ export const planeFlags = (slot: number): Partial<ControlPlaneOptions> => ({
     ...flagsOf('kube-controller-manager'),
     '--kube-api-qps=20',
     '--kube-api-burst=30',
-    ...ELECTIONS,
     ...CONTROLLER_WAITS,
   ],
-  schedulerFlags: [...flagsOf('kube-scheduler'), '--kube-api-qps=50', '--kube-api-burst=100', ...ELECTIONS],
+  schedulerFlags: [...flagsOf('kube-scheduler'), '--kube-api-qps=50', '--kube-api-burst=100'],
 });
