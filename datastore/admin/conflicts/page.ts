@@ -48,7 +48,7 @@ export interface ConflictPage {
   readonly takenBack?: readonly TakenBackEntry[] | undefined;
   /** Running pods that a merge has ended. `what` says why, and `by` is the site that has seen it. */
   readonly endedPods?: readonly TakenBackEntry[] | undefined;
-  /** When the last partition began; null if the replica has seen none end since it started. */
+  /** When the last partition began, or the replica started in it; null if it has seen none end. */
   readonly partitionSince?: string | null | undefined;
   /** What the replica waits for while it reconnects. */
   readonly reconnecting?: readonly string[] | undefined;

@@ -187,7 +187,7 @@ export function conflictsText(
   // Earlier losses count, too: the clock of the site that has listed them may be behind.
   const isWell = findings.length + awaited.length === 0 && LOSSES.every(([list]) => ever[list].length === 0);
   const heading = [
-    ...(since === '' ? [] : [printable(`The last partition began at ${timeText({ time: since })}.`)]),
+    ...(since === '' ? [] : [printable(`The last partition (entries since ${timeText({ time: since })}):`)]),
     ...(awaited.length === 0
       ? []
       : [printable(`Still reconnecting, so more may follow. Waiting for ${awaited.join(', and for ')}.`)]),
