@@ -26,32 +26,33 @@ const auditPolicy = {
   rules: [{ level: 'Metadata', userGroups: ['system:serviceaccounts'] }, { level: 'None' }],
 };
 
-export function storeCommand(settings: Settings): Command {
+/** The URL of each member of the store. Those of a group differ in their loopback address. */
+const storeUrls = ({ store }: Settings, port: number): string[] =>
+  (store === 'group' ? [1, 2, 3] : [1]).map((host) => `http://127.0.0.${host}:${port}`);
+
+export function storeCommands(settings: Settings): Command[] {
   const { folder, ports, store } = settings;
-  const url = (port: number): string => `http://127.0.0.1:${port}`;
-  const flags = [
-    '--name',
-    'store-0',
-    '--data-dir',
-    join(folder, 'store'),
-    '--listen-client-urls',
-    url(ports.store),
-    '--advertise-client-urls',
-    url(ports.store),
-    '--listen-peer-urls',
-    url(ports.peer),
-    '--initial-advertise-peer-urls',
-    url(ports.peer),
-    '--initial-cluster',
-    `store-0=${url(ports.peer)}`,
-  ];
-  return store === 'etcd'
-    ? { name: 'store', command: tool('etcd'), args: [...flags, '--logger', 'zap', '--log-level', 'warn'] }
-    : {
-        name: 'store',
-        command: process.execPath,
-        args: [...flagsOf('edgestore'), join(ROOT, 'datastore/main.ts'), 'serve', ...flags],
-      };
+  const peers = storeUrls(settings, ports.peer);
+  return storeUrls(settings, ports.store).map((url, i) => {
+    const name = i === 0 ? 'store' : `store-${i}`;
+    const flags = [
+      `--name=store-${i}`,
+      `--data-dir=${join(folder, name)}`,
+      `--listen-client-urls=${url}`,
+      `--advertise-client-urls=${url}`,
+      `--listen-peer-urls=${peers[i]}`,
+      `--initial-advertise-peer-urls=${peers[i]}`,
+      `--initial-cluster=${peers.map((peer, member) => `store-${member}=${peer}`).join()}`,
+      ...(store === 'group' ? ['--group=main'] : []),
+    ];
+    return store === 'etcd'
+      ? { name, command: tool('etcd'), args: [...flags, '--logger', 'zap', '--log-level', 'warn'] }
+      : {
+          name,
+          command: process.execPath,
+          args: [...flagsOf('edgestore'), join(ROOT, 'datastore/main.ts'), 'serve', ...flags],
+        };
+  });
 }
 
 export function apiserverCommand(settings: Settings, { path }: Certificates): Command {
@@ -62,7 +63,7 @@ export function apiserverCommand(settings: Settings, { path }: Certificates): Co
     name: 'kube-apiserver',
     command: tool('kube-apiserver'),
     args: [
-      `--etcd-servers=http://127.0.0.1:${ports.store}`,
+      `--etcd-servers=${storeUrls(settings, ports.store).join()}`,
       ...(net === undefined
         ? ['--bind-address=127.0.0.1', '--advertise-address=192.0.2.1']
         : [`--advertise-address=${address}`]),

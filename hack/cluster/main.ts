@@ -1,7 +1,7 @@
 /**
  * Runs a Kubernetes cluster with one node on this machine, without Docker.
  *
- *   npm run cluster -- up [--mode full|light] [--store etcd|edgestore]
+ *   npm run cluster -- up [--mode full|light] [--store etcd|edgestore|group]
  *   npm run cluster -- down | kubeconfig | status | load ARCHIVE | exec COMMAND...
  *
  * Several clusters may run at the same time; --name NAME selects one (default: dev). Mode full has
@@ -51,7 +51,7 @@ async function main(args: readonly string[]): Promise<number> {
       const settings = await up(
         name,
         oneOf<Mode>('--mode', values.mode, ['full', 'light']),
-        oneOf<StoreKind>('--store', values.store, ['etcd', 'edgestore']),
+        oneOf<StoreKind>('--store', values.store, ['etcd', 'edgestore', 'group']),
         console.log,
       );
       console.log(

@@ -3,7 +3,8 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 
 export type Mode = 'full' | 'light';
-export type StoreKind = 'etcd' | 'edgestore';
+/** `group`: three replicas of EdgeStore; otherwise there is one member. */
+export type StoreKind = 'etcd' | 'edgestore' | 'group';
 
 export interface Settings {
   readonly name: string;

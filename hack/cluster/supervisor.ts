@@ -14,7 +14,7 @@ import { fakeNode } from '../../e2e/kubernetes/kwok.ts';
 import { until } from '../../e2e/support/until.ts';
 import { tool } from '../../e2e/tools/tools.ts';
 import { makeCertificates } from './certificates.ts';
-import { apiserverCommand, controllerCommands, makeFolders, storeCommand } from './control-plane.ts';
+import { apiserverCommand, controllerCommands, makeFolders, storeCommands } from './control-plane.ts';
 import type { Command } from './control-plane.ts';
 import { adminToken, kubeconfigPath, writeKubeconfigs } from './kubeconfig.ts';
 import { manifests } from './manifests.ts';
@@ -117,7 +117,7 @@ async function run(settings: Settings, supervisor: Supervisor): Promise<void> {
   const certificates = makeCertificates(settings);
   writeKubeconfigs(settings, certificates);
   if (full) supervisor.start(containerdCommand(settings));
-  supervisor.start(storeCommand(settings));
+  for (const command of storeCommands(settings)) supervisor.start(command);
   supervisor.start(apiserverCommand(settings, certificates));
   const api = new KubeApi(apiserverUrl(settings), adminToken(settings));
   await until(
