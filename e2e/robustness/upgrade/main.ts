@@ -14,7 +14,7 @@ import { hasFailed, step } from '../../support/steps.ts';
 import { TempDir } from '../../support/temp.ts';
 import { until } from '../../support/until.ts';
 import { EVERYTHING, Rpc } from '../shared/rpc.ts';
-import { FIRST_RELEASE, install } from './release.ts';
+import { install, RELEASES } from './release.ts';
 import { defragment } from './stored.ts';
 import { Writer } from './writer.ts';
 
@@ -28,7 +28,7 @@ interface Status {
 }
 
 await using dir = TempDir.create('upgrade');
-const { launcher, use } = await install(FIRST_RELEASE, dir);
+const { launcher, use } = await install(RELEASES['0.1.0'], dir);
 await using cluster = await Cluster.create(launcher, { dir, members: 3 });
 const { members } = cluster;
 const [first, second, third] = members as [EtcdLike, EtcdLike, EtcdLike];

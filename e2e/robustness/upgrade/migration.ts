@@ -14,7 +14,7 @@ import type { EtcdLike } from '../../support/member.ts';
 
 const filesOf = ({ dataDir }: EtcdLike): string[] => readdirSync(dataDir).filter(belongsToJournal).sort();
 
-/** The format version of each snapshot file: 1 is that of the releases, 2 a checkpoint. */
+/** The format version of each snapshot file: 1 is that of the releases up to 0.4.0, 2 a checkpoint. */
 export const snapshotVersions = (member: EtcdLike): number[] =>
   filesOf(member)
     .filter((name) => name.endsWith('.snapshot'))
@@ -54,8 +54,8 @@ async function migrate(clock: SimClock, random: SimRandom, disk: MemoryDisk): Pr
  * Migrates copies of the directory of a stopped release, with a crash at each disk operation in turn.
  * @returns the number of operations
  */
-export async function checkCrashes(member: EtcdLike): Promise<number> {
-  assert.deepEqual(snapshotVersions(member), [1]);
+export async function checkCrashes(member: EtcdLike, hasSnapshots: boolean): Promise<number> {
+  assert.deepEqual(snapshotVersions(member), [hasSnapshots ? 1 : 2]);
   const clock = new SimClock();
   const random = new SimRandom(1);
   const wait = <T>(promise: Promise<T>): Promise<T> => clock.wait(promise, 60_000);

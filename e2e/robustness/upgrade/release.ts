@@ -7,8 +7,12 @@ import type { Launcher } from '../../support/member.ts';
 import { output } from '../../support/output.ts';
 import type { TempDir } from '../../support/temp.ts';
 
-/** 0.1.0, with wire version 3 and merge rules 2. */
-export const FIRST_RELEASE = '6a8101c294eef9ace033cd1354560f4f7381d621';
+/** The commit of each release. */
+export const RELEASES = {
+  '0.1.0': '6a8101c294eef9ace033cd1354560f4f7381d621',
+  '0.4.0': '4fa3f1be531528f064f677273e97d2545e0bd328',
+  '0.5.0': '5b79a589c4c29dff2481f84a9c7bfa91d95cf111',
+} as const;
 
 export interface Installation {
   readonly launcher: Launcher;

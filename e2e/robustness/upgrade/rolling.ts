@@ -1,5 +1,5 @@
 /**
- * Upgrades from the first and from the last release, with real processes: a single replica, and a cluster
+ * Upgrades from each release, with real processes: a single replica, and a cluster
  * with a site offline and conflicts pending, one replica after another while clients write.
  *
  *   node e2e/robustness/upgrade/rolling.ts [--only REGEXP]
@@ -7,7 +7,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
-import { isShallowClone, LAST_RELEASE } from '../../operator/release/last-release.ts';
+import { isShallowClone } from '../../operator/release/last-release.ts';
 import { Cluster } from '../../support/member.ts';
 import type { EtcdLike } from '../../support/member.ts';
 import { runOnly, skip, step } from '../../support/steps.ts';
@@ -16,7 +16,7 @@ import { until } from '../../support/until.ts';
 import { alarmed, all, pending } from '../merge-tables/shared.ts';
 import { Rpc } from '../shared/rpc.ts';
 import { checkCrashes, checkRefused, snapshotVersions } from './migration.ts';
-import { FIRST_RELEASE, install } from './release.ts';
+import { install, RELEASES } from './release.ts';
 import type { Installation } from './release.ts';
 import {
   addKeys,
@@ -35,11 +35,14 @@ interface Release {
   readonly name: string;
   readonly commit: string;
   readonly hasUsers: boolean;
+  /** Whether it writes snapshots, which this version migrates to checkpoints. */
+  readonly hasSnapshots: boolean;
 }
 
-const RELEASES: readonly Release[] = [
-  { name: 'the first release', commit: FIRST_RELEASE, hasUsers: false },
-  { name: 'the last release', commit: LAST_RELEASE, hasUsers: true },
+const EARLIER: readonly Release[] = [
+  { name: '0.1.0', commit: RELEASES['0.1.0'], hasUsers: false, hasSnapshots: true },
+  { name: '0.4.0', commit: RELEASES['0.4.0'], hasUsers: true, hasSnapshots: true },
+  { name: '0.5.0', commit: RELEASES['0.5.0'], hasUsers: true, hasSnapshots: false },
 ];
 /** Each client has this many writes acknowledged between two stages of the upgrade. */
 const WRITES_BETWEEN = 10;
@@ -54,7 +57,7 @@ const configMap = (name: string, changes: Readonly<Record<string, string>>): str
 const parsed = (values: ReadonlyMap<string, string>): Map<string, unknown> =>
   new Map([...values].map(([key, value]) => [key, key.startsWith('/registry/') ? JSON.parse(value) : value]));
 
-async function upgradeSingle({ commit, hasUsers }: Release): Promise<string> {
+async function upgradeSingle({ commit, hasUsers, hasSnapshots }: Release): Promise<string> {
   await using dir = TempDir.create('upgrade-single');
   const { launcher, use } = await install(commit, dir);
   await using cluster = await Cluster.create(launcher, { dir });
@@ -70,7 +73,7 @@ async function upgradeSingle({ commit, hasUsers }: Release): Promise<string> {
   for (const key of ['compact_rev_key', 'both']) await rpc.put(key, 'in the journal');
   const past = await pastOf(rpc);
   await member.kill();
-  const operations = await checkCrashes(member);
+  const operations = await checkCrashes(member, hasSnapshots);
   use('this checkout');
   await member.start();
   await checkPast(rpc, past);
@@ -78,7 +81,12 @@ async function upgradeSingle({ commit, hasUsers }: Release): Promise<string> {
   await defragment(member);
   await member.kill();
   use('release');
-  await checkRefused(member);
+  if (hasSnapshots) await checkRefused(member);
+  else {
+    await member.start();
+    await checkPast(rpc, past);
+    await member.stop();
+  }
   use('this checkout');
   await member.start();
   await checkPast(rpc, past);
@@ -189,7 +197,7 @@ async function upgradeCluster(release: Release): Promise<void> {
 
 async function upgradeSites(
   cluster: Cluster,
-  { hasUsers }: Release,
+  { hasUsers, hasSnapshots }: Release,
   use: Installation['use'],
 ): Promise<void> {
   using sites = new Sites(cluster);
@@ -214,7 +222,7 @@ async function upgradeSites(
   // One replica starts from a snapshot, the other from its journal.
   await defragment(first);
   await first.kill();
-  await checkCrashes(first);
+  await checkCrashes(first, hasSnapshots);
   await first.start();
 
   for (const member of online) sites.addWriter(member);
@@ -261,10 +269,12 @@ async function upgradeSites(
 
 const { values } = parseArgs({ options: { only: { type: 'string' } } });
 runOnly(values.only);
-for (const release of RELEASES) {
+for (const release of EARLIER) {
   const cases = {
     [`the data directory of ${release.name} opens whole`]: upgradeSingle,
-    [`a large snapshot of ${release.name} leaves memory without any write`]: upgradeLarge,
+    ...(release.hasSnapshots && {
+      [`a large snapshot of ${release.name} leaves memory without any write`]: upgradeLarge,
+    }),
     [`a cluster of ${release.name} keeps its writes, merges and revisions while a site is offline`]:
       upgradeCluster,
   };
