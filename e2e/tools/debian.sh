@@ -4,6 +4,7 @@
 #   e2e/tools/debian.sh GROUP ...
 #
 #   browser      Chromium: the page of `edgestore ui`
+#   busybox      a static shell and its tools, for the images of Kubernetes' conformance tests
 #   containers   containerd, runc, CNI plugins: containers for a real kubelet
 #   monitoring   prometheus: scrapes a running server, with the rules of this project
 #   images       pdftoppm: pages of reports as pictures
@@ -14,6 +15,7 @@ set -euo pipefail
 
 declare -A packages=(
   [browser]="chromium fonts-liberation"
+  [busybox]="busybox-static"
   [containers]="containerd runc containernetworking-plugins iptables conntrack socat ethtool"
   [monitoring]="prometheus"
   [python]="python3-venv"

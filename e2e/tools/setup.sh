@@ -5,7 +5,7 @@
 #
 # The programs are stored outside the checkout, so that all checkouts share them:
 # ${EDGESTORE_TOOLS:-${XDG_CACHE_HOME:-~/.cache}/edgestore-tools}/MODULE-HASH/PROGRAM. HASH covers everything
-# that determines the result (go.mod, go.sum, ldflags). An unchanged module is never built again, and
+# that determines the result (go.mod, go.sum, ldflags, *.go). An unchanged module is never built again, and
 # checkouts with different versions do not disturb each other. Several of these scripts may run at once,
 # because there is a lock for each module.
 #
@@ -45,8 +45,8 @@ fi
 # Must equal moduleHash in tools.ts.
 module_hash() {
   local files=()
-  for file in go.mod go.sum ldflags; do
-    [[ -f $here/$1/$file ]] && files+=("$here/$1/$file")
+  for file in "$here/$1"/{go.mod,go.sum,ldflags,*.go}; do
+    [[ -f $file ]] && files+=("$file")
   done
   cat "${files[@]}" | sha256sum | cut -c1-12
 }
@@ -70,7 +70,7 @@ build() {
       started=$SECONDS
       echo "setup.sh: building $binary ..."
       ldflags="-s -w $(cat "$here/$module/ldflags" 2>/dev/null || true)"
-      if [[ $binary == *.test ]]; then
+      if [[ $binary == etcd-*.test ]]; then
         (cd "$here/$module" &&
           nice -n 10 go test -c -mod=readonly -tags e2e -ldflags "$ldflags" -o "$target.part" "$package")
         # The suite reads certificates from ../fixtures, relative to its package. Both directories must be
@@ -79,6 +79,9 @@ build() {
         for folder in "$source" "$source/../fixtures"; do
           cp -rL --no-preserve=mode "$folder" "$directory/"
         done
+      elif [[ $binary == *.test ]]; then
+        (cd "$here/$module" &&
+          nice -n 10 go test -c -vet=off -mod=readonly -trimpath -ldflags "$ldflags" -o "$target.part" "$package")
       else
         (cd "$here/$module" &&
           nice -n 10 go build -mod=readonly -trimpath -ldflags "$ldflags" -o "$target.part" "$package")

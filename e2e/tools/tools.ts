@@ -1,6 +1,6 @@
 /** Finds the programs that setup.sh has built. */
 import { createHash } from 'node:crypto';
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -26,7 +26,8 @@ function rows(): Row[] {
 /** The hash in the name of a build directory. It must equal module_hash in setup.sh. */
 function moduleHash(module: string): string {
   const hash = createHash('sha256');
-  for (const file of ['go.mod', 'go.sum', 'ldflags']) {
+  const sources = readdirSync(join(HERE, module)).filter((file) => file.endsWith('.go'));
+  for (const file of ['go.mod', 'go.sum', 'ldflags', ...sources.sort()]) {
     const path = join(HERE, module, file);
     if (existsSync(path)) hash.update(readFileSync(path));
   }
