@@ -11,6 +11,8 @@
  *
  * runs one seed. With --trace it prints everything that happens.
  *
+ * With --groups, the replicas form groups, and clients check that each is one etcd (groups/run.ts).
+ *
  * With --earlier DIR, most replicas start with the release in that checkout, and are upgraded during the run.
  * With --earlier rules, that release is this one with another merge table or other merge rules.
  */
@@ -20,10 +22,11 @@ import { parseArgs } from 'node:util';
 import { isMainThread, parentPort, Worker, workerData } from 'node:worker_threads';
 import { earlierBuild, loadProgram } from './cluster/program.ts';
 import type { Program } from './cluster/program.ts';
+import { runGroupSeed } from './groups/run.ts';
 import { plantedBug } from './planted-bugs.ts';
 import { Progress } from './progress.ts';
 import { describeError, report, runSeed } from './run.ts';
-import type { RunOptions } from './run.ts';
+import type { RunOptions, RunResult } from './run.ts';
 
 interface SeedReport {
   readonly seed: number;
@@ -44,21 +47,28 @@ interface Variant {
   readonly plant: string | undefined;
   /** A checkout of an earlier release. */
   readonly earlier: string | undefined;
+  readonly groups: boolean;
 }
+
+type Runner = (seed: number, options?: Pick<RunOptions, 'print'>) => Promise<RunResult>;
 
 const programOf = async (earlier: string): Promise<Program> =>
   earlier === 'rules' ? earlierBuild : await loadProgram(pathToFileURL(`${resolve(earlier)}/`));
 
-async function optionsFor({ plant, earlier }: Variant): Promise<RunOptions> {
-  return {
+async function runnerFor({ plant, earlier, groups }: Variant): Promise<Runner> {
+  if (groups && (plant ?? earlier) !== undefined)
+    throw new Error('--groups takes neither --plant nor --earlier');
+  if (groups) return runGroupSeed;
+  const common = {
     ...(plant === undefined ? {} : { bug: plantedBug(plant) }),
     earlier: earlier === undefined ? null : await programOf(earlier),
   };
+  return (seed, options) => runSeed(seed, { ...common, ...options });
 }
 
-async function runOne(seed: number, options: RunOptions): Promise<SeedReport> {
+async function runOne(seed: number, run: Runner): Promise<SeedReport> {
   unhandled = null;
-  const result = await runSeed(seed, options);
+  const result = await run(seed);
   const failure =
     result.failure !== null
       ? report(result)
@@ -113,11 +123,8 @@ async function runMany({ seeds, from, jobs, minutes, variant, progressFile }: Ma
 }
 
 /** @returns the exit code */
-async function runTraced(seed: number, trace: boolean, options: RunOptions): Promise<number> {
-  const result = await runSeed(seed, {
-    ...(trace ? { print: (line: string) => console.log(line) } : {}),
-    ...options,
-  });
+async function runTraced(seed: number, trace: boolean, run: Runner): Promise<number> {
+  const result = await run(seed, trace ? { print: (line) => console.log(line) } : {});
   if (result.failure !== null) console.log(report(result));
   if (unhandled !== null) console.log(`unhandled rejection: ${describeError(unhandled)}`);
   const outcome = result.failure === null ? 'passed' : 'failed';
@@ -138,11 +145,12 @@ if (isMainThread) {
       trace: { type: 'boolean', default: false },
       plant: { type: 'string' },
       earlier: { type: 'string' },
+      groups: { type: 'boolean', default: false },
     },
   });
-  const variant = { plant: values.plant, earlier: values.earlier };
+  const variant = { plant: values.plant, earlier: values.earlier, groups: values.groups };
   // Errors in the options are reported once, and not by each worker.
-  const options = await optionsFor(variant);
+  const run = await runnerFor(variant);
   process.exitCode =
     values.seed === undefined
       ? await runMany({
@@ -153,12 +161,12 @@ if (isMainThread) {
           variant,
           progressFile: values.progress,
         })
-      : await runTraced(Number(values.seed), values.trace, options);
+      : await runTraced(Number(values.seed), values.trace, run);
 } else {
-  const options = await optionsFor(workerData as Variant);
+  const run = await runnerFor(workerData as Variant);
   // The main thread sends one seed after the other, and null at the end.
   parentPort!.on('message', (seed: number | null) => {
     if (seed === null) parentPort!.close();
-    else void runOne(seed, options).then((done) => parentPort!.postMessage(done));
+    else void runOne(seed, run).then((done) => parentPort!.postMessage(done));
   });
 }

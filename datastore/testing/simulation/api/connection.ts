@@ -39,19 +39,25 @@ export class ClientConnection {
   readonly #calls = new Map<number, { readonly listener: CallListener; readonly deframer: Deframer }>();
   #received: Buffer = Buffer.alloc(0);
   #lastStream = -1;
+  readonly #mayDrain: boolean;
 
   /**
    * Requests arrive at once, and responses in a later turn.
    * @param attach passes the server's end of the connection to the server
+   * @param mayDrain whether the server may refuse calls and close the connection, as it does when it drains
    */
-  constructor(clock: Clock, attach: (socket: Duplex) => void) {
+  constructor(clock: Clock, attach: (socket: Duplex) => void, mayDrain = false) {
+    this.#mayDrain = mayDrain;
     this.#clock = clock;
     const ignore = (): void => {};
     const write = (chunk: Buffer): boolean => {
       clock.soon(() => this.#receive(chunk));
       return true;
     };
-    const closed = (): void => check(false, () => 'a replica has closed the connection of a correct client');
+    const closed = (): void => {
+      check(mayDrain, () => 'a replica has closed the connection of a correct client');
+      this.#break();
+    };
     // A few requests of a correct client can exceed a shrunk budget for memory.
     const destroy = limits.client_memory_bytes < limits.request_bytes ? () => this.#break() : closed;
     this.#socket = Object.assign(new EventEmitter(), {
@@ -69,16 +75,20 @@ export class ClientConnection {
     return this.#socket.destroyed;
   }
 
-  /** @param method such as `KV/Put` */
-  open(method: string, listener: CallListener): OutgoingCall {
+  /**
+   * @param method such as `KV/Put`; with its package unless that is `etcdserverpb`
+   * @param token of a user; '' for none
+   */
+  open(method: string, listener: CallListener, token = ''): OutgoingCall {
     const stream = (this.#lastStream += 2);
     this.#calls.set(stream, { listener, deframer: new Deframer(Infinity, false) });
     if (this.broken) this.#break();
     const headers = encodeHeaders([
       [':method', 'POST'],
       [':scheme', 'http'],
-      [':path', `/etcdserverpb.${method}`],
+      [':path', method.includes('.') ? `/${method}` : `/etcdserverpb.${method}`],
       ['content-type', 'application/grpc'],
+      ...(token === '' ? [] : [['token', token] as const]),
     ]);
     this.#send(FrameType.HEADERS, Flag.END_HEADERS, stream, headers);
     return {
@@ -127,6 +137,7 @@ export class ClientConnection {
     const call = this.#calls.get(stream);
     if (call === undefined) return;
     const { listener, deframer } = call;
+    if (type === FrameType.RST_STREAM && this.#mayDrain) return this.#break();
     check(type !== FrameType.RST_STREAM, () => 'a replica has ended a call without a status');
     if (type === FrameType.DATA && payload.length > 0) {
       deframer.append(payload);

@@ -90,7 +90,7 @@ const ENGINES = {
   large: { sizes: { ...small, fileBytes: 16_777_216, checkpointMinBytes: 400_000 }, cacheBytes: 262_144 },
 } as const;
 
-export function storeOptionsOf({ engine }: SimOptions): Partial<StoreOptions> {
+export function storeOptionsOf({ engine }: Pick<SimOptions, 'engine'>): Partial<StoreOptions> {
   const { sizes, cacheBytes } = ENGINES[engine];
   // The releases up to 0.4 have this name for it.
   const journalSizes = { ...sizes, snapshotMinBytes: sizes.checkpointMinBytes };

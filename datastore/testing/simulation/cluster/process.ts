@@ -199,7 +199,7 @@ const fail = (): Promise<never> =>
  * The disk as a process uses it. A killed process runs on if it handles the error of the call that it was
  * waiting for, so all its later calls must fail, too. Checks may still read its records.
  */
-export function diskOf(process: SimProcess, disk: Disk): Disk {
+export function diskOf(process: Pick<SimProcess, 'dead'>, disk: Disk): Disk {
   return new Proxy(disk, {
     get(_, name: keyof Disk) {
       const call = disk[name] as (...args: unknown[]) => unknown;
@@ -209,7 +209,7 @@ export function diskOf(process: SimProcess, disk: Disk): Disk {
 }
 
 /** The network as a process uses it. Once the process is dead, every call fails. */
-export function networkOf(process: SimProcess, net: Network): Network {
+export function networkOf(process: Pick<SimProcess, 'dead'>, net: Network): Network {
   return {
     dial: (url, _address, onAnswer) =>
       process.dead

@@ -1,7 +1,4 @@
-/**
- * What all parts of one simulated run share: time, random numbers, the network, the reference models, and the
- * failure that ends the run.
- */
+/** What all parts of a run with independent replicas share: options, the network and the reference models. */
 import { provenNetwork } from '../../../gossip/proven-network.ts';
 import type { Clock, Network } from '../../../host/host.ts';
 import { defaultMergerOptions } from '../../../merge/merger.ts';
@@ -11,19 +8,17 @@ import { LeaseModel } from '../checks/lease-model.ts';
 import { merging, releasedMerging, withoutDeployments } from '../checks/object-model.ts';
 import { Registry } from '../checks/registry.ts';
 import { SalvageLedger } from '../checks/salvage-ledger.ts';
-import { Violation } from '../checks/violation.ts';
 import type { Counters } from '../counters.ts';
 import { withEarlierRules } from '../../earlier-rules.ts';
 import { MemoryNet } from '../../memory-net.ts';
-import { SimClock } from '../../sim-clock.ts';
-import { SimRandom } from '../../sim-random.ts';
+import type { SimRandom } from '../../sim-random.ts';
 import { drawOptions } from './options.ts';
 import type { SimOptions } from './options.ts';
 import type { PlantedBug } from './planted-bug.ts';
 import { earlierBuild, present } from './program.ts';
 import type { Program } from './program.ts';
 import { SentFrames } from './sent-frames.ts';
-import { Trace } from './trace.ts';
+import { Timeline } from './timeline.ts';
 
 export interface SimulationConfig {
   readonly seed: number;
@@ -44,14 +39,10 @@ export const LONG_MS = 50_000;
 
 const PEER_SECRET = Buffer.from('the secret of a simulated cluster');
 
-export class Simulation {
-  readonly random: SimRandom;
-  readonly clock = new SimClock(Date.UTC(2027, 0), true);
+export class Simulation extends Timeline {
   readonly net: MemoryNet;
   readonly options: SimOptions;
   readonly bug: PlantedBug;
-  readonly counters: Counters;
-  readonly trace: Trace;
   readonly registry = new Registry();
   readonly leaseModel: LeaseModel;
   readonly salvaged = new SalvageLedger();
@@ -78,12 +69,9 @@ export class Simulation {
   readonly #earlier: Program | null;
   /** Whether clients send requests and faults are injected. */
   busy = true;
-  /** The error that ended the run; null if there is none. */
-  failure: unknown = null;
-  readonly #expectedErrors = new WeakSet<Error>();
 
   constructor({ seed, counters, bug, earlier = null, distanceMs = 0, print }: SimulationConfig) {
-    this.random = new SimRandom(seed);
+    super(seed, counters, print);
     // Between distant sites, little happens in a few seconds.
     this.busyMs =
       this.random.chance(0.7) && distanceMs === 0
@@ -109,10 +97,8 @@ export class Simulation {
           new earlier.Merger(this.earlierMerging).hash === new present.Merger(this.merging).hash;
     this.upgradeCompacts = isRelease && isChanged;
     this.distanceMs = distanceMs;
-    this.counters = counters;
     this.bug = bug;
     this.leaseModel = new LeaseModel(counters);
-    this.trace = new Trace(() => this.clock.monotonicMs(), print);
     this.net = new MemoryNet({
       clock: this.clock,
       random: this.random.fork('net'),
@@ -134,66 +120,5 @@ export class Simulation {
   drawProgram(host: string): Program {
     if (this.#earlier === null) return present;
     return this.random.fork(`program ${host}`).chance(0.75) ? this.#earlier : present;
-  }
-
-  /** A process has ended with this error, as it should. Everything that waited for it fails with the same. */
-  expectError(error: unknown): void {
-    if (error instanceof Error) this.#expectedErrors.add(error);
-  }
-
-  /** Ends the run with this error, unless the error is expected. */
-  fail(error: unknown): void {
-    if (error instanceof Error && this.#expectedErrors.has(error)) return;
-    // ECRASHED comes from calls of a process that has been killed.
-    if (this.failure !== null || (error as { code?: unknown } | null)?.code === 'ECRASHED') return;
-    this.failure = error;
-    this.trace.add('!', error instanceof Error ? error.message : String(error));
-  }
-
-  /** Runs a task in the background. If it rejects, the run fails. */
-  background(task: () => Promise<void>): void {
-    task().catch((error: unknown) => this.fail(error));
-  }
-
-  /** Runs a synchronous task. If it throws, the run fails. */
-  guard(task: () => void): void {
-    try {
-      task();
-    } catch (error) {
-      this.fail(error);
-    }
-  }
-
-  sleep(ms: number): Promise<void> {
-    return new Promise((resolve) => void this.clock.after(ms, resolve));
-  }
-
-  /** Lets time pass. Throws as soon as the run fails. */
-  async advance(ms: number): Promise<void> {
-    const end = this.clock.monotonicMs() + ms;
-    while (this.clock.monotonicMs() < end && this.failure === null)
-      await this.#step(Math.min(100, end - this.clock.monotonicMs()));
-    if (this.failure !== null) throw this.failure;
-  }
-
-  /**
-   * Lets time pass until `done()` holds.
-   * @param problem describes what is wrong if it does not
-   * @throws Violation if it does not hold within `withinMs`
-   */
-  async waitUntil(done: () => boolean, withinMs: number, problem: () => string): Promise<void> {
-    const end = this.clock.monotonicMs() + withinMs;
-    while (!done()) {
-      if (this.clock.monotonicMs() >= end) throw new Violation(`after ${withinMs} ms ${problem()}`);
-      await this.advance(100);
-    }
-  }
-
-  async #step(ms: number): Promise<void> {
-    try {
-      await this.clock.run(ms);
-    } catch (error) {
-      this.fail(error);
-    }
   }
 }
