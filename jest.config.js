@@ -30,6 +30,7 @@ const SLOW = [
   '**/datastore/server/revocation.test.ts',
   '**/datastore/host/node-net.test.ts',
   // Real processes, and whole installations.
+  '**/datastore/group/group.test.ts',
   '**/datastore/admin/site/site.test.ts',
   '**/datastore/admin/fleet/*.test.ts',
   '**/datastore/main.test.ts',

@@ -150,6 +150,13 @@ export class Follower {
     while (this.#pieces.length > 0 && !this.#isWaitingForTurn) {
       const { piece, vector, round, term } = this.#pieces[0]!;
       if (!replica.logs.covers(vector, held) || !this.#findValues(piece)) break;
+      if (piece.compacted > keyspace.visibleRevision && history.state!.rewoundTo === null) {
+        // A compaction takes effect at once. Readers and watchers must have got to its revision before.
+        history.add({ ...piece, compacted: -1 });
+        this.#pieces[0] = { ...this.#pieces[0]!, piece: { ...piece, versions: [] } };
+        this.#advanceLater((work) => void replica.flushed().then(work, ignore));
+        break;
+      }
       this.#pieces.shift();
       this.#applied++;
       if (

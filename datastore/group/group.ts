@@ -47,6 +47,7 @@ export class Group implements Service {
   #isLeaving = false;
   #handover: Promise<void> | null = null;
   #knownPrimary: number | null = null;
+  #knownTerm = 0;
   #sessions: number;
   /** What the others were last told, without what changes with every write. */
   #told = '';
@@ -61,6 +62,7 @@ export class Group implements Service {
     const mesh = new Mesh(host, links, store.self.slot, {
       receive: (from, message) => this.#receive(from, message),
       interrupted: (from) => this.#interrupted(from),
+      alive: (from) => roster.alive(from),
       beforeSend: () => (this.primary ?? this.follower)?.beforeSend(),
       afterSend: () => this.primary?.afterSend(),
     });
@@ -141,7 +143,10 @@ export class Group implements Service {
   get status(): GroupStatus {
     const { roster, store, mesh } = this.#parts;
     const { primary } = this.#election;
-    const isRelayed = this.follower?.isOpen === true && mesh.via(this.follower.primary) !== primary;
+    const isRelayed =
+      this.follower?.isOpen === true &&
+      mesh.via(this.follower.primary) !== this.follower.primary &&
+      primary !== null;
     const role = isRelayed ? 'relaying' : shownRole(this.#standing);
     const members = roster.fellows.map(({ name, isInReach, standing }) =>
       isInReach && standing !== null
@@ -255,12 +260,14 @@ export class Group implements Service {
 
     if (wasPaused || this.#state === 'forming') roster.forgive();
     mesh.tick(roster.slots, wasPaused ? -Infinity : nowMs - 4 * intervalMs);
-    for (const { slot, name, isInGroup } of roster.expire(timeoutMs, (other) => links.has(other))) {
+    for (const { name, isInGroup } of roster.expire(timeoutMs, (other) => links.has(other))) {
       if (isInGroup !== true) continue;
       log.warn('a member of the group is out of reach', { member: name });
-      this.#interrupted(slot);
       if (this.primary !== null) this.#election.outrankLoner();
     }
+    // A member that is only slow can go on where it was, so that no call need fail.
+    for (const { slot, heardMs } of roster.missing)
+      if (!links.has(slot) || nowMs - heardMs > 3 * timeoutMs) this.#interrupted(slot);
     this.#disk.tick();
     this.primary?.tick(wasPaused);
     this.follower?.tick();
@@ -336,16 +343,22 @@ export class Group implements Service {
   }
 
   #assumeRole(): void {
-    const { store, log } = this.#parts;
-    const { primary } = this.#election;
+    const { store, log, roster } = this.#parts;
+    const { primary, term } = this.#election;
     if (primary !== store.self.slot) {
       this.primary?.end();
       this.primary = null;
     }
     if (this.follower !== null && (this.follower.primary !== primary || this.follower.hasEnded)) {
+      const isSilent = roster.get(this.follower.primary)?.isInReach === false;
+      // Until this replica has voted, it may go on confirming if its primary is heard again.
+      if (isSilent && !this.follower.hasEnded && term === this.#knownTerm && this.#state === 'running')
+        return;
+      if (isSilent) this.#interrupted(this.follower.primary);
       this.follower.end();
       this.follower = null;
     }
+    this.#knownTerm = term;
     if (primary !== null && primary !== this.#knownPrimary) {
       this.primaryChanges++;
       log.info('the group has a new primary', { primary: this.#primaryMember?.name, term: this.term });

@@ -18,6 +18,7 @@ function network(size: number, links: Set<string>) {
     return new Mesh(host, { send }, slot, {
       receive: (from, message) => heard.push(`${from}>${slot} ${'id' in message && message.id}`),
       interrupted: (from) => heard.push(`${from}>${slot} gap`),
+      alive() {},
       beforeSend() {},
       afterSend() {},
     });
@@ -49,6 +50,35 @@ test('a lost packet is reported before the next is delivered', () => {
   send(0, 1, 3);
   links.add('0>1');
   expect(send(0, 1, 4)).toEqual(['0>1 gap', '0>1 4']);
+});
+
+test('a packet on a new route waits for one that it has overtaken', () => {
+  const host = { clock: new ManualClock(), random: new SimRandom(1) };
+  const heard: unknown[] = [];
+  const sent: Uint8Array[] = [];
+  const [sender, receiver] = [0, 1].map(
+    (slot) =>
+      new Mesh(host, { send: (_to, bytes) => sent.push(bytes.slice()) }, slot, {
+        receive: (_from, message) => heard.push('id' in message && message.id),
+        interrupted: () => heard.push('gap'),
+        alive() {},
+        beforeSend() {},
+        afterSend() {},
+      }),
+  ) as [Mesh, Mesh];
+  const packet = (id: number): Uint8Array => {
+    sender.send(1, { type: 'cancel', id });
+    sender.flush();
+    return sent.pop()!;
+  };
+  receiver.receive(0, packet(1));
+  heard.length = 0;
+  const direct = packet(2);
+  // The beacon of a third member, which hears both.
+  sender.receive(2, Uint8Array.of(0, 1, 1, 1, 1));
+  receiver.receive(2, packet(3));
+  receiver.receive(0, direct);
+  expect(heard).toEqual([2, 3]);
 });
 
 test('a piece of the feed keeps its bytes, which journals have too, and each part of it is malformed', () => {

@@ -4,6 +4,7 @@
  *
  *     u8 0, varuint n × { u8 slot, u8 distance }, u8 1 if the sender hears the receiver        a beacon
  *     u8 1, u8 hops left, u8 to, u8 from, u32 process, varuint number, messages                a packet
+ *     u8 2, the same                                           a packet soon after a change of its route
  */
 import { MalformedError, Reader, Writer } from '../base/bytes.ts';
 import { groupLimits } from '../base/group-limits.ts';
@@ -12,13 +13,17 @@ import type { Clock, Host } from '../host/host.ts';
 import { readMessage, writeMessage } from './messages.ts';
 import type { Message } from './messages.ts';
 
-const Kind = { beacon: 0, packet: 1 } as const;
+const Kind = { beacon: 0, packet: 1, rerouted: 2 } as const;
 const HOPS_MAX = 8;
+/** How long a packet waits for those that it has overtaken. A slow member looks like a broken link at first. */
+const OVERTAKEN_TICKS = 4;
 
 export interface MeshEvents {
   receive(from: number, message: Message): void;
   /** Messages of this member are missing, or it has restarted. */
   interrupted(from: number): void;
+  /** A packet of this member has come, but must wait for an earlier one. */
+  alive(from: number): void;
   /** Called before what has been queued is sent. It may queue more. */
   beforeSend(): void;
   afterSend(): void;
@@ -36,6 +41,22 @@ interface Route {
   readonly distance: number;
 }
 
+interface Outgoing {
+  readonly packet: Writer;
+  number: number;
+  via: number;
+  reroutedTick: number;
+}
+
+interface Incoming {
+  readonly process: number;
+  /** The number of the packet that is delivered next. */
+  next: number;
+  /** Later packets by their numbers, and for how many ticks there have been any. */
+  readonly early: Map<number, readonly Message[]>;
+  ticks: number;
+}
+
 export class Mesh {
   readonly #clock: Clock;
   readonly #links: Pick<GroupLinks, 'send'>;
@@ -44,11 +65,12 @@ export class Mesh {
   readonly #events: MeshEvents;
   readonly #beacons = new Map<number, Beacon>();
   readonly #routes = new Map<number, Route>();
-  readonly #outgoing = new Map<number, { readonly packet: Writer; number: number }>();
-  readonly #incoming = new Map<number, { readonly process: number; readonly number: number }>();
+  readonly #outgoing = new Map<number, Outgoing>();
+  readonly #incoming = new Map<number, Incoming>();
   /** When a packet was last passed on to a neighbour. */
   readonly #relayedMs = new Map<number, number>();
   #isScheduled = false;
+  #ticks = 0;
 
   constructor(
     host: Pick<Host, 'clock' | 'random'>,
@@ -80,12 +102,16 @@ export class Mesh {
   /** The messages of one turn of the event loop go together. */
   send(to: number, message: Message): void {
     let outgoing = this.#outgoing.get(to);
-    if (outgoing === undefined) this.#outgoing.set(to, (outgoing = { packet: new Writer(), number: 0 }));
+    if (outgoing === undefined)
+      this.#outgoing.set(
+        to,
+        (outgoing = { packet: new Writer(), number: 0, via: to, reroutedTick: -Infinity }),
+      );
     const { packet } = outgoing;
     if (packet.length === 0)
       packet.u8(Kind.packet).u8(HOPS_MAX).u8(to).u8(this.#slot).u32(this.#process).varuint(++outgoing.number);
     writeMessage(packet, message);
-    if (packet.length >= groupLimits.packet_bytes) this.#sendPacket(to, packet);
+    if (packet.length >= groupLimits.packet_bytes) this.#sendPacket(to, outgoing);
     this.schedule();
   }
 
@@ -99,12 +125,15 @@ export class Mesh {
   flush(): void {
     this.#events.beforeSend();
     this.#isScheduled = false;
-    for (const [to, { packet }] of this.#outgoing) if (packet.length > 0) this.#sendPacket(to, packet);
+    for (const [to, outgoing] of this.#outgoing)
+      if (outgoing.packet.length > 0) this.#sendPacket(to, outgoing);
     this.#events.afterSend();
   }
 
   /** Sends beacons. @param silentSinceMs links on which none has come since then count as broken */
   tick(slots: Iterable<number>, silentSinceMs: number): void {
+    this.#ticks++;
+    for (const incoming of this.#incoming.values()) if (incoming.early.size > 0) incoming.ticks++;
     for (const [slot, { heardMs }] of this.#beacons) if (heardMs < silentSinceMs) this.#beacons.delete(slot);
     for (const [slot, atMs] of this.#relayedMs) if (atMs < silentSinceMs) this.#relayedMs.delete(slot);
     this.#findRoutes();
@@ -129,27 +158,46 @@ export class Mesh {
     const r = new Reader(bytes);
     const kind = r.u8();
     if (kind === Kind.beacon) return this.#receiveBeacon(neighbour, r);
-    if (kind !== Kind.packet) throw new MalformedError(`packet of kind ${kind}`);
+    if (kind > Kind.rerouted) throw new MalformedError(`packet of kind ${kind}`);
     const hopsLeft = r.u8();
     const to = r.u8();
-    if (to === this.#slot) return this.#receivePacket(r);
+    if (to === this.#slot) return this.#receivePacket(r, kind === Kind.rerouted);
     if (hopsLeft === 0) return;
     this.#relayedMs.set(this.via(to), this.#clock.monotonicMs());
     this.#links.send(this.via(to), bytes.with(1, hopsLeft - 1));
   }
 
-  #receivePacket(r: Reader): void {
+  #receivePacket(r: Reader, mayOvertake: boolean): void {
     const from = r.u8();
     const process = r.u32();
     const number = r.varuint();
-    const last = this.#incoming.get(from);
-    // It was overtaken on a new route, and has been counted as lost.
-    if (last?.process === process && number <= last.number) return;
+    let incoming = this.#incoming.get(from);
+    // It has been counted as lost.
+    if (incoming?.process === process && number < incoming.next) return;
     const messages: Message[] = [];
     while (r.left > 0) messages.push(readMessage(r));
-    this.#incoming.set(from, { process, number });
-    if (last?.process !== process || number !== last.number + 1) this.#events.interrupted(from);
-    for (const message of messages) this.#events.receive(from, message);
+    if (incoming?.process !== process) {
+      this.#incoming.set(from, (incoming = { process, next: number, early: new Map(), ticks: 0 }));
+      this.#events.interrupted(from);
+    }
+    incoming.early.set(number, messages);
+    if (number === incoming.next) this.#deliver(from, incoming);
+    else if (mayOvertake && incoming.ticks < OVERTAKEN_TICKS) this.#events.alive(from);
+    else while (incoming.early.size > 0) this.#skipGap(from, incoming);
+  }
+
+  #deliver(from: number, incoming: Incoming): void {
+    incoming.ticks = 0;
+    for (let messages; (messages = incoming.early.get(incoming.next)) !== undefined;) {
+      incoming.early.delete(incoming.next++);
+      for (const message of messages) this.#events.receive(from, message);
+    }
+  }
+
+  #skipGap(from: number, incoming: Incoming): void {
+    incoming.next = [...incoming.early.keys()].reduce((a, b) => Math.min(a, b));
+    this.#events.interrupted(from);
+    this.#deliver(from, incoming);
   }
 
   #receiveBeacon(neighbour: number, r: Reader): void {
@@ -171,8 +219,13 @@ export class Mesh {
     }
   }
 
-  #sendPacket(to: number, packet: Writer): void {
-    this.#links.send(this.via(to), packet.view());
-    packet.reset();
+  #sendPacket(to: number, outgoing: Outgoing): void {
+    const via = this.via(to);
+    if (via !== outgoing.via) outgoing.reroutedTick = this.#ticks;
+    outgoing.via = via;
+    const bytes = outgoing.packet.view();
+    if (this.#ticks - outgoing.reroutedTick <= OVERTAKEN_TICKS) bytes[0] = Kind.rerouted;
+    this.#links.send(via, bytes);
+    outgoing.packet.reset();
   }
 }

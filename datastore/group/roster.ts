@@ -87,6 +87,11 @@ export class Roster {
     fellow.isInReach = standing.role !== 'stopped';
   }
 
+  alive(slot: number): void {
+    const fellow = this.#others.get(slot);
+    if (fellow !== undefined) fellow.heardMs = this.#clock.monotonicMs();
+  }
+
   /** The time so far does not count as silence, because this replica could not listen. */
   forgive(): void {
     for (const fellow of this.inReach) fellow.heardMs = this.#clock.monotonicMs();

@@ -79,7 +79,12 @@ export class ClientConnection {
    * @param method such as `KV/Put`; with its package unless that is `etcdserverpb`
    * @param token of a user; '' for none
    */
-  open(method: string, listener: CallListener, token = ''): OutgoingCall {
+  open(
+    method: string,
+    listener: CallListener,
+    token = '',
+    metadata: readonly (readonly [string, string])[] = [],
+  ): OutgoingCall {
     const stream = (this.#lastStream += 2);
     this.#calls.set(stream, { listener, deframer: new Deframer(Infinity, false) });
     if (this.broken) this.#break();
@@ -88,6 +93,7 @@ export class ClientConnection {
       [':scheme', 'http'],
       [':path', method.includes('.') ? `/${method}` : `/etcdserverpb.${method}`],
       ['content-type', 'application/grpc'],
+      ...metadata,
       ...(token === '' ? [] : [['token', token] as const]),
     ]);
     this.#send(FrameType.HEADERS, Flag.END_HEADERS, stream, headers);
