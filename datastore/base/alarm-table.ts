@@ -35,6 +35,15 @@ const alarmTable = {
     remedy: 'Restore the network, or start or remove the member. Then check "edgestore conflicts".',
     runbook: 'docs/runbooks/GroupSplit.md',
   },
+  ungroupedReplicas: {
+    meaning: `
+      Clients use near replicas as one etcd, although these are no group: several times within ten minutes,
+      they have brought one replica the revisions of another, or lost a conditional write.`,
+    remedy: `
+      Give the replicas the same --group (on Kubernetes, set spec.group), or connect all clients to one of
+      them.`,
+    runbook: 'docs/groups.md',
+  },
   damagedRecords: {
     meaning: 'Records on the disk are damaged. Reads of their keys fail, and so do backups.',
     remedy: `

@@ -23,6 +23,7 @@ export interface ReplicaParts {
   readonly drain: DrainController;
   readonly quarantine: QuarantineKeeper;
   readonly damage?: { readonly records: number; readonly problem: string | null };
+  readonly ungrouped?: { readonly problem: string | null } | null;
   readonly fleet?: { readonly status: ReplicaLinkStatus | null };
 }
 
@@ -36,10 +37,12 @@ export const alarmsOf = ({
   auth,
   replication,
   damage,
-}: Pick<ReplicaParts, 'store' | 'auth' | 'replication' | 'damage'>): AlarmName[] => [
+  ungrouped,
+}: Pick<ReplicaParts, 'store' | 'auth' | 'replication' | 'damage' | 'ungrouped'>): AlarmName[] => [
   ...store.raisedAlarms,
   ...(damage?.problem == null ? [] : ['damagedRecords' as const]),
   ...(openMembers({ auth, replication }).length === 0 ? [] : ['uncheckedPermissions' as const]),
+  ...(ungrouped?.problem == null ? [] : ['ungroupedReplicas' as const]),
   ...replication.alarms(),
 ];
 
@@ -50,12 +53,17 @@ export const problemsOf = ({
   replication,
   quarantine,
   damage,
-}: Pick<ReplicaParts, 'store' | 'auth' | 'replication' | 'quarantine' | 'damage'>): string[] => [
+  ungrouped,
+}: Pick<
+  ReplicaParts,
+  'store' | 'auth' | 'replication' | 'quarantine' | 'damage' | 'ungrouped'
+>): string[] => [
   ...store.problems,
   ...(damage?.problem == null ? [] : [damage.problem]),
   ...openMembers({ auth, replication }).map(
     (name) => `authentication is enabled, but the version of ${name} checks no permissions: update it`,
   ),
+  ...(ungrouped?.problem == null ? [] : [ungrouped.problem]),
   ...replication.problems(),
   ...(quarantine.problem === null ? [] : [quarantine.problem]),
 ];

@@ -39,6 +39,7 @@ import { withPeerProof } from './peer-secret.ts';
 import { createSelfSigned } from './self-signed-certificate.ts';
 import { identityOf, storeFigures } from './replica-metrics.ts';
 import type { ReplicaParts } from './replica-parts.ts';
+import { UngroupedUse } from './ungrouped-use.ts';
 
 /** How long calls in progress may continue when the replica shuts down. */
 const CALL_GRACE_MS = 5_000;
@@ -135,6 +136,7 @@ async function start(
   if (simulated === undefined) services.add(new IdleMemory(host.clock));
   let openedStore: Store | null = null;
   let started: Replication | null = null;
+  let ungrouped: UngroupedUse | null = null;
   let damage: Damage | null = null;
   const store = await openStore(
     host,
@@ -162,6 +164,7 @@ async function start(
       journalObserver: telemetry.journal,
       awayMs: (slot) => started?.keeperAwayMs(slot) ?? 0,
       catchUpMs: () => started?.gossip.catchUps.ownMs() ?? 0,
+      onConflict: (conflict) => ungrouped?.conflict(conflict),
       onDamage: (error) => damage?.found(error),
       onFatal: (error) =>
         onFatal(
@@ -229,7 +232,8 @@ async function start(
   const auth = createAuth({ settings, host, log, store, replication, acks, hasher, tokens });
   const basics = { settings, host, log, store, replication, serving, quarantine };
   damage = new Damage(basics, onFatal);
-  const parts: ReplicaParts = { ...basics, auth, drain, damage };
+  if (settings.group === '') ungrouped = new UngroupedUse(host.clock, store, replication);
+  const parts: ReplicaParts = { ...basics, auth, drain, damage, ungrouped };
   const fleet = new FleetLink(parts);
   const api = createClientApi({ ...parts, fleet }, telemetry);
   telemetry.link = () => fleet.status;

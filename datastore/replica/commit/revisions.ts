@@ -43,6 +43,8 @@ export class Revisions {
   #current: number;
   #lastSingle: number;
   #floor: number;
+  /** Told the slot of the issuer when a client names a revision of another member. */
+  onForeign: ((slot: number) => void) | null = null;
   #memberSlots: ReadonlySet<number> = new Set();
   readonly #isFormerSlot: (slot: number) => boolean;
 
@@ -141,6 +143,7 @@ export class Revisions {
     const slot = Math.floor(revision / 2) % limits.slots;
     // A higher revision in this replica's slot was issued by an earlier incarnation.
     if (slot === this.slot) return shared === null && revision <= current + 1 ? 'own' : 'foreign';
+    if (this.#memberSlots.has(slot)) this.onForeign?.(slot);
     if (this.#memberSlots.has(slot) || this.#isFormerSlot(slot)) return 'foreign';
     return revision <= current ? 'own' : 'future';
   }
