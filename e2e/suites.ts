@@ -187,8 +187,22 @@ export const suites: readonly Suite[] = [
     { tools: ['k8s', 's3'] },
   ),
   suite(
+    'group/clients',
+    'Counters, locks and watches through any member of a group whose primary is stopped, killed and paused',
+    ['e2e/group/clients.ts'],
+    5,
+    { tools: ['etcd'], lane: 'second' },
+  ),
+  suite(
+    'group/apiserver',
+    'One kube-apiserver with three --etcd-servers loses no update and no event',
+    ['e2e/group/apiservers.ts'],
+    5,
+    { tools: ['k8s'] },
+  ),
+  suite(
     'robustness/rolling-upgrade',
-    'Upgrades from the first and the last release keep data, history and merges, with a site offline',
+    'Upgrades from each release keep data, history and merges, with a site offline',
     ['e2e/robustness/upgrade/rolling.ts'],
     6,
     { lane: 'second' },

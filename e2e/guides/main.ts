@@ -70,8 +70,7 @@ async function twoSites(
 async function simulateNodes(machine: Machine, count: number): Promise<void> {
   await machine.write('/etc/kwok.yaml', kwokCellConfig(machine.name, 40));
   for (let i = 0; i < count; i++) {
-    const node = cellNode(machine.name, i) as { metadata: { labels: Record<string, string> } };
-    node.metadata.labels['topology.kubernetes.io/zone'] = machine.name;
+    const node = cellNode(machine.name, i);
     await machine.write(`/tmp/node-${machine.name}-${i}.json`, JSON.stringify(node));
     await machine.mustRun(`kubectl create -f /tmp/node-${machine.name}-${i}.json`);
   }

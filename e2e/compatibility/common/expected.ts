@@ -18,6 +18,7 @@ export type Expectations = Record<string, Expectation>;
 export interface ExpectedFile {
   readonly etcd?: Expectations;
   readonly edgestore?: Expectations;
+  readonly group?: Expectations;
 }
 
 const pathOf = ({ expectedFile }: TestPackage): string =>
@@ -29,6 +30,25 @@ export const SEE_CASES = 'see its cases';
 export function readExpected(tests: TestPackage): ExpectedFile {
   const path = pathOf(tests);
   return existsSync(path) ? (JSON.parse(readFileSync(path, 'utf8')) as ExpectedFile) : {};
+}
+
+/** The reasons for a failure of independent replicas that do not excuse a group. */
+export const MET_BY_GROUPS = /there is no leader|the same leader|equal revisions and hashes/;
+
+/** Unless it has a result of its own, a group must pass what independent replicas do, and what needs a leader. */
+export function expectationsOf(tests: TestPackage, target: TargetName): Expectations {
+  const file = readExpected(tests);
+  if (target !== 'group') return file[target] ?? {};
+  const independent = Object.entries(file.edgestore ?? {});
+  const testOf = (name: string): string => name.replace(/\/.*/, '');
+  const met = new Set(
+    independent.filter(([, { reason = '' }]) => MET_BY_GROUPS.test(reason)).map(([name]) => testOf(name)),
+  );
+  const skipped = Object.entries(file.etcd ?? {}).filter(([, { expect }]) => expect === 'skip');
+  return {
+    ...Object.fromEntries([...skipped, ...independent.filter(([name]) => !met.has(testOf(name)))]),
+    ...file.group,
+  };
 }
 
 /** Writes the results to expected.json. Reasons are kept if the status has not changed. */

@@ -1,7 +1,7 @@
 /**
  * Runs etcd's own black-box suite with EdgeStore, or with etcd itself.
  *
- *   node e2e/compatibility/common/main.ts [--package common|e2e] [--target edgestore|etcd] [--run REGEXP]
+ *   node e2e/compatibility/common/main.ts [--package common|e2e] [--target edgestore|group|etcd] [--run REGEXP]
  *       [--tls] [--retries N] [--timeout S] [--logs DIRECTORY] [--update] [--report | --report-only]
  *
  * --update writes the results to expected.json, and --report generates docs/etcd-suite.md from it. The exit
@@ -13,7 +13,7 @@ import { parseArgs } from 'node:util';
 import { ROOT } from '../../support/edgestore.ts';
 import { check, skip } from '../../support/steps.ts';
 import { TempDir } from '../../support/temp.ts';
-import { compare, readExpected, updateExpected } from './expected.ts';
+import { compare, expectationsOf, updateExpected } from './expected.ts';
 import type { Expectations } from './expected.ts';
 import { packages } from './packages.ts';
 import type { TestResult } from './parse.ts';
@@ -39,7 +39,7 @@ const { values: options } = parseArgs({
 
 function usage(): void {
   console.log(
-    'main.ts [--target edgestore|etcd] [--run REGEXP] [--tls] [--retries N] [--timeout S]\n' +
+    'main.ts [--target edgestore|group|etcd] [--run REGEXP] [--tls] [--retries N] [--timeout S]\n' +
       '        [--package common|e2e] [--logs DIRECTORY] [--update] [--report | --report-only]',
   );
 }
@@ -73,13 +73,13 @@ async function reportSteps(results: readonly TestResult[], expected: Expectation
 
 async function main(): Promise<number> {
   const target = options.target;
-  if (target !== 'etcd' && target !== 'edgestore')
-    throw new Error(`--target must be etcd or edgestore, not ${target}`);
+  if (target !== 'etcd' && target !== 'edgestore' && target !== 'group')
+    throw new Error(`--target must be etcd, edgestore or group, not ${target}`);
   const tests = packages.find(({ name }) => name === options.package);
   if (tests === undefined) throw new Error(`--package must be common or e2e, not ${options.package}`);
   if (options.logs !== undefined) mkdirSync(options.logs, { recursive: true });
   await using dir = TempDir.create('common');
-  const before = readExpected(tests)[target] ?? {};
+  const before = expectationsOf(tests, target);
   const results = await runSuite(makeTarget(target, dir), dir, {
     ...(options.run === undefined ? {} : { tests: new RegExp(options.run) }),
     package: tests,
@@ -94,7 +94,7 @@ async function main(): Promise<number> {
       if (options.update) updateExpected(tests, target, own);
     },
   });
-  const expected = readExpected(tests)[target] ?? {};
+  const expected = expectationsOf(tests, target);
   const comparison = compare(expected, results);
   await reportSteps(results, expected);
   for (const name of comparison.improvements) console.log(`IMPROVED (passes now; use --update): ${name}`);

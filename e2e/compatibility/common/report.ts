@@ -41,6 +41,9 @@ directory that \`etcdutl snapshot restore\` has made, with \`--bump-revision 0\`
 proxy, so they say nothing about EdgeStore. For TestGrpcProxyAutoSync, the members get
 \`--client-discovery=all\`.
 
+The results on this page are those of replicas without a group. With \`--target group\`, each cluster is a
+[group](groups.md), and the tests that need a leader, or equal revisions and hashes, are required to pass too.
+
 ## Tests of Raft and bbolt
 
 EdgeStore has neither. In each test of this list and the next, at least one case fails or is not run.

@@ -9,6 +9,7 @@ import { LOOPBACK } from '../../support/ports.ts';
 import { run } from '../../support/process.ts';
 import type { TempDir } from '../../support/temp.ts';
 import { tool } from '../../tools/tools.ts';
+import { MET_BY_GROUPS } from './expected.ts';
 import type { TestPackage } from './packages.ts';
 import { parseGoTest } from './parse.ts';
 import type { TestResult } from './parse.ts';
@@ -110,7 +111,11 @@ async function runTest(
   options: SuiteOptions,
 ): Promise<TestResult[]> {
   const reason = options.package.notRun.find(([tests]) => tests.test(test))?.[1];
-  if (reason !== undefined && target.name === 'edgestore')
+  if (
+    reason !== undefined &&
+    target.name !== 'etcd' &&
+    !(target.name === 'group' && MET_BY_GROUPS.test(reason))
+  )
     return [{ name: test, status: 'skip', seconds: 0, reason: `not run: ${reason}` }];
   const pattern = options.tls ? `^${test}$` : `^${test}$/^(NoTLS|.*[^S])$`;
   const timeoutSeconds = options.mayFail(test)

@@ -9,7 +9,8 @@ import type { Launcher } from '../../support/member.ts';
 import type { TempDir } from '../../support/temp.ts';
 import { tool } from '../../tools/tools.ts';
 
-export type TargetName = 'etcd' | 'edgestore';
+/** `group`: EdgeStore, with the members of each cluster in one group. */
+export type TargetName = 'etcd' | 'edgestore' | 'group';
 
 /** A tested program, with a wrapper so that the suite can start it as `etcd`. */
 export interface SuiteTarget {
@@ -42,13 +43,18 @@ fi
 `;
 }
 
+/** Tests of one member expect revisions to count by 1, so it gets a group only where others join later. */
+const GROUP_STEP = `for arg; do case "$arg" in --initial-cluster=*,* | [!-]*=*://*,*) export EDGESTORE_GROUP=main ;; esac; done
+case "$*" in *--name=TestAuthCluster* | *--name=TestRuntimeReconfig*) export EDGESTORE_GROUP=main ;; esac
+`;
+
 /** Writes the wrapper. With `exec`, the PID is the one that the suite knows. */
 export function makeTarget(name: TargetName, dir: TempDir): SuiteTarget {
   const launcher: Launcher = name === 'etcd' ? etcdLauncher() : edgestoreLauncher();
   const binDir = dir.mkdir(`bin-${name}`);
   const pidFile = `${binDir}/pids`;
   const command = [launcher.command, ...launcher.args].map(quote).join(' ');
-  const steps = name === 'etcd' ? '' : stepsOfAUser(launcher);
+  const steps = name === 'etcd' ? '' : stepsOfAUser(launcher) + (name === 'group' ? GROUP_STEP : '');
   writeFileSync(`${binDir}/etcd`, `#!/bin/sh\necho $$ >>${quote(pidFile)}\n${steps}exec ${command} "$@"\n`);
   chmodSync(`${binDir}/etcd`, 0o755);
   for (const binary of ['etcdctl', 'etcdutl']) symlinkSync(tool(binary), `${binDir}/${binary}`);

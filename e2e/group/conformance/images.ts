@@ -32,7 +32,8 @@ export async function testImages(): Promise<Buffer[]> {
       layers: trees.map((tree) => ({ note: name, entries: tree.sorted() })),
     }).archive;
   return [
-    ...named('pause').map((name) => pauseImage(name)),
+    // The tests of replication controllers and the garbage collector only need their nginx to keep running.
+    ...[...named('pause'), ...named('e2e-test-images/nginx')].map((name) => pauseImage(name)),
     ...named('e2e-test-images/busybox').map((name) => image(name, [shell], { Cmd: ['sh'] })),
     ...named('e2e-test-images/agnhost').map((name) =>
       image(name, [shell, agnhost], { Entrypoint: ['/agnhost'], Cmd: ['pause'] }),
