@@ -7,7 +7,7 @@ import { logId } from '../replica/types.ts';
 import { ManualClock } from '../testing/manual-clock.ts';
 import type { Alarms } from './alarms.ts';
 import { hashKv, logicalDigest } from './hash.ts';
-import { Maintenance } from './maintenance.ts';
+import { Maintenance, type MaintenanceParts } from './maintenance.ts';
 
 test('HashKV at the compacted revision names the compaction before it, as in etcd', async () => {
   const clock = new ManualClock();
@@ -18,6 +18,7 @@ test('HashKV at the compacted revision names the compaction before it, as in etc
     journal: {} as Journal,
     alarms: {} as Alarms,
     memberId: 1n,
+    isSoleMember: () => true,
     isMember: () => true,
     quotaBytes: -1,
     collectAllGarbage: () => Promise.resolve(),
@@ -48,4 +49,13 @@ test('large values are hashed in several turns, with the same result', async () 
   const parts = writes.flatMap(({ key, value }) => [Buffer.from(key), Buffer.alloc(8), value!]);
   expect(digest).toBe(crc32(Buffer.concat(parts)));
   expect(turns).toBeGreaterThanOrEqual(writes.length);
+});
+
+test.each([
+  [1, 'has 1 MiB free and needs 50 MiB'],
+  [280, 'Raise the quota that the file system has'],
+])('the advice for a disk that refuses writes with %d MiB free', (mebibytes, advice) => {
+  const shortage = { path: 'data', freeBytes: mebibytes * 2 ** 20, neededBytes: 50 * 2 ** 20 };
+  const parts = { clock: new ManualClock(), journal: { shortage } } as unknown as MaintenanceParts;
+  expect(new Maintenance(parts).diskProblem()).toContain(advice);
 });
