@@ -363,19 +363,19 @@ export const plantedDefects: readonly PlantedDefect[] = [
   },
   {
     name: 'a change of a shared object ends with its terminating copy',
-    file: 'datastore/fleet/carrier/close.ts',
-    edit: ['&& isTerminating(before)', '&& false'],
+    file: 'datastore/fleet/carrier/merge-pulled.ts',
+    edit: ['&& isTerminating(site)', '&& false'],
     test: [FLEET_LINK, 'still terminating'],
   },
   {
     name: 'what loses in a round of a fleet is not logged',
     file: 'datastore/fleet/carrier/close.ts',
-    edit: ['if (losses.length > 0)', 'if (false)'],
+    edit: ['losses.length > 0 || this.#hasAnnounced', 'false'],
     test: [FLEET_SIMULATION, 'loses nothing silently'],
   },
   {
     name: 'a site takes the old objects of a restored hub',
-    file: 'datastore/fleet/carrier/close.ts',
+    file: 'datastore/fleet/carrier/merge-pulled.ts',
     edit: ['isForgotten(record, base.round)', 'false'],
     test: [FLEET_SIMULATION, 'loses nothing silently'],
   },
