@@ -80,7 +80,10 @@ export class GroupLinks {
     this.#batcher.flush();
   }
 
-  /** Pushes a frame with updates of other replicas' logs, after this replica's own, on which it may depend. */
+  /**
+   * Pushes a frame with updates of other replicas' logs, after this replica's own, on which it may
+   * depend.
+   */
   relay(slots: readonly number[], frame: Uint8Array): void {
     this.#batcher.flush();
     const contents = { ackWanted: false, frames: [frame] };

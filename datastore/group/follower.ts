@@ -1,4 +1,7 @@
-/** One session with a primary: this replica copies its versions, and confirms them (group rules 6, 7 and 9). */
+/**
+ * One session with a primary: this replica copies its versions, and confirms them (group rules 6, 7
+ * and 9).
+ */
 import { MalformedError } from '../base/bytes.ts';
 import { limits } from '../base/limits.ts';
 import { unlessDamaged } from '../journal/errors.ts';
@@ -190,7 +193,10 @@ export class Follower {
     if (this.isOpen !== wasOpen) this.#parts.changed();
   }
 
-  /** Gives a content to each version whose record is not its key's head. @returns false if some must be fetched */
+  /**
+   * Gives a content to each version whose record is not its key's head.
+   * @returns false if some must be fetched
+   */
   #findValues({ versions }: Piece): boolean {
     const { store, mesh } = this.#parts;
     for (const version of versions) {

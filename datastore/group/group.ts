@@ -180,8 +180,8 @@ export class Group implements Service {
     const names = this.#parts.roster.missing.map(({ name }) => name);
     if (names.length === 0) return null;
     return (
-      `group "${this.#name}" has lost contact with ${names.join(', ')}. A member that is cut off but still runs ` +
-      'may accept writes and grant locks by itself. Restore the network, or start or remove the member'
+      `group "${this.#name}" has lost contact with ${names.join(', ')}. A member that is cut off but ` +
+      'still runs may accept writes and grant locks by itself. Restore the network, or start or remove the member'
     );
   }
 

@@ -15,7 +15,10 @@ import type { Message } from './messages.ts';
 
 const Kind = { beacon: 0, packet: 1, rerouted: 2 } as const;
 const HOPS_MAX = 8;
-/** How long a packet waits for those that it has overtaken. A slow member looks like a broken link at first. */
+/**
+ * How long a packet waits for those that it has overtaken. A slow member looks like a broken link at
+ * first.
+ */
 const OVERTAKEN_TICKS = 4;
 
 export interface MeshEvents {

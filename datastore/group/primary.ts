@@ -180,7 +180,10 @@ export class Primary {
     for (const feed of this.#feeds.values()) if (feed.isDue(this.#round)) mesh.schedule();
   }
 
-  /** Group rule 9. A joiner's clients must miss none of their writes, and see no lower revision than before. */
+  /**
+   * Group rule 9. A joiner's clients must miss none of their writes, and see no lower revision than
+   * before.
+   */
   admitJoiners(): void {
     if (this.#joins.size === 0 || this.#state !== 'running' || this.isHandingOver) return;
     const { store, mesh, clock } = this.#parts;

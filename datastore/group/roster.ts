@@ -38,7 +38,10 @@ export class Roster {
     return [...this.#others.values()].filter(({ isInGroup, isInReach }) => isInReach && isInGroup !== false);
   }
 
-  /** Those that may be running without this replica: they have fallen silent without saying that they stop. */
+  /**
+   * Those that may be running without this replica: they have fallen silent without saying that they
+   * stop.
+   */
   get missing(): Fellow[] {
     return this.fellows.filter(({ isInReach, standing }) => !isInReach && standing?.role !== 'stopped');
   }

@@ -1,4 +1,7 @@
-/** Stands between the clients' calls and the services, and carries out the plan of each request (plans.ts). */
+/**
+ * Stands between the clients' calls and the services, and carries out the plan of each request
+ * (plans.ts).
+ */
 import { PassThrough } from 'node:stream';
 import type { GrpcFrame, GrpcResponse } from '../api/codec/grpc-frame.ts';
 import type { ServiceContext } from '../api/context.ts';

@@ -50,7 +50,10 @@ export class ServedCalls {
     this.#queued.get(`${from}/${id}`)?.end(errTimeout());
   }
 
-  /** A call that waits for a lock keeps its place: the follower may send it again, and must not lose it then. */
+  /**
+   * A call that waits for a lock keeps its place: the follower may send it again, and must not lose it
+   * then.
+   */
   abandon(from: number): void {
     this.#held = this.#held.filter((held) => held.from !== from);
   }

@@ -2,10 +2,11 @@
  * Versions with given numbers, as the primary of a group sends them and its followers keep them in their
  * journals (group rule 6). A piece is:
  *
- *     varuint revision, compacted revision + 1;  u8 1 if the versions precede the history;  varuint n versions
+ *     varuint revision, compacted revision + 1;  u8 1 if the versions precede the history;
+ *     varuint n versions
  *
- *     version   u8 source;  latin1 key;  varuint mod revision, version;  unless the version is 0 (a deletion):
- *               varuint mod revision - create revision
+ *     version   u8 source;  latin1 key;  varuint mod revision, version
+ *               unless the version is 0 (a deletion):  varuint mod revision - create revision
  *               of a record:  varuint log, Lamport counter
  *               otherwise, unless it is a deletion:  i64 lease, bytes value
  */

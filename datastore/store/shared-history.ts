@@ -89,7 +89,10 @@ export class SharedHistory {
     return this.#state?.met.some((member) => member.slot === slot && member.isInGroup) === true;
   }
 
-  /** Calls a listener when `isFollowing` has changed. It must not write. @returns a function that removes it */
+  /**
+   * Calls a listener when `isFollowing` has changed. It must not write.
+   * @returns a function that removes it
+   */
   onChange(listener: () => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);

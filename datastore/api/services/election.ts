@@ -1,6 +1,6 @@
 /**
  * The Election service (etcd: v3election, and Election in client/v3/concurrency). Holds within one replica
- * only.
+ * or group only.
  */
 import { limits } from '../../base/limits.ts';
 import { errElectionNoLeader, errElectionNotLeader, errMissingLeaderKey } from '../../base/errors.ts';

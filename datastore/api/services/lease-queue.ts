@@ -1,7 +1,7 @@
 /**
  * The queue behind a lock or an election (etcd: client/v3/concurrency). Each waiting client has a key under
  * the queue's prefix, attached to its lease, and it is the turn of the oldest key. A queue is local to one
- * replica: other replicas grant the same lock independently (api/README.md).
+ * replica or group: other replicas grant the same lock independently (api/README.md).
  */
 import { Code, EtcdError, errCompacted, errStopped, errUnavailable } from '../../base/errors.ts';
 import type { KeyChange, KeyRange, KeyValue } from '../../keyspace/types.ts';

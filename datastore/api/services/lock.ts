@@ -1,5 +1,5 @@
 /**
- * The Lock service (etcd: v3lock, and Mutex in client/v3/concurrency). Locks hold within one replica only.
+ * The Lock service (etcd: v3lock, and Mutex in client/v3/concurrency). Locks hold within a replica or group.
  */
 import { errSessionExpired } from '../../base/errors.ts';
 import { type ServiceContext, headerOf } from '../context.ts';
