@@ -10,8 +10,6 @@ import { connect } from './machine.ts';
 import { KUBELET_SETTINGS, kubernetesImage, startContainerd } from './node.ts';
 
 export const INIT_CONFIG = '/etc/init.yaml';
-/** The virtual IP of the guide, at first on node-1. */
-export const VIRTUAL_IP = '192.0.2.40';
 /** The cluster begins with the first. The images of both have the same programs, those of the second. */
 export const VERSIONS = ['v1.36.2', 'v1.36.3'] as const;
 const CONTROL_PLANE = ['kube-apiserver', 'kube-controller-manager', 'kube-scheduler'];
@@ -34,7 +32,7 @@ const initConfig = [
     apiVersion: 'kubeadm.k8s.io/v1beta4',
     kind: 'ClusterConfiguration',
     kubernetesVersion: VERSIONS[0],
-    controlPlaneEndpoint: `${VIRTUAL_IP}:6443`,
+    controlPlaneEndpoint: '192.0.2.41:6443',
     dns: { disabled: true },
     proxy: { disabled: true },
   },
@@ -43,7 +41,7 @@ const initConfig = [
 
 /** Connects the nodes, and writes the configuration for `kubeadm init` on the first. */
 export async function prepareNodes(first: Machine, second: Machine): Promise<void> {
-  await connect(first, ['192.0.2.41', VIRTUAL_IP], second, ['192.0.2.42']);
+  await connect(first, ['192.0.2.41'], second, ['192.0.2.42']);
   // kubeadm takes a node's address from its default route. This one ends at the other node.
   for (const machine of [first, second])
     await machine.mustRun(`

@@ -5,7 +5,7 @@ import { makeCgroups, removeCgroups } from '../../hack/cluster/cgroups.ts';
 import { TempDir } from '../support/temp.ts';
 import { until } from '../support/until.ts';
 import { runGuide } from './guide.ts';
-import { INIT_CONFIG, VIRTUAL_IP, kubeadmImages, prepareKubelet, prepareNodes } from './kubeadm-node.ts';
+import { INIT_CONFIG, kubeadmImages, prepareKubelet, prepareNodes } from './kubeadm-node.ts';
 import { Machine } from './machine.ts';
 
 /** Kinds whose objects do not change by themselves. */
@@ -89,28 +89,18 @@ export const runWithoutKubelet = (show: boolean): Promise<string> =>
     return await runGuide({ name: 'moving-from-etcd', machines: nodes, actions, show });
   });
 
-/** Does what keepalived does when node-1 fails, or is back. */
-async function moveAddress(from: Machine, to: Machine): Promise<void> {
-  await from.mustRun(`ip addr del ${VIRTUAL_IP}/24 dev eth0`);
-  await to.mustRun(`ip addr add ${VIRTUAL_IP}/24 dev eth0 && ip neigh flush all`);
-}
-
-/** Moves the store's address to the other replica. Both apiservers must then see each other's writes. */
+/** Freezes the replica of one node. The other node must go on, and both must then show the same object. */
 async function failOver(from: Machine, to: Machine): Promise<void> {
-  await moveAddress(from, to);
   const kubectl = (node: Machine): string =>
     `kubectl --server https://${node.name}:6443 --request-timeout 5s`;
-  for (const [writer, reader] of [
-    [from, to],
-    [to, from],
-  ] as const) {
-    const name = `${writer.name}-with-${to.name}`;
-    await untilSucceeds(
-      writer,
-      `${kubectl(writer)} create configmap ${name} || ${kubectl(writer)} get configmap ${name}`,
-    );
-    await untilSucceeds(reader, `${kubectl(reader)} get configmap ${name}`);
-  }
+  const object = `configmap without-${from.name}`;
+  const pid = /pid=(\d+)/.exec(await from.mustRun("ss -Hltnp 'sport = :2380'"))![1];
+  await from.mustRun(`kill -STOP ${pid}`);
+  await untilSucceeds(to, `${kubectl(to)} create ${object} || ${kubectl(to)} get ${object}`);
+  await from.mustRun(`kill -CONT ${pid}`);
+  await untilSucceeds(from, `${kubectl(from)} get ${object}`);
+  const shownAt = (node: Machine): Promise<string> => node.mustRun(`${kubectl(node)} get ${object} -o yaml`);
+  assert.equal(await shownAt(from), await shownAt(to));
 }
 
 /** The controllers create service accounts and fill in roles, which the move must find complete. */
