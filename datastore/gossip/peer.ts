@@ -145,7 +145,11 @@ export class Peer {
       this.linkEndedMs = this.#clock.monotonicMs();
       this.stats.connected = false;
       this.stats.bufferedBytes = 0;
-      if (this.#clock.monotonicMs() - session.openedMs >= limits.link_steady_ms) this.#backoff.reset();
+      const wasSteady = this.#clock.monotonicMs() - session.openedMs >= limits.link_steady_ms;
+      // A new incarnation replaces its links several times. Growing pauses between them would split its group.
+      const isInGroup = (session.mine.group ?? '') !== '' && session.mine.group === session.hello?.group;
+      if (wasSteady || (isInGroup && (reason === null || reason.code === closeReasons.duplicateLink.code)))
+        this.#backoff.reset();
     }
     const wasGreeting = this.#greeting === session;
     if (wasGreeting) this.#greeting = null;

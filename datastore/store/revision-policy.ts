@@ -11,7 +11,15 @@ export const revisionPolicy = (replica: Replica): RevisionPolicy => ({
   get striding() {
     return replica.revisions.striding;
   },
-  classify: (revision) => replica.revisions.classify(revision),
+  classify(revision) {
+    const { revisions } = replica;
+    // Clients of etcd read at `mod_revision - 1` for the previous value. That number has the slot of another
+    // member, but is odd, so nobody has issued it.
+    const precedesOwn =
+      revisions.shared !== null && revision % 2 === 1 && revisions.classify(revision + 1) === 'own';
+    const kind = revisions.classify(revision);
+    return kind === 'foreign' && precedesOwn ? 'own' : kind;
+  },
 });
 
 /**

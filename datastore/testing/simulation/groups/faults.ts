@@ -3,6 +3,7 @@ import { limits } from '../../../base/limits.ts';
 import { Client, orRefused } from './clients/client.ts';
 import { evictPod, renewNode, startPod } from './clients/workload.ts';
 import type { Machine } from './machine.ts';
+import { NEEDS_SECOND } from './plan.ts';
 import { FAR, HOME, type World } from './world.ts';
 
 type Fault = (world: World, machine: Machine) => Promise<void>;
@@ -82,6 +83,22 @@ export const FAULTS = {
     await outage(world);
     world.connectAll();
     await world.sleep(100);
+  },
+
+  async isolate(world, machine) {
+    for (const other of world.machines) if (other !== machine) world.net.cut(machine.name, other.name);
+    await outage(world);
+    await outage(world);
+    world.connectAll();
+    await world.sleep(100);
+  },
+
+  /** All members lose power, and return within an election timeout of each other. */
+  async blackout(world) {
+    for (const machine of world.at(HOME)) machine.kill('power');
+    await outage(world);
+    for (const machine of world.at(HOME))
+      world.clock.after(world.random.float() * 300, () => machine.start());
   },
 
   async moveLeader(world) {
@@ -181,7 +198,9 @@ export function possibleFaults(world: World): FaultName[] {
   ];
   // Two replicas without their link are a split group.
   if (size > 2) names.push('cutLink', 'cutLink', 'leave', 'loseDisk', 'restoreDisk');
-  if (world.sites.length > 1) names.push('crashFarAway');
+  if (size === 3 && world.plan.flags.includes(NEEDS_SECOND))
+    names.push(...Array<FaultName>(8).fill('isolate'));
+  names.push(world.sites.length > 1 ? 'crashFarAway' : 'blackout');
   // After a partition, the eviction of a pod is refused for a while.
   if (world.sites.length > 1 && world.apartAtMs === -Infinity)
     names.push(...Array<FaultName>(8).fill('takeoverDuringHeal'));

@@ -20,9 +20,13 @@ export interface Plan extends Pick<SimOptions, 'engine' | 'smallLimits'> {
   readonly flags: readonly string[];
 }
 
+/** With it, a member that is alone answers nothing, so three members cannot split. */
+export const NEEDS_SECOND = '--write-acks=2';
+
 export function drawPlan(random: SimRandom): Plan {
+  const sites = random.pick([[1], [2], [3], [3], [3], [3], [5], [2, 1], [3, 1], [3, 1], [3, 1], [3, 2]]);
   return {
-    sites: random.pick([[1], [2], [3], [3], [3], [3], [5], [2, 1], [3, 1], [3, 1], [3, 1], [3, 2]]),
+    sites,
     distanceMs: 5 + random.below(100),
     electionTimeoutMs: random.pick([1_000, 1_000, 2_000]),
     users: random.chance(0.2),
@@ -31,6 +35,6 @@ export function drawPlan(random: SimRandom): Plan {
     storm: random.chance(0.35),
     engine: random.pick(['tiny', 'small', 'large'] as const),
     smallLimits: random.chance(0.2),
-    flags: [],
+    flags: sites.join() === '3' && random.chance(0.3) ? [NEEDS_SECOND] : [],
   };
 }
