@@ -24,6 +24,7 @@ const SLOW = [
   '**/datastore/lifecycle/(removal|split-cluster).test.ts',
   '**/datastore/fleet/carrier/{link,copies,warnings}.test.ts',
   '**/datastore/fleet/apiserver/objects.test.ts',
+  '**/datastore/fleet/{controller,sharing}/*.test.ts',
   // Many connections, and waits for their timeouts.
   '**/datastore/api/grpc/listener-handshakes.test.ts',
   '**/datastore/api/http/websocket.test.ts',

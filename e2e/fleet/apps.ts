@@ -4,7 +4,7 @@
  *   node e2e/fleet/apps.ts
  */
 import assert from 'node:assert/strict';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { SimulatedNode } from '../../datastore/admin/fleet/simulated-node.ts';
 import { ControlPlane } from '../kubernetes/control-plane.ts';
 import { output } from '../support/output.ts';
@@ -76,10 +76,9 @@ await step(
     writeFileSync(dir.join('manifest.yaml'), manifest);
     assert.equal(await atSite('diff --server-side --force-conflicts -f', dir.join('manifest.yaml')), '');
     assert.equal(await atSite('-n shop get secrets,jobs -o name'), 'secret/bank\n');
-    assert.equal(
-      readFileSync(dir.join('audit.log'), 'utf8').match(/"create".*pods\/a--shop\/migrate/g)?.length,
-      1,
-    );
+    const runs =
+      '-n shop get events -o name --field-selector=involvedObject.name=migrate,reason=SuccessfulCreate';
+    await eventually('the hook has run once', async () => assert.match(await atSite(runs), /^\S+\n$/));
     assert.match(await helm('test', 'till'), /Phase: +Succeeded/);
   },
 );
@@ -88,8 +87,8 @@ await step("the chart's webhook, APIService and rights act at the site, and not 
   const ingress = '-n shop create ingress web --rule=shop.example/=web:80 --dry-run=server';
   await assert.rejects(atSite(ingress), /failed calling webhook "till.example.com"/);
   await atHub(ingress);
-  await assert.rejects(atSite('api-resources'), /sales.example.com/);
-  await atHub('api-resources');
+  const backend = 'get apiservice v1.sales.example.com -o=jsonpath={.spec.service.name}';
+  assert.deepEqual([await atSite(backend), await atHub(backend)], ['absent', '']);
   const secrets = 'get secrets -A --as=system:serviceaccount:shop:till';
   assert.match(await atSite(secrets), /bank/);
   await assert.rejects(atHub(secrets), /Forbidden/);
@@ -132,6 +131,7 @@ await step('helm upgrade waits for the site; a bad image is named, undone, and H
   await fleet(hub.etcd, 'undo', 'shop');
   await atHub('-n shop rollout status deployment till --timeout=3m');
   assert.equal(await running(), 'till:2 1/1 1');
+  await fleet(hub.etcd, 'rollout', 'shop', '--timeout=3m');
   assert.equal(atob(await atSite('-n shop get secret bank -o=jsonpath={.data.key}')), 'first');
   await helm('rollback', 'till', '1', ...WAIT);
   assert.equal(await running(), 'till:1 1/1 1');

@@ -9,7 +9,7 @@ const bank = (annotations) => shared('v1 Secret', 'shop/bank', { data: { key: bt
 const problemsOf = ({ view }) =>
   view.overview().rollouts.flatMap(({ objects }) => objects.flatMap(({ problem }) => problem || []));
 
-async function restartGateway(shop, meanwhile = () => {}) {
+async function restartGateway(shop, meanwhile = async () => {}) {
   shop.fleet.gateway.stop('restart');
   await meanwhile();
   await shop.fleet.startGateway();
