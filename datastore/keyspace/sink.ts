@@ -45,6 +45,25 @@ export interface KeyspaceSinkParts {
   readonly localVersionBase: () => number;
 }
 
+/** The revisions that the writes of one record may use. */
+interface Numbering {
+  readonly revision: number;
+  readonly hasSecondRevision: boolean;
+  /** Only at replay: the last revision that the record used at first, or 0 if it used none. */
+  readonly recorded: number | undefined;
+}
+
+/** A write that has become a head of a key whose siblings are merged, with the key's state before. */
+interface PlacedWrite {
+  readonly entry: KeyEntry;
+  readonly write: RecordWrite;
+  readonly old: RecordWrite | null;
+  readonly hadSiblings: boolean;
+  readonly earlier: Siblings['result'];
+}
+
+type Merged = NonNullable<Siblings['result']>;
+
 /**
  * Applies the replica's records to the keyspace. The outcome depends only on the calls and their order, so
  * that a replay of the journal gives every change the revision that it had before.
@@ -90,34 +109,16 @@ export class KeyspaceSink implements RecordSink {
   applyRecord(record: LogRecord, revision: number, again?: () => number, recorded?: number): boolean {
     for (const listener of this.#recordListeners) listener(record);
     const state = this.#state;
-    const siblings = this.#siblings;
     const { writes } = record;
     // Replacing an object takes two revisions. A record of this replica has only one, because its client
     // waits for that one; and at replay a record uses as many as it did at first.
-    const hasSecondRevision = again !== undefined && recorded !== revision;
+    const at: Numbering = {
+      revision,
+      recorded,
+      hasSecondRevision: again !== undefined && recorded !== revision,
+    };
     let changed = false;
-    for (let i = 0; i < writes.length; i++) {
-      const write = writes[i]!;
-      if (write.space !== Space.client) {
-        this.#system.applyWrite(write, state.appliedRevision);
-        continue;
-      }
-      const entry = state.keys.of(write);
-      const isHidden = this.#changesOnlyHeads(entry);
-      if (siblings === null || !siblings.merger.appliesTo(write.key)) {
-        if (!applyLastWriter(entry, write, this.#onConflict) || isHidden) continue;
-        if (recorded === 0) state.amendAppliedRevision(entry, write);
-        else if (state.addVersion(entry, write, revision)) changed = true;
-      } else if (isHidden) {
-        const placement = siblings.place(entry, write);
-        // The merge reports the conflicts.
-        if (placement === 'sibling') siblings.merge(siblings.get(write.key)!);
-        // A follower gets no version for a merge record.
-        else if (placement === 'only-head' && write.merged && entry.live?.isLocal === false)
-          sharesBytes(entry, write);
-      } else if (this.#applyMerging(siblings, entry, write, revision, hasSecondRevision, recorded))
-        changed = true;
-    }
+    for (let i = 0; i < writes.length; i++) if (this.#applyWrite(writes[i]!, at)) changed = true;
     // A replay with other merge tables may replace no object although the record used two revisions at first.
     if (
       this.#replacements.length > 0 ||
@@ -135,6 +136,32 @@ export class KeyspaceSink implements RecordSink {
     return true;
   }
 
+  /** @returns whether readers will see a change, as do the methods that it calls */
+  #applyWrite(write: RecordWrite, at: Numbering): boolean {
+    const state = this.#state;
+    const siblings = this.#siblings;
+    if (write.space !== Space.client) {
+      this.#system.applyWrite(write, state.appliedRevision);
+      return false;
+    }
+    const entry = state.keys.of(write);
+    const isHidden = this.#changesOnlyHeads(entry);
+    if (siblings === null || !siblings.merger.appliesTo(write.key)) {
+      if (!applyLastWriter(entry, write, this.#onConflict) || isHidden) return false;
+      if (at.recorded !== 0) return state.addVersion(entry, write, at.revision);
+      state.amendAppliedRevision(entry, write);
+      return false;
+    }
+    if (!isHidden) return this.#applyMerging(siblings, entry, write, at);
+    const placement = siblings.place(entry, write);
+    // The merge reports the conflicts.
+    if (placement === 'sibling') siblings.merge(siblings.get(write.key)!);
+    // A follower gets no version for a merge record.
+    else if (placement === 'only-head' && write.merged && entry.live?.isLocal === false)
+      sharesBytes(entry, write);
+    return false;
+  }
+
   /** Whether records change only the heads of a key, and not what it shows. */
   #changesOnlyHeads(entry: KeyEntry): boolean {
     if (this.#state.isFollowing) return true;
@@ -146,21 +173,12 @@ export class KeyspaceSink implements RecordSink {
     );
   }
 
-  /** Applies a write to a key whose siblings are merged. @returns whether readers will see a change */
-  #applyMerging(
-    index: SiblingIndex,
-    entry: KeyEntry,
-    write: RecordWrite,
-    revision: number,
-    hasSecondRevision: boolean,
-    recorded: number | undefined,
-  ): boolean {
-    const state = this.#state;
-    const { merger } = index;
+  /** Applies a write to a key whose siblings are merged. */
+  #applyMerging(index: SiblingIndex, entry: KeyEntry, write: RecordWrite, at: Numbering): boolean {
     const hadSiblings = index.get(write.key) !== undefined;
     const earlier = index.get(write.key)?.result ?? null;
     const { record } = write;
-    const old = entry.write;
+    const placed: PlacedWrite = { entry, write, old: entry.write, hadSiblings, earlier };
     const placement = index.place(entry, write);
     if (placement === 'superseded') return false;
     const siblings = index.get(write.key);
@@ -168,38 +186,63 @@ export class KeyspaceSink implements RecordSink {
     const read = (): Uint8Array | null =>
       result !== null ? result.value : write.valueLength < 0 ? null : write.value;
     const amended = this.#outcomes.amendmentOf(write, () => this.amend?.(write.key, record, read));
-    if (amended !== undefined) {
-      if (sameValue(amended, entry.live?.value ?? null)) return false;
+    if (amended !== undefined) return this.#showAmended(placed, amended, result, at);
+    if (siblings !== undefined && result !== null) return this.#showSiblings(placed, siblings, result, at);
+    return this.#showOnlyHead(placed, index, at);
+  }
+
+  /** The heal wants the key to show another value than its heads have. */
+  #showAmended(
+    { entry, write, earlier }: PlacedWrite,
+    amended: Uint8Array | null,
+    result: Merged | null,
+    { revision, hasSecondRevision }: Numbering,
+  ): boolean {
+    const state = this.#state;
+    if (sameValue(amended, entry.live?.value ?? null)) return false;
+    const replaces =
+      hasSecondRevision &&
+      entry.exists &&
+      amended !== null &&
+      result !== null &&
+      hasDifferentUid(entry.live!.value, result, earlier);
+    const lease = amended === null ? 0n : write.lease;
+    if (replaces) {
+      state.addComputedVersion(entry, null, 0n, revision);
+      this.#replacements.push((second) => state.addComputedVersion(entry, amended, lease, second));
+    } else state.addComputedVersion(entry, amended, lease, revision);
+    return true;
+  }
+
+  #showSiblings(
+    { entry, write, earlier }: PlacedWrite,
+    siblings: Siblings,
+    result: Merged,
+    { revision, hasSecondRevision, recorded }: Numbering,
+  ): boolean {
+    const outcome = this.#outcomes.outcomeOf(write, () => {
+      if (recorded === 0) return null;
+      // Under the rules of an earlier release the write may have changed the key. It keeps that revision.
+      const hadRevision = recorded !== undefined && write.record.writeCount === 1;
+      if (!hadRevision && !differs(entry, siblings.leaseOf(result), result)) return null;
       const replaces =
         hasSecondRevision &&
         entry.exists &&
-        amended !== null &&
-        result !== null &&
-        hasDifferentUid(entry.live!.value, result, earlier);
-      const lease = amended === null ? 0n : write.lease;
-      if (replaces) {
-        state.addComputedVersion(entry, null, 0n, revision);
-        this.#replacements.push((second) => state.addComputedVersion(entry, amended, lease, second));
-      } else state.addComputedVersion(entry, amended, lease, revision);
-      return true;
-    }
-    if (siblings !== undefined && result !== null) {
-      const outcome = this.#outcomes.outcomeOf(write, () => {
-        if (recorded === 0) return null;
-        // Under the rules of an earlier release the write may have changed the key. It keeps that revision.
-        const hadRevision = recorded !== undefined && record.writeCount === 1;
-        if (!hadRevision && !differs(entry, siblings.leaseOf(result), result)) return null;
-        const replaces =
-          hasSecondRevision &&
-          entry.exists &&
-          result.value !== null &&
-          (hasDifferentUid(entry.live!.value, result, earlier) || isRevived(entry.live!.value, result.value));
-        return mergedVersion(siblings, result, replaces);
-      });
-      if (outcome === null) return false;
-      this.#showMerged(entry, siblings, outcome, revision);
-      return true;
-    }
+        result.value !== null &&
+        (hasDifferentUid(entry.live!.value, result, earlier) || isRevived(entry.live!.value, result.value));
+      return mergedVersion(siblings, result, replaces);
+    });
+    if (outcome === null) return false;
+    this.#showMerged(entry, siblings, outcome, revision);
+    return true;
+  }
+
+  #showOnlyHead(
+    { entry, write, old, hadSiblings, earlier }: PlacedWrite,
+    { merger }: SiblingIndex,
+    { revision, hasSecondRevision, recorded }: Numbering,
+  ): boolean {
+    const state = this.#state;
     if (write.merged === true && sharesBytes(entry, write)) return false;
     if (recorded === 0) {
       // With other merge tables a merge record that changed nothing at first changes something at replay. It

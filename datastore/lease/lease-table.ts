@@ -49,9 +49,6 @@ export class LeaseTable {
   keptBy(slot: number): number {
     return this.#kept.get(slot) ?? 0;
   }
-  keepers(): Iterable<number> {
-    return this.#kept.keys();
-  }
 
   /** Adds or updates the lease of a record. */
   applyRecord(id: bigint, record: LeaseRecord, deadline: number): Lease {

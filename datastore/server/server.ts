@@ -2,9 +2,10 @@
 import { readFile } from 'node:fs/promises';
 import { CertificateReloader } from '../api/grpc/certificate-reloader.ts';
 import type { ApiServer } from '../api/server.ts';
-import { ServiceGroup } from '../base/service.ts';
+import { ServiceGroup, type Service } from '../base/service.ts';
 import type { Settings } from '../config/settings.ts';
 import { Discovery } from '../discovery/discovery.ts';
+import type { Host } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
 import { BcryptThread, type PasswordHasher } from '../host/bcrypt.ts';
 import { IdleMemory } from '../host/idle-memory.ts';
@@ -99,6 +100,24 @@ function withinMemory(settings: RunSettings): RunSettings {
   return { ...settings, clientMemoryBytes: Math.min(settings.clientMemoryBytes, bytesMax) };
 }
 
+/** What exists before the store is open. */
+interface Starting {
+  readonly settings: RunSettings;
+  readonly host: Host;
+  readonly log: Logger;
+  readonly discovery: Discovery | null;
+  readonly telemetry: Telemetry;
+  readonly acks: WriteAcks;
+  readonly onFatal: (error: unknown) => void;
+}
+
+/** The store calls these, but they need the open store themselves. */
+interface LaterParts {
+  replication?: Replication;
+  ungrouped?: UngroupedUse | null;
+  damage?: Damage;
+}
+
 async function start(
   services: ServiceGroup,
   settings: RunSettings,
@@ -113,16 +132,7 @@ async function start(
   const host = await withPeerProof(ownHost, settings);
   const names = new Discovery(settings.discovery, host.names, log);
   const discovery = names.enabled ? names : null;
-  const { clientTls, peerTls } = settings;
-  for (const files of [clientTls, peerTls])
-    if (files !== undefined) await createSelfSigned(files, host.clock, log);
-  const clientCertificates =
-    clientTls === undefined
-      ? null
-      : await CertificateReloader.open(clientTls, (path) => readFile(path), host.clock, log);
-  if (clientCertificates !== null) services.add(clientCertificates);
-  const peerCertificates = peerTls === undefined ? null : await followPeerCertificates(peerTls, ownHost, log);
-  if (peerCertificates !== null) services.add(peerCertificates);
+  const certificates = await openCertificates(services, settings, ownHost, log);
 
   // Fails now if the file is missing or empty. It is read again for each request.
   if (settings.adminTokenFile !== '') await readAdminToken(settings.adminTokenFile, (path) => readFile(path));
@@ -134,10 +144,102 @@ async function start(
 
   const acks = new WriteAcks(host.clock, settings.writeAcks);
   if (simulated === undefined) services.add(new IdleMemory(host.clock));
+  const starting: Starting = { settings, host, log, discovery, telemetry, acks, onFatal };
+  const later: LaterParts = {};
+  const store = await openOwnStore(starting, later);
+  services.add(store);
+  telemetry.identify(identityOf(store));
+  logMergeTables(store.mergeTables, log);
+
+  const replication = await createReplication(services, starting, store);
+  later.replication = replication;
+
+  let caughtUp = false;
+  const serving = new ServingState('starting');
+  const quarantine = new QuarantineKeeper({
+    disk: host.disk,
+    clock: host.clock,
+    log,
+    dataDir: settings.dataDir,
+    retentionMs: settings.quarantineRetentionMs,
+    isDiskFull: () => store.diskShortage !== null,
+  });
+  const auth = createAuth({ settings, host, log, store, replication, acks, hasher, tokens });
+  const basics = { settings, host, log, store, replication, serving, quarantine };
+  const drain = createDrain(basics, { ready: () => caughtUp, closeClients: (error) => api.closeAll(error) });
+  const damage = (later.damage = new Damage(basics, onFatal));
+  const ungrouped = (later.ungrouped =
+    settings.group === '' ? new UngroupedUse(host.clock, store, replication) : null);
+  const parts: ReplicaParts = { ...basics, auth, drain, damage, ungrouped };
+  const fleet = new FleetLink(parts);
+  const api = createClientApi({ ...parts, fleet }, telemetry);
+  telemetry.link = () => fleet.status;
+  telemetry.attachStore(() => storeFigures(parts, api));
+
+  // The services below drain and stop in the reverse order.
+  await services.start(quarantine);
+  await services.start(replication);
+  telemetry.attachPeers(
+    () => replication.peers(),
+    () => replication.figures(),
+  );
+  services.add({ stop: () => drain.stop() });
+  // Writes that still wait for peers fail before the client connections close.
+  services.add({ drain: async () => acks.stop(), stop: () => acks.stop() });
+  if (store.readiness !== 'ready') serving.refuse('catching up with the cluster');
+  await services.start(clientPorts(parts, api, certificates.client));
+  await services.start(
+    new Removal({ store, replication, drain, clock: host.clock, random: host.random, log }),
+  );
+
+  await services.start(fleet);
+  await services.start(damage);
+
+  const ready = replication.ready.then((reason) => {
+    caughtUp = true;
+    if (drain.state === 'serving') serving.serve();
+    quarantine.lookSoon();
+    return reason;
+  });
+  // If the replica must end first, `onFatal` has the reason.
+  ready.catch(() => undefined);
+  return {
+    parts,
+    api,
+    ready,
+    reload: certificates.reload,
+    stop: () => services.drain().finally(() => services.stop()),
+  };
+}
+
+async function openCertificates(
+  services: ServiceGroup,
+  settings: Settings,
+  host: NodeHost,
+  log: Logger,
+): Promise<{ client: CertificateReloader | null; reload: () => Promise<void> }> {
+  const { clientTls, peerTls } = settings;
+  for (const files of [clientTls, peerTls])
+    if (files !== undefined) await createSelfSigned(files, host.clock, log);
+  const clientCertificates =
+    clientTls === undefined
+      ? null
+      : await CertificateReloader.open(clientTls, (path) => readFile(path), host.clock, log);
+  if (clientCertificates !== null) services.add(clientCertificates);
+  const peerCertificates = peerTls === undefined ? null : await followPeerCertificates(peerTls, host, log);
+  if (peerCertificates !== null) services.add(peerCertificates);
+  return {
+    client: clientCertificates,
+    async reload() {
+      await clientCertificates?.reload();
+      await peerCertificates?.reload();
+    },
+  };
+}
+
+async function openOwnStore(starting: Starting, later: LaterParts): Promise<Store> {
+  const { settings, host, log, discovery, telemetry, acks, onFatal } = starting;
   let openedStore: Store | null = null;
-  let started: Replication | null = null;
-  let ungrouped: UngroupedUse | null = null;
-  let damage: Damage | null = null;
   const store = await openStore(
     host,
     {
@@ -162,17 +264,17 @@ async function start(
       mergePrefix: settings.mergePrefix,
       ...(settings.writeAcks > 1 ? { acknowledged: (clock: number) => acks.wait(clock) } : {}),
       journalObserver: telemetry.journal,
-      awayMs: (slot) => started?.keeperAwayMs(slot) ?? 0,
-      catchUpMs: () => started?.gossip.catchUps.ownMs() ?? 0,
-      onConflict: (conflict) => ungrouped?.conflict(conflict),
-      onDamage: (error) => damage?.found(error),
+      awayMs: (slot) => later.replication?.keeperAwayMs(slot) ?? 0,
+      catchUpMs: () => later.replication?.gossip.catchUps.ownMs() ?? 0,
+      onConflict: (conflict) => later.ungrouped?.conflict(conflict),
+      onDamage: (error) => later.damage?.found(error),
       onFatal: (error) =>
         onFatal(
           openedStore === null
             ? error
-            : explainFatalError(damage?.explain(error) ?? error, openedStore, settings.dataDir),
+            : explainFatalError(later.damage?.explain(error) ?? error, openedStore, settings.dataDir),
         ),
-      ...simulated?.storeOptions,
+      ...settings.simulated?.storeOptions,
     },
     log,
   ).catch((error: unknown) => {
@@ -181,10 +283,15 @@ async function start(
     return recoverFromPeers(settings, host, log, error, discovery, settings.discoveryService);
   });
   openedStore = store;
-  services.add(store);
-  telemetry.identify(identityOf(store));
-  logMergeTables(store.mergeTables, log);
+  return store;
+}
 
+async function createReplication(
+  services: ServiceGroup,
+  starting: Starting,
+  store: Store,
+): Promise<Replication> {
+  const { settings, host, log, discovery, telemetry, acks, onFatal } = starting;
   const moved = new MovedMembers(settings, host, store, log);
   await services.start(moved);
   const replication = new Replication(
@@ -200,64 +307,42 @@ async function start(
     log,
     onFatal,
   );
-  started = replication;
   acks.holders = (clock) => replication.gossip.countHolders(clock);
+  return replication;
+}
 
-  let caughtUp = false;
-  const serving = new ServingState('starting');
-  const drain = new DrainController({
+function createDrain(
+  parts: Pick<ReplicaParts, 'host' | 'log' | 'store' | 'replication' | 'serving' | 'quarantine'>,
+  clients: { ready: () => boolean; closeClients: ApiServer['closeAll'] },
+): DrainController {
+  const { host, log, store, replication, serving, quarantine } = parts;
+  return new DrainController({
     serving,
     clock: host.clock,
     log,
     membership: store.membership,
-    ready: () => caughtUp,
+    ...clients,
     announce(draining) {
       replication.gossip.announceDrain(draining);
       if (replication.group !== null) replication.group.isLeaving = draining;
     },
-    closeClients: (error) => api.closeAll(error),
     handOverLeases: () => handOverLeases(store, replication),
     waitForReplication: (withinMs, cancelled) => replication.waitForReplication(withinMs, cancelled),
     laggingMembers: () => replication.laggingMembers(),
     obstacle: () => replication.drainObstacle() ?? quarantine.drainObstacle,
   });
-  const quarantine = new QuarantineKeeper({
-    disk: host.disk,
-    clock: host.clock,
-    log,
-    dataDir: settings.dataDir,
-    retentionMs: settings.quarantineRetentionMs,
-    isDiskFull: () => store.diskShortage !== null,
-  });
-  const auth = createAuth({ settings, host, log, store, replication, acks, hasher, tokens });
-  const basics = { settings, host, log, store, replication, serving, quarantine };
-  damage = new Damage(basics, onFatal);
-  if (settings.group === '') ungrouped = new UngroupedUse(host.clock, store, replication);
-  const parts: ReplicaParts = { ...basics, auth, drain, damage, ungrouped };
-  const fleet = new FleetLink(parts);
-  const api = createClientApi({ ...parts, fleet }, telemetry);
-  telemetry.link = () => fleet.status;
-  telemetry.attachStore(() => storeFigures(parts, api));
+}
 
-  // The services below drain and stop in the reverse order.
-  await services.start(quarantine);
-  await services.start(replication);
-  telemetry.attachPeers(
-    () => replication.peers(),
-    () => replication.figures(),
-  );
-  services.add({ stop: () => drain.stop() });
-  // Writes that still wait for peers fail before the client connections close.
-  services.add({ drain: async () => acks.stop(), stop: () => acks.stop() });
-  if (store.readiness !== 'ready') serving.refuse('catching up with the cluster');
-  await services.start({
+function clientPorts(parts: ReplicaParts, api: ApiServer, certificates: CertificateReloader | null): Service {
+  const { settings, log, replication, serving } = parts;
+  return {
     async run() {
       await api.open({
         client: settings.listenClientUrls,
         http: settings.listenClientHttpUrls,
         metrics: settings.listenMetricsUrls,
         admin: settings.listenAdminUrls,
-        certificates: clientCertificates,
+        certificates,
       });
       for (const { url, tls } of [...settings.listenClientUrls, ...settings.listenClientHttpUrls])
         log.info('serving client traffic', { url, tls });
@@ -268,32 +353,6 @@ async function start(
       await api.drain(CALL_GRACE_MS);
     },
     stop: () => api.stop(),
-  });
-
-  await services.start(
-    new Removal({ store, replication, drain, clock: host.clock, random: host.random, log }),
-  );
-
-  await services.start(fleet);
-  await services.start(damage);
-
-  const ready = replication.ready.then((reason) => {
-    caughtUp = true;
-    if (drain.state === 'serving') serving.serve();
-    quarantine.lookSoon();
-    return reason;
-  });
-  // If the replica must end first, `onFatal` has the reason.
-  ready.catch(() => undefined);
-  return {
-    parts,
-    api,
-    ready,
-    async reload() {
-      await clientCertificates?.reload();
-      await peerCertificates?.reload();
-    },
-    stop: () => services.drain().finally(() => services.stop()),
   };
 }
 
