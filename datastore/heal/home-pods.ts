@@ -19,7 +19,7 @@ import {
   withoutDeletion,
 } from './fields.ts';
 import { TEMPLATE_GENERATION } from './generations.ts';
-import { NODES, taintsOf } from './nodes.ts';
+import { evictsPods, NODES, taintsOf } from './nodes.ts';
 import { pathOfOwner, workloadOf } from './owners.ts';
 import { isEvicted, isReady, isRunning, isUnstarted, nodeOf, PODS, serves } from './pods.ts';
 import type { Amendment, Arrival, HealRule, Objects } from './rule.ts';
@@ -91,8 +91,12 @@ export class HomePods implements HealRule {
     if (knowledge === 'informed' || isUnstarted(shown)) return null;
     if (arrived === null || !isSameObject(shown, arrived)) return this.#removal(subject, shown, arrived);
     if (subject.node !== nodeOf(arrived)) return null;
-    // A peer that has heard of the node again still decides blindly while it holds the pod for unready.
-    if (knowledge === 'settling' && (!isReady(shown) || isReady(arrived))) return null;
+    // A peer that has heard of the node again still decides blindly while it holds the pod for unready, or
+    // the node for tainted.
+    const isMisjudged = (): boolean =>
+      (isReady(shown) && !isReady(arrived)) ||
+      (isEvicted(arrived) && !evictsPods(this.#objects, subject.node));
+    if (knowledge === 'settling' && !isMisjudged()) return null;
     const object = withFieldOf(shown, arrived, 'status');
     if (!isTerminating(arrived) || isTerminating(shown)) return { object, stillHolds: this.#isHome(subject) };
     const wasReady = [arrived, ...versions()].filter(isTerminating).every(isReady);

@@ -40,6 +40,12 @@ export function renewalsIn(objects: Objects, nowMs: number): StoredRenewal[] {
 
 export const taintsOf = ({ tree }: DecodedObject): readonly TreeNode[] => itemsAt(tree, 'spec', 'taints');
 
+/** Whether a node gives Kubernetes a reason to evict its pods. */
+export function evictsPods(objects: Objects, name: string): boolean {
+  const node = objects.get(NODES + name);
+  return node === null || taintsOf(node).some((taint) => textAt(taint, 'effect') === 'NoExecute');
+}
+
 /** The taints that follow from the condition Ready. */
 const isAboutHealth = (taint: TreeNode): boolean =>
   ['node.kubernetes.io/unreachable', 'node.kubernetes.io/not-ready'].includes(textAt(taint, 'key'));

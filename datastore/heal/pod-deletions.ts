@@ -13,7 +13,7 @@ import type { DecodedObject } from '../merge/codec/codec.ts';
 import { isTerminating } from '../merge/terminating.ts';
 import { number, textAt } from '../merge/tree.ts';
 import { controllerReferenceOf, nameOf, namespaceOf, numberAt, withField } from './fields.ts';
-import { NODES, seemsLost, taintsOf } from './nodes.ts';
+import { evictsPods, NODES, seemsLost } from './nodes.ts';
 import { workloadOf } from './owners.ts';
 import { isEvicted, NAME_IN_PODS_LENGTH, nodeOf, PODS, serves } from './pods.ts';
 import type { Objects, Verdict, WriteLater } from './rule.ts';
@@ -92,7 +92,7 @@ export class PodDeletions {
 
   #decide(path: string, pod: DecodedObject): Verdict {
     if (!serves(pod)) return null;
-    if (isEvicted(pod) && !this.#isTainted(nodeOf(pod)))
+    if (isEvicted(pod) && !evictsPods(this.#objects, nodeOf(pod)))
       return { refused: 'the node of this pod is reachable again' };
     const workload = workloadOf(this.#objects, pod);
     if (workload === null || isTerminating(workload.object)) return null;
@@ -117,11 +117,6 @@ export class PodDeletions {
     const workload = this.#objects.get(path);
     if (workload !== null && numberAt(workload.tree, ...OBSERVED) !== 0)
       this.#objects.write(path, withField(workload, OBSERVED, number('0')));
-  }
-
-  #isTainted(name: string): boolean {
-    const node = this.#objects.get(NODES + name);
-    return node === null || taintsOf(node).some((taint) => textAt(taint, 'effect') === 'NoExecute');
   }
 
   /** The pods of a site that has lost power arrive as ready, and only their nodes tell. */

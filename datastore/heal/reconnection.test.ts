@@ -255,6 +255,21 @@ describe('while the sites reconnect', () => {
     await sites.set(B, 'pods/shop/web-2', ending(owned));
   });
 
+  test('a ready pod runs on if it is evicted for a taint that its home has reverted', async () => {
+    const node = (...taints) => object('v1', 'Node', 'b1', 'n', { spec: { taints } });
+    const sites = await cutSites({ 'minions/b1': node(), [POD]: pod() });
+    await sites.set(A, 'minions/b1', node({ key: 'node.kubernetes.io/unreachable', effect: 'NoExecute' }));
+    sites.connect();
+    await sites.pull(sites.stores[A], sites.stores[B]);
+    const { status } = pod();
+    await sites.set(A, POD, {
+      ...ending(pod()),
+      status: { ...status, conditions: [...status.conditions, EVICTION] },
+    });
+    await sites.heal();
+    expect(agreed(sites, POD)).toEqual(pod());
+  });
+
   test('nothing waits at a site without a leader', async () => {
     const sites = await reconnecting({
       'leases/kube-system/kube-controller-manager': lease('kcm', { holderIdentity: 'b' }),

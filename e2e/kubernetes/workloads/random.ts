@@ -6,6 +6,7 @@
  *   one site changes workloads, and no change is under way when the link is cut.
  * - Kubernetes itself goes below `maxUnavailable` if a Deployment is scaled during a rollout. So a workload
  *   is either scaled or rolled out.
+ * - Without a grace period, Kubernetes replaces the pod of a StatefulSet while it still runs.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { SimRandom } from '../../../datastore/testing/sim-random.ts';
@@ -44,7 +45,10 @@ async function createWorkloads(scene: Scene, random: SimRandom): Promise<Action[
   for (const [i, kind] of kinds.entries()) {
     if (i > 1 && random.chance(0.3)) continue;
     const most = kind === 'Deployment' ? 6 : 3;
-    const pods = { isSlow: random.chance(0.5), graceSeconds: random.chance(0.3) ? 0 : 30 };
+    const pods = {
+      isSlow: random.chance(0.5),
+      graceSeconds: random.chance(0.3) && kind !== 'StatefulSet' ? 0 : 30,
+    };
     const options = {
       ...pods,
       replicas: 2 + random.below(most - 1),
