@@ -4,7 +4,7 @@
  *
  *   npm run bench -- [--only NAMES] [--rounds 3] [--scale 1] [--earlier CHECKOUT] [--profile DIR] [--write]
  *
- * --only     parts, or steps of them, with commas between; see PARTS. `million` runs only if it is named
+ * --only     parts, or steps of them, with commas between; see PARTS. The optional ones run only if named
  * --scale    multiplies the numbers of operations, pods, watchers and objects, for a short trial
  * --earlier  also measures puts and ranges of the EdgeStore in that checkout, which has its node_modules
  * --profile  every replica that is stopped, and not killed, leaves a CPU profile in that directory
@@ -19,6 +19,8 @@ import { TempDir } from '../support/temp.ts';
 import { catchUp } from './figures/catch-up.ts';
 import { divided } from './figures/divided.ts';
 import { footprint, FOOTPRINT_STEPS, million } from './figures/footprint.ts';
+import { group, groupFar, groupSize } from './figures/group.ts';
+import { hardHeals, heal } from './figures/heal.ts';
 import { heartbeats } from './figures/heartbeats.ts';
 import { kubernetes } from './figures/kubernetes.ts';
 import { lists } from './figures/lists.ts';
@@ -26,7 +28,9 @@ import { publish } from './figures/pages.ts';
 import type { Findings, Part } from './figures/part.ts';
 import { partition } from './figures/partition.ts';
 import { replicas } from './figures/replicas.ts';
+import { sizes } from './figures/sizes.ts';
 import { throughput, THROUGHPUT_STEPS } from './figures/throughput.ts';
+import { traffic, TRAFFIC_STEPS } from './figures/traffic.ts';
 import { releaseLauncher } from './release-launcher.ts';
 
 interface Entry {
@@ -39,6 +43,12 @@ interface Entry {
 
 const PARTS: Readonly<Record<string, Entry>> = {
   heartbeats: { run: heartbeats, isIdle: true },
+  traffic: { run: traffic, steps: TRAFFIC_STEPS },
+  group: { run: group },
+  'group-size': { run: groupSize },
+  'group-far': { run: groupFar },
+  sizes: { run: sizes },
+  heal: { run: heal },
   partition: { run: partition },
   kubernetes: { run: kubernetes },
   footprint: { run: footprint, steps: FOOTPRINT_STEPS },
@@ -47,6 +57,7 @@ const PARTS: Readonly<Record<string, Entry>> = {
   lists: { run: lists },
   replicas: { run: replicas },
   divided: { run: divided },
+  'hard-heals': { run: hardHeals, isOptional: true },
   million: { run: million, isOptional: true },
 };
 

@@ -90,23 +90,27 @@ export const WRITES: Workload = {
   start: writes,
 };
 
+export const LINEARIZABLE_READS: Workload = {
+  name: 'Linearizable reads',
+  description: 'The same, but each replica first asks the others for their latest writes.',
+  start: reads(false),
+};
+
+export const WATCH_EVENTS: Workload = {
+  name: 'Watch events',
+  description:
+    `${WATCHED_KEYS} keys have ${WATCHERS_PER_KEY} watchers each. ` +
+    'The latency is that from a put until its last event; then the next put follows.',
+  start: watches,
+};
+
 export const workloads: readonly Workload[] = [
   {
     name: 'Serializable reads',
     description: `${CLIENTS} clients on ${CONNECTIONS} connections read a value of ${VALUE_BYTES} B.`,
     start: reads(true),
   },
-  {
-    name: 'Linearizable reads',
-    description: 'The same, but each replica first asks the others for their latest writes.',
-    start: reads(false),
-  },
-  {
-    name: 'Watch events',
-    description:
-      `${WATCHED_KEYS} keys have ${WATCHERS_PER_KEY} watchers each. ` +
-      'The latency is that from a put until its last event; then the next put follows.',
-    start: watches,
-  },
+  LINEARIZABLE_READS,
+  WATCH_EVENTS,
   WRITES,
 ];

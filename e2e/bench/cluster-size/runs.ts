@@ -12,7 +12,14 @@ import { Sites } from '../wan/sites.ts';
 import { kubernetes } from './kubernetes.ts';
 import type { ExperimentRun, LoadRun, Outcomes } from './results.ts';
 
-const MANY: BenchCase = { id: 'many', op: 'put', clients: 1_000, conns: 100, total: 0, valueBytes: 256 };
+export const MANY: BenchCase = {
+  id: 'many',
+  op: 'put',
+  clients: 1_000,
+  conns: 100,
+  total: 0,
+  valueBytes: 256,
+};
 /** The load generator needs this many for its percentiles. Each may take four delays. */
 const SINGLE_PUTS = 110;
 const WARM_UP_PUTS = 5_000;
@@ -20,7 +27,7 @@ const CATCH_UP_S = 600;
 export const PARTITION = { cutS: 5, healS: 20, endS: 30, pauseMs: 100, timeoutMs: 1_000 } as const;
 
 /** Waits until every member holds what all members have acknowledged. @returns the seconds that it took */
-async function catchUp({ endpoints }: Sites, name: string): Promise<number> {
+export async function catchUp({ endpoints }: Sites, name: string): Promise<number> {
   const clients = endpoints.map((endpoint) => new Rpc(endpoint));
   const startMs = performance.now();
   try {

@@ -14,8 +14,8 @@ interface LinksConfig {
 type Command =
   /** Cuts a member off without closing connections; null heals all links. */
   | { readonly isolate: number | null }
-  /** Changes the delay between all sites. */
-  | { readonly delayMs: number }
+  /** Changes the delay between all sites, or only to and from one. */
+  | { readonly delayMs: number; readonly site: number | null }
   /** Opens a port that forwards to this one with the delay between two sites. */
   | { readonly target: number };
 
@@ -54,9 +54,9 @@ export class Links implements AsyncDisposable {
     await this.#send({ isolate: null });
   }
 
-  /** Changes the delay between all sites. */
-  async setDelay(delayMs: number): Promise<void> {
-    await this.#send({ delayMs });
+  /** Changes the delay between all sites, or only to and from one. */
+  async setDelay(delayMs: number, site: number | null = null): Promise<void> {
+    await this.#send({ delayMs, site });
   }
 
   /** Returns a port that forwards to this one with the delay between two sites. */
@@ -87,9 +87,11 @@ async function work(
   const pairs = await PeerLinks.start(targets, ports, delayMs);
   const execute = async (command: Command): Promise<number> => {
     if ('target' in command) return (await TcpProxy.start(command.target, { delayMs })).port;
-    if ('delayMs' in command)
-      for (const from of targets.keys()) for (const to of targets.keys()) pairs.shape(from, to, command);
-    else if (command.isolate === null) pairs.healAll();
+    if ('delayMs' in command) {
+      for (const from of targets.keys())
+        for (const to of targets.keys())
+          if ([null, from, to].includes(command.site)) pairs.shape(from, to, { delayMs: command.delayMs });
+    } else if (command.isolate === null) pairs.healAll();
     else pairs.isolate(command.isolate, true);
     return 0;
   };

@@ -56,7 +56,7 @@ export async function latencies(sites: Sites, total: number, together: boolean):
 /**
  * The site of etcd's leader; null if there is none. (In EdgeStore each replica reports itself as the leader.)
  */
-export async function leader(sites: Sites): Promise<number | null> {
+export async function leader(sites: Pick<Sites, 'endpoints'>): Promise<number | null> {
   const found = await Promise.all(
     sites.endpoints.map(async (endpoint) => {
       const response = await fetch(`${endpoint}/v3/maintenance/status`, { method: 'POST', body: '{}' });

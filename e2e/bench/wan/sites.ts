@@ -28,7 +28,13 @@ export class Sites implements AsyncDisposable {
   }
 
   /** Starts `count` sites with a one-way delay of `delayMs` between them, and waits until all are ready. */
-  static async start(launcher: Launcher, count: number, delayMs: number, dir: TempDir): Promise<Sites> {
+  static async start(
+    launcher: Launcher,
+    count: number,
+    delayMs: number,
+    dir: TempDir,
+    flagsOf: (site: number) => readonly string[] = () => [],
+  ): Promise<Sites> {
     const ports = await freePorts(count * 3);
     const peers = ports.slice(0, count);
     const links = await Links.start(peers, ports.slice(count, count * 2), delayMs);
@@ -64,6 +70,7 @@ export class Sites implements AsyncDisposable {
         '--initial-cluster-state',
         'new',
         ...(launcher.kind === 'edgestore' ? ['--peer-insecure'] : []),
+        ...flagsOf(i),
       ];
       return new Program({
         name: `${launcher.kind} n${i}`,
