@@ -44,6 +44,11 @@ const primaryOf = (endpoints: readonly string[]): Promise<number> =>
 
 /** The longest time without an acknowledged put at a follower, while the primary ends. It is started again. */
 async function pauseMs({ members, endpoints }: Cluster, how: 'kill' | 'stop'): Promise<number> {
+  // The member that was started last may still cause an election.
+  for (const endpoint of endpoints) {
+    const client = new Rpc(endpoint);
+    await until('a member takes puts', 60, () => client.put('pause', '')).finally(() => client.close());
+  }
   const primary = await primaryOf(endpoints);
   using stack = new DisposableStack();
   const rpc = stack.adopt(new Rpc(endpoints[(primary + 1) % endpoints.length]!), (client) => client.close());
