@@ -74,6 +74,11 @@ export const gossipLimits = {
   packing_peers: 4,
   packed_bytes_min: 200,
   packed_bytes: 4_096,
+  /** Compression takes up to 6 MiB for each link, so with more peers only those of the group get it. */
+  compression_peers: 7,
+  /** Shorter messages are not worth the time, and on a metered link their bundle does as well. */
+  compressed_bytes_min: 512,
+  compressed_metered_bytes_min: 2_048,
   /** A link that has inflated this much continues in the next turn (paced-input.ts). */
   inflated_turn_bytes: 65_536,
   /** How long a replica that stops, or closes a link, goes on sending. The rest is lost, with the reason. */

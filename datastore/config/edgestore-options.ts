@@ -129,6 +129,15 @@ export const edgestoreOptions = {
         compressed, and heartbeats wait up to ${limits.metered_delay_ms / 1_000} s to be sent together. One
         side of a link is enough. Default: no limit.`,
     },
+    peerCompression: {
+      name: 'peer-compression',
+      type: boolean,
+      default: 'true',
+      help: `
+        Compress what is sent to peers, except Kubernetes' Secrets and the passwords and tokens of users. Turn
+        it off if other values are secret from somebody who can both write keys and see the sizes of packets.
+        One side of a link is enough to turn it off. Metered links are always compressed.`,
+    },
     group: {
       name: 'group',
       type: groupName,

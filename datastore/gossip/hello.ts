@@ -7,6 +7,7 @@
  *     | name | slot | log | run | start time, wall clock ms | configuration number | state | proof
  *     | from version 2 on: log that this one continues + 1, or 0
  *     | if the member is in a group: the byte "G", and its name
+ *     | if it offers compression: the byte "Z"
  */
 import * as encoding from 'lib0/encoding';
 import * as decoding from 'lib0/decoding';
@@ -38,10 +39,13 @@ export interface Hello {
   readonly continuedLog?: LogId | null;
   /** --group. Absent or empty: none. */
   readonly group?: string;
+  /** --peer-compression. */
+  readonly compresses?: boolean;
 }
 
 const MAGIC = Uint8Array.of(0x45, 0x64, 0x53, 0x74);
 const GROUP_TAG = 0x47;
+const COMPRESSION_TAG = 0x5a;
 const MEMBER_ID_BYTES = 8;
 /** The first version with `continuedLog`. */
 const CONTINUES_VERSION = 2;
@@ -69,6 +73,7 @@ export function encodeHello(to: encoding.Encoder, hello: Hello): void {
     encoding.writeUint8(to, GROUP_TAG);
     encoding.writeVarString(to, hello.group);
   }
+  if (hello.compresses === true) encoding.writeUint8(to, COMPRESSION_TAG);
 }
 
 function readNumber(from: decoding.Decoder, below: number): number {
@@ -119,5 +124,6 @@ export function decodeHello(from: decoding.Decoder): Hello {
     ...hello,
     ...(continues === 0 ? {} : { continuedLog: continues - 1 }),
     ...(group === '' ? {} : { group }),
+    ...(readTag(from, COMPRESSION_TAG) ? { compresses: true } : {}),
   };
 }

@@ -37,6 +37,7 @@ export type Message =
   | { readonly type: 'drain'; readonly draining: boolean }
   | { readonly type: 'bandwidth'; readonly bytesPerS: number }
   | { readonly type: 'bundle'; readonly bytes: Uint8Array }
+  | { readonly type: 'compressed'; readonly bytes: Uint8Array }
   | { readonly type: 'status'; readonly state: MemberState }
   | { readonly type: 'part'; readonly last: boolean; readonly bytes: Uint8Array }
   | { readonly type: MembershipType; readonly bytes: Uint8Array };

@@ -49,6 +49,8 @@ export interface GossipOptions {
   readonly linearizableReads?: LinearizableReads;
   /** Which links are metered. Default: none, unless the peer says so. */
   readonly peerBandwidths?: readonly PeerBandwidth[];
+  /** Offer peers to compress the links (compression.ts). */
+  readonly compresses?: boolean;
   /** Makes a file for a long anti-entropy response. Default: it stays in memory. */
   readonly createSpool?: () => Spool;
   /** The memory for one anti-entropy response. Default: no limit. */

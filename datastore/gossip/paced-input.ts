@@ -8,6 +8,7 @@ import type { Clock, Link } from '../host/host.ts';
 
 /** However short a message is, handling it takes about as long as this many bytes do. */
 const MESSAGE_BYTES = 256;
+const DECOMPRESSED_PER_INFLATED = 16;
 
 export class PacedInput {
   readonly #link: Pick<Link, 'setPaused'>;
@@ -43,6 +44,11 @@ export class PacedInput {
 
   countInflated(message: Uint8Array): void {
     this.#inflatedBytes += MESSAGE_BYTES + message.length;
+  }
+
+  /** Nearly all data comes this way, so a turn takes about as much of it as of plain messages. */
+  countDecompressed(message: Uint8Array): void {
+    this.#inflatedBytes += MESSAGE_BYTES + message.length / DECOMPRESSED_PER_INFLATED;
   }
 
   get #mustPause(): boolean {

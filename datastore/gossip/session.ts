@@ -13,6 +13,7 @@ import type { Clock, Link, PeerCertificate, Timer } from '../host/host.ts';
 import { limits } from '../base/limits.ts';
 import { closeReason, closeReasons } from './close-codes.ts';
 import type { CloseReason } from './close-codes.ts';
+import { Compression, isCompressible } from './compression.ts';
 import type { Hello } from './hello.ts';
 import { MalformedError } from '../base/bytes.ts';
 import { slicesOf } from '../host/time-slices.ts';
@@ -31,6 +32,7 @@ import type { PeerStats } from './types.ts';
 import { METERED_VERSION, PACKED_VERSION, WIRE_VERSION } from './versions.ts';
 import {
   BUNDLE,
+  COMPRESSED,
   decodeMessage,
   decodeWithoutChecksum,
   encodeMessage,
@@ -89,6 +91,9 @@ export class Session {
   readonly #incomplete: IncompleteMessages;
   readonly #output: PacedOutput;
   readonly #packing = new Packing();
+  readonly #compression = new Compression();
+  /** Known from the first message that the peer sends only then. */
+  #isAcceptedByPeer = false;
   readonly #bundles = new BundleCodec();
   /** While a bundle is being received: the first bytes of its messages so far. */
   #bundled: Set<number> | null = null;
@@ -216,8 +221,13 @@ export class Session {
   /** Makes the link a metered one. If both sides name a bandwidth, the lower one counts. */
   meter(bytesPerS: number): void {
     if (this.#state !== 'accepted') return;
-    this.metered ??= new MeteredSender(this.#clock, Infinity, (bundle) =>
-      this.#output.send([bundle], bundle.length),
+    // What waits there is not compressed yet, and must be so before any bundle is.
+    this.#output.flush();
+    this.metered ??= new MeteredSender(
+      this.#clock,
+      Infinity,
+      (bundle) => this.#output.send([bundle], bundle.length),
+      (message) => (this.#compresses(message) ? this.#compression : null),
     );
     const lower = Math.min(this.metered.bytesPerS, Math.max(limits.bandwidth_bytes_min, bytesPerS));
     this.stats!.bandwidth = this.metered.bytesPerS = lower;
@@ -239,11 +249,23 @@ export class Session {
   sendEncoded(bytes: Uint8Array, delayMs = 0): void {
     if (this.#state === 'closed') return;
     if (this.metered !== null && !PRIORITY.has(bytes[0]!)) return this.metered.add(bytes, delayMs);
+    if (this.metered === null && this.#compresses(bytes))
+      return this.#output.send(
+        this.#compression.compressEach(partsOf(bytes, limits.part_bytes)),
+        bytes.length,
+      );
     // In a small cluster it would not be worth the time.
     const packs = this.#peers() >= limits.packing_peers && (this.hello?.versionMax ?? 0) >= PACKED_VERSION;
     const packed = packs ? this.#packing.pack(bytes) : null;
     if (packed !== null) bytes = encodeMessage(packed);
     this.#output.send(partsOf(bytes, limits.part_bytes), bytes.length);
+  }
+
+  #compresses(message: Uint8Array): boolean {
+    const { compresses, group } = this.#mine;
+    if (!this.#isAcceptedByPeer || compresses !== true || this.hello!.compresses !== true) return false;
+    if (this.#peers() > limits.compression_peers && !(group && group === this.hello!.group)) return false;
+    return isCompressible(message);
   }
 
   /** See `Link.cork`. */
@@ -277,6 +299,7 @@ export class Session {
     this.#timer?.cancel();
     this.metered?.stop();
     this.#output.stop();
+    this.#compression.close();
     this.#incomplete.drop(this);
     this.#events.closed(this, reason, here);
   }
@@ -337,6 +360,8 @@ export class Session {
         this.input.countInflated(whole);
         return this.#decode(whole);
       }
+      case 'compressed':
+        return this.#decompress(message.bytes);
       case 'bundle':
         return this.#unbundle(message.bytes);
       case 'config':
@@ -346,6 +371,16 @@ export class Session {
         if (this.#early.length >= limits.early_messages) return this.close(closeReasons.overloaded);
         this.#early.push(message);
     }
+  }
+
+  #decompress(bytes: Uint8Array): void {
+    if (this.#state !== 'accepted' || this.#mine.compresses !== true)
+      return this.close(closeReasons.unexpected);
+    const partBytes = this.#bundled === null ? limits.part_bytes : limits.metered_part_bytes;
+    const message = this.#compression.decompress(bytes, 2 * partBytes);
+    if (message === null) return this.close(closeReasons.malformed);
+    this.input.countDecompressed(message);
+    this.#decode(message);
   }
 
   #unbundle(bundle: Uint8Array): void {
@@ -377,11 +412,13 @@ export class Session {
     if (!last || this.state === 'closed') return;
     const whole = this.#incomplete.take(this);
     // Nested parts would be decoded recursively, to any depth that the peer chooses.
-    if (whole[0] === PART || whole[0] === BUNDLE) return this.close(closeReasons.malformed);
+    if (whole[0] === PART || whole[0] === BUNDLE || whole[0] === COMPRESSED)
+      return this.close(closeReasons.malformed);
     this.#decode(whole);
   }
 
   #pass(message: Message): void {
+    this.#isAcceptedByPeer = true;
     if (message.type === 'frames') this.#framesMs = this.#heardMs;
     if (this.#state === 'accepted') this.#events.message(this, message);
   }

@@ -54,6 +54,10 @@
  *
  *     26 group      bytes                          a beacon or a packet (group/mesh.ts)
  *
+ * Only between replicas whose hellos both offer it:
+ *
+ *     27 compressed  bytes                         a message, in the link's zstd stream (compression.ts)
+ *
  * Numbers 24 and 25 are reserved: replicas of version 7 use them among themselves (versions.ts).
  */
 import * as encoding from 'lib0/encoding';
@@ -99,12 +103,14 @@ const Type = {
   bandwidth: 22,
   bundle: 23,
   group: 26,
+  compressed: 27,
 } as const;
 /** The first bytes of the messages that may be packed. */
 export const PACKABLE: ReadonlySet<number> = new Set([Type.frames, Type.report, Type.pulse]);
-/** The first bytes of a part, a packed message and a bundle. */
+/** The first bytes of a part, a packed message, a compressed one and a bundle. */
 export const PART = Type.part;
 export const PACKED = Type.packed;
+export const COMPRESSED = Type.compressed;
 export const BUNDLE = Type.bundle;
 /** The first bytes of the messages that do not wait in the queue of a metered link. */
 export const PRIORITY: ReadonlySet<number> = new Set([Type.ping, Type.pong, Type.config, Type.agree]);
@@ -184,6 +190,7 @@ function writeBody(to: encoding.Encoder, message: Message): void {
       encoding.writeVarUint8Array(to, message.bytes);
       return;
     case 'bundle':
+    case 'compressed':
     case 'pulse':
     case 'config':
     case 'group':
@@ -210,6 +217,7 @@ function sizeOf(message: Message): number {
     case 'part':
     case 'packed':
     case 'bundle':
+    case 'compressed':
     case 'pulse':
     case 'config':
     case 'group':
@@ -304,6 +312,8 @@ function readBody(type: number, from: decoding.Decoder): Message {
     }
     case Type.config:
       return { type: 'config', bytes: decoding.readVarUint8Array(from).slice() };
+    case Type.compressed:
+      return { type: 'compressed', bytes: decoding.readVarUint8Array(from) };
     case Type.group:
       return { type: 'group', bytes: decoding.readVarUint8Array(from) };
     case Type.agree:

@@ -5,6 +5,7 @@
 import type { Identity } from '../auth/types.ts';
 import { MalformedError } from '../base/bytes.ts';
 import type { Reader, Writer } from '../base/bytes.ts';
+import { SECRET_MARK } from '../gossip/compression.ts';
 import { readPiece, writePiece } from '../keyspace/copied-versions.ts';
 import type { Piece } from '../keyspace/copied-versions.ts';
 import { readVector, writeVector } from '../replica/log/vector.ts';
@@ -24,6 +25,11 @@ const bytes: Field<Uint8Array> = { write: (w, value) => w.bytes(value), read: (r
 const lease: Field<bigint> = { write: (w, value) => w.i64(value), read: (r) => r.i64() };
 const vector: Field<Vector> = { write: writeVector, read: readVector };
 const piece: Field<Piece> = { write: writePiece, read: readPiece };
+
+const secret: Field<string> = {
+  write: (w, value) => w.utf8(SECRET_MARK + value),
+  read: (r) => r.utf8().slice(SECRET_MARK.length),
+};
 
 const optional = <T>(field: Field<T>): Field<T | null> => ({
   write: (w, value) => (value === null ? w.u8(0) : field.write(w.u8(1), value)),
@@ -110,7 +116,7 @@ const layouts = {
     id: number,
     method: key,
     identity: optional(struct<Identity>({ user: text, revision: optional(number) })),
-    token: optional(text),
+    token: optional(secret),
     commonName: optional(text),
     request: bytes,
   }),

@@ -35,6 +35,7 @@ export type ReplicationSettings = Pick<Settings, 'dataDir' | 'joining' | 'listen
       Settings,
       | 'linearizableReads'
       | 'peerBandwidths'
+      | 'peerCompression'
       | 'writeAcks'
       | 'group'
       | 'electionTimeoutMs'
@@ -366,6 +367,7 @@ export class Replication implements Service {
       onConverged: (seconds) => settings.onConverged?.(seconds),
       linearizableReads: settings.linearizableReads ?? 'local',
       peerBandwidths: settings.peerBandwidths ?? [],
+      compresses: settings.peerCompression ?? false,
       ackWanted: (settings.writeAcks ?? 1) > 1,
     });
   }

@@ -5,6 +5,7 @@
  */
 import { limits } from '../../base/limits.ts';
 import type { Clock, Timer } from '../../host/host.ts';
+import type { Compression } from '../compression.ts';
 import { partsOf } from '../parts.ts';
 import { encodeMessage, withoutChecksum } from '../wire.ts';
 import { BundleCodec } from './bundles.ts';
@@ -21,12 +22,15 @@ export class MeteredSender {
   bytesPerS: number;
   readonly #clock: Clock;
   readonly #send: (message: Uint8Array) => void;
+  readonly #compressionFor: (message: Uint8Array) => Compression | null;
   readonly #codec = new BundleCodec();
   /** The next message is the last one of `#head`, or else the first one of `#tail`. */
   #head: Uint8Array[] = [];
   #tail: Uint8Array[] = [];
   /** The rest of the message that has begun to leave; the next part is the last one. */
   #parts: Uint8Array[] = [];
+  /** For these parts. It looks much further back than a bundle does. */
+  #compression: Compression | null = null;
   #queuedBytes = 0;
   #pulse: Uint8Array | null = null;
   #report: (() => Uint8Array) | null = null;
@@ -36,7 +40,13 @@ export class MeteredSender {
   #timer: Timer | null = null;
   #stopped = false;
 
-  constructor(clock: Clock, bytesPerS: number, send: (message: Uint8Array) => void) {
+  constructor(
+    clock: Clock,
+    bytesPerS: number,
+    send: (message: Uint8Array) => void,
+    compressionFor: (message: Uint8Array) => Compression | null = () => null,
+  ) {
+    this.#compressionFor = compressionFor;
     this.#clock = clock;
     this.bytesPerS = bytesPerS;
     this.#send = send;
@@ -109,12 +119,14 @@ export class MeteredSender {
     if (this.#parts.length === 0) {
       if (this.#head.length === 0) [this.#head, this.#tail] = [this.#tail.reverse(), this.#head];
       const message = this.#head.pop()!;
+      const isLong = message.length >= limits.compressed_metered_bytes_min;
+      this.#compression = isLong ? this.#compressionFor(message) : null;
       this.#parts = [...partsOf(message, limits.metered_part_bytes)].reverse();
       this.#queuedBytes += this.#parts.reduce((sum, { length }) => sum + length, -message.length);
     }
     const part = this.#parts.pop()!;
     this.#queuedBytes -= part.length;
-    return part;
+    return this.#compression?.compress(part) ?? part;
   }
 
   #sendWithin(delayMs: number): void {

@@ -1,6 +1,7 @@
 /** What strangers and peers send on a link: the proof of membership, and all messages of gossip. */
 import { MalformedError, Reader } from '../../../base/bytes.ts';
 import { limits } from '../../../base/limits.ts';
+import { Compression } from '../../../gossip/compression.ts';
 import type { Hello } from '../../../gossip/hello.ts';
 import { receiveOrClose } from '../../../gossip/membership-messages.ts';
 import { BundleCodec } from '../../../gossip/metered/bundles.ts';
@@ -77,6 +78,7 @@ const helloOf = (slot: number): Hello => ({
   state: 'ready',
   proof: new Uint8Array(0),
   continuedLog: null,
+  compresses: true,
 });
 
 const configuration = {
@@ -188,13 +190,17 @@ export const peerMessages: Parser = {
         session.start();
         if (!random.chance(0.05)) link.onMessage(new Uint8Array(changed(random, hello, 0.2)));
         const bundles = random.chance(0.1) ? new BundleCodec() : null;
+        const compression = random.chance(0.2) ? new Compression() : null;
         for (let count = 1 + random.below(3); count > 0; count--) {
-          const message = withContent(random);
+          let message = withContent(random);
+          if (compression !== null)
+            message = changed(random, compression.compress(message.subarray(0, limits.part_bytes)), 0.5);
           const bytes = bundles?.encode([message, random.pick(encoded)].map(withoutChecksum));
           const sent =
             bytes === undefined ? message : changed(random, encodeMessage({ type: 'bundle', bytes }), 0.3);
           link.onMessage(new Uint8Array(sent));
         }
+        compression?.close();
         if (unexpected !== null && !(unexpected instanceof MalformedError)) throw unexpected;
         return end;
       },

@@ -48,6 +48,7 @@ export function settingsOf(config: NodeConfig, options: SimOptions, joining: boo
     localKeys: options.localKeys,
     quotaBytes: options.quotaBytes,
     peerBandwidths: options.peerBandwidths,
+    peerCompression: options.peerCompression,
   };
   return settings as Settings;
 }

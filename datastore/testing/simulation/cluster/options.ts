@@ -21,6 +21,8 @@ export interface SimOptions {
   readonly engine: 'tiny' | 'small' | 'large';
   /** --peer-bandwidth */
   readonly peerBandwidths: readonly PeerBandwidth[];
+  /** Scenarios do without unless they ask for it: they fill slow links with values of one letter. */
+  readonly peerCompression: boolean;
   /**
    * Whether the replicas have the default merge table instead of that of checks/object-model.ts. That one is
    * published, which fills a third of a small segment and counts towards the quota.
@@ -38,6 +40,7 @@ export const defaultOptions: SimOptions = {
   smallLimits: false,
   engine: 'small',
   peerBandwidths: [],
+  peerCompression: false,
 };
 
 export function drawOptions(random: SimRandom): SimOptions {
@@ -49,6 +52,7 @@ export function drawOptions(random: SimRandom): SimOptions {
     peerSecret: random.chance(0.05),
     grpc: random.chance(0.25),
     smallLimits: random.chance(0.35),
+    peerCompression: true,
     peerBandwidths: random.chance(0.15)
       ? [{ name: random.pick(['*', 'r0', 'r1']), bytesPerS: random.pick([20_000, 1_000_000]) }]
       : [],

@@ -1,0 +1,57 @@
+/**
+ * Node's zstd as a stream that is flushed after each message, synchronously. The documented streams work in
+ * the thread pool, where messages would wait behind the journal, and the documented synchronous functions
+ * forget all earlier messages. So this calls the handle that both are built on.
+ */
+import { constants, createZstdCompress, createZstdDecompress } from 'node:zlib';
+import type { ZstdCompress, ZstdDecompress } from 'node:zlib';
+
+interface StreamInternals {
+  /** null after an error or the end. */
+  readonly _handle: {
+    writeSync(
+      flush: number,
+      from: Uint8Array,
+      at: number,
+      length: number,
+      to: Uint8Array,
+      toAt: number,
+      room: number,
+    ): void;
+  } | null;
+  /** After a write: the room that is left in the output, and the bytes that are left of the input. */
+  readonly _writeState: Uint32Array;
+}
+
+/** Each end keeps the last 2 MiB, which are about 500 objects. A peer that asks for more is refused. */
+const WINDOW_LOG = 21;
+
+export class ZstdStream {
+  readonly #stream: ZstdCompress | ZstdDecompress;
+
+  private constructor(stream: ZstdCompress | ZstdDecompress) {
+    // `process` reports errors.
+    this.#stream = stream.on('error', () => {});
+  }
+
+  static compressor(): ZstdStream {
+    const params = { [constants.ZSTD_c_compressionLevel]: 3, [constants.ZSTD_c_windowLog]: WINDOW_LOG };
+    return new ZstdStream(createZstdCompress({ params }));
+  }
+
+  static decompressor(): ZstdStream {
+    return new ZstdStream(createZstdDecompress({ params: { [constants.ZSTD_d_windowLogMax]: WINDOW_LOG } }));
+  }
+
+  /** @returns the used part of `output`; null if it became full or the input is invalid, which is final */
+  process(input: Uint8Array, output: Uint8Array): Uint8Array | null {
+    const { _handle: handle, _writeState: state } = this.#stream as unknown as StreamInternals;
+    handle?.writeSync(constants.ZSTD_e_flush, input, 0, input.length, output, 0, output.length);
+    if (state[0] === 0 || state[1] !== 0) this.close();
+    return this.#stream.destroyed ? null : output.subarray(0, output.length - state[0]!);
+  }
+
+  close(): void {
+    this.#stream.destroy();
+  }
+}
