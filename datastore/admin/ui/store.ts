@@ -1,5 +1,6 @@
 /** The overview of a store whose replicas the command can reach. */
 import type { GroupStatus } from '../../group/status.ts';
+import { fetchPage } from '../client.ts';
 import { requestAdmin } from '../target.ts';
 import type { AdminTarget } from '../target.ts';
 import { ConflictReader } from './conflicts.ts';
@@ -24,6 +25,12 @@ interface StatusBody {
   readonly group?: GroupStatus | null;
 }
 
+/** Null if the replica is ready. One that still serves is not, if its disk is full or damaged, for example. */
+async function failedProbeOf({ endpoint, credentials, timeoutMs }: AdminTarget): Promise<string | null> {
+  const { status, body } = await fetchPage(endpoint, credentials, '/readyz', timeoutMs);
+  return status === 200 ? null : (/^\[-\](.*)$/m.exec(body)?.[1] ?? `HTTP ${status}`);
+}
+
 /** @param last the report before, so that a replica that has stopped keeps its name and its place */
 async function reportOf(target: AdminTarget, last: ReplicaReport | undefined): Promise<ReplicaReport> {
   try {
@@ -32,11 +39,12 @@ async function reportOf(target: AdminTarget, last: ReplicaReport | undefined): P
       'GET',
       '/admin/status',
     );
+    const reason = why ?? (await failedProbeOf(target));
     return {
       name,
       version,
-      state: why === null ? 'ready' : 'not ready',
-      reason: why ?? undefined,
+      state: reason === null ? 'ready' : 'not ready',
+      reason: reason ?? undefined,
       group: group?.name,
       isPrimary: group?.role === 'primary',
       links: peers.map(({ name: peer, connected, lagSeconds }) => ({ peer, connected, lagSeconds })),
