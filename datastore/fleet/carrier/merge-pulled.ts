@@ -7,7 +7,14 @@ import { DELIVERY, isAdopted, isSameObject, withoutAnnotation } from '../objects
 import { pullForgotten, pullOwn } from '../objects/pull.ts';
 import type { MaybeObject, PullPorts, Pulled } from '../objects/pull.ts';
 import { isShared } from '../objects/scope.ts';
-import { needsNewCopy, pullShared, resetCopy, supersedes, withUid } from '../objects/shared.ts';
+import {
+  deletesItsClaims,
+  needsNewCopy,
+  pullShared,
+  resetCopy,
+  supersedes,
+  withUid,
+} from '../objects/shared.ts';
 import type { Propagation } from '../objects/shared.ts';
 import type { LinkVersion } from '../protocol/messages.ts';
 import { isForgotten } from '../protocol/record.ts';
@@ -84,8 +91,10 @@ function mergeShared(
   if (hub !== null && site !== null && isTerminating(site)) return null;
   const isReplaced = bases.every((base) => needsNewCopy(base, hub));
   const wanted = isReplaced ? null : hub;
+  // The site has not heard how the old object was deleted, so it must not assume that the data was to go.
+  const policy = isReplaced && deletesItsClaims(site) ? 'Orphan' : propagation;
   const { object, lost } = mergeAgainst(versions, (base, copy) =>
-    pullShared(base, copy, wanted, ports, propagation),
+    pullShared(base, copy, wanted, ports, policy),
   );
   return { object: isReset && wanted !== null ? resetCopy(object, wanted, ports) : object, lost, isReplaced };
 }

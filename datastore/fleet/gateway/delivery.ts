@@ -7,7 +7,8 @@ import { parsePath, pathOfLinkKey } from '../objects/scope.ts';
 import { REASON_MAX } from '../protocol/messages.ts';
 import type { Hint, KeyRefusal, LinkMessage } from '../protocol/messages.ts';
 import { offerFor, offerOf, releasedVersion, valueFor } from '../sharing/offer.ts';
-import type { SharedState } from '../sharing/state.ts';
+import type { SharedVersion } from '../sharing/records.ts';
+import type { SharedObject, SharedState } from '../sharing/state.ts';
 import type { LabelledSite } from '../sharing/templates.ts';
 import type { Catalog } from './catalog.ts';
 
@@ -28,6 +29,13 @@ export interface DeliveryParts {
 
 /** How often a change that waits looks whether the maintenance window has opened. */
 const HOLD_CHECK_MS = 10_000;
+
+/** The version that says how a copy is withdrawn. */
+function decisiveVersion(state: SharedState, object: SharedObject, site: LabelledSite): SharedVersion {
+  const released = releasedVersion(state, object, site) ?? object.latest;
+  // If the object was created again since, a site that has changed its wave may have the new one.
+  return released.deletion === 'Background' || released.deletion === 'Foreground' ? object.latest : released;
+}
 
 export class Delivery {
   /** The revisions that the site was told. */
@@ -134,9 +142,9 @@ export class Delivery {
   async #withdrawal(key: string): Promise<PullAnswer | string> {
     const { state, site, canOrphan } = this.#parts;
     const absent = { key, revision: 0, value: null, propagation: '' } as const;
-    const versions = (state.byKey.get(key) ?? []).map(
-      (one) => releasedVersion(state, one, site) ?? one.latest,
-    );
+    const versions = (state.byKey.get(key) ?? [])
+      .map((object) => decisiveVersion(state, object, site))
+      .sort((a, b) => b.revision - a.revision);
     const last = versions.find(({ deletion }) => deletion === '') ?? versions[0];
     if (last === undefined || last.deletion === 'Background' || this.#confirmed.has(key)) return absent;
     const confirm = `"edgestore fleet withdraw ${site.name}" deletes it`;

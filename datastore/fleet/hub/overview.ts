@@ -63,6 +63,15 @@ const withoutLink = (status: EdgeSiteStatus): EdgeSiteStatus =>
     ? { ...status, connected: false, lastHeard: undefined, message: 'its link has ended' }
     : status;
 
+/** Why no site gets the latest version; '' if nothing is wrong with it. */
+function problemOf(state: SharedState, { path, latest }: SharedObject): string {
+  if (latest.value === null) return latest.problem;
+  const unshared = [path.namespace, latest.application].find(
+    (name) => state.namespace(name)?.latest.sites === null,
+  );
+  return unshared === undefined ? '' : `the namespace ${unshared} is deleted, or no longer shared`;
+}
+
 export function rolloutOf(
   facts: FleetFacts,
   namespace: string,
@@ -80,11 +89,12 @@ export function rolloutOf(
       .sort((a, b) => SITE_STATES.indexOf(a.state) - SITE_STATES.indexOf(b.state))
       .map(({ object, state, message }) => ({ object: pathOfLinkKey(object.latest.key), state, message })),
   }));
-  const objects = shared.flatMap(({ hubPath: path, latest: { value, problem } }, i) =>
-    value === null && problem === '' && each[i]!.length === 0
+  const objects = shared.flatMap((object, i) => {
+    const problem = problemOf(facts.state, object);
+    return object.latest.value === null && problem === '' && each[i]!.length === 0
       ? []
-      : [{ path, summary: summaryOf(countsOf(each[i]!)), problem }],
-  );
+      : [{ path: object.hubPath, summary: summaryOf(countsOf(each[i]!)), problem }];
+  });
   const step = nextStepOf({ rollout, objects: shared, progress }, facts.sites);
   const unfit = objects.find(({ problem }) => problem !== '');
   const isOver =

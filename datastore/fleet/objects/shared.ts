@@ -57,6 +57,10 @@ export function needsNewCopy(base: MaybeObject, hub: MaybeObject): boolean {
   return hub.group === 'apps' && !same(before, after);
 }
 
+/** Whether it is a StatefulSet whose claims Kubernetes deletes with it. */
+export const deletesItsClaims = (object: MaybeObject): boolean =>
+  textAt(object?.tree, 'spec', 'persistentVolumeClaimRetentionPolicy', 'whenDeleted') === 'Delete';
+
 /**
  * Whether the hub's version is later than the base, so from no backup, and applies to the old copy.
  * @param isRevised whether its revision is above that of the base. Between two hubs that means nothing

@@ -18,6 +18,7 @@ import {
 } from '../objects/scope.ts';
 import type { ObjectPath, StoredKind } from '../objects/scope.ts';
 import { parseSelector } from '../objects/selector.ts';
+import { deletesItsClaims } from '../objects/shared.ts';
 import { annotationOf, HELM_NAMESPACE, HUB_ONLY, PART_OF, STATUS, TEMPLATES } from './annotations.ts';
 import type { SharedVersion } from './records.ts';
 import type { SharedState } from './state.ts';
@@ -103,7 +104,7 @@ function sitesOf(source: Source, state: SharedState): string | undefined {
 
 /** Why no site gets to know of it. */
 function obstacleOf(source: Source, state: SharedState, guardedSince: number): string {
-  const { resource, path, hubPath, isRenamed, entry, object } = source;
+  const { resource, path, hubPath, isRenamed, entry } = source;
   if (resource === undefined || resource.name === NODES)
     return 'objects of this kind are not delivered to sites';
   if (isMadeByCluster(path)) return 'each cluster makes this object for itself';
@@ -115,9 +116,24 @@ function obstacleOf(source: Source, state: SharedState, guardedSince: number): s
     !isRenamed && entry.modRevision < guardedSince && !SHARED_BEFORE_THE_RIGHT.includes(resource.name);
   if (isUnchecked && state.objects.get(pathOf(hubPath))?.latest.sites == null)
     return 'it was annotated before the hub checked the right to share: change it, or create it again';
-  const partOf = object && annotationOf(object, PART_OF);
-  if (partOf != null && state.namespace(partOf) === undefined) return `${PART_OF} names no shared namespace`;
   return '';
+}
+
+export const UNKNOWN_APPLICATION = `${PART_OF} names no shared namespace`;
+
+/** The name may be mistyped, so the object stays where it was: in its application, and at its sites. */
+function withKnownApplication(
+  version: SharedVersion,
+  { object, hubPath }: Source,
+  state: SharedState,
+): SharedVersion {
+  const partOf = object && annotationOf(object, PART_OF);
+  if (version.sites === null || partOf == null || state.namespace(partOf) !== undefined) return version;
+  const last = state.objects.get(pathOf(hubPath))?.latest;
+  const place = last?.sites == null ? { sites: null } : { application: last.application };
+  // A selector that is narrowed meanwhile must still make a new version.
+  const hash = `${UNKNOWN_APPLICATION} ${version.hash}`;
+  return { ...version, ...place, hash, problem: UNKNOWN_APPLICATION, value: null };
 }
 
 /** Why sites keep what they have. */
@@ -133,7 +149,7 @@ const mayOwnData = ({ resource, object }: Source): boolean =>
   resource?.definition !== undefined ||
   resource?.name === DEFINITIONS ||
   resource?.name === 'persistentvolumes' ||
-  textAt(object?.tree, 'spec', 'persistentVolumeClaimRetentionPolicy', 'whenDeleted') === 'Delete';
+  deletesItsClaims(object);
 
 /**
  * @param guardedSince the revision since which the hub's apiserver checks the right to share
@@ -146,7 +162,7 @@ export function versionOf(source: Source, state: SharedState, guardedSince: numb
   const obstacle = obstacleOf(source, state, guardedSince);
   const problem = obstacle || problemOf(source, sites);
   const authored = problem === '' ? authoredPart(object!) : null;
-  return {
+  const version: SharedVersion = {
     revision: entry.modRevision,
     created: entry.createRevision,
     key: SHARED + pathOf(path),
@@ -163,6 +179,7 @@ export function versionOf(source: Source, state: SharedState, guardedSince: numb
     hasTemplates: authored !== null && annotationOf(authored, TEMPLATES) === 'true',
     value: authored && encode(authored),
   };
+  return withKnownApplication(version, source, state);
 }
 
 /** The version after `last` of an object that was deleted or, with '', has lost its annotation. */

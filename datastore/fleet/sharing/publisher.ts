@@ -8,7 +8,7 @@ import { isTerminating } from '../../merge/terminating.ts';
 import type { Kv, KvEntry, KvEvent, KvWrite } from '../kv.ts';
 import { NAMESPACES, pathOf } from '../objects/scope.ts';
 import { pack } from '../protocol/shapes.ts';
-import { endOf, propagationOf, versionOf } from './authored.ts';
+import { endOf, propagationOf, UNKNOWN_APPLICATION, versionOf } from './authored.ts';
 import type { Source, SourcePlace } from './authored.ts';
 import { putRollout, versionKey } from './records.ts';
 import type { SharedVersion } from './records.ts';
@@ -108,6 +108,18 @@ export class Publisher {
     if (entry === null) this.sources.delete(hubPath);
     else this.sources.set(hubPath, entry);
     this.onSource(hubPath);
+    if (place.path.resource === NAMESPACES) await this.#publishEarlyMembers();
+  }
+
+  /** Manifests may list an object before the namespace that it is part of. */
+  async #publishEarlyMembers(): Promise<void> {
+    const { state, placeOf } = this.#parts;
+    for (const { hubPath, path, latest } of [...state.objects.values()]) {
+      if (latest.problem !== UNKNOWN_APPLICATION || path.resource === NAMESPACES) continue;
+      const entry = this.sources.get(hubPath);
+      const place = entry && placeOf(entry.key);
+      if (entry && place) await this.#publish({ place, entry, revision: entry.modRevision });
+    }
   }
 
   #versionAfter(

@@ -15,8 +15,9 @@ export interface SharedObject {
   readonly latest: SharedVersion;
 }
 
-export const versionAt = ({ versions }: SharedObject, revision: number): SharedVersion | undefined =>
-  versions.findLast((version) => version.revision <= revision);
+/** @param revision of its application's rollout, which does not hold back what the object was before it joined */
+export const versionAt = ({ versions, latest }: SharedObject, revision: number): SharedVersion | undefined =>
+  versions.findLast((version) => version.revision <= revision || version.application !== latest.application);
 
 export const latestRevisionOf = (objects: readonly SharedObject[]): number =>
   objects.reduce((highest, { latest }) => Math.max(highest, latest.revision), 0);

@@ -51,6 +51,7 @@ export function planUndo(objects: readonly SharedObject[], rollout: RolloutRecor
       (one) =>
         one.path.resource !== NAMESPACES &&
         !one.latest.isTransient &&
+        versionAt(one, revision)?.application === one.latest.application &&
         versionAt(one, revision)?.value != null,
     );
     if (steps.length > 0) return existed ? steps : [];
