@@ -70,7 +70,7 @@ In Kubernetes, run \`edgestore\` commands in the pod of the replica:
 For \`etcdctl\`, which is not in the image, forward the port. This also works while the pod is not ready:
 
     for f in ca.crt tls.crt tls.key; do
-      kubectl get secret -n NAMESPACE NAME-client-tls \\
+      kubectl get secret -n NAMESPACE NAME-client-credentials \\
         -o go-template="{{index .data \\"$f\\" | base64decode}}" >$f
     done
     kubectl port-forward -n NAMESPACE POD 2379 &

@@ -6,7 +6,7 @@ kind: EdgeStore
 metadata:
   name: autoscaled-reads
 spec:
-  group: autoscaled-reads
+  group: main
   tls:
     client: { clientCertAuth: true }
   autoscaling:

@@ -6,6 +6,9 @@ kind: EdgeStore
 metadata:
   name: backed-up
 spec:
+  group: main
+  tls:
+    client: { clientCertAuth: true }
   backup:
     schedule: '0 3 * * *'
     retention: { count: 14 }

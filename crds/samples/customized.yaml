@@ -5,6 +5,7 @@ kind: EdgeStore
 metadata:
   name: customized
 spec:
+  group: main
   commonLabels: { team: storage }
   storage:
     replaceAfter: 1h
@@ -12,8 +13,9 @@ spec:
     type: LoadBalancer
     loadBalancerSourceRanges: [192.0.2.0/24]
     annotations: { external-dns.alpha.kubernetes.io/hostname: store.example.com }
+    aliases: ['store.example.com:2379']
   tls:
-    client: { extraNames: [store.example.com] }
+    client: { clientCertAuth: true, extraNames: [store.example.com] }
   podTemplate:
     spec:
       containers:

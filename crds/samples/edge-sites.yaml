@@ -1,12 +1,15 @@
 # One replica at each of four sites, which are zones of the cluster. A kube-apiserver uses the replica at its
 # site, through the Service edge-sites-N. Locks across sites need edge-sites-primary. Readers can use
-# edge-sites-client, which prefers the same zone.
+# edge-sites-client, which prefers the same zone. The replicas are no group, so that no write waits for
+# another site.
 apiVersion: edgestore.dev/v1alpha1
 kind: EdgeStore
 metadata:
   name: edge-sites
 spec:
   replicas: 4
+  tls:
+    client: { clientCertAuth: true }
   evictAfter: 720h
   topologySpreadConstraints:
     - { maxSkew: 1, topologyKey: topology.kubernetes.io/zone, whenUnsatisfiable: DoNotSchedule }

@@ -4,9 +4,11 @@ kind: EdgeStore
 metadata:
   name: north
 spec:
+  group: north
   replicas: 3
   slotBase: 0
   tls:
+    client: { clientCertAuth: true }
     peer: { source: Secret, secretName: federation-peer }
   federation:
     token: store-of-both-halves

@@ -5,9 +5,11 @@ kind: EdgeStore
 metadata:
   name: south
 spec:
+  group: south
   replicas: 3
   slotBase: 64
   tls:
+    client: { clientCertAuth: true }
     peer: { source: Secret, secretName: federation-peer }
   federation:
     token: store-of-both-halves

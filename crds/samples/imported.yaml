@@ -4,6 +4,9 @@ kind: EdgeStore
 metadata:
   name: imported
 spec:
+  group: main
+  tls:
+    client: { clientCertAuth: true }
   bootstrap:
     import:
       endpoints: ['https://etcd.example:2379']

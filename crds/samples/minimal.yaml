@@ -1,7 +1,10 @@
-# All defaults: three replicas with a volume of 1 GiB each. Clients connect to
-# https://minimal-primary:2379; the ConfigMap minimal-ca-bundle has the CA certificate.
+# Three replicas that behave like one etcd, with a volume of 1 GiB each. Clients connect to
+# https://minimal-client:2379 with the certificate in the Secret minimal-client-credentials.
 apiVersion: edgestore.dev/v1alpha1
 kind: EdgeStore
 metadata:
   name: minimal
-spec: {}
+spec:
+  group: main
+  tls:
+    client: { clientCertAuth: true }

@@ -5,6 +5,9 @@ kind: EdgeStore
 metadata:
   name: restored
 spec:
+  group: main
+  tls:
+    client: { clientCertAuth: true }
   bootstrap:
     restore:
       source:

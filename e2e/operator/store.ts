@@ -16,11 +16,13 @@ export interface StoreObject extends KubeObject {
   readonly spec: { readonly replicas: number };
   readonly status?: {
     readonly replicas?: number;
+    readonly observedGeneration?: number;
     readonly readyReplicas?: number;
     readonly phase?: string;
     readonly clusterId?: string;
     readonly image?: string;
     readonly primary?: string;
+    readonly group?: string;
     readonly drain?: { readonly ordinal: number; readonly pod: string; readonly phase: string };
     readonly conditions?: readonly Condition[];
     readonly replicaStatus?: readonly {
@@ -83,6 +85,33 @@ export class DeployedStore {
     return this.cluster.api.watch(path, signal) as AsyncGenerator<
       WatchEvent & { readonly object: StoreObject }
     >;
+  }
+
+  /** Runs `work`, and throws if the status has said Degraded meanwhile, however briefly. */
+  async neverDegraded(work: () => Promise<unknown>): Promise<void> {
+    const stop = new AbortController();
+    const seen = new Set<string>();
+    const from = (await this.get()).metadata.resourceVersion ?? '';
+    const watching = (async () => {
+      for await (const { object } of this.watch(from, stop.signal))
+        for (const { type, status, reason, message } of object.status?.conditions ?? [])
+          if (type === 'Degraded' && status === 'True') seen.add(`${reason}: ${message}`);
+    })().catch((error: unknown) => stop.signal.aborted || seen.add(`the watch has failed: ${String(error)}`));
+    await work().finally(() => stop.abort());
+    await watching;
+    assert.deepEqual([...seen], [], `${this.name} was Degraded: ${[...seen].join('\n')}`);
+  }
+
+  /** Waits until the operator has seen the spec, and has nothing left to do. */
+  async settled(timeoutSeconds: number): Promise<StoreObject> {
+    return until(`${this.name} is Ready`, timeoutSeconds, async () => {
+      const store = await this.get();
+      return (
+        store.status?.phase === 'Ready' &&
+        store.status.observedGeneration === store.metadata['generation'] &&
+        store
+      );
+    });
   }
 
   /** Applies a JSON merge patch to the specification. */

@@ -1,6 +1,7 @@
 /**
  * Runs a Kubernetes cluster with one node on this machine, without Docker.
  *
+ *   npm run cluster -- demo
  *   npm run cluster -- up [--mode full|light] [--store etcd|edgestore|group]
  *   npm run cluster -- down | kubeconfig | status | load ARCHIVE | exec COMMAND...
  *
@@ -46,6 +47,12 @@ async function main(args: readonly string[]): Promise<number> {
   });
   const { name } = values;
   switch (command) {
+    case 'demo': {
+      if (values.mode !== 'full') throw new Error('demo needs --mode full, because it runs pods');
+      const { demo } = await import('./demo.ts');
+      await demo(name, oneOf<StoreKind>('--store', values.store, ['etcd', 'edgestore']));
+      return 0;
+    }
     case 'up': {
       const from = Date.now();
       const settings = await up(
@@ -89,7 +96,7 @@ async function main(args: readonly string[]): Promise<number> {
     }
     default:
       throw new Error(
-        `unknown command '${command}'; the commands are up, down, load, kubeconfig, status, exec`,
+        `unknown command '${command}'; the commands are demo, up, down, load, kubeconfig, status, exec`,
       );
   }
 }

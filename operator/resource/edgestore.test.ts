@@ -85,3 +85,16 @@ test.each([
   ['1h30m', 5_400_000],
   ['500ms', 500],
 ])('%s is %d ms', (text, ms) => expect(durationMs(text)).toBe(ms));
+
+test('each sample is closed, and is a group unless its replicas are at different sites', () => {
+  const folder = join(import.meta.dirname, '../../crds/samples');
+  const stores = readdirSync(folder)
+    .flatMap((file) => loadAll(readFileSync(join(folder, file), 'utf8')) as ReturnType<typeof edgestore>[])
+    .filter(({ kind }) => kind === 'EdgeStore');
+  expect(
+    stores.filter(({ spec }) => !spec.tls?.client?.clientCertAuth && !spec.networkPolicy?.clientFrom),
+  ).toEqual([]);
+  expect(stores.filter(({ spec }) => spec.group === undefined).map(({ metadata }) => metadata.name)).toEqual([
+    'edge-sites',
+  ]);
+});

@@ -90,3 +90,12 @@ test('the partition is closed only when the new revision has become the current 
 });
 test('an outdated status of the StatefulSet is ignored', () =>
   expect(plan([pod(0, 'a')], { live: { ...live, observed: false } }).partition).toBe(256));
+test('an update lasts until its last pod is ready, even if Kubernetes has finished it', () => {
+  const finished = { live: { ...live, currentRevision: 'b' }, replicas: 2, wasUpdating: true };
+  const states = [[], [pod(0, 'b', { ready: false })], [pod(0, 'b')]];
+  expect(states.map((first) => plan([...first, pod(1, 'b')], finished).updating)).toEqual([
+    true,
+    true,
+    false,
+  ]);
+});

@@ -60,7 +60,14 @@ export function planRollout(input: RolloutInput): Rollout {
     // Kubernetes creates pods below the partition from the *current* revision, which becomes the new one only
     // when all pods are ready. Until then the partition must stay open.
     const finished = live.currentRevision === live.updateRevision;
-    return { partition: finished ? PARTITION_CLOSED : 0, updating: !finished, waitingFor: null };
+    // The status of the StatefulSet may be ahead of what the operator has seen of the last pod. And after a
+    // rollback, the revisions are equal from the start.
+    const isStarting = wasUpdating && pods.filter((pod) => pod.ready).length < replicas;
+    return {
+      partition: finished ? PARTITION_CLOSED : 0,
+      updating: !finished || isStarting,
+      waitingFor: null,
+    };
   }
   const next = outdated.reduce((a, b) => (b.ordinal > a.ordinal ? b : a));
   const wait = (waitingFor: string): Rollout => ({

@@ -22,6 +22,8 @@ const secretTls = { peer: { source: 'Secret', secretName: 's' } };
 
 export const refusals: readonly Refusal[] = [
   // Validation rules of the CRD.
+  { name: 'a renamed group', before: { group: 'a' }, spec: { group: 'b' }, error: 'group cannot be renamed' },
+  { name: 'a group with a variable in its name', spec: { group: '$(POD_NAME)' }, error: 'spec.group' },
   {
     name: 'a backup without a bucket or a volume',
     spec: { backup: { target: {} } },

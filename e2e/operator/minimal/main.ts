@@ -5,7 +5,7 @@
  *
  *   node e2e/operator/minimal/main.ts [--name e2e] [--keep] [--only REGEXP] [--failures]
  *
- * --failures adds the slow steps in which the operator or the primary fails.
+ * --failures adds slow steps: the group is dissolved, and the operator or the primary that it has chosen fails.
  */
 import assert from 'node:assert/strict';
 import { parseArgs } from 'node:util';
@@ -21,7 +21,8 @@ import { DrainWatch, RELEASE, SYSTEM, install, restrictedNamespace } from '../in
 import { RealCluster } from '../real-cluster.ts';
 import { DeployedStore } from '../store.ts';
 import { Traffic } from '../traffic/traffic.ts';
-import { failover, interruptedMove, plannedMoves } from './primary.ts';
+import { checkPage, firstPut } from './first-put.ts';
+import { changeGroup, failover, interruptedMove, plannedMoves } from './primary.ts';
 import { checkPermissions } from './rights.ts';
 
 const { values } = parseArgs({
@@ -68,6 +69,11 @@ await step(
   },
 );
 
+await step("the README's put works, and a client without a certificate is refused", () =>
+  firstPut(store, dir),
+);
+await step('kubectl edgestore ui shows the group', () => checkPage(store, dir));
+
 await step('edgestore works in the pod, and the client port uses TLS until it is turned off', async () => {
   const inPod = (...command: string[]): Promise<string> =>
     cluster.kubectl(['exec', '-n', namespace, 'minimal-0', '--', 'edgestore', ...command]);
@@ -91,12 +97,13 @@ await step('edgestore works in the pod, and the client port uses TLS until it is
   const mounted = await ca('secret/minimal-client-tls', 'index .data "ca.crt" | base64decode');
   assert.equal(published.trim(), mounted.trim(), `the ConfigMap has another CA:\n${published}`);
   // The other steps connect to single replicas by address, without certificates.
-  await store.patch({ tls: { client: { source: 'None' } } });
+  await store.patch({ tls: { client: { source: 'None', clientCertAuth: false } } });
   await until('all replicas have been updated', 180, async () => {
     const pods = await store.pods();
     return pods.length === 3 && pods.every((pod) => !JSON.stringify(pod.spec).includes('ETCDCTL_CACERT'));
   });
   await store.ready(3, 180);
+  await store.waitFor('OpenToAll', 'True', 60);
 });
 
 let tenant: ControlPlane | undefined;
@@ -197,11 +204,19 @@ await step('the control plane continues with the restored objects, without a res
 });
 await tenant?.stop();
 
-await step('at the primary, a counter and locks stay exact during an upgrade, scaling and an eviction', () =>
-  plannedMoves(store, cluster.loadImage('e2e-next').name, dir.join('held')),
+await step(
+  'in the group, a counter, locks and watches stay exact during an upgrade, scaling and an eviction',
+  () => plannedMoves(store, cluster.loadImage('e2e-next').name, dir.join('held')),
 );
 
 if (values.failures) {
+  await step('a counter at the primary stays exact while the group is dissolved', () =>
+    changeGroup(store, null),
+  );
+  await step(
+    'at the primary, a counter and locks stay exact during an upgrade, scaling and an eviction',
+    () => plannedMoves(store, cluster.loadImage('e2e-last').name, dir.join('held-alone')),
+  );
   await step('a restart of the operator does not break a move of the primary', () => interruptedMove(store));
   await step('a primary that hangs is replaced, and loses its clients when it returns', () =>
     failover(store),

@@ -8,6 +8,7 @@ import { SYSTEM } from '../install.ts';
 import { ordinal } from '../store.ts';
 import type { DeployedStore } from '../store.ts';
 import { Counter, Locks } from '../traffic/contenders.ts';
+import { Watcher } from '../traffic/watcher.ts';
 
 const primaryOf = (store: DeployedStore, except?: string): Promise<string> =>
   until(`the status names a primary${except === undefined ? '' : ` other than ${except}`}`, 120, async () => {
@@ -35,11 +36,14 @@ async function evict({ cluster, namespace }: DeployedStore, pod: string): Promis
  * @param directory a path that does not exist
  */
 export async function plannedMoves(store: DeployedStore, image: string, directory: string): Promise<string> {
-  const url = await store.clientUrl(`${store.name}-primary`);
+  const isGroup = (await store.settled(120)).status?.group !== undefined;
+  const url = await store.clientUrl(`${store.name}-${isGroup ? 'client' : 'primary'}`);
+  const prefix = `/counter/${image}/`;
+  const watchers = Array.from({ length: isGroup ? 3 : 0 }, () => new Watcher(() => url, prefix));
   const primaries = [await primaryOf(store)];
   const eventsBefore = (await store.events()).length;
   const locks = await Locks.start(url, directory, 2);
-  const counter = new Counter(url, '/counter/', 4);
+  const counter = new Counter(url, prefix, 4);
   const progress = async (): Promise<void> => {
     const [increments, turns] = [counter.acknowledged.length, locks.turns];
     await until('the clients make progress', 60, () =>
@@ -57,13 +61,11 @@ export async function plannedMoves(store: DeployedStore, image: string, director
   };
   try {
     await progress();
-    await store.patch({ image });
-    await moved();
-    await until(
-      'all replicas have been upgraded',
-      180,
-      async () => (await store.get()).status?.image === image,
-    );
+    await store.neverDegraded(async () => {
+      await store.patch({ image });
+      await moved();
+      assert.equal((await store.settled(180)).status?.image, image);
+    });
     await store.ready(3, 180);
     primaries.push(await primaryOf(store));
     // The first replica is never removed.
@@ -86,18 +88,37 @@ export async function plannedMoves(store: DeployedStore, image: string, director
     await counter.stop();
     await counter.check(store);
     await locks.check(store);
+    const keys = await store.converged(prefix, 60);
+    for (const watcher of watchers) await watcher.checkUnbroken(keys);
   } finally {
-    await Promise.all([counter.stop(), locks.stop()]);
+    await Promise.all([counter, locks, ...watchers].map((client) => client.stop()));
   }
   const warnings = (await store.events())
     .slice(eventsBefore)
-    .filter((event) => /^(PrimaryFailedOver|LostCompareAndSwap):/.test(event));
+    .filter((event) => /^(PrimaryFailedOver|LostCompareAndSwap|GroupSplit):/.test(event));
   assert.equal(warnings.length, 0, warnings.join('\n'));
   return (
     `${counter.acknowledged.length} increments and ${locks.turns} turns at the lock, at ` +
     `${primaries.filter((name, i) => name !== primaries[i - 1]).join(', ')}; the longest pause was ` +
     `${(counter.longestPauseMs / 1000).toFixed(1)} s`
   );
+}
+
+/** Sets or removes `spec.group` while clients of the Service increment a counter. */
+export async function changeGroup(store: DeployedStore, group: string | null): Promise<string> {
+  const counter = new Counter(await store.clientUrl(`${store.name}-primary`), `/group-${group}/`, 4);
+  const progress = (from = counter.acknowledged.length): Promise<boolean> =>
+    until('the clients make progress', 60, () => counter.acknowledged.length > from + 20);
+  try {
+    await progress();
+    await store.patch({ group });
+    assert.equal((await store.settled(300)).status?.group, group ?? undefined);
+    await progress();
+  } finally {
+    await counter.stop();
+  }
+  await counter.check(store);
+  return `${counter.acknowledged.length} increments; the longest pause was ${counter.longestPauseMs.toFixed(0)} ms`;
 }
 
 /** Ends the operator while the Service leads nowhere. Its successor must finish or cancel the move. */

@@ -7,6 +7,7 @@ import { skip, step } from '../../support/steps.ts';
 import type { TempDir } from '../../support/temp.ts';
 import { until } from '../../support/until.ts';
 import { RELEASE, SYSTEM, createStore, installChart, restrictedNamespace } from '../install.ts';
+import { changeGroup } from '../minimal/primary.ts';
 import { RealCluster } from '../real-cluster.ts';
 import { DeployedStore } from '../store.ts';
 import { Traffic } from '../traffic/traffic.ts';
@@ -33,7 +34,12 @@ async function upgrade(cluster: RealCluster, dist: string, version: string): Pro
     await createStore(cluster, NAMESPACE, 'triple', { replicas: 3, writeAcks: 2, resources }),
   ];
   // This one has all defaults, including TLS for clients.
-  await cluster.kubectl(['apply', '-n', NAMESPACE, '-f', join(dist, 'minimal.yaml')]);
+  await cluster.apply({
+    apiVersion: 'edgestore.dev/v1alpha1',
+    kind: 'EdgeStore',
+    metadata: { name: 'minimal', namespace: NAMESPACE },
+    spec: {},
+  });
   const stores = [...loaded, new DeployedStore(cluster, NAMESPACE, 'minimal')];
   const before = await Promise.all(stores.map(identityOf));
   load(cluster.settings, join(dist, 'edgestore-image.tar'));
@@ -44,12 +50,14 @@ async function upgrade(cluster: RealCluster, dist: string, version: string): Pro
     await until('the last release has data', 60, async () =>
       traffic.every(({ ledger }) => ledger.acknowledged > 30),
     );
-    await installChart(cluster, join(dist, `edgestore-${version}.tgz`), '--reset-values');
-    for (const store of stores)
-      await until(`${store.name} runs the new image`, 300, async () => {
-        const { status } = await store.get();
-        return status?.image === defaultName(version) && status.phase === 'Ready';
-      });
+    await stores[1]!.neverDegraded(async () => {
+      await installChart(cluster, join(dist, `edgestore-${version}.tgz`), '--reset-values');
+      for (const store of stores)
+        await until(`${store.name} runs the new image`, 300, async () => {
+          const { status } = await store.get();
+          return status?.image === defaultName(version) && status.phase === 'Ready';
+        });
+    });
   } finally {
     summaries = await Promise.all(traffic.map((clients) => clients.finish()));
   }
@@ -79,6 +87,9 @@ export async function fleetUpgrade(dir: TempDir, dist: string, version: string, 
     return `from ${versionOf(folder)}; ${await upgrade(cluster, dist, version)}`;
   });
   if (!upgraded) return await cluster.diagnose(NAMESPACE);
+  await step('a store of the last release becomes a group while it serves, and its counter stays exact', () =>
+    changeGroup(new DeployedStore(cluster, NAMESPACE, 'triple'), 'main'),
+  );
   await step('helm uninstall leaves no Lease for which the next operator would wait', () =>
     uninstall(cluster),
   );

@@ -13,6 +13,17 @@ const CONNECTIONS = 64;
 /** More than a run needs. */
 const TOTAL = 100_000_000;
 
+/** The flags with which `benchmark` reaches a URL. For https, it gets the files of etcdctl's variables. */
+export const benchmarkTarget = (url: string): string[] =>
+  url.startsWith('https://')
+    ? [
+        `--endpoints=${url}`,
+        ...['cacert', 'cert', 'key'].map(
+          (flag) => `--${flag}=${process.env[`ETCDCTL_${flag.toUpperCase()}`]}`,
+        ),
+      ]
+    : [`--endpoints=${url.replace('http://', '')}`];
+
 export class Readers {
   private readonly url: string;
   private readonly range: readonly [string, string];
@@ -44,8 +55,7 @@ export class Readers {
 
   private async read(loop: { stop: boolean; child?: ChildProcess }, rate: number): Promise<void> {
     const args = [
-      '--endpoints',
-      this.url.replace('http://', ''),
+      ...benchmarkTarget(this.url),
       '--conns',
       `${CONNECTIONS}`,
       '--clients',

@@ -6,8 +6,10 @@ import type { Meter, MeterReading } from '../traffic/meter.ts';
 export interface Sample {
   /** Seconds since the start. */
   readonly t: number;
-  /** For each replica that answered: reads per second, and CPU usage in cores. */
-  readonly replicas: Readonly<Record<string, { readonly reads: number; readonly cpu: number }>>;
+  /** For each replica that answered: reads per second, CPU usage in cores, and its watchers. */
+  readonly replicas: Readonly<
+    Record<string, { readonly reads: number; readonly cpu: number; readonly watchers: number }>
+  >;
   readonly desired: number;
   readonly ready: number;
   readonly draining: string;
@@ -17,6 +19,7 @@ export interface Sample {
 interface ReplicaCounters {
   readonly at: number;
   readonly reads: number;
+  readonly watchers: number;
   readonly cpuSeconds: number;
 }
 
@@ -35,6 +38,7 @@ async function countersOf(pod: Pod): Promise<ReplicaCounters | undefined> {
     return {
       at: performance.now() / 1000,
       reads: sum(text, /^grpc_server_handled_total\{.*grpc_method="Range"/),
+      watchers: sum(text, /^etcd_debugging_mvcc_watcher_total/),
       cpuSeconds:
         sum(text, /^process_cpu_(user_|system_)?seconds_total/) /
         (/^process_cpu_seconds_total/m.test(text) && /^process_cpu_user_seconds_total/m.test(text) ? 2 : 1),
@@ -63,7 +67,7 @@ export class Sampler {
   async takeSample(): Promise<Sample> {
     const [object, pods] = await Promise.all([this.store.get(), this.store.pods()]);
     const counters = await Promise.all(pods.map(async (pod) => [pod, await countersOf(pod)] as const));
-    const replicas: Record<string, { reads: number; cpu: number }> = {};
+    const replicas: Record<string, Sample['replicas'][string]> = {};
     const now = new Map<string, ReplicaCounters>();
     for (const [pod, current] of counters) {
       if (current === undefined) continue;
@@ -74,6 +78,7 @@ export class Sampler {
       const seconds = current.at - before.at;
       replicas[pod.metadata.name] = {
         reads: Math.max(0, current.reads - before.reads) / seconds,
+        watchers: current.watchers,
         cpu: Math.max(0, current.cpuSeconds - before.cpuSeconds) / seconds,
       };
     }

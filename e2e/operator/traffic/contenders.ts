@@ -22,6 +22,8 @@ export class Counter {
   /** The longest time without an increment. */
   longestPauseMs = 0;
   lastError = '';
+  /** The pause of each client after an increment. */
+  pauseMs = 20;
   private readonly prefix: string;
   private readonly loops: Promise<void>[];
   private lastMs = performance.now();
@@ -39,7 +41,11 @@ export class Counter {
 
   /** Throws unless the counter is exact at all replicas. Call it after `stop`. */
   async check(store: DeployedStore): Promise<void> {
-    const keys = await store.converged(this.prefix, 60);
+    this.checkKeys(await store.converged(this.prefix, 60));
+  }
+
+  /** @param keys all keys with the prefix */
+  checkKeys(keys: ReadonlyMap<string, string>): void {
     const value = Number(keys.get(`${this.prefix}value`));
     assert.equal(
       value,
@@ -65,7 +71,7 @@ export class Counter {
         this.acknowledged.push(own);
         this.longestPauseMs = Math.max(this.longestPauseMs, performance.now() - this.lastMs);
         this.lastMs = performance.now();
-        await sleep(20);
+        await sleep(this.pauseMs);
       } catch (error) {
         this.lastError = String(error);
         // While kube-proxy changes its rules, an attempt to connect can go astray and get no answer. Unlike

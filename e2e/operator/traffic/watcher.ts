@@ -3,9 +3,11 @@
  * lists again only if its revision was compacted. It finds missing events by the versions of keys, which
  * increase by one.
  */
+import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
 import * as pb from '../../../datastore/api/generated/etcdserverpb/rpc.ts';
 import { Rpc } from '../../robustness/shared/rpc.ts';
+import { until } from '../../support/until.ts';
 import { prefixEnd } from '../store.ts';
 
 interface KnownKey {
@@ -67,6 +69,12 @@ export class Watcher {
     for (const key of this.known.keys())
       if (!content.has(key)) wrong.push(`${key} was deleted, but is still in the watcher`);
     return wrong.slice(0, 5);
+  }
+
+  /** Throws unless the watcher gets to `content` with every event, and without listing again. */
+  async checkUnbroken(content: ReadonlyMap<string, string>): Promise<void> {
+    await until('the watcher has received all events', 30, () => this.compare(content).length === 0);
+    assert.deepEqual({ lists: this.lists, problems: this.problems }, { lists: 1, problems: [] });
   }
 
   private async loop(): Promise<void> {

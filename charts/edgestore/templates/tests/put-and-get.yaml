@@ -21,6 +21,8 @@ metadata:
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
 spec:
   replicas: {{ .Values.test.replicas }}
+  tls:
+    client: { clientCertAuth: true }
   storage:
     size: {{ .Values.test.size }}
     retention: Delete
