@@ -693,3 +693,20 @@ tests:
               summary: An EdgeStore has ready replicas, but no primary.
               description: EdgeStore ns/a has had no ready primary for a minute. Requests that need it fail.
               runbook_url: https://edgestore.dev/docs/runbooks/EdgeStoreNoPrimary.md
+
+  - name: GroupSplit, but not for a member that restarts after a crash
+    interval: 1m
+    input_series:
+      - { series: 'edgestore_group_split{namespace="ns", job="j", instance="a-0"}', values: '0 1 1 0 1x5' }
+    alert_rule_test:
+      - { alertname: GroupSplit, eval_time: 2m, exp_alerts: [] }
+      - alertname: GroupSplit
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: { severity: critical, namespace: ns, job: j, instance: a-0 }
+            exp_annotations:
+              summary: A group has lost contact with a member.
+              description:
+                ns/a-0 misses a member of its group. If that member is cut off but still runs, two clients may
+                hold the same lock.
+              runbook_url: https://edgestore.dev/docs/runbooks/GroupSplit.md

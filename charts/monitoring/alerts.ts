@@ -63,6 +63,18 @@ export const alerts: readonly Alert[] = [
       'writes. Their writes reach each other through other replicas, or once they are connected again.',
   },
   {
+    name: 'GroupSplit',
+    severity: 'critical',
+    source: 'replicas',
+    for: '2m',
+    value: 'edgestore_group_split',
+    condition: '== 1',
+    summary: 'A group has lost contact with a member.',
+    description:
+      `${REPLICA} misses a member of its group. If that member is cut off but still runs, two ` +
+      'clients may hold the same lock.',
+  },
+  {
     name: 'ReplicationLagHigh',
     severity: 'warning',
     source: 'replicas',

@@ -99,6 +99,23 @@ export const overview: Dashboard = {
       ],
     },
     {
+      title: 'Group',
+      panels: [
+        lines(
+          'Primary of the group',
+          'none',
+          '1 at the primary. Without a group, every replica that serves is its own.',
+          { '{{instance}}': sumOf('etcd_server_is_leader') },
+        ),
+        lines(
+          'Lost contact',
+          'none',
+          '1 while the replica misses a member of its group, which has crashed or is cut off.',
+          { '{{instance}}': sumOf('edgestore_group_split') },
+        ),
+      ],
+    },
+    {
       title: 'Clients',
       panels: [
         lines(

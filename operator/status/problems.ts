@@ -23,9 +23,12 @@ function splitProblems(reports: readonly ReplicaReport[]): Problem[] {
       : [],
   );
   if (parts.length === 0) return [];
+  const named = [...new Set(parts)].map((part) => `[${part}]`);
+  // Those that the operator cannot ask either may have crashed, or may serve other clients.
   const message =
-    `the group is split, so two clients may hold the same lock. Cut off from the other replicas: ` +
-    [...new Set(parts)].map((part) => `[${part}]`).join(' and ');
+    named.length > 1
+      ? `the group is split into ${named.join(' and ')}`
+      : `${named[0]} have lost contact with the rest of the group, which has crashed or is cut off`;
   return [{ reason: 'GroupSplit', message }];
 }
 

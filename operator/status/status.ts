@@ -57,7 +57,7 @@ function activity(input: StatusInput, replicas: readonly EdgeStoreReplicaStatus[
   if (group !== undefined && input.group === undefined)
     return {
       reason: 'FormingGroup',
-      message: `waiting for all replicas to follow one primary of the group ${group}; each member of the store needs a version with groups`,
+      message: `waiting for all replicas to follow one primary of the group ${group}`,
     };
   return null;
 }

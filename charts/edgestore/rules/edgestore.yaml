@@ -20,6 +20,15 @@ groups:
           summary: A replica is disconnected from a peer.
           description: '{{ if $labels.namespace }}{{ $labels.namespace }}/{{ end }}{{ $labels.instance }} has been disconnected from {{ $labels.peer }} for 5 minutes. Both keep serving reads and writes. Their writes reach each other through other replicas, or once they are connected again.'
           runbook_url: https://edgestore.dev/docs/runbooks/PeerDisconnected.md
+      - alert: GroupSplit
+        expr: edgestore_group_split == 1
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: A group has lost contact with a member.
+          description: '{{ if $labels.namespace }}{{ $labels.namespace }}/{{ end }}{{ $labels.instance }} misses a member of its group. If that member is cut off but still runs, two clients may hold the same lock.'
+          runbook_url: https://edgestore.dev/docs/runbooks/GroupSplit.md
       - alert: ReplicationLagHigh
         expr: (edgestore_replication_lag_seconds > 60) and on (namespace, job, instance, peer) edgestore_peer_connected == 1
         for: 5m
