@@ -70,6 +70,26 @@ export const longSuites: readonly Suite[] = [
     },
   ),
   suite(
+    'operator/scaling-group',
+    'The autoscaled sample goes from 2 replicas to 5 and back under a kube-apiserver, readers and a counter',
+    ['e2e/operator/scaling/group.ts'],
+    25,
+    {
+      tools: ['etcd', 'k8s', 'kubelet', 'cluster', 'helm'],
+      debian: ['containers'],
+      root: true,
+      lane: 'alone',
+      long: true,
+    },
+  ),
+  suite(
+    'operator/demo',
+    'npm run cluster -- demo, and the put that it prints',
+    ['e2e/operator/cluster/demo.ts'],
+    12,
+    { tools: ['etcd', 'k8s', 'kubelet', 'cluster', 'helm'], debian: ['containers'], root: true, long: true },
+  ),
+  suite(
     'docs/monitoring',
     "The manual's steps make an alert of npm start's replicas fire in a real Prometheus",
     ['e2e/operator/monitoring/first-alert.ts'],
@@ -97,7 +117,7 @@ export const longSuites: readonly Suite[] = [
   ),
   suite(
     'operator/primary',
-    'The Service of the primary when the operator restarts during a move, and when the primary hangs',
+    'The Service of the primary without a group: planned moves, a restart of the operator, a primary that hangs',
     ['e2e/operator/minimal/main.ts', '--name', 'e2e-pri', '--failures', '--only', 'helm install|TLS|primary'],
     12,
     { tools: ['etcd', 'k8s', 'kubelet', 'cluster', 'helm'], debian: ['containers'], root: true, long: true },
