@@ -46,11 +46,12 @@ async function main(args: readonly string[]): Promise<number> {
     allowPositionals: true,
   });
   const { name } = values;
+  const store = oneOf<StoreKind>('--store', values.store, ['etcd', 'edgestore', 'group']);
   switch (command) {
     case 'demo': {
       if (values.mode !== 'full') throw new Error('demo needs --mode full, because it runs pods');
       const { demo } = await import('./demo.ts');
-      await demo(name, oneOf<StoreKind>('--store', values.store, ['etcd', 'edgestore']));
+      await demo(name, store);
       return 0;
     }
     case 'up': {
@@ -58,7 +59,7 @@ async function main(args: readonly string[]): Promise<number> {
       const settings = await up(
         name,
         oneOf<Mode>('--mode', values.mode, ['full', 'light']),
-        oneOf<StoreKind>('--store', values.store, ['etcd', 'edgestore', 'group']),
+        store,
         console.log,
       );
       console.log(
