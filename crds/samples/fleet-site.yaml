@@ -6,6 +6,9 @@ kind: EdgeStore
 metadata:
   name: fleet-site
 spec:
+  group: main
+  tls:
+    client: { clientCertAuth: true }
   replicas: 3
   fleet:
     hub: wss://hub.example:2390
