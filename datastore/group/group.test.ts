@@ -1,5 +1,6 @@
 /** What a group promises beyond linearizability, which the simulation checks with random faults. */
 import { describe, expect, jest, test } from '@jest/globals';
+import { WatchRequest, WatchResponse } from '../api/generated/etcdserverpb/rpc.ts';
 import { groupLimits } from '../base/group-limits.ts';
 import { checkInvariants } from '../keyspace/invariants.ts';
 import { alarmsOf } from '../server/replica-parts.ts';
@@ -405,5 +406,31 @@ test(
     for (const machine of world.machines) machine.start();
     await scene.expectOneHistory();
     for (const machine of world.machines) expect(await scene.get(machine, 'k', revision!)).toBe('v');
+  }),
+);
+
+test(
+  'a member that stops tells a quiet watcher a revision that is not compacted',
+  inGroup({}, async (scene) => {
+    const {
+      client,
+      world,
+      primary,
+      followers: [follower],
+    } = scene;
+    const told: bigint[] = [];
+    const message = (bytes: Uint8Array): void => void told.push(WatchResponse.decode(bytes).header!.revision);
+    const create = WatchRequest.fromPartial({
+      request_union: { $case: 'create_request', value: { key: Buffer.from('quiet') } },
+    });
+    client
+      .open(follower, 'Watch/Watch', { message, end() {} })
+      .send(Buffer.from(WatchRequest.encode(create).finish()), false);
+    await world.until(() => (told.length > 0 ? null : 'the watch is not created'), 5_000);
+    const revision = (await scene.put(primary, 'k'))!;
+    await client.insist('compact', { revision }, follower);
+    await scene.get(follower, 'k');
+    await stop(world, follower);
+    expect(told.at(-1)).toBeGreaterThanOrEqual(revision);
   }),
 );

@@ -134,7 +134,7 @@ export class Router {
         if (plan.place !== 'primary') return this.#here(plan, call, () => receiver.message(request));
         return this.#atPrimary(method, request, call).then((frame) => call.send(frame as GrpcFrame));
       };
-      return { message, end: () => receiver.end() };
+      return { ...receiver, message };
     };
     return { ...method, handle };
   }
