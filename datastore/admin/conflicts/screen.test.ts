@@ -78,6 +78,15 @@ test.each([
   expect(text).not.toContain('nothing needs a person');
 });
 
+test.each([
+  [{}, 'No edit was lost, and nothing needs a person.'],
+  [{ error: 'timed out' }, 'No loss is listed, but the list is incomplete.'],
+  [{ dropped: 3 }, 'No loss is listed, but the list is incomplete.'],
+])('if the second replica has %j, it says: %s', (more, expected) => {
+  const text = conflictsText([{ endpoint: 'a' }, { endpoint: 'b', ...more }], false, false);
+  expect(text.split('\n')[0]).toBe(expected);
+});
+
 test('earlier partitions are only counted, and --all shows them with their own times', () => {
   const endedPods = [change('/old'), change('/new', { time: '2026-02-01T00:01:00.000Z' })];
   const replicas = [{ endpoint: 'a', ...page, endedPods, partitionSince: '2026-02-01T00:00:00.000Z' }];

@@ -168,6 +168,11 @@ const notesOf = ({ endpoint, error, dropped = 0 }: EndpointConflicts): string[] 
   ...(dropped > 0 ? [`${endpoint}: ${dropped} older conflicts have been discarded`] : []),
 ];
 
+const noLossText = (replicas: readonly EndpointConflicts[]): string =>
+  replicas.flatMap(notesOf).length === 0
+    ? 'No edit was lost, and nothing needs a person.'
+    : 'No loss is listed, but the list is incomplete.';
+
 /** @param isFiltered whether the user has asked for certain keys. If all are unimportant, they are shown */
 export function conflictsText(
   replicas: readonly EndpointConflicts[],
@@ -191,7 +196,7 @@ export function conflictsText(
     ...(awaited.length === 0
       ? []
       : [printable(`Still reconnecting, so more may follow. Waiting for ${awaited.join(', and for ')}.`)]),
-    ...(hasAnswer && isWell && !isFiltered ? ['No edit was lost, and nothing needs a person.'] : []),
+    ...(hasAnswer && isWell && !isFiltered ? [noLossText(replicas)] : []),
     ...(hasAnswer && isFiltered && lists.length === 0 ? ['No such key is listed.'] : []),
   ];
   const notes = [
