@@ -48,6 +48,8 @@ interface Absence {
   /** By path. */
   readonly corrections: Map<string, Stamp>;
   lastCorrection: Stamp | null;
+  /** The last correction that took back a deletion, or the verdict that a node is lost. */
+  lastReversal: Stamp | null;
   /** Until then the peer's controllers may act on what they believed during the absence. */
   settledAtMs: number;
 }
@@ -186,8 +188,14 @@ export class Absences {
     }
     const hadSettled = nowMs >= absence.settledAtMs;
     if (knows(record, absence.missed)) {
-      const { lastCorrection } = absence;
-      if (hadSettled && (lastCorrection === null || knows(record, lastCorrection))) this.#bySlot.delete(slot);
+      const { lastCorrection, lastReversal } = absence;
+      if (lastReversal !== null && !knows(record, lastReversal)) {
+        // The peer's controllers cannot begin to catch up before their store has.
+        absence.settledAtMs = nowMs + limits.heal_settle_ms;
+        // Or else each verdict on a node that has died since would be reverted, and prolong this for ever.
+        if (nowMs - this.#healedAtMs > limits.heal_settle_ms) this.#forgetDeadNodes(nowMs);
+      } else if (hadSettled && (lastCorrection === null || knows(record, lastCorrection)))
+        this.#bySlot.delete(slot);
       return;
     }
     // Not within a batch, during which no kubelet can renew anything.
@@ -209,10 +217,11 @@ export class Absences {
   }
 
   /** This replica has written its own version of an object. */
-  corrected(path: string, stamp: Stamp): void {
+  corrected(path: string, stamp: Stamp, isReversal: boolean): void {
     for (const absence of this.#bySlot.values()) {
       absence.corrections.set(path, stamp);
       absence.lastCorrection = stamp;
+      if (isReversal) absence.lastReversal = stamp;
     }
   }
 
@@ -243,6 +252,7 @@ export class Absences {
       absence = {
         sinceMs: 0,
         lastCorrection: null,
+        lastReversal: null,
         log,
         missed: stampOf(stamp),
         renewals: new Map(),

@@ -7,7 +7,7 @@ import { isTerminating } from '../merge/terminating.ts';
 import { EMPTY, equal, fields, itemsAt, list, nodeAt, number, replaceAt, textAt } from '../merge/tree.ts';
 import type { FieldsNode, TreeNode } from '../merge/tree.ts';
 import type { Absences } from './absences.ts';
-import { conditionOf, isSameObject, numberAt, withField, withItems } from './fields.ts';
+import { conditionOf, isSameObject, nameOf, namespaceOf, numberAt, withField, withItems } from './fields.ts';
 import { NODE_LEASES } from './nodes.ts';
 import { PODS } from './pods.ts';
 import type { Arrival, HealRule, Objects } from './rule.ts';
@@ -126,12 +126,25 @@ function subsetsOf(addresses: readonly PodAddress[]): FieldsNode[] {
   });
 }
 
+/** Whether the Service of an Endpoints object selects the pod of an address. */
+function selects(objects: Objects, endpoints: DecodedObject, address: PodAddress): boolean {
+  const service = objects.get(`services/specs/${namespaceOf(endpoints)}/${nameOf(endpoints)}`);
+  const selector = nodeAt(service?.tree, 'spec', 'selector');
+  if (selector?.kind !== 'fields') return false;
+  const labels = nodeAt(objects.get(pathOf(address))?.tree, 'metadata', 'labels');
+  return [...selector.entries].every(([name, value]) => equal(nodeAt(labels, name) ?? EMPTY, value));
+}
+
 export const endpointsRule = (absences: Absences, objects: Objects): HealRule => ({
   resource: 'services/endpoints/',
   amend(arrival) {
     const { shown, arrived } = arrival;
-    if (shown === null || arrived === null || !isSameObject(shown, arrived)) return null;
-    const [before, after] = [addressesOf(shown), addressesOf(arrived)];
+    if (shown === null || arrived === null) return null;
+    // If both sites have created the Service, the Endpoints that win take over the pods of this side.
+    const before = addressesOf(shown).filter(
+      (address) => isSameObject(shown, arrived) || selects(objects, arrived, address),
+    );
+    const after = addressesOf(arrived);
     const pods = misjudged(absences, objects)(arrival, before, after);
     if (pods.size === 0) return null;
     return { object: withItems(arrived, ['subsets'], subsetsOf(combined(pods, before, after))) };

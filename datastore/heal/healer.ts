@@ -347,7 +347,7 @@ export class Healer implements Service {
 
   #corrected(path: string, { takenBack, byPerson }: Decision, object: DecodedObject | null): void {
     const head = this.#objects.stampOf(path);
-    if (head !== null) this.#absences.corrected(path, head);
+    if (head !== null) this.#absences.corrected(path, head, takenBack !== undefined);
     if (takenBack !== undefined)
       this.#ports.takenBack(this.#ports.prefix + path, takenBack, byPerson?.(object) ?? false);
   }

@@ -106,6 +106,24 @@ describe('an object that both sites have created', () => {
     expect(agreed(sites, 'secrets/shop/late')).toEqual(secret(A));
   });
 
+  test.each([
+    ['web', 1],
+    ['other', 0],
+  ])('the Endpoints of a Service that selects %s keep %i of the pods that serve', async (app, kept) => {
+    const path = 'services/endpoints/shop/web';
+    const targetRef = { kind: 'Pod', namespace: 'shop', name: 'web-1', uid: 'pod' };
+    const subsets = [{ addresses: [{ ip: '10.0.0.1', nodeName: 'b1', targetRef }], ports: [{ port: 80 }] }];
+    const sites = await cutSites({ [POD]: pod({ labels: { app: 'web' } }) });
+    await setAll(sites, A, {
+      'services/specs/shop/web': object('v1', 'Service', 'web', uid(3), { spec: { selector: { app } } }),
+      [path]: object('v1', 'Endpoints', 'web', uid(1)),
+    });
+    await sites.set(B, path, object('v1', 'Endpoints', 'web', uid(2), { subsets }));
+    await sites.heal();
+    const first = sites.history(B, path).find((one) => one?.metadata.uid === uid(1));
+    for (const one of [first, agreed(sites, path)]) expect(one.subsets ?? []).toEqual(subsets.slice(0, kept));
+  });
+
   test('keeps no pods that it does not select, and they are listed', async () => {
     const sites = await cutSites();
     const lost = replicaSet(1, { id: uid(2), app: 'other' });
@@ -276,6 +294,26 @@ describe('while the sites reconnect', () => {
     });
     await sites.set(A, POD, ending(owned));
     expect(sites.object(A, POD)).toEqual(ending(owned));
+  });
+
+  test.each([
+    ['lives runs on', true],
+    ['has died meanwhile is given up', false],
+  ])('if a reversal reaches the controllers late, a pod whose node %s', async (_, lives) => {
+    const sites = await cutSites({ [POD]: pod() });
+    await sites.set(A, POD, evicted(pod()));
+    sites.connect();
+    await sites.pull(sites.stores[A], sites.stores[B]);
+    await sites.pull(sites.stores[B], sites.stores[A]);
+    await sites.clock.run(3 * limits.heal_settle_ms);
+    if (lives) await sites.renew(B, 'b1');
+    await sites.renew(A, 'a1');
+    await sites.heal();
+    await sites.set(A, POD, unready(pod()));
+    await sites.heal();
+    expect(agreed(sites, POD)).toEqual(lives ? pod() : unready(pod()));
+    await sites.clock.run(limits.heal_settle_ms);
+    expect(sites.stores[B].healer.reconnection.waitsFor).toEqual([]);
   });
 
   test('the state lasts until the other site has the corrections, however slow the link', async () => {

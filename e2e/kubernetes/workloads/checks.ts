@@ -75,7 +75,7 @@ export function isComplete({ metadata, spec, status = {} }: Item): boolean {
 export class Checks {
   /** By the label `app` of the pods, which is the name of the workload. */
   readonly floors = new Map<string, Floor>();
-  /** Services that both sites have created. Their Endpoints object is replaced; their slices must stay. */
+  /** Services that both sites have created. Their Endpoints are replaced, by ones with the same pods. */
   readonly createdTwice = new Set<string>();
   private readonly namespace: string;
   private readonly observed: Observed;
@@ -201,9 +201,9 @@ export class Checks {
     this.report('a volume with data is released', [name, claim], `${name} is ${state} at ${site}`);
   }
 
-  private checkEndpoints({ site, kind, item }: Change): void {
+  private checkEndpoints({ site, kind, item, removed }: Change): void {
     const service = serviceOf(kind, item);
-    if (kind === 'Endpoints' && this.createdTwice.has(service)) return;
+    if (removed && kind === 'Endpoints' && this.createdTwice.has(service)) return;
     // An endpoint may move from one slice to another.
     const ready = this.observed.views[site]
       .list(kind, this.namespace)
