@@ -73,6 +73,8 @@ const doors = {
   'datastore/fleet/transport': [...networkModules, 'ws'],
   // reads certificates and policies, and removes a socket file that a dead process left
   'datastore/server': ['fs', 'fs/promises', 'tls'],
+  // unlike the rest of server/, these run in the simulation
+  'datastore/server/{lifecycle,metrics}': [],
   // the connection to the apiserver, through proxies and credential plugins
   'operator/runtime': ['child_process', 'fs', 'http', 'https', 'net'],
   'operator/replica': ['http', 'https'], // the connection to replicas
@@ -84,7 +86,7 @@ const doors = {
  */
 const outside = [
   'datastore/host/**',
-  'datastore/admin/**',
+  'datastore/cli/**',
   'datastore/main.ts',
   'operator/kubectl/**',
   'operator/main.ts',

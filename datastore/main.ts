@@ -1,8 +1,7 @@
 #!/usr/bin/env node
 /** The entry point: runs a command. */
-import { errorText } from './admin/error-text.ts';
-import { parseCommandLine } from './admin/command-line.ts';
-import type { CommandLine } from './admin/command-line.ts';
+import { errorText } from './cli/error-text.ts';
+import { parseCommandLine, type CommandLine } from './cli/command-line.ts';
 import { printable, printableLines } from './base/printable.ts';
 import { startProblem } from './server/start-problem.ts';
 import { configure } from './config/config.ts';
@@ -23,36 +22,31 @@ async function run({ command, args: rest }: CommandLine): Promise<number> {
     case 'serve':
       return serve(rest);
     case 'dev':
-      return (await import('./admin/dev.ts')).dev(rest, fileURLToPath(import.meta.url), print);
+      return (await import('./cli/dev.ts')).dev(rest, fileURLToPath(import.meta.url), print);
     case 'status':
-      return (await import('./admin/status.ts')).status(rest, process.env, print);
+      return (await import('./cli/status.ts')).status(rest, process.env, print);
     case 'ui':
-      return (await import('./admin/ui.ts')).ui(rest, process.env, print);
+      return (await import('./cli/ui.ts')).ui(rest, process.env, print);
     case 'member':
-      return (await import('./admin/member.ts')).member(rest, process.env, print);
+      return (await import('./cli/member.ts')).member(rest, process.env, print);
     case 'drain':
-      return (await import('./admin/drain.ts')).drain(rest, process.env, print);
+      return (await import('./cli/drain.ts')).drain(rest, process.env, print);
     case 'conflicts':
-      return (await import('./admin/conflicts.ts')).conflicts(rest, process.env, print);
+      return (await import('./cli/conflicts.ts')).conflicts(rest, process.env, print);
     case 'check':
-      return (await import('./admin/check.ts')).check(rest, process.env, print);
+      return (await import('./cli/check.ts')).check(rest, process.env, print);
     case 'import':
-      return (await import('./admin/import.ts')).importKeys(rest, process.env, print);
+      return (await import('./cli/import.ts')).importKeys(rest, process.env, print);
     case 'snapshot':
-      return (await import('./admin/snapshot.ts')).snapshot(rest, process.env, print);
+      return (await import('./cli/snapshot.ts')).snapshot(rest, process.env, print);
     case 'backup':
-      return (await import('./admin/backup.ts')).backup(rest, process.env, print);
+      return (await import('./cli/backup.ts')).backup(rest, process.env, print);
     case 'manifest':
-      return (await import('./admin/manifest.ts')).manifest(rest, print);
+      return (await import('./cli/manifest.ts')).manifest(rest, print);
     case 'site':
-      return (await import('./admin/site.ts')).site(rest, print);
+      return (await import('./cli/site.ts')).site(rest, print);
     case 'fleet':
-      return (await import('./admin/fleet.ts')).fleet(
-        rest,
-        process.env,
-        print,
-        fileURLToPath(import.meta.url),
-      );
+      return (await import('./cli/fleet.ts')).fleet(rest, process.env, print, fileURLToPath(import.meta.url));
     case 'version':
       if (rest.includes('--help') || rest.includes('-h'))
         print(`Usage: edgestore version\n\n${commands.version}`);
@@ -77,7 +71,7 @@ async function serve(args: readonly string[]): Promise<number> {
   const service =
     settings.discoveryToken === ''
       ? null
-      : (await import('./admin/discovery-client.ts')).discoveryClient(settings);
+      : (await import('./cli/discovery-client.ts')).discoveryClient(settings);
   if (process.connected) (await import('./host/node-host.ts')).givePlugToParent();
   // Node writes the compile cache only at an orderly exit, and a replica may be killed.
   flushCompileCache();

@@ -1,6 +1,5 @@
 /** The suites that only `npm run e2e:long` runs. */
-import { suite } from './suite.ts';
-import type { Suite } from './suite.ts';
+import { suite, type Suite } from './suite.ts';
 
 export const longSuites: readonly Suite[] = [
   suite(

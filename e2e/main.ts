@@ -8,15 +8,21 @@
  * not stop the others. The programs and packages that suites need are built and installed first. The exit
  * code is 1 if anything failed. E2E_RESULTS can name a JSON file for all results.
  */
-import { spawn } from 'node:child_process';
-import type { ChildProcess } from 'node:child_process';
+import { spawn, type ChildProcess } from 'node:child_process';
 import { closeSync, existsSync, openSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { writeProgram } from '../hack/build/program.ts';
-import { REPORTER_FLAGS, countLine, lastError, readResults, summary, writeResults } from './results.ts';
-import type { Result } from './results.ts';
+import {
+  REPORTER_FLAGS,
+  countLine,
+  lastError,
+  readResults,
+  summary,
+  writeResults,
+  type Result,
+} from './results.ts';
 import { smokeSuites, suites } from './suites.ts';
 import type { Suite } from './suite.ts';
 import { TempDir } from './support/temp.ts';

@@ -4,8 +4,7 @@
  */
 import { Transform } from 'node:stream';
 import type { TestEvent } from 'node:test/reporters';
-import { writeResults } from './results.ts';
-import type { Result } from './results.ts';
+import { writeResults, type Result } from './results.ts';
 
 type Completion = Extract<TestEvent, { type: 'test:complete' }>['data'];
 

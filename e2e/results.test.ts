@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { countLine, fromJest, lastError, summary } from './results.ts';
-import type { Result } from './results.ts';
+import { countLine, fromJest, lastError, summary, type Result } from './results.ts';
 
 const result = (status: Result['status'], reason = ''): Result => ({
   suite: 's',

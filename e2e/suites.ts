@@ -1,7 +1,6 @@
 /** The end-to-end suites. */
 import { longSuites } from './long-suites.ts';
-import { suite } from './suite.ts';
-import type { Suite } from './suite.ts';
+import { suite, type Suite } from './suite.ts';
 
 /**
  * Each lane runs its suites in this order. Those that fail fast come first. Suites that run at the same time

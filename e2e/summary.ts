@@ -5,8 +5,7 @@
  */
 import { existsSync, readFileSync, readdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { countLine, fromJest, readResults, summary } from './results.ts';
-import type { Result } from './results.ts';
+import { countLine, fromJest, readResults, summary, type Result } from './results.ts';
 
 const folder = process.argv[2] ?? '.';
 

@@ -3,7 +3,7 @@ import { describe, expect, test } from '@jest/globals';
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { options } from '../datastore/config/options.ts';
-import { metricDefinitions } from '../datastore/telemetry/definitions.ts';
+import { metricDefinitions } from '../datastore/server/metrics/definitions.ts';
 import { createMetrics } from '../operator/metrics.ts';
 import { operatorOptions } from '../operator/options.ts';
 import { commandUsages } from './generate/docs.ts';
@@ -90,7 +90,7 @@ const ours = new Set([
   ...Object.values(commandUsages).flatMap(({ flags }) => Object.keys(flags).map((name) => `--${name}`)),
   ...options.map(({ name }) => `--${name}`),
   ...operatorOptions.map(({ name }) => `--${name}`),
-  ...['datastore/admin', 'datastore/testing', 'operator/kubectl', 'hack', 'e2e', 'charts']
+  ...['datastore/cli', 'datastore/testing', 'operator/kubectl', 'hack', 'e2e', 'charts']
     .flatMap((folder) => filesBelow(join(ROOT, folder), '.ts', '.sh'))
     .filter((path) => !path.endsWith('docs.test.ts'))
     .flatMap((path) =>
@@ -136,10 +136,10 @@ describe('flags', () => {
   });
 
   test('of all commands are described by --help', () => {
-    // `usage` describes each flag of the table that `parseArgs` takes (datastore/admin/flags.test.ts).
+    // `usage` describes each flag of the table that `parseArgs` takes (datastore/cli/flags.test.ts).
     for (const command of Object.keys(commandUsages)) {
       const file = command === 'fleet' ? 'fleet/flags' : command;
-      const source = read(join(ROOT, `datastore/admin/${file}.ts`));
+      const source = read(join(ROOT, `datastore/cli/${file}.ts`));
       expect(source).toMatch(/Usage = usage\([^]*?\n {2}flags,\n/);
       expect(source).toMatch(/parseArgs\(\{[^}]*options: flags/);
     }

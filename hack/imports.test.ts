@@ -12,17 +12,17 @@ const ROOT = join(import.meta.dirname, '..');
  * file.
  */
 const cases: readonly (readonly [file: string, imported: string, forbidden: boolean])[] = [
-  ['datastore/journal/a.ts', 'datastore/replica/types.ts', true],
-  ['datastore/replica/b.ts', 'datastore/journal/types.ts', false],
-  ['datastore/lease/c.ts', 'datastore/watch/types.ts', true],
-  ['datastore/txn/d.ts', 'datastore/keyspace/types.ts', false],
-  ['datastore/keyspace/e.ts', 'datastore/txn/types.ts', true],
-  ['datastore/keyspace/f.ts', 'datastore/main.ts', true],
-  ['datastore/keyspace/g.ts', 'datastore/testing/sim-clock.ts', true],
-  ['datastore/keyspace/g.test.ts', 'datastore/testing/sim-clock.ts', false],
-  ['datastore/lifecycle/h.ts', 'datastore/server/server.ts', true],
-  ['datastore/replica/log/i.ts', 'datastore/replica/gc/collector.ts', true],
-  ['datastore/replica/gc/j.ts', 'datastore/replica/log/log-doc.ts', false],
+  ['datastore/disk/journal/a.ts', 'datastore/replication/types.ts', true],
+  ['datastore/replication/b.ts', 'datastore/disk/journal/types.ts', false],
+  ['datastore/kv/lease/c.ts', 'datastore/kv/watch/types.ts', true],
+  ['datastore/kv/txn/d.ts', 'datastore/kv/keyspace/types.ts', false],
+  ['datastore/kv/keyspace/e.ts', 'datastore/kv/txn/types.ts', true],
+  ['datastore/kv/keyspace/f.ts', 'datastore/main.ts', true],
+  ['datastore/kv/keyspace/g.ts', 'datastore/testing/sim-clock.ts', true],
+  ['datastore/kv/keyspace/g.test.ts', 'datastore/testing/sim-clock.ts', false],
+  ['datastore/server/lifecycle/h.ts', 'datastore/server/server.ts', true],
+  ['datastore/replication/log/i.ts', 'datastore/replication/gc/collector.ts', true],
+  ['datastore/replication/gc/j.ts', 'datastore/replication/log/log-doc.ts', false],
   ['datastore/merge/codec/k.ts', 'datastore/merge/resolve/resolve.ts', true],
   ['datastore/store/l.ts', 'operator/scale/plan.ts', true],
   ['operator/desired/m.ts', 'operator/scale/plan.ts', true],
@@ -31,8 +31,8 @@ const cases: readonly (readonly [file: string, imported: string, forbidden: bool
   ['operator/reconcile/p.ts', 'datastore/store/store.ts', true],
   ['operator/reconcile/q.ts', 'datastore/host/host.ts', false],
   ['operator/kubectl/r.ts', 'operator/operator.ts', true],
-  ['datastore/txn/circle-1.ts', 'datastore/txn/circle-2.ts', true],
-  ['datastore/txn/circle-2.ts', 'datastore/txn/circle-1.ts', false],
+  ['datastore/kv/txn/circle-1.ts', 'datastore/kv/txn/circle-2.ts', true],
+  ['datastore/kv/txn/circle-2.ts', 'datastore/kv/txn/circle-1.ts', false],
 ];
 
 interface Violation {

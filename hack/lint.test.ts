@@ -4,25 +4,25 @@
  */
 import { beforeAll, expect, test } from '@jest/globals';
 import { execFileSync } from 'node:child_process';
-import { resolve } from 'node:path';
+import { resolve, join } from 'node:path';
 
 const cases: readonly (readonly [file: string, code: string, rule: string | null])[] = [
-  ['datastore/replica/types.ts', "import 'node:fs';", 'no-restricted-imports'],
-  ['datastore/replica/types.ts', "import 'fs';", 'no-restricted-imports'],
+  ['datastore/replication/types.ts', "import 'node:fs';", 'no-restricted-imports'],
+  ['datastore/replication/types.ts', "import 'fs';", 'no-restricted-imports'],
   [
-    'datastore/replica/types.ts',
+    'datastore/replication/types.ts',
     "import { randomBytes } from 'node:crypto'; randomBytes(1);",
     'no-restricted-imports',
   ],
-  ['datastore/replica/types.ts', "import { createHash } from 'node:crypto'; createHash('sha1');", null],
+  ['datastore/replication/types.ts', "import { createHash } from 'node:crypto'; createHash('sha1');", null],
   ['datastore/host/host.ts', "import 'node:fs';", null],
-  ['datastore/replica/types.ts', 'export const x = Date.now();', 'no-restricted-properties'],
-  ['datastore/replica/types.ts', 'export const x = new Date();', 'no-restricted-syntax'],
-  ['datastore/replica/types.ts', 'export const x = new Date(0);', null],
-  ['datastore/replica/types.ts', 'export const x = Math.random();', 'no-restricted-properties'],
-  ['datastore/replica/types.ts', 'setTimeout(() => undefined, 1);', 'no-restricted-globals'],
-  ['datastore/replica/types.ts', 'export const x = performance.now();', 'no-restricted-globals'],
-  ['datastore/replica/types.ts', 'process.exit(1);', 'no-restricted-properties'],
+  ['datastore/replication/types.ts', 'export const x = Date.now();', 'no-restricted-properties'],
+  ['datastore/replication/types.ts', 'export const x = new Date();', 'no-restricted-syntax'],
+  ['datastore/replication/types.ts', 'export const x = new Date(0);', null],
+  ['datastore/replication/types.ts', 'export const x = Math.random();', 'no-restricted-properties'],
+  ['datastore/replication/types.ts', 'setTimeout(() => undefined, 1);', 'no-restricted-globals'],
+  ['datastore/replication/types.ts', 'export const x = performance.now();', 'no-restricted-globals'],
+  ['datastore/replication/types.ts', 'process.exit(1);', 'no-restricted-properties'],
   ['datastore/host/host.ts', 'setTimeout(() => undefined, 1);', null],
   ['datastore/base/limits.ts', 'export const x = Date.now();', 'no-restricted-properties'],
   ['datastore/base/limits.ts', 'enum A { B } console.log(A.B);', 'no-restricted-syntax'],
@@ -34,7 +34,6 @@ const cases: readonly (readonly [file: string, code: string, rule: string | null
 const PROGRAM = `
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { ESLint } from 'eslint';
 // The types of the whole project would take most of a minute to load, and no snippet needs them.
 const dir = mkdtempSync(join(tmpdir(), 'edgestore-lint-'));

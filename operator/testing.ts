@@ -1,8 +1,7 @@
 /** Test data: an EdgeStore with the defaults of the CRD, and reports of replicas. */
 import type { GroupReport, ReplicaReport } from './replica/replica-api.ts';
 import type { EdgeStore } from './resource/edgestore.ts';
-import { specSchema } from './resource/spec.ts';
-import type { EdgeStoreSpec } from './resource/spec.ts';
+import { specSchema, type EdgeStoreSpec } from './resource/spec.ts';
 import type { EdgeStoreStatus } from './resource/status.ts';
 
 const defaults = specSchema.json['default'] as EdgeStoreSpec;

@@ -3,8 +3,7 @@
  * can check with a real Prometheus that the value exists: an alert on a metric that does not exist never
  * fires.
  */
-import { ownSeries } from './own-series.ts';
-import type { Source } from './own-series.ts';
+import { ownSeries, type Source } from './own-series.ts';
 
 export interface Alert {
   readonly name: string;

@@ -1,8 +1,6 @@
 /** Dashboards: variables, and rows of panels that are laid out from left to right. */
-import { ownSeries } from './own-series.ts';
-import type { Source } from './own-series.ts';
-import { panelJson } from './panel.ts';
-import type { DashboardRow } from './panel.ts';
+import { ownSeries, type Source } from './own-series.ts';
+import { panelJson, type DashboardRow } from './panel.ts';
 
 export interface Dashboard {
   /** Must not change: links to the dashboard contain it. */

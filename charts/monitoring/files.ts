@@ -3,8 +3,7 @@
  */
 import { dump } from 'js-yaml';
 import { alerts, ruleFile } from './alerts.ts';
-import { dashboardJson } from './dashboard.ts';
-import type { Dashboard } from './dashboard.ts';
+import { dashboardJson, type Dashboard } from './dashboard.ts';
 import { fleet, fleetAlerts } from './fleet.ts';
 import { operator } from './operator.ts';
 import { overview } from './overview.ts';

@@ -4,7 +4,7 @@
 import { describe, expect, test } from '@jest/globals';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { metricDefinitions } from '../../datastore/telemetry/definitions.ts';
+import { metricDefinitions } from '../../datastore/server/metrics/definitions.ts';
 import { createMetrics } from '../../operator/metrics.ts';
 import { expressionOf } from './alerts.ts';
 import { dashboardJson } from './dashboard.ts';

@@ -1,7 +1,17 @@
 /** The values of the chart of a hub. Its values.yaml and values.schema.json are generated from them. */
 import { GATEWAY_PORT } from '../../datastore/config/fleet-options.ts';
-import { choice, count, flag, group, kubernetes, list, text, texts } from './value.ts';
-import type { ValueGroup, ValueLeaf } from './value.ts';
+import {
+  choice,
+  count,
+  flag,
+  group,
+  kubernetes,
+  list,
+  text,
+  texts,
+  type ValueGroup,
+  type ValueLeaf,
+} from './value.ts';
 import { values } from './values.ts';
 
 const service = (help: string, type: string, port: number): ValueGroup =>

@@ -1,12 +1,12 @@
 /** What the API needs of a replica. Every method throws or rejects with `EtcdError`. */
-import type { Auth } from '../auth/auth.ts';
+import type { Auth } from '../kv/auth/auth.ts';
 import type { EtcdError } from '../base/errors.ts';
-import type { Backup } from '../backup/backup.ts';
-import type { Leases } from '../lease/types.ts';
+import type { Backup } from '../kv/backup/backup.ts';
+import type { Leases } from '../kv/lease/types.ts';
 import type { Alarm } from '../store/alarms.ts';
 import type { ListedMember } from '../store/members.ts';
-import type { Kv } from '../txn/types.ts';
-import type { WatchHub } from '../watch/types.ts';
+import type { Kv } from '../kv/txn/types.ts';
+import type { WatchHub } from '../kv/watch/types.ts';
 
 export interface Backend {
   readonly kv: Kv;

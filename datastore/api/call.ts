@@ -6,7 +6,7 @@ import { answerWith, Code, EtcdError } from '../base/errors.ts';
 import { limits } from '../base/limits.ts';
 import type { Clock, Timer } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
-import { DamagedError } from '../journal/errors.ts';
+import { DamagedError } from '../disk/journal/errors.ts';
 import type { GrpcFrame, GrpcResponse, LongResponse } from './codec/grpc-frame.ts';
 import { type GrpcStatus, cancelledStatus, deadlineStatus, okStatus, statusOf } from './grpc/status.ts';
 import type { CallObserver, ClientInfo, Method, Receiver, StreamCall } from './grpc/types.ts';

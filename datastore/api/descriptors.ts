@@ -1,6 +1,5 @@
 /** The compiled .proto files, for reflection and the JSON gateway. Parsed when they are first used. */
-import { createFileRegistry, fromBinary } from '@bufbuild/protobuf';
-import type { DescMethod, FileRegistry } from '@bufbuild/protobuf';
+import { createFileRegistry, fromBinary, type DescMethod, type FileRegistry } from '@bufbuild/protobuf';
 import { FileDescriptorSetSchema } from '@bufbuild/protobuf/wkt';
 import { descriptorSet } from './generated/descriptors.ts';
 

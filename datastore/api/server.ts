@@ -1,15 +1,13 @@
 /** Serves the clients of a replica: gRPC, the JSON gateway, version, health and metrics. */
 import type { Duplex } from 'node:stream';
 import type { Address } from '../config/urls.ts';
-import { errStopped } from '../base/errors.ts';
-import type { EtcdError } from '../base/errors.ts';
+import { errStopped, type EtcdError } from '../base/errors.ts';
 import { limits } from '../base/limits.ts';
 import type { Logger } from '../host/log.ts';
 import type { Backend } from './backend.ts';
 import type { CallEnvironment } from './call.ts';
-import { type Versions, serviceContext } from './context.ts';
-import type { ServiceContext } from './context.ts';
-import type { Method } from './grpc/types.ts';
+import { type Versions, serviceContext, type ServiceContext } from './context.ts';
+import { type CallObserver, unobserved, type Method } from './grpc/types.ts';
 import { gateway } from './gateway/gateway.ts';
 import { jsonBytesMax } from './gateway/json-request.ts';
 import { healthHandler, probeHandlers } from './http/health.ts';
@@ -21,7 +19,6 @@ import { allMethods, alwaysServed } from './services/all.ts';
 import { ApiListener, type ListenerProtocols } from './grpc/listener.ts';
 import { type ConnectionSettings, GrpcServer } from './grpc/server.ts';
 import type { CertificateReloader } from './grpc/certificate-reloader.ts';
-import { type CallObserver, unobserved } from './grpc/types.ts';
 import { Overload } from './overload.ts';
 
 export interface ApiOptions extends ConnectionSettings {

@@ -21,7 +21,7 @@ export const limits = {
 
   // ---- long requests
 
-  /** The default of --max-key-bytes. Lookups of much longer keys are slow (see keyspace/key-map.ts). */
+  /** The default of --max-key-bytes. Lookups of much longer keys are slow (see kv/keyspace/key-map.ts). */
   key_bytes: 16_000,
   /** No new key is taken from here on. Deleted ones count until compaction. */
   keys_max: 10_000_000,
@@ -315,7 +315,9 @@ export const limits = {
   /** Interval at which siblings are merged for good, and how many in one turn (protocol rule 4). */
   merge_look_ms: 500,
   merge_batch: 256,
-  /** Keys with siblings whose objects stay decoded. The others keep a summary (keyspace/merge-summary.ts). */
+  /**
+   * Keys with siblings whose objects stay decoded. The others keep a summary (kv/keyspace/merge-summary.ts).
+   */
   decoded_conflicts: 4,
   /** How long stable siblings wait for their merge record before another member writes it, at least. */
   merge_takeover_ms: 600_000,

@@ -1,6 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { ServiceGroup } from './service.ts';
-import type { Service } from './service.ts';
+import { ServiceGroup, type Service } from './service.ts';
 
 function recorder(): { calls: string[]; service: (name: string, fails?: keyof Service) => Service } {
   const calls: string[] = [];

@@ -5,11 +5,9 @@
  */
 import { discoveryClient } from './discovery-options.ts';
 import { duration } from './durations.ts';
-import { clientSecurity } from './option.ts';
-import type { Option } from './option.ts';
+import { clientSecurity, type Option } from './option.ts';
 import type { GivenOptions } from './given.ts';
-import { boolean, goInteger, refined, text } from './value-types.ts';
-import type { ValueType } from './value-types.ts';
+import { boolean, goInteger, refined, text, type ValueType } from './value-types.ts';
 
 /** The help says why the option has no effect, or what to use instead. */
 const entry =

@@ -11,8 +11,7 @@ import {
 import { isLegacyName } from './compatibility.ts';
 import { durationHint } from './durations.ts';
 import { ConfigError } from './errors.ts';
-import { nothingGiven } from './given.ts';
-import type { GivenOptions } from './given.ts';
+import { nothingGiven, type GivenOptions } from './given.ts';
 import { parseBool } from './go-syntax.ts';
 import type { Option } from './option.ts';
 import { findOption, options } from './options.ts';

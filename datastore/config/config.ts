@@ -6,8 +6,7 @@ import type { GivenOptions } from './given.ts';
 import { parseBool } from './go-syntax.ts';
 import { environmentName } from './option.ts';
 import { fromEnvironment, fromFlags } from './sources.ts';
-import { settingsFrom } from './settings.ts';
-import type { Settings, SettingsContext } from './settings.ts';
+import { settingsFrom, type Settings, type SettingsContext } from './settings.ts';
 
 export interface StartConfiguration {
   readonly settings: Settings;

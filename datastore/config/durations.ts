@@ -1,7 +1,6 @@
 /** Options whose value is a duration. All are in milliseconds. */
 import { parseDuration } from './go-syntax.ts';
-import { invalid, refined } from './value-types.ts';
-import type { ValueType } from './value-types.ts';
+import { invalid, refined, type ValueType } from './value-types.ts';
 
 /** How to write a duration that Go does not read. */
 export function durationHint(text: string): string {

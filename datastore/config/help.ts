@@ -1,7 +1,6 @@
 /** The text of `edgestore help`, and the help of `edgestore serve`. */
 import { wrapText } from '../base/text.ts';
-import { optionGroups } from './option.ts';
-import type { Option } from './option.ts';
+import { optionGroups, type Option } from './option.ts';
 import { options } from './options.ts';
 
 /** The commands of `edgestore`. */

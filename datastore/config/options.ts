@@ -3,10 +3,8 @@ import { ignoredOptions, unsupportedOptions } from './compatibility.ts';
 import { edgestoreOptions } from './edgestore-options.ts';
 import { ConfigError } from './errors.ts';
 import { etcdOptions } from './etcd-options.ts';
-import { grouped } from './option.ts';
-import type { Option } from './option.ts';
-import { boolean, text } from './value-types.ts';
-import type { NamedPath, Warn } from './value-types.ts';
+import { grouped, type Option } from './option.ts';
+import { boolean, text, type NamedPath, type Warn } from './value-types.ts';
 
 /** Options whose value is a field of `Settings`. */
 const settingsOptions = { ...etcdOptions, ...edgestoreOptions };

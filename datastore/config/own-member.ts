@@ -3,8 +3,7 @@
  * data directory has the members, and hosts may have other names and addresses.
  */
 import type { Resolver } from '../host/host.ts';
-import { parseInitialCluster } from './cluster.ts';
-import type { InitialMember } from './cluster.ts';
+import { parseInitialCluster, type InitialMember } from './cluster.ts';
 import { ConfigError } from './errors.ts';
 import { isIpAddress, parseAddress } from './urls.ts';
 

@@ -3,22 +3,24 @@
  * checks that concern two or more options are here; those of etcd have etcd's error messages.
  */
 import { limits } from '../base/limits.ts';
-import { clusterId, isPodName, ordinals, parseInitialCluster, slotByName } from './cluster.ts';
-import type { InitialMember } from './cluster.ts';
+import {
+  clusterId,
+  isPodName,
+  ordinals,
+  parseInitialCluster,
+  slotByName,
+  type InitialMember,
+} from './cluster.ts';
 import { usesDiscoveryService } from './discovery-options.ts';
 import { durationHint } from './durations.ts';
 import { ConfigError } from './errors.ts';
 import { DEFAULT_CLIENT_URL, DEFAULT_PEER_URL } from './etcd-options.ts';
 import { parseDuration, parseInteger } from './go-syntax.ts';
 import { memoryProfiles } from './memory-profiles.ts';
-import { parseOptions } from './options.ts';
-import type { OptionValues } from './options.ts';
-import { mismatchOf, withOwnMember } from './own-member.ts';
-import type { InitialClusterMismatch } from './own-member.ts';
-import { tlsSettings } from './tls.ts';
-import type { TlsFiles } from './tls.ts';
-import { isLoopback, parseAddress } from './urls.ts';
-import type { Address } from './urls.ts';
+import { parseOptions, type OptionValues } from './options.ts';
+import { mismatchOf, withOwnMember, type InitialClusterMismatch } from './own-member.ts';
+import { tlsSettings, type TlsFiles } from './tls.ts';
+import { isLoopback, parseAddress, type Address } from './urls.ts';
 import type { Warn } from './value-types.ts';
 
 /** The members that bootstrap the cluster, and this replica's place among them. */

@@ -1,8 +1,7 @@
 /** Options from flags and from the environment. */
 import { isLegacyName, legacyFlags } from './compatibility.ts';
 import { ConfigError } from './errors.ts';
-import { nothingGiven } from './given.ts';
-import type { GivenOptions } from './given.ts';
+import { nothingGiven, type GivenOptions } from './given.ts';
 import { environmentName } from './option.ts';
 import { findOption, options } from './options.ts';
 import { didYouMean } from './suggest.ts';

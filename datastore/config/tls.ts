@@ -2,8 +2,7 @@
 import { checkCipherSuites } from './cipher-suites.ts';
 import { ConfigError } from './errors.ts';
 import type { OptionValues } from './options.ts';
-import { isLoopback, parseAddress } from './urls.ts';
-import type { Address } from './urls.ts';
+import { isLoopback, parseAddress, type Address } from './urls.ts';
 
 export interface TlsFiles {
   readonly certFile: string;

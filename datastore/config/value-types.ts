@@ -5,8 +5,7 @@ import { limits } from '../base/limits.ts';
 import type { Level } from '../host/log.ts';
 import { ConfigError } from './errors.ts';
 import { parseBool, parseInteger, parseList } from './go-syntax.ts';
-import { checkBind, checkHosts, isIpAddress, parseAddresses } from './urls.ts';
-import type { Address } from './urls.ts';
+import { checkBind, checkHosts, isIpAddress, parseAddresses, type Address } from './urls.ts';
 
 /** A path that the value of an option names. A socket is written, too. */
 export interface NamedPath {

@@ -1,12 +1,17 @@
 /** The `Kv` of a store in this process. */
-import type { KeyChange, KeyValue } from '../keyspace/types.ts';
-import type { Keyspace } from '../keyspace/keyspace.ts';
-import { DamagedError } from '../journal/errors.ts';
-import { readAhead } from '../storage/read-ahead.ts';
-import { SortOrder, SortTarget } from '../txn/types.ts';
-import type { Compare, Kv as KvService, RangeRequest, RequestOp } from '../txn/types.ts';
-import { prefixEnd } from './kv.ts';
-import type { Kv, KvEntry, KvWrite } from './kv.ts';
+import type { KeyChange, KeyValue } from '../kv/keyspace/types.ts';
+import type { Keyspace } from '../kv/keyspace/keyspace.ts';
+import { DamagedError } from '../disk/journal/errors.ts';
+import { readAhead } from '../disk/tables/read-ahead.ts';
+import {
+  SortOrder,
+  SortTarget,
+  type Compare,
+  type Kv as KvService,
+  type RangeRequest,
+  type RequestOp,
+} from '../kv/txn/types.ts';
+import { prefixEnd, type Kv, type KvEntry, type KvWrite } from './kv.ts';
 
 const NO_BYTES = new Uint8Array();
 

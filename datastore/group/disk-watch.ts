@@ -1,6 +1,6 @@
 /** Notices a disk that takes no writes. Its replica is still heard, and would otherwise stay the primary. */
 import { groupLimits } from '../base/group-limits.ts';
-import type { Replica } from '../replica/replica.ts';
+import type { Replica } from '../replication/replica.ts';
 import { ignore } from './parts.ts';
 
 export class DiskWatch {

@@ -3,10 +3,9 @@
  * that began it, so no two members stand in the same term.
  */
 import { limits } from '../base/limits.ts';
-import type { Vector } from '../replica/log/vector.ts';
+import type { Vector } from '../replication/log/vector.ts';
 import type { Standing } from './messages.ts';
-import { ignore } from './parts.ts';
-import type { GroupParts } from './parts.ts';
+import { ignore, type GroupParts } from './parts.ts';
 
 export const termCounter = (term: number): number => Math.floor(term / limits.slots);
 

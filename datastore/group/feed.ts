@@ -1,10 +1,9 @@
 /** The primary's history, piece by piece, for one follower (group rules 6 and 9). */
 import { MalformedError } from '../base/bytes.ts';
 import { groupLimits } from '../base/group-limits.ts';
-import { copyOf } from '../keyspace/copied-versions.ts';
-import type { CopiedVersion, Piece } from '../keyspace/copied-versions.ts';
-import type { Keyspace } from '../keyspace/keyspace.ts';
-import type { KeyVersion } from '../storage/key-version.ts';
+import { copyOf, type CopiedVersion, type Piece } from '../kv/keyspace/copied-versions.ts';
+import type { Keyspace } from '../kv/keyspace/keyspace.ts';
+import type { KeyVersion } from '../disk/tables/key-version.ts';
 
 interface Sent {
   readonly revision: number;

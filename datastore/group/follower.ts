@@ -4,14 +4,12 @@
  */
 import { MalformedError } from '../base/bytes.ts';
 import { limits } from '../base/limits.ts';
-import { unlessDamaged } from '../journal/errors.ts';
-import { DELETION, eachEntry } from '../keyspace/copied-versions.ts';
-import type { CopiedVersion, Piece } from '../keyspace/copied-versions.ts';
+import { unlessDamaged } from '../disk/journal/errors.ts';
+import { DELETION, eachEntry, type CopiedVersion, type Piece } from '../kv/keyspace/copied-versions.ts';
 import { COMPACT_KEY } from '../store/compact-key.ts';
 import type { Body, Message } from './messages.ts';
 import { Overwritten } from './overwritten.ts';
-import { ignore } from './parts.ts';
-import type { GroupParts } from './parts.ts';
+import { ignore, type GroupParts } from './parts.ts';
 import { PrimaryChanged, Rounds } from './rounds.ts';
 
 export class Follower {

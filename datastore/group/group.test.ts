@@ -2,7 +2,7 @@
 import { describe, expect, jest, test } from '@jest/globals';
 import { WatchRequest, WatchResponse } from '../api/generated/etcdserverpb/rpc.ts';
 import { groupLimits } from '../base/group-limits.ts';
-import { checkInvariants } from '../keyspace/invariants.ts';
+import { checkInvariants } from '../testing/keyspace-invariants.ts';
 import { alarmsOf } from '../server/replica-parts.ts';
 import { Counters } from '../testing/simulation/counters.ts';
 import { Client, EVERYTHING } from '../testing/simulation/groups/clients/client.ts';

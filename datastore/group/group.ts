@@ -5,7 +5,7 @@
 import { errBadLeaderTransferee, errNotLeader, errStopped, errTimeout } from '../base/errors.ts';
 import { groupLimits } from '../base/group-limits.ts';
 import type { Service } from '../base/service.ts';
-import type { GroupLinks } from '../gossip/group-links.ts';
+import type { GroupLinks } from '../replication/gossip/group-links.ts';
 import type { Host, Timer } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
 import type { Store } from '../store/store.ts';
@@ -15,8 +15,7 @@ import { Follower } from './follower.ts';
 import { successorsOf, until, windDown } from './handover.ts';
 import { Mesh } from './mesh.ts';
 import type { Message, Standing } from './messages.ts';
-import { ignore } from './parts.ts';
-import type { GroupParts } from './parts.ts';
+import { ignore, type GroupParts } from './parts.ts';
 import { Primary } from './primary.ts';
 import { Roster } from './roster.ts';
 import { Router } from './router.ts';

@@ -1,7 +1,6 @@
 /** What a primary does before it resigns (group rule 10). */
 import type { Clock } from '../host/host.ts';
-import { ignore } from './parts.ts';
-import type { GroupParts } from './parts.ts';
+import { ignore, type GroupParts } from './parts.ts';
 import type { Primary } from './primary.ts';
 
 /** The slots of the followers that could take over, the most advanced first. */

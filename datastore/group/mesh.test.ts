@@ -3,8 +3,7 @@ import { MalformedError, Reader, Writer } from '../base/bytes.ts';
 import { ManualClock } from '../testing/manual-clock.ts';
 import { SimRandom } from '../testing/sim-random.ts';
 import { Mesh } from './mesh.ts';
-import { readMessage, writeMessage } from './messages.ts';
-import type { Message } from './messages.ts';
+import { readMessage, writeMessage, type Message } from './messages.ts';
 
 /** @param links as `from>to` */
 function network(size: number, links: Set<string>) {

@@ -8,10 +8,9 @@
  */
 import { MalformedError, Reader, Writer } from '../base/bytes.ts';
 import { groupLimits } from '../base/group-limits.ts';
-import type { GroupLinks } from '../gossip/group-links.ts';
+import type { GroupLinks } from '../replication/gossip/group-links.ts';
 import type { Clock, Host } from '../host/host.ts';
-import { readMessage, writeMessage } from './messages.ts';
-import type { Message } from './messages.ts';
+import { readMessage, writeMessage, type Message } from './messages.ts';
 
 const Kind = { beacon: 0, packet: 1, rerouted: 2 } as const;
 const HOPS_MAX = 8;

@@ -2,14 +2,11 @@
  * What the members of a group say to each other. A message is a byte for its type, and then its fields in the
  * order of `layouts`. mesh.ts puts messages into packets.
  */
-import type { Identity } from '../auth/types.ts';
-import { MalformedError } from '../base/bytes.ts';
-import type { Reader, Writer } from '../base/bytes.ts';
-import { SECRET_MARK } from '../gossip/compression.ts';
-import { readPiece, writePiece } from '../keyspace/copied-versions.ts';
-import type { Piece } from '../keyspace/copied-versions.ts';
-import { readVector, writeVector } from '../replica/log/vector.ts';
-import type { Vector } from '../replica/log/vector.ts';
+import type { Identity } from '../kv/auth/types.ts';
+import { MalformedError, type Reader, type Writer } from '../base/bytes.ts';
+import { SECRET_MARK } from '../replication/gossip/compression.ts';
+import { readPiece, writePiece, type Piece } from '../kv/keyspace/copied-versions.ts';
+import { readVector, writeVector, type Vector } from '../replication/log/vector.ts';
 import type { Ancestry, Span } from '../store/spans.ts';
 
 interface Field<T> {

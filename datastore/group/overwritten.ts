@@ -3,11 +3,10 @@
  * its first version arrives, the first record may be collected at once. Its value is kept here meanwhile.
  */
 import { groupLimits } from '../base/group-limits.ts';
-import { unlessDamaged } from '../journal/errors.ts';
-import type { Content } from '../keyspace/copied-versions.ts';
-import type { Keyspace } from '../keyspace/keyspace.ts';
-import { Space } from '../replica/types.ts';
-import type { Key, LogRecord, Stamp } from '../replica/types.ts';
+import { unlessDamaged } from '../disk/journal/errors.ts';
+import type { Content } from '../kv/keyspace/copied-versions.ts';
+import type { Keyspace } from '../kv/keyspace/keyspace.ts';
+import { Space, type Key, type LogRecord, type Stamp } from '../replication/types.ts';
 
 const ENTRY_BYTES = 256;
 

@@ -1,5 +1,5 @@
 /** What the parts of a group share. */
-import type { GroupLinks } from '../gossip/group-links.ts';
+import type { GroupLinks } from '../replication/gossip/group-links.ts';
 import type { Clock } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
 import type { Store } from '../store/store.ts';

@@ -3,7 +3,7 @@ import { identityOf, tokenOf } from '../api/authorization/caller.ts';
 import type { GrpcFrame } from '../api/codec/grpc-frame.ts';
 import type { ServiceContext } from '../api/context.ts';
 import type { Method, RpcCall } from '../api/grpc/types.ts';
-import type { Identity } from '../auth/types.ts';
+import type { Identity } from '../kv/auth/types.ts';
 import { Code, EtcdError, errTimeout } from '../base/errors.ts';
 import { waitsInQueue } from './evaluation.ts';
 import type { Follower } from './follower.ts';

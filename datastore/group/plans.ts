@@ -6,7 +6,7 @@ import { LockRequest } from '../api/generated/v3lockpb/v3lock.ts';
 import type { MethodSignature } from '../api/grpc/types.ts';
 import { parseRequest, toSafeInteger } from '../api/services/rpc.ts';
 import type { Store } from '../store/store.ts';
-import { isReadOnly } from '../txn/validate.ts';
+import { isReadOnly } from '../kv/txn/validate.ts';
 
 export interface Plan {
   /**

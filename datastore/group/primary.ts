@@ -2,12 +2,11 @@
 import { MalformedError } from '../base/bytes.ts';
 import { groupLimits } from '../base/group-limits.ts';
 import { limits } from '../base/limits.ts';
-import { DamagedError } from '../journal/errors.ts';
+import { DamagedError } from '../disk/journal/errors.ts';
 import { lastShared } from '../store/spans.ts';
 import { Feed } from './feed.ts';
 import type { Body, Message } from './messages.ts';
-import { ignore } from './parts.ts';
-import type { GroupParts } from './parts.ts';
+import { ignore, type GroupParts } from './parts.ts';
 import { Rounds } from './rounds.ts';
 
 export class Primary {

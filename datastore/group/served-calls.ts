@@ -2,8 +2,7 @@
 import type { GrpcResponse } from '../api/codec/grpc-frame.ts';
 import { statusOf } from '../api/grpc/status.ts';
 import type { Method } from '../api/grpc/types.ts';
-import { CALL_BYTES, isNeverRefused } from '../api/overload.ts';
-import type { ClientMemory } from '../api/overload.ts';
+import { CALL_BYTES, isNeverRefused, type ClientMemory } from '../api/overload.ts';
 import {
   Code,
   EtcdError,

@@ -8,8 +8,7 @@
  */
 import { limits } from '../base/limits.ts';
 import type { Clock } from '../host/host.ts';
-import { inContext, slotOf } from '../replica/types.ts';
-import type { LogId, LogRecord, Stamp } from '../replica/types.ts';
+import { inContext, slotOf, type LogId, type LogRecord, type Stamp } from '../replication/types.ts';
 
 /**
  * What the author of a write knew about a node of this side.
@@ -180,8 +179,9 @@ export class Absences {
     const absence = this.#bySlot.get(slot);
     if (absence === undefined) return;
     const nowMs = this.#ports.clock.monotonicMs();
-    // A member that joins again writes in its new log before it brings the old one (lifecycle/salvage.ts).
-    // These writes know everything, and those of its absence are still to come.
+    // A member that joins again writes in its new log before it brings the old one
+    // (server/lifecycle/salvage/salvage.ts). These writes know everything, and those of its absence are still
+    // to come.
     if (record.log !== absence.log && record.log === this.#ports.logOf(slot)) {
       absence.log = record.log;
       this.#unsettle(absence, nowMs);

@@ -4,8 +4,19 @@
  */
 import type { DecodedObject } from '../merge/codec/codec.ts';
 import { isTerminating } from '../merge/terminating.ts';
-import { EMPTY, equal, fields, itemsAt, list, nodeAt, number, replaceAt, textAt } from '../merge/tree.ts';
-import type { FieldsNode, TreeNode } from '../merge/tree.ts';
+import {
+  EMPTY,
+  equal,
+  fields,
+  itemsAt,
+  list,
+  nodeAt,
+  number,
+  replaceAt,
+  textAt,
+  type FieldsNode,
+  type TreeNode,
+} from '../merge/tree.ts';
 import type { Absences } from './absences.ts';
 import { conditionOf, isSameObject, nameOf, namespaceOf, numberAt, withField, withItems } from './fields.ts';
 import { NODE_LEASES } from './nodes.ts';

@@ -1,7 +1,6 @@
 /** Reads and changes the fields of decoded objects that several rules of the heal need. */
 import type { DecodedObject } from '../merge/codec/codec.ts';
-import { equal, itemsAt, list, nodeAt, replaceAt, textAt } from '../merge/tree.ts';
-import type { TreeNode } from '../merge/tree.ts';
+import { equal, itemsAt, list, nodeAt, replaceAt, textAt, type TreeNode } from '../merge/tree.ts';
 
 /** @param value undefined removes the field */
 export const withField = (

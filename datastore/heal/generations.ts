@@ -7,8 +7,7 @@ import type { DecodedObject } from '../merge/codec/codec.ts';
 import { incremented, isLarger } from '../merge/numbers.ts';
 import { intentOf } from '../merge/resolve/generation.ts';
 import { isTerminating } from '../merge/terminating.ts';
-import { EMPTY, equal, nodeAt, number, string, textAt } from '../merge/tree.ts';
-import type { TreeNode } from '../merge/tree.ts';
+import { EMPTY, equal, nodeAt, number, string, textAt, type TreeNode } from '../merge/tree.ts';
 import { isSameObject, withField } from './fields.ts';
 import type { HealRule } from './rule.ts';
 

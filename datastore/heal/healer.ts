@@ -9,17 +9,21 @@ import type { Service } from '../base/service.ts';
 import type { Clock } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
 import type { Pause } from '../host/time-slices.ts';
-import type { Keyspace } from '../keyspace/keyspace.ts';
-import { decode, decodeLazily, encode } from '../merge/codec/codec.ts';
-import type { DecodedObject } from '../merge/codec/codec.ts';
+import type { Keyspace } from '../kv/keyspace/keyspace.ts';
+import { decode, decodeLazily, encode, type DecodedObject } from '../merge/codec/codec.ts';
 import { sameValue } from '../merge/heads.ts';
 import { equal } from '../merge/tree.ts';
-import { inContext, slotOf, Space } from '../replica/types.ts';
-import type { Key, LogId, LogRecord, Stamp } from '../replica/types.ts';
-import { Absences } from './absences.ts';
-import type { Authorship, Heartbeat } from './absences.ts';
-import { Backlog } from './backlog.ts';
-import type { Decision } from './backlog.ts';
+import {
+  inContext,
+  slotOf,
+  Space,
+  type Key,
+  type LogId,
+  type LogRecord,
+  type Stamp,
+} from '../replication/types.ts';
+import { Absences, type Authorship, type Heartbeat } from './absences.ts';
+import { Backlog, type Decision } from './backlog.ts';
 import { claimRule } from './claims.ts';
 import { CRON_JOBS, cronJobRules } from './cron-jobs.ts';
 import { DeposedLeader } from './deposed-leader.ts';
@@ -35,8 +39,7 @@ import { Reconnection } from './reconnection.ts';
 import { Replacements } from './replacements.ts';
 import { replicaSetRule } from './rollouts.ts';
 import type { HealRule, PodEnded } from './rule.ts';
-import { StoredObjects } from './stored-objects.ts';
-import type { PutObject } from './stored-objects.ts';
+import { StoredObjects, type PutObject } from './stored-objects.ts';
 import { EndangeredVolumes } from './volumes.ts';
 
 /** The rules of other resources read these, and those of the later ones read the earlier. */

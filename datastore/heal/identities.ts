@@ -3,8 +3,7 @@
  * each side may bind it, and nothing could undo that it has run twice. So only the side of the replica that
  * has created the pod binds it: the others cannot tell whether that replica is dead.
  */
-import { errUnavailable } from '../base/errors.ts';
-import type { EtcdError } from '../base/errors.ts';
+import { errUnavailable, type EtcdError } from '../base/errors.ts';
 import { decode } from '../merge/codec/codec.ts';
 import { controllerOf } from './fields.ts';
 import { nodeOf } from './pods.ts';

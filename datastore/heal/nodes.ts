@@ -1,8 +1,7 @@
 /** The home of a node is right about whether it is alive. */
-import { unlessDamaged } from '../journal/errors.ts';
+import { unlessDamaged } from '../disk/journal/errors.ts';
 import type { DecodedObject } from '../merge/codec/codec.ts';
-import { itemsAt, textAt } from '../merge/tree.ts';
-import type { TreeNode } from '../merge/tree.ts';
+import { itemsAt, textAt, type TreeNode } from '../merge/tree.ts';
 import type { Absences, Heartbeat, StoredRenewal } from './absences.ts';
 import { conditionOf, isSameObject, numberAt, withFieldOf, withItems } from './fields.ts';
 import type { HealRule, Objects } from './rule.ts';

@@ -1,7 +1,6 @@
 /** The workloads that own pods. */
 import type { DecodedObject } from '../merge/codec/codec.ts';
-import { textAt } from '../merge/tree.ts';
-import type { TreeNode } from '../merge/tree.ts';
+import { textAt, type TreeNode } from '../merge/tree.ts';
 import { controllerReferenceOf, namespaceOf } from './fields.ts';
 import type { Objects } from './rule.ts';
 

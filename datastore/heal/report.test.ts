@@ -1,9 +1,8 @@
 import { describe, expect, test } from '@jest/globals';
 import { gzipSync } from 'node:zlib';
-import { Space } from '../replica/types.ts';
+import { Space } from '../replication/types.ts';
 import { systemCommitter } from '../store/committer.ts';
-import { A, B, Sites } from './testing.ts';
-import type { Json } from './testing.ts';
+import { A, B, Sites, type Json } from './testing.ts';
 
 const C = 2;
 

@@ -3,8 +3,8 @@
  * taken back, and what needs a person. Both are in the system space, so every site shows the same.
  */
 import type { Service } from '../base/service.ts';
-import type { Conflict } from '../keyspace/conflict.ts';
-import type { Key } from '../replica/types.ts';
+import type { Conflict } from '../kv/keyspace/conflict.ts';
+import type { Key } from '../replication/types.ts';
 import { Attention } from './attention/attention.ts';
 import type { ReportPorts } from './attention/types.ts';
 import { TakenBack } from './taken-back.ts';

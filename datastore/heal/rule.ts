@@ -1,6 +1,6 @@
 /** What a rule of the heal is given, and what it may decide. healer.ts runs the rules. */
 import type { DecodedObject } from '../merge/codec/codec.ts';
-import type { Stamp } from '../replica/types.ts';
+import type { Stamp } from '../replication/types.ts';
 import type { Authorship } from './absences.ts';
 
 /** A change of a peer, before any watcher has seen it. */

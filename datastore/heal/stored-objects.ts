@@ -1,15 +1,12 @@
 /** The Kubernetes objects in a keyspace, as the rules of the heal read and write them. */
-import type { KeyEntry } from '../storage/key-entry.ts';
-import { unlessDamaged } from '../journal/errors.ts';
-import type { Keyspace } from '../keyspace/keyspace.ts';
-import { hasPrefix } from '../keyspace/prefixes.ts';
-import { creationOfWrite } from '../keyspace/siblings.ts';
-import { decode, decodeLazily, encode } from '../merge/codec/codec.ts';
-import type { DecodedObject } from '../merge/codec/codec.ts';
-import { creationOfResult, sameValue } from '../merge/heads.ts';
-import type { MergeResult } from '../merge/heads.ts';
-import { slotOf } from '../replica/types.ts';
-import type { Key, Stamp } from '../replica/types.ts';
+import type { KeyEntry } from '../disk/tables/key-entry.ts';
+import { unlessDamaged } from '../disk/journal/errors.ts';
+import type { Keyspace } from '../kv/keyspace/keyspace.ts';
+import { hasPrefix } from '../kv/keyspace/prefixes.ts';
+import { creationOfWrite } from '../kv/keyspace/siblings.ts';
+import { decode, decodeLazily, encode, type DecodedObject } from '../merge/codec/codec.ts';
+import { creationOfResult, sameValue, type MergeResult } from '../merge/heads.ts';
+import { slotOf, type Key, type Stamp } from '../replication/types.ts';
 import type { Objects } from './rule.ts';
 
 /** Commits a write of this replica. @param value null deletes the key */

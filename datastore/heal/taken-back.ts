@@ -4,8 +4,7 @@
  */
 import { limits } from '../base/limits.ts';
 import type { Timer } from '../host/host.ts';
-import { Space } from '../replica/types.ts';
-import type { Key } from '../replica/types.ts';
+import { Space, type Key } from '../replication/types.ts';
 import type { ReportPorts } from './attention/types.ts';
 
 export interface TakenBackChange {

@@ -1,5 +1,5 @@
 /** Two sites with a link that a test can cut, and Kubernetes objects for them. */
-import { Space } from '../replica/types.ts';
+import { Space } from '../replication/types.ts';
 import type { Store } from '../store/store.ts';
 import type { StoreOptions } from '../store/types.ts';
 import { SalvageCluster } from '../testing/salvage-cluster.ts';

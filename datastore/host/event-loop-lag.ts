@@ -2,8 +2,7 @@
  * Measures how late a timer fires. Node's own monitor wakes the process a hundred times a second, which is
  * much of the work of an idle replica. This one does so only under load.
  */
-import { createHistogram } from 'node:perf_hooks';
-import type { RecordableHistogram } from 'node:perf_hooks';
+import { createHistogram, type RecordableHistogram } from 'node:perf_hooks';
 import { alignDelay } from './timer-grid.ts';
 import { GRID_MS } from './node-clock.ts';
 

@@ -7,7 +7,7 @@ import { homedir } from 'node:os';
 import { delimiter, dirname, join, resolve } from 'node:path';
 import { loadAll } from 'js-yaml';
 
-export type ProcessVariables = Readonly<Record<string, string | undefined>>;
+export type Environment = Readonly<Record<string, string | undefined>>;
 
 /** The flags of kubectl with these names. An empty one counts as absent. */
 export interface KubeconfigFlags {
@@ -66,7 +66,7 @@ interface KubeconfigFile {
 const PATH_FIELDS = ['certificate-authority', 'client-certificate', 'client-key', 'tokenFile'];
 
 /** The files that kubectl would read, whether they exist or not. */
-export function kubeconfigPaths(flags: KubeconfigFlags, environment: ProcessVariables): string[] {
+export function kubeconfigPaths(flags: KubeconfigFlags, environment: Environment): string[] {
   if (flags.kubeconfig) return [flags.kubeconfig];
   const listed = environment['KUBECONFIG'];
   if (listed) return listed.split(delimiter).filter((path) => path !== '');
@@ -115,10 +115,7 @@ function findEntry(files: readonly KubeconfigFile[], kind: string, name: string)
  * @returns undefined if the files select nothing: none exists, or none has a current context
  * @throws Error if a file is invalid, or lacks what is selected
  */
-export function chooseContext(
-  flags: KubeconfigFlags,
-  environment: ProcessVariables,
-): ChosenContext | undefined {
+export function chooseContext(flags: KubeconfigFlags, environment: Environment): ChosenContext | undefined {
   const paths = kubeconfigPaths(flags, environment);
   const files = (flags.kubeconfig ? paths : paths.filter((path) => existsSync(path))).map(readKubeconfig);
   const required = (kind: string, name: string): YamlMapping => {

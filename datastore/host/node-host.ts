@@ -1,8 +1,7 @@
 import type { Host } from './host.ts';
 import { nodeClock } from './node-clock.ts';
 import { nodeDisk } from './node-disk.ts';
-import { nodeNetwork } from './node-net.ts';
-import type { NodeNetwork, NodeNetworkOptions } from './node-net.ts';
+import { nodeNetwork, type NodeNetwork, type NodeNetworkOptions } from './node-net.ts';
 import { nodeRandom } from './node-random.ts';
 import { nodeResolver } from './node-resolver.ts';
 import { Plug } from './plug.ts';

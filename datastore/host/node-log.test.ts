@@ -1,7 +1,6 @@
 import { expect, test } from '@jest/globals';
 import type { Level } from './log.ts';
-import { jsonLog } from './node-log.ts';
-import type { JsonLog } from './node-log.ts';
+import { jsonLog, type JsonLog } from './node-log.ts';
 import { ManualClock } from '../testing/manual-clock.ts';
 
 function capture(level?: Level): { log: JsonLog; lines: Record<string, unknown>[]; raw: string[] } {

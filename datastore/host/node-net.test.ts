@@ -1,16 +1,12 @@
-import { createConnection } from 'node:net';
-import type { AddressInfo, Socket } from 'node:net';
-import { createServer } from 'node:net';
+import { createConnection, createServer, type AddressInfo, type Socket } from 'node:net';
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { once } from 'node:events';
 import { mkdtemp, rm } from 'node:fs/promises';
-import { get } from 'node:http';
+import { get, type IncomingMessage } from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { tmpdir } from 'node:os';
-import type { IncomingMessage } from 'node:http';
 import { Agent, get as getTls } from 'node:https';
-import { connect as connectTls, createServer as createTlsServer } from 'node:tls';
-import type { TLSSocket } from 'node:tls';
+import { connect as connectTls, createServer as createTlsServer, type TLSSocket } from 'node:tls';
 import { afterEach, describe, expect, test } from '@jest/globals';
 import { WebSocket, WebSocketServer } from 'ws';
 import { limits } from '../base/limits.ts';
@@ -20,8 +16,7 @@ import { ManualClock } from '../testing/manual-clock.ts';
 import type { Link } from './host.ts';
 import { networkContract } from './network.contract.ts';
 import { nodeClock } from './node-clock.ts';
-import { nodeNetwork } from './node-net.ts';
-import type { NodeNetwork, TlsMaterial } from './node-net.ts';
+import { nodeNetwork, type NodeNetwork, type TlsMaterial } from './node-net.ts';
 
 networkContract('nodeNetwork', () => {
   const network = nodeNetwork({ clock: nodeClock });

@@ -1,12 +1,8 @@
-import { createServer } from 'node:http';
-import type { ClientRequest, IncomingMessage, ServerResponse } from 'node:http';
-import { createServer as createTlsServer } from 'node:https';
-import type { Server as TlsServer } from 'node:https';
-import { connect, isIP, isIPv6 } from 'node:net';
-import type { AddressInfo, LookupFunction, Socket } from 'node:net';
+import { createServer, type ClientRequest, type IncomingMessage, type ServerResponse } from 'node:http';
+import { createServer as createTlsServer, type Server as TlsServer } from 'node:https';
+import { connect, isIP, isIPv6, type AddressInfo, type LookupFunction, type Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
-import { WebSocket, WebSocketServer } from 'ws';
-import type { ClientOptions } from 'ws';
+import { WebSocket, WebSocketServer, type ClientOptions } from 'ws';
 import { limits } from '../base/limits.ts';
 import { parsePeerUrl } from '../base/peer-url.ts';
 import type { Clock, Link, Network, PeerCertificate, Resolver } from './host.ts';

@@ -3,7 +3,7 @@
  * does not know CIDR ranges in NO_PROXY, which is how most clusters are exempted.
  */
 import { BlockList, isIP } from 'node:net';
-import type { ProcessVariables } from './kubeconfig-files.ts';
+import type { Environment } from './kubeconfig-files.ts';
 
 const familyOf = (address: string): 'ipv4' | 'ipv6' => (isIP(address) === 6 ? 'ipv6' : 'ipv4');
 const unbracketed = (host: string): string => host.replace(/^\[|\]$/g, '');
@@ -35,7 +35,7 @@ function exempts(entry: string, host: string, port: string): boolean {
  */
 export function proxyFromEnvironment(
   server: URL,
-  environment: ProcessVariables,
+  environment: Environment,
   direct: readonly string[] = ['127.0.0.0/8', '::1'],
 ): string | undefined {
   const variable = (name: string): string => environment[name] || environment[name.toLowerCase()] || '';

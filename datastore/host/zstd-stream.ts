@@ -3,8 +3,13 @@
  * the thread pool, where messages would wait behind the journal, and the documented synchronous functions
  * forget all earlier messages. So this calls the handle that both are built on.
  */
-import { constants, createZstdCompress, createZstdDecompress } from 'node:zlib';
-import type { ZstdCompress, ZstdDecompress } from 'node:zlib';
+import {
+  constants,
+  createZstdCompress,
+  createZstdDecompress,
+  type ZstdCompress,
+  type ZstdDecompress,
+} from 'node:zlib';
 
 interface StreamInternals {
   /** null after an error or the end. */

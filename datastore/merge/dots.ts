@@ -6,8 +6,7 @@
  * `STABLE_DOT`. A write therefore names only the fields that it changed itself and those that changed shortly
  * before. Most fields of an object have the same dot, so only the exceptions are listed.
  */
-import type { Context, Stamp } from '../base/stamp.ts';
-import { inContext } from '../base/stamp.ts';
+import { inContext, type Context, type Stamp } from '../base/stamp.ts';
 
 /** Stands for any stable dot: it is in every context and below every other dot. */
 export const STABLE_DOT: Stamp = { lamport: 0, log: 0 };

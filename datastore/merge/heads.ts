@@ -3,8 +3,7 @@ import type { Context, Stamp } from '../base/stamp.ts';
 import { decode } from './codec/codec.ts';
 import { sameStamp } from './dots.ts';
 import { decodeCreation } from './foreign-metadata.ts';
-import { DELETED } from './resolve/resolve.ts';
-import type { DecodedHead, Resolution } from './resolve/resolve.ts';
+import { DELETED, type DecodedHead, type Resolution } from './resolve/resolve.ts';
 import type { MergeTable } from './tables.ts';
 
 /** A head of a key as its record has it. */

@@ -5,12 +5,9 @@
  * so it must name those objects itself: a replica that has not seen the deletion may still change one of
  * them, and the change must not bring the object back.
  */
-import type { Context, Stamp } from '../base/stamp.ts';
-import { compareStamps } from '../base/stamp.ts';
-import type { Dots } from './dots.ts';
-import { sameStamp } from './dots.ts';
-import { OWN_DOT } from './merge-metadata.ts';
-import type { KnownDeletion } from './merge-metadata.ts';
+import { compareStamps, type Context, type Stamp } from '../base/stamp.ts';
+import { sameStamp, type Dots } from './dots.ts';
+import { OWN_DOT, type KnownDeletion } from './merge-metadata.ts';
 
 /**
  * Of an object that is deleted and created again and again while a member is away, only the last deletions

@@ -1,6 +1,5 @@
 import { describe, expect, jest, test } from '@jest/globals';
-import type { Stamp } from '../base/stamp.ts';
-import { logId } from '../base/stamp.ts';
+import { logId, type Stamp } from '../base/stamp.ts';
 import { growth } from '../testing/growth.ts';
 import { jsonToCbor } from './codec/json-to-cbor.ts';
 import { decode, encode } from './codec/codec.ts';
@@ -11,8 +10,7 @@ import { Merger } from './merger.ts';
 import type { EncodedHead, MergeResult } from './heads.ts';
 import { builtinKinds } from './schema/schema.ts';
 import { testdata } from './testing/corpus.ts';
-import { isFolded } from './tree.ts';
-import type { TreeNode } from './tree.ts';
+import { isFolded, type TreeNode } from './tree.ts';
 
 const merger = new Merger();
 const neverStable = (): boolean => false;

@@ -1,7 +1,7 @@
 /**
  * What the write of a Kubernetes object carries beside its value, so that it can be merged: when the object
  * was created, and the dots of its fields (dots.ts). It follows the value in the record
- * (replica/log/record.ts).
+ * (replication/log/record.ts).
  *
  *     u8       format version, 2
  *     u32      the id of the author's merge table (tables.ts), on which the paths depend
@@ -33,8 +33,7 @@
  * incarnation. Integers are little-endian, varuints LEB128.
  */
 import { MalformedError, Reader, Writer } from '../base/bytes.ts';
-import { incarnationOf, logId, slotOf } from '../base/stamp.ts';
-import type { Stamp } from '../base/stamp.ts';
+import { incarnationOf, logId, slotOf, type Stamp } from '../base/stamp.ts';
 import { limits } from './codec/limits.ts';
 import { Dots, sameStamp, STABLE_DOT } from './dots.ts';
 

@@ -2,8 +2,7 @@
  * Sequences of writes that broke earlier versions of the merge rules, and single rules of the default policy.
  */
 import { expect, test } from '@jest/globals';
-import { logId } from '../base/stamp.ts';
-import type { Stamp } from '../base/stamp.ts';
+import { logId, type Stamp } from '../base/stamp.ts';
 import { isCbor } from './codec/cbor.ts';
 import { jsonToCbor } from './codec/json-to-cbor.ts';
 import { comparable } from './codec/codec.ts';

@@ -1,13 +1,17 @@
 /** Merging as the keyspace uses it: bytes in, bytes out. */
-import { inContext } from '../base/stamp.ts';
-import type { Context, Stamp } from '../base/stamp.ts';
+import { inContext, type Context, type Stamp } from '../base/stamp.ts';
 import { withMarks } from './validity/ties.ts';
 import { decode, encode, isTooLargeIfEscaped } from './codec/codec.ts';
 import { Dots, sameStamp, STABLE_DOT } from './dots.ts';
-import { DELETED, isOverwritten, MERGED, resolveHeads, resolveWrites } from './resolve/resolve.ts';
-import type { DecodedHead } from './resolve/resolve.ts';
-import { creationOfHead, identitiesOf } from './heads.ts';
-import type { EncodedHead, MergeResult } from './heads.ts';
+import {
+  DELETED,
+  isOverwritten,
+  MERGED,
+  resolveHeads,
+  resolveWrites,
+  type DecodedHead,
+} from './resolve/resolve.ts';
+import { creationOfHead, identitiesOf, type EncodedHead, type MergeResult } from './heads.ts';
 import { deletionsOf, stillToName } from './known-deletions.ts';
 import {
   decodeCreationDot,
@@ -18,8 +22,14 @@ import {
 } from './foreign-metadata.ts';
 import { encodeDeletions, encodeMetadata, encodeReplaced, OWN_DOT } from './merge-metadata.ts';
 import { asReleased } from './policy/released-policy.ts';
-import { defaultMergerOptions, hashOfTable, KnownTables, RELEASED_TABLES } from './tables.ts';
-import type { MergerOptions, MergeTable } from './tables.ts';
+import {
+  defaultMergerOptions,
+  hashOfTable,
+  KnownTables,
+  RELEASED_TABLES,
+  type MergerOptions,
+  type MergeTable,
+} from './tables.ts';
 import { dotsOfWrite, dotsOfWriteOverMerge } from './write-dots.ts';
 
 export { defaultMergerOptions } from './tables.ts';

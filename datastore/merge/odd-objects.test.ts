@@ -8,8 +8,7 @@ import type { MergeResult } from './heads.ts';
 import { Merger } from './merger.ts';
 import { contentKey } from './shape.ts';
 import { merge as mergeHeads, write } from './testing/changes.ts';
-import { bool, bytes, EMPTY, fields, list, NULL, number, string } from './tree.ts';
-import type { TreeNode } from './tree.ts';
+import { bool, bytes, EMPTY, fields, list, NULL, number, string, type TreeNode } from './tree.ts';
 
 const merger = new Merger();
 

@@ -4,12 +4,18 @@
  * in the same way.
  */
 import type { ListType, Schema, StructType } from './schema/types.ts';
-import { ANY, elementKey, entrySchema, isFolded, oneOfFields } from './tree.ts';
-import type { FieldsNode, ListNode, TreeNode } from './tree.ts';
-import { ANY_ELEMENT, rulesBelow } from './policy/compiled-policy.ts';
-import type { PathRules } from './policy/compiled-policy.ts';
-import { simpleRules } from './policy/rules.ts';
-import type { MergeMethod, ValueMethod } from './policy/rules.ts';
+import {
+  ANY,
+  elementKey,
+  entrySchema,
+  isFolded,
+  oneOfFields,
+  type FieldsNode,
+  type ListNode,
+  type TreeNode,
+} from './tree.ts';
+import { ANY_ELEMENT, rulesBelow, type PathRules } from './policy/compiled-policy.ts';
+import { simpleRules, type MergeMethod, type ValueMethod } from './policy/rules.ts';
 import { childPath, elementPath } from './dots.ts';
 
 export type MergeShape =

@@ -1,9 +1,7 @@
 /** Tells whether the deletion of an object has been requested, usually without decoding it. */
-import { decode } from './codec/codec.ts';
-import type { DecodedObject } from './codec/codec.ts';
+import { decode, type DecodedObject } from './codec/codec.ts';
 import { MalformedObject, NeedsFullDecode } from './codec/errors.ts';
-import { JsonMembers, OPEN_BRACE } from './codec/json-bytes.ts';
-import type { JsonSpan } from './codec/json-bytes.ts';
+import { JsonMembers, OPEN_BRACE, type JsonSpan } from './codec/json-bytes.ts';
 import { isProtobuf, MAGIC } from './codec/protobuf.ts';
 import { WireReader } from './codec/wire.ts';
 import { textAt } from './tree.ts';

@@ -2,16 +2,13 @@
  * The dots of an object after a write (protocol rule 1). All functions return null if the value is not a
  * Kubernetes object.
  */
-import { compareStamps } from '../base/stamp.ts';
-import type { Stamp } from '../base/stamp.ts';
-import { comparable, decode } from './codec/codec.ts';
-import type { DecodedObject } from './codec/codec.ts';
+import { compareStamps, type Stamp } from '../base/stamp.ts';
+import { comparable, decode, type DecodedObject } from './codec/codec.ts';
 import { detectKind } from './detect-kind.ts';
 import { diffObjects, newObjectDots } from './diff/tree.ts';
 import { Dots, STABLE_DOT } from './dots.ts';
 import { decodeForOverwrite } from './foreign-metadata.ts';
-import { creationOfHead, creationOfResult } from './heads.ts';
-import type { EncodedHead, MergeResult } from './heads.ts';
+import { creationOfHead, creationOfResult, type EncodedHead, type MergeResult } from './heads.ts';
 import { OWN_DOT, replacedObjectDots } from './merge-metadata.ts';
 import type { MergeTable } from './tables.ts';
 

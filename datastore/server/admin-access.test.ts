@@ -6,16 +6,14 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { CertificateReloader } from '../api/grpc/certificate-reloader.ts';
 import { ApiListener } from '../api/grpc/listener.ts';
-import { sendJson } from '../api/http/types.ts';
+import { sendJson, type HttpHandler, type HttpRequest, type HttpResponse } from '../api/http/types.ts';
 import { Overload } from '../api/overload.ts';
-import type { HttpHandler, HttpRequest, HttpResponse } from '../api/http/types.ts';
 import { tlsFiles } from '../api/testing/certificates.ts';
 import { parseAddress } from '../config/urls.ts';
 import { silent } from '../host/log.ts';
 import { nodeClock } from '../host/node-clock.ts';
 import { authority, member } from '../testing/certificates.ts';
-import { AdminAccess, readAdminToken } from './admin-access.ts';
-import type { AdminListener } from './admin-access.ts';
+import { AdminAccess, readAdminToken, type AdminListener } from './admin-access.ts';
 
 const JSON_TYPE = { 'content-type': 'application/json' };
 const REMOTE = { remoteAddress: '192.0.2.7' };

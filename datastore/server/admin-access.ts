@@ -4,8 +4,7 @@
  */
 import { createHash, timingSafeEqual } from 'node:crypto';
 import { clientInfoOf } from '../api/grpc/client-info.ts';
-import { sendJson } from '../api/http/types.ts';
-import type { HttpHandler, HttpRequest, HttpResponse } from '../api/http/types.ts';
+import { sendJson, type HttpHandler, type HttpRequest, type HttpResponse } from '../api/http/types.ts';
 import { ConfigError } from '../config/errors.ts';
 import { isIpAddress } from '../config/urls.ts';
 import type { Clock } from '../host/host.ts';

@@ -2,7 +2,7 @@ import { expect, test } from '@jest/globals';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { conflicts } from '../admin/conflicts.ts';
+import { conflicts } from '../cli/conflicts.ts';
 import type { HttpRequest, HttpResponse } from '../api/http/types.ts';
 import { A, B, Sites } from '../heal/testing.ts';
 import { silent } from '../host/log.ts';

@@ -1,8 +1,7 @@
 /** The part of the admin API behind `edgestore conflicts`. admin-routes.ts lists the requests. */
-import { sendJson } from '../api/http/types.ts';
-import type { HttpHandler } from '../api/http/types.ts';
+import { sendJson, type HttpHandler } from '../api/http/types.ts';
 import type { TakenBack } from '../heal/taken-back.ts';
-import type { Key } from '../replica/types.ts';
+import type { Key } from '../replication/types.ts';
 import { systemCommitter } from '../store/committer.ts';
 import type { AdminAccess } from './admin-access.ts';
 import type { ReplicaParts } from './replica-parts.ts';

@@ -26,20 +26,18 @@
  *     POST /admin/connections/close      ends all calls, and closes the connections of all clients
  */
 import type { ConnectionShedder } from '../api/grpc/connection-shedder.ts';
-import { sendJson } from '../api/http/types.ts';
-import type { HttpHandler, HttpResponse } from '../api/http/types.ts';
+import { sendJson, type HttpHandler, type HttpResponse } from '../api/http/types.ts';
 import { errUnavailable, EtcdError } from '../base/errors.ts';
 import { EDGESTORE_VERSION } from '../config/version.ts';
 import type { Clock } from '../host/host.ts';
-import { voters } from '../membership/configuration.ts';
-import { logName } from '../replica/types.ts';
-import type { CallMetrics } from '../telemetry/calls.ts';
+import { voters } from '../replication/membership/configuration.ts';
+import { logName } from '../replication/types.ts';
+import type { CallMetrics } from './metrics/calls.ts';
 import type { AdminAccess, AdminListener } from './admin-access.ts';
 import { conflictRoutes } from './admin-conflicts.ts';
 import { snapshotHandler } from './admin-snapshot.ts';
-import { alarmsOf, problemsOf } from './replica-parts.ts';
-import { forceRemove } from '../lifecycle/force-remove.ts';
-import type { ReplicaParts } from './replica-parts.ts';
+import { alarmsOf, problemsOf, type ReplicaParts } from './replica-parts.ts';
+import { forceRemove } from './lifecycle/force-remove.ts';
 
 /** The longest wait that a request may ask for. */
 const WAIT_MAX_S = 3_600;

@@ -1,9 +1,7 @@
 import { expect, test } from '@jest/globals';
 import { once } from 'node:events';
-import { createServer } from 'node:http';
-import type { IncomingMessage, ServerResponse } from 'node:http';
-import { connect } from 'node:net';
-import type { AddressInfo } from 'node:net';
+import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
+import { connect, type AddressInfo } from 'node:net';
 import { setImmediate } from 'node:timers/promises';
 import { silent } from '../host/log.ts';
 import { snapshotHandler } from './admin-snapshot.ts';

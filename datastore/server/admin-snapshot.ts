@@ -3,8 +3,7 @@
  * users, whose passwords it does not know.
  */
 import { createHash } from 'node:crypto';
-import { sendJson } from '../api/http/types.ts';
-import type { HttpHandler, HttpResponse } from '../api/http/types.ts';
+import { sendJson, type HttpHandler, type HttpResponse } from '../api/http/types.ts';
 import { EtcdError } from '../base/errors.ts';
 import type { ReplicaParts } from './replica-parts.ts';
 

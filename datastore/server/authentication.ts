@@ -1,17 +1,16 @@
 /** Connects users and roles to the replica. */
-import { Auth } from '../auth/auth.ts';
-import type { TokenSettings } from '../auth/auth.ts';
-import { jwtKey } from '../auth/jwt-key.ts';
-import type { AuthPorts } from '../auth/types.ts';
+import { Auth, type TokenSettings } from '../kv/auth/auth.ts';
+import { jwtKey } from '../kv/auth/jwt-key.ts';
+import type { AuthPorts } from '../kv/auth/types.ts';
 import { limits } from '../base/limits.ts';
 import { ConfigError } from '../config/errors.ts';
 import type { Settings } from '../config/settings.ts';
-import { AUTH_VERSION } from '../gossip/versions.ts';
+import { AUTH_VERSION } from '../replication/gossip/versions.ts';
 import type { PasswordHasher } from '../host/bcrypt.ts';
 import type { Host } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
-import type { Replication } from '../lifecycle/replication.ts';
-import type { WriteAcks } from '../lifecycle/write-acks.ts';
+import type { Replication } from './lifecycle/replication.ts';
+import type { WriteAcks } from './lifecycle/write-acks.ts';
 import { commitSystemNow, durableClock } from '../store/committer.ts';
 import type { Store } from '../store/store.ts';
 

@@ -1,31 +1,29 @@
 /** Changes of the membership and of disks, with real processes. Several cases run at the same time. */
 import { expect, test } from '@jest/globals';
-import { spawn } from 'node:child_process';
-import type { ChildProcess } from 'node:child_process';
+import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:http2';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { callMethod, parseEndpoint } from '../admin/client.ts';
-import { importKeys } from '../admin/import.ts';
+import { callMethod, parseEndpoint } from '../cli/client.ts';
+import { importKeys } from '../cli/import.ts';
 import {
   MemberListRequest,
   MemberListResponse,
   MemberRemoveRequest,
   MemberRemoveResponse,
+  type Member,
 } from '../api/generated/etcdserverpb/rpc.ts';
-import type { Member } from '../api/generated/etcdserverpb/rpc.ts';
 import type { MessageCodec } from '../api/services/rpc.ts';
 import { silent } from '../host/log.ts';
 import { createHost } from '../host/node-host.ts';
-import { encodeConfiguration } from '../membership/codec.ts';
-import { evicting } from '../membership/configuration.ts';
-import { incarnationOf, logName } from '../replica/types.ts';
+import { encodeConfiguration } from '../replication/membership/codec.ts';
+import { evicting } from '../replication/membership/configuration.ts';
+import { incarnationOf, logName } from '../replication/types.ts';
 import { openStore } from '../store/open-store.ts';
 import { compiledProgram } from '../testing/compiled-program.ts';
-import { initialCluster, replicaUrls } from '../testing/replica-urls.ts';
-import type { ReplicaUrls } from '../testing/replica-urls.ts';
+import { initialCluster, replicaUrls, type ReplicaUrls } from '../testing/replica-urls.ts';
 import { plainStoreOptions } from '../testing/store-options.ts';
 
 const program = compiledProgram();

@@ -6,11 +6,11 @@ import { limits } from '../base/limits.ts';
 import type { Service } from '../base/service.ts';
 import type { Timer } from '../host/host.ts';
 import { slicesOf } from '../host/time-slices.ts';
-import { DamagedError } from '../journal/errors.ts';
-import { otherPeerURLs, StaleDataError } from '../lifecycle/errors.ts';
-import { voters } from '../membership/configuration.ts';
-import { Space } from '../replica/types.ts';
-import { PeerUpdateError } from '../replica/update-errors.ts';
+import { DamagedError } from '../disk/journal/errors.ts';
+import { otherPeerURLs, StaleDataError } from './lifecycle/errors.ts';
+import { voters } from '../replication/membership/configuration.ts';
+import { Space } from '../replication/types.ts';
+import { PeerUpdateError } from '../replication/update-errors.ts';
 import type { ReplicaParts } from './replica-parts.ts';
 
 const DAY_MS = 86_400_000;

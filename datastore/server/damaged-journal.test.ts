@@ -3,31 +3,27 @@
  * missing; or a peer sends an update that cannot be applied. With real processes.
  */
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import { spawn, spawnSync } from 'node:child_process';
-import type { ChildProcess } from 'node:child_process';
+import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { WebSocket } from 'ws';
 import * as Y from 'yjs';
-import { closeReasons } from '../gossip/close-codes.ts';
-import { decodeMessage, encodeMessage } from '../gossip/wire.ts';
+import { closeReasons } from '../replication/gossip/close-codes.ts';
+import { decodeMessage, encodeMessage } from '../replication/gossip/wire.ts';
 import { silent } from '../host/log.ts';
 import { createHost } from '../host/node-host.ts';
-import { openJournal } from '../journal/journal.ts';
-import { replay } from '../journal/replay.ts';
-import { decodeEntry, encodeEntry } from '../replica/commit/journal-entry.ts';
-import type { JournalEntry } from '../replica/commit/journal-entry.ts';
-import { encodeFrame, FrameKind } from '../replica/log/frame.ts';
-import { LogDoc, ROOT } from '../replica/log/log-doc.ts';
-import { Storage } from '../storage/storage.ts';
+import { openJournal } from '../disk/journal/journal.ts';
+import { replay } from '../disk/journal/replay.ts';
+import { decodeEntry, encodeEntry, type JournalEntry } from '../replication/commit/journal-entry.ts';
+import { encodeFrame, FrameKind } from '../replication/log/frame.ts';
+import { LogDoc, ROOT } from '../replication/log/log-doc.ts';
+import { Storage } from '../disk/tables/storage.ts';
 import { StateMachine } from '../store/state-machine.ts';
-import { logId } from '../replica/types.ts';
-import type { LogId } from '../replica/types.ts';
+import { logId, type LogId } from '../replication/types.ts';
 import { compiledProgram } from '../testing/compiled-program.ts';
-import { initialCluster, replicaUrls } from '../testing/replica-urls.ts';
-import type { ReplicaUrls } from '../testing/replica-urls.ts';
+import { initialCluster, replicaUrls, type ReplicaUrls } from '../testing/replica-urls.ts';
 
 const program = compiledProgram();
 

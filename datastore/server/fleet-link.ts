@@ -6,7 +6,7 @@ import { readFile } from 'node:fs/promises';
 import type { Service } from '../base/service.ts';
 import { CREDENTIALS_KEY } from '../fleet/link/keys.ts';
 import type { ReplicaLink, ReplicaLinkStatus } from '../fleet/link/replica-link.ts';
-import { logName } from '../replica/types.ts';
+import { logName } from '../replication/types.ts';
 import type { ReplicaParts } from './replica-parts.ts';
 
 type LinkParts = Pick<ReplicaParts, 'settings' | 'host' | 'log' | 'store' | 'replication' | 'serving'>;

@@ -1,8 +1,7 @@
 /** Reloads the certificates for links to peers when their files change. */
 import { readFile } from 'node:fs/promises';
 import type { TlsOptions } from 'node:tls';
-import { CertificateReloader } from '../api/grpc/certificate-reloader.ts';
-import type { ReadFile } from '../api/grpc/certificate-reloader.ts';
+import { CertificateReloader, type ReadFile } from '../api/grpc/certificate-reloader.ts';
 import { handshakeFailureLogger } from '../api/grpc/handshake-failures.ts';
 import type { TlsFiles } from '../config/tls.ts';
 import type { Clock } from '../host/host.ts';

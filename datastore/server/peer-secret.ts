@@ -2,7 +2,7 @@
 import { readFile } from 'node:fs/promises';
 import { ConfigError } from '../config/errors.ts';
 import type { Settings } from '../config/settings.ts';
-import { provenNetwork } from '../gossip/proven-network.ts';
+import { provenNetwork } from '../replication/gossip/proven-network.ts';
 import type { Host } from '../host/host.ts';
 import { decodeText } from '../host/text-file.ts';
 

@@ -1,14 +1,12 @@
 /** Connects a replica's parts to its metrics. */
-import { sendText } from '../api/http/types.ts';
-import type { HttpHandler } from '../api/http/types.ts';
+import { sendText, type HttpHandler } from '../api/http/types.ts';
 import type { ApiServer } from '../api/server.ts';
 import { EDGESTORE_VERSION, ETCD_API_LEVEL } from '../config/version.ts';
 import type { Logger } from '../host/log.ts';
 import type { Store } from '../store/store.ts';
-import type { IdentityLabels, StoreFigures } from '../telemetry/store.ts';
-import type { Telemetry } from '../telemetry/telemetry.ts';
-import { alarmsOf } from './replica-parts.ts';
-import type { ReplicaParts } from './replica-parts.ts';
+import type { IdentityLabels, StoreFigures } from './metrics/store.ts';
+import type { Telemetry } from './metrics/telemetry.ts';
+import { alarmsOf, type ReplicaParts } from './replica-parts.ts';
 
 /** Answers GET /metrics. */
 export const metricsHandler =

@@ -1,14 +1,14 @@
-import type { Auth } from '../auth/auth.ts';
+import type { Auth } from '../kv/auth/auth.ts';
 import type { AlarmName } from '../base/alarm-table.ts';
 import type { Settings } from '../config/settings.ts';
 import type { ReplicaLinkStatus } from '../fleet/link/replica-link.ts';
-import { AUTH_VERSION } from '../gossip/versions.ts';
+import { AUTH_VERSION } from '../replication/gossip/versions.ts';
 import type { Host } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
-import type { DrainController } from '../lifecycle/drain.ts';
-import type { QuarantineKeeper } from '../lifecycle/quarantine-keeper.ts';
-import type { Replication } from '../lifecycle/replication.ts';
-import type { ServingState } from '../lifecycle/serving.ts';
+import type { DrainController } from './lifecycle/drain.ts';
+import type { QuarantineKeeper } from './lifecycle/salvage/quarantine-keeper.ts';
+import type { Replication } from './lifecycle/replication.ts';
+import type { ServingState } from './lifecycle/serving.ts';
 import type { Store } from '../store/store.ts';
 
 /** The parts of a replica that its client API and its metrics use. */

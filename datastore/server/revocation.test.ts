@@ -2,8 +2,7 @@
 import { afterEach, describe, expect, test } from '@jest/globals';
 import https from 'node:https';
 import { CertificateReloader } from '../api/grpc/certificate-reloader.ts';
-import { certificate, revoke, tlsFiles } from '../api/testing/certificates.ts';
-import type { IssuedCertificate } from '../api/testing/certificates.ts';
+import { certificate, revoke, tlsFiles, type IssuedCertificate } from '../api/testing/certificates.ts';
 import { Harness } from '../api/testing/harness.ts';
 import { parseAddresses } from '../config/urls.ts';
 import { silent } from '../host/log.ts';

@@ -1,7 +1,6 @@
 /** One replica as a process: start, shutdown, and errors at start. */
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { spawn } from 'node:child_process';
-import type { ChildProcess } from 'node:child_process';
+import { spawn, type ChildProcess } from 'node:child_process';
 import {
   chmodSync,
   existsSync,
@@ -12,11 +11,10 @@ import {
   rmSync,
   writeFileSync,
 } from 'node:fs';
-import { connect, createServer } from 'node:net';
-import type { Server } from 'node:net';
+import { connect, createServer, type Server } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { metricNamesOf } from '../telemetry/definitions.ts';
+import { metricNamesOf } from './metrics/definitions.ts';
 import { compiledProgram } from '../testing/compiled-program.ts';
 import { freePort } from '../testing/replica-urls.ts';
 

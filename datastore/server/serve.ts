@@ -13,16 +13,15 @@ import { nodeClock } from '../host/node-clock.ts';
 import { nodeDisk } from '../host/node-disk.ts';
 import { jsonLog } from '../host/node-log.ts';
 import { notifySystemd } from '../host/systemd-notify.ts';
-import { BlockedPeers } from '../lifecycle/blocked-peers.ts';
-import type { DiscoveryService } from '../lifecycle/discovery-service.ts';
-import { RemovedError, StaleDataError } from '../lifecycle/errors.ts';
-import { finishQuarantine, quarantineDataDir } from '../lifecycle/quarantine.ts';
+import { BlockedPeers } from './lifecycle/blocked-peers.ts';
+import type { DiscoveryService } from './lifecycle/discovery-service.ts';
+import { RemovedError, StaleDataError } from './lifecycle/errors.ts';
+import { finishQuarantine, quarantineDataDir } from './lifecycle/salvage/quarantine.ts';
 import { limits } from '../base/limits.ts';
-import { ForgottenDeletionError, PeerUpdateError } from '../replica/update-errors.ts';
-import { slotOf } from '../replica/types.ts';
+import { ForgottenDeletionError, PeerUpdateError } from '../replication/update-errors.ts';
+import { slotOf } from '../replication/types.ts';
 import { openLogSink } from './logging.ts';
-import { startReplica } from './server.ts';
-import type { RunSettings } from './server.ts';
+import { startReplica, type RunSettings } from './server.ts';
 import { startProblem } from './start-problem.ts';
 
 /**

@@ -1,16 +1,14 @@
 /** Readers of many values on a disk that takes 5 ms for each read, with nothing in any cache. */
 import { expect, test } from '@jest/globals';
-import { framePrefixBytes } from '../api/codec/grpc-frame.ts';
-import type { GrpcResponse } from '../api/codec/grpc-frame.ts';
+import { framePrefixBytes, type GrpcResponse } from '../api/codec/grpc-frame.ts';
 import { rangeResponse, wholeResponse } from '../api/codec/long-responses.ts';
 import { HeaderWriter } from '../api/codec/response-header.ts';
-import { RangeResponse, TxnResponse } from '../api/generated/etcdserverpb/rpc.ts';
+import { RangeResponse, TxnResponse, WatchCreateRequest } from '../api/generated/etcdserverpb/rpc.ts';
 import { watchOf } from '../api/services/watch.ts';
-import { WatchCreateRequest } from '../api/generated/etcdserverpb/rpc.ts';
-import { defaultLayout } from '../replica/log/segment.ts';
+import { defaultLayout } from '../replication/log/segment.ts';
 import { put, SalvageCluster } from '../testing/salvage-cluster.ts';
-import { op, rangeRequest, txnRequest } from '../txn/testing/requests.ts';
-import { SortTarget } from '../txn/types.ts';
+import { op, rangeRequest, txnRequest } from '../kv/txn/testing/requests.ts';
+import { SortTarget } from '../kv/txn/types.ts';
 
 const KEYS = 500;
 const header = new HeaderWriter(1n, 1n, () => 1);

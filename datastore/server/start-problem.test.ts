@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
-import { RemovedError } from '../lifecycle/errors.ts';
-import { isFull } from '../journal/errors.ts';
+import { RemovedError } from './lifecycle/errors.ts';
+import { isFull } from '../disk/journal/errors.ts';
 import { startProblem } from './start-problem.ts';
 
 const systemError = (code: string, more: object) =>

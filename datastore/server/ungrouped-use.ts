@@ -4,10 +4,10 @@
  */
 import { limits } from '../base/limits.ts';
 import type { Clock } from '../host/host.ts';
-import { categoryOf } from '../keyspace/conflict-category.ts';
-import type { Conflict } from '../keyspace/conflict.ts';
-import type { Replication } from '../lifecycle/replication.ts';
-import { slotOf } from '../replica/types.ts';
+import { categoryOf } from '../kv/keyspace/conflict-category.ts';
+import type { Conflict } from '../kv/keyspace/conflict.ts';
+import type { Replication } from './lifecycle/replication.ts';
+import { slotOf } from '../replication/types.ts';
 import type { Store } from '../store/store.ts';
 
 /** A failover or a reconnection gives the same signs, but in one burst. So they must keep coming. */

@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
-import type { Journal } from '../journal/types.ts';
-import { Keyspace } from '../keyspace/keyspace.ts';
-import { TestClock } from '../keyspace/testing/records.ts';
+import type { Journal } from '../disk/journal/types.ts';
+import { Keyspace } from '../kv/keyspace/keyspace.ts';
+import { TestClock } from '../kv/keyspace/testing/records.ts';
 import { Alarms } from './alarms.ts';
 import { Maintenance } from './maintenance.ts';
 

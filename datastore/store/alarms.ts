@@ -3,7 +3,7 @@
  * until a client disarms it. Each is a system key of its own, `alarm/<member id, hex>/<type>`, so that
  * replicas can raise and disarm different alarms concurrently.
  */
-import { Space } from '../replica/types.ts';
+import { Space } from '../replication/types.ts';
 import type { CommitSystem, SystemSpacePort } from './system.ts';
 
 export type AlarmType = 'NOSPACE' | 'CORRUPT';

@@ -1,10 +1,10 @@
 import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
 import { limits } from '../base/limits.ts';
-import { ReplicaAdapter } from '../gossip/replica-port.ts';
-import { ResponsePieces } from '../gossip/response-pieces.ts';
-import { Spool } from '../gossip/spool.ts';
-import { defaultLayout } from '../replica/log/segment.ts';
-import { Files } from '../storage/files.ts';
+import { ReplicaAdapter } from '../replication/gossip/replica-port.ts';
+import { ResponsePieces } from '../replication/gossip/response-pieces.ts';
+import { Spool } from '../replication/gossip/spool.ts';
+import { defaultLayout } from '../replication/log/segment.ts';
+import { Files } from '../disk/tables/files.ts';
 import { configMap, MAP, put, SalvageCluster } from '../testing/salvage-cluster.ts';
 
 const KEYS = 400;

@@ -1,10 +1,9 @@
 /** How the other parts of the store commit writes through the replica. */
-import { errLeaderChanged, errUnavailable } from '../base/errors.ts';
-import type { EtcdError } from '../base/errors.ts';
-import type { Commit } from '../replica/commit/transaction-writer.ts';
-import type { Replica } from '../replica/replica.ts';
-import type { Write } from '../replica/types.ts';
-import type { Committer } from '../txn/types.ts';
+import { errLeaderChanged, errUnavailable, type EtcdError } from '../base/errors.ts';
+import type { Commit } from '../replication/commit/transaction-writer.ts';
+import type { Replica } from '../replication/replica.ts';
+import type { Write } from '../replication/types.ts';
+import type { Committer } from '../kv/txn/types.ts';
 import type { CommitSystem } from './system.ts';
 import type { StoreOptions } from './types.ts';
 import type { WrittenBytes } from './written-bytes.ts';

@@ -4,10 +4,9 @@
  * have it, because a kube-apiserver that moves to a replica without it crashes. When the replica compacts by
  * itself, it updates the key as another kube-apiserver would, so that its own kube-apiserver waits its turn.
  */
-import type { Keyspace } from '../keyspace/keyspace.ts';
-import { hasPrefix } from '../keyspace/prefixes.ts';
-import type { Key, Write } from '../replica/types.ts';
-import { Space } from '../replica/types.ts';
+import type { Keyspace } from '../kv/keyspace/keyspace.ts';
+import { hasPrefix } from '../kv/keyspace/prefixes.ts';
+import { Space, type Key, type Write } from '../replication/types.ts';
 
 export const COMPACT_KEY: Key = 'compact_rev_key';
 

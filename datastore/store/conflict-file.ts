@@ -6,7 +6,7 @@
 import { limits } from '../base/limits.ts';
 import type { Host, Timer } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
-import { temporaryPath } from '../journal/folder.ts';
+import { temporaryPath } from '../disk/journal/folder.ts';
 import type { Conflicts, SavedConflicts } from './conflicts.ts';
 
 export class ConflictFile {

@@ -1,9 +1,8 @@
 import { expect, test } from '@jest/globals';
 import { limits } from '../base/limits.ts';
-import { A, B, lease, Sites } from '../heal/testing.ts';
-import type { Json } from '../heal/testing.ts';
-import type { Conflict } from '../keyspace/conflict.ts';
-import { logId, Space } from '../replica/types.ts';
+import { A, B, lease, Sites, type Json } from '../heal/testing.ts';
+import type { Conflict } from '../kv/keyspace/conflict.ts';
+import { logId, Space } from '../replication/types.ts';
 import { Conflicts } from './conflicts.ts';
 
 const conflict = (key: string, kind: string, winner: number, loser: number, path = ''): Conflict => ({

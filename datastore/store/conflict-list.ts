@@ -1,13 +1,13 @@
 /** The latest conflicts of one category, within a number of entries and bytes. */
 import { limits } from '../base/limits.ts';
-import type { Category } from '../keyspace/conflict-category.ts';
+import type { Category } from '../kv/keyspace/conflict-category.ts';
 import type { DecisionRule } from '../merge/resolve/decision.ts';
-import type { Key } from '../replica/types.ts';
+import type { Key } from '../replication/types.ts';
 
 /**
- * `unseen`: a write that only a quarantined data directory holds (lifecycle/salvage.ts). `disconnected`: a
- * change of users or roles that was made while its replica was not connected to this one (auth/facts.ts).
- * `namespace`: an object that ends with its namespace (heal/attention/namespaces.ts).
+ * `unseen`: a write that only a quarantined data directory holds (server/lifecycle/salvage/salvage.ts).
+ * `disconnected`: a change of users or roles that was made while its replica was not connected to this one
+ * (kv/auth/facts.ts). `namespace`: an object that ends with its namespace (heal/attention/namespaces.ts).
  */
 export type LoggedRule = DecisionRule | 'unseen' | 'disconnected' | 'namespace';
 

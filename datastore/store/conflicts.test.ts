@@ -1,9 +1,9 @@
 import { expect, test } from '@jest/globals';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
-import type { Conflict } from '../keyspace/conflict.ts';
+import type { Conflict } from '../kv/keyspace/conflict.ts';
 import { limits } from '../base/limits.ts';
-import { logId, Space } from '../replica/types.ts';
+import { logId, Space } from '../replication/types.ts';
 import { Conflicts } from './conflicts.ts';
 
 const conflict = (key: string, value: Uint8Array | null): Conflict => ({

@@ -3,17 +3,20 @@
  * the latest are kept for administrators (`edgestore conflicts`). Each category has a list of its own, so
  * that heartbeats never push out what a person wrote.
  */
-import type { AuthConflict } from '../auth/types.ts';
+import type { AuthConflict } from '../kv/auth/types.ts';
 import type { Clock } from '../host/host.ts';
 import { limits } from '../base/limits.ts';
-import { categoryOf } from '../keyspace/conflict-category.ts';
-import type { Category } from '../keyspace/conflict-category.ts';
-import type { Conflict, ConflictListener } from '../keyspace/conflict.ts';
+import { categoryOf, type Category } from '../kv/keyspace/conflict-category.ts';
+import type { Conflict, ConflictListener } from '../kv/keyspace/conflict.ts';
 import { detectKind } from '../merge/detect-kind.ts';
-import { compareStamps, logName, Space } from '../replica/types.ts';
-import type { Key, Stamp } from '../replica/types.ts';
-import { ConflictList, sameWrite } from './conflict-list.ts';
-import type { ListedConflict, LoggedRule, LoggedWrite } from './conflict-list.ts';
+import { compareStamps, logName, Space, type Key, type Stamp } from '../replication/types.ts';
+import {
+  ConflictList,
+  sameWrite,
+  type ListedConflict,
+  type LoggedRule,
+  type LoggedWrite,
+} from './conflict-list.ts';
 
 export interface LoggedConflict extends Omit<ListedConflict, 'field'> {
   /** The lost value, or the field as text. Null if it is longer than `limits.conflict_value_bytes`. */

@@ -4,7 +4,7 @@
  */
 import { limits } from '../base/limits.ts';
 import type { Clock, Timer } from '../host/host.ts';
-import type { Replica } from '../replica/replica.ts';
+import type { Replica } from '../replication/replica.ts';
 import type { Notes } from './notes.ts';
 
 /** The alarm when few revisions are left. */

@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
-import { defaultLayout } from '../replica/log/segment.ts';
-import { Space } from '../replica/types.ts';
+import { defaultLayout } from '../replication/log/segment.ts';
+import { Space } from '../replication/types.ts';
 import type { MemoryDisk } from '../testing/memory-disk.ts';
 import { put, SalvageCluster } from '../testing/salvage-cluster.ts';
 import { filesWith } from '../testing/stored-files.ts';

@@ -1,14 +1,13 @@
 /** Protocol rule 25: well-formed records that no honest member sends do not stop the receiver. */
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { recordKey } from '../lease/record.ts';
-import { FrameKind } from '../replica/log/frame.ts';
-import { LogDoc } from '../replica/log/log-doc.ts';
-import type { LogUpdate } from '../replica/log/log-update.ts';
-import { defaultLayout } from '../replica/log/segment.ts';
-import { newRecord } from '../replica/testing.ts';
-import { logId, Space } from '../replica/types.ts';
-import type { LogId, Write } from '../replica/types.ts';
-import { Storage } from '../storage/storage.ts';
+import { recordKey } from '../replication/log/lease-record.ts';
+import { FrameKind } from '../replication/log/frame.ts';
+import { LogDoc } from '../replication/log/log-doc.ts';
+import type { LogUpdate } from '../replication/log/log-update.ts';
+import { defaultLayout } from '../replication/log/segment.ts';
+import { newRecord } from '../replication/testing.ts';
+import { logId, Space, type LogId, type Write } from '../replication/types.ts';
+import { Storage } from '../disk/tables/storage.ts';
 import { openFuzzStore } from '../testing/fuzz/store.ts';
 import { MemoryDisk } from '../testing/memory-disk.ts';
 import { SimClock } from '../testing/sim-clock.ts';

@@ -5,7 +5,7 @@ import { MemoryNames } from '../testing/memory-names.ts';
 import { MemoryNet } from '../testing/memory-net.ts';
 import { SimClock } from '../testing/sim-clock.ts';
 import { SimRandom } from '../testing/sim-random.ts';
-import { ForeignRevisionError } from '../txn/engine.ts';
+import { ForeignRevisionError } from '../kv/txn/local-kv.ts';
 import { openStore } from './open-store.ts';
 import type { Store } from './store.ts';
 import { plainMembers, plainStoreOptions } from '../testing/store-options.ts';

@@ -4,10 +4,10 @@
  */
 import { crc32 } from 'node:zlib';
 import type { Clock } from '../host/host.ts';
-import type { Keyspace } from '../keyspace/keyspace.ts';
-import type { KeyValue } from '../keyspace/types.ts';
-import { valueLengthOf } from '../keyspace/version.ts';
-import { readAhead } from '../storage/read-ahead.ts';
+import type { Keyspace } from '../kv/keyspace/keyspace.ts';
+import type { KeyValue } from '../kv/keyspace/types.ts';
+import { valueLengthOf } from '../kv/keyspace/version.ts';
+import { readAhead } from '../disk/tables/read-ahead.ts';
 
 const PAGE_KEYS = 500;
 /** A page ends with the key that exceeds this. */

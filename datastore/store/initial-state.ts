@@ -6,13 +6,20 @@
  * compacted its history. But the keys have the revisions and version numbers that they came with.
  */
 import type { Clock } from '../host/host.ts';
-import type { CleaningJob } from '../journal/types.ts';
-import type { KeyValue } from '../keyspace/types.ts';
-import { Revisions } from '../replica/commit/revisions.ts';
-import { RecordWriter } from '../replica/log/record.ts';
-import { slotOf, Space } from '../replica/types.ts';
-import type { Context, LogId, LogRecord, Stamp, Write } from '../replica/types.ts';
-import type { Storage } from '../storage/storage.ts';
+import type { CleaningJob } from '../disk/journal/types.ts';
+import type { KeyValue } from '../kv/keyspace/types.ts';
+import { Revisions } from '../replication/commit/revisions.ts';
+import { RecordWriter } from '../replication/log/record.ts';
+import {
+  slotOf,
+  Space,
+  type Context,
+  type LogId,
+  type LogRecord,
+  type Stamp,
+  type Write,
+} from '../replication/types.ts';
+import type { Storage } from '../disk/tables/storage.ts';
 import type { NoteName } from './notes.ts';
 import { StateMachine } from './state-machine.ts';
 

@@ -3,16 +3,14 @@
  * limit, new keys and leases are refused. Everything else continues, because it cannot add to the number of
  * keys that are ever deleted. See docs/decisions/0059-kept-deletions.md.
  */
-import { errNoSpace } from '../base/errors.ts';
-import type { EtcdError } from '../base/errors.ts';
+import { errNoSpace, type EtcdError } from '../base/errors.ts';
 import { limits } from '../base/limits.ts';
 import type { Clock } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
-import { voters } from '../membership/configuration.ts';
-import type { ConfiguredMember } from '../membership/configuration.ts';
-import type { Membership } from '../membership/membership.ts';
-import type { Vector } from '../replica/log/vector.ts';
-import type { Replica } from '../replica/replica.ts';
+import { voters, type ConfiguredMember } from '../replication/membership/configuration.ts';
+import type { Membership } from '../replication/membership/membership.ts';
+import type { Vector } from '../replication/log/vector.ts';
+import type { Replica } from '../replication/replica.ts';
 
 export const KEPT_DELETIONS = 'keptDeletions';
 /** The alarm is raised at this share of the limit. */

@@ -1,8 +1,8 @@
 /** Many conflicts at once neither hold up writers for their merges, nor stay in memory. */
 import { expect, jest, test } from '@jest/globals';
 import { limits } from '../base/limits.ts';
-import { RestoredMerge } from '../keyspace/merge-summary.ts';
-import { Space } from '../replica/types.ts';
+import { RestoredMerge } from '../kv/keyspace/merge-summary.ts';
+import { Space } from '../replication/types.ts';
 import { twoStores } from '../testing/two-stores.ts';
 import type { Store } from './store.ts';
 

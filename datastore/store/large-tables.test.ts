@@ -1,9 +1,9 @@
 import { expect, test } from '@jest/globals';
-import { decodeCheckpoint } from '../lease/checkpoint.ts';
-import { Space } from '../replica/types.ts';
+import { decodeCheckpoint } from '../kv/lease/checkpoint.ts';
+import { Space } from '../replication/types.ts';
 import { largestTableDuring } from '../testing/largest-table.ts';
 import { twoStores } from '../testing/two-stores.ts';
-import { FakeOutput, watchOf } from '../watch/testing.ts';
+import { FakeOutput, watchOf } from '../kv/watch/testing.ts';
 
 const put = (key: string, lease: bigint) => ({ space: Space.client, key, value: new Uint8Array(), lease });
 

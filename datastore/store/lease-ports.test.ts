@@ -1,8 +1,7 @@
 import { expect, test } from '@jest/globals';
-import { Space } from '../replica/types.ts';
+import { Space } from '../replication/types.ts';
 import { twoStores } from '../testing/two-stores.ts';
-import { leasePorts } from './lease-ports.ts';
-import type { LeaseNeighbours } from './lease-ports.ts';
+import { leasePorts, type LeaseNeighbours } from './lease-ports.ts';
 
 test('no lease ends before the disk is verified', () => {
   const replica = {

@@ -1,9 +1,9 @@
 /** Connects the lessor to the rest of the store. */
 import { errLeaderChanged } from '../base/errors.ts';
-import type { Keyspace } from '../keyspace/keyspace.ts';
-import type { LeasePorts } from '../lease/ports.ts';
-import type { Replica } from '../replica/replica.ts';
-import type { Key } from '../replica/types.ts';
+import type { Keyspace } from '../kv/keyspace/keyspace.ts';
+import type { LeasePorts } from '../kv/lease/ports.ts';
+import type { Replica } from '../replication/replica.ts';
+import type { Key } from '../replication/types.ts';
 import { commitTransaction, errUnverifiedDisk } from './committer.ts';
 import type { KeptDeletions } from './kept-deletions.ts';
 import type { Notes } from './notes.ts';

@@ -1,7 +1,7 @@
 /** What is written again when a lease that clients renew has been expired elsewhere (protocol rule 21). */
 import { afterEach, expect, test } from '@jest/globals';
-import type { Write } from '../replica/types.ts';
-import { defaultLayout } from '../replica/log/segment.ts';
+import type { Write } from '../replication/types.ts';
+import { defaultLayout } from '../replication/log/segment.ts';
 import { configMap, MAP, put, SalvageCluster } from '../testing/salvage-cluster.ts';
 import type { Store } from './store.ts';
 

@@ -1,8 +1,8 @@
 /** Keys that were replicated before their prefix became local at r2. */
 import { expect, test } from '@jest/globals';
-import { checkInvariants } from '../keyspace/invariants.ts';
-import { removing } from '../membership/configuration.ts';
-import type { Write } from '../replica/types.ts';
+import { checkInvariants } from '../testing/keyspace-invariants.ts';
+import { removing } from '../replication/membership/configuration.ts';
+import type { Write } from '../replication/types.ts';
 import { configMap, MAP, put, SalvageCluster } from '../testing/salvage-cluster.ts';
 
 const PREFIXES = [MAP, 'l/'];

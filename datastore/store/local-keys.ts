@@ -3,9 +3,9 @@
  * another does not, their values of it differ for ever.
  */
 import type { Logger } from '../host/log.ts';
-import { hasPrefix } from '../keyspace/prefixes.ts';
-import type { SystemSpace } from '../keyspace/system.ts';
-import type { Key } from '../replica/types.ts';
+import { hasPrefix } from '../kv/keyspace/prefixes.ts';
+import type { SystemSpace } from '../kv/keyspace/system.ts';
+import type { Key } from '../replication/types.ts';
 import type { Notes } from './notes.ts';
 import { SharedSetting } from './shared-setting.ts';
 

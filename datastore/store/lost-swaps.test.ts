@@ -1,10 +1,10 @@
 /** Two conditional writes of one version of a plain key that have both succeeded. */
 import { expect, test } from '@jest/globals';
-import { markConditional } from '../keyspace/conditional-writes.ts';
+import { markConditional } from '../kv/keyspace/conditional-writes.ts';
 import { decodeCreation, decodeReplaced, encodeCreation } from '../merge/merge-metadata.ts';
-import { logId } from '../replica/types.ts';
+import { logId } from '../replication/types.ts';
 import { twoStores } from '../testing/two-stores.ts';
-import { compare, op, txnRequest } from '../txn/testing/requests.ts';
+import { compare, op, txnRequest } from '../kv/txn/testing/requests.ts';
 
 const ifExists = (key) => [compare(key, 'version', 'greater', 0)];
 const swap = (key, value) => txnRequest(ifExists(key), [op.put(key, value)]);

@@ -1,9 +1,9 @@
 import { expect, test } from '@jest/globals';
 import { crc32 } from 'node:zlib';
-import type { Journal } from '../journal/types.ts';
-import { Keyspace } from '../keyspace/keyspace.ts';
-import { put, recordIn } from '../keyspace/testing/records.ts';
-import { logId } from '../replica/types.ts';
+import type { Journal } from '../disk/journal/types.ts';
+import { Keyspace } from '../kv/keyspace/keyspace.ts';
+import { put, recordIn } from '../kv/keyspace/testing/records.ts';
+import { logId } from '../replication/types.ts';
 import { ManualClock } from '../testing/manual-clock.ts';
 import type { Alarms } from './alarms.ts';
 import { hashKv, logicalDigest } from './hash.ts';

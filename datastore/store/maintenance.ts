@@ -1,13 +1,11 @@
 /** etcd's Maintenance service for one replica: alarms, sizes, hashes, backups and defragmentation. */
 import { errMemberNotFound } from '../base/errors.ts';
-import { Backups } from '../backup/backup.ts';
-import type { Backup } from '../backup/backup.ts';
+import { Backups, type Backup } from '../kv/backup/backup.ts';
 import type { Clock } from '../host/host.ts';
-import type { Journal } from '../journal/types.ts';
-import type { Keyspace } from '../keyspace/keyspace.ts';
-import type { Enqueue } from '../replica/commit/write-queue.ts';
-import { ALL_MEMBERS } from './alarms.ts';
-import type { Alarm, Alarms } from './alarms.ts';
+import type { Journal } from '../disk/journal/types.ts';
+import type { Keyspace } from '../kv/keyspace/keyspace.ts';
+import type { Enqueue } from '../replication/commit/write-queue.ts';
+import { ALL_MEMBERS, type Alarm, type Alarms } from './alarms.ts';
 import { hashKv } from './hash.ts';
 
 export interface MaintenanceParts {

@@ -1,10 +1,17 @@
 /** A request looks at a limited number of keys or leases in one turn, also if the keys are deleted. */
 import { afterEach, describe, expect, jest, test } from '@jest/globals';
 import { limits } from '../base/limits.ts';
-import { KeyEntry } from '../storage/key-entry.ts';
-import { Space } from '../replica/types.ts';
+import { KeyEntry } from '../disk/tables/key-entry.ts';
+import { Space } from '../replication/types.ts';
 import { twoStores } from '../testing/two-stores.ts';
-import { compare, deleteRequest, op, putRequest, rangeRequest, txnRequest } from '../txn/testing/requests.ts';
+import {
+  compare,
+  deleteRequest,
+  op,
+  putRequest,
+  rangeRequest,
+  txnRequest,
+} from '../kv/txn/testing/requests.ts';
 import { logicalDigest } from './hash.ts';
 
 const COUNT = 16_000;

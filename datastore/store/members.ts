@@ -3,12 +3,16 @@
  * and client URLs under a system key, `member/<id, hex>`, as etcd publishes a member's attributes.
  */
 import { errMemberNotFound, errMemberNotLearner } from '../base/errors.ts';
-import { adding, evicting, removing, updating } from '../membership/configuration.ts';
-import type { Configuration } from '../membership/configuration.ts';
-import type { ForcedRemovals } from '../membership/forced-removals.ts';
-import type { Membership } from '../membership/membership.ts';
-import { Space } from '../replica/types.ts';
-import type { Write } from '../replica/types.ts';
+import {
+  adding,
+  evicting,
+  removing,
+  updating,
+  type Configuration,
+} from '../replication/membership/configuration.ts';
+import type { ForcedRemovals } from '../replication/membership/forced-removals.ts';
+import type { Membership } from '../replication/membership/membership.ts';
+import { Space, type Write } from '../replication/types.ts';
 import type { CommitSystem, SystemSpacePort } from './system.ts';
 
 export interface MemberInfo {
@@ -40,7 +44,7 @@ interface Published {
   readonly drainsOnRequest?: true;
 }
 
-/** How members are removed once this replica has links to them: lifecycle/removal.ts. */
+/** How members are removed once this replica has links to them: server/lifecycle/removal.ts. */
 export interface SafeRemoval {
   /** Drains the member if it runs, and removes it. @throws EtcdError */
   remove(id: bigint): Promise<Configuration>;

@@ -1,8 +1,8 @@
 import { expect, test } from '@jest/globals';
-import type { MergeOutcome } from '../keyspace/merge-outcome.ts';
-import { newRecord } from '../replica/testing.ts';
-import { logId } from '../replica/types.ts';
-import { Storage } from '../storage/storage.ts';
+import type { MergeOutcome } from '../kv/keyspace/merge-outcome.ts';
+import { newRecord } from '../replication/testing.ts';
+import { logId } from '../replication/types.ts';
+import { Storage } from '../disk/tables/storage.ts';
 import { put } from '../testing/salvage-cluster.ts';
 import { ManualClock } from '../testing/manual-clock.ts';
 import { MergeOutcomes } from './merge-outcomes.ts';

@@ -1,6 +1,6 @@
 /**
- * Keeps the outcomes of merges in the journal (keyspace/merge-outcome.ts). Each is a note that precedes the
- * entry of its record:
+ * Keeps the outcomes of merges in the journal (kv/keyspace/merge-outcome.ts). Each is a note that precedes
+ * the entry of its record:
  *
  *     varuint  log and Lamport counter of the record; index of the write
  *     u8       0 no change, 1 a sibling, 2 a value, 3 a deletion; plus 4 if it replaces another object,
@@ -11,8 +11,8 @@
  * those that still wait for their record.
  */
 import { Reader, Writer } from '../base/bytes.ts';
-import type { Amended, MergeOutcome, OutcomeJournal } from '../keyspace/merge-outcome.ts';
-import type { RecordWrite } from '../replica/types.ts';
+import type { Amended, MergeOutcome, OutcomeJournal } from '../kv/keyspace/merge-outcome.ts';
+import type { RecordWrite } from '../replication/types.ts';
 
 /** The name of the notes. */
 export const MERGE_OUTCOME = 'merge-outcome';

@@ -1,6 +1,6 @@
 /** Merge records change nothing that clients see (protocol rule 4). */
 import { expect, test } from '@jest/globals';
-import { Space } from '../replica/types.ts';
+import { Space } from '../replication/types.ts';
 import { configMap, put, SalvageCluster } from '../testing/salvage-cluster.ts';
 import { twoStores } from '../testing/two-stores.ts';
 import type { Store } from './store.ts';

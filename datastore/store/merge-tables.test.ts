@@ -2,12 +2,11 @@
 import { createHash } from 'node:crypto';
 import { describe, expect, test } from '@jest/globals';
 import { decodeTable } from '../merge/foreign-metadata.ts';
-import { defaultMergerOptions, Merger } from '../merge/merger.ts';
-import type { MergerOptions } from '../merge/merger.ts';
+import { defaultMergerOptions, Merger, type MergerOptions } from '../merge/merger.ts';
 import { parsePolicy } from '../merge/policy/file.ts';
 import { releasedPolicy } from '../merge/policy/released-policy.ts';
 import { hashOfTable, RELEASED_TABLES } from '../merge/tables.ts';
-import { Space } from '../replica/types.ts';
+import { Space } from '../replication/types.ts';
 import { withEarlierRules } from '../testing/earlier-rules.ts';
 import { configMap, MAP, put, SalvageCluster } from '../testing/salvage-cluster.ts';
 import type { Store } from './store.ts';

@@ -8,10 +8,9 @@
  * An earlier release stops merging by field when it sees another value than its own under `merge/`, and its
  * merge records then undo what clients have seen. So a replica that merges has no such key.
  */
-import type { SystemSpace } from '../keyspace/system.ts';
+import type { SystemSpace } from '../kv/keyspace/system.ts';
 import type { Merger } from '../merge/merger.ts';
-import type { Write } from '../replica/types.ts';
-import { Space } from '../replica/types.ts';
+import { Space, type Write } from '../replication/types.ts';
 import { SharedSetting } from './shared-setting.ts';
 
 /** The alarm while rules or tables differ. */

@@ -1,9 +1,8 @@
 /** The large objects of one transaction are not all compared and merged in the same turn. */
 import { expect, jest, test } from '@jest/globals';
-import type { ConflictListener } from '../keyspace/conflict.ts';
-import { decodeFrame } from '../replica/log/frame.ts';
-import type { Frame } from '../replica/log/frame.ts';
-import { Space } from '../replica/types.ts';
+import type { ConflictListener } from '../kv/keyspace/conflict.ts';
+import { decodeFrame, type Frame } from '../replication/log/frame.ts';
+import { Space } from '../replication/types.ts';
 import { twoStores } from '../testing/two-stores.ts';
 import type { Store } from './store.ts';
 

@@ -2,15 +2,14 @@
 import { limits } from '../base/limits.ts';
 import type { Host } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
-import { DamagedError } from '../journal/errors.ts';
-import { snapshotPath } from '../journal/folder.ts';
-import { openJournal } from '../journal/journal.ts';
-import { AUTH_PREFIX } from '../keyspace/system.ts';
-import { firstConfiguration } from '../membership/configuration.ts';
-import { decodeSaved } from '../membership/saved-membership.ts';
-import type { SavedMembership } from '../membership/saved-membership.ts';
-import { InvariantError } from '../replica/assert.ts';
-import { incarnationOf, Space } from '../replica/types.ts';
+import { DamagedError } from '../disk/journal/errors.ts';
+import { snapshotPath } from '../disk/journal/folder.ts';
+import { openJournal } from '../disk/journal/journal.ts';
+import { AUTH_PREFIX } from '../kv/keyspace/system.ts';
+import { firstConfiguration } from '../replication/membership/configuration.ts';
+import { decodeSaved, type SavedMembership } from '../replication/membership/saved-membership.ts';
+import { InvariantError } from '../replication/assert.ts';
+import { incarnationOf, Space } from '../replication/types.ts';
 import { ConflictFile } from './conflict-file.ts';
 import { Conflicts } from './conflicts.ts';
 import { isReportKey } from './heal-report.ts';
@@ -50,7 +49,7 @@ export async function openStore(host: Host, options: StoreOptions, log: Logger):
     ...(logLayout === undefined ? {} : { logLayout }),
     onFatal,
     onConflict(conflict) {
-      // auth/facts.ts reports what users and roles have lost.
+      // kv/auth/facts.ts reports what users and roles have lost.
       if (conflict.space === Space.system && conflict.key.startsWith(AUTH_PREFIX)) return;
       if (conflict.space !== Space.system || !isReportKey(conflict.key)) conflicts.add(conflict);
       options.onConflict?.(conflict);

@@ -1,20 +1,16 @@
 /** What is wrong with a replica: the alarms that it has raised, and sentences that say what to do. */
 import type { AlarmName } from '../base/alarm-table.ts';
 import type { HealReport } from '../heal/report.ts';
-import type { ForcedRemovals } from '../membership/forced-removals.ts';
-import type { Membership } from '../membership/membership.ts';
+import type { ForcedRemovals } from '../replication/membership/forced-removals.ts';
+import type { Membership } from '../replication/membership/membership.ts';
 import { ALL_MEMBERS } from './alarms.ts';
 import type { Conflicts } from './conflicts.ts';
-import { COUNTER_LOW } from './counter-guard.ts';
-import type { CounterGuard } from './counter-guard.ts';
-import { KEPT_DELETIONS } from './kept-deletions.ts';
-import type { KeptDeletions } from './kept-deletions.ts';
-import { LOCAL_KEYS } from './local-keys.ts';
-import type { LocalKeysSetting } from './local-keys.ts';
+import { COUNTER_LOW, type CounterGuard } from './counter-guard.ts';
+import { KEPT_DELETIONS, type KeptDeletions } from './kept-deletions.ts';
+import { LOCAL_KEYS, type LocalKeysSetting } from './local-keys.ts';
 import type { Maintenance } from './maintenance.ts';
 import type { MemberInfo } from './members.ts';
-import { MERGE_TABLES } from './merge-tables.ts';
-import type { MergeTables } from './merge-tables.ts';
+import { MERGE_TABLES, type MergeTables } from './merge-tables.ts';
 import { QUOTA_PROBLEM } from './quota.ts';
 
 /** A replica cannot join because no majority of the members agrees. */

@@ -10,8 +10,7 @@
  */
 import { errNoSpace } from '../base/errors.ts';
 import { limits } from '../base/limits.ts';
-import { ALL_MEMBERS } from './alarms.ts';
-import type { Alarm, Alarms } from './alarms.ts';
+import { ALL_MEMBERS, type Alarm, type Alarms } from './alarms.ts';
 
 /** What an administrator must do after the alarm NOSPACE, unless the disk is full. */
 export const QUOTA_PROBLEM =

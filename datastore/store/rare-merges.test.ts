@@ -1,8 +1,7 @@
 /** Merges after a restart, and while merge tables differ. */
 import { afterEach, expect, jest, test } from '@jest/globals';
 import { defaultMergerOptions } from '../merge/merger.ts';
-import { decodeFrame } from '../replica/log/frame.ts';
-import type { Frame } from '../replica/log/frame.ts';
+import { decodeFrame, type Frame } from '../replication/log/frame.ts';
 import { configMap, MAP, SalvageCluster } from '../testing/salvage-cluster.ts';
 import type { Store } from './store.ts';
 

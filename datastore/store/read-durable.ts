@@ -1,5 +1,5 @@
 import { whenComplete } from '../base/when-complete.ts';
-import type { Replica } from '../replica/replica.ts';
+import type { Replica } from '../replication/replica.ts';
 
 /**
  * Reads state that has no revisions, such as leases and alarms, and resolves when what was read is

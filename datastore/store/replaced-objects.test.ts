@@ -1,7 +1,6 @@
 /** A watcher never sees one object turn into another of the same name. */
 import { expect, test } from '@jest/globals';
-import { defaultMergerOptions } from '../merge/merger.ts';
-import type { MergerOptions } from '../merge/merger.ts';
+import { defaultMergerOptions, type MergerOptions } from '../merge/merger.ts';
 import { configMap, MAP, put, SalvageCluster } from '../testing/salvage-cluster.ts';
 
 async function started(): Promise<SalvageCluster> {

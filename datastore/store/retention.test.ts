@@ -1,7 +1,6 @@
 /** What a store keeps in memory after it has no more use for it. */
 import { expect, jest, test } from '@jest/globals';
-import { Space } from '../replica/types.ts';
-import type { Write } from '../replica/types.ts';
+import { Space, type Write } from '../replication/types.ts';
 import { twoStores } from '../testing/two-stores.ts';
 
 const write = (key: string, value: Uint8Array | null): Write => ({

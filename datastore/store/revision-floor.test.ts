@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { counterLimit } from '../replica/commit/counter-limit.ts';
+import { counterLimit } from '../replication/commit/counter-limit.ts';
 import { SalvageCluster } from '../testing/salvage-cluster.ts';
 
 async function emptyStoreWithPeerAhead() {

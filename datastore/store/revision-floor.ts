@@ -8,9 +8,9 @@
 import { limits } from '../base/limits.ts';
 import type { Clock } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
-import type { Keyspace } from '../keyspace/keyspace.ts';
-import type { Replica } from '../replica/replica.ts';
-import { Space } from '../replica/types.ts';
+import type { Keyspace } from '../kv/keyspace/keyspace.ts';
+import type { Replica } from '../replication/replica.ts';
+import { Space } from '../replication/types.ts';
 
 const KEY = 'revision-floor';
 const POLL_MS = 100;

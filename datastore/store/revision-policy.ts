@@ -2,10 +2,10 @@
  * What a client's revision means on this replica, which may not have issued it (protocol rules 15 and 19).
  */
 import { EtcdError } from '../base/errors.ts';
-import type { Keyspace } from '../keyspace/keyspace.ts';
-import type { Replica } from '../replica/replica.ts';
-import type { RevisionPolicy } from '../txn/types.ts';
-import type { CheckRevision } from '../watch/source.ts';
+import type { Keyspace } from '../kv/keyspace/keyspace.ts';
+import type { Replica } from '../replication/replica.ts';
+import type { RevisionPolicy } from '../kv/txn/types.ts';
+import type { CheckRevision } from '../kv/watch/source.ts';
 
 export const revisionPolicy = (replica: Replica): RevisionPolicy => ({
   get striding() {

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { removing } from '../membership/configuration.ts';
+import { removing } from '../replication/membership/configuration.ts';
 import { SalvageCluster } from '../testing/salvage-cluster.ts';
 
 test('the others complete the removal of a member that has decided it and told nobody', async () => {

@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
-import { removing } from '../membership/configuration.ts';
-import { Space } from '../replica/types.ts';
+import { removing } from '../replication/membership/configuration.ts';
+import { Space } from '../replication/types.ts';
 import { put, SalvageCluster } from '../testing/salvage-cluster.ts';
 
 test('a member publishes its settings again if another one has taken it for a former member', async () => {

@@ -1,7 +1,7 @@
 /** Writes the shared settings of this replica, and deletes those of former members. */
 import type { Clock } from '../host/host.ts';
-import type { Replica } from '../replica/replica.ts';
-import type { Write } from '../replica/types.ts';
+import type { Replica } from '../replication/replica.ts';
+import type { Write } from '../replication/types.ts';
 import type { SharedSetting } from './shared-setting.ts';
 
 type Setting = Pick<SharedSetting, 'publication' | 'removals' | 'onDeleted'>;

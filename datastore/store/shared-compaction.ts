@@ -6,9 +6,9 @@
  * revision, so those that are short of space compact all of their history.
  */
 import type { Logger } from '../host/log.ts';
-import type { Keyspace } from '../keyspace/keyspace.ts';
-import type { Replica } from '../replica/replica.ts';
-import { Space } from '../replica/types.ts';
+import type { Keyspace } from '../kv/keyspace/keyspace.ts';
+import type { Replica } from '../replication/replica.ts';
+import { Space } from '../replication/types.ts';
 import type { Alarms } from './alarms.ts';
 import type { CommitSystem } from './system.ts';
 

@@ -3,7 +3,7 @@
  * (group rules 6, 8 and 9). Each change is a note in the journal, with the same effect at a replay:
  *
  *     u8 0, JSON             the `GroupState`; null when the replica leaves its group
- *     u8 1, piece            versions (keyspace/copied-versions.ts)
+ *     u8 1, piece            versions (kv/keyspace/copied-versions.ts)
  *     u8 2, varuint          the versions above this revision are dropped; 0: all
  */
 import { MalformedError, Reader, Writer } from '../base/bytes.ts';
@@ -15,12 +15,11 @@ import {
   dropVersionsAbove,
   readPiece,
   writePiece,
-} from '../keyspace/copied-versions.ts';
-import type { Piece } from '../keyspace/copied-versions.ts';
-import type { Keyspace } from '../keyspace/keyspace.ts';
-import type { Replica } from '../replica/replica.ts';
-import { includes, spansUpTo } from './spans.ts';
-import type { Ancestry, Span } from './spans.ts';
+  type Piece,
+} from '../kv/keyspace/copied-versions.ts';
+import type { Keyspace } from '../kv/keyspace/keyspace.ts';
+import type { Replica } from '../replication/replica.ts';
+import { includes, spansUpTo, type Ancestry, type Span } from './spans.ts';
 
 const NOTE = 'group';
 const Kind = { state: 0, piece: 1, rewind: 2 } as const;

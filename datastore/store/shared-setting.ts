@@ -5,9 +5,8 @@
  * as the replica's writes, so a replica that holds these writes also knows the value. Replicas of versions
  * that do not publish a setting are not compared.
  */
-import type { SystemSpace } from '../keyspace/system.ts';
-import type { Write } from '../replica/types.ts';
-import { Space } from '../replica/types.ts';
+import type { SystemSpace } from '../kv/keyspace/system.ts';
+import { Space, type Write } from '../replication/types.ts';
 
 type SystemKeys = Pick<SystemSpace, 'get' | 'entries' | 'onChange'>;
 

@@ -1,7 +1,6 @@
 /** Objects of a few kilobytes can have thousands of fields. */
 import { expect, test } from '@jest/globals';
-import { decodeFrame } from '../replica/log/frame.ts';
-import type { Frame } from '../replica/log/frame.ts';
+import { decodeFrame, type Frame } from '../replication/log/frame.ts';
 import { withShortFields } from '../testing/short-fields.ts';
 import { twoStores } from '../testing/two-stores.ts';
 

@@ -1,6 +1,6 @@
 /** A store that began with one member, and so counted its revisions by one. */
 import { expect, test } from '@jest/globals';
-import { joining, removing } from '../membership/configuration.ts';
+import { joining, removing } from '../replication/membership/configuration.ts';
 import { SalvageCluster } from '../testing/salvage-cluster.ts';
 import { putRequest } from '../testing/simulation/clients/requests.ts';
 import { COMPACT_KEY } from './compact-key.ts';

@@ -12,19 +12,18 @@ import type {
   FileId,
   JournaledState,
   StateSizes,
-} from '../journal/types.ts';
-import { encodeKeyspace, finishLoading, loadKeyspace } from '../keyspace/checkpoint.ts';
-import type { ConflictListener } from '../keyspace/conflict.ts';
-import { Keyspace } from '../keyspace/keyspace.ts';
-import { OldKeyspaceLoader } from '../keyspace/old-snapshot.ts';
-import { Merger } from '../merge/merger.ts';
-import type { MergerOptions } from '../merge/merger.ts';
-import { Replica } from '../replica/replica.ts';
-import type { LogLayout } from '../replica/log/segment.ts';
-import { incarnationOf } from '../replica/types.ts';
-import type { FilesOptions } from '../storage/files.ts';
-import { Storage } from '../storage/storage.ts';
-import type { Chunk } from '../storage/table.ts';
+} from '../disk/journal/types.ts';
+import { encodeKeyspace, finishLoading, loadKeyspace } from '../kv/keyspace/checkpoint.ts';
+import type { ConflictListener } from '../kv/keyspace/conflict.ts';
+import { Keyspace } from '../kv/keyspace/keyspace.ts';
+import { OldKeyspaceLoader } from '../kv/keyspace/old-snapshot.ts';
+import { Merger, type MergerOptions } from '../merge/merger.ts';
+import { Replica } from '../replication/replica.ts';
+import type { LogLayout } from '../replication/log/segment.ts';
+import { incarnationOf } from '../replication/types.ts';
+import type { FilesOptions } from '../disk/tables/files.ts';
+import { Storage } from '../disk/tables/storage.ts';
+import type { Chunk } from '../disk/tables/table.ts';
 import { decodePrefixes } from './local-keys.ts';
 import { MERGE_OUTCOME, MergeOutcomes } from './merge-outcomes.ts';
 import { MergeTables } from './merge-tables.ts';

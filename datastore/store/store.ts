@@ -4,17 +4,17 @@ import type { Service } from '../base/service.ts';
 import { Healer } from '../heal/healer.ts';
 import type { Host } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
-import type { DiskShortage, Journal } from '../journal/types.ts';
-import type { Keyspace } from '../keyspace/keyspace.ts';
-import { Lessor } from '../lease/lessor.ts';
-import { ForcedRemovals } from '../membership/forced-removals.ts';
-import { Membership } from '../membership/membership.ts';
-import { decodeSaved, isUnfounded } from '../membership/saved-membership.ts';
+import type { DiskShortage, Journal } from '../disk/journal/types.ts';
+import type { Keyspace } from '../kv/keyspace/keyspace.ts';
+import { Lessor } from '../kv/lease/lessor.ts';
+import { ForcedRemovals } from '../replication/membership/forced-removals.ts';
+import { Membership } from '../replication/membership/membership.ts';
+import { decodeSaved, isUnfounded } from '../replication/membership/saved-membership.ts';
 import type { MergerOptions } from '../merge/merger.ts';
-import type { Replica } from '../replica/replica.ts';
-import { Engine } from '../txn/engine.ts';
-import { createWatchHub } from '../watch/hub.ts';
-import type { WatchHub } from '../watch/types.ts';
+import type { Replica } from '../replication/replica.ts';
+import { LocalKv } from '../kv/txn/local-kv.ts';
+import { createWatchHub } from '../kv/watch/hub.ts';
+import type { WatchHub } from '../kv/watch/types.ts';
 import { Alarms } from './alarms.ts';
 import { AutoCompaction, compactable } from './auto-compaction.ts';
 import { committer, systemCommitter } from './committer.ts';
@@ -27,10 +27,8 @@ import { KeptDeletions } from './kept-deletions.ts';
 import { leasePorts } from './lease-ports.ts';
 import { LocalKeysSetting, notePrefixes } from './local-keys.ts';
 import { Maintenance } from './maintenance.ts';
-import { Members } from './members.ts';
-import type { MemberInfo } from './members.ts';
-import { mergeRecordsOf } from './merge-records.ts';
-import type { MergeRecords } from './merge-records.ts';
+import { Members, type MemberInfo } from './members.ts';
+import { mergeRecordsOf, type MergeRecords } from './merge-records.ts';
 import type { MergeTables } from './merge-tables.ts';
 import { problemsOf, raisedAlarms } from './problems.ts';
 import { Quota } from './quota.ts';
@@ -44,7 +42,7 @@ import { drawSpanId, takeOver } from './takeover.ts';
 import type { Identified, StoreOptions, StoreStats } from './types.ts';
 import { WrittenBytes } from './written-bytes.ts';
 
-/** Whether the disk has the cluster's data: see gossip/bootstrap.ts. */
+/** Whether the disk has the cluster's data: see replication/gossip/bootstrap.ts. */
 export type Readiness = 'empty' | 'ready';
 
 /** What `openStore` has opened and found out. */
@@ -61,7 +59,7 @@ export interface StoreParts {
 export class Store implements Service {
   readonly replica: Replica;
   readonly keyspace: Keyspace;
-  readonly kv: Engine;
+  readonly kv: LocalKv;
   readonly watch: WatchHub;
   readonly leases: Lessor;
   readonly cluster: Members;
@@ -150,7 +148,7 @@ export class Store implements Service {
     const { slices } = keyspace;
     this.written = new WrittenBytes(options.mergePrefix);
     const commits = committer(replica, options.acknowledged, this.written);
-    this.kv = new Engine(keyspace, commits, revisionPolicy(replica), {
+    this.kv = new LocalKv(keyspace, commits, revisionPolicy(replica), {
       leaseExists: (id) => this.leases.exists(id),
       isLocal,
       checkWritable: (bytes) => quota.check(bytes),

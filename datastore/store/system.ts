@@ -1,5 +1,5 @@
 /** The system space, as the store uses it: replicated keys that clients cannot reach. */
-import type { Key, Write } from '../replica/types.ts';
+import type { Key, Write } from '../replication/types.ts';
 
 export interface SystemSpacePort {
   get(key: Key): Uint8Array | null;

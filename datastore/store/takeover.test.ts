@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
-import { checkInvariants } from '../keyspace/invariants.ts';
-import { Space } from '../replica/types.ts';
+import { checkInvariants } from '../testing/keyspace-invariants.ts';
+import { Space } from '../replication/types.ts';
 import { twoStores } from '../testing/two-stores.ts';
 
 type Transaction = Readonly<Record<string, string | null>>;

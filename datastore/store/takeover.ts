@@ -1,13 +1,11 @@
 /** A follower begins to issue revisions, and shows what it holds beyond its history (group rule 8). */
 import { groupLimits } from '../base/group-limits.ts';
 import type { Random } from '../host/host.ts';
-import { DELETION } from '../keyspace/copied-versions.ts';
-import type { CopiedVersion } from '../keyspace/copied-versions.ts';
-import type { Keyspace } from '../keyspace/keyspace.ts';
-import { nextVersion, suspectKeys, unshownOf } from '../keyspace/unshown.ts';
-import type { Unshown } from '../keyspace/unshown.ts';
-import type { Replica } from '../replica/replica.ts';
-import type { Key } from '../replica/types.ts';
+import { DELETION, type CopiedVersion } from '../kv/keyspace/copied-versions.ts';
+import type { Keyspace } from '../kv/keyspace/keyspace.ts';
+import { nextVersion, suspectKeys, unshownOf, type Unshown } from '../kv/keyspace/unshown.ts';
+import type { Replica } from '../replication/replica.ts';
+import type { Key } from '../replication/types.ts';
 import type { SharedHistory } from './shared-history.ts';
 import { OPEN } from './spans.ts';
 

@@ -1,13 +1,13 @@
 /** Options, identity and figures of a store. */
-import type { DamagedError } from '../journal/errors.ts';
-import type { JournalSizes } from '../journal/sizes.ts';
-import type { ConflictListener } from '../keyspace/conflict.ts';
-import type { JournalObserver } from '../journal/types.ts';
+import type { DamagedError } from '../disk/journal/errors.ts';
+import type { JournalSizes } from '../disk/journal/sizes.ts';
+import type { ConflictListener } from '../kv/keyspace/conflict.ts';
+import type { JournalObserver } from '../disk/journal/types.ts';
 import type { MergerOptions } from '../merge/merger.ts';
-import type { SavedMembership } from '../membership/saved-membership.ts';
-import type { LogLayout } from '../replica/log/segment.ts';
-import type { LogId } from '../replica/types.ts';
-import type { WatchOptions } from '../watch/hub.ts';
+import type { SavedMembership } from '../replication/membership/saved-membership.ts';
+import type { LogLayout } from '../replication/log/segment.ts';
+import type { LogId } from '../replication/types.ts';
+import type { WatchOptions } from '../kv/watch/hub.ts';
 import type { AutoCompactionOptions } from './auto-compaction.ts';
 import type { MemberInfo } from './members.ts';
 

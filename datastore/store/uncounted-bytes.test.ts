@@ -2,9 +2,9 @@
 import { expect, test } from '@jest/globals';
 import { limits } from '../base/limits.ts';
 import { runAtOnce } from '../host/time-slices.ts';
-import { checkInvariants } from '../keyspace/invariants.ts';
+import { checkInvariants } from '../testing/keyspace-invariants.ts';
 import { twoStores } from '../testing/two-stores.ts';
-import { op, txnRequest } from '../txn/testing/requests.ts';
+import { op, txnRequest } from '../kv/txn/testing/requests.ts';
 
 const request = { lease: 0n, prevKv: false, ignoreValue: false, ignoreLease: false };
 

@@ -1,8 +1,8 @@
 import { expect, test } from '@jest/globals';
 import { silent } from '../host/log.ts';
-import { encodeConfiguration } from '../membership/codec.ts';
-import { removing } from '../membership/configuration.ts';
-import { Space } from '../replica/types.ts';
+import { encodeConfiguration } from '../replication/membership/codec.ts';
+import { removing } from '../replication/membership/configuration.ts';
+import { Space } from '../replication/types.ts';
 import { MemoryDisk } from '../testing/memory-disk.ts';
 import { MemoryNames } from '../testing/memory-names.ts';
 import { MemoryNet } from '../testing/memory-net.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
 import { silent } from '../host/log.ts';
-import { Space } from '../replica/types.ts';
+import { Space } from '../replication/types.ts';
 import { MemoryDisk } from '../testing/memory-disk.ts';
 import { MemoryNames } from '../testing/memory-names.ts';
 import { MemoryNet } from '../testing/memory-net.ts';

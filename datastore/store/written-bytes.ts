@@ -1,6 +1,6 @@
 /** Counts what clients write for other replicas, to show what the traffic on a link consists of. */
 import { defaultMergerOptions } from '../merge/merger.ts';
-import type { Write } from '../replica/types.ts';
+import type { Write } from '../replication/types.ts';
 
 /** Everything beyond this many prefixes counts as `OTHER`, as do keys that are not Kubernetes objects. */
 const PREFIXES_MAX = 100;

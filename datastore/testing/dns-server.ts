@@ -1,6 +1,5 @@
 /** A DNS server on the loopback interface that answers A, AAAA and SRV queries from a table. */
-import { createSocket } from 'node:dgram';
-import type { Socket } from 'node:dgram';
+import { createSocket, type Socket } from 'node:dgram';
 import { isIPv4, isIPv6 } from 'node:net';
 
 const TYPE = { A: 1, AAAA: 28, SRV: 33 } as const;

@@ -1,7 +1,6 @@
 /** Stands for a release whose code merges the same siblings differently, under any table. */
 import { compareStamps } from '../base/stamp.ts';
-import { defaultMergerOptions, Merger } from '../merge/merger.ts';
-import type { MergerOptions } from '../merge/merger.ts';
+import { defaultMergerOptions, Merger, type MergerOptions } from '../merge/merger.ts';
 
 const changed = new Set<string>();
 const { resolve } = Merger.prototype;

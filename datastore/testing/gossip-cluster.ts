@@ -2,21 +2,16 @@
  * Replicas that gossip over a network in memory, in virtual time: toy replicas, or real ones with a
  * last-writer-wins map as their keyspace.
  */
-import { Gossip } from '../gossip/gossip.ts';
-import type { GossipOptions } from '../gossip/options.ts';
-import type { MemberState } from '../gossip/member-state.ts';
-import type { GossipAlarm, PeerAddress, PeerStats } from '../gossip/types.ts';
-import { silent } from '../host/log.ts';
-import type { Logger } from '../host/log.ts';
-import { logId } from '../replica/types.ts';
-import { MemoryNet } from './memory-net.ts';
-import type { NetworkPath } from './memory-net.ts';
+import { Gossip } from '../replication/gossip/gossip.ts';
+import type { GossipOptions } from '../replication/gossip/options.ts';
+import type { MemberState } from '../replication/gossip/member-state.ts';
+import type { GossipAlarm, PeerAddress, PeerStats, ReplicaPort } from '../replication/gossip/types.ts';
+import { silent, type Logger } from '../host/log.ts';
+import { logId, type LogId } from '../replication/types.ts';
+import { MemoryNet, type NetworkPath } from './memory-net.ts';
 import type { Clock } from '../host/host.ts';
-import { SimClock } from './sim-clock.ts';
-import type { MachineClock } from './sim-clock.ts';
+import { SimClock, type MachineClock } from './sim-clock.ts';
 import { SimRandom } from './sim-random.ts';
-import type { LogId } from '../replica/types.ts';
-import type { ReplicaPort } from '../gossip/types.ts';
 
 /** A replica under test. */
 export interface TestReplica {

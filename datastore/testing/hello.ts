@@ -1,5 +1,5 @@
-import type { Hello } from '../gossip/hello.ts';
-import { logId } from '../replica/types.ts';
+import type { Hello } from '../replication/gossip/hello.ts';
+import { logId } from '../replication/types.ts';
 
 /** The hello of the member m1 of a `GossipCluster`, for tests that play that member themselves. */
 export const hello = (change: Partial<Hello> = {}): Hello => ({

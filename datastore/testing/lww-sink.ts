@@ -2,10 +2,15 @@
  * The simplest keyspace for a replica: each key has the write with the highest stamp, deletions included. It
  * asserts that the replica's calls are consistent.
  */
-import { assert } from '../replica/assert.ts';
-import { Storage } from '../storage/storage.ts';
-import { compareStamps } from '../replica/types.ts';
-import type { LogRecord, RecordSink, RecordWrite, Write } from '../replica/types.ts';
+import { assert } from '../replication/assert.ts';
+import { Storage } from '../disk/tables/storage.ts';
+import {
+  compareStamps,
+  type LogRecord,
+  type RecordSink,
+  type RecordWrite,
+  type Write,
+} from '../replication/types.ts';
 
 /** Its part of a checkpoint. */
 export interface LwwState {

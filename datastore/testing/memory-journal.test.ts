@@ -1,5 +1,4 @@
-import { journalContract } from '../journal/journal.contract.ts';
-import type { JournalUnderTest } from '../journal/journal.contract.ts';
+import { journalContract, type JournalUnderTest } from '../disk/journal/journal.contract.ts';
 import { MemoryJournal } from './memory-journal.ts';
 import { SimRandom } from './sim-random.ts';
 

@@ -1,7 +1,6 @@
 /** A journal in memory, whose appends a test can hold back or reject. */
 import type { Clock } from '../host/host.ts';
-import { DiskFullError } from '../journal/types.ts';
-import type { Address, Journal, JournalStats } from '../journal/types.ts';
+import { DiskFullError, type Address, type Journal, type JournalStats } from '../disk/journal/types.ts';
 
 export class MemoryJournal implements Journal {
   /** All durable entries, in order: what the next process recovers after a crash. */

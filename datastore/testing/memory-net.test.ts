@@ -1,8 +1,7 @@
 import { expect, test } from '@jest/globals';
 import type { Link } from '../host/host.ts';
 import { networkContract } from '../host/network.contract.ts';
-import { MemoryNet } from './memory-net.ts';
-import type { NetworkPath } from './memory-net.ts';
+import { MemoryNet, type NetworkPath } from './memory-net.ts';
 import { SimClock } from './sim-clock.ts';
 import { SimRandom } from './sim-random.ts';
 

@@ -1,8 +1,7 @@
 /** Anti-entropy between two replicas without gossip, on clocks that the test moves. */
-import { decodeFrame } from '../replica/log/frame.ts';
-import type { Frame } from '../replica/log/frame.ts';
-import type { ApplyResult, Replica } from '../replica/replica.ts';
-import type { Vector } from '../replica/log/vector.ts';
+import { decodeFrame, type Frame } from '../replication/log/frame.ts';
+import type { ApplyResult, Replica } from '../replication/replica.ts';
+import type { Vector } from '../replication/log/vector.ts';
 import type { ManualClock } from './manual-clock.ts';
 
 export interface SyncedReplica {

@@ -1,16 +1,13 @@
-/** Stores that exchange data when a test says so, for the tests of lifecycle/salvage.ts. */
+/** Stores that exchange data when a test says so, for the tests of server/lifecycle/salvage/salvage.ts. */
 import { expect } from '@jest/globals';
 import { limits } from '../base/limits.ts';
 import { silent } from '../host/log.ts';
 import type { Host } from '../host/host.ts';
-import { encodeConfiguration } from '../membership/codec.ts';
-import { evicting, joining } from '../membership/configuration.ts';
-import type { ConfigurationChange } from '../membership/configuration.ts';
+import { encodeConfiguration } from '../replication/membership/codec.ts';
+import { evicting, joining, type ConfigurationChange } from '../replication/membership/configuration.ts';
 import { defaultMergerOptions } from '../merge/merger.ts';
-import { decodeFrame, REPORT_IGNORED } from '../replica/log/frame.ts';
-import type { Frame } from '../replica/log/frame.ts';
-import { Space } from '../replica/types.ts';
-import type { Write } from '../replica/types.ts';
+import { decodeFrame, REPORT_IGNORED, type Frame } from '../replication/log/frame.ts';
+import { Space, type Write } from '../replication/types.ts';
 import { openStore } from '../store/open-store.ts';
 import type { Store } from '../store/store.ts';
 import type { StoreOptions } from '../store/types.ts';
@@ -19,9 +16,9 @@ import { MemoryNames } from './memory-names.ts';
 import { MemoryNet } from './memory-net.ts';
 import { SimClock } from './sim-clock.ts';
 import { SimRandom } from './sim-random.ts';
-import { quarantineDataDir } from '../lifecycle/quarantine.ts';
-import { QuarantineKeeper } from '../lifecycle/quarantine-keeper.ts';
-import { Salvage } from '../lifecycle/salvage.ts';
+import { quarantineDataDir } from '../server/lifecycle/salvage/quarantine.ts';
+import { QuarantineKeeper } from '../server/lifecycle/salvage/quarantine-keeper.ts';
+import { Salvage } from '../server/lifecycle/salvage/salvage.ts';
 import { plainMembers, plainStoreOptions, tinyLogLayout } from './store-options.ts';
 
 export const put = (key: string, value: string | null): Write => ({

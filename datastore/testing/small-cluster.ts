@@ -1,12 +1,16 @@
 /**
  * A few replicas without links: the test decides what they send each other, and when, and who is a member.
  */
-import { decodeFrame } from '../replica/log/frame.ts';
-import type { Frame } from '../replica/log/frame.ts';
-import { Replica } from '../replica/replica.ts';
-import type { ApplyResult } from '../replica/replica.ts';
-import { incarnationOf, logId, slotOf } from '../replica/types.ts';
-import type { LogId, RecordSink, Write } from '../replica/types.ts';
+import { decodeFrame, type Frame } from '../replication/log/frame.ts';
+import { Replica, type ApplyResult } from '../replication/replica.ts';
+import {
+  incarnationOf,
+  logId,
+  slotOf,
+  type LogId,
+  type RecordSink,
+  type Write,
+} from '../replication/types.ts';
 import { LwwSink } from './lww-sink.ts';
 import { ManualClock } from './manual-clock.ts';
 import { MemoryJournal } from './memory-journal.ts';

@@ -2,11 +2,10 @@
  * A real replica (Yjs logs, frames, group commit) with a last-writer-wins map as its keyspace, and a journal
  * in memory with random delays.
  */
-import { ReplicaAdapter } from '../gossip/replica-port.ts';
+import { ReplicaAdapter } from '../replication/gossip/replica-port.ts';
 import type { Clock } from '../host/host.ts';
-import { Replica } from '../replica/replica.ts';
-import { incarnationOf, slotOf, Space } from '../replica/types.ts';
-import type { LogId } from '../replica/types.ts';
+import { Replica } from '../replication/replica.ts';
+import { incarnationOf, slotOf, Space, type LogId } from '../replication/types.ts';
 import type { MakeTestReplica, TestReplica } from './gossip-cluster.ts';
 import { LwwSink } from './lww-sink.ts';
 import { MemoryJournal } from './memory-journal.ts';

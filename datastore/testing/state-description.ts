@@ -1,9 +1,9 @@
 /** All that a replica has stored, without rows and addresses, to compare the states of two processes. */
 import { crc32 } from 'node:zlib';
-import type { Keyspace } from '../keyspace/keyspace.ts';
-import type { Replica } from '../replica/replica.ts';
-import type { RecordWrite } from '../replica/types.ts';
-import type { KeyVersion } from '../storage/key-version.ts';
+import type { Keyspace } from '../kv/keyspace/keyspace.ts';
+import type { Replica } from '../replication/replica.ts';
+import type { RecordWrite } from '../replication/types.ts';
+import type { KeyVersion } from '../disk/tables/key-version.ts';
 
 const describeWrite = ({ record, value, valueLength, lease }: RecordWrite): string =>
   `${record.log}:${record.lamport} ${valueLength}:${crc32(value)} lease ${lease}`;

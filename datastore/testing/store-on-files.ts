@@ -1,11 +1,11 @@
 /** A single store on a disk in memory, with files so small that they end, and are cleaned, all the time. */
 import type { Clock, Disk } from '../host/host.ts';
 import { silent } from '../host/log.ts';
-import { replay } from '../journal/replay.ts';
-import type { JournalSizes } from '../journal/sizes.ts';
-import { checkInvariants } from '../keyspace/invariants.ts';
+import { replay } from '../disk/journal/replay.ts';
+import type { JournalSizes } from '../disk/journal/sizes.ts';
+import { checkInvariants } from './keyspace-invariants.ts';
 import { defaultMergerOptions } from '../merge/merger.ts';
-import { defaultLayout } from '../replica/log/segment.ts';
+import { defaultLayout } from '../replication/log/segment.ts';
 import { openStore } from '../store/open-store.ts';
 import { StateMachine } from '../store/state-machine.ts';
 import type { Store } from '../store/store.ts';

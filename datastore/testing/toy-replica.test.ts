@@ -1,4 +1,4 @@
-import { replicaPortContract } from '../gossip/replica-port.contract.ts';
+import { replicaPortContract } from '../replication/gossip/replica-port.contract.ts';
 import { toys } from './toy-replica.ts';
 
 replicaPortContract('ToyReplica', toys);

@@ -4,12 +4,12 @@
  * applied when.
  */
 import { crc32 } from 'node:zlib';
-import type { ResponsePiece } from '../gossip/response-pieces.ts';
-import type { LogId } from '../replica/types.ts';
+import type { ResponsePiece } from '../replication/gossip/response-pieces.ts';
+import type { LogId } from '../replication/types.ts';
 import type { MakeTestReplica, TestReplica } from './gossip-cluster.ts';
 import { MalformedError } from '../base/bytes.ts';
-import type { FrameOutcome, ReplicaPort, ResponseSource } from '../gossip/types.ts';
-import type { OutboxFrame } from '../replica/commit/outbox.ts';
+import type { FrameOutcome, ReplicaPort, ResponseSource } from '../replication/gossip/types.ts';
+import type { OutboxFrame } from '../replication/commit/outbox.ts';
 
 interface ToyRecord {
   readonly log: LogId;

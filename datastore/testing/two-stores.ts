@@ -1,8 +1,8 @@
 /** Two stores that merge, without gossip: the test decides when one gets the writes of the other. */
 import { silent } from '../host/log.ts';
-import type { ConflictListener } from '../keyspace/conflict.ts';
+import type { ConflictListener } from '../kv/keyspace/conflict.ts';
 import { defaultMergerOptions } from '../merge/merger.ts';
-import { decodeFrame } from '../replica/log/frame.ts';
+import { decodeFrame } from '../replication/log/frame.ts';
 import { openStore } from '../store/open-store.ts';
 import type { Store } from '../store/store.ts';
 import type { StoreOptions } from '../store/types.ts';

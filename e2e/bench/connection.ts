@@ -3,10 +3,8 @@
  * client library (a third of a core for 1,000 puts a second) would be measured as lag. It only supports small
  * requests, sends headers without compression, and does not decode those of responses.
  */
-import { connect } from 'node:net';
-import type { Socket } from 'node:net';
-import { connect as connectWithTls } from 'node:tls';
-import type { SecureContextOptions } from 'node:tls';
+import { connect, type Socket } from 'node:net';
+import { connect as connectWithTls, type SecureContextOptions } from 'node:tls';
 
 const PREFACE = 'PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n';
 export const Type = {

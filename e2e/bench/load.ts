@@ -11,8 +11,7 @@ import { etcdLauncher } from '../support/etcd.ts';
 import type { Launcher } from '../support/member.ts';
 import { writeReport } from '../support/reports.ts';
 import { CASES, CURVE, SETUPS, WARM_UP } from './cases.ts';
-import { runCurve, runRound } from './round.ts';
-import type { Sample, System } from './round.ts';
+import { runCurve, runRound, type Sample, type System } from './round.ts';
 import { curveTable, table } from './table.ts';
 
 const { values: options } = parseArgs({

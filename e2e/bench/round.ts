@@ -1,15 +1,12 @@
 /** One round: a new cluster of one system runs all cases. */
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Cluster } from '../support/member.ts';
-import type { Launcher } from '../support/member.ts';
+import { Cluster, type Launcher } from '../support/member.ts';
 import { run } from '../support/process.ts';
 import { TempDir } from '../support/temp.ts';
 import { tool } from '../tools/tools.ts';
-import { RANGE_KEY, benchmark } from './benchmark.ts';
-import type { Measurement } from './benchmark.ts';
-import { CURVE, operations } from './cases.ts';
-import type { BenchCase, Setup } from './cases.ts';
+import { RANGE_KEY, benchmark, type Measurement } from './benchmark.ts';
+import { CURVE, operations, type BenchCase, type Setup } from './cases.ts';
 
 export type System = 'etcd' | 'edgestore';
 

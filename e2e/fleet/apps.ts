@@ -5,7 +5,7 @@
  */
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
-import { SimulatedNode } from '../../datastore/admin/fleet/simulated-node.ts';
+import { SimulatedNode } from '../../datastore/cli/fleet/simulated-node.ts';
 import { ControlPlane } from '../kubernetes/control-plane.ts';
 import { output } from '../support/output.ts';
 import { step } from '../support/steps.ts';

@@ -2,8 +2,7 @@
 import assert from 'node:assert/strict';
 import { admit } from '../../datastore/fleet/gateway/admission.ts';
 import { hubPathOf, toHub } from '../../datastore/fleet/objects/names.ts';
-import { DEFINITIONS, pathOf } from '../../datastore/fleet/objects/scope.ts';
-import type { StoredKind } from '../../datastore/fleet/objects/scope.ts';
+import { DEFINITIONS, pathOf, type StoredKind } from '../../datastore/fleet/objects/scope.ts';
 import { encode } from '../../datastore/merge/codec/codec.ts';
 import { mutants, poisons, sampleOf } from '../../datastore/testing/fleet/corpus.ts';
 import { SimRandom } from '../../datastore/testing/sim-random.ts';

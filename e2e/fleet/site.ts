@@ -2,8 +2,7 @@
 import { ControlPlane } from '../kubernetes/control-plane.ts';
 import { Containers } from '../kubernetes/workloads/containers.ts';
 import { SimulatedKubelets } from '../kubernetes/workloads/kubelets.ts';
-import { hasCondition, nodesOf } from '../kubernetes/workloads/objects.ts';
-import type { SiteName } from '../kubernetes/workloads/objects.ts';
+import { hasCondition, nodesOf, type SiteName } from '../kubernetes/workloads/objects.ts';
 import { View } from '../kubernetes/workloads/view.ts';
 import { edgestoreCluster } from '../support/edgestore.ts';
 import type { EtcdLike } from '../support/member.ts';
@@ -11,8 +10,7 @@ import { LOOPBACK } from '../support/ports.ts';
 import { TcpProxy } from '../support/proxy.ts';
 import { TempDir } from '../support/temp.ts';
 import { until } from '../support/until.ts';
-import { fleet, kubectl } from './hub.ts';
-import type { Hub } from './hub.ts';
+import { fleet, kubectl, type Hub } from './hub.ts';
 
 export const DELAY_MS = 25;
 export const PATIENCE_SECONDS = 180;

@@ -1,7 +1,6 @@
 /** The section of docs/operations/sizing.md about several stores, under a real kube-apiserver. */
 import assert from 'node:assert/strict';
-import { startDivided } from '../kubernetes/divided-stores.ts';
-import type { StoreName } from '../kubernetes/divided-stores.ts';
+import { startDivided, type StoreName } from '../kubernetes/divided-stores.ts';
 import { Rpc } from '../robustness/shared/rpc.ts';
 import { edgestoreLauncher } from '../support/edgestore.ts';
 import { step } from '../support/steps.ts';

@@ -3,8 +3,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ROOT } from '../support/edgestore.ts';
-import { blocksOf, firstMissing } from './blocks.ts';
-import type { Block } from './blocks.ts';
+import { blocksOf, firstMissing, type Block } from './blocks.ts';
 
 /** Runs commands, in its own namespaces or on this machine. */
 export interface Shell {

@@ -5,8 +5,7 @@ import { pauseImage } from '../../hack/cluster/pause.ts';
 import { kubeadmName } from '../../hack/image/kubeadm.ts';
 import { edgestoreImage, versionOf } from '../../hack/image/main.ts';
 import { ROOT } from '../support/edgestore.ts';
-import type { Machine } from './machine.ts';
-import { connect } from './machine.ts';
+import { connect, type Machine } from './machine.ts';
 import { KUBELET_SETTINGS, kubernetesImage, startContainerd } from './node.ts';
 
 export const INIT_CONFIG = '/etc/init.yaml';

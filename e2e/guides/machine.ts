@@ -3,8 +3,7 @@
  * and /var/log, and a shell that keeps its state between commands. When the shell ends, the kernel ends all
  * its processes. Needs root.
  */
-import { spawn } from 'node:child_process';
-import type { ChildProcess } from 'node:child_process';
+import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

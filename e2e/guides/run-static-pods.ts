@@ -2,13 +2,12 @@
  * Stands in for a kubelet on a machine of a guide: runs the command of each static pod as a plain process,
  * and stops it when its file changes or is gone. In EdgeStore's image for kubeadm, `etcd` is `edgestore`.
  */
-import { spawn } from 'node:child_process';
-import type { ChildProcess } from 'node:child_process';
+import { spawn, type ChildProcess } from 'node:child_process';
 import { openSync, readFileSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { load } from 'js-yaml';
-import { MANIFESTS } from '../../datastore/admin/site/layouts.ts';
+import { MANIFESTS } from '../../datastore/cli/site/layouts.ts';
 import { EDGESTORE_VERSION } from '../../datastore/config/version.ts';
 import { kubeadmName } from '../../hack/image/kubeadm.ts';
 

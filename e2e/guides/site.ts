@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { load } from 'js-yaml';
-import { MANIFESTS, TARGET, UNITS } from '../../datastore/admin/site/layouts.ts';
+import { MANIFESTS, TARGET, UNITS } from '../../datastore/cli/site/layouts.ts';
 import { BACKGROUND_OUTPUT } from './blocks.ts';
 import type { Machine } from './machine.ts';
 

@@ -1,6 +1,6 @@
 /** Lets the real systemd check the units that `edgestore site` has written. */
 import assert from 'node:assert/strict';
-import { UNITS } from '../../datastore/admin/site/layouts.ts';
+import { UNITS } from '../../datastore/cli/site/layouts.ts';
 import type { Machine } from './machine.ts';
 
 export async function verifyUnits(machine: Machine): Promise<void> {

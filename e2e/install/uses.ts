@@ -1,7 +1,7 @@
 /** Uses each part of an installed package that is loaded late, or runs in a process or thread of its own. */
 import assert from 'node:assert/strict';
 import { existsSync, readFileSync } from 'node:fs';
-import { planReplicas } from '../../datastore/admin/dev.ts';
+import { planReplicas } from '../../datastore/cli/dev.ts';
 import { ControlPlane } from '../kubernetes/control-plane.ts';
 import { deployment } from '../robustness/merge-tables/shared.ts';
 import { ROOT } from '../support/edgestore.ts';

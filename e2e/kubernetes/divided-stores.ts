@@ -2,8 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { ROOT } from '../support/edgestore.ts';
-import { Cluster } from '../support/member.ts';
-import type { EtcdLike, Launcher } from '../support/member.ts';
+import { Cluster, type EtcdLike, type Launcher } from '../support/member.ts';
 import { TempDir } from '../support/temp.ts';
 import { ControlPlane } from './control-plane.ts';
 

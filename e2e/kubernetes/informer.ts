@@ -3,8 +3,7 @@
  * 410 Gone it lists again.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { KubeError } from './kube-api.ts';
-import type { KubeApi, KubeObject } from './kube-api.ts';
+import { KubeError, type KubeApi, type KubeObject } from './kube-api.ts';
 
 export class Informer {
   readonly path: string;

@@ -3,8 +3,7 @@
  * namespace.
  */
 import { secondsUntil, until } from '../support/until.ts';
-import { KubeError } from './kube-api.ts';
-import type { KubeApi, KubeObject } from './kube-api.ts';
+import { KubeError, type KubeApi, type KubeObject } from './kube-api.ts';
 import { fakeNode } from './kwok.ts';
 
 interface DeploymentStatus {

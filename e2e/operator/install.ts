@@ -2,8 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fetch } from '../support/fetch.ts';
 import type { RealCluster } from './real-cluster.ts';
-import { DeployedStore } from './store.ts';
-import type { Pod } from './store.ts';
+import { DeployedStore, type Pod } from './store.ts';
 
 export const SYSTEM = 'edgestore-system';
 export const RELEASE = 'edgestore';

@@ -2,8 +2,7 @@
 import { existsSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { flagsOf } from '../../hack/image/executables.ts';
-import { Cluster } from './member.ts';
-import type { ClusterOptions, Launcher } from './member.ts';
+import { Cluster, type ClusterOptions, type Launcher } from './member.ts';
 
 /** The root of the checkout. */
 export const ROOT = fileURLToPath(new URL('../..', import.meta.url)).replace(/\/$/, '');

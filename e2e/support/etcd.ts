@@ -1,7 +1,6 @@
 /** Starts real etcd, for comparison. */
 import { tool } from '../tools/tools.ts';
-import { Cluster } from './member.ts';
-import type { ClusterOptions, Launcher } from './member.ts';
+import { Cluster, type ClusterOptions, type Launcher } from './member.ts';
 
 /** The etcd that the setup group `etcd` has built. */
 export function etcdLauncher(): Launcher {

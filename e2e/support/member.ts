@@ -2,8 +2,7 @@
  * Servers with the etcd v3 API and etcd's flags. The same code starts etcd and EdgeStore, so a test can run
  * against either.
  */
-import { Program } from './process.ts';
-import type { Exit } from './process.ts';
+import { Program, type Exit } from './process.ts';
 import { LOOPBACK, freePorts } from './ports.ts';
 import { TcpProxy } from './proxy.ts';
 import type { TempDir } from './temp.ts';

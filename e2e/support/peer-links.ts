@@ -3,8 +3,7 @@
  * is a proxy for every ordered pair. All members have the same URLs, but each member resolves the host names
  * in them differently, with its own DNS server or hosts file.
  */
-import { TcpProxy, openDirection } from './proxy.ts';
-import type { Direction } from './proxy.ts';
+import { TcpProxy, openDirection, type Direction } from './proxy.ts';
 
 /**
  * The loopback address at which member `from` reaches member `to`. Each pair has its own address, so that all

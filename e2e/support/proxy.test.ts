@@ -1,7 +1,6 @@
 /** node --test e2e/support/*.test.ts */
 import assert from 'node:assert/strict';
-import { connect, createServer } from 'node:net';
-import type { AddressInfo, Server } from 'node:net';
+import { connect, createServer, type AddressInfo, type Server } from 'node:net';
 import { after, before, test } from 'node:test';
 import { LOOPBACK } from './ports.ts';
 import { TcpProxy } from './proxy.ts';

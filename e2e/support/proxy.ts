@@ -2,8 +2,7 @@
  * A TCP proxy that delays data, limits their rate, pauses one direction or cuts the link. A wide-area link
  * between two members is such a proxy in front of a peer address, because netem is not available everywhere.
  */
-import { connect, createServer } from 'node:net';
-import type { AddressInfo, Server, Socket } from 'node:net';
+import { connect, createServer, type AddressInfo, type Server, type Socket } from 'node:net';
 import { LOOPBACK } from './ports.ts';
 
 /** A link buffers at most this much in each direction. On a real link, bandwidth times delay is the limit. */

@@ -10,8 +10,7 @@
  * `process.exit()`. Under `npm run e2e`, e2e/reporter.ts collects the results.
  */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
-import type { TestContext, TestOptions } from 'node:test';
+import { test, type TestContext, type TestOptions } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import { CRASH_EXIT_CODE } from '../results.ts';
 

@@ -1,6 +1,6 @@
 /** The page of `edgestore ui`, for suites without a browser. */
 import assert from 'node:assert/strict';
-import type { Overview } from '../../datastore/admin/ui/overview.ts';
+import type { Overview } from '../../datastore/cli/ui/overview.ts';
 import { fetch } from '../support/fetch.ts';
 import type { Program } from '../support/process.ts';
 

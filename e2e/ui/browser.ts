@@ -1,8 +1,7 @@
 /** Headless Chromium, from $CHROMIUM or from $PATH. */
 import { existsSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
-import { chromium } from 'playwright-core';
-import type { Browser, Page } from 'playwright-core';
+import { chromium, type Browser, type Page } from 'playwright-core';
 import { REPORTS } from '../support/reports.ts';
 
 export function launchBrowser(): Promise<Browser> {

@@ -1,5 +1,5 @@
 /** The commands that serve the page. */
-import { planReplicas } from '../../datastore/admin/dev.ts';
+import { planReplicas } from '../../datastore/cli/dev.ts';
 import { freePort } from '../support/ports.ts';
 import { Program } from '../support/process.ts';
 import type { TempDir } from '../support/temp.ts';

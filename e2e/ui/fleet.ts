@@ -1,8 +1,8 @@
 /** The page of `edgestore fleet dev`, whose hub then gets 1,000 more sites. */
 import assert from 'node:assert/strict';
 import type { Page } from 'playwright-core';
-import { localTarget } from '../../datastore/admin/ui/demo.ts';
-import { withKv } from '../../datastore/admin/ui/kv.ts';
+import { localTarget } from '../../datastore/cli/ui/demo.ts';
+import { withKv } from '../../datastore/cli/ui/kv.ts';
 import { addSite } from '../../datastore/fleet/hub/sites.ts';
 import { nodeClock } from '../../datastore/host/node-clock.ts';
 import { nodeRandom } from '../../datastore/host/node-random.ts';

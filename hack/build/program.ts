@@ -1,11 +1,10 @@
 /** The files of the programs, as they are in the image and in the archives. */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
-import { COMPILED_PAGE, pageFiles } from '../../datastore/admin/ui/page-files.ts';
+import { COMPILED_PAGE, pageFiles } from '../../datastore/cli/ui/page-files.ts';
 import { ROOT } from '../files.ts';
 import { bundle } from './bundle.ts';
-import { noticesText, readPackages } from './packages.ts';
-import type { Package } from './packages.ts';
+import { noticesText, readPackages, type Package } from './packages.ts';
 
 export interface Program {
   /** The contents of the files by their names. `NAME.js` starts the program NAME. */

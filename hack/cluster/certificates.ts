@@ -4,8 +4,7 @@
  */
 import { existsSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { apiserverService } from './settings.ts';
-import type { Settings } from './settings.ts';
+import { apiserverService, type Settings } from './settings.ts';
 import { sh } from './shell.ts';
 
 const DAYS = '30';

@@ -6,8 +6,7 @@ import { tool } from '../../e2e/tools/tools.ts';
 import { flagsOf } from '../image/executables.ts';
 import type { Certificates } from './certificates.ts';
 import { kubeconfigPath } from './kubeconfig.ts';
-import { apiserverService } from './settings.ts';
-import type { Settings } from './settings.ts';
+import { apiserverService, type Settings } from './settings.ts';
 
 export interface Command {
   readonly name: string;

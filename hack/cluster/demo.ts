@@ -11,8 +11,7 @@ import { ROOT } from '../files.ts';
 import { defaultName, edgestoreImage, versionOf } from '../image/main.ts';
 import { kubeconfigPath } from './kubeconfig.ts';
 import { load, up } from './lifecycle.ts';
-import { folderOf } from './settings.ts';
-import type { Settings, StoreKind } from './settings.ts';
+import { folderOf, type Settings, type StoreKind } from './settings.ts';
 
 const STORE = 'autoscaled';
 const HEARTBEAT_MS = 20_000;

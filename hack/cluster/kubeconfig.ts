@@ -3,8 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Certificates } from './certificates.ts';
-import { apiserverUrl } from './settings.ts';
-import type { Settings } from './settings.ts';
+import { apiserverUrl, type Settings } from './settings.ts';
 
 /** The user name and groups of each user. */
 const users = (node: string): Readonly<Record<string, readonly [string, string]>> => ({

@@ -8,10 +8,17 @@ import { hasTool } from '../../e2e/tools/tools.ts';
 import { makeCgroups, removeCgroups } from './cgroups.ts';
 import { abandoned, linkTo, release, reserveNetwork, unlink } from './network.ts';
 import { cgroupOf } from './node.ts';
-import { childrenOf, end, identify, readPid, writePid } from './pids.ts';
-import type { ProcessId } from './pids.ts';
-import { folderOf, networks, nodeAddress, readSettings, writeSettings } from './settings.ts';
-import type { Mode, Settings, StoreKind } from './settings.ts';
+import { childrenOf, end, identify, readPid, writePid, type ProcessId } from './pids.ts';
+import {
+  folderOf,
+  networks,
+  nodeAddress,
+  readSettings,
+  writeSettings,
+  type Mode,
+  type Settings,
+  type StoreKind,
+} from './settings.ts';
 import { succeeds } from './shell.ts';
 
 const UP_TIMEOUT_MS = 300_000;

@@ -14,8 +14,7 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { kubeconfigPath } from './kubeconfig.ts';
 import { down, inside, load, running, up } from './lifecycle.ts';
-import { apiserverUrl } from './settings.ts';
-import type { Mode, Settings, StoreKind } from './settings.ts';
+import { apiserverUrl, type Mode, type Settings, type StoreKind } from './settings.ts';
 
 function oneOf<T extends string>(flag: string, value: string, choices: readonly T[]): T {
   const found = choices.find((choice) => choice === value);

@@ -3,10 +3,8 @@ import { existsSync, mkdirSync, readFileSync, readdirSync, rmSync, writeFileSync
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { identify, isAlive } from './pids.ts';
-import type { ProcessId } from './pids.ts';
-import { readSettings } from './settings.ts';
-import type { Networks, Settings } from './settings.ts';
+import { identify, isAlive, type ProcessId } from './pids.ts';
+import { readSettings, type Networks, type Settings } from './settings.ts';
 import { sh, succeeds } from './shell.ts';
 
 /** The name of the link inside the namespace. */

@@ -3,27 +3,29 @@
  * full, `up` starts the supervisor in new network, mount and process namespaces, so that no program can
  * outlive it.
  */
-import { spawn } from 'node:child_process';
-import type { ChildProcess } from 'node:child_process';
+import { spawn, type ChildProcess } from 'node:child_process';
 import { appendFileSync, closeSync, openSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { KubeApi } from '../../e2e/kubernetes/kube-api.ts';
-import type { KubeObject } from '../../e2e/kubernetes/kube-api.ts';
+import { KubeApi, type KubeObject } from '../../e2e/kubernetes/kube-api.ts';
 import { fakeNode } from '../../e2e/kubernetes/kwok.ts';
 import { until } from '../../e2e/support/until.ts';
 import { tool } from '../../e2e/tools/tools.ts';
 import { makeCertificates } from './certificates.ts';
-import { apiserverCommand, controllerCommands, makeFolders, storeCommands } from './control-plane.ts';
-import type { Command } from './control-plane.ts';
+import {
+  apiserverCommand,
+  controllerCommands,
+  makeFolders,
+  storeCommands,
+  type Command,
+} from './control-plane.ts';
 import { adminToken, kubeconfigPath, writeKubeconfigs } from './kubeconfig.ts';
 import { manifests } from './manifests.ts';
 import { joinNetwork } from './network.ts';
 import { PAUSE_IMAGE, addonCommands, containerdCommand, kubeletCommand, proxyCommand } from './node.ts';
 import { pauseImage } from './pause.ts';
 import { Provisioner } from './provisioner.ts';
-import { apiserverUrl, readSettings } from './settings.ts';
-import type { Settings } from './settings.ts';
+import { apiserverUrl, readSettings, type Settings } from './settings.ts';
 
 const READY_TIMEOUT_SECONDS = 240;
 const RESTART_MS = 1_000;

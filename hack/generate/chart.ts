@@ -4,8 +4,7 @@
 import { monitoringFiles } from '../../charts/monitoring/files.ts';
 import { valuesFiles } from '../../charts/values/files.ts';
 import { hubApiserverFlags, hubEgressConfiguration } from '../../datastore/fleet/hub/apiserver-flags.ts';
-import { ownNamespaceRules, resourceRules } from '../../operator/rbac.ts';
-import type { PolicyRule } from '../../operator/rbac.ts';
+import { ownNamespaceRules, resourceRules, type PolicyRule } from '../../operator/rbac.ts';
 import { crds } from './crds.ts';
 
 const header = (source: string): string =>

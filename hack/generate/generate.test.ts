@@ -35,24 +35,24 @@ test('callsIn finds all calls of a logger with their fields', () => {
     log.info(\`finished \${name}\`, fields);
     log[reason.level]('closed');
     metrics.info('no message');`;
-  expect(callsIn('datastore/gossip/x.ts', text)).toEqual([
+  expect(callsIn('datastore/replication/gossip/x.ts', text)).toEqual([
     {
-      place: 'datastore/gossip/x.ts:3',
-      component: 'datastore/gossip',
+      place: 'datastore/replication/gossip/x.ts:3',
+      component: 'datastore/replication/gossip',
       level: 'warn',
       message: 'half a | done',
       fields: ['a', 'b'],
     },
     {
-      place: 'datastore/gossip/x.ts:4',
-      component: 'datastore/gossip',
+      place: 'datastore/replication/gossip/x.ts:4',
+      component: 'datastore/replication/gossip',
       level: 'info',
       message: null,
       fields: ['c'],
     },
     {
-      place: 'datastore/gossip/x.ts:5',
-      component: 'datastore/gossip',
+      place: 'datastore/replication/gossip/x.ts:5',
+      component: 'datastore/replication/gossip',
       level: 'any',
       message: 'closed',
       fields: [],

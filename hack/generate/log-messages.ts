@@ -13,7 +13,7 @@ import { code, prose, table } from './reference/markdown.ts';
 export interface LogCall {
   /** `file:line`. */
   readonly place: string;
-  /** The directory of the file, for example `datastore/gossip`. */
+  /** The directory of the file, for example `datastore/replication/gossip`. */
   readonly component: string;
   /** `any` if the level is chosen at run time. */
   readonly level: Level | 'any';
@@ -38,7 +38,7 @@ export function logCalls(): LogCall[] {
 
 export function callsIn(file: string, text: string): LogCall[] {
   const source = ts.createSourceFile(file, text, ts.ScriptTarget.Latest, true);
-  const component = file.split('/').slice(0, -1).slice(0, 2).join('/');
+  const component = file.split('/').slice(0, -1).join('/');
   const calls: LogCall[] = [];
   const visit = (node: ts.Node): void => {
     const level = ts.isCallExpression(node) ? levelOf(node.expression) : null;

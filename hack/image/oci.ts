@@ -4,8 +4,7 @@
  */
 import { createHash } from 'node:crypto';
 import { gzipSync } from 'node:zlib';
-import { tar } from './tar.ts';
-import type { TarEntry } from './tar.ts';
+import { tar, type TarEntry } from './tar.ts';
 
 export interface ImageOptions {
   /** The full name, registry/repository:tag. */

@@ -60,15 +60,15 @@ export const plantedDefects: readonly PlantedDefect[] = [
   },
   {
     name: 'the response of a transaction has no limit',
-    file: 'datastore/txn/evaluation.ts',
+    file: 'datastore/kv/txn/evaluation.ts',
     edit: ['Math.max(limits.txn_response_bytes,', 'Math.max(Infinity,'],
-    test: ['datastore/txn/large-requests.test.ts', 'a small request with a huge response'],
+    test: ['datastore/kv/txn/large-requests.test.ts', 'a small request with a huge response'],
   },
   {
     name: 'a large range is read in one turn',
-    file: 'datastore/txn/engine.ts',
+    file: 'datastore/kv/txn/local-kv.ts',
     edit: ['if (slices === undefined) return this.range(request);', 'return this.range(request);'],
-    test: ['datastore/txn/large-requests.test.ts', 'the same as at once, but in slices'],
+    test: ['datastore/kv/txn/large-requests.test.ts', 'the same as at once, but in slices'],
   },
   {
     name: 'half an HTTP header is waited for without end',
@@ -105,7 +105,7 @@ export const plantedDefects: readonly PlantedDefect[] = [
   },
   {
     name: 'every member sends the reports of all members to all others',
-    file: 'datastore/replica/sync/peer-sync.ts',
+    file: 'datastore/replication/sync/peer-sync.ts',
     edit: ['others === undefined', 'true'],
     test: ['datastore/testing/simulation/traffic.test.ts', 'sends only its own reports'],
   },
@@ -114,13 +114,13 @@ export const plantedDefects: readonly PlantedDefect[] = [
 
   {
     name: 'a configuration is adopted on the word of one member',
-    file: 'datastore/lifecycle/membership-controller.ts',
+    file: 'datastore/server/lifecycle/membership-controller.ts',
     edit: ['else this.unconfirmed.receive(bytes, sender);', 'else this.#adopt(bytes);'],
     test: [LIES, 'a majority rejects a forged configuration'],
   },
   {
     name: 'a report is believed without a proof',
-    file: 'datastore/gossip/replica-port.ts',
+    file: 'datastore/replication/gossip/replica-port.ts',
     edit: ['return !this.#replica.writesSuspended && this.#verifiedBy.has(sender);', 'return false;'],
     test: [LIES, 'raises an alarm, and no disk is quarantined'],
   },
@@ -132,34 +132,34 @@ export const plantedDefects: readonly PlantedDefect[] = [
   },
   {
     name: 'silent links keep members out',
-    file: 'datastore/gossip/handshakes.ts',
+    file: 'datastore/replication/gossip/handshakes.ts',
     edit: [
       'unknown[0]!.close(closeReasons.overloaded);',
       "return link.close(closeReasons.overloaded.code, '');",
     ],
-    test: ['datastore/gossip/links.test.ts', 'members are still let in'],
+    test: ['datastore/replication/gossip/links.test.ts', 'members are still let in'],
   },
   {
     name: 'an exception in a message of a peer ends the process',
-    file: 'datastore/gossip/session.ts',
+    file: 'datastore/replication/gossip/session.ts',
     edit: ['if (error instanceof InvariantError) throw error;', 'throw error;'],
-    test: ['datastore/gossip/links.test.ts', 'closes the link, and nothing else'],
+    test: ['datastore/replication/gossip/links.test.ts', 'closes the link, and nothing else'],
   },
   {
     name: 'anything in the place of a deleted group is taken for a group',
-    file: 'datastore/replica/log/doc-changes.ts',
+    file: 'datastore/replication/log/doc-changes.ts',
     edit: ['item.parent._item === null', 'false'],
-    test: ['datastore/replica/log/log-doc.test.ts', 'in the place of a deleted group'],
+    test: ['datastore/replication/log/log-doc.test.ts', 'in the place of a deleted group'],
   },
   {
     name: 'a moved record is trusted to have the same keys',
-    file: 'datastore/replica/log/relocations.ts',
+    file: 'datastore/replication/log/relocations.ts',
     edit: ['if (added.length > 0) sink.copied(to, added);', ''],
     test: [FALSE_RECORDS, 'moved with another key'],
   },
   {
     name: 'a record of an unknown log is applied twice',
-    file: 'datastore/replica/commit/replica-state.ts',
+    file: 'datastore/replication/commit/replica-state.ts',
     edit: ['if (isInSink(this.#sink, record)) {', 'if (false) {'],
     test: [FALSE_RECORDS, 'may arrive twice'],
   },
@@ -171,7 +171,7 @@ export const plantedDefects: readonly PlantedDefect[] = [
   },
   {
     name: 'a malformed lease is an exception',
-    file: 'datastore/lease/record.ts',
+    file: 'datastore/replication/log/lease-record.ts',
     edit: ['bytes.byteLength < BYTES || ', ''],
     test: [FALSE_RECORDS, 'a malformed record of a lease'],
   },
@@ -180,25 +180,25 @@ export const plantedDefects: readonly PlantedDefect[] = [
 
   {
     name: 'writes of peers pile up in memory while the disk is full',
-    file: 'datastore/gossip/replica-port.ts',
+    file: 'datastore/replication/gossip/replica-port.ts',
     edit: ['return this.#replica.writable;', 'return true;'],
     test: [FULL_DISK, 'keeps its memory flat'],
   },
   {
     name: 'no checkpoint is made to free a full disk',
-    file: 'datastore/journal/checkpointer.ts',
+    file: 'datastore/disk/journal/checkpointer.ts',
     edit: ['!(await space.isCheckpointWorthwhile(diskBytes()))', 'true'],
-    test: ['datastore/journal/full-disk.test.ts', 'the reserve makes room for a checkpoint'],
+    test: ['datastore/disk/journal/full-disk.test.ts', 'the reserve makes room for a checkpoint'],
   },
   {
     name: 'a failed checkpoint keeps the disk full',
-    file: 'datastore/journal/checkpointer.ts',
+    file: 'datastore/disk/journal/checkpointer.ts',
     edit: ['await disk.remove(temporaryPath(path)).catch(() => {});', ';'],
-    test: ['datastore/journal/full-disk.test.ts', 'leaves no file behind'],
+    test: ['datastore/disk/journal/full-disk.test.ts', 'leaves no file behind'],
   },
   {
     name: 'a replica that stops waits for space on its disk',
-    file: 'datastore/replica/replica.ts',
+    file: 'datastore/replication/replica.ts',
     edit: ['await this.untilBlocked(this.flushed());', 'await this.flushed();'],
     test: [FULL_DISK, 'stops within seconds'],
   },
@@ -213,58 +213,58 @@ export const plantedDefects: readonly PlantedDefect[] = [
 
   {
     name: 'all that a compaction has released is freed in one turn',
-    file: 'datastore/storage/records.ts',
+    file: 'datastore/disk/tables/records.ts',
     edit: ['left -= rows.writeCount.get(row);', ''],
     test: [RETENTION, 'a part in each turn'],
   },
   {
     name: 'an idle replica keeps the rows that a compaction has released',
-    file: 'datastore/replica/gc/idle-collection.ts',
+    file: 'datastore/replication/gc/idle-collection.ts',
     edit: ['log.storage.needsSweep', 'false'],
     test: [RETENTION, 'a part in each turn'],
   },
   {
     name: 'a sibling keeps the frame that has brought it',
-    file: 'datastore/keyspace/siblings.ts',
+    file: 'datastore/kv/keyspace/siblings.ts',
     edit: ['bytes && new Uint8Array(bytes)', 'bytes'],
     test: [RETENTION, 'siblings do not keep the buffers'],
   },
   {
     name: 'a read of an old revision walks all versions of its key',
-    file: 'datastore/storage/version-table.ts',
+    file: 'datastore/disk/tables/version-table.ts',
     edit: ['steps === LANDMARK_DISTANCE', 'false'],
-    test: ['datastore/keyspace/many-versions.test.ts', 'do not walk all versions'],
+    test: ['datastore/kv/keyspace/many-versions.test.ts', 'do not walk all versions'],
   },
 
   // ---- what grows
 
   {
     name: 'quarantined directories are kept for ever',
-    file: 'datastore/lifecycle/quarantine-keeper.ts',
+    file: 'datastore/server/lifecycle/salvage/quarantine-keeper.ts',
     edit: ['>= retentionMs', '>= Infinity'],
-    test: ['datastore/lifecycle/quarantine-keeper.test.ts', 'is removed some time after'],
+    test: ['datastore/server/lifecycle/salvage/quarantine-keeper.test.ts', 'is removed some time after'],
   },
   {
     name: 'superseded records are never collected',
-    file: 'datastore/replica/gc/collector.ts',
+    file: 'datastore/replication/gc/collector.ts',
     edit: ['if (prefixes.length === 0) return null;', 'return null;'],
     test: [MEMORY, 'at rest, a replica keeps'],
   },
   {
     name: 'deletions are never collected',
-    file: 'datastore/replica/gc/collector.ts',
+    file: 'datastore/replication/gc/collector.ts',
     edit: ['if (write.valueLength >= 0) return true;', 'return true;'],
     test: [MEMORY, 'deletions are collected while'],
   },
   {
     name: 'each join uses up a part of the revision counter',
-    file: 'datastore/replica/commit/revision-advancer.ts',
+    file: 'datastore/replication/commit/revision-advancer.ts',
     edit: ['above, limit.incarnationStart)', 'above, limit.incarnationStart) + 2 ** 28'],
     test: [MEMORY, 'replicas that join and leave'],
   },
   {
     name: 'retired logs stay in the configuration',
-    file: 'datastore/membership/configuration.ts',
+    file: 'datastore/replication/membership/configuration.ts',
     edit: ['configuration.removed.filter((r) => !retired(r.log))', 'configuration.removed'],
     test: [MEMORY, 'replicas that join and leave'],
   },
@@ -327,7 +327,7 @@ export const plantedDefects: readonly PlantedDefect[] = [
   },
   {
     name: 'members that propose at the same time cancel each other for ever',
-    file: 'datastore/membership/agreement.ts',
+    file: 'datastore/replication/membership/agreement.ts',
     edit: ['!this.#pacer.takeTurn()', 'false'],
     test: ['datastore/testing/simulation/scenarios/many-proposers.test.ts', 'all members of a lost site'],
   },

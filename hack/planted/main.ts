@@ -7,8 +7,7 @@ import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync }
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fromRoot, ROOT } from '../files.ts';
-import { plantedDefects } from './defects.ts';
-import type { PlantedDefect } from './defects.ts';
+import { plantedDefects, type PlantedDefect } from './defects.ts';
 
 function isCaught(copy: string, { file, edit, test: [testFile, testName] }: PlantedDefect): boolean {
   const path = join(copy, file);

@@ -16,15 +16,20 @@ import { readPackages } from '../build/packages.ts';
 import { buildProgram } from '../build/program.ts';
 import { forKubeadm, kubeadmName } from '../image/kubeadm.ts';
 import { defaultName, imageOptions, versionOf } from '../image/main.ts';
-import { buildImage } from '../image/oci.ts';
-import type { ImageOptions } from '../image/oci.ts';
+import { buildImage, type ImageOptions } from '../image/oci.ts';
 import { programTree } from '../image/program.ts';
 import { output, runtimeTree } from '../image/runtime.ts';
 import { tar } from '../image/tar.ts';
 import { Tree } from '../image/tree.ts';
 import { archiveTree } from './archive.ts';
-import { billOfMaterials, debianComponent, npmComponent, provenance } from './documents.ts';
-import type { BuildSource, Component } from './documents.ts';
+import {
+  billOfMaterials,
+  debianComponent,
+  npmComponent,
+  provenance,
+  type BuildSource,
+  type Component,
+} from './documents.ts';
 import { architectures, debianLibraries, koffiPackage, nodePackage } from './runtime.ts';
 
 const ROOT = join(import.meta.dirname, '../..');

@@ -5,8 +5,7 @@
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, readdirSync, realpathSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { debianPackage, output } from '../image/runtime.ts';
-import type { Libraries } from '../image/runtime.ts';
+import { debianPackage, output, type Libraries } from '../image/runtime.ts';
 
 export interface Architecture {
   /** As in Go, Debian and container images. */

@@ -1,6 +1,5 @@
 /** What the manual page and the shell completion are made from. */
-import { helpOf } from '../../datastore/admin/flags.ts';
-import type { CommandUsage } from '../../datastore/admin/flags.ts';
+import { helpOf, type CommandUsage } from '../../datastore/cli/flags.ts';
 import { commands } from '../../datastore/config/help.ts';
 import { options } from '../../datastore/config/options.ts';
 import { commandUsages } from '../generate/docs.ts';

@@ -3,17 +3,14 @@
  * belong to the EdgeStore are left alone.
  */
 import type { V1DeleteOptions } from '@kubernetes/client-node';
-import { kinds } from '../desired/kinds.ts';
-import type { DesiredObject } from '../desired/kinds.ts';
+import { kinds, type DesiredObject } from '../desired/kinds.ts';
 import { MANAGED_BY } from '../desired/names.ts';
 import type { EdgeStore } from '../resource/edgestore.ts';
 import type { Applier } from '../runtime/apply.ts';
 import type { Cache } from '../runtime/cache.ts';
-import { ApiError, isConflict, isNotFound } from '../runtime/client.ts';
-import type { KubeClient } from '../runtime/client.ts';
-import { keyOf, pathOf } from '../runtime/objects.ts';
+import { ApiError, isConflict, isNotFound, type KubeClient } from '../runtime/client.ts';
+import { keyOf, pathOf, type KubeObject, type Resource } from '../runtime/objects.ts';
 import type { Plain } from '../plain.ts';
-import type { KubeObject, Resource } from '../runtime/objects.ts';
 import type { Problem } from '../scale/plan.ts';
 
 export const isOwnedBy = (object: KubeObject, { metadata: { uid } }: EdgeStore): boolean =>

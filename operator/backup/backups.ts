@@ -7,19 +7,22 @@ import { timeInName } from '../../datastore/base/text.ts';
 import { kinds } from '../desired/kinds.ts';
 import { backupJob } from '../desired/worker-jobs.ts';
 import { BACKUP_ATTEMPTS, BACKUP_SOURCES_MAX, BACKUP_WRITES_MAX } from '../limits.ts';
-import { BACKUP_KIND, isFinished, isScheduled } from '../resource/backup.ts';
-import type { BackupStatus, EdgeStoreBackup } from '../resource/backup.ts';
+import {
+  BACKUP_KIND,
+  isFinished,
+  isScheduled,
+  type BackupStatus,
+  type EdgeStoreBackup,
+} from '../resource/backup.ts';
 import { durationMs } from '../resource/duration.ts';
-import { API_VERSION } from '../resource/edgestore.ts';
-import type { EdgeStore } from '../resource/edgestore.ts';
+import { API_VERSION, type EdgeStore } from '../resource/edgestore.ts';
 import { BACKUP_TIMEOUT } from '../resource/spec/backup.ts';
 import { lagBuckets } from '../resource/status.ts';
 import { canonical } from '../runtime/apply.ts';
 import type { KubeObject } from '../runtime/objects.ts';
 import { formatTime } from '../runtime/timestamps.ts';
 import { expiredBackups } from './schedule.ts';
-import { observeWorker, removeWorker, startWorker, workerInput } from './workers.ts';
-import type { BackupPorts } from './workers.ts';
+import { observeWorker, removeWorker, startWorker, workerInput, type BackupPorts } from './workers.ts';
 
 /** The next status of a backup, and the oldest file that it has kept. */
 type BackupStep = BackupStatus & { readonly oldestKept?: string | undefined };

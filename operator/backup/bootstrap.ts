@@ -8,17 +8,21 @@ import { kinds } from '../desired/kinds.ts';
 import { bootstrapJobName, claimName, identitySecretName, labelsOf } from '../desired/names.ts';
 import { KEEP_ANNOTATIONS } from '../desired/ownerless.ts';
 import { claimSpec } from '../desired/stateful-set.ts';
-import { SPEC_LABEL, bootstrapJob, fileAccess, importAccess } from '../desired/worker-jobs.ts';
-import type { PodPart } from '../desired/worker-jobs.ts';
+import { SPEC_LABEL, bootstrapJob, fileAccess, importAccess, type PodPart } from '../desired/worker-jobs.ts';
 import { secretText } from '../certificates/tls-secrets.ts';
 import type { EdgeStoreBackup } from '../resource/backup.ts';
-import { awaitsBootstrap } from '../resource/edgestore.ts';
-import type { EdgeStore } from '../resource/edgestore.ts';
+import { awaitsBootstrap, type EdgeStore } from '../resource/edgestore.ts';
 import type { BootstrapStatus } from '../resource/status.ts';
 import type { Plain } from '../plain.ts';
 import { formatTime } from '../runtime/timestamps.ts';
-import { createObject, observeWorker, removeWorker, startWorker, workerInput } from './workers.ts';
-import type { BackupPorts } from './workers.ts';
+import {
+  createObject,
+  observeWorker,
+  removeWorker,
+  startWorker,
+  workerInput,
+  type BackupPorts,
+} from './workers.ts';
 
 /** On the claim that the operator has created for a bootstrap: the UID of the EdgeStore. */
 const CLAIM_ANNOTATION = 'edgestore.dev/bootstrap-for';

@@ -16,8 +16,7 @@ import type { PendingEvent } from '../scale/plan.ts';
 import { advanceBackups, snapshotSources } from './backups.ts';
 import { advanceBootstrap } from './bootstrap.ts';
 import { backupOverview } from './schedule.ts';
-import { createObject } from './workers.ts';
-import type { BackupPorts } from './workers.ts';
+import { createObject, type BackupPorts } from './workers.ts';
 
 /** The schedule needs no timer: each EdgeStore is reconciled every --look-interval. */
 export async function reconcileBackups(ports: BackupPorts, key: string): Promise<ReconcileResult> {

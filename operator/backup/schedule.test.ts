@@ -1,6 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { SCHEDULE_LABEL } from '../resource/backup.ts';
-import type { BackupStatus, EdgeStoreBackup } from '../resource/backup.ts';
+import { SCHEDULE_LABEL, type BackupStatus, type EdgeStoreBackup } from '../resource/backup.ts';
 import type { BackupOverview } from '../resource/status.ts';
 import { backupSpec, edgestore } from '../testing.ts';
 import { backupOverview, expiredBackups } from './schedule.ts';

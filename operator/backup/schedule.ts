@@ -1,8 +1,7 @@
 /** When the next backup is due, what the status says, and which records expire: pure functions. */
 import { Cron } from 'croner';
 import { BACKUP_RETRY_MS, CLOCK_SKEW_MS, FAILED_BACKUPS_KEPT } from '../limits.ts';
-import { isFinished, isScheduled } from '../resource/backup.ts';
-import type { BackupStatus, EdgeStoreBackup } from '../resource/backup.ts';
+import { isFinished, isScheduled, type BackupStatus, type EdgeStoreBackup } from '../resource/backup.ts';
 import type { EdgeStore } from '../resource/edgestore.ts';
 import type { BackupOverview } from '../resource/status.ts';
 import { canonical } from '../runtime/apply.ts';

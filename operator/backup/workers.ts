@@ -7,23 +7,18 @@ import { kinds } from '../desired/kinds.ts';
 import { CONTAINER } from '../desired/names.ts';
 import type { PodTemplateInput } from '../desired/stateful-set.ts';
 import { BACKUP_ATTEMPTS, WORKER_PROGRESS_MS } from '../limits.ts';
-import type { Informers } from '../reconcile/informers.ts';
-import { ownerKey } from '../reconcile/informers.ts';
+import { ownerKey, type Informers } from '../reconcile/informers.ts';
 import type { PodEvents } from '../reconcile/pod-events.ts';
 import type { ResourceMetrics } from '../reconcile/resource-metrics.ts';
-import { podSettings } from '../reconcile/stateful-set.ts';
-import type { StatefulSetDefaults } from '../reconcile/stateful-set.ts';
+import { podSettings, type StatefulSetDefaults } from '../reconcile/stateful-set.ts';
 import type { StatusWriter } from '../reconcile/status-writer.ts';
 import type { EdgeStore } from '../resource/edgestore.ts';
 import type { Applier } from '../runtime/apply.ts';
-import { ApiError } from '../runtime/client.ts';
-import type { KubeClient } from '../runtime/client.ts';
+import { ApiError, type KubeClient } from '../runtime/client.ts';
 import type { EventRecorder } from '../runtime/events.ts';
-import { apiVersionOf, pathOf } from '../runtime/objects.ts';
+import { apiVersionOf, pathOf, type KubeObject, type Resource } from '../runtime/objects.ts';
 import type { Plain } from '../plain.ts';
-import type { KubeObject, Resource } from '../runtime/objects.ts';
-import { lastError, podProblem, whyUnschedulable } from '../status/pod.ts';
-import type { CachedPod } from '../status/pod.ts';
+import { lastError, podProblem, whyUnschedulable, type CachedPod } from '../status/pod.ts';
 
 export interface BackupPorts {
   readonly client: KubeClient;

@@ -3,8 +3,12 @@
  * are ECDSA P-256.
  */
 import { X509Certificate } from 'node:crypto';
-import { createCa, createCertificate } from '../../datastore/host/certificates.ts';
-import type { KeyPair, Validity } from '../../datastore/host/certificates.ts';
+import {
+  createCa,
+  createCertificate,
+  type KeyPair,
+  type Validity,
+} from '../../datastore/host/certificates.ts';
 import { isIpAddress } from '../desired/names.ts';
 import { CA_DAYS, CERTIFICATE_DAYS } from '../limits.ts';
 

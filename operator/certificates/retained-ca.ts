@@ -3,12 +3,10 @@
  * same name, it gets this CA, so that running clients trust it, and their certificates stay valid.
  */
 import type { V1Secret } from '@kubernetes/client-node';
-import { kinds, owned } from '../desired/kinds.ts';
-import type { DesiredObject } from '../desired/kinds.ts';
+import { kinds, owned, type DesiredObject } from '../desired/kinds.ts';
 import { caSecretName, retainedCaSecretName } from '../desired/names.ts';
 import { ownerless } from '../desired/ownerless.ts';
-import { awaitsBootstrap } from '../resource/edgestore.ts';
-import type { EdgeStore } from '../resource/edgestore.ts';
+import { awaitsBootstrap, type EdgeStore } from '../resource/edgestore.ts';
 import type { Plain } from '../plain.ts';
 import type { KubeObject } from '../runtime/objects.ts';
 

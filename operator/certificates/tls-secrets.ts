@@ -1,10 +1,8 @@
 /** The Secrets with certificates that the operator issues (source SelfSigned). */
 import type { V1Secret } from '@kubernetes/client-node';
 import { hostNames } from '../desired/certificate.ts';
-import { kinds, owned } from '../desired/kinds.ts';
-import type { DesiredObject } from '../desired/kinds.ts';
-import { caSecretName, credentialsSecretName, tlsSecretName } from '../desired/names.ts';
-import type { TlsPort } from '../desired/names.ts';
+import { kinds, owned, type DesiredObject } from '../desired/kinds.ts';
+import { caSecretName, credentialsSecretName, tlsSecretName, type TlsPort } from '../desired/names.ts';
 import { RENEW_SHARE } from '../limits.ts';
 import type { EdgeStore } from '../resource/edgestore.ts';
 import type { Plain } from '../plain.ts';

@@ -1,7 +1,6 @@
 /** The Secret with the token that the operator sends with requests to the admin API of the replicas. */
 import type { EdgeStore } from '../resource/edgestore.ts';
-import { kinds, owned } from './kinds.ts';
-import type { DesiredObject } from './kinds.ts';
+import { kinds, owned, type DesiredObject } from './kinds.ts';
 import { adminSecretName } from './names.ts';
 
 export const adminTokenSecret = (store: EdgeStore, token: string): DesiredObject =>

@@ -1,9 +1,7 @@
 import type { V2HorizontalPodAutoscalerBehavior } from '@kubernetes/client-node';
-import { API_VERSION, KIND } from '../resource/edgestore.ts';
-import type { EdgeStore } from '../resource/edgestore.ts';
+import { API_VERSION, KIND, type EdgeStore } from '../resource/edgestore.ts';
 import type { Plain } from '../plain.ts';
-import { kinds, owned } from './kinds.ts';
-import type { DesiredObject } from './kinds.ts';
+import { kinds, owned, type DesiredObject } from './kinds.ts';
 
 /**
  * Scales out immediately and scales in slowly: removing a replica takes a drain, and a new one would have to

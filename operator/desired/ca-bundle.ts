@@ -1,6 +1,5 @@
 import type { EdgeStore } from '../resource/edgestore.ts';
-import { kinds, owned } from './kinds.ts';
-import type { DesiredObject } from './kinds.ts';
+import { kinds, owned, type DesiredObject } from './kinds.ts';
 import { caBundleName } from './names.ts';
 
 /**

@@ -1,15 +1,14 @@
 /** Host names of the replicas' certificates, and the Certificate for cert-manager. */
 import type { EdgeStore } from '../resource/edgestore.ts';
-import { kinds, owned } from './kinds.ts';
-import type { DesiredObject } from './kinds.ts';
+import { kinds, owned, type DesiredObject } from './kinds.ts';
 import {
   certificateName,
   clientServiceName,
   headlessName,
   isIpAddress,
   primaryServiceName,
+  type TlsPort,
 } from './names.ts';
-import type { TlsPort } from './names.ts';
 
 /**
  * The host names that a certificate must be valid for: those of all replicas, of the Services, and additional

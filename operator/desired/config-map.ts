@@ -4,8 +4,7 @@
  */
 import { INITIAL_PEERS_MAX } from '../limits.ts';
 import type { EdgeStore } from '../resource/edgestore.ts';
-import { kinds, owned } from './kinds.ts';
-import type { DesiredObject } from './kinds.ts';
+import { kinds, owned, type DesiredObject } from './kinds.ts';
 import { peerUrl, peersConfigMapName, podName } from './names.ts';
 
 /**

@@ -6,8 +6,7 @@ import { certManagerCertificate, hostNames } from './certificate.ts';
 import { peersConfigMap } from './config-map.ts';
 import { dependents, prerequisites } from './desired.ts';
 import { networkPolicy } from './network-policy.ts';
-import { statefulSet, templateHash } from './stateful-set.ts';
-import type { StatefulSetInput } from './stateful-set.ts';
+import { statefulSet, templateHash, type StatefulSetInput } from './stateful-set.ts';
 
 const input = (more: Partial<StatefulSetInput> = {}): StatefulSetInput => ({
   store: edgestore(),

@@ -9,8 +9,7 @@ import { peersConfigMap } from './config-map.ts';
 import { disruptionBudget } from './disruption-budget.ts';
 import type { DesiredObject } from './kinds.ts';
 import { monitor } from './monitoring.ts';
-import { networkPolicy } from './network-policy.ts';
-import type { OperatorPods } from './network-policy.ts';
+import { networkPolicy, type OperatorPods } from './network-policy.ts';
 import { clientService, headlessService, replicaService } from './services.ts';
 
 const present = (objects: readonly (DesiredObject | null)[]): DesiredObject[] =>

@@ -1,6 +1,5 @@
 import type { EdgeStore } from '../resource/edgestore.ts';
-import { kinds, owned } from './kinds.ts';
-import type { DesiredObject } from './kinds.ts';
+import { kinds, owned, type DesiredObject } from './kinds.ts';
 import { selectorLabels } from './names.ts';
 
 /** By default, evictions stop one replica at a time. Returns null if the budget is disabled. */

@@ -13,11 +13,9 @@ import type {
   V2HorizontalPodAutoscaler,
 } from '@kubernetes/client-node';
 import { BACKUP_KIND, BACKUP_PLURAL } from '../resource/backup.ts';
-import { GROUP, KIND, PLURAL, VERSION } from '../resource/edgestore.ts';
-import type { EdgeStore } from '../resource/edgestore.ts';
-import { apiVersionOf } from '../runtime/objects.ts';
+import { GROUP, KIND, PLURAL, VERSION, type EdgeStore } from '../resource/edgestore.ts';
+import { apiVersionOf, type KubeObject, type Resource } from '../runtime/objects.ts';
 import type { Plain } from '../plain.ts';
-import type { KubeObject, Resource } from '../runtime/objects.ts';
 import { labelsOf } from './names.ts';
 
 /** Custom resources have no type in the Kubernetes client. */

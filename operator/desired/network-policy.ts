@@ -1,8 +1,7 @@
 import type { V1NetworkPolicyIngressRule, V1NetworkPolicyPeer } from '@kubernetes/client-node';
 import type { EdgeStore } from '../resource/edgestore.ts';
 import type { Plain } from '../plain.ts';
-import { kinds, owned } from './kinds.ts';
-import type { DesiredObject } from './kinds.ts';
+import { kinds, owned, type DesiredObject } from './kinds.ts';
 import { ADMIN_PORT, selectorLabels, workerLabels } from './names.ts';
 
 type Sources = readonly Plain<V1NetworkPolicyPeer>[];

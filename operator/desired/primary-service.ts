@@ -6,8 +6,7 @@ import type { V1ServiceSpec } from '@kubernetes/client-node';
 import type { EdgeStore } from '../resource/edgestore.ts';
 import type { Plain } from '../plain.ts';
 import type { KubeObject } from '../runtime/objects.ts';
-import { kinds, owned } from './kinds.ts';
-import type { DesiredObject } from './kinds.ts';
+import { kinds, owned, type DesiredObject } from './kinds.ts';
 import { CLIENT_PORT, POD_NAME_LABEL, primaryServiceName, selectorLabels } from './names.ts';
 import { platformFields, servicePort } from './services.ts';
 

@@ -1,10 +1,8 @@
 /** The Services through which replicas and clients reach the replicas. */
 import type { V1ServicePort, V1ServiceSpec } from '@kubernetes/client-node';
-import { isGroup } from '../resource/edgestore.ts';
-import type { EdgeStore } from '../resource/edgestore.ts';
+import { isGroup, type EdgeStore } from '../resource/edgestore.ts';
 import type { Plain } from '../plain.ts';
-import { kinds, owned } from './kinds.ts';
-import type { DesiredObject } from './kinds.ts';
+import { kinds, owned, type DesiredObject } from './kinds.ts';
 import {
   CLIENT_PORT,
   METRICS_PORT,

@@ -15,8 +15,7 @@ import type { Plain } from '../plain.ts';
 import { replicaArguments } from './arguments.ts';
 import { fleetParts } from './fleet.ts';
 import { mergeFields } from './pod-template.ts';
-import { kinds, owned } from './kinds.ts';
-import type { DesiredObject } from './kinds.ts';
+import { kinds, owned, type DesiredObject } from './kinds.ts';
 import {
   ADMIN_PORT,
   CLIENT_PORT,

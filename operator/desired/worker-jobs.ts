@@ -1,9 +1,7 @@
 /** The Jobs that run `edgestore backup`: one for each backup, and one that fills the first volume. */
 import type { V1Container, V1EnvVar, V1Job, V1PodSpec, V1Volume } from '@kubernetes/client-node';
-import { BACKUP_KIND, isScheduled } from '../resource/backup.ts';
-import type { EdgeStoreBackup } from '../resource/backup.ts';
-import { API_VERSION, KIND } from '../resource/edgestore.ts';
-import type { EdgeStore } from '../resource/edgestore.ts';
+import { BACKUP_KIND, isScheduled, type EdgeStoreBackup } from '../resource/backup.ts';
+import { API_VERSION, KIND, type EdgeStore } from '../resource/edgestore.ts';
 import type { EdgeStoreSpec } from '../resource/spec.ts';
 import type { BackupTarget } from '../resource/spec/backup.ts';
 import { hashOf } from '../runtime/apply.ts';
@@ -25,8 +23,7 @@ import {
   workerLabels,
 } from './names.ts';
 import { mergeFields } from './pod-template.ts';
-import { HOME, podTemplate } from './stateful-set.ts';
-import type { PodTemplateInput } from './stateful-set.ts';
+import { HOME, podTemplate, type PodTemplateInput } from './stateful-set.ts';
 
 /** Label with the hash of a Job's pod template. It shows that the desired Job has changed. */
 export const SPEC_LABEL = 'edgestore.dev/spec-hash';

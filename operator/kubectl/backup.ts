@@ -1,19 +1,15 @@
 /** `kubectl edgestore backup` and `restore`. They create a resource, and follow its status. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { printable, shellWord } from '../../datastore/base/printable.ts';
-import type { Print } from '../../datastore/admin/progress.ts';
-import { bytesText } from '../../datastore/admin/table.ts';
+import type { Print } from '../../datastore/cli/progress.ts';
+import { bytesText } from '../../datastore/cli/table.ts';
 import { kinds } from '../desired/kinds.ts';
 import { CONTAINER, selectorText } from '../desired/names.ts';
 import { mergeFields } from '../desired/pod-template.ts';
-import { BACKUP_KIND } from '../resource/backup.ts';
-import type { EdgeStoreBackup } from '../resource/backup.ts';
-import { API_VERSION, KIND } from '../resource/edgestore.ts';
-import type { EdgeStore } from '../resource/edgestore.ts';
-import { isNotFound } from '../runtime/client.ts';
-import type { KubeClient } from '../runtime/client.ts';
-import { pathOf } from '../runtime/objects.ts';
-import type { KubeObject, Resource } from '../runtime/objects.ts';
+import { BACKUP_KIND, type EdgeStoreBackup } from '../resource/backup.ts';
+import { API_VERSION, KIND, type EdgeStore } from '../resource/edgestore.ts';
+import { isNotFound, type KubeClient } from '../runtime/client.ts';
+import { pathOf, type KubeObject, type Resource } from '../runtime/objects.ts';
 
 const POLL_MS = 500;
 const NO_STATUS = 'waiting for the operator';

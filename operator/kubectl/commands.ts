@@ -1,13 +1,19 @@
 /** The commands of `kubectl edgestore`: each checks its arguments, and has its own help. */
 import { spawnSync } from 'node:child_process';
-import { parsePort, serveUntilInterrupted } from '../../datastore/admin/ui/server.ts';
+import { parsePort, serveUntilInterrupted } from '../../datastore/cli/ui/server.ts';
 import { printable } from '../../datastore/base/printable.ts';
 import { createClient } from '../runtime/client.ts';
-import { requestBackup, requestRestore } from './backup.ts';
-import type { PluginContext } from './backup.ts';
+import { requestBackup, requestRestore, type PluginContext } from './backup.ts';
 import { fetchStores } from './fetch.ts';
-import { UsageError, complain, execArguments, print, targetOf } from './invocation.ts';
-import type { Invocation, PluginFlags } from './invocation.ts';
+import {
+  UsageError,
+  complain,
+  execArguments,
+  print,
+  targetOf,
+  type Invocation,
+  type PluginFlags,
+} from './invocation.ts';
 import { isHealthy, storesText } from './render.ts';
 import { repairReplica } from './repair.ts';
 import { edgeStoreOverview } from './ui.ts';

@@ -5,17 +5,15 @@
 import { request as httpRequest } from 'node:http';
 import { request as httpsRequest } from 'node:https';
 import type { V1Pod, V1Status } from '@kubernetes/client-node';
-import { parseFigures } from '../../datastore/admin/figures.ts';
-import type { ReplicaFigures } from '../../datastore/admin/figures.ts';
+import { parseFigures, type ReplicaFigures } from '../../datastore/cli/figures.ts';
 import { kinds } from '../desired/kinds.ts';
 import { selectorText } from '../desired/names.ts';
 import type { EdgeStore } from '../resource/edgestore.ts';
 import type { BackupOverview, Condition, EdgeStoreReplicaStatus, LagBucket } from '../resource/status.ts';
 import { createClient } from '../runtime/client.ts';
 import type { ApiserverConnection } from '../runtime/apiserver-connection.ts';
-import { pathOf } from '../runtime/objects.ts';
+import { pathOf, type KubeObject } from '../runtime/objects.ts';
 import type { Plain } from '../plain.ts';
-import type { KubeObject } from '../runtime/objects.ts';
 
 export interface ReplicaSummary extends Partial<ReplicaFigures> {
   readonly pod: string;

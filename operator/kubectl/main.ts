@@ -1,8 +1,7 @@
 #!/usr/bin/env node
 /** `kubectl edgestore`: a kubectl plugin. kubectl finds it in $PATH as `kubectl-edgestore`. */
-import { errorText } from '../../datastore/admin/error-text.ts';
-import { commands } from './commands.ts';
-import type { PluginCommand } from './commands.ts';
+import { errorText } from '../../datastore/cli/error-text.ts';
+import { commands, type PluginCommand } from './commands.ts';
 import { UsageError, complain, parseInvocation, print } from './invocation.ts';
 
 const commonUsage = `All commands use the cluster, user and namespace that kubectl would use, and take its

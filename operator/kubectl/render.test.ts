@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { alarmParagraphs } from '../../datastore/admin/alarm-text.ts';
+import { alarmParagraphs } from '../../datastore/cli/alarm-text.ts';
 import { isHealthy, storesText } from './render.ts';
 import type { StoreSummary } from './fetch.ts';
 

@@ -1,8 +1,8 @@
 /** Formats the status of EdgeStores as text. */
-import { alarmParagraphs } from '../../datastore/admin/alarm-text.ts';
-import { maxLagSeconds } from '../../datastore/admin/figures.ts';
-import { lagHeading, lagTable } from '../../datastore/admin/lag.ts';
-import { bytesText, textTable } from '../../datastore/admin/table.ts';
+import { alarmParagraphs } from '../../datastore/cli/alarm-text.ts';
+import { maxLagSeconds } from '../../datastore/cli/figures.ts';
+import { lagHeading, lagTable } from '../../datastore/cli/lag.ts';
+import { bytesText, textTable } from '../../datastore/cli/table.ts';
 import type { ReplicaSummary, StoreSummary } from './fetch.ts';
 
 /** Whether the EdgeStore is available and all replicas could be read. */

@@ -6,11 +6,9 @@ import type { V1DeleteOptions } from '@kubernetes/client-node';
 import { VOLUME, claimName, ordinalOf, selectorText } from '../desired/names.ts';
 import { kinds } from '../desired/kinds.ts';
 import type { EdgeStore } from '../resource/edgestore.ts';
-import { isNotFound } from '../runtime/client.ts';
-import type { KubeClient } from '../runtime/client.ts';
-import { pathOf } from '../runtime/objects.ts';
+import { isNotFound, type KubeClient } from '../runtime/client.ts';
+import { pathOf, type KubeObject, type Resource } from '../runtime/objects.ts';
 import type { Plain } from '../plain.ts';
-import type { KubeObject, Resource } from '../runtime/objects.ts';
 import { isReady } from '../status/pod.ts';
 
 /** The replica must not be replaced. */

@@ -4,15 +4,12 @@
  */
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
-import type { Overview } from '../../datastore/admin/ui/overview.ts';
-import { Recent } from '../../datastore/admin/ui/recent.ts';
-import { replicasAndAlarms } from '../../datastore/admin/ui/replicas.ts';
-import type { ReplicaReport } from '../../datastore/admin/ui/replicas.ts';
-import type { OverviewSource } from '../../datastore/admin/ui/server.ts';
-import { fetchStores } from './fetch.ts';
-import type { StoreSummary } from './fetch.ts';
-import { execArguments } from './invocation.ts';
-import type { KubectlTarget, PluginFlags } from './invocation.ts';
+import type { Overview } from '../../datastore/cli/ui/overview.ts';
+import { Recent } from '../../datastore/cli/ui/recent.ts';
+import { replicasAndAlarms, type ReplicaReport } from '../../datastore/cli/ui/replicas.ts';
+import type { OverviewSource } from '../../datastore/cli/ui/server.ts';
+import { fetchStores, type StoreSummary } from './fetch.ts';
+import { execArguments, type KubectlTarget, type PluginFlags } from './invocation.ts';
 
 const STORE_KEEP_MS = 2_000;
 /** Each reading starts a process in a replica's container. */

@@ -1,7 +1,6 @@
 import { expect, test } from '@jest/globals';
 import { nodeClock } from '../../datastore/host/node-clock.ts';
-import { ApiError } from '../runtime/client.ts';
-import type { KubeClient } from '../runtime/client.ts';
+import { ApiError, type KubeClient } from '../runtime/client.ts';
 import type { KubeObject } from '../runtime/objects.ts';
 import { edgestore } from '../testing.ts';
 import { certificateSecretChecker } from './certificate-secrets.ts';

@@ -7,14 +7,11 @@ import type { Clock } from '../../datastore/host/host.ts';
 import { expiryMs } from '../certificates/issue.ts';
 import { secretText } from '../certificates/tls-secrets.ts';
 import { kinds } from '../desired/kinds.ts';
-import { mountedSecretName } from '../desired/names.ts';
-import type { TlsPort } from '../desired/names.ts';
+import { mountedSecretName, type TlsPort } from '../desired/names.ts';
 import type { EdgeStore } from '../resource/edgestore.ts';
-import { isNotFound } from '../runtime/client.ts';
-import type { KubeClient } from '../runtime/client.ts';
-import { pathOf } from '../runtime/objects.ts';
+import { isNotFound, type KubeClient } from '../runtime/client.ts';
+import { pathOf, type KubeObject, type Resource } from '../runtime/objects.ts';
 import type { Plain } from '../plain.ts';
-import type { KubeObject, Resource } from '../runtime/objects.ts';
 import type { Problem } from '../scale/plan.ts';
 
 /** A complete Secret is checked again after this time. */

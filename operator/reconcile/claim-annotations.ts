@@ -2,10 +2,8 @@
 import type { Logger } from '../../datastore/host/log.ts';
 import { kinds } from '../desired/kinds.ts';
 import { KEEP_ANNOTATIONS } from '../desired/ownerless.ts';
-import { isConflict, isNotFound } from '../runtime/client.ts';
-import type { KubeClient } from '../runtime/client.ts';
-import { pathOf } from '../runtime/objects.ts';
-import type { KubeObject } from '../runtime/objects.ts';
+import { isConflict, isNotFound, type KubeClient } from '../runtime/client.ts';
+import { pathOf, type KubeObject } from '../runtime/objects.ts';
 
 /** Never throws: the next reconciliation tries again. Values that the user has set stay. */
 export type ClaimAnnotator = (claims: Iterable<KubeObject>) => Promise<void>;

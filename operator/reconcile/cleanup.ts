@@ -1,6 +1,5 @@
 /** Deletes objects that the spec no longer asks for. */
-import type { ObjectWriter } from '../apply/object-writer.ts';
-import { isOwnedBy } from '../apply/object-writer.ts';
+import { isOwnedBy, type ObjectWriter } from '../apply/object-writer.ts';
 import { kinds } from '../desired/kinds.ts';
 import { certificateName, headlessName, podName } from '../desired/names.ts';
 import { REPLICA_LABEL } from '../desired/services.ts';

@@ -13,8 +13,7 @@ import {
   balanceClosesMax,
 } from '../limits.ts';
 import type { ReplicaAddress, ReplicaApi } from '../replica/replica-api.ts';
-import { isGroup } from '../resource/edgestore.ts';
-import type { EdgeStore } from '../resource/edgestore.ts';
+import { isGroup, type EdgeStore } from '../resource/edgestore.ts';
 import type { EventNote, EventRecorder } from '../runtime/events.ts';
 import type { KubeObject } from '../runtime/objects.ts';
 import {

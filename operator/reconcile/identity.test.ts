@@ -2,8 +2,7 @@ import { expect, test } from '@jest/globals';
 import { ADOPT_ANNOTATION } from '../resource/edgestore.ts';
 import type { KubeObject } from '../runtime/objects.ts';
 import { edgestore } from '../testing.ts';
-import { resolveIdentity, identitySecret, isProblem } from './identity.ts';
-import type { IdentityInput } from './identity.ts';
+import { resolveIdentity, identitySecret, isProblem, type IdentityInput } from './identity.ts';
 
 const secret = (uid: string, clusterId = 'c1'): KubeObject =>
   identitySecret(edgestore({}, undefined, { uid }), 'token-1', clusterId).object;

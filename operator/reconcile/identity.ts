@@ -3,12 +3,10 @@
  * EdgeStore, like the volumes. Volumes of a deleted EdgeStore with the same name are adopted only on request.
  */
 import type { V1StatefulSetSpec } from '@kubernetes/client-node';
-import { kinds, owned } from '../desired/kinds.ts';
-import type { DesiredObject } from '../desired/kinds.ts';
+import { kinds, owned, type DesiredObject } from '../desired/kinds.ts';
 import { CONTAINER, identitySecretName } from '../desired/names.ts';
 import { ownerless } from '../desired/ownerless.ts';
-import { ADOPT_ANNOTATION } from '../resource/edgestore.ts';
-import type { EdgeStore } from '../resource/edgestore.ts';
+import { ADOPT_ANNOTATION, type EdgeStore } from '../resource/edgestore.ts';
 import type { Plain } from '../plain.ts';
 import type { KubeObject } from '../runtime/objects.ts';
 import type { Problem } from '../scale/plan.ts';

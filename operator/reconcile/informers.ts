@@ -6,14 +6,12 @@ import type { Clock, Random } from '../../datastore/host/host.ts';
 import type { Logger } from '../../datastore/host/log.ts';
 import { INSTANCE_LABEL, MANAGED_SELECTOR, ordinalOf } from '../desired/names.ts';
 import { kinds } from '../desired/kinds.ts';
-import { isFinished } from '../resource/backup.ts';
-import type { EdgeStoreBackup } from '../resource/backup.ts';
+import { isFinished, type EdgeStoreBackup } from '../resource/backup.ts';
 import type { EdgeStore } from '../resource/edgestore.ts';
 import { specSchema } from '../resource/spec.ts';
 import { Cache } from '../runtime/cache.ts';
 import type { KubeClient } from '../runtime/client.ts';
-import { keyOf } from '../runtime/objects.ts';
-import type { KubeObject, Resource } from '../runtime/objects.ts';
+import { keyOf, type KubeObject, type Resource } from '../runtime/objects.ts';
 import { Reflector } from '../runtime/reflector.ts';
 import { slimPod } from '../status/pod.ts';
 

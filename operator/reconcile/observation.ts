@@ -1,7 +1,6 @@
 /** The state of an EdgeStore's pods and claims, in the form that the plans need. */
 import type { V1PersistentVolumeClaimStatus } from '@kubernetes/client-node';
-import type { AutoscalerStatus, EdgeStore } from '../resource/edgestore.ts';
-import { desiredReplicas } from '../resource/edgestore.ts';
+import { desiredReplicas, type AutoscalerStatus, type EdgeStore } from '../resource/edgestore.ts';
 import { CONTAINER } from '../desired/names.ts';
 import { ACTIVE_REQUEUE_MS } from '../limits.ts';
 import { durationMs } from '../resource/duration.ts';
@@ -19,15 +18,14 @@ import {
   saysRemoved,
   unschedulableSinceMs,
   waitsForVolume,
+  type CachedPod,
 } from '../status/pod.ts';
-import type { CachedPod } from '../status/pod.ts';
 import type { PodState } from '../status/input.ts';
 import type { ClusterIdentity } from './identity.ts';
 import type { Informers } from './informers.ts';
 import type { PodEvents } from './pod-events.ts';
 import type { ReplicaPoller } from './replica-poller.ts';
-import { liveStatefulSet } from './stateful-set.ts';
-import type { LiveStatefulSet } from './stateful-set.ts';
+import { liveStatefulSet, type LiveStatefulSet } from './stateful-set.ts';
 
 /** What has been observed at the start of a run. */
 export interface Observed {

@@ -4,9 +4,8 @@ import type { Clock } from '../../datastore/host/host.ts';
 import type { Logger } from '../../datastore/host/log.ts';
 import { POD_EVENTS_MS, POD_EVENTS_SOON_MS } from '../limits.ts';
 import type { KubeClient } from '../runtime/client.ts';
-import { pathOf } from '../runtime/objects.ts';
+import { pathOf, type KubeObject, type Resource } from '../runtime/objects.ts';
 import type { Plain } from '../plain.ts';
-import type { KubeObject, Resource } from '../runtime/objects.ts';
 import { hasTellingEvents } from '../status/pod.ts';
 
 /** The core API, because events.k8s.io has no field selectors for the pod in older versions. */

@@ -1,16 +1,19 @@
 /** Writes the Service NAME-primary, and carries out the steps of a move that `scale/primary.ts` plans. */
 import type { Clock } from '../../datastore/host/host.ts';
 import { podName, primaryServiceName } from '../desired/names.ts';
-import { primaryService, routeOf } from '../desired/primary-service.ts';
-import type { PrimaryRoute } from '../desired/primary-service.ts';
+import { primaryService, routeOf, type PrimaryRoute } from '../desired/primary-service.ts';
 import { HANDOVER_MS } from '../limits.ts';
 import type { ReplicaAddress } from '../replica/replica-api.ts';
 import type { EdgeStore } from '../resource/edgestore.ts';
-import { chooseSuccessor, needsSuccessor, planPrimary } from '../scale/primary.ts';
-import type { PrimaryPod, PrimaryStep } from '../scale/primary.ts';
+import {
+  chooseSuccessor,
+  needsSuccessor,
+  planPrimary,
+  type PrimaryPod,
+  type PrimaryStep,
+} from '../scale/primary.ts';
 import type { Findings } from './object-steps.ts';
-import { primaryPods } from './observation.ts';
-import type { Observed } from './observation.ts';
+import { primaryPods, type Observed } from './observation.ts';
 import type { ScaleActionPorts } from './scale-action.ts';
 import { eventSubject } from './status-writer.ts';
 

@@ -5,8 +5,7 @@
 import type { ObjectWriter } from '../apply/object-writer.ts';
 import { primaryService } from '../desired/primary-service.ts';
 import { hasFormed } from '../replica/group.ts';
-import { isGroup } from '../resource/edgestore.ts';
-import type { EdgeStore } from '../resource/edgestore.ts';
+import { isGroup, type EdgeStore } from '../resource/edgestore.ts';
 import type { Findings } from './object-steps.ts';
 import type { Observed } from './observation.ts';
 import type { PrimaryMover, PrimaryState } from './primary-mover.ts';

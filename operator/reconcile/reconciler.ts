@@ -8,13 +8,11 @@ import { identitySecretName } from '../desired/names.ts';
 import { ACTIVE_REQUEUE_MS, DEGRADED_REQUEUE_MS, FAILURE_REPORTED_MS } from '../limits.ts';
 import type { ReplicaApi } from '../replica/replica-api.ts';
 import { durationMs } from '../resource/duration.ts';
-import { awaitsBootstrap, desiredReplicas } from '../resource/edgestore.ts';
-import type { EdgeStore } from '../resource/edgestore.ts';
+import { awaitsBootstrap, desiredReplicas, type EdgeStore } from '../resource/edgestore.ts';
 import { isConflict } from '../runtime/client.ts';
 import type { ReconcileResult } from '../runtime/controller.ts';
 import type { EventRecorder } from '../runtime/events.ts';
-import { planScale } from '../scale/plan.ts';
-import type { Problem, ScalePlan } from '../scale/plan.ts';
+import { planScale, type Problem, type ScalePlan } from '../scale/plan.ts';
 import type { RepairPlan } from '../scale/repair.ts';
 import type { Rollout } from '../scale/rollout.ts';
 import { isReady } from '../status/pod.ts';
@@ -22,13 +20,16 @@ import { reportedProblems } from '../status/problems.ts';
 import { computeStatus } from '../status/status.ts';
 import type { AutoscaledReplicas } from './autoscaled-replicas.ts';
 import type { ConnectionBalancer } from './connection-balancer.ts';
-import { isProblem, resolveIdentity } from './identity.ts';
-import type { ClusterIdentity } from './identity.ts';
+import { isProblem, resolveIdentity, type ClusterIdentity } from './identity.ts';
 import { LoadMeter } from './load-meter.ts';
-import { recordCluster, writeDependents, writePrerequisites } from './object-steps.ts';
-import type { Findings, ObjectPorts } from './object-steps.ts';
-import { claimStates, observe, podStates } from './observation.ts';
-import type { Observed } from './observation.ts';
+import {
+  recordCluster,
+  writeDependents,
+  writePrerequisites,
+  type Findings,
+  type ObjectPorts,
+} from './object-steps.ts';
+import { claimStates, observe, podStates, type Observed } from './observation.ts';
 import type { PodEvents } from './pod-events.ts';
 import { PrimaryMover } from './primary-mover.ts';
 import { routePrimary } from './primary-step.ts';

@@ -3,12 +3,10 @@ import type { Clock } from '../../datastore/host/host.ts';
 import { kinds } from '../desired/kinds.ts';
 import type { EdgeStore } from '../resource/edgestore.ts';
 import type { ScalePlan } from '../scale/plan.ts';
-import { planRepair } from '../scale/repair.ts';
-import type { RepairAction, RepairPlan } from '../scale/repair.ts';
+import { planRepair, type RepairAction, type RepairPlan } from '../scale/repair.ts';
 import { waitsForVolume } from '../status/pod.ts';
 import type { Informers } from './informers.ts';
-import { claimStates, repairPods, replaceAfterMs } from './observation.ts';
-import type { Observed } from './observation.ts';
+import { claimStates, repairPods, replaceAfterMs, type Observed } from './observation.ts';
 import type { ScaleActionPorts } from './scale-action.ts';
 
 /**

@@ -1,6 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { silent } from '../../datastore/host/log.ts';
-import type { Logger } from '../../datastore/host/log.ts';
+import { silent, type Logger } from '../../datastore/host/log.ts';
 import { SimClock } from '../../datastore/testing/sim-clock.ts';
 import type { KubeObject } from '../runtime/objects.ts';
 import { FakeApiserver } from '../runtime/testing.ts';

@@ -8,11 +8,9 @@ import { UNREACHABLE_AFTER_MS, UNREACHABLE_RETRY_MS } from '../limits.ts';
 import type { ReplicaAddress, ReplicaApi, ReplicaReport } from '../replica/replica-api.ts';
 import type { EdgeStore } from '../resource/edgestore.ts';
 import type { KubeClient } from '../runtime/client.ts';
-import { pathOf } from '../runtime/objects.ts';
-import type { KubeObject } from '../runtime/objects.ts';
+import { pathOf, type KubeObject } from '../runtime/objects.ts';
 import type { Problem } from '../scale/plan.ts';
-import { isReady } from '../status/pod.ts';
-import type { CachedPod } from '../status/pod.ts';
+import { isReady, type CachedPod } from '../status/pod.ts';
 
 /** Secrets that the operator does not create, and does not watch, are read again after this time. */
 const SECRET_REREAD_MS = 60_000;

@@ -1,9 +1,12 @@
 /** The metrics that describe each EdgeStore. */
-import { ordinalOf } from '../desired/names.ts';
-import type { TlsPort } from '../desired/names.ts';
+import { ordinalOf, type TlsPort } from '../desired/names.ts';
 import type { OperatorMetrics } from '../metrics.ts';
-import { conditionTypes } from '../resource/status.ts';
-import type { BackupOverview, DrainRecord, EdgeStoreStatus } from '../resource/status.ts';
+import {
+  conditionTypes,
+  type BackupOverview,
+  type DrainRecord,
+  type EdgeStoreStatus,
+} from '../resource/status.ts';
 import { splitKey } from '../runtime/objects.ts';
 
 export class ResourceMetrics {

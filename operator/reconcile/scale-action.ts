@@ -2,8 +2,7 @@
 import type { Logger } from '../../datastore/host/log.ts';
 import type { ObjectWriter } from '../apply/object-writer.ts';
 import { kinds } from '../desired/kinds.ts';
-import type { ReplicaApi } from '../replica/replica-api.ts';
-import { ReplicaRejection } from '../replica/replica-api.ts';
+import { ReplicaRejection, type ReplicaApi } from '../replica/replica-api.ts';
 import type { EdgeStore } from '../resource/edgestore.ts';
 import type { EventRecorder } from '../runtime/events.ts';
 import type { ScaleAction } from '../scale/plan.ts';

@@ -2,16 +2,19 @@
 import type { V1StatefulSetSpec, V1StatefulSetStatus } from '@kubernetes/client-node';
 import type { ObjectWriter } from '../apply/object-writer.ts';
 import { CONTAINER, podName } from '../desired/names.ts';
-import { TEMPLATE_ANNOTATION, statefulSet, templateHash } from '../desired/stateful-set.ts';
-import type { StatefulSetInput } from '../desired/stateful-set.ts';
+import {
+  TEMPLATE_ANNOTATION,
+  statefulSet,
+  templateHash,
+  type StatefulSetInput,
+} from '../desired/stateful-set.ts';
 import { PARTITION_CLOSED } from '../limits.ts';
 import type { ReplicaReport } from '../replica/replica-api.ts';
 import type { EdgeStore } from '../resource/edgestore.ts';
 import type { Plain } from '../plain.ts';
 import type { KubeObject } from '../runtime/objects.ts';
 import type { PendingEvent, Problem } from '../scale/plan.ts';
-import { planRollout } from '../scale/rollout.ts';
-import type { Rollout, RolloutInput } from '../scale/rollout.ts';
+import { planRollout, type Rollout, type RolloutInput } from '../scale/rollout.ts';
 import { hasCaughtUp } from '../replica/lag.ts';
 import { isReady } from '../status/pod.ts';
 

@@ -1,10 +1,8 @@
 /** Writes the status of an EdgeStore, and the Events that belong to the change. */
 import { kinds } from '../desired/kinds.ts';
-import { API_VERSION, KIND } from '../resource/edgestore.ts';
-import type { EdgeStore } from '../resource/edgestore.ts';
+import { API_VERSION, KIND, type EdgeStore } from '../resource/edgestore.ts';
 import type { EdgeStoreStatus } from '../resource/status.ts';
-import { canonical } from '../runtime/apply.ts';
-import type { Applier } from '../runtime/apply.ts';
+import { canonical, type Applier } from '../runtime/apply.ts';
 import { ApiError } from '../runtime/client.ts';
 import type { Cache } from '../runtime/cache.ts';
 import type { EventRecorder } from '../runtime/events.ts';

@@ -4,12 +4,10 @@ import { quantityBytes } from '../../datastore/base/quantity.ts';
 import type { Clock } from '../../datastore/host/host.ts';
 import { kinds } from '../desired/kinds.ts';
 import type { EdgeStore } from '../resource/edgestore.ts';
-import { ApiError } from '../runtime/client.ts';
-import type { KubeClient } from '../runtime/client.ts';
+import { ApiError, type KubeClient } from '../runtime/client.ts';
 import type { EventRecorder } from '../runtime/events.ts';
-import { pathOf } from '../runtime/objects.ts';
+import { pathOf, type KubeObject } from '../runtime/objects.ts';
 import type { Plain } from '../plain.ts';
-import type { KubeObject } from '../runtime/objects.ts';
 import type { Problem } from '../scale/plan.ts';
 import { eventSubject } from './status-writer.ts';
 

@@ -1,6 +1,5 @@
 import { afterEach, expect, test } from '@jest/globals';
-import { createServer } from 'node:http';
-import type { IncomingMessage, Server } from 'node:http';
+import { createServer, type IncomingMessage, type Server } from 'node:http';
 import { ADMIN_PORT, CLIENT_PORT } from '../desired/names.ts';
 import { httpReplicaApi } from './replica-api.ts';
 

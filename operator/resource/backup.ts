@@ -1,8 +1,6 @@
 /** The EdgeStoreBackup resource: one backup of an EdgeStore. */
-import { GROUP, VERSION, column } from './edgestore.ts';
-import type { EdgeStore } from './edgestore.ts';
-import { choice, kubernetesObject, object, optional, text } from './schema.ts';
-import type { Infer } from './schema.ts';
+import { GROUP, VERSION, column, type EdgeStore } from './edgestore.ts';
+import { choice, kubernetesObject, object, optional, text, type Infer } from './schema.ts';
 import { backupTarget } from './spec/backup.ts';
 import { transferFields } from './status.ts';
 

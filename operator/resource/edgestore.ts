@@ -1,10 +1,8 @@
 /** The EdgeStore resource, and the CustomResourceDefinition that teaches it to an apiserver. */
 import type { V2HorizontalPodAutoscalerStatus } from '@kubernetes/client-node';
 import type { Plain } from '../plain.ts';
-import type { EdgeStoreSpec } from './spec.ts';
-import { specSchema } from './spec.ts';
-import type { EdgeStoreStatus } from './status.ts';
-import { statusSchema } from './status.ts';
+import { specSchema, type EdgeStoreSpec } from './spec.ts';
+import { statusSchema, type EdgeStoreStatus } from './status.ts';
 
 export const GROUP = 'edgestore.dev';
 export const VERSION = 'v1alpha1';

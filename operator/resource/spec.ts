@@ -14,8 +14,8 @@ import {
   quantity,
   stringMap,
   text,
+  type Infer,
 } from './schema.ts';
-import type { Infer } from './schema.ts';
 import { networkPolicy, service } from './spec/access.ts';
 import { autoscaling } from './spec/autoscaling.ts';
 import { backup, bootstrap } from './spec/backup.ts';

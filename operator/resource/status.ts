@@ -2,8 +2,17 @@
  * The status of an EdgeStore. It contains no values that change continuously, so that the operator does not
  * write to an idle EdgeStore.
  */
-import { boolean, choice, integer, largeInteger, list, object, optional, text } from './schema.ts';
-import type { Infer } from './schema.ts';
+import {
+  boolean,
+  choice,
+  integer,
+  largeInteger,
+  list,
+  object,
+  optional,
+  text,
+  type Infer,
+} from './schema.ts';
 
 export const conditionTypes = [
   'Available',

@@ -8,8 +8,7 @@
  */
 import { createHash } from 'node:crypto';
 import type { KubeClient } from './client.ts';
-import { keyOf, pathOf } from './objects.ts';
-import type { KubeObject, Resource } from './objects.ts';
+import { keyOf, pathOf, type KubeObject, type Resource } from './objects.ts';
 
 export const FIELD_MANAGER = 'edgestore-operator';
 export const HASH_ANNOTATION = 'edgestore.dev/applied';

@@ -1,6 +1,5 @@
 /** A local copy of the objects of one kind, without the fields that the operator does not read. */
-import { keyOf } from './objects.ts';
-import type { KubeObject } from './objects.ts';
+import { keyOf, type KubeObject } from './objects.ts';
 
 export type CacheChange = {
   readonly type: 'added' | 'changed' | 'deleted';

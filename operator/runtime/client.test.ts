@@ -1,6 +1,5 @@
 import { once } from 'node:events';
-import { Agent, createServer } from 'node:http';
-import type { ServerResponse } from 'node:http';
+import { Agent, createServer, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { expect, test } from '@jest/globals';
 import { createClient } from './client.ts';

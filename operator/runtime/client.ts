@@ -1,6 +1,5 @@
 /** Requests to an apiserver: JSON over HTTP/1.1, with plain objects. */
-import { request as httpRequest } from 'node:http';
-import type { IncomingMessage } from 'node:http';
+import { request as httpRequest, type IncomingMessage } from 'node:http';
 import { request as httpsRequest } from 'node:https';
 import type { V1Status } from '@kubernetes/client-node';
 import type { Timer } from '../../datastore/host/host.ts';

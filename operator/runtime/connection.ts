@@ -3,10 +3,13 @@ import { existsSync, readFileSync } from 'node:fs';
 import { Agent } from 'node:https';
 import { delimiter } from 'node:path';
 import type { Clock } from '../../datastore/host/host.ts';
-import { AGENT_OPTIONS } from './apiserver-connection.ts';
-import type { ApiserverConnection, ServiceAccount } from './apiserver-connection.ts';
-import { chooseContext, kubeconfigPaths } from '../../datastore/host/kubeconfig-files.ts';
-import type { ProcessVariables, KubeconfigFlags } from '../../datastore/host/kubeconfig-files.ts';
+import { AGENT_OPTIONS, type ApiserverConnection, type ServiceAccount } from './apiserver-connection.ts';
+import {
+  chooseContext,
+  kubeconfigPaths,
+  type Environment,
+  type KubeconfigFlags,
+} from '../../datastore/host/kubeconfig-files.ts';
 
 /** The service account that a token of the kubelet names; undefined for other tokens. */
 export function accountOf(token: string): ServiceAccount | undefined {
@@ -60,7 +63,7 @@ function inCluster(clock: Clock): ApiserverConnection {
 export async function connectLikeKubectl(
   flags: KubeconfigFlags,
   clock: Clock,
-  environment: ProcessVariables = process.env,
+  environment: Environment = process.env,
 ): Promise<ApiserverConnection> {
   const chosen = chooseContext(flags, environment);
   const ownNamespace = inPod() ? environment['POD_NAMESPACE'] || podNamespace() : undefined;

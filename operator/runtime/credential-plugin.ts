@@ -1,6 +1,5 @@
 /** Runs the `exec` plugin of a kubeconfig as kubectl does (client-go's plugin/pkg/client/auth/exec). */
-import { spawn } from 'node:child_process';
-import type { ChildProcess, SpawnOptions } from 'node:child_process';
+import { spawn, type ChildProcess, type SpawnOptions } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import type { RequestOptions } from 'node:https';
 import { isatty } from 'node:tty';

@@ -10,13 +10,11 @@
 import type { V1Lease, V1LeaseSpec, V1ObjectMeta } from '@kubernetes/client-node';
 import type { Clock, Random, Timer } from '../../datastore/host/host.ts';
 import type { Logger } from '../../datastore/host/log.ts';
-import { isConflict, isNotFound } from './client.ts';
-import type { KubeClient } from './client.ts';
+import { isConflict, isNotFound, type KubeClient } from './client.ts';
 import type { ServiceAccount } from './apiserver-connection.ts';
 import { formatMicroTime } from './timestamps.ts';
 import type { Plain } from '../plain.ts';
-import type { KubeObject, Resource } from './objects.ts';
-import { pathOf } from './objects.ts';
+import { pathOf, type KubeObject, type Resource } from './objects.ts';
 
 export const LEASE: Resource = {
   group: 'coordination.k8s.io',

@@ -3,12 +3,10 @@ import { createHash } from 'node:crypto';
 import type { EventsV1Event } from '@kubernetes/client-node';
 import type { Clock } from '../../datastore/host/host.ts';
 import type { Logger } from '../../datastore/host/log.ts';
-import { isNotFound } from './client.ts';
-import type { KubeClient } from './client.ts';
+import { isNotFound, type KubeClient } from './client.ts';
 import { formatMicroTime } from './timestamps.ts';
 import type { Plain } from '../plain.ts';
-import type { KubeObject, Resource } from './objects.ts';
-import { pathOf } from './objects.ts';
+import { pathOf, type KubeObject, type Resource } from './objects.ts';
 
 export const EVENT: Resource = { group: 'events.k8s.io', version: 'v1', plural: 'events', kind: 'Event' };
 

@@ -5,13 +5,12 @@
 import { readFileSync } from 'node:fs';
 import type { Agent, RequestOptions } from 'node:https';
 import { KubeConfig } from '@kubernetes/client-node';
-import { AGENT_OPTIONS } from './apiserver-connection.ts';
-import type { ApiserverConnection, CredentialHeaders } from './apiserver-connection.ts';
+import { AGENT_OPTIONS, type ApiserverConnection, type CredentialHeaders } from './apiserver-connection.ts';
 import { PLUGIN_PROVIDER, credentialPlugin } from './credential-plugin.ts';
 import type {
   ChosenContext,
   ClusterEntry,
-  ProcessVariables,
+  Environment,
   UserEntry,
 } from '../../datastore/host/kubeconfig-files.ts';
 import { proxyFromEnvironment } from '../../datastore/host/proxy.ts';
@@ -60,7 +59,7 @@ function libraryConfig(cluster: ClusterEntry, { exec, ...user }: UserEntry): Kub
 /** @throws Error if a file that the context names cannot be read, or its credential plugin fails */
 export async function connectWith(
   chosen: ChosenContext,
-  environment: ProcessVariables,
+  environment: Environment,
 ): Promise<ApiserverConnection> {
   const written = chosen.cluster.server;
   const address = written.includes('://') ? written : `http://${written}`;

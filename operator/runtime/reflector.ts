@@ -12,11 +12,9 @@ import type { Clock, Random } from '../../datastore/host/host.ts';
 import type { Logger } from '../../datastore/host/log.ts';
 import { Backoff } from '../../datastore/base/backoff.ts';
 import type { Cache } from './cache.ts';
-import { errorFrom, isExpired } from './client.ts';
-import type { KubeClient } from './client.ts';
-import { pathOf } from './objects.ts';
+import { errorFrom, isExpired, type KubeClient } from './client.ts';
+import { pathOf, type KubeObject, type Resource } from './objects.ts';
 import type { Plain } from '../plain.ts';
-import type { KubeObject, Resource } from './objects.ts';
 
 const PAGE_SIZE = 500;
 const WATCH_TIMEOUT_MIN_S = 300;

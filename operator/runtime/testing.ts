@@ -1,6 +1,5 @@
 /** A fake apiserver: each test defines its responses. */
-import { ApiError } from './client.ts';
-import type { ApiRequest, KubeClient } from './client.ts';
+import { ApiError, type ApiRequest, type KubeClient } from './client.ts';
 import type { KubeObject } from './objects.ts';
 
 export const notFound = (): ApiError => new ApiError(404, 'NotFound', 'not found');

@@ -1,8 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
 import { report, reports } from '../testing.ts';
 import type { DrainRecord } from '../resource/status.ts';
-import { planScale } from './plan.ts';
-import type { ScaleInput } from './plan.ts';
+import { planScale, type ScaleInput } from './plan.ts';
 
 const NOW = Date.parse('2026-01-01T00:10:00Z');
 const record = (ordinal: number, more: Partial<DrainRecord> = {}): DrainRecord => ({

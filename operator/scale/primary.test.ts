@@ -1,8 +1,7 @@
 import { expect, test } from '@jest/globals';
 import { HANDOVER_MS, PRIMARY_PATIENCE_MS, SERVICE_SETTLE_MS } from '../limits.ts';
 import { report } from '../testing.ts';
-import { chooseSuccessor, planPrimary } from './primary.ts';
-import type { PrimaryInput, PrimaryPod } from './primary.ts';
+import { chooseSuccessor, planPrimary, type PrimaryInput, type PrimaryPod } from './primary.ts';
 
 /** @param linked the replicas that it has links to */
 const pod = (ordinal: number, changes: Partial<PrimaryPod> = {}, linked = [0, 1, 2]): PrimaryPod => ({

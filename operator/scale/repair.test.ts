@@ -1,8 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
 import { reports } from '../testing.ts';
 import type { EdgeStoreStatus } from '../resource/status.ts';
-import { planRepair } from './repair.ts';
-import type { RepairInput, RepairPod } from './repair.ts';
+import { planRepair, type RepairInput, type RepairPod } from './repair.ts';
 
 const pod = (more: Partial<RepairPod> = {}): RepairPod => ({
   uid: 'pod',

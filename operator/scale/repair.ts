@@ -11,8 +11,7 @@
 import { podName } from '../desired/names.ts';
 import type { ReplicaReport } from '../replica/replica-api.ts';
 import type { EdgeStoreStatus } from '../resource/status.ts';
-import { newestConfiguration } from './plan.ts';
-import type { ClaimState, PendingEvent, Problem } from './plan.ts';
+import { newestConfiguration, type ClaimState, type PendingEvent, type Problem } from './plan.ts';
 
 export interface RepairPod {
   readonly uid: string;

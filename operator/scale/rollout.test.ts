@@ -1,6 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { planRollout } from './rollout.ts';
-import type { RolloutInput, RolloutPod } from './rollout.ts';
+import { planRollout, type RolloutInput, type RolloutPod } from './rollout.ts';
 
 const live = { partition: 256, currentRevision: 'a', updateRevision: 'b', observed: true };
 const pod = (ordinal: number, revision: string, more: Partial<RolloutPod> = {}): RolloutPod => ({

@@ -1,6 +1,5 @@
 /** The condition OpenToAll: whether a client needs anything but a route to read and delete all data. */
-import { condition, previousCondition } from './condition.ts';
-import type { BareCondition } from './condition.ts';
+import { condition, previousCondition, type BareCondition } from './condition.ts';
 import type { StatusInput } from './input.ts';
 
 export function openToAllCondition({ store, reports }: StatusInput): BareCondition {

@@ -3,8 +3,7 @@ import { primaryServiceName } from '../desired/names.ts';
 import { electedPrimary } from '../replica/group.ts';
 import type { ReplicaReport } from '../replica/replica-api.ts';
 import type { Problem } from '../scale/plan.ts';
-import { condition } from './condition.ts';
-import type { BareCondition } from './condition.ts';
+import { condition, type BareCondition } from './condition.ts';
 import type { StatusInput } from './input.ts';
 
 const reportsOfReady = ({ pods, reports }: StatusInput): ReplicaReport[] =>

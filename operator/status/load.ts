@@ -2,8 +2,7 @@
 import { WRITE_BOUND_RATE_MIN } from '../limits.ts';
 import type { LoadReport } from '../replica/replica-api.ts';
 import { sumOf } from '../scale/balance.ts';
-import { condition, previousCondition } from './condition.ts';
-import type { BareCondition } from './condition.ts';
+import { condition, previousCondition, type BareCondition } from './condition.ts';
 import type { StatusInput } from './input.ts';
 
 /** Rough estimates of processor time, in small reads. They only have to tell which load dominates. */

@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { RemovedError } from '../../datastore/lifecycle/errors.ts';
+import { RemovedError } from '../../datastore/server/lifecycle/errors.ts';
 import type { KubeObject } from '../runtime/objects.ts';
 import { hasTellingEvents, lastError, podProblem, saysRemoved, slimPod, waitsForVolume } from './pod.ts';
 

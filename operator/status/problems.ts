@@ -1,8 +1,7 @@
 /** Everything that makes an EdgeStore Degraded. */
 import { primaryServiceName } from '../desired/names.ts';
 import type { ReplicaReport } from '../replica/replica-api.ts';
-import { isGroup } from '../resource/edgestore.ts';
-import type { EdgeStore } from '../resource/edgestore.ts';
+import { isGroup, type EdgeStore } from '../resource/edgestore.ts';
 import type { EdgeStoreReplicaStatus, ReplicaStateName } from '../resource/status.ts';
 import type { Problem } from '../scale/plan.ts';
 import type { StatusInput } from './input.ts';

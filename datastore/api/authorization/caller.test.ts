@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { enableAuth, memoryAuth } from '../../auth/testing/memory-auth.ts';
+import { enableAuth, memoryAuth } from '../../kv/auth/testing/memory-auth.ts';
 import { ManualClock } from '../../testing/manual-clock.ts';
 import type { RpcCall } from '../grpc/types.ts';
 import { Caller, identityOf, longRunningIdentity } from './caller.ts';

@@ -1,8 +1,8 @@
-import type { Auth } from '../../auth/auth.ts';
-import type { Identity } from '../../auth/types.ts';
+import type { Auth } from '../../kv/auth/auth.ts';
+import type { Identity } from '../../kv/auth/types.ts';
 import { errEmptyKey, errInvalidAuthToken } from '../../base/errors.ts';
 import { IdMap } from '../../base/id-map.ts';
-import type { KeyRange } from '../../keyspace/types.ts';
+import type { KeyRange } from '../../kv/keyspace/types.ts';
 import type { RpcCall } from '../grpc/types.ts';
 
 /** Returns the user that sends a call; null: the call names none. @throws errInvalidAuthToken */

@@ -1,7 +1,7 @@
 import { afterEach, expect, test } from '@jest/globals';
 import { limits } from '../../base/limits.ts';
 import { FakeCall } from '../../testing/fake-call.ts';
-import { LinearizableKv } from '../../txn/linearizable-kv.ts';
+import { LinearizableKv } from '../../kv/txn/linearizable-kv.ts';
 import { serviceContext } from '../context.ts';
 import { LeaderRequest } from '../generated/v3electionpb/v3election.ts';
 import { electionService } from '../services/election.ts';

@@ -3,7 +3,7 @@
  * only reads a field.
  */
 import { Code, EtcdError } from '../../base/errors.ts';
-import type { Recheck } from '../../txn/types.ts';
+import type { Recheck } from '../../kv/txn/types.ts';
 import type { ServiceContext } from '../context.ts';
 import type { Method, RpcCall, StreamCall } from '../grpc/types.ts';
 import { Caller, type Identify, identityOf, longRunningIdentity } from './caller.ts';

@@ -1,5 +1,5 @@
 /** The permissions that each method requires, as in etcd (apply/auth.go, v3_server.go, v3rpc). */
-import type { TxnRequest } from '../../txn/types.ts';
+import type { TxnRequest } from '../../kv/txn/types.ts';
 import { decodeDeleteRange, decodePut, decodeRange, decodeTxn } from '../codec/kv-requests.ts';
 import * as pb from '../generated/etcdserverpb/rpc.ts';
 import {

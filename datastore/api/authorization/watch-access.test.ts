@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
-import { jwtKey } from '../../auth/jwt-key.ts';
-import { enableAuth, memoryAuth } from '../../auth/testing/memory-auth.ts';
-import type { KeyRange } from '../../keyspace/types.ts';
+import { jwtKey } from '../../kv/auth/jwt-key.ts';
+import { enableAuth, memoryAuth } from '../../kv/auth/testing/memory-auth.ts';
+import type { KeyRange } from '../../kv/keyspace/types.ts';
 import type { RpcCall } from '../grpc/types.ts';
 import { WatchAccess } from './watch-access.ts';
 

@@ -1,11 +1,10 @@
 /** Checks the watches of a stream: when they are created, and after each change of users and roles. */
-import type { Auth } from '../../auth/auth.ts';
+import type { Auth } from '../../kv/auth/auth.ts';
 import { Code, EtcdError } from '../../base/errors.ts';
-import type { KeyRange } from '../../keyspace/types.ts';
-import type { WatchStream } from '../../watch/types.ts';
+import type { KeyRange } from '../../kv/keyspace/types.ts';
+import type { WatchStream } from '../../kv/watch/types.ts';
 import type { RpcCall } from '../grpc/types.ts';
-import { identityOf, longRunningIdentity } from './caller.ts';
-import type { Identify } from './caller.ts';
+import { identityOf, longRunningIdentity, type Identify } from './caller.ts';
 
 /** Go's names of the codes. etcd's client compares the whole text, and may then create the watch again. */
 const codeNames: Readonly<Partial<Record<Code, string>>> = {

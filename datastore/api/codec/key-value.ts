@@ -1,6 +1,6 @@
 import { varuintLength } from '../../base/bytes.ts';
-import type { KeyValue } from '../../keyspace/types.ts';
-import { valueLengthOf } from '../../keyspace/version.ts';
+import type { KeyValue } from '../../kv/keyspace/types.ts';
+import { valueLengthOf } from '../../kv/keyspace/version.ts';
 import type { ProtobufWriter } from '../../base/protobuf-writer.ts';
 
 /** Longest encoding of a KeyValue without its key and value. */

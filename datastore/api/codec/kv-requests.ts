@@ -1,4 +1,4 @@
-/** Decodes the requests of the KV service to the requests of txn/. */
+/** Decodes the requests of the KV service to the requests of kv/txn/. */
 import { Code, errTooManyOps, EtcdError } from '../../base/errors.ts';
 import { limits } from '../../base/limits.ts';
 import type {
@@ -9,7 +9,7 @@ import type {
   RangeRequest,
   RequestOp,
   TxnRequest,
-} from '../../txn/types.ts';
+} from '../../kv/txn/types.ts';
 import { RequestReader, errUnknownField } from './request-reader.ts';
 
 const empty = Buffer.alloc(0);
@@ -133,7 +133,7 @@ function readRequestOp(r: RequestReader): RequestOp {
     else op = { type: 'txn', request: readTxn(r) };
     r.leave(outer);
   }
-  // txn/ rejects empty operations when it validates the transaction.
+  // kv/txn/ rejects empty operations when it validates the transaction.
   return op ?? { type: 'empty' };
 }
 

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import type { DeleteRangeResult, PutResult, RangeResult, TxnResult } from '../../txn/types.ts';
+import type { DeleteRangeResult, PutResult, RangeResult, TxnResult } from '../../kv/txn/types.ts';
 import * as pb from '../generated/etcdserverpb/rpc.ts';
 import {
   header,

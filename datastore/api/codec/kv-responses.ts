@@ -1,6 +1,6 @@
-/** Encodes the responses of the KV service, directly from the results of txn/ to gRPC frames. */
+/** Encodes the responses of the KV service, directly from the results of kv/txn/ to gRPC frames. */
 import { ProtobufWriter } from '../../base/protobuf-writer.ts';
-import type { DeleteRangeResult, PutResult, RangeResult, TxnResult } from '../../txn/types.ts';
+import type { DeleteRangeResult, PutResult, RangeResult, TxnResult } from '../../kv/txn/types.ts';
 import type { HeaderWriter } from './response-header.ts';
 import { writeInteger, writeKeyValue } from './key-value.ts';
 import { type GrpcFrame, takeFrame } from './grpc-frame.ts';

@@ -5,11 +5,11 @@
 import { errResponseTooLarge } from '../../base/errors.ts';
 import { limits } from '../../base/limits.ts';
 import { ProtobufWriter } from '../../base/protobuf-writer.ts';
-import type { KeyValue } from '../../keyspace/types.ts';
-import { valueLengthOf } from '../../keyspace/version.ts';
-import { KeyVersion } from '../../storage/key-version.ts';
-import { readAhead } from '../../storage/read-ahead.ts';
-import type { DeleteRangeResult, RangeResult } from '../../txn/types.ts';
+import type { KeyValue } from '../../kv/keyspace/types.ts';
+import { valueLengthOf } from '../../kv/keyspace/version.ts';
+import { KeyVersion } from '../../disk/tables/key-version.ts';
+import { readAhead } from '../../disk/tables/read-ahead.ts';
+import type { DeleteRangeResult, RangeResult } from '../../kv/txn/types.ts';
 import { type GrpcFrame, type GrpcResponse, framePrefixBytes } from './grpc-frame.ts';
 import { keyValuesLength, writeKeyValue } from './key-value.ts';
 import { type OpResult, encodeResult } from './kv-responses.ts';

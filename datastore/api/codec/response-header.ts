@@ -1,8 +1,7 @@
 import { BinaryWriter } from '@bufbuild/protobuf/wire';
 import type { ProtobufWriter } from '../../base/protobuf-writer.ts';
 import { writeInteger } from './key-value.ts';
-import { framePrefixBytes } from './grpc-frame.ts';
-import type { GrpcFrame } from './grpc-frame.ts';
+import { framePrefixBytes, type GrpcFrame } from './grpc-frame.ts';
 
 /** Longest encoding of a ResponseHeader with its tag and length. */
 const headerBytesMax = 48;

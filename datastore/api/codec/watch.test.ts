@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
-import type { KeyChange } from '../../keyspace/types.ts';
-import type { WatchMessage } from '../../watch/types.ts';
+import type { KeyChange } from '../../kv/keyspace/types.ts';
+import type { WatchMessage } from '../../kv/watch/types.ts';
 import type { ClusterOperations } from '../backend.ts';
 import * as pb from '../generated/etcdserverpb/rpc.ts';
 import { responseOf, watchOf } from '../services/watch.ts';

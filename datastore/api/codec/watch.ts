@@ -4,8 +4,8 @@
  */
 import { varuintLength } from '../../base/bytes.ts';
 import { ProtobufWriter } from '../../base/protobuf-writer.ts';
-import type { KeyChange } from '../../keyspace/types.ts';
-import type { WatchMessage } from '../../watch/types.ts';
+import type { KeyChange } from '../../kv/keyspace/types.ts';
+import type { WatchMessage } from '../../kv/watch/types.ts';
 import type { HeaderWriter } from './response-header.ts';
 import { writeInteger, writeKeyValue } from './key-value.ts';
 import { type GrpcFrame, takeFrame } from './grpc-frame.ts';

@@ -2,8 +2,14 @@
  * Reads the requests of the gateway: JSON objects, with or without white space between them. `fromJson` of
  * `@bufbuild/protobuf` converts them, after `normalize` has removed where it differs from grpc-gateway.
  */
-import { ScalarType, fromJson, toBinary } from '@bufbuild/protobuf';
-import type { DescField, DescMessage, JsonValue } from '@bufbuild/protobuf';
+import {
+  ScalarType,
+  fromJson,
+  toBinary,
+  type DescField,
+  type DescMessage,
+  type JsonValue,
+} from '@bufbuild/protobuf';
 import { Code, EtcdError } from '../../base/errors.ts';
 import { limits } from '../../base/limits.ts';
 import type { MessageReader } from '../call.ts';

@@ -2,8 +2,14 @@
  * Converts responses from protobuf to JSON with `toJson` of `@bufbuild/protobuf`. Only keys and values are
  * converted here: `toJson` makes base64 in JavaScript, which takes many times as long.
  */
-import { fromBinary, toJson } from '@bufbuild/protobuf';
-import type { DescField, DescMessage, JsonObject, JsonValue } from '@bufbuild/protobuf';
+import {
+  fromBinary,
+  toJson,
+  type DescField,
+  type DescMessage,
+  type JsonObject,
+  type JsonValue,
+} from '@bufbuild/protobuf';
 import { BinaryReader } from '@bufbuild/protobuf/wire';
 import { KeyValue } from '../generated/mvccpb/kv.ts';
 

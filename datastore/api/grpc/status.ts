@@ -1,6 +1,6 @@
 /** The status of a call. The only place where errors are mapped to gRPC. */
 import { Code, EtcdError, errDamaged } from '../../base/errors.ts';
-import { DamagedError } from '../../journal/errors.ts';
+import { DamagedError } from '../../disk/journal/errors.ts';
 
 export interface GrpcStatus {
   readonly code: Code;

@@ -1,5 +1,5 @@
 /** What services and transport share: methods, calls, messages as bytes. Nothing here is specific to etcd. */
-import type { Identity } from '../../auth/types.ts';
+import type { Identity } from '../../kv/auth/types.ts';
 import type { Code } from '../../base/errors.ts';
 import type { GrpcFrame, GrpcResponse } from '../codec/grpc-frame.ts';
 import type { Headers } from '../http2/hpack.ts';

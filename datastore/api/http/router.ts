@@ -1,8 +1,14 @@
 /** Routes HTTP requests that are not gRPC: version, health, metrics, admin commands and the JSON gateway. */
 import type { Logger } from '../../host/log.ts';
 import { type HttpHandler, type HttpRequest, type HttpResponse, sendError } from './types.ts';
-import { allowOrigin, isWebSocket, mayOpenWebSocket, refusedHost, unrestricted } from './web-access.ts';
-import type { WebAccess } from './web-access.ts';
+import {
+  allowOrigin,
+  isWebSocket,
+  mayOpenWebSocket,
+  refusedHost,
+  unrestricted,
+  type WebAccess,
+} from './web-access.ts';
 
 export interface Routes {
   /** Handlers of GET and HEAD, by path. */

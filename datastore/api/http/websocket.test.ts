@@ -2,7 +2,7 @@ import { afterEach, expect, test } from '@jest/globals';
 import { once } from 'node:events';
 import type { ClientRequest, IncomingMessage } from 'node:http';
 import { type ClientOptions, WebSocket } from 'ws';
-import { enableAuth } from '../../auth/testing/memory-auth.ts';
+import { enableAuth } from '../../kv/auth/testing/memory-auth.ts';
 import { errUnavailable } from '../../base/errors.ts';
 import type { ApiOptions } from '../server.ts';
 import { Harness, until } from '../testing/harness.ts';

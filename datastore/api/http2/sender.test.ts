@@ -2,8 +2,7 @@ import { expect, jest, test } from '@jest/globals';
 import type { FrameWriter } from './frame-writer.ts';
 import type { Guard } from './guard.ts';
 import { Sender } from './sender.ts';
-import { Http2Stream } from './stream.ts';
-import type { StreamOwner } from './stream.ts';
+import { Http2Stream, type StreamOwner } from './stream.ts';
 
 test('many waiting messages are sent in order, without moving all the others for each', () => {
   const sent: Buffer[] = [];

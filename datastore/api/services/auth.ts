@@ -1,7 +1,6 @@
 /** The Auth service: users and roles. authorization/rules.ts says who may use it. */
-import type { Effect } from '../../auth/administration.ts';
-import { ROOT } from '../../auth/types.ts';
-import type { PermissionType } from '../../auth/types.ts';
+import type { Effect } from '../../kv/auth/administration.ts';
+import { ROOT, type PermissionType } from '../../kv/auth/types.ts';
 import {
   errInvalidAuthMgmt,
   errPermissionNotGiven,

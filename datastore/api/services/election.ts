@@ -4,7 +4,7 @@
  */
 import { limits } from '../../base/limits.ts';
 import { errElectionNoLeader, errElectionNotLeader, errMissingLeaderKey } from '../../base/errors.ts';
-import type { KeyValue } from '../../keyspace/types.ts';
+import type { KeyValue } from '../../kv/keyspace/types.ts';
 import { Caller, longRunningIdentity } from '../authorization/caller.ts';
 import { recheckOf } from '../authorization/guard.ts';
 import { type ServiceContext, headerOf } from '../context.ts';

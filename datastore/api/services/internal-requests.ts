@@ -1,6 +1,6 @@
 /** Requests that the API itself makes to the KV. */
-import type { KeyRange } from '../../keyspace/types.ts';
-import type { PutRequest, RangeRequest } from '../../txn/types.ts';
+import type { KeyRange } from '../../kv/keyspace/types.ts';
+import type { PutRequest, RangeRequest } from '../../kv/txn/types.ts';
 
 const defaults: Omit<RangeRequest, 'range'> = {
   limit: 0,

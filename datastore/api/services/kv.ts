@@ -8,9 +8,14 @@ import {
   errTimeout,
 } from '../../base/errors.ts';
 import { limits } from '../../base/limits.ts';
-import { readAhead } from '../../storage/read-ahead.ts';
-import { type RangeRequest, type RangeResult, SortOrder, SortTarget } from '../../txn/types.ts';
-import type { TxnRequest } from '../../txn/types.ts';
+import { readAhead } from '../../disk/tables/read-ahead.ts';
+import {
+  type RangeRequest,
+  type RangeResult,
+  SortOrder,
+  SortTarget,
+  type TxnRequest,
+} from '../../kv/txn/types.ts';
 import { recheckOf } from '../authorization/guard.ts';
 import { keyValuesLength } from '../codec/key-value.ts';
 import { decodeDeleteRange, decodePut, decodeRange, decodeTxn } from '../codec/kv-requests.ts';

@@ -4,7 +4,7 @@
  * replica or group: other replicas grant the same lock independently (api/README.md).
  */
 import { Code, EtcdError, errCompacted, errStopped, errUnavailable } from '../../base/errors.ts';
-import type { KeyChange, KeyRange, KeyValue } from '../../keyspace/types.ts';
+import type { KeyChange, KeyRange, KeyValue } from '../../kv/keyspace/types.ts';
 import {
   type RangeRequest,
   type Recheck,
@@ -12,8 +12,8 @@ import {
   SortTarget,
   type TxnRequest,
   type TxnResult,
-} from '../../txn/types.ts';
-import type { WatchMessage, WatchStream } from '../../watch/types.ts';
+} from '../../kv/txn/types.ts';
+import type { WatchMessage, WatchStream } from '../../kv/watch/types.ts';
 import type { Backend } from '../backend.ts';
 import type { RpcCall } from '../grpc/types.ts';
 import { putRequest, rangeRequest } from './internal-requests.ts';

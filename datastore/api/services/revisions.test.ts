@@ -1,6 +1,6 @@
 /** Calls that become durable together with later writes still name their own revision. */
 import { expect, test } from '@jest/globals';
-import { memoryAuth } from '../../auth/testing/memory-auth.ts';
+import { memoryAuth } from '../../kv/auth/testing/memory-auth.ts';
 import { putRequest } from '../../testing/simulation/clients/requests.ts';
 import { FakeCall } from '../../testing/fake-call.ts';
 import { twoStores } from '../../testing/two-stores.ts';

@@ -2,7 +2,7 @@
 import { BinaryReader } from '@bufbuild/protobuf/wire';
 import { EtcdError, errTimeout } from '../../base/errors.ts';
 import { limits } from '../../base/limits.ts';
-import type { OnCollected } from '../../txn/types.ts';
+import type { OnCollected } from '../../kv/txn/types.ts';
 import { errMalformed, errTooManyFields, errUnknownField } from '../codec/request-reader.ts';
 import { type GrpcFrame, frameOf } from '../codec/grpc-frame.ts';
 import { COLLECTED_KEY_BYTES } from '../codec/long-responses.ts';

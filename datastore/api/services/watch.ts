@@ -1,7 +1,7 @@
-/** The Watch service. The watchers themselves are in watch/. */
+/** The Watch service. The watchers themselves are in kv/watch/. */
 import { errClientMemory, errCompacted, errStopped, errTooManyWatchers } from '../../base/errors.ts';
 import { limits } from '../../base/limits.ts';
-import type { WatchCreate, WatchMessage, WatchOutput } from '../../watch/types.ts';
+import type { WatchCreate, WatchMessage, WatchOutput } from '../../kv/watch/types.ts';
 import { WatchAccess } from '../authorization/watch-access.ts';
 import { encodeWatchEvents } from '../codec/watch.ts';
 import { type ServiceContext, headerOf } from '../context.ts';

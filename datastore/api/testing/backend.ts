@@ -1,14 +1,14 @@
 /** A backend for tests of the API: a real store on a disk in memory, whose waits the tests control. */
-import { memoryAuth } from '../../auth/testing/memory-auth.ts';
+import { memoryAuth } from '../../kv/auth/testing/memory-auth.ts';
 import { type EtcdError, errMemberNotFound, errUnimplemented } from '../../base/errors.ts';
 import { nodeClock } from '../../host/node-clock.ts';
-import type { KeyValue } from '../../keyspace/types.ts';
+import type { KeyValue } from '../../kv/keyspace/types.ts';
 import type { ListedMember } from '../../store/members.ts';
 import type { Store } from '../../store/store.ts';
 import { openFuzzStore } from '../../testing/fuzz/store.ts';
 import { MemoryDisk } from '../../testing/memory-disk.ts';
 import { SimRandom } from '../../testing/sim-random.ts';
-import type { WatchOutput } from '../../watch/types.ts';
+import type { WatchOutput } from '../../kv/watch/types.ts';
 import type { Backend, ClusterOperations, Serving } from '../backend.ts';
 import { rangeRequest } from '../services/internal-requests.ts';
 

@@ -1,6 +1,6 @@
 /** Random messages for tests of codec/, which compare it with the generated codecs. */
 import { expect, test } from '@jest/globals';
-import type { KeyValue } from '../../keyspace/types.ts';
+import type { KeyValue } from '../../kv/keyspace/types.ts';
 import { SimRandom } from '../../testing/sim-random.ts';
 import { framePrefixBytes } from '../codec/grpc-frame.ts';
 import { HeaderWriter } from '../codec/response-header.ts';
@@ -39,7 +39,7 @@ export const encoded = <T>(codec: Pick<MessageCodec<T>, 'encode'>, message: T): 
   Buffer.from(codec.encode(message).finish());
 
 export const latin1 = (bytes: Buffer) => bytes.toString('latin1');
-/** The end of a range as in the requests of txn/. */
+/** The end of a range as in the requests of kv/txn/. */
 export const endOf = (bytes: Buffer) => (bytes.length === 0 ? undefined : latin1(bytes));
 
 /** A value without its unknown fields and bigints, for `toEqual`. */

@@ -1,7 +1,17 @@
 /** What the hub's apiserver has filled in, and the site's must fill in for itself. */
 import type { DecodedObject } from '../../merge/codec/codec.ts';
-import { bool, itemsAt, list, nodeAt, number, replaceAt, string, textAt } from '../../merge/tree.ts';
-import type { FieldsNode, TreeNode } from '../../merge/tree.ts';
+import {
+  bool,
+  itemsAt,
+  list,
+  nodeAt,
+  number,
+  replaceAt,
+  string,
+  textAt,
+  type FieldsNode,
+  type TreeNode,
+} from '../../merge/tree.ts';
 import { withoutAnnotation } from '../objects/delivery-notes.ts';
 import { numberAt } from '../objects/health.ts';
 import type { MaybeObject } from '../objects/pull.ts';

@@ -4,26 +4,30 @@
  * announced in its intent first, and each leaves a tag on its object by which it is known after a crash.
  */
 import { createHash } from 'node:crypto';
-import { encode } from '../../merge/codec/codec.ts';
-import type { DecodedObject } from '../../merge/codec/codec.ts';
+import { encode, type DecodedObject } from '../../merge/codec/codec.ts';
 import { nodeAt } from '../../merge/tree.ts';
 import type { Delivery, StoredBase } from '../carrier/ledger.ts';
-import { asRefusal, isEncrypted, objectIn, RefusedError } from '../carrier/site-objects.ts';
-import type { Merge, OpenRound, Present, SiteObjects } from '../carrier/site-objects.ts';
+import {
+  asRefusal,
+  isEncrypted,
+  objectIn,
+  RefusedError,
+  type Merge,
+  type OpenRound,
+  type Present,
+  type SiteObjects,
+} from '../carrier/site-objects.ts';
 import { fleetLimits } from '../limits.ts';
 import { admittedChanges } from '../objects/admitted.ts';
 import { ADOPTED, annotationOf, DELIVERY, withAnnotation } from '../objects/delivery-notes.ts';
 import { SITES_ANNOTATION } from '../objects/names.ts';
 import type { MaybeObject } from '../objects/pull.ts';
-import { isShared, OWN, parsePath, pathOfLinkKey, SHARED } from '../objects/scope.ts';
-import type { ObjectPath } from '../objects/scope.ts';
+import { isShared, OWN, parsePath, pathOfLinkKey, SHARED, type ObjectPath } from '../objects/scope.ts';
 import type { Sealer } from '../objects/sealed.ts';
 import type { LinkVersion } from '../protocol/messages.ts';
 import { asAllocatedAtSite } from './allocated.ts';
-import { UnansweredError } from './site-apiserver.ts';
-import type { SiteApiserver } from './site-apiserver.ts';
-import { stepsOf } from './steps.ts';
-import type { Steps } from './steps.ts';
+import { UnansweredError, type SiteApiserver } from './site-apiserver.ts';
+import { stepsOf, type Steps } from './steps.ts';
 import { writeObject } from './write.ts';
 
 /** Objects are written in their order, but a slow webhook holds up the next one no longer than this. */

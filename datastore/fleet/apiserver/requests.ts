@@ -1,9 +1,7 @@
 /** Requests to the site's kube-apiserver. It takes objects as it stores them, with the exceptions here. */
-import { encode } from '../../merge/codec/codec.ts';
-import type { DecodedObject } from '../../merge/codec/codec.ts';
+import { encode, type DecodedObject } from '../../merge/codec/codec.ts';
 import { isProtobuf } from '../objects/formats.ts';
-import { apiPluralOf } from '../objects/scope.ts';
-import type { ObjectPath } from '../objects/scope.ts';
+import { apiPluralOf, type ObjectPath } from '../objects/scope.ts';
 
 export const JSON_TYPE = 'application/json';
 export const PROTOBUF_TYPE = 'application/vnd.kubernetes.protobuf';

@@ -4,16 +4,13 @@
  */
 import { decode } from '../../merge/codec/codec.ts';
 import { string, textAt } from '../../merge/tree.ts';
-import { isEncrypted, objectIn, presentIn, RefusedError } from '../carrier/site-objects.ts';
-import type { Present } from '../carrier/site-objects.ts';
+import { isEncrypted, objectIn, presentIn, RefusedError, type Present } from '../carrier/site-objects.ts';
 import type { Site } from '../carrier/site.ts';
-import { read } from '../kv.ts';
-import type { KvEntry } from '../kv.ts';
+import { read, type KvEntry } from '../kv.ts';
 import { fleetLimits } from '../limits.ts';
 import { isProtobuf } from '../objects/formats.ts';
 import { withMetadata } from '../objects/pull.ts';
-import { builtinResources, DEFINITIONS, NAMESPACES, pathOf } from '../objects/scope.ts';
-import type { ObjectPath } from '../objects/scope.ts';
+import { builtinResources, DEFINITIONS, NAMESPACES, pathOf, type ObjectPath } from '../objects/scope.ts';
 import { Sealer } from '../objects/sealed.ts';
 import {
   collectionUrl,
@@ -23,8 +20,10 @@ import {
   messageOf,
   objectUrl,
   PROTOBUF_TYPE,
+  type ApiAnswer,
+  type ApiRequest,
+  type SendRequest,
 } from './requests.ts';
-import type { ApiAnswer, ApiRequest, SendRequest } from './requests.ts';
 
 const SYSTEM: ObjectPath = { resource: NAMESPACES, namespace: '', name: 'kube-system' };
 /** The key for sealing is a Secret, so that a stolen disk does not even allow guessing what was sealed. */

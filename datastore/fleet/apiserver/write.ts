@@ -1,19 +1,23 @@
 /** Creates, updates or deletes one object at the site's apiserver, unless it has changed since its merge. */
 import type { DecodedObject } from '../../merge/codec/codec.ts';
-import { itemsAt, list, nodeAt, replaceAt, string, textAt } from '../../merge/tree.ts';
-import type { FieldsNode, TreeNode } from '../../merge/tree.ts';
-import { asRefusal, objectIn, RefusedError } from '../carrier/site-objects.ts';
-import type { Merge } from '../carrier/site-objects.ts';
+import {
+  itemsAt,
+  list,
+  nodeAt,
+  replaceAt,
+  string,
+  textAt,
+  type FieldsNode,
+  type TreeNode,
+} from '../../merge/tree.ts';
+import { asRefusal, objectIn, RefusedError, type Merge } from '../carrier/site-objects.ts';
 import { fleetLimits } from '../limits.ts';
 import { HUB_UIDS } from '../objects/delivery-notes.ts';
-import { withMetadata } from '../objects/pull.ts';
-import type { MaybeObject } from '../objects/pull.ts';
-import { DEFINITIONS, isShared, parsePath, pathOfLinkKey } from '../objects/scope.ts';
-import type { ObjectPath } from '../objects/scope.ts';
+import { withMetadata, type MaybeObject } from '../objects/pull.ts';
+import { DEFINITIONS, isShared, parsePath, pathOfLinkKey, type ObjectPath } from '../objects/scope.ts';
 import { same } from '../objects/three-way.ts';
 import { bodyOfRequest, collectionUrl, jsonBody, objectUrl, versionUrl } from './requests.ts';
-import { ANOTHER_STORE } from './site-apiserver.ts';
-import type { SiteApiserver } from './site-apiserver.ts';
+import { ANOTHER_STORE, type SiteApiserver } from './site-apiserver.ts';
 import type { Steps } from './steps.ts';
 
 /** Strict, because a field that the site's CRD lacks would otherwise be dropped in silence. */

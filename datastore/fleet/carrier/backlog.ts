@@ -5,10 +5,8 @@
 import type { Clock, Timer } from '../../host/host.ts';
 import { fleetLimits } from '../limits.ts';
 import { OWN, SHARED } from '../objects/scope.ts';
-import { REASON_MAX } from '../protocol/messages.ts';
-import type { KeyRefusal } from '../protocol/messages.ts';
-import { RefusedPulls } from './refused-pulls.ts';
-import type { RefusedPull, Refuser } from './refused-pulls.ts';
+import { REASON_MAX, type KeyRefusal } from '../protocol/messages.ts';
+import { RefusedPulls, type RefusedPull, type Refuser } from './refused-pulls.ts';
 import { StatusDelay } from './status-delay.ts';
 
 /** In place of a revision at the hub: the key must be pulled. */

@@ -3,22 +3,31 @@
  * the site that closes it. The intent is written before both, so that a crash in between loses nothing.
  */
 import type { Timer } from '../../host/host.ts';
-import { FLEET_PREFIX } from '../kv.ts';
-import type { KvEvent } from '../kv.ts';
+import { FLEET_PREFIX, type KvEvent } from '../kv.ts';
 import { fleetLimits } from '../limits.ts';
 import { isLocal, isShared, OWN, parsePath, pathOfLinkKey, SHARED } from '../objects/scope.ts';
-import { digestOf, PROTOCOL_VERSION } from '../protocol/messages.ts';
-import type { Channel, HubMessage, LinkMessage } from '../protocol/messages.ts';
-import { lastRoundOf, NO_RECORD, withForgotten, withRound } from '../protocol/record.ts';
-import type { RoundId, SiteRecord } from '../protocol/record.ts';
+import {
+  digestOf,
+  PROTOCOL_VERSION,
+  type Channel,
+  type HubMessage,
+  type LinkMessage,
+} from '../protocol/messages.ts';
+import {
+  lastRoundOf,
+  NO_RECORD,
+  withForgotten,
+  withRound,
+  type RoundId,
+  type SiteRecord,
+} from '../protocol/record.ts';
 import { Backlog, UNKNOWN } from './backlog.ts';
 import { closeRound } from './close.ts';
 import { Connection } from './connection.ts';
 import { CopyReporter } from './copies.ts';
 import { BASES, deletion, intentKey, Ledger, parseBaseKey, putIntent } from './ledger.ts';
 import { LogSender } from './logs.ts';
-import { planRound } from './plan.ts';
-import type { PlanParts } from './plan.ts';
+import { planRound, type PlanParts } from './plan.ts';
 import { checkPrefix } from './prefix-check.ts';
 import { isEncrypted } from './site-objects.ts';
 import type { Site } from './site.ts';

@@ -16,13 +16,14 @@ import {
   putIntent,
   putLosses,
   putMark,
+  type Delivery,
+  type Intent,
+  type StoredBase,
 } from './ledger.ts';
-import type { Delivery, Intent, StoredBase } from './ledger.ts';
 import { lossesOf } from './losses.ts';
 import { mergePulled } from './merge-pulled.ts';
 import type { PlanParts } from './plan.ts';
-import { asRefusal, RefusedError } from './site-objects.ts';
-import type { Merge, OpenRound } from './site-objects.ts';
+import { asRefusal, RefusedError, type Merge, type OpenRound } from './site-objects.ts';
 
 /** Intents of attempts that have failed are deleted with later rounds. */
 const OLD_INTENTS = 4;

@@ -1,8 +1,14 @@
 /** The carrier's end of a connection: requests with their answers, and a wait for work. */
 import type { Clock, Timer } from '../../host/host.ts';
 import { fleetLimits } from '../limits.ts';
-import { decodeHubMessage, encodeMessage } from '../protocol/messages.ts';
-import type { Channel, HubMessage, LinkMessage, SiteMessage } from '../protocol/messages.ts';
+import {
+  decodeHubMessage,
+  encodeMessage,
+  type Channel,
+  type HubMessage,
+  type LinkMessage,
+  type SiteMessage,
+} from '../protocol/messages.ts';
 
 /** 8 kbit/s. The sender cannot see how far its request has come, so it allows for this rate. */
 const SLOWEST_BYTES_PER_MS = 1;

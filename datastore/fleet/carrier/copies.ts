@@ -6,15 +6,12 @@ import { isTerminating } from '../../merge/terminating.ts';
 import type { KvEntry } from '../kv.ts';
 import { fingerprintOf } from '../objects/admitted.ts';
 import { differencesOf, DIFFERENCES_MAX, PATH_MAX } from '../objects/differences.ts';
-import { healthOf, MESSAGE_MAX } from '../objects/health.ts';
-import type { CopyHealth } from '../objects/health.ts';
+import { healthOf, MESSAGE_MAX, type CopyHealth } from '../objects/health.ts';
 import { urgencyOf } from '../objects/pull.ts';
-import { COPIES_MAX } from '../protocol/reports.ts';
-import type { CopyReport } from '../protocol/reports.ts';
+import { COPIES_MAX, type CopyReport } from '../protocol/reports.ts';
 import type { Connection } from './connection.ts';
 import type { Base } from './ledger.ts';
-import { objectOfBase } from './plan.ts';
-import type { PlanParts } from './plan.ts';
+import { objectOfBase, type PlanParts } from './plan.ts';
 import { asRefusal, isEncrypted, RefusedError } from './site-objects.ts';
 import { StatusDelay } from './status-delay.ts';
 

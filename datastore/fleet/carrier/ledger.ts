@@ -6,13 +6,10 @@
  *     base/KEY/REPLICA.N    the hub's value and revision of a link key as of that round
  *     lost/REPLICA.N        what has lost in that round, until the hub has it
  */
-import { FLEET_PREFIX, read } from '../kv.ts';
-import type { Kv, KvEntry, KvWrite } from '../kv.ts';
+import { FLEET_PREFIX, read, type Kv, type KvEntry, type KvWrite } from '../kv.ts';
 import { fleetLimits } from '../limits.ts';
-import { linkKey, losses } from '../protocol/messages.ts';
-import type { Loss } from '../protocol/messages.ts';
-import { siteRecord } from '../protocol/record.ts';
-import type { RoundId } from '../protocol/record.ts';
+import { linkKey, losses, type Loss } from '../protocol/messages.ts';
+import { siteRecord, type RoundId } from '../protocol/record.ts';
 import {
   bytes,
   count,
@@ -24,8 +21,8 @@ import {
   struct,
   text,
   unpack,
+  type TypeOf,
 } from '../protocol/shapes.ts';
-import type { TypeOf } from '../protocol/shapes.ts';
 
 const MARKS = `${FLEET_PREFIX}done/`;
 const INTENTS = `${FLEET_PREFIX}intent/`;

@@ -2,11 +2,9 @@
 import { Backoff } from '../../base/backoff.ts';
 import type { Timer } from '../../host/host.ts';
 import { fleetLimits } from '../limits.ts';
-import { LINK_IS_HELD } from '../protocol/messages.ts';
-import type { Channel } from '../protocol/messages.ts';
+import { LINK_IS_HELD, type Channel } from '../protocol/messages.ts';
 import type { RoundId } from '../protocol/record.ts';
-import { Carrier } from './carrier.ts';
-import type { LinkStatus } from './carrier.ts';
+import { Carrier, type LinkStatus } from './carrier.ts';
 import type { Site } from './site.ts';
 
 export interface LinkState extends LinkStatus {

@@ -3,8 +3,7 @@ import { encode } from '../../merge/codec/codec.ts';
 import { fleetLimits } from '../limits.ts';
 import type { LosingObject } from '../objects/pull.ts';
 import { pathOfLinkKey } from '../objects/scope.ts';
-import { LOSSES_MAX, LOST_FIELDS_MAX } from '../protocol/messages.ts';
-import type { Loss } from '../protocol/messages.ts';
+import { LOSSES_MAX, LOST_FIELDS_MAX, type Loss } from '../protocol/messages.ts';
 import type { Merge } from './site-objects.ts';
 
 /** The first paths, as long as they are short. The version that has lost shows the rest. */

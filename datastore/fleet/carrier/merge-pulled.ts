@@ -1,11 +1,9 @@
 /** Merges a pulled version with the site's object and its bases. It writes nothing. */
-import { encode } from '../../merge/codec/codec.ts';
-import type { DecodedObject } from '../../merge/codec/codec.ts';
+import { encode, type DecodedObject } from '../../merge/codec/codec.ts';
 import { sameValue } from '../../merge/heads.ts';
 import { isTerminating } from '../../merge/terminating.ts';
 import { DELIVERY, isAdopted, isSameObject, withoutAnnotation } from '../objects/delivery-notes.ts';
-import { pullForgotten, pullOwn } from '../objects/pull.ts';
-import type { MaybeObject, PullPorts, Pulled } from '../objects/pull.ts';
+import { pullForgotten, pullOwn, type MaybeObject, type PullPorts, type Pulled } from '../objects/pull.ts';
 import { isShared } from '../objects/scope.ts';
 import {
   deletesItsClaims,
@@ -14,17 +12,13 @@ import {
   resetCopy,
   supersedes,
   withUid,
+  type Propagation,
 } from '../objects/shared.ts';
-import type { Propagation } from '../objects/shared.ts';
 import type { LinkVersion } from '../protocol/messages.ts';
-import { isForgotten } from '../protocol/record.ts';
-import type { SiteRecord } from '../protocol/record.ts';
-import { plainBase } from './ledger.ts';
-import type { Base } from './ledger.ts';
-import { objectOfBase } from './plan.ts';
-import type { PlanParts } from './plan.ts';
-import { isEncrypted, objectIn } from './site-objects.ts';
-import type { Merge } from './site-objects.ts';
+import { isForgotten, type SiteRecord } from '../protocol/record.ts';
+import { plainBase, type Base } from './ledger.ts';
+import { objectOfBase, type PlanParts } from './plan.ts';
+import { isEncrypted, objectIn, type Merge } from './site-objects.ts';
 import type { Site } from './site.ts';
 
 interface Versions {

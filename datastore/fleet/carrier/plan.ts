@@ -2,25 +2,27 @@
  * Chooses the keys of a round. A key is pulled if its revision at the hub is not that of its base. Otherwise
  * it is pushed, unchanged, if the site's value differs from the base.
  */
-import { encode } from '../../merge/codec/codec.ts';
-import type { DecodedObject } from '../../merge/codec/codec.ts';
+import { encode, type DecodedObject } from '../../merge/codec/codec.ts';
 import { sameValue } from '../../merge/heads.ts';
 import { isTerminating } from '../../merge/terminating.ts';
 import { read } from '../kv.ts';
 import { fleetLimits } from '../limits.ts';
 import { isSameObject } from '../objects/delivery-notes.ts';
-import { urgencyOf } from '../objects/pull.ts';
-import type { MaybeObject } from '../objects/pull.ts';
+import { urgencyOf, type MaybeObject } from '../objects/pull.ts';
 import { isShared, pathOfLinkKey } from '../objects/scope.ts';
 import type { LinkVersion } from '../protocol/messages.ts';
-import { isForgotten } from '../protocol/record.ts';
-import type { SiteRecord } from '../protocol/record.ts';
+import { isForgotten, type SiteRecord } from '../protocol/record.ts';
 import type { Backlog } from './backlog.ts';
 import type { Base, Ledger } from './ledger.ts';
-import { asRefusal, isEncrypted, objectIn, presentIn, RefusedError } from './site-objects.ts';
-import type { SiteObjects } from './site-objects.ts';
-import { objectKeyOf } from './site.ts';
-import type { Site } from './site.ts';
+import {
+  asRefusal,
+  isEncrypted,
+  objectIn,
+  presentIn,
+  RefusedError,
+  type SiteObjects,
+} from './site-objects.ts';
+import { objectKeyOf, type Site } from './site.ts';
 
 export interface Push extends LinkVersion {
   /** What the site stores in place of `value`, if its apiserver encrypts the object. */

@@ -2,8 +2,7 @@
  * How a carrier reads and writes the site's objects: through the site's apiserver (apiserver/objects.ts), or
  * in the store itself (store-objects.ts).
  */
-import { decode } from '../../merge/codec/codec.ts';
-import type { DecodedObject } from '../../merge/codec/codec.ts';
+import { decode, type DecodedObject } from '../../merge/codec/codec.ts';
 import type { KvEntry, KvTxn } from '../kv.ts';
 import type { LosingObject, MaybeObject } from '../objects/pull.ts';
 import type { Sealer } from '../objects/sealed.ts';

@@ -2,16 +2,20 @@
  * For a site without `--fleet-kubeconfig`: objects are written into the store, in the transaction that closes
  * the round. The site's apiserver neither checks, completes nor encrypts them.
  */
-import { encode } from '../../merge/codec/codec.ts';
-import type { DecodedObject } from '../../merge/codec/codec.ts';
-import { read } from '../kv.ts';
-import type { KvTxn } from '../kv.ts';
+import { encode, type DecodedObject } from '../../merge/codec/codec.ts';
+import { read, type KvTxn } from '../kv.ts';
 import { fleetLimits } from '../limits.ts';
 import { parsePath, pathOfLinkKey } from '../objects/scope.ts';
-import { isEncrypted, presentIn, RefusedError } from './site-objects.ts';
-import type { Merge, OpenRound, Present, SiteObjects } from './site-objects.ts';
-import { objectKeyOf } from './site.ts';
-import type { Site } from './site.ts';
+import {
+  isEncrypted,
+  presentIn,
+  RefusedError,
+  type Merge,
+  type OpenRound,
+  type Present,
+  type SiteObjects,
+} from './site-objects.ts';
+import { objectKeyOf, type Site } from './site.ts';
 
 /** A resource with more objects than this is not listed again within this time. */
 const SAMPLE = { objects: 1_000, ms: 10_000 };

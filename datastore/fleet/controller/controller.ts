@@ -9,8 +9,7 @@ import { fleetLimits } from '../limits.ts';
 import type { FleetFacts, FleetSite } from '../sharing/progress.ts';
 import { copyKey, CopyTable } from '../sharing/site-keys.ts';
 import type { SharedObject } from '../sharing/state.ts';
-import { ApplicationWorker } from './applications.ts';
-import type { ApplicationParts } from './applications.ts';
+import { ApplicationWorker, type ApplicationParts } from './applications.ts';
 import { finishDeletion } from './deletions.ts';
 import { aggregateRoles } from './roles.ts';
 

@@ -3,8 +3,7 @@ import { decode } from '../../merge/codec/codec.ts';
 import { isTerminating } from '../../merge/terminating.ts';
 import { itemsAt, textAt } from '../../merge/tree.ts';
 import { HELM_RECORD } from '../gateway/catalog.ts';
-import { deleteKeys } from '../kv.ts';
-import type { Kv, KvEntry } from '../kv.ts';
+import { deleteKeys, type Kv, type KvEntry } from '../kv.ts';
 import { DEFINITIONS, NAMESPACES, parsePath } from '../objects/scope.ts';
 import type { SharedState } from '../sharing/state.ts';
 

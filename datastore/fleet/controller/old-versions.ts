@@ -2,8 +2,7 @@
 import { NAMESPACES } from '../objects/scope.ts';
 import type { FleetFacts } from '../sharing/progress.ts';
 import type { RolloutRecord, SharedVersion } from '../sharing/records.ts';
-import { versionAt } from '../sharing/state.ts';
-import type { SharedObject } from '../sharing/state.ts';
+import { versionAt, type SharedObject } from '../sharing/state.ts';
 
 export function obsoleteVersions(object: SharedObject, { waves, completed }: RolloutRecord): SharedVersion[] {
   const revisions = [...waves.slice(1).map(({ released }) => released), ...completed, Infinity];

@@ -3,8 +3,7 @@
  * apiserver lets anybody bind an empty role, and at the sites these roles are not empty.
  */
 import { decode, encode } from '../../merge/codec/codec.ts';
-import { equal, itemsAt, list, nodeAt, replaceAt, textAt } from '../../merge/tree.ts';
-import type { TreeNode } from '../../merge/tree.ts';
+import { equal, itemsAt, list, nodeAt, replaceAt, textAt, type TreeNode } from '../../merge/tree.ts';
 import type { Kv, KvEntry } from '../kv.ts';
 
 function matches(selector: TreeNode, labels: TreeNode | undefined): boolean {

@@ -2,12 +2,9 @@
  * Finds out why a workload does not become ready at a site. A Deployment says so only after ten minutes, and
  * other workloads never do, but their pods are at the hub.
  */
-import { decode } from '../../merge/codec/codec.ts';
-import type { DecodedObject } from '../../merge/codec/codec.ts';
-import { equal, itemsAt, nodeAt, textAt } from '../../merge/tree.ts';
-import type { TreeNode } from '../../merge/tree.ts';
-import type { Kv } from '../kv.ts';
-import { read } from '../kv.ts';
+import { decode, type DecodedObject } from '../../merge/codec/codec.ts';
+import { equal, itemsAt, nodeAt, textAt, type TreeNode } from '../../merge/tree.ts';
+import { read, type Kv } from '../kv.ts';
 import { verdictOf } from '../objects/health.ts';
 import { hubPathOf } from '../objects/names.ts';
 import { parsePath, pathOf, pathOfLinkKey } from '../objects/scope.ts';

@@ -1,6 +1,5 @@
 /** The one status of a shared object: that of its worst connected site, in terms of the hub's object. */
-import { decode } from '../../merge/codec/codec.ts';
-import type { DecodedObject } from '../../merge/codec/codec.ts';
+import { decode, type DecodedObject } from '../../merge/codec/codec.ts';
 import { customResourceSchema } from '../../merge/schema/schema.ts';
 import {
   EMPTY,
@@ -13,15 +12,15 @@ import {
   number,
   replaceAt,
   string,
+  type FieldsNode,
+  type TreeNode,
 } from '../../merge/tree.ts';
-import type { FieldsNode, TreeNode } from '../../merge/tree.ts';
 import { problemOfTree } from '../gateway/admission.ts';
 import { withoutUnset } from '../objects/formats.ts';
 import { numberAt, takesStatus, UNSEEN, verdictOf } from '../objects/health.ts';
 import { withEntry } from '../objects/names.ts';
 import { STATUS } from '../sharing/annotations.ts';
-import { countsOf, isUnfinished, summaryOf, worstOf } from '../sharing/progress.ts';
-import type { CopyProgress } from '../sharing/progress.ts';
+import { countsOf, isUnfinished, summaryOf, worstOf, type CopyProgress } from '../sharing/progress.ts';
 
 /** The counts that tools compare with `spec.replicas`. */
 const REPLICA_COUNTS = new Map([

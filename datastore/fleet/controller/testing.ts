@@ -3,8 +3,7 @@ import { silent } from '../../host/log.ts';
 import { FleetView } from '../hub/overview.ts';
 import { Roster } from '../hub/roster.ts';
 import { holdOf } from '../sharing/hold.ts';
-import { TestFleet } from '../testing.ts';
-import type { Json } from '../testing.ts';
+import { TestFleet, type Json } from '../testing.ts';
 import { HubController } from './controller.ts';
 
 export const WEB = 'deployments/shop/web';

@@ -2,18 +2,15 @@
  * Checks what a site pushes. The hub's apiserver does not see it arrive, and one object that it cannot decode
  * would break the lists of the whole fleet.
  */
-import { decode } from '../../merge/codec/codec.ts';
-import type { DecodedObject } from '../../merge/codec/codec.ts';
+import { decode, type DecodedObject } from '../../merge/codec/codec.ts';
 import { JsonReader } from '../../merge/codec/json-reader.ts';
 import { isCustom } from '../../merge/schema/schema.ts';
 import type { Scalar, Schema } from '../../merge/schema/types.ts';
-import { entrySchema, isFolded, isUnknownKey, nodeAt, textAt } from '../../merge/tree.ts';
-import type { TreeNode } from '../../merge/tree.ts';
+import { entrySchema, isFolded, isUnknownKey, nodeAt, textAt, type TreeNode } from '../../merge/tree.ts';
 import { fleetLimits } from '../limits.ts';
 import { isTypeMeta } from '../objects/formats.ts';
 import { hubPathOf, KEPT_LABEL } from '../objects/names.ts';
-import { NAMESPACES } from '../objects/scope.ts';
-import type { ObjectPath, StoredKind } from '../objects/scope.ts';
+import { NAMESPACES, type ObjectPath, type StoredKind } from '../objects/scope.ts';
 import { problemOfContent } from './content.ts';
 
 const NAMESPACE = /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/;

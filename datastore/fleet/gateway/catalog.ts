@@ -2,8 +2,7 @@
  * The resources that the hub knows, and the translation between the hub's keys and link keys. Every key of a
  * site's own objects is built here from the site's name.
  */
-import { decode } from '../../merge/codec/codec.ts';
-import type { DecodedObject } from '../../merge/codec/codec.ts';
+import { decode, type DecodedObject } from '../../merge/codec/codec.ts';
 import { isTerminating } from '../../merge/terminating.ts';
 import { itemsAt, textAt } from '../../merge/tree.ts';
 import type { Kv, KvEntry, KvEvent } from '../kv.ts';
@@ -16,8 +15,9 @@ import {
   parsePath,
   pathOf,
   pathOfLinkKey,
+  type ObjectPath,
+  type StoredKind,
 } from '../objects/scope.ts';
-import type { ObjectPath, StoredKind } from '../objects/scope.ts';
 import type { Hint } from '../protocol/messages.ts';
 import type { SourcePlace } from '../sharing/authored.ts';
 import { schemasOf } from './unknown-fields.ts';

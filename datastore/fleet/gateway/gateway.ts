@@ -9,14 +9,12 @@ import type { Channel } from '../protocol/messages.ts';
 import { unpack } from '../protocol/shapes.ts';
 import { Publisher } from '../sharing/publisher.ts';
 import { ORDERS, siteOrder } from '../sharing/site-keys.ts';
-import { SharedState } from '../sharing/state.ts';
-import type { SharedObject } from '../sharing/state.ts';
+import { SharedState, type SharedObject } from '../sharing/state.ts';
 import { Catalog, hintOf } from './catalog.ts';
 import { Pace } from './pace.ts';
 import { ReportWriter } from './report-writer.ts';
 import type { Pushed, SiteInfo } from './rounds.ts';
-import { OTHER_RESOURCES, Session } from './session.ts';
-import type { SessionParts } from './session.ts';
+import { OTHER_RESOURCES, Session, type SessionParts } from './session.ts';
 
 export interface GatewayOptions {
   readonly kv: Kv;

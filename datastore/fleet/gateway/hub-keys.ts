@@ -6,13 +6,10 @@
  *     takeover/SITE     the revision of the site record at which a person has ordered a takeover
  *     losses/SITE/N     what has lost in one round; N goes round
  */
-import { FLEET_PREFIX, read } from '../kv.ts';
-import type { Kv } from '../kv.ts';
-import { losses } from '../protocol/messages.ts';
-import type { Loss } from '../protocol/messages.ts';
+import { FLEET_PREFIX, read, type Kv } from '../kv.ts';
+import { losses, type Loss } from '../protocol/messages.ts';
 import { NO_RECORD, siteRecord } from '../protocol/record.ts';
-import { count, struct, unpack } from '../protocol/shapes.ts';
-import type { TypeOf } from '../protocol/shapes.ts';
+import { count, struct, unpack, type TypeOf } from '../protocol/shapes.ts';
 
 export const recordKey = (site: string): string => `${FLEET_PREFIX}record/${site}`;
 export const linkKeyOf = (site: string): string => `${FLEET_PREFIX}link/${site}`;

@@ -6,14 +6,11 @@ import { fleetLimits } from '../limits.ts';
 import { toHub, toSite } from '../objects/names.ts';
 import { isShared } from '../objects/scope.ts';
 import type { Labels } from '../objects/selector.ts';
-import { REASON_MAX } from '../protocol/messages.ts';
-import type { LinkMessage, KeyRefusal, LinkVersion } from '../protocol/messages.ts';
+import { REASON_MAX, type LinkMessage, type KeyRefusal, type LinkVersion } from '../protocol/messages.ts';
 import { pack } from '../protocol/shapes.ts';
 import { admit, problemOfPath } from './admission.ts';
-import { hintOf } from './catalog.ts';
-import type { Catalog, Located } from './catalog.ts';
-import { linkKeyOf, lossesPrefix, recordKey } from './hub-keys.ts';
-import type { SiteAccount } from './hub-keys.ts';
+import { hintOf, type Catalog, type Located } from './catalog.ts';
+import { linkKeyOf, lossesPrefix, recordKey, type SiteAccount } from './hub-keys.ts';
 import type { Pace } from './pace.ts';
 import { withUnknownNoted, withUnknownRestored } from './unknown-fields.ts';
 

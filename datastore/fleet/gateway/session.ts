@@ -8,17 +8,19 @@ import {
   encodeMessage,
   LINK_IS_HELD,
   PROTOCOL_VERSION,
+  type Channel,
+  type Hint,
+  type HubMessage,
+  type LinkMessage,
+  type SiteMessage,
 } from '../protocol/messages.ts';
-import type { Channel, Hint, HubMessage, LinkMessage, SiteMessage } from '../protocol/messages.ts';
 import { HEAD } from '../sharing/records.ts';
 import type { SharedState } from '../sharing/state.ts';
-import { hintOf } from './catalog.ts';
-import type { Catalog } from './catalog.ts';
+import { hintOf, type Catalog } from './catalog.ts';
 import { decodeStoredRecord, linkKeyOf, recordKey, takeoverKey } from './hub-keys.ts';
 import { Pace } from './pace.ts';
 import type { ReportWriter } from './report-writer.ts';
-import { Rounds } from './rounds.ts';
-import type { Pushed, SiteInfo } from './rounds.ts';
+import { Rounds, type Pushed, type SiteInfo } from './rounds.ts';
 import { SharedLink } from './shared-link.ts';
 import { SiteWarnings } from './site-warnings.ts';
 import { tidyUp } from './tidy.ts';

@@ -1,8 +1,7 @@
 /** All that concerns shared objects on one connection: their delivery, the reports of their copies, and orders. */
 import type { Hint, HubMessage } from '../protocol/messages.ts';
 import type { SiteOrder } from '../sharing/site-keys.ts';
-import { Delivery } from './delivery.ts';
-import type { DeliveryParts, PullAnswer } from './delivery.ts';
+import { Delivery, type DeliveryParts, type PullAnswer } from './delivery.ts';
 import { DerivedReports } from './derived-reports.ts';
 import type { ReportWriter } from './report-writer.ts';
 import { SiteReports } from './site-reports.ts';

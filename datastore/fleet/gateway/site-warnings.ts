@@ -4,8 +4,7 @@ import { replaceAt, string, textAt } from '../../merge/tree.ts';
 import type { Kv, KvWrite } from '../kv.ts';
 import { fleetLimits } from '../limits.ts';
 import { hubPathOf, hubPrefixOf, toHub } from '../objects/names.ts';
-import { isLocal, parsePath, pathOf } from '../objects/scope.ts';
-import type { ObjectPath, StoredKind } from '../objects/scope.ts';
+import { isLocal, parsePath, pathOf, type ObjectPath, type StoredKind } from '../objects/scope.ts';
 import type { LinkMessage } from '../protocol/messages.ts';
 import { admit, problemOfPath } from './admission.ts';
 

@@ -1,8 +1,7 @@
 /** Brings what a site has at the hub in line with this gateway, each time that the site connects. */
 import { decode, encode } from '../../merge/codec/codec.ts';
 import { textAt } from '../../merge/tree.ts';
-import { FLEET_PREFIX, read } from '../kv.ts';
-import type { Kv, KvEntry } from '../kv.ts';
+import { FLEET_PREFIX, read, type Kv, type KvEntry } from '../kv.ts';
 import { SITE_LABEL, toHub, toSite } from '../objects/names.ts';
 import type { Catalog } from './catalog.ts';
 import { linkKeyOf } from './hub-keys.ts';

@@ -3,10 +3,18 @@
  * that it does not know with any edit, and the site would take that for their removal. So they are noted in an
  * annotation on the way up, and put back on the way down.
  */
-import { comparable, decode, encode } from '../../merge/codec/codec.ts';
-import type { DecodedObject } from '../../merge/codec/codec.ts';
-import { equal, fields, itemsAt, list, nodeAt, string, textAt } from '../../merge/tree.ts';
-import type { FieldsNode, TreeNode } from '../../merge/tree.ts';
+import { comparable, decode, encode, type DecodedObject } from '../../merge/codec/codec.ts';
+import {
+  equal,
+  fields,
+  itemsAt,
+  list,
+  nodeAt,
+  string,
+  textAt,
+  type FieldsNode,
+  type TreeNode,
+} from '../../merge/tree.ts';
 import { withEntry } from '../objects/names.ts';
 import type { CustomSchema } from '../objects/scope.ts';
 

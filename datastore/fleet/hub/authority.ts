@@ -3,10 +3,14 @@
  * each backup has them. No certificate expires or begins late: sites may be away for years, or start in 1970.
  * What revokes one is the site's identity (identity.ts).
  */
-import { certify, createCa, createCertificate } from '../../host/certificates.ts';
-import type { KeyPair, Validity } from '../../host/certificates.ts';
-import { FLEET_PREFIX, read } from '../kv.ts';
-import type { Kv } from '../kv.ts';
+import {
+  certify,
+  createCa,
+  createCertificate,
+  type KeyPair,
+  type Validity,
+} from '../../host/certificates.ts';
+import { FLEET_PREFIX, read, type Kv } from '../kv.ts';
 import { pack, struct, text, unpack } from '../protocol/shapes.ts';
 import { GATEWAY_NAME } from '../transport/dial.ts';
 

@@ -1,12 +1,10 @@
 /** The CRD of EdgeSites. Gateways install it; crds/ has a copy. */
 import type { Clock, Random } from '../../host/host.ts';
-import { read } from '../kv.ts';
-import type { Kv } from '../kv.ts';
+import { read, type Kv } from '../kv.ts';
 import { fleetLimits } from '../limits.ts';
 import { DEFINITIONS } from '../objects/scope.ts';
 import { DAYS } from '../sharing/hold.ts';
-import { GROUP, newMetadata, PLURAL, storedJson, VERSION } from './edge-site.ts';
-import type { ObjectMetadata } from './edge-site.ts';
+import { GROUP, newMetadata, PLURAL, storedJson, VERSION, type ObjectMetadata } from './edge-site.ts';
 
 /** Raise it with each change of the definition: a gateway replaces only one with a lower number. */
 const EDITION = 2;

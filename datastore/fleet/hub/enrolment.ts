@@ -5,8 +5,7 @@
 import { ConfigError } from '../../config/errors.ts';
 import { deleteKeys, FLEET_PREFIX, read } from '../kv.ts';
 import { FLEET } from '../objects/names.ts';
-import { count, listOf, pack, struct, text, unpack } from '../protocol/shapes.ts';
-import type { TypeOf } from '../protocol/shapes.ts';
+import { count, listOf, pack, struct, text, unpack, type TypeOf } from '../protocol/shapes.ts';
 import { Rejection } from '../transport/listener.ts';
 import { fingerprintOfKey, hashOf, pinOf, tokenText } from '../transport/token.ts';
 import { readAuthority } from './authority.ts';
@@ -21,8 +20,7 @@ import {
 } from './edge-site.ts';
 import { IDENTITIES, identityIn, putIdentity } from './identity.ts';
 import type { Roster } from './roster.ts';
-import { forgetting, NOT_A_HUB } from './sites.ts';
-import type { HubStore } from './sites.ts';
+import { forgetting, NOT_A_HUB, type HubStore } from './sites.ts';
 
 /** Followed by the hash of a token's secret. */
 const ENROLMENTS = `${FLEET_PREFIX}enrolment/`;

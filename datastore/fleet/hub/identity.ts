@@ -2,10 +2,8 @@
  * Who may speak for a site. It is a key of its own at the hub, and not in the EdgeSite, so that the right to
  * edit labels is not the right to become a site.
  */
-import { FLEET_PREFIX } from '../kv.ts';
-import type { KvEntry, KvWrite } from '../kv.ts';
-import { count, orElse, pack, struct, text, unpack } from '../protocol/shapes.ts';
-import type { TypeOf } from '../protocol/shapes.ts';
+import { FLEET_PREFIX, type KvEntry, type KvWrite } from '../kv.ts';
+import { count, orElse, pack, struct, text, unpack, type TypeOf } from '../protocol/shapes.ts';
 
 export const IDENTITIES = `${FLEET_PREFIX}identity/`;
 

@@ -5,14 +5,12 @@ import { problemOfSiteName } from '../objects/names.ts';
 import { flag, struct, text } from '../protocol/shapes.ts';
 import { Rejection } from '../transport/listener.ts';
 import { hashOf } from '../transport/token.ts';
-import { certifySite } from './authority.ts';
-import type { Authority } from './authority.ts';
+import { certifySite, type Authority } from './authority.ts';
 import { edgeSiteIn, edgeSitesPrefix } from './edge-site.ts';
 import { enrolSite, readEnrolment } from './enrolment.ts';
 import { IDENTITIES, identityIn, putIdentity } from './identity.ts';
 import type { Roster } from './roster.ts';
-import { forgetting } from './sites.ts';
-import type { HubStore } from './sites.ts';
+import { forgetting, type HubStore } from './sites.ts';
 
 const joinRequest = struct({ site: text(40), secret: text(64), publicKey: text(256), isNew: flag });
 const AGAIN = 'get a new one with "edgestore fleet add"';

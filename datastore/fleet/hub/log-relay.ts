@@ -9,8 +9,7 @@
  */
 import { linkKeyOf } from '../gateway/hub-keys.ts';
 import type { Session } from '../gateway/session.ts';
-import { FLEET_PREFIX, read } from '../kv.ts';
-import type { KvEvent } from '../kv.ts';
+import { FLEET_PREFIX, read, type KvEvent } from '../kv.ts';
 import { fleetLimits } from '../limits.ts';
 import type { LinkMessage } from '../protocol/messages.ts';
 import { bytes, count, flag, pack, struct, text, unpack } from '../protocol/shapes.ts';

@@ -2,14 +2,21 @@
 import { pathOfLinkKey } from '../objects/scope.ts';
 import { holdOf } from '../sharing/hold.ts';
 import { nextStepOf } from '../sharing/next-step.ts';
-import { countsOf, isUnfinished, progressOf, SITE_STATES, summaryOf, worstOf } from '../sharing/progress.ts';
-import type { FleetFacts, SiteState, StateCounts } from '../sharing/progress.ts';
+import {
+  countsOf,
+  isUnfinished,
+  progressOf,
+  SITE_STATES,
+  summaryOf,
+  worstOf,
+  type FleetFacts,
+  type SiteState,
+  type StateCounts,
+} from '../sharing/progress.ts';
 import { CopyTable } from '../sharing/site-keys.ts';
-import { SharedState } from '../sharing/state.ts';
-import type { SharedObject } from '../sharing/state.ts';
+import { SharedState, type SharedObject } from '../sharing/state.ts';
 import { ONE_WAVE, waveOf } from '../sharing/waves.ts';
-import { NOT_JOINED } from './edge-site.ts';
-import type { EdgeSiteStatus } from './edge-site.ts';
+import { NOT_JOINED, type EdgeSiteStatus } from './edge-site.ts';
 import { Roster } from './roster.ts';
 import type { HubStore } from './sites.ts';
 

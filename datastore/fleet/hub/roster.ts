@@ -3,10 +3,8 @@ import type { Kv, KvEntry, KvEvent } from '../kv.ts';
 import { linkKeyOf } from '../gateway/hub-keys.ts';
 import { holdOf } from '../sharing/hold.ts';
 import type { FleetSite } from '../sharing/progress.ts';
-import { edgeSiteIn, edgeSitesPrefix } from './edge-site.ts';
-import type { EdgeSite } from './edge-site.ts';
-import { IDENTITIES, identityIn } from './identity.ts';
-import type { SiteIdentity } from './identity.ts';
+import { edgeSiteIn, edgeSitesPrefix, type EdgeSite } from './edge-site.ts';
+import { IDENTITIES, identityIn, type SiteIdentity } from './identity.ts';
 
 type Revised<T> = { readonly value: T; readonly key: string; readonly modRevision: number };
 

@@ -4,8 +4,7 @@ import type { Clock, Random } from '../../host/host.ts';
 import { Catalog } from '../gateway/catalog.ts';
 import { linkKeyOf, lossesPrefix, recordKey, takeoverKey } from '../gateway/hub-keys.ts';
 import { EVENTS } from '../gateway/site-warnings.ts';
-import { deleteKeys } from '../kv.ts';
-import type { Kv, KvWrite } from '../kv.ts';
+import { deleteKeys, type Kv, type KvWrite } from '../kv.ts';
 import { hubPrefixOf, problemOfSiteName } from '../objects/names.ts';
 import { hashOf, pinOf, tokenText } from '../transport/token.ts';
 import { readAuthority } from './authority.ts';
@@ -17,8 +16,8 @@ import {
   NOT_JOINED,
   storedJson,
   VERSION,
+  type EdgeSite,
 } from './edge-site.ts';
-import type { EdgeSite } from './edge-site.ts';
 import { IDENTITIES, identityIn, putIdentity } from './identity.ts';
 
 export interface HubStore {

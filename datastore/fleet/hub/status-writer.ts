@@ -7,8 +7,7 @@ import { printable } from '../../base/printable.ts';
 import type { Timer } from '../../host/host.ts';
 import { linkKeyOf } from '../gateway/hub-keys.ts';
 import type { Session } from '../gateway/session.ts';
-import { NOT_JOINED, storedJson, timeText } from './edge-site.ts';
-import type { EdgeSiteStatus } from './edge-site.ts';
+import { NOT_JOINED, storedJson, timeText, type EdgeSiteStatus } from './edge-site.ts';
 import type { Roster } from './roster.ts';
 import type { HubStore } from './sites.ts';
 

@@ -3,13 +3,10 @@ import { createPublicKey, generateKeyPairSync } from 'node:crypto';
 import { ConfigError } from '../../config/errors.ts';
 import type { Clock } from '../../host/host.ts';
 import { AUTHORITY_KEY } from '../hub/authority.ts';
-import { read } from '../kv.ts';
-import type { Kv } from '../kv.ts';
-import { pack, struct, text, unpack } from '../protocol/shapes.ts';
-import type { TypeOf } from '../protocol/shapes.ts';
+import { read, type Kv } from '../kv.ts';
+import { pack, struct, text, unpack, type TypeOf } from '../protocol/shapes.ts';
 import { ask, dial } from '../transport/dial.ts';
-import { fingerprintOfKey, pinOf } from '../transport/token.ts';
-import type { JoinToken } from '../transport/token.ts';
+import { fingerprintOfKey, pinOf, type JoinToken } from '../transport/token.ts';
 import { CARRIER_KEY, CREDENTIALS_KEY, JOINING } from './keys.ts';
 
 const pem = text(Infinity);

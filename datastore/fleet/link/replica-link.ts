@@ -2,16 +2,14 @@
  * The link of one replica to the hub. While another replica that it can reach says that it carries the link,
  * this one stays silent, so that a site of three costs no more traffic than a site of one.
  */
-import { Link } from '../carrier/link.ts';
-import type { LinkState } from '../carrier/link.ts';
+import { Link, type LinkState } from '../carrier/link.ts';
 import type { Site } from '../carrier/site.ts';
 import { read } from '../kv.ts';
 import type { Channel } from '../protocol/messages.ts';
 import { dial, RejectedError } from '../transport/dial.ts';
 import { isEnrolmentToken, parseToken, tokenFor } from '../transport/token.ts';
 import type { ApiserverAccess } from './apiserver-access.ts';
-import { approvalCommand, join, readCredentials } from './join.ts';
-import type { Credentials } from './join.ts';
+import { approvalCommand, join, readCredentials, type Credentials } from './join.ts';
 import { CARRIER_KEY } from './keys.ts';
 
 /** How often a replica looks whether it is needed. That costs no traffic. */

@@ -1,8 +1,7 @@
 /** Tells what the site's admission has changed in a copy from what somebody has changed later. */
 import { createHash } from 'node:crypto';
 import type { DecodedObject } from '../../merge/codec/codec.ts';
-import { differencesOf } from './differences.ts';
-import type { Difference } from './differences.ts';
+import { differencesOf, type Difference } from './differences.ts';
 
 const canonical = (_name: string, value: unknown): unknown =>
   value instanceof Map ? [...(value as Map<string, unknown>)].sort(([a], [b]) => (a < b ? -1 : 1)) : value;

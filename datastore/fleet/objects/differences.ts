@@ -10,8 +10,9 @@ import {
   nodeAt,
   replaceAt,
   textAt,
+  type FieldsNode,
+  type TreeNode,
 } from '../../merge/tree.ts';
-import type { FieldsNode, TreeNode } from '../../merge/tree.ts';
 import { withoutUnset } from './formats.ts';
 
 export const DIFFERENCES_MAX = 16;

@@ -4,8 +4,7 @@
  */
 import type { DecodedObject } from '../../merge/codec/codec.ts';
 import type { Schema } from '../../merge/schema/types.ts';
-import { entrySchema, fields, isUnknownKey, list } from '../../merge/tree.ts';
-import type { FieldsNode, TreeNode } from '../../merge/tree.ts';
+import { entrySchema, fields, isUnknownKey, list, type FieldsNode, type TreeNode } from '../../merge/tree.ts';
 
 /** Nested objects, such as `volumeClaimTemplates`, have these in JSON only. */
 export const isTypeMeta = (name: string): boolean => name === 'kind' || name === 'apiVersion';

@@ -1,8 +1,6 @@
 /** Whether an object has become what its spec asks for, as `kubectl rollout status` and Helm judge it. */
-import { encode } from '../../merge/codec/codec.ts';
-import type { DecodedObject } from '../../merge/codec/codec.ts';
-import { bool, equal, fields, itemsAt, nodeAt, string, textAt } from '../../merge/tree.ts';
-import type { TreeNode } from '../../merge/tree.ts';
+import { encode, type DecodedObject } from '../../merge/codec/codec.ts';
+import { bool, equal, fields, itemsAt, nodeAt, string, textAt, type TreeNode } from '../../merge/tree.ts';
 
 export const MESSAGE_MAX = 512;
 /** A larger status stays at the site. */

@@ -3,10 +3,17 @@
  * `n1` is `berlin--n1`. There and back gives the same object.
  */
 import type { DecodedObject } from '../../merge/codec/codec.ts';
-import { itemsAt, list, nodeAt, replaceAt, string, textAt } from '../../merge/tree.ts';
-import type { FieldsNode, TreeNode } from '../../merge/tree.ts';
-import { NAMESPACES } from './scope.ts';
-import type { ObjectPath } from './scope.ts';
+import {
+  itemsAt,
+  list,
+  nodeAt,
+  replaceAt,
+  string,
+  textAt,
+  type FieldsNode,
+  type TreeNode,
+} from '../../merge/tree.ts';
+import { NAMESPACES, type ObjectPath } from './scope.ts';
 
 /** Takes the place of a site's name in the namespaces of shared objects. */
 export const FLEET = 'fleet';

@@ -12,8 +12,9 @@ import {
   replaceAt,
   string,
   textAt,
+  type FieldsNode,
+  type TreeNode,
 } from '../../merge/tree.ts';
-import type { FieldsNode, TreeNode } from '../../merge/tree.ts';
 import { comparableTo } from './formats.ts';
 import { bodyOf, mergeThreeWay, same } from './three-way.ts';
 

@@ -15,8 +15,10 @@ import {
   replaceAt,
   string,
   textAt,
+  type FieldsNode,
+  type LeafNode,
+  type TreeNode,
 } from '../../merge/tree.ts';
-import type { FieldsNode, LeafNode, TreeNode } from '../../merge/tree.ts';
 import { annotationOf, HUB_UIDS, withAnnotation } from './delivery-notes.ts';
 
 const HASH_LENGTH = 22;

@@ -1,11 +1,28 @@
 /** What becomes of a site's copy when a shared object is pulled. */
 import type { DecodedObject } from '../../merge/codec/codec.ts';
 import { isTerminating } from '../../merge/terminating.ts';
-import { EMPTY, fields, itemsAt, list, nodeAt, replaceAt, string, textAt } from '../../merge/tree.ts';
-import type { FieldsNode, TreeNode } from '../../merge/tree.ts';
+import {
+  EMPTY,
+  fields,
+  itemsAt,
+  list,
+  nodeAt,
+  replaceAt,
+  string,
+  textAt,
+  type FieldsNode,
+  type TreeNode,
+} from '../../merge/tree.ts';
 import { differencesOf } from './differences.ts';
-import { afterDeletion, mergeVersions, withMetadata } from './pull.ts';
-import type { LosingObject, Pulled, PullPorts, MaybeObject } from './pull.ts';
+import {
+  afterDeletion,
+  mergeVersions,
+  withMetadata,
+  type LosingObject,
+  type Pulled,
+  type PullPorts,
+  type MaybeObject,
+} from './pull.ts';
 import { same } from './three-way.ts';
 
 /** What belongs to the copy alone, beside its uid and status. */

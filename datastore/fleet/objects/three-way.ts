@@ -3,8 +3,7 @@
  * hub wins in metadata and spec, and the site in status.
  */
 import type { LogId, Stamp } from '../../base/stamp.ts';
-import { decode, encode } from '../../merge/codec/codec.ts';
-import type { DecodedObject } from '../../merge/codec/codec.ts';
+import { decode, encode, type DecodedObject } from '../../merge/codec/codec.ts';
 import type { EncodedHead } from '../../merge/heads.ts';
 import { defaultMergerOptions, Merger } from '../../merge/merger.ts';
 import { defaultPolicy } from '../../merge/policy/default-policy.ts';
@@ -22,8 +21,9 @@ import {
   replaceAt,
   string,
   textAt,
+  type FieldsNode,
+  type TreeNode,
 } from '../../merge/tree.ts';
-import type { FieldsNode, TreeNode } from '../../merge/tree.ts';
 import { isProtobuf, withoutUnset } from './formats.ts';
 
 export interface Merged {

@@ -4,8 +4,21 @@ import { MalformedError } from '../../base/bytes.ts';
 import { fleetLimits } from '../limits.ts';
 import { replicaName, siteRecord } from './record.ts';
 import { copies } from './reports.ts';
-import { bytes, count, flag, listOf, oneOf, orElse, orNull, pack, struct, text, unpack } from './shapes.ts';
-import type { Shape, TypeOf } from './shapes.ts';
+import {
+  bytes,
+  count,
+  flag,
+  listOf,
+  oneOf,
+  orElse,
+  orNull,
+  pack,
+  struct,
+  text,
+  unpack,
+  type Shape,
+  type TypeOf,
+} from './shapes.ts';
 
 export const PROTOCOL_VERSION = 1;
 

@@ -1,7 +1,6 @@
 /** The site record: a key at the hub that says which rounds have been opened there. */
 import { fleetLimits } from '../limits.ts';
-import { count, listOf, struct, text } from './shapes.ts';
-import type { TypeOf } from './shapes.ts';
+import { count, listOf, struct, text, type TypeOf } from './shapes.ts';
 
 export const replicaName = text(64);
 

@@ -2,8 +2,7 @@
 import { fleetLimits } from '../limits.ts';
 import { DIFFERENCES_MAX, PATH_MAX } from '../objects/differences.ts';
 import { MESSAGE_MAX } from '../objects/health.ts';
-import { bytes, count, flag, listOf, oneOf, orNull, struct, text } from './shapes.ts';
-import type { TypeOf } from './shapes.ts';
+import { bytes, count, flag, listOf, oneOf, orNull, struct, text, type TypeOf } from './shapes.ts';
 
 /** Reports in one message. */
 export const COPIES_MAX = 100;

@@ -1,7 +1,6 @@
 /** Whether an object of the hub is shared, and what its author has written. */
 import { createHash } from 'node:crypto';
-import { encode } from '../../merge/codec/codec.ts';
-import type { DecodedObject } from '../../merge/codec/codec.ts';
+import { encode, type DecodedObject } from '../../merge/codec/codec.ts';
 import { itemsAt, replaceAt, textAt } from '../../merge/tree.ts';
 import type { KvEntry } from '../kv.ts';
 import { takesStatus } from '../objects/health.ts';
@@ -15,8 +14,9 @@ import {
   NODES,
   pathOf,
   SHARED,
+  type ObjectPath,
+  type StoredKind,
 } from '../objects/scope.ts';
-import type { ObjectPath, StoredKind } from '../objects/scope.ts';
 import { parseSelector } from '../objects/selector.ts';
 import { deletesItsClaims } from '../objects/shared.ts';
 import { annotationOf, HELM_NAMESPACE, HUB_ONLY, PART_OF, STATUS, TEMPLATES } from './annotations.ts';

@@ -1,10 +1,8 @@
 /** Whether the rollout of an application may go on to its next wave. */
 import { NAMESPACES } from '../objects/scope.ts';
-import { keepsPods, worstOf } from './progress.ts';
-import type { CopyProgress, FleetSite, SiteState } from './progress.ts';
+import { keepsPods, worstOf, type CopyProgress, type FleetSite, type SiteState } from './progress.ts';
 import type { RolloutRecord } from './records.ts';
-import { latestRevisionOf } from './state.ts';
-import type { SharedObject } from './state.ts';
+import { latestRevisionOf, type SharedObject } from './state.ts';
 import { releasedTo, toleratedOf, waveOf } from './waves.ts';
 
 export interface NextStep {

@@ -6,10 +6,8 @@ import { parsePath, pathOfLinkKey } from '../objects/scope.ts';
 import { selects } from '../objects/selector.ts';
 import type { SharedVersion } from './records.ts';
 import { armedForSites } from './sites-only.ts';
-import { versionAt } from './state.ts';
-import type { SharedObject, SharedState } from './state.ts';
-import { filledIn, problemOfPlaceholders, valueOf } from './templates.ts';
-import type { LabelledSite } from './templates.ts';
+import { versionAt, type SharedObject, type SharedState } from './state.ts';
+import { filledIn, problemOfPlaceholders, valueOf, type LabelledSite } from './templates.ts';
 import { releasedTo, waveOf } from './waves.ts';
 
 export interface Offer {

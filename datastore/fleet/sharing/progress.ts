@@ -1,6 +1,5 @@
 /** How far each site is with a shared object, from its versions and the sites' reports. */
-import { offerFor, offerOf } from './offer.ts';
-import type { Offer } from './offer.ts';
+import { offerFor, offerOf, type Offer } from './offer.ts';
 import type { CopyTable, KnownCopy } from './site-keys.ts';
 import type { SharedObject, SharedState } from './state.ts';
 import type { LabelledSite } from './templates.ts';

@@ -8,10 +8,15 @@ import { isTerminating } from '../../merge/terminating.ts';
 import type { Kv, KvEntry, KvEvent, KvWrite } from '../kv.ts';
 import { NAMESPACES, pathOf } from '../objects/scope.ts';
 import { pack } from '../protocol/shapes.ts';
-import { endOf, propagationOf, UNKNOWN_APPLICATION, versionOf } from './authored.ts';
-import type { Source, SourcePlace } from './authored.ts';
-import { putRollout, versionKey } from './records.ts';
-import type { SharedVersion } from './records.ts';
+import {
+  endOf,
+  propagationOf,
+  UNKNOWN_APPLICATION,
+  versionOf,
+  type Source,
+  type SourcePlace,
+} from './authored.ts';
+import { putRollout, versionKey, type SharedVersion } from './records.ts';
 import type { SharedState } from './state.ts';
 import { ONE_WAVE, withWavesOf } from './waves.ts';
 

@@ -8,10 +8,19 @@
  * Sites are served from versions, not from the objects. So a write of status makes no site pull, a later wave
  * can get an older value, and a change can be undone.
  */
-import { FLEET_PREFIX } from '../kv.ts';
-import type { KvWrite } from '../kv.ts';
-import { bytes, count, flag, listOf, oneOf, orNull, pack, struct, text } from '../protocol/shapes.ts';
-import type { TypeOf } from '../protocol/shapes.ts';
+import { FLEET_PREFIX, type KvWrite } from '../kv.ts';
+import {
+  bytes,
+  count,
+  flag,
+  listOf,
+  oneOf,
+  orNull,
+  pack,
+  struct,
+  text,
+  type TypeOf,
+} from '../protocol/shapes.ts';
 
 export const SHARING = `${FLEET_PREFIX}sharing/`;
 export const VERSIONS = `${SHARING}version/`;

@@ -4,11 +4,9 @@
  *     copy/SITE/LINK-KEY   the site's last report of one copy
  *     order/SITE           what a person has just asked for; only a gateway that sees it written acts on it
  */
-import { FLEET_PREFIX } from '../kv.ts';
-import type { Kv, KvEvent, KvWrite } from '../kv.ts';
+import { FLEET_PREFIX, type Kv, type KvEvent, type KvWrite } from '../kv.ts';
 import { copyReport } from '../protocol/reports.ts';
-import { flag, listOf, oneOf, pack, struct, text, unpack } from '../protocol/shapes.ts';
-import type { TypeOf } from '../protocol/shapes.ts';
+import { flag, listOf, oneOf, pack, struct, text, unpack, type TypeOf } from '../protocol/shapes.ts';
 
 export const COPIES = `${FLEET_PREFIX}copy/`;
 export const ORDERS = `${FLEET_PREFIX}order/`;

@@ -3,8 +3,18 @@
  * written (hub/policies.ts), and this takes that back for the copies.
  */
 import type { DecodedObject } from '../../merge/codec/codec.ts';
-import { bool, bytes, fields, itemsAt, list, number, replaceAt, string, textAt } from '../../merge/tree.ts';
-import type { FieldsNode } from '../../merge/tree.ts';
+import {
+  bool,
+  bytes,
+  fields,
+  itemsAt,
+  list,
+  number,
+  replaceAt,
+  string,
+  textAt,
+  type FieldsNode,
+} from '../../merge/tree.ts';
 import { withEntry } from '../objects/names.ts';
 
 /** The name of a match condition that is never true. */

@@ -1,10 +1,17 @@
 /** The versions and rollouts of records.ts in memory. Any gateway or command may change them. */
 import type { Kv, KvWrite } from '../kv.ts';
-import { NAMESPACES, parsePath } from '../objects/scope.ts';
-import type { ObjectPath } from '../objects/scope.ts';
+import { NAMESPACES, parsePath, type ObjectPath } from '../objects/scope.ts';
 import { unpack } from '../protocol/shapes.ts';
-import { HEAD, rolloutRecord, ROLLOUTS, sharedVersion, SHARING, VERSIONS } from './records.ts';
-import type { RolloutRecord, SharedVersion } from './records.ts';
+import {
+  HEAD,
+  rolloutRecord,
+  ROLLOUTS,
+  sharedVersion,
+  SHARING,
+  VERSIONS,
+  type RolloutRecord,
+  type SharedVersion,
+} from './records.ts';
 
 export interface SharedObject {
   /** Its key at the hub, without the apiserver's prefix. */

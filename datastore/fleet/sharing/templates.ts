@@ -1,7 +1,6 @@
 /** `${site.name}` and `${site.labels.KEY}` in the strings of a shared object. `$${site.name}` is the text itself. */
 import type { DecodedObject } from '../../merge/codec/codec.ts';
-import { bytes, fields, isFolded, list, string } from '../../merge/tree.ts';
-import type { FieldsNode, TreeNode } from '../../merge/tree.ts';
+import { bytes, fields, isFolded, list, string, type FieldsNode, type TreeNode } from '../../merge/tree.ts';
 import type { Labels } from '../objects/selector.ts';
 
 export interface LabelledSite {

@@ -1,18 +1,15 @@
 /** Gives the objects of an application the values that they had before its last change. */
 import { ConfigError } from '../../config/errors.ts';
-import { decode, encode } from '../../merge/codec/codec.ts';
-import type { DecodedObject } from '../../merge/codec/codec.ts';
+import { decode, encode, type DecodedObject } from '../../merge/codec/codec.ts';
 import { nodeAt, number, replaceAt } from '../../merge/tree.ts';
-import { read } from '../kv.ts';
-import type { Kv } from '../kv.ts';
+import { read, type Kv } from '../kv.ts';
 import { numberAt } from '../objects/health.ts';
 import { SITES_ANNOTATION, withEntry } from '../objects/names.ts';
 import { DEFINITIONS, NAMESPACES } from '../objects/scope.ts';
 import { STATUS, TEMPLATES } from './annotations.ts';
 import { authoredHashOf } from './authored.ts';
 import type { RolloutRecord, SharedVersion } from './records.ts';
-import { versionAt } from './state.ts';
-import type { SharedObject } from './state.ts';
+import { versionAt, type SharedObject } from './state.ts';
 import { releasedTo } from './waves.ts';
 
 export interface UndoStep {

@@ -1,7 +1,6 @@
 /** The waves that the annotations of a namespace ask for. */
 import type { DecodedObject } from '../../merge/codec/codec.ts';
-import { parseSelector, selects } from '../objects/selector.ts';
-import type { Labels } from '../objects/selector.ts';
+import { parseSelector, selects, type Labels } from '../objects/selector.ts';
 import { annotationOf, MAX_FAILING, WAVE_WAIT, WAVES } from './annotations.ts';
 import type { RolloutRecord } from './records.ts';
 

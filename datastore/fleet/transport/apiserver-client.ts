@@ -1,14 +1,12 @@
 /** Sends requests to the kube-apiserver that a kubeconfig names. */
 import { once } from 'node:events';
 import type { IncomingMessage } from 'node:http';
-import { Agent, request as httpsRequest } from 'node:https';
-import type { RequestOptions } from 'node:https';
+import { Agent, request as httpsRequest, type RequestOptions } from 'node:https';
 import { buffer } from 'node:stream/consumers';
 import type { Clock } from '../../host/host.ts';
 import { chooseContext } from '../../host/kubeconfig-files.ts';
 import { readTextFile } from '../../host/text-file.ts';
-import { JSON_TYPE } from '../apiserver/requests.ts';
-import type { ApiAnswer, ApiRequest } from '../apiserver/requests.ts';
+import { JSON_TYPE, type ApiAnswer, type ApiRequest } from '../apiserver/requests.ts';
 
 /** The apiserver gives up after 34 s by itself, and then names the webhook that has kept it waiting. */
 const ANSWER_MS = 40_000;

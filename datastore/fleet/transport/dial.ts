@@ -1,8 +1,6 @@
 /** A site's requests to a gateway. listener.ts describes them. */
-import { request } from 'node:http';
-import type { IncomingMessage } from 'node:http';
-import { isIP } from 'node:net';
-import type { Socket } from 'node:net';
+import { request, type IncomingMessage } from 'node:http';
+import { isIP, type Socket } from 'node:net';
 import { once } from 'node:events';
 import { WebSocket } from 'ws';
 import { printable } from '../../base/printable.ts';

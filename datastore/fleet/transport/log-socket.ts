@@ -2,8 +2,7 @@
  * The Unix socket to which the hub's apiserver sends all connections that are meant for nodes and pods. It
  * connects nowhere: it answers requests for logs as a kubelet would, and refuses all others.
  */
-import { createServer } from 'node:http';
-import type { IncomingMessage, ServerResponse } from 'node:http';
+import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import { createServer as createTlsServer } from 'node:https';
 import type { Duplex } from 'node:stream';
 import { printable } from '../../base/printable.ts';

@@ -1,10 +1,8 @@
 /** A TCP connection to the hub: direct, or through the HTTP proxy that the environment names. */
 import { once } from 'node:events';
-import { request as httpRequest } from 'node:http';
-import type { IncomingMessage } from 'node:http';
+import { request as httpRequest, type IncomingMessage } from 'node:http';
 import { request as httpsRequest } from 'node:https';
-import { connect } from 'node:net';
-import type { Socket } from 'node:net';
+import { connect, type Socket } from 'node:net';
 import { unescape } from 'node:querystring';
 import { parseHubUrl } from '../../config/fleet-options.ts';
 import { proxyFromEnvironment } from '../../host/proxy.ts';

@@ -1,6 +1,6 @@
 /** A ServiceAccount that two sites have created: tokens name the uid, so those of one site are refused. */
-import type { Conflict } from '../../keyspace/conflict.ts';
-import type { Keyspace } from '../../keyspace/keyspace.ts';
+import type { Conflict } from '../../kv/keyspace/conflict.ts';
+import type { Keyspace } from '../../kv/keyspace/keyspace.ts';
 import type { DecodedObject } from '../../merge/codec/codec.ts';
 import { textAt } from '../../merge/tree.ts';
 import { command, findObjects, NAMED_MAX, nameOf, namespaceOf, objectAt, rootOf } from './objects.ts';

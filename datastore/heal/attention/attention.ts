@@ -6,13 +6,11 @@ import { createHash } from 'node:crypto';
 import { limits } from '../../base/limits.ts';
 import { slotOf } from '../../base/stamp.ts';
 import type { Timer } from '../../host/host.ts';
-import type { Conflict } from '../../keyspace/conflict.ts';
-import { Space } from '../../replica/types.ts';
-import type { Key, LogRecord, Write } from '../../replica/types.ts';
+import type { Conflict } from '../../kv/keyspace/conflict.ts';
+import { Space, type Key, type LogRecord, type Write } from '../../replication/types.ts';
 import { checks, isWatched, suspicionsOfConflict, suspicionsOfWrite } from './detectors.ts';
 import { helmDetails, helmSuspicion, isLostRevision } from './helm.ts';
-import { keepContents, reopening, retainVolumes } from './namespaces.ts';
-import type { NamespaceDetails } from './namespaces.ts';
+import { keepContents, reopening, retainVolumes, type NamespaceDetails } from './namespaces.ts';
 import type { Finding, NewSuspicion, ReportPorts, Suspicion } from './types.ts';
 
 export const ATTENTION_PREFIX = 'attention/';

@@ -2,12 +2,11 @@
  * Custom resources that one site has stored while another removed their version from the definition, or the
  * definition itself. kube-apiserver cannot list a kind if one object has a version that it does not know.
  */
-import type { Keyspace } from '../../keyspace/keyspace.ts';
+import type { Keyspace } from '../../kv/keyspace/keyspace.ts';
 import { decode } from '../../merge/codec/codec.ts';
 import { detectKind } from '../../merge/detect-kind.ts';
-import type { Key } from '../../replica/types.ts';
-import { command, headOf, isEncrypted, NAMED_MAX, rootOf, textOf } from './objects.ts';
-import { valueAt, walkFolder } from './objects.ts';
+import type { Key } from '../../replication/types.ts';
+import { command, headOf, isEncrypted, NAMED_MAX, rootOf, textOf, valueAt, walkFolder } from './objects.ts';
 import type { Advice, NewSuspicion, Suspicion } from './types.ts';
 
 export const DEFINITIONS = '/apiextensions.k8s.io/customresourcedefinitions/';

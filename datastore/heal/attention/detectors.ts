@@ -1,7 +1,7 @@
 /** Which events raise which suspicions, and how each type is checked. */
-import type { Conflict } from '../../keyspace/conflict.ts';
-import type { Keyspace } from '../../keyspace/keyspace.ts';
-import type { RecordWrite } from '../../replica/types.ts';
+import type { Conflict } from '../../kv/keyspace/conflict.ts';
+import type { Keyspace } from '../../kv/keyspace/keyspace.ts';
+import type { RecordWrite } from '../../replication/types.ts';
 import { accountSuspicions, refusedTokens } from './accounts.ts';
 import { DEFINITIONS, definitionSuspicions, strandedObjects } from './definitions.ts';
 import { lostRevision } from './helm.ts';

@@ -5,13 +5,13 @@
 import { gunzipSync } from 'node:zlib';
 import { loadAll } from 'js-yaml';
 import { limits } from '../../base/limits.ts';
-import type { Conflict } from '../../keyspace/conflict.ts';
-import type { KeyEntry } from '../../storage/key-entry.ts';
-import type { Keyspace } from '../../keyspace/keyspace.ts';
-import { supersedes } from '../../keyspace/siblings.ts';
+import type { Conflict } from '../../kv/keyspace/conflict.ts';
+import type { KeyEntry } from '../../disk/tables/key-entry.ts';
+import type { Keyspace } from '../../kv/keyspace/keyspace.ts';
+import { supersedes } from '../../kv/keyspace/siblings.ts';
 import type { DecodedObject } from '../../merge/codec/codec.ts';
 import { nodeAt } from '../../merge/tree.ts';
-import type { Stamp } from '../../replica/types.ts';
+import type { Stamp } from '../../replication/types.ts';
 import { command, lostObjectOf, shellWords, textOf } from './objects.ts';
 import type { Advice, NewSuspicion, Suspicion } from './types.ts';
 

@@ -1,12 +1,11 @@
 /** Finds the objects that the site which deleted a namespace did not know. */
 import { limits } from '../../base/limits.ts';
-import { isMadeByController } from '../../keyspace/conflict-category.ts';
-import type { KeyEntry } from '../../storage/key-entry.ts';
-import type { Keyspace } from '../../keyspace/keyspace.ts';
-import { creationOfWrite, supersedes } from '../../keyspace/siblings.ts';
+import { isMadeByController } from '../../kv/keyspace/conflict-category.ts';
+import type { KeyEntry } from '../../disk/tables/key-entry.ts';
+import type { Keyspace } from '../../kv/keyspace/keyspace.ts';
+import { creationOfWrite, supersedes } from '../../kv/keyspace/siblings.ts';
 import { decode } from '../../merge/codec/codec.ts';
-import { inContext } from '../../replica/types.ts';
-import type { Key, LogRecord } from '../../replica/types.ts';
+import { inContext, type Key, type LogRecord } from '../../replication/types.ts';
 import { isEncrypted, namespaceOf, walkFolder } from './objects.ts';
 
 export interface Content {

@@ -7,15 +7,13 @@
  * here because of a guess about its name. A namespace that has been created again is never touched.
  */
 import { shellWord } from '../../base/printable.ts';
-import type { Keyspace } from '../../keyspace/keyspace.ts';
-import { supersedes } from '../../keyspace/siblings.ts';
+import type { Keyspace } from '../../kv/keyspace/keyspace.ts';
+import { supersedes } from '../../kv/keyspace/siblings.ts';
 import { decode, encode } from '../../merge/codec/codec.ts';
 import { isTerminating } from '../../merge/terminating.ts';
 import { replaceAt, string } from '../../merge/tree.ts';
-import { Space } from '../../replica/types.ts';
-import type { Key, LogRecord, Write } from '../../replica/types.ts';
-import { identityOf, knewObject, unseenContents } from './namespace-contents.ts';
-import type { Content } from './namespace-contents.ts';
+import { Space, type Key, type LogRecord, type Write } from '../../replication/types.ts';
+import { identityOf, knewObject, unseenContents, type Content } from './namespace-contents.ts';
 import { command, isEncrypted, NAMED_MAX, objectAt, rootOf, textOf, valueAt } from './objects.ts';
 import type { Advice, NewSuspicion, ReportPorts, Suspicion } from './types.ts';
 import { claimKey, claimOf, isRetained, recoveryOf, volumesOf } from './volumes.ts';

@@ -1,12 +1,11 @@
 /** Reads Kubernetes' objects in the applied state, and words for commands about them. */
 import { shellWord } from '../../base/printable.ts';
-import type { Conflict } from '../../keyspace/conflict.ts';
-import type { KeyEntry } from '../../storage/key-entry.ts';
-import type { Keyspace } from '../../keyspace/keyspace.ts';
-import { decode } from '../../merge/codec/codec.ts';
-import type { DecodedObject } from '../../merge/codec/codec.ts';
+import type { Conflict } from '../../kv/keyspace/conflict.ts';
+import type { KeyEntry } from '../../disk/tables/key-entry.ts';
+import type { Keyspace } from '../../kv/keyspace/keyspace.ts';
+import { decode, type DecodedObject } from '../../merge/codec/codec.ts';
 import { textAt } from '../../merge/tree.ts';
-import type { Key } from '../../replica/types.ts';
+import type { Key } from '../../replication/types.ts';
 
 /** How many objects a finding names. */
 export const NAMED_MAX = 5;

@@ -5,8 +5,8 @@
  */
 import type { Clock } from '../../host/host.ts';
 import type { Logger } from '../../host/log.ts';
-import type { Keyspace } from '../../keyspace/keyspace.ts';
-import type { Key, LogId, Stamp, Write } from '../../replica/types.ts';
+import type { Keyspace } from '../../kv/keyspace/keyspace.ts';
+import type { Key, LogId, Stamp, Write } from '../../replication/types.ts';
 
 export interface ReportPorts {
   /** Its timers fire between the changes of the keyspace. */

@@ -1,11 +1,10 @@
 /** Volumes and claims that no longer belong together, because each site has bound them differently. */
-import type { Conflict } from '../../keyspace/conflict.ts';
-import type { Keyspace } from '../../keyspace/keyspace.ts';
+import type { Conflict } from '../../kv/keyspace/conflict.ts';
+import type { Keyspace } from '../../kv/keyspace/keyspace.ts';
 import type { DecodedObject } from '../../merge/codec/codec.ts';
 import { itemsAt, textAt } from '../../merge/tree.ts';
-import type { Key } from '../../replica/types.ts';
-import { command, findObjects, lostObjectOf, nameOf, namespaceOf, objectAt } from './objects.ts';
-import { rootOf } from './objects.ts';
+import type { Key } from '../../replication/types.ts';
+import { command, findObjects, lostObjectOf, nameOf, namespaceOf, objectAt, rootOf } from './objects.ts';
 import type { Advice, NewSuspicion, Suspicion } from './types.ts';
 
 export interface Claim {

@@ -4,8 +4,7 @@
  * It needs `secureOptions`: neither a renegotiation nor a resumed session is inspected.
  */
 import type { Socket } from 'node:net';
-import { connect } from 'node:tls';
-import type { ConnectionOptions, Server, TLSSocket } from 'node:tls';
+import { connect, type ConnectionOptions, type Server, type TLSSocket } from 'node:tls';
 import type { Clock } from '../host.ts';
 import { keyOptions } from '../secure-options.ts';
 import type { Certificate } from '../trust/certificate.ts';

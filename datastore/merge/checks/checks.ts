@@ -5,8 +5,7 @@
  * merging by field can cause.
  */
 import { parseQuantity } from '../../base/quantity.ts';
-import { itemsAt, nodeAt, textAt } from '../tree.ts';
-import type { FieldsNode, TreeNode } from '../tree.ts';
+import { itemsAt, nodeAt, textAt, type FieldsNode, type TreeNode } from '../tree.ts';
 
 /** @returns what is wrong; undefined if the object is valid */
 type ObjectCheck = (object: FieldsNode) => string | undefined;

@@ -12,8 +12,8 @@ import {
   SELF_DESCRIBED,
   toFloat16,
   TRUE,
+  type Latin1,
 } from './cbor-format.ts';
-import type { Latin1 } from './cbor-format.ts';
 import { MalformedObject } from './errors.ts';
 import { JsonReader } from './json-reader.ts';
 import { fromUtf8 } from './utf8.ts';

@@ -5,8 +5,21 @@
  */
 import { builtinKinds, customResourceSchema, isCustom } from '../schema/schema.ts';
 import type { Schema } from '../schema/types.ts';
-import { ANY, bool, bytes, entrySchema, isFolded, list, NULL, number, string, textAt } from '../tree.ts';
-import type { FieldsNode, LeafNode, TreeNode } from '../tree.ts';
+import {
+  ANY,
+  bool,
+  bytes,
+  entrySchema,
+  isFolded,
+  list,
+  NULL,
+  number,
+  string,
+  textAt,
+  type FieldsNode,
+  type LeafNode,
+  type TreeNode,
+} from '../tree.ts';
 import { JsonReader } from './json-reader.ts';
 import { apiGroupOf } from './api-group.ts';
 import type { DecodedObject } from './types.ts';

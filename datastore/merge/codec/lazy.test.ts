@@ -1,8 +1,7 @@
 import { expect, test } from '@jest/globals';
 import { corpus } from '../testing/corpus.ts';
 import { equal, replaceAt, string } from '../tree.ts';
-import { decode, decodeLazily, encode } from './codec.ts';
-import type { DecodedObject } from './codec.ts';
+import { decode, decodeLazily, encode, type DecodedObject } from './codec.ts';
 
 const renamed = (object: DecodedObject): DecodedObject => ({
   ...object,

@@ -4,11 +4,9 @@
  */
 import { ProtobufWriter } from '../../base/protobuf-writer.ts';
 import type { ScalarType, Schema, SchemaField, StructType } from '../schema/types.ts';
-import { entrySchema, isFolded, isUnknownKey } from '../tree.ts';
-import type { LeafNode, TreeNode } from '../tree.ts';
+import { entrySchema, isFolded, isUnknownKey, type LeafNode, type TreeNode } from '../tree.ts';
 import { writeLeafMessage } from './leaves.ts';
-import { layoutOf } from './protobuf-layout.ts';
-import type { ProtobufLayout } from './protobuf-layout.ts';
+import { layoutOf, type ProtobufLayout } from './protobuf-layout.ts';
 import { MAGIC } from './protobuf.ts';
 import type { DecodedObject } from './types.ts';
 import { compareUtf8 } from './utf8.ts';

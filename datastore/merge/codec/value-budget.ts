@@ -6,8 +6,7 @@
  * they stay bytes, and merge as one value each (docs/merging.md#large-objects). Which fields are folded
  * depends only on the bytes of the object, so it is the same at all replicas.
  */
-import type { FieldsNode } from '../tree.ts';
-import { isFolded, nodeAt } from '../tree.ts';
+import { isFolded, nodeAt, type FieldsNode } from '../tree.ts';
 import { MalformedObject } from './errors.ts';
 import { limits } from './limits.ts';
 

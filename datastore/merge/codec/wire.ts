@@ -1,6 +1,5 @@
 /** Protobuf's wire format: a reader that checks every bound, and what the codec writes of a message. */
-import { varintBytesMax } from '../../base/protobuf-writer.ts';
-import type { ProtobufWriter } from '../../base/protobuf-writer.ts';
+import { varintBytesMax, type ProtobufWriter } from '../../base/protobuf-writer.ts';
 import { MalformedObject } from './errors.ts';
 
 export const VARINT = 0;

@@ -14,20 +14,18 @@ import {
   LONG_VALUE_BYTES,
   OPEN_BRACE,
   OPEN_BRACKET,
+  type JsonSpan,
 } from '../codec/json-bytes.ts';
-import type { JsonSpan } from '../codec/json-bytes.ts';
 import { readJson } from '../codec/json.ts';
 import { sameBytes } from '../codec/same-bytes.ts';
 import { fromUtf8 } from '../codec/utf8.ts';
 import { budgetOfDiff } from '../codec/value-budget.ts';
 import type { ChangeRecorder } from './tree.ts';
 import { childPath, elementPath } from '../dots.ts';
-import { ANY_ELEMENT, rulesBelow } from '../policy/compiled-policy.ts';
-import type { PathRules } from '../policy/compiled-policy.ts';
+import { ANY_ELEMENT, rulesBelow, type PathRules } from '../policy/compiled-policy.ts';
 import type { ListType, Schema } from '../schema/types.ts';
 import { fieldGroupOf, hasFields, hasIndependentFields, isValueByRule, listTypeOf } from '../shape.ts';
-import { EMPTY, entrySchema, equal, fields } from '../tree.ts';
-import type { TreeNode } from '../tree.ts';
+import { EMPTY, entrySchema, equal, fields, type TreeNode } from '../tree.ts';
 import { FieldGroups } from './field-groups.ts';
 
 const METADATA = 'metadata';

@@ -3,8 +3,12 @@
  * policy. Worked out once per kind.
  */
 import { ANY, unknownKey } from '../tree.ts';
-import { ANY_ELEMENT, rulesBelow } from '../policy/compiled-policy.ts';
-import type { CompiledKindPolicy, PathRules } from '../policy/compiled-policy.ts';
+import {
+  ANY_ELEMENT,
+  rulesBelow,
+  type CompiledKindPolicy,
+  type PathRules,
+} from '../policy/compiled-policy.ts';
 import { layoutOf } from '../codec/protobuf-layout.ts';
 import { fieldGroupOf, hasIndependentFields, isAlwaysValue, listTypeOf } from '../shape.ts';
 import type { ListType, Schema, SchemaField, StructType } from '../schema/types.ts';

@@ -11,13 +11,11 @@ import { limits } from '../codec/limits.ts';
 import { readStruct } from '../codec/protobuf.ts';
 import { sameBytes } from '../codec/same-bytes.ts';
 import { fromUtf8 } from '../codec/utf8.ts';
-import { budgetOfDiff } from '../codec/value-budget.ts';
-import type { ValueBudget } from '../codec/value-budget.ts';
+import { budgetOfDiff, type ValueBudget } from '../codec/value-budget.ts';
 import type { ChangeRecorder } from './tree.ts';
 import { childPath, elementPath } from '../dots.ts';
 import type { FieldPlan, KeyedListPlan, StructPlan } from './protobuf-plan.ts';
-import { elementKey, EMPTY } from '../tree.ts';
-import type { TreeNode } from '../tree.ts';
+import { elementKey, EMPTY, type TreeNode } from '../tree.ts';
 import { FieldGroups } from './field-groups.ts';
 
 const NO_MORE_FIELDS = Number.MAX_SAFE_INTEGER;

@@ -9,13 +9,10 @@ import { limits } from '../codec/limits.ts';
 import { childPath, Dots, sameStamp, SCANNED_PATHS_MAX, STABLE_DOT } from '../dots.ts';
 import { OWN_DOT } from '../merge-metadata.ts';
 import { PathTree } from '../path-tree.ts';
-import { rulesBelow } from '../policy/compiled-policy.ts';
-import type { CompiledKindPolicy, PathRules } from '../policy/compiled-policy.ts';
+import { rulesBelow, type CompiledKindPolicy, type PathRules } from '../policy/compiled-policy.ts';
 import type { Schema } from '../schema/types.ts';
-import { divide, hasFoldedParts, shapeOf } from '../shape.ts';
-import type { ShapePart } from '../shape.ts';
-import { entrySchema, equal, nodeAt } from '../tree.ts';
-import type { TreeNode } from '../tree.ts';
+import { divide, hasFoldedParts, shapeOf, type ShapePart } from '../shape.ts';
+import { entrySchema, equal, nodeAt, type TreeNode } from '../tree.ts';
 import { listUnchangedFields } from './unchanged-fields.ts';
 
 /** Of an object that the write creates. */

@@ -10,10 +10,8 @@ import { Dots } from '../dots.ts';
 import { OWN_DOT } from '../merge-metadata.ts';
 import type { PathRules } from '../policy/compiled-policy.ts';
 import type { Schema } from '../schema/types.ts';
-import { divide, shapeOf } from '../shape.ts';
-import type { ShapePart } from '../shape.ts';
-import { equal, isFolded } from '../tree.ts';
-import type { FieldsNode, TreeNode } from '../tree.ts';
+import { divide, shapeOf, type ShapePart } from '../shape.ts';
+import { equal, isFolded, type FieldsNode, type TreeNode } from '../tree.ts';
 
 /** In UTF-8, a character can take three bytes. */
 const LISTED_CHARACTERS_MAX = limits.changes_bytes_max / 3;

@@ -2,14 +2,11 @@
  * What a merged object keeps of all sides, where rules for single fields cannot say it. A policy names them
  * under `keeps`. They apply whether the object has merged by field or as a whole.
  */
-import { compareStamps } from '../../base/stamp.ts';
-import type { Stamp } from '../../base/stamp.ts';
-import { childPath, STABLE_DOT } from '../dots.ts';
-import type { Dots } from '../dots.ts';
+import { compareStamps, type Stamp } from '../../base/stamp.ts';
+import { childPath, STABLE_DOT, type Dots } from '../dots.ts';
 import type { Decision } from '../resolve/decision.ts';
 import { contentKey } from '../shape.ts';
-import { EMPTY, equal, nodeAt, replaceAt, string, textAt } from '../tree.ts';
-import type { FieldsNode, TreeNode } from '../tree.ts';
+import { EMPTY, equal, nodeAt, replaceAt, string, textAt, type FieldsNode, type TreeNode } from '../tree.ts';
 import { withCountedPods } from './job-status.ts';
 
 /** One of the versions of an object that were merged. */

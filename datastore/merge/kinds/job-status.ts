@@ -2,8 +2,18 @@
  * The status of a Job is the only record of its progress: the controller counts each pod once, and never
  * looks at a finished Job again. So a merge must not take back what either side has counted or concluded.
  */
-import { equal, itemsAt, list, nodeAt, number, replaceAt, string, textAt } from '../tree.ts';
-import type { FieldsNode, TreeNode } from '../tree.ts';
+import {
+  equal,
+  itemsAt,
+  list,
+  nodeAt,
+  number,
+  replaceAt,
+  string,
+  textAt,
+  type FieldsNode,
+  type TreeNode,
+} from '../tree.ts';
 import { countIndexes, formatIndexes, parseIndexes, withoutIndexes } from './index-ranges.ts';
 
 const UNCOUNTED = 'uncountedTerminatedPods';

@@ -5,8 +5,7 @@ import type { EncodedHead } from '../heads.ts';
 import { defaultMergerOptions, Merger } from '../merger.ts';
 import { parsePolicy } from '../policy/file.ts';
 import { releasedPolicy } from '../policy/released-policy.ts';
-import { changeObject, merge, sample, valueAt, write } from '../testing/changes.ts';
-import type { ObjectChanges } from '../testing/changes.ts';
+import { changeObject, merge, sample, valueAt, write, type ObjectChanges } from '../testing/changes.ts';
 import { formatIndexes, parseIndexes, withoutIndexes } from './index-ranges.ts';
 
 const merger = new Merger();

@@ -3,8 +3,7 @@
  * and the other's for nothing. The controllers of both sites make a Job for each tick of a CronJob, for
  * example, but only one site may be able to run it.
  */
-import { itemsAt, nodeAt, textAt } from '../tree.ts';
-import type { FieldsNode } from '../tree.ts';
+import { itemsAt, nodeAt, textAt, type FieldsNode } from '../tree.ts';
 import { countAt, trueCondition } from './job-status.ts';
 
 /** The object with the higher rank wins. */

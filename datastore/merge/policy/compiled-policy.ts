@@ -2,8 +2,7 @@
 import { createHash } from 'node:crypto';
 import type { DecodedObject } from '../codec/types.ts';
 import { isCustom } from '../schema/schema.ts';
-import type { MergeMethod } from './rules.ts';
-import { methodOf } from './rules.ts';
+import { methodOf, type MergeMethod } from './rules.ts';
 import type { KindPolicy, Policy } from './types.ts';
 
 /** The rules for one path of an object and for the paths below it. */

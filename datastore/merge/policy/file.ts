@@ -7,8 +7,7 @@ import { load } from 'js-yaml';
 import { checks } from '../checks/checks.ts';
 import { guarantees } from '../kinds/guarantees.ts';
 import { preferences } from '../kinds/preferences.ts';
-import { allRules, methodOf } from './rules.ts';
-import type { FieldRule } from './rules.ts';
+import { allRules, methodOf, type FieldRule } from './rules.ts';
 import { defaultPolicy } from './default-policy.ts';
 import type { KindPolicy, Policy } from './types.ts';
 

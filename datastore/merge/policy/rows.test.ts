@@ -3,8 +3,15 @@ import { describe, expect, test } from '@jest/globals';
 import { logId } from '../../base/stamp.ts';
 import { encode } from '../codec/codec.ts';
 import { defaultMergerOptions, Merger } from '../merger.ts';
-import { changeObject, valueAt, merge, sample, write } from '../testing/changes.ts';
-import type { ObjectChanges, StoredFormat } from '../testing/changes.ts';
+import {
+  changeObject,
+  valueAt,
+  merge,
+  sample,
+  write,
+  type ObjectChanges,
+  type StoredFormat,
+} from '../testing/changes.ts';
 import { examples } from '../testing/examples.ts';
 import { mustDecode } from '../testing/objects.ts';
 import { defaultPolicy } from './default-policy.ts';

@@ -3,8 +3,7 @@ import { logId } from '../../base/stamp.ts';
 import { Merger } from '../merger.ts';
 import { merge, write } from '../testing/changes.ts';
 import { CompiledPolicy } from './compiled-policy.ts';
-import { allRules } from './rules.ts';
-import type { FieldRule, parameterRules, SimpleRule } from './rules.ts';
+import { allRules, type FieldRule, type parameterRules, type SimpleRule } from './rules.ts';
 
 interface RuleExample {
   /** By path. The values below are those of `spec.x`. */

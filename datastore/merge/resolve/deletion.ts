@@ -3,14 +3,12 @@
  * except those marked `light` in the policy. If the deletion was requested on one side, the object waits for
  * the finalizers of all sides, and is deleted once the last one has been removed, as at kube-apiserver.
  */
-import type { Context, Stamp } from '../../base/stamp.ts';
-import { compareStamps, inContext } from '../../base/stamp.ts';
+import { compareStamps, inContext, type Context, type Stamp } from '../../base/stamp.ts';
 import type { DecodedObject } from '../codec/types.ts';
 import { childPath, Dots, elementPath, isSameChange, sameStamp } from '../dots.ts';
 import { isSmaller } from '../numbers.ts';
 import { contentKey } from '../shape.ts';
-import { equal, itemsAt, list, nodeAt, replaceAt, string } from '../tree.ts';
-import type { FieldsNode, TreeNode } from '../tree.ts';
+import { equal, itemsAt, list, nodeAt, replaceAt, string, type FieldsNode, type TreeNode } from '../tree.ts';
 
 /** A head that holds an object. */
 export interface ObjectHead {

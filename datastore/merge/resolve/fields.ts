@@ -3,18 +3,23 @@
  * has in its context but no longer carries was replaced or removed by that head, and is dropped; of the rest
  * the highest wins. The result depends only on the heads, not on their order.
  */
-import type { Context, Stamp } from '../../base/stamp.ts';
-import { compareStamps, inContext } from '../../base/stamp.ts';
+import { compareStamps, inContext, type Context, type Stamp } from '../../base/stamp.ts';
 import { limits } from '../codec/limits.ts';
 import { Dots, isSameChange, sameStamp, STABLE_DOT } from '../dots.ts';
 import type { Decision, DecisionRule } from './decision.ts';
 import type { PathRules } from '../policy/compiled-policy.ts';
 import type { ValueMethod } from '../policy/rules.ts';
 import type { Schema } from '../schema/types.ts';
-import { contentKey, elementsOf, hasFoldedParts, partsOf, shapeOf } from '../shape.ts';
-import type { ElementsShape, ShapePart } from '../shape.ts';
-import { EMPTY, equal, isFolded } from '../tree.ts';
-import type { FieldsNode, ListNode, TreeNode } from '../tree.ts';
+import {
+  contentKey,
+  elementsOf,
+  hasFoldedParts,
+  partsOf,
+  shapeOf,
+  type ElementsShape,
+  type ShapePart,
+} from '../shape.ts';
+import { EMPTY, equal, isFolded, type FieldsNode, type ListNode, type TreeNode } from '../tree.ts';
 import { DotIndex, ShortPaths } from './short-paths.ts';
 
 /** Longer paths of conflicts stay abbreviated. */

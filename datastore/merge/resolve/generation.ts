@@ -3,8 +3,7 @@
  * is the same. So a merge that changes what an object asks for must raise it.
  */
 import { incremented, isLarger } from '../numbers.ts';
-import { equal, fields, nodeAt, number, replaceAt, bool } from '../tree.ts';
-import type { FieldsNode, TreeNode } from '../tree.ts';
+import { equal, fields, nodeAt, number, replaceAt, bool, type FieldsNode, type TreeNode } from '../tree.ts';
 
 const GENERATION = ['metadata', 'generation'];
 

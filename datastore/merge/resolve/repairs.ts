@@ -1,17 +1,24 @@
 /** Makes merged objects valid where that takes less than the loss of a whole write. */
-import { compareStamps } from '../../base/stamp.ts';
-import type { Stamp } from '../../base/stamp.ts';
-import { tiesOf } from '../validity/ties.ts';
-import type { Tie } from '../validity/ties.ts';
+import { compareStamps, type Stamp } from '../../base/stamp.ts';
+import { tiesOf, type Tie } from '../validity/ties.ts';
 import { isKnownValid } from '../validity/validity.ts';
 import { childPath, STABLE_DOT } from '../dots.ts';
 import { groupKindOf } from '../policy/compiled-policy.ts';
 import { contentKey } from '../shape.ts';
-import { equal, fields, isFolded, list, nodeAt, replaceAt, string, textAt } from '../tree.ts';
-import type { FieldsNode, TreeNode } from '../tree.ts';
+import {
+  equal,
+  fields,
+  isFolded,
+  list,
+  nodeAt,
+  replaceAt,
+  string,
+  textAt,
+  type FieldsNode,
+  type TreeNode,
+} from '../tree.ts';
 import type { Decision } from './decision.ts';
-import { finalizersOf } from './deletion.ts';
-import type { ObjectHead } from './deletion.ts';
+import { finalizersOf, type ObjectHead } from './deletion.ts';
 
 /**
  * What the heads merge to by field, repaired if need be.

@@ -5,19 +5,22 @@
  * are stable.
  */
 import { expect, test } from '@jest/globals';
-import type { Stamp } from '../../base/stamp.ts';
-import { compareStamps, inContext, logId } from '../../base/stamp.ts';
+import { compareStamps, inContext, logId, type Stamp } from '../../base/stamp.ts';
 import { diffObjects, newObjectDots } from '../diff/tree.ts';
 import { Dots } from '../dots.ts';
-import { DELETED, resolveHeads } from './resolve.ts';
-import type { DecodedHead, Resolution } from './resolve.ts';
+import { DELETED, resolveHeads, type DecodedHead, type Resolution } from './resolve.ts';
 import { deletionsOf, stillToName } from '../known-deletions.ts';
 import { decodeDeletions, decodeMetadata, encodeDeletions, encodeMetadata } from '../merge-metadata.ts';
 import { CompiledPolicy } from '../policy/compiled-policy.ts';
 import { defaultPolicy } from '../policy/default-policy.ts';
 import { mustDecode, deployment, fieldsOf } from '../testing/objects.ts';
-import { deletedAfter, evaluatePlain, writtenOver } from '../testing/plain.ts';
-import type { PlainHead, PlainObject } from '../testing/plain.ts';
+import {
+  deletedAfter,
+  evaluatePlain,
+  writtenOver,
+  type PlainHead,
+  type PlainObject,
+} from '../testing/plain.ts';
 
 const policy = new CompiledPolicy({
   ...defaultPolicy,

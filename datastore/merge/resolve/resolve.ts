@@ -3,28 +3,38 @@
  * the order in which they arrived, not on the replica that computes it, and not on whether a merge record was
  * written in between.
  */
-import type { Context, Stamp } from '../../base/stamp.ts';
-import { compareStamps, inContext } from '../../base/stamp.ts';
+import { compareStamps, inContext, type Context, type Stamp } from '../../base/stamp.ts';
 import { checks } from '../checks/checks.ts';
 import type { DecodedObject } from '../codec/types.ts';
 import type { Decision } from './decision.ts';
 import { childPath, Dots, elementPath, sameStamp } from '../dots.ts';
 import type { KnownDeletion } from '../merge-metadata.ts';
-import { finalizerDot, finalizersOf, isDeletionComplete, withMergedTermination } from './deletion.ts';
-import type { ObjectHead } from './deletion.ts';
-import { mergeFields } from './fields.ts';
-import type { MergedFields } from './fields.ts';
+import {
+  finalizerDot,
+  finalizersOf,
+  isDeletionComplete,
+  withMergedTermination,
+  type ObjectHead,
+} from './deletion.ts';
+import { mergeFields, type MergedFields } from './fields.ts';
 import { withNewGeneration, withRisingGeneration } from './generation.ts';
 import { validated, withOneCascade } from './repairs.ts';
 import { chooseUid, wholeWinner } from './winners.ts';
-import { guarantees } from '../kinds/guarantees.ts';
-import type { MergedTree } from '../kinds/guarantees.ts';
-import { groupKindOf } from '../policy/compiled-policy.ts';
-import type { CompiledPolicy } from '../policy/compiled-policy.ts';
+import { guarantees, type MergedTree } from '../kinds/guarantees.ts';
+import { groupKindOf, type CompiledPolicy } from '../policy/compiled-policy.ts';
 import { contentKey } from '../shape.ts';
 import type { MergeTable } from '../tables.ts';
-import { equal, list, nodeAt, number, replaceAt, string, textAt } from '../tree.ts';
-import type { FieldsNode, TreeNode } from '../tree.ts';
+import {
+  equal,
+  list,
+  nodeAt,
+  number,
+  replaceAt,
+  string,
+  textAt,
+  type FieldsNode,
+  type TreeNode,
+} from '../tree.ts';
 
 export interface DecodedHead {
   readonly stamp: Stamp;

@@ -4,8 +4,7 @@
  * begin. That does not change the merged value.
  */
 import { createHash } from 'node:crypto';
-import { compareStamps } from '../../base/stamp.ts';
-import type { Stamp } from '../../base/stamp.ts';
+import { compareStamps, type Stamp } from '../../base/stamp.ts';
 import type { Dots } from '../dots.ts';
 import { isChildOf } from '../path-tree.ts';
 

@@ -1,10 +1,8 @@
 /** Which head wins as a whole: of objects with one name, and of versions that cannot be combined. */
-import type { LogId, Stamp } from '../../base/stamp.ts';
-import { compareStamps, inContext, slotOf } from '../../base/stamp.ts';
+import { compareStamps, inContext, slotOf, type LogId, type Stamp } from '../../base/stamp.ts';
 import { preferences } from '../kinds/preferences.ts';
 import type { CompiledPolicy } from '../policy/compiled-policy.ts';
-import { equal, nodeAt } from '../tree.ts';
-import type { TreeNode } from '../tree.ts';
+import { equal, nodeAt, type TreeNode } from '../tree.ts';
 import type { Decision } from './decision.ts';
 import type { ObjectHead } from './deletion.ts';
 

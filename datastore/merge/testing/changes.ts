@@ -3,8 +3,19 @@ import { encode } from '../codec/codec.ts';
 import type { EncodedHead, MergeResult } from '../heads.ts';
 import type { Merger } from '../merger.ts';
 import { detectKind } from '../detect-kind.ts';
-import type { FieldsNode, LeafNode, ListNode, TreeNode } from '../tree.ts';
-import { bool, bytes, fields, list, number, string, NULL } from '../tree.ts';
+import {
+  bool,
+  bytes,
+  fields,
+  list,
+  number,
+  string,
+  NULL,
+  type FieldsNode,
+  type LeafNode,
+  type ListNode,
+  type TreeNode,
+} from '../tree.ts';
 import type { Stamp } from '../../base/stamp.ts';
 import { corpus, testdata } from './corpus.ts';
 import { mustDecode } from './objects.ts';

@@ -3,8 +3,7 @@
  * has its own dot, stable or not. An object is a flat map of fields. `u` is the uid, `E:x` the presence of a
  * list element, `E:x.f` a field in it, `F:x` a finalizer, `n` a counter.
  */
-import type { Context, Stamp } from '../../base/stamp.ts';
-import { compareStamps, inContext, slotOf } from '../../base/stamp.ts';
+import { compareStamps, inContext, slotOf, type Context, type Stamp } from '../../base/stamp.ts';
 
 export interface PlainField {
   readonly dot: Stamp;

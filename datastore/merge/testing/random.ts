@@ -1,7 +1,6 @@
 /** Random changes of objects. The same seed gives the same changes. */
 import { decode, encode } from '../codec/codec.ts';
-import type { FieldsNode, TreeNode } from '../tree.ts';
-import { bool, number, string } from '../tree.ts';
+import { bool, number, string, type FieldsNode, type TreeNode } from '../tree.ts';
 
 /** Random numbers (xorshift). */
 export function draws(seed: number): (below: number) => number {

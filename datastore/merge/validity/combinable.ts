@@ -5,11 +5,19 @@
  * The conditions follow the validation of Kubernetes 1.36 (`pkg/apis/GROUP/validation`), and
  * e2e/kubernetes/validity tests them against kube-apiserver. They are part of the merge rules.
  */
-import { isFolded, nodeAt, textAt } from '../tree.ts';
-import type { TreeNode } from '../tree.ts';
+import { isFolded, nodeAt, textAt, type TreeNode } from '../tree.ts';
 import { checks } from '../checks/checks.ts';
-import { anyOf, either, needs, together, unchanged, valuesAt, when } from './conditions.ts';
-import type { Precondition, Path } from './conditions.ts';
+import {
+  anyOf,
+  either,
+  needs,
+  together,
+  unchanged,
+  valuesAt,
+  when,
+  type Precondition,
+  type Path,
+} from './conditions.ts';
 import { inContainers, podStructs } from './pods.ts';
 import { annotationsFit, dataFits } from './sizes.ts';
 

@@ -6,8 +6,7 @@
  */
 import type { Schema } from '../schema/types.ts';
 import { contentKey } from '../shape.ts';
-import { elementKey, entrySchema, isFolded } from '../tree.ts';
-import type { FieldsNode, TreeNode } from '../tree.ts';
+import { elementKey, entrySchema, isFolded, type FieldsNode, type TreeNode } from '../tree.ts';
 
 /** A merged struct that no sibling has, and the versions that it was made of. */
 export interface Combination {

@@ -1,6 +1,5 @@
 /** Reads from a CustomResourceDefinition which fields it validates together (ties.ts). */
-import { markOf } from './ties.ts';
-import type { Tie } from './ties.ts';
+import { markOf, type Tie } from './ties.ts';
 
 /** Every update carries the marks. Beyond this, each field of the first level counts as one value. */
 const MARKS_LENGTH_MAX = 512;

@@ -1,10 +1,19 @@
 /** The part of combinable.ts about pods. It follows `pkg/apis/core/validation` of Kubernetes. */
 import { parseQuantity } from '../../base/quantity.ts';
 import { contentKey } from '../shape.ts';
-import { nodeAt, textAt } from '../tree.ts';
-import type { TreeNode } from '../tree.ts';
-import { anyOf, either, needs, together, unchanged, unique, valuesAt, when } from './conditions.ts';
-import type { Precondition, Path } from './conditions.ts';
+import { nodeAt, textAt, type TreeNode } from '../tree.ts';
+import {
+  anyOf,
+  either,
+  needs,
+  together,
+  unchanged,
+  unique,
+  valuesAt,
+  when,
+  type Precondition,
+  type Path,
+} from './conditions.ts';
 
 const CONTAINERS = /^(containers|initContainers)$/;
 const ANY_NAME = /^/;

@@ -2,8 +2,7 @@
 import { encode } from '../codec/codec.ts';
 import type { DecodedObject } from '../codec/types.ts';
 import type { TreeNode } from '../tree.ts';
-import { valuesAt } from './conditions.ts';
-import type { Precondition } from './conditions.ts';
+import { valuesAt, type Precondition } from './conditions.ts';
 
 /** Kubernetes' limit for the values of a ConfigMap or Secret. */
 const DATA_BYTES_MAX = 1_048_576;

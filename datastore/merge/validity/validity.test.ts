@@ -3,8 +3,7 @@ import { describe, expect, test } from '@jest/globals';
 import { logId } from '../../base/stamp.ts';
 import { defaultMergerOptions, Merger } from '../merger.ts';
 import { releasedPolicy } from '../policy/released-policy.ts';
-import { changeObject, merge, sample, valueAt, write } from '../testing/changes.ts';
-import type { ObjectChanges } from '../testing/changes.ts';
+import { changeObject, merge, sample, valueAt, write, type ObjectChanges } from '../testing/changes.ts';
 
 const merger = new Merger();
 

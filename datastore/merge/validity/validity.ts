@@ -4,11 +4,9 @@
  */
 import type { DecodedObject } from '../codec/types.ts';
 import type { Schema } from '../schema/types.ts';
-import { elementKey, entrySchema, equal, nodeAt } from '../tree.ts';
-import type { FieldsNode, TreeNode } from '../tree.ts';
+import { elementKey, entrySchema, equal, nodeAt, type FieldsNode, type TreeNode } from '../tree.ts';
 import { combinable } from './combinable.ts';
-import { unchanged } from './conditions.ts';
-import type { Combination, Precondition } from './conditions.ts';
+import { unchanged, type Combination, type Precondition } from './conditions.ts';
 import { fitsIntoRequest } from './sizes.ts';
 
 /** @param siblings the objects that were merged, each of which kube-apiserver has accepted */

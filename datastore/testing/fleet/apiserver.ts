@@ -2,10 +2,8 @@
  * What a carrier can notice of a kube-apiserver, for simulations, in which the real one cannot run: new uids,
  * preconditions, finalizers, admission and encryption. e2e/fleet/apiserver.ts has the real one.
  */
-import { jsonBody, jsonIn } from '../../fleet/apiserver/requests.ts';
-import type { ApiAnswer, ApiRequest } from '../../fleet/apiserver/requests.ts';
-import { read } from '../../fleet/kv.ts';
-import type { Kv, KvWrite } from '../../fleet/kv.ts';
+import { jsonBody, jsonIn, type ApiAnswer, type ApiRequest } from '../../fleet/apiserver/requests.ts';
+import { read, type Kv, type KvWrite } from '../../fleet/kv.ts';
 import { HUB_UIDS } from '../../fleet/objects/delivery-notes.ts';
 import { PREFIX } from './objects.ts';
 

@@ -1,8 +1,6 @@
 /** The objects of the corpus that cross between a site and its hub, and damaged versions of them. */
-import { builtinResources } from '../../fleet/objects/scope.ts';
-import type { ObjectPath, StoredKind } from '../../fleet/objects/scope.ts';
-import { decode, encode } from '../../merge/codec/codec.ts';
-import type { DecodedObject } from '../../merge/codec/codec.ts';
+import { builtinResources, type ObjectPath, type StoredKind } from '../../fleet/objects/scope.ts';
+import { decode, encode, type DecodedObject } from '../../merge/codec/codec.ts';
 import type { Schema } from '../../merge/schema/types.ts';
 import { corpus } from '../../merge/testing/corpus.ts';
 import {
@@ -18,8 +16,9 @@ import {
   replaceAt,
   string,
   textAt,
+  type FieldsNode,
+  type TreeNode,
 } from '../../merge/tree.ts';
-import type { FieldsNode, TreeNode } from '../../merge/tree.ts';
 import type { SimRandom } from '../sim-random.ts';
 
 export interface Sample {

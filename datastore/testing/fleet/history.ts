@@ -1,9 +1,17 @@
 /** What people have done, what each store has shown and what was logged as lost; and the checks on that. */
 import type { Kv } from '../../fleet/kv.ts';
 import type { Loss } from '../../fleet/protocol/messages.ts';
-import type { Conflict } from '../../keyspace/conflict.ts';
-import { DEPLOYMENTS, FIELDS, FIRST_VALUE, parse, PATHS, summaryOf } from './objects.ts';
-import type { Field, SimObject } from './objects.ts';
+import type { Conflict } from '../../kv/keyspace/conflict.ts';
+import {
+  DEPLOYMENTS,
+  FIELDS,
+  FIRST_VALUE,
+  parse,
+  PATHS,
+  summaryOf,
+  type Field,
+  type SimObject,
+} from './objects.ts';
 
 export const checks = {
   diverged: 'the hub and the replicas of a site end with different objects',

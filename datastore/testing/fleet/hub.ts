@@ -3,12 +3,10 @@ import { Gateway } from '../../fleet/gateway/gateway.ts';
 import { linkKeyOf, readLosses } from '../../fleet/gateway/hub-keys.ts';
 import type { Channel } from '../../fleet/protocol/messages.ts';
 import { MemoryDisk } from '../memory-disk.ts';
-import { connect, Process } from './faults.ts';
-import type { Weather } from './faults.ts';
+import { connect, Process, type Weather } from './faults.ts';
 import type { History, Place } from './history.ts';
 import { PREFIX } from './objects.ts';
-import { openSimStore } from './stores.ts';
-import type { SimStore } from './stores.ts';
+import { openSimStore, type SimStore } from './stores.ts';
 
 const LEASE_MS = 200;
 const LIMITS = { objects: 100, bytes: 1e6, roundsPerMinute: 300 };

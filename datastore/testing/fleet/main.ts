@@ -1,7 +1,6 @@
 /** `npm run simulate:fleet -- [--profile NAME] [--seed FIRST] [--count N] [--show]` */
 import { parseArgs } from 'node:util';
-import { profiles, simulateFleet } from './schedule.ts';
-import type { ProfileName } from './schedule.ts';
+import { profiles, simulateFleet, type ProfileName } from './schedule.ts';
 
 const { values } = parseArgs({
   options: {

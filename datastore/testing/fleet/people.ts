@@ -2,10 +2,18 @@
 import { read } from '../../fleet/kv.ts';
 import { SITES_ANNOTATION } from '../../fleet/objects/names.ts';
 import type { SimRandom } from '../sim-random.ts';
-import { SHARED_NAME } from './history.ts';
-import type { History, Place } from './history.ts';
-import { blank, bytesOf, FIELDS, keyOf, parse, setField, summaryOf } from './objects.ts';
-import type { Field, Stored } from './objects.ts';
+import { SHARED_NAME, type History, type Place } from './history.ts';
+import {
+  blank,
+  bytesOf,
+  FIELDS,
+  keyOf,
+  parse,
+  setField,
+  summaryOf,
+  type Field,
+  type Stored,
+} from './objects.ts';
 
 export const SHARED_KEY = keyOf('fleet--shop', SHARED_NAME);
 const AUTHORED = FIELDS.filter((field) => field !== 'status');

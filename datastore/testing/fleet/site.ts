@@ -4,18 +4,15 @@ import type { SendRequest } from '../../fleet/apiserver/requests.ts';
 import { SiteApiserver } from '../../fleet/apiserver/site-apiserver.ts';
 import { Ledger } from '../../fleet/carrier/ledger.ts';
 import { Link } from '../../fleet/carrier/link.ts';
-import { FLEET_PREFIX } from '../../fleet/kv.ts';
-import type { KvWrite } from '../../fleet/kv.ts';
+import { FLEET_PREFIX, type KvWrite } from '../../fleet/kv.ts';
 import { silent } from '../../host/log.ts';
 import { MemoryDisk } from '../memory-disk.ts';
 import { SimApiserver, SYSTEM_NAMESPACE } from './apiserver.ts';
-import { Process } from './faults.ts';
-import type { Weather } from './faults.ts';
+import { Process, type Weather } from './faults.ts';
 import type { History, Place } from './history.ts';
 import type { SimHub } from './hub.ts';
 import { PREFIX } from './objects.ts';
-import { lacksWritesOf, openSimStore, pull } from './stores.ts';
-import type { SimStore } from './stores.ts';
+import { lacksWritesOf, openSimStore, pull, type SimStore } from './stores.ts';
 
 export interface Replica extends SimStore {
   readonly name: string;

@@ -2,10 +2,9 @@
 import { storeKv } from '../../fleet/store-kv.ts';
 import type { Kv } from '../../fleet/kv.ts';
 import { silent } from '../../host/log.ts';
-import type { ConflictListener } from '../../keyspace/conflict.ts';
+import type { ConflictListener } from '../../kv/keyspace/conflict.ts';
 import { defaultMergerOptions } from '../../merge/merger.ts';
-import { decodeFrame } from '../../replica/log/frame.ts';
-import type { Frame } from '../../replica/log/frame.ts';
+import { decodeFrame, type Frame } from '../../replication/log/frame.ts';
 import { openStore } from '../../store/open-store.ts';
 import type { Store } from '../../store/store.ts';
 import type { MemoryDisk } from '../memory-disk.ts';

@@ -1,10 +1,9 @@
 /** What a real replica sends to its peers and writes to its disk: the valid inputs of several parsers. */
-import { ReplicaAdapter } from '../../gossip/replica-port.ts';
-import { replay } from '../../journal/replay.ts';
-import { Space } from '../../replica/types.ts';
-import type { Write } from '../../replica/types.ts';
+import { ReplicaAdapter } from '../../replication/gossip/replica-port.ts';
+import { replay } from '../../disk/journal/replay.ts';
+import { Space, type Write } from '../../replication/types.ts';
 import { StateMachine } from '../../store/state-machine.ts';
-import { putRequest } from '../../txn/testing/requests.ts';
+import { putRequest } from '../../kv/txn/testing/requests.ts';
 import { MemoryDisk } from '../memory-disk.ts';
 import { SimClock } from '../sim-clock.ts';
 import { SimRandom } from '../sim-random.ts';

@@ -1,11 +1,9 @@
 /** What must hold for a whole cluster, mostly after the faults, when the replicas have converged. */
-import { inContext, logName, Space } from '../../replica/types.ts';
-import type { LogId } from '../../replica/types.ts';
+import { inContext, logName, Space, type LogId } from '../../replication/types.ts';
 import { localKeys } from '../../store/compact-key.ts';
 import { logicalDigest } from '../../store/hash.ts';
 import { engineProblems } from './checks/engine.ts';
-import { stampName } from './checks/registry.ts';
-import type { KeyName, KnownRecord } from './checks/registry.ts';
+import { stampName, type KeyName, type KnownRecord } from './checks/registry.ts';
 import { check } from './checks/violation.ts';
 import { rangeRequest } from './clients/requests.ts';
 import type { WatchClient } from './clients/watch-client.ts';

@@ -20,13 +20,11 @@ import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { parseArgs } from 'node:util';
 import { isMainThread, parentPort, Worker, workerData } from 'node:worker_threads';
-import { earlierBuild, loadProgram } from './cluster/program.ts';
-import type { Program } from './cluster/program.ts';
+import { earlierBuild, loadProgram, type Program } from './cluster/program.ts';
 import { runGroupSeed } from './groups/run.ts';
 import { plantedBug } from './planted-bugs.ts';
 import { Progress } from './progress.ts';
-import { describeError, report, runSeed } from './run.ts';
-import type { RunOptions, RunResult } from './run.ts';
+import { describeError, report, runSeed, type RunOptions, type RunResult } from './run.ts';
 
 interface SeedReport {
   readonly seed: number;

@@ -4,8 +4,8 @@
  */
 import { afterEach, expect, test } from '@jest/globals';
 import { limits } from '../../base/limits.ts';
-import type { LogRecord } from '../../replica/types.ts';
-import { defaultLayout } from '../../replica/log/segment.ts';
+import type { LogRecord } from '../../replication/types.ts';
+import { defaultLayout } from '../../replication/log/segment.ts';
 import type { Store } from '../../store/store.ts';
 import { putRequest } from './clients/requests.ts';
 import { memberId } from './cluster/node-settings.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { InvariantError } from '../../replica/assert.ts';
+import { InvariantError } from '../../replication/assert.ts';
 import { Violation } from './checks/violation.ts';
 import { plantedBugs } from './planted-bugs.ts';
 import { runSeed } from './run.ts';

@@ -3,9 +3,9 @@
  * of them.
  */
 import type { Disk, DiskFile } from '../../host/host.ts';
-import type { Replication } from '../../lifecycle/replication.ts';
-import type { Report } from '../../replica/log/frame.ts';
-import { Space } from '../../replica/types.ts';
+import type { Replication } from '../../server/lifecycle/replication.ts';
+import type { Report } from '../../replication/log/frame.ts';
+import { Space } from '../../replication/types.ts';
 import type { Store } from '../../store/store.ts';
 import type { PlantedBug } from './cluster/planted-bug.ts';
 

@@ -8,8 +8,7 @@ import { parseArgs } from 'node:util';
 import { edgestoreCluster } from '../../support/edgestore.ts';
 import { TempDir } from '../../support/temp.ts';
 import { measureCapacity } from './measure.ts';
-import { capacityTables, writeCapacityReport } from './report.ts';
-import type { Capacity } from './report.ts';
+import { capacityTables, writeCapacityReport, type Capacity } from './report.ts';
 import { workloads } from './workloads.ts';
 
 const { values } = parseArgs({

@@ -3,8 +3,7 @@ import { createHistogram } from 'node:perf_hooks';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Cluster } from '../../support/member.ts';
 import { CpuGroup, cpuSecondsOf } from './cpu-group.ts';
-import { CORES } from './report.ts';
-import type { Capacity } from './report.ts';
+import { CORES, type Capacity } from './report.ts';
 import type { Workload } from './workloads.ts';
 
 /** For each replica, without a limit: V8 must have compiled the code before the measurement. */

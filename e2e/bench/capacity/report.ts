@@ -1,8 +1,7 @@
 /** The tables and the plot of the capacities. */
 import { drawPlot, svgDocument } from '../../support/plot.ts';
 import { writeReport } from '../../support/reports.ts';
-import { workloads } from './workloads.ts';
-import type { Workload } from './workloads.ts';
+import { workloads, type Workload } from './workloads.ts';
 
 /** The limit of each replica. */
 export const CORES = 0.3;

@@ -1,6 +1,6 @@
 /** The run with Kubernetes: how long it takes to bind the pods of a Deployment, and where the time goes. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { parseExposition } from '../../../datastore/admin/exposition.ts';
+import { parseExposition } from '../../../datastore/cli/exposition.ts';
 import { ControlPlane } from '../../kubernetes/control-plane.ts';
 import type { KubeApi } from '../../kubernetes/kube-api.ts';
 import { createDeployment, createNodes, scale } from '../../kubernetes/scenario.ts';

@@ -18,8 +18,7 @@ import { REPORTS } from '../../support/reports.ts';
 import { TempDir } from '../../support/temp.ts';
 import { releaseLauncher } from '../release-launcher.ts';
 import { report, SYSTEMS } from './report.ts';
-import { MACHINE, Results } from './results.ts';
-import type { ExperimentRun } from './results.ts';
+import { MACHINE, Results, type ExperimentRun } from './results.ts';
 import { execute } from './runs.ts';
 
 const { values } = parseArgs({

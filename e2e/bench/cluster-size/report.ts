@@ -1,6 +1,5 @@
 /** The tables and plots of the experiment. */
-import { drawPlot, svgDocument } from '../../support/plot.ts';
-import type { Plot } from '../../support/plot.ts';
+import { drawPlot, svgDocument, type Plot } from '../../support/plot.ts';
 import type { System } from '../round.ts';
 import { median } from '../table.ts';
 import type { Outcomes, RunResult } from './results.ts';

@@ -1,5 +1,5 @@
 /** The latencies of an apiserver's requests between two scrapes of its metrics. */
-import type { ScrapedSeries } from '../../../datastore/admin/exposition.ts';
+import type { ScrapedSeries } from '../../../datastore/cli/exposition.ts';
 
 export interface RequestTimes {
   readonly count: number;

@@ -4,8 +4,7 @@ import { startDivided } from '../../kubernetes/divided-stores.ts';
 import type { KubeApi } from '../../kubernetes/kube-api.ts';
 import { CpuGroup, cpuSecondsOf } from '../capacity/cpu-group.ts';
 import { figure, markdownTable } from './pages.ts';
-import { progress } from './part.ts';
-import type { BenchOptions, Findings } from './part.ts';
+import { progress, type BenchOptions, type Findings } from './part.ts';
 
 /**
  * For each store. The apiserver needs several times a store's processor time for a write, so on a small

@@ -1,16 +1,13 @@
 /** The memory of one member, the time that it takes to start, and what overwrites cost its disk. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Cluster } from '../../support/member.ts';
-import type { EtcdLike } from '../../support/member.ts';
+import { Cluster, type EtcdLike } from '../../support/member.ts';
 import { TempDir } from '../../support/temp.ts';
 import { Device } from '../flash/device.ts';
 import { anonymousMiB, memoryMiB, peakMiB } from '../footprint/memory.ts';
 import { Objects } from '../footprint/objects.ts';
 import { median } from '../table.ts';
-import { comparisonTable, figure } from './pages.ts';
-import type { Comparison } from './pages.ts';
-import { progress } from './part.ts';
-import type { BenchOptions, Findings } from './part.ts';
+import { comparisonTable, figure, type Comparison } from './pages.ts';
+import { progress, type BenchOptions, type Findings } from './part.ts';
 
 export const FOOTPRINT_STEPS = ['memory', 'start', 'overwrites'];
 

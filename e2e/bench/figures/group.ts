@@ -1,7 +1,6 @@
 /** A group of three beside etcd's three members, which promise their clients the same. */
 import { Rpc } from '../../robustness/shared/rpc.ts';
-import { Cluster } from '../../support/member.ts';
-import type { Launcher } from '../../support/member.ts';
+import { Cluster, type Launcher } from '../../support/member.ts';
 import { TempDir } from '../../support/temp.ts';
 import { until } from '../../support/until.ts';
 import { benchmark, RANGE_KEY } from '../benchmark.ts';
@@ -13,8 +12,7 @@ import { median } from '../table.ts';
 import { leader } from '../wan/phases.ts';
 import { Sites } from '../wan/sites.ts';
 import { comparisonTable, figure, markdownTable } from './pages.ts';
-import { progress } from './part.ts';
-import type { BenchOptions, Findings } from './part.ts';
+import { progress, type BenchOptions, type Findings } from './part.ts';
 
 const GROUP = ['--group=a'];
 const PUTS: BenchCase = { id: 'puts', op: 'put', clients: 200, conns: 21, total: 10_000, valueBytes: 1_024 };

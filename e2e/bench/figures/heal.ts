@@ -2,15 +2,13 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Launcher } from '../../support/member.ts';
 import { until } from '../../support/until.ts';
-import { inParallel } from '../traffic/apiserver.ts';
-import type { Apiserver } from '../traffic/apiserver.ts';
+import { inParallel, type Apiserver } from '../traffic/apiserver.ts';
 import { nodeLease } from '../traffic/objects.ts';
 import { NODE_COUNT, Pod, PODS, Stage } from '../traffic/pods.ts';
 import { times } from '../traffic/template.ts';
 import { startTestbed } from '../traffic/testbed.ts';
 import { figure, markdownTable } from './pages.ts';
-import { progress } from './part.ts';
-import type { BenchOptions, Findings } from './part.ts';
+import { progress, type BenchOptions, type Findings } from './part.ts';
 
 /** Long enough that the rules for an absent site apply. */
 const PARTITION_MS = 6_000;

@@ -1,7 +1,6 @@
 /** What reaches the disk under an idle Kubernetes. `npm run bench:flash` has more setups. */
 import { openCalls } from '../calls.ts';
-import { edgestore, etcd, metric } from '../flash/stores.ts';
-import type { StartStore } from '../flash/stores.ts';
+import { edgestore, etcd, metric, type StartStore } from '../flash/stores.ts';
 import { CYCLE_S, Workload } from '../flash/workload.ts';
 import { comparisonTable } from './pages.ts';
 import type { BenchOptions, Findings } from './part.ts';

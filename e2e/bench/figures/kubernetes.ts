@@ -13,8 +13,7 @@ import { median } from '../table.ts';
 import { leader } from '../wan/phases.ts';
 import { Sites } from '../wan/sites.ts';
 import { figure, markdownTable } from './pages.ts';
-import { progress } from './part.ts';
-import type { BenchOptions, Findings } from './part.ts';
+import { progress, type BenchOptions, type Findings } from './part.ts';
 
 /** One way, between any two members. */
 const DELAYS_MS = [0, 25, 100];

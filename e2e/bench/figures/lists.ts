@@ -2,13 +2,11 @@
 import { ControlPlane } from '../../kubernetes/control-plane.ts';
 import type { KubeApi } from '../../kubernetes/kube-api.ts';
 import { Rpc } from '../../robustness/shared/rpc.ts';
-import { Cluster } from '../../support/member.ts';
-import type { Launcher } from '../../support/member.ts';
+import { Cluster, type Launcher } from '../../support/member.ts';
 import { TempDir } from '../../support/temp.ts';
 import { median } from '../table.ts';
 import { comparisonTable, figure } from './pages.ts';
-import { progress } from './part.ts';
-import type { BenchOptions, Findings } from './part.ts';
+import { progress, type BenchOptions, type Findings } from './part.ts';
 
 const OBJECTS = 100_000;
 const WARM_UP_OBJECTS = 10_000;

@@ -5,8 +5,7 @@ import { measureCapacity } from '../capacity/measure.ts';
 import { CORES } from '../capacity/report.ts';
 import { WRITES } from '../capacity/workloads.ts';
 import { figure } from './pages.ts';
-import { progress } from './part.ts';
-import type { BenchOptions, Findings } from './part.ts';
+import { progress, type BenchOptions, type Findings } from './part.ts';
 
 const ROUND_S = 3;
 

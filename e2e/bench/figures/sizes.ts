@@ -11,8 +11,7 @@ import { median } from '../table.ts';
 import { leader } from '../wan/phases.ts';
 import { Sites } from '../wan/sites.ts';
 import { figure } from './pages.ts';
-import { progress } from './part.ts';
-import type { BenchOptions, Findings } from './part.ts';
+import { progress, type BenchOptions, type Findings } from './part.ts';
 
 const MEMBERS = [1, 3, 5, 7];
 const DELAYS_MS = [0, 25];

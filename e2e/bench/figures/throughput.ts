@@ -1,14 +1,10 @@
 /** Puts, ranges and watch events under etcd's load generator. The systems take turns. */
 import type { Launcher } from '../../support/member.ts';
-import { CASES, SETUPS } from '../cases.ts';
-import type { BenchCase } from '../cases.ts';
-import { runRound } from '../round.ts';
-import type { Sample } from '../round.ts';
+import { CASES, SETUPS, type BenchCase } from '../cases.ts';
+import { runRound, type Sample } from '../round.ts';
 import { median } from '../table.ts';
-import { comparisonTable, figure } from './pages.ts';
-import type { Comparison } from './pages.ts';
-import { progress } from './part.ts';
-import type { BenchOptions, Findings } from './part.ts';
+import { comparisonTable, figure, type Comparison } from './pages.ts';
+import { progress, type BenchOptions, type Findings } from './part.ts';
 import { timesToAllWatchers } from './watchers.ts';
 
 /** Numbers of operations, by the id of the case. */

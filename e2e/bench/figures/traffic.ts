@@ -3,8 +3,7 @@ import type { Launcher } from '../../support/member.ts';
 import { Load } from '../traffic/load.ts';
 import { startTestbed } from '../traffic/testbed.ts';
 import { figure, markdownTable } from './pages.ts';
-import { progress } from './part.ts';
-import type { BenchOptions, Findings } from './part.ts';
+import { progress, type BenchOptions, type Findings } from './part.ts';
 
 /** Until then V8 still compiles, and the logs are not collected yet. */
 const WARM_UP_WRITES = 20_000;

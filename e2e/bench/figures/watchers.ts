@@ -1,8 +1,7 @@
 /** Whether a server sends every event to very many watchers, and how long that takes. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Rpc } from '../../robustness/shared/rpc.ts';
-import { Cluster } from '../../support/member.ts';
-import type { Launcher } from '../../support/member.ts';
+import { Cluster, type Launcher } from '../../support/member.ts';
 import { TempDir } from '../../support/temp.ts';
 import { watch } from '../calls.ts';
 import { median } from '../table.ts';

@@ -12,10 +12,8 @@
 import { parseArgs } from 'node:util';
 import { openCalls } from '../calls.ts';
 import { printRow } from '../rows.ts';
-import { edgestore, etcd, kine } from './stores.ts';
-import type { StartStore } from './stores.ts';
-import { CYCLE_S, Workload } from './workload.ts';
-import type { SiteLoad } from './workload.ts';
+import { edgestore, etcd, kine, type StartStore } from './stores.ts';
+import { CYCLE_S, Workload, type SiteLoad } from './workload.ts';
 
 const { values } = parseArgs({
   options: {

@@ -1,10 +1,9 @@
 /** The stores that are compared, each with its data directory on a device of its own. */
-import { parseExposition } from '../../../datastore/admin/exposition.ts';
-import { LOCAL_KEYS } from '../../../datastore/admin/site/programs.ts';
+import { parseExposition } from '../../../datastore/cli/exposition.ts';
+import { LOCAL_KEYS } from '../../../datastore/cli/site/programs.ts';
 import { edgestoreLauncher } from '../../support/edgestore.ts';
 import { etcdLauncher } from '../../support/etcd.ts';
-import { Cluster } from '../../support/member.ts';
-import type { Launcher } from '../../support/member.ts';
+import { Cluster, type Launcher } from '../../support/member.ts';
 import { freePort, LOOPBACK } from '../../support/ports.ts';
 import { Program } from '../../support/process.ts';
 import { TempDir } from '../../support/temp.ts';

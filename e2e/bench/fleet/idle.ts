@@ -5,11 +5,9 @@ import { linkLimits } from '../../../datastore/fleet/transport/limits.ts';
 import { Hub } from '../../fleet/hub.ts';
 import { TempDir } from '../../support/temp.ts';
 import { progress } from '../figures/part.ts';
-import { cpuSeconds, forEach, residentMib, secondsUntil, whole } from './measure.ts';
-import type { Row } from './measure.ts';
+import { cpuSeconds, forEach, residentMib, secondsUntil, whole, type Row } from './measure.ts';
 import { PING_SECONDS } from './resting.ts';
-import { enrolment, kvOf } from './simulated.ts';
-import type { SimulatedSite } from './simulated.ts';
+import { enrolment, kvOf, type SimulatedSite } from './simulated.ts';
 
 /** For the writes of the sites' status. */
 const SETTLE_MS = 4_000;

@@ -2,8 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Hub } from '../../fleet/hub.ts';
 import { DELAY_MS, Kubernetes, PATIENCE_SECONDS, SiteStore } from '../../fleet/site.ts';
-import { KubeApi } from '../../kubernetes/kube-api.ts';
-import type { KubeObject } from '../../kubernetes/kube-api.ts';
+import { KubeApi, type KubeObject } from '../../kubernetes/kube-api.ts';
 import { TOKEN } from '../../kubernetes/control-plane.ts';
 import { pathOf } from '../../kubernetes/workloads/objects.ts';
 import { etcdCluster } from '../../support/etcd.ts';
@@ -12,8 +11,7 @@ import { TcpProxy } from '../../support/proxy.ts';
 import { TempDir } from '../../support/temp.ts';
 import { until } from '../../support/until.ts';
 import { median } from '../table.ts';
-import { whole } from './measure.ts';
-import type { Row } from './measure.ts';
+import { whole, type Row } from './measure.ts';
 
 const WARM_UPS = 2;
 /** For the writes that follow a change. */

@@ -19,11 +19,9 @@ import { progress } from '../figures/part.ts';
 import { idleRows } from './idle.ts';
 import { latencyRows } from './latency.ts';
 import { manyRows } from './many.ts';
-import { forEach, whole } from './measure.ts';
-import type { Row } from './measure.ts';
+import { forEach, whole, type Row } from './measure.ts';
 import { pingBytesADay, restingSite } from './resting.ts';
-import { enrolment, kvOf, objectsLike } from './simulated.ts';
-import type { SimulatedSite } from './simulated.ts';
+import { enrolment, kvOf, objectsLike, type SimulatedSite } from './simulated.ts';
 
 const FEW_SITES = 10;
 /** When the last simulated site may begin to connect, as a share of --seconds. */

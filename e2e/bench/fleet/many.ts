@@ -4,10 +4,8 @@ import type { Hub } from '../../fleet/hub.ts';
 import { pathOf } from '../../kubernetes/workloads/objects.ts';
 import { progress } from '../figures/part.ts';
 import { median } from '../table.ts';
-import { cpuSeconds, residentMib, secondsUntil, whole } from './measure.ts';
-import type { Row } from './measure.ts';
-import { PREFIX } from './simulated.ts';
-import type { Objects, SimulatedSite } from './simulated.ts';
+import { cpuSeconds, residentMib, secondsUntil, whole, type Row } from './measure.ts';
+import { PREFIX, type Objects, type SimulatedSite } from './simulated.ts';
 
 /** Values cross, not histories, so a day is as much work as the objects that differ after it. */
 const CHANGED_SHARE = 0.1;

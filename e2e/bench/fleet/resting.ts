@@ -1,18 +1,15 @@
 /** A real replica at rest while the fleet grows around it, beside one with the same objects and no link. */
 import { once } from 'node:events';
-import { connect, createServer } from 'node:net';
-import type { AddressInfo } from 'node:net';
+import { connect, createServer, type AddressInfo } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { KvWrite } from '../../../datastore/fleet/kv.ts';
 import { linkLimits } from '../../../datastore/fleet/transport/limits.ts';
-import { fleet } from '../../fleet/hub.ts';
-import type { Hub } from '../../fleet/hub.ts';
+import { fleet, type Hub } from '../../fleet/hub.ts';
 import { PATIENCE_SECONDS, SiteStore } from '../../fleet/site.ts';
 import { LOOPBACK } from '../../support/ports.ts';
 import { until } from '../../support/until.ts';
 import { residentMib } from './measure.ts';
-import { kvOf } from './simulated.ts';
-import type { SimulatedSite } from './simulated.ts';
+import { kvOf, type SimulatedSite } from './simulated.ts';
 
 /** The headers of IPv4 and TCP, for a packet and for its acknowledgement. */
 const HEADER_BYTES = 2 * 52;

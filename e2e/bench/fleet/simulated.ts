@@ -1,23 +1,26 @@
 /** Sites in this process: the real carrier, and real connections to the gateway, over a store in memory. */
 import { X509Certificate, createPrivateKey, generateKeyPairSync, randomUUID, sign } from 'node:crypto';
-import { RemoteKv } from '../../../datastore/admin/fleet/remote-kv.ts';
+import { RemoteKv } from '../../../datastore/cli/fleet/remote-kv.ts';
 import { Link } from '../../../datastore/fleet/carrier/link.ts';
 import { certifySite, readAuthority } from '../../../datastore/fleet/hub/authority.ts';
-import { GROUP, NOT_JOINED, VERSION } from '../../../datastore/fleet/hub/edge-site.ts';
-import { edgeSitesPrefix, newMetadata, storedJson } from '../../../datastore/fleet/hub/edge-site.ts';
+import {
+  GROUP,
+  NOT_JOINED,
+  VERSION,
+  edgeSitesPrefix,
+  newMetadata,
+  storedJson,
+} from '../../../datastore/fleet/hub/edge-site.ts';
 import { putIdentity } from '../../../datastore/fleet/hub/identity.ts';
-import { read } from '../../../datastore/fleet/kv.ts';
-import type { Kv, KvWrite } from '../../../datastore/fleet/kv.ts';
-import { dial } from '../../../datastore/fleet/transport/dial.ts';
-import type { HubAccess } from '../../../datastore/fleet/transport/dial.ts';
+import { read, type Kv, type KvWrite } from '../../../datastore/fleet/kv.ts';
+import { dial, type HubAccess } from '../../../datastore/fleet/transport/dial.ts';
 import type { SocketChannel } from '../../../datastore/fleet/transport/socket-channel.ts';
 import { hashOf } from '../../../datastore/fleet/transport/token.ts';
 import { silent } from '../../../datastore/host/log.ts';
 import { nodeClock as clock } from '../../../datastore/host/node-clock.ts';
 import { nodeRandom as random } from '../../../datastore/host/node-random.ts';
 import type { Hub } from '../../fleet/hub.ts';
-import { pathOf } from '../../kubernetes/workloads/objects.ts';
-import type { Item } from '../../kubernetes/workloads/objects.ts';
+import { pathOf, type Item } from '../../kubernetes/workloads/objects.ts';
 import type { EtcdLike } from '../../support/member.ts';
 import { LOOPBACK } from '../../support/ports.ts';
 import { MemoryKv } from './memory-kv.ts';

@@ -1,8 +1,7 @@
 /** Fills a store with objects whose keys look like those of pods, and whose values cannot be compressed. */
 import { createCipheriv } from 'node:crypto';
 import * as pb from '../../../datastore/api/generated/etcdserverpb/rpc.ts';
-import { openCalls } from '../calls.ts';
-import type { Calls } from '../calls.ts';
+import { openCalls, type Calls } from '../calls.ts';
 
 const CONNECTIONS = 10;
 const CLIENTS = 100;

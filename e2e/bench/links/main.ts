@@ -11,8 +11,8 @@
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { parseExposition } from '../../../datastore/admin/exposition.ts';
-import { LOCAL_KEYS } from '../../../datastore/admin/site/programs.ts';
+import { parseExposition } from '../../../datastore/cli/exposition.ts';
+import { LOCAL_KEYS } from '../../../datastore/cli/site/programs.ts';
 import { Cells } from '../../kubernetes/cells.ts';
 import { cellNode, kwokCellConfig } from '../../kubernetes/kwok.ts';
 import { isReady } from '../../kubernetes/partition/workloads.ts';

@@ -4,10 +4,10 @@
  */
 import { readFileSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { BundleCodec } from '../../../datastore/gossip/metered/bundles.ts';
-import { decodeWithoutChecksum } from '../../../datastore/gossip/wire.ts';
-import { decodeFrame } from '../../../datastore/replica/log/frame.ts';
-import { recordsIn } from '../../../datastore/replica/log/inspect.ts';
+import { BundleCodec } from '../../../datastore/replication/gossip/metered/bundles.ts';
+import { decodeWithoutChecksum } from '../../../datastore/replication/gossip/wire.ts';
+import { decodeFrame } from '../../../datastore/replication/log/frame.ts';
+import { recordsIn } from '../../../datastore/replication/log/inspect.ts';
 
 export interface RecordedBundle {
   readonly sentMs: number;

@@ -4,7 +4,7 @@
  */
 import { appendFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { BundleCodec } from '../../../datastore/gossip/metered/bundles.ts';
+import { BundleCodec } from '../../../datastore/replication/gossip/metered/bundles.ts';
 import type { RecordedBundle } from './profile.ts';
 
 const file = join(process.env['BUNDLES_DIR'] ?? '.', `${process.pid}.jsonl`);

@@ -12,10 +12,8 @@ import { cpus } from 'node:os';
 import { parseArgs } from 'node:util';
 import { writeReport } from '../../support/reports.ts';
 import { memory } from './memory.ts';
-import { median, round } from './round.ts';
-import type { MergeFigures } from './round.ts';
-import { kinds, SIDES } from './store.ts';
-import type { Side } from './store.ts';
+import { median, round, type MergeFigures } from './round.ts';
+import { kinds, SIDES, type Side } from './store.ts';
 
 const { values: options } = parseArgs({
   options: {

@@ -2,8 +2,7 @@
  * One round with a new store. The client updates objects without merging, similar objects without merging,
  * and objects with merging in turn. The first side can be replaced by a store of an older version.
  */
-import { SIDES, MeasuredStore } from './store.ts';
-import type { Side } from './store.ts';
+import { SIDES, MeasuredStore, type Side } from './store.ts';
 
 export interface MergeFigures {
   /** The median latency of an update and of a get with one client, in milliseconds. */

@@ -5,8 +5,7 @@
  */
 import { readdirSync, readFileSync } from 'node:fs';
 import { corpus } from '../../../datastore/merge/testing/corpus.ts';
-import { changeObject, valueAt } from '../../../datastore/merge/testing/changes.ts';
-import type { ObjectChanges } from '../../../datastore/merge/testing/changes.ts';
+import { changeObject, valueAt, type ObjectChanges } from '../../../datastore/merge/testing/changes.ts';
 import { Rpc } from '../../robustness/shared/rpc.ts';
 import { edgestoreLauncher, edgestoreMain } from '../../support/edgestore.ts';
 import { Cluster } from '../../support/member.ts';

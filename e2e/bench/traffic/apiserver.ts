@@ -1,7 +1,6 @@
 /** Stands for one kube-apiserver, which has a connection and a watch for each resource. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Refused } from './client.ts';
-import type { KubeClient } from './client.ts';
+import { Refused, type KubeClient } from './client.ts';
 import { EVENTS, LEASES, NODES, RELEASES } from './objects.ts';
 import { PODS } from './pods.ts';
 

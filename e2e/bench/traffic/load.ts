@@ -4,8 +4,7 @@ import { crc32 } from 'node:zlib';
 import { SimRandom } from '../../../datastore/testing/sim-random.ts';
 import { until } from '../../support/until.ts';
 import type { Apiserver, Stored } from './apiserver.ts';
-import { event, node, nodeLease, release, releaseDefinition } from './objects.ts';
-import type { Recurring } from './objects.ts';
+import { event, node, nodeLease, release, releaseDefinition, type Recurring } from './objects.ts';
 import { NODE_COUNT, Pod, PODS, Stage } from './pods.ts';
 import { times } from './template.ts';
 

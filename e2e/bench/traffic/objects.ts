@@ -1,6 +1,5 @@
 /** Nodes, their Leases, Events and a custom resource. `version` counts the writes of an object. */
-import { imageOf, nodeName, WORKLOADS } from './pods.ts';
-import type { Pod } from './pods.ts';
+import { imageOf, nodeName, WORKLOADS, type Pod } from './pods.ts';
 import {
   below,
   CHANGED,
@@ -12,8 +11,8 @@ import {
   timeAt,
   times,
   uuid,
+  type Json,
 } from './template.ts';
-import type { Json } from './template.ts';
 
 export const NODES = '/registry/minions/';
 export const LEASES = '/registry/leases/';

@@ -1,6 +1,16 @@
 /** The pods of 200 workloads, which differ in size, containers, settings and volumes. */
-import { below, CHANGED, CREATED, digits, gap, managedBy, Template, times, uuid } from './template.ts';
-import type { Json } from './template.ts';
+import {
+  below,
+  CHANGED,
+  CREATED,
+  digits,
+  gap,
+  managedBy,
+  Template,
+  times,
+  uuid,
+  type Json,
+} from './template.ts';
 
 export const PODS = '/registry/pods/';
 export const NODE_COUNT = 120;

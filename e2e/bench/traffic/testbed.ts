@@ -2,8 +2,7 @@
 import { execFileSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { certificate } from '../../../datastore/api/testing/certificates.ts';
-import { Cluster } from '../../support/member.ts';
-import type { ClusterOptions, Launcher } from '../../support/member.ts';
+import { Cluster, type ClusterOptions, type Launcher } from '../../support/member.ts';
 import { TempDir } from '../../support/temp.ts';
 import { cpuSecondsOf } from '../capacity/cpu-group.ts';
 import { Device } from '../flash/device.ts';

@@ -1,6 +1,5 @@
 /** The proxies between the sites. They run in their own process, so that other work does not delay them. */
-import { fork } from 'node:child_process';
-import type { ChildProcess } from 'node:child_process';
+import { fork, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 import { PeerLinks, hostsOf, urlOf } from '../../support/peer-links.ts';

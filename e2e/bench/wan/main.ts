@@ -14,8 +14,7 @@ import { writeReport } from '../../support/reports.ts';
 import { TempDir } from '../../support/temp.ts';
 import { lag } from './lag.ts';
 import { latencies, leader, partition } from './phases.ts';
-import { report, verdicts } from './report.ts';
-import type { WanResult } from './report.ts';
+import { report, verdicts, type WanResult } from './report.ts';
 import { Sites } from './sites.ts';
 
 const { values } = parseArgs({

@@ -1,8 +1,7 @@
 /** The measurements on a cluster of sites. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Rpc } from '../../robustness/shared/rpc.ts';
-import { RANGE_KEY, benchmark } from '../benchmark.ts';
-import type { Measurement } from '../benchmark.ts';
+import { RANGE_KEY, benchmark, type Measurement } from '../benchmark.ts';
 import type { BenchCase } from '../cases.ts';
 import type { Sites } from './sites.ts';
 

@@ -4,8 +4,7 @@
  * process has its own hosts file for the names in them, which requires a mount namespace and therefore root.
  */
 import { writeFileSync } from 'node:fs';
-import type { Launcher } from '../../support/member.ts';
-import { READY_LINE } from '../../support/member.ts';
+import { READY_LINE, type Launcher } from '../../support/member.ts';
 import { LOOPBACK, freePorts } from '../../support/ports.ts';
 import { Program } from '../../support/process.ts';
 import type { TempDir } from '../../support/temp.ts';

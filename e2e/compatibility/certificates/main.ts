@@ -7,7 +7,7 @@ import { once } from 'node:events';
 import { type AddressInfo, connect } from 'node:net';
 import { after, test } from 'node:test';
 import { createServer } from 'node:tls';
-import { fetchPage, fetchStatus } from '../../../datastore/admin/client.ts';
+import { fetchPage, fetchStatus } from '../../../datastore/cli/client.ts';
 import { certificate } from '../../../datastore/api/testing/certificates.ts';
 import { chainCases } from '../../../datastore/api/testing/chain-cases.ts';
 import { keyOptions } from '../../../datastore/host/secure-options.ts';

@@ -4,8 +4,7 @@ import { cpSync, readFileSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { ROOT } from '../../support/edgestore.ts';
 import { run } from '../../support/process.ts';
-import { LIBRARY_TIMEOUT_MS } from './library.ts';
-import type { Library, LibraryResult } from './library.ts';
+import { LIBRARY_TIMEOUT_MS, type Library, type LibraryResult } from './library.ts';
 
 /** Examples that add members to a cluster of three, or enable authentication themselves. */
 const NOT_RUN = /^Example(Cluster_member(Add|Remove|Update)|Auth$)/;

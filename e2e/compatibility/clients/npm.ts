@@ -3,8 +3,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Etcd3, EtcdLockFailedError, EtcdPermissionDeniedError, Range } from 'etcd3';
-import type { IKeyValue } from 'etcd3';
+import { Etcd3, EtcdLockFailedError, EtcdPermissionDeniedError, Range, type IKeyValue } from 'etcd3';
 import type { Library, LibraryResult } from './library.ts';
 
 const EXAMPLE_TIMEOUT_MS = 60_000;

@@ -6,8 +6,7 @@ import { dirname, join } from 'node:path';
 import { run } from '../../support/process.ts';
 import { tool, toolsCache } from '../../tools/tools.ts';
 import { mustRun } from '../snapshot/commands.ts';
-import { LIBRARY_TIMEOUT_MS } from './library.ts';
-import type { Library, LibraryResult } from './library.ts';
+import { LIBRARY_TIMEOUT_MS, type Library, type LibraryResult } from './library.ts';
 
 const REQUIREMENTS = join(import.meta.dirname, 'requirements.txt');
 const requirements = readFileSync(REQUIREMENTS, 'utf8');

@@ -1,8 +1,7 @@
 /** A single member with TLS, as the client libraries find it. */
 import { writeFileSync } from 'node:fs';
 import { certificate } from '../../../datastore/api/testing/certificates.ts';
-import { Cluster } from '../../support/member.ts';
-import type { Launcher } from '../../support/member.ts';
+import { Cluster, type Launcher } from '../../support/member.ts';
 import { freePorts } from '../../support/ports.ts';
 import type { TempDir } from '../../support/temp.ts';
 import { etcdctl } from '../snapshot/commands.ts';

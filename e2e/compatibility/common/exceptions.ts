@@ -1,6 +1,5 @@
 /** Finds the tests that EdgeStore does not pass, and groups them by their reasons. */
-import { SEE_CASES } from './expected.ts';
-import type { ExpectedFile } from './expected.ts';
+import { SEE_CASES, type ExpectedFile } from './expected.ts';
 
 const NOT_RUN = 'not run: ';
 

@@ -1,8 +1,7 @@
 /** Writes docs/etcd-suite.md: the counts of etcd's own test suite, and the reasons of all failures. */
 import { exceptionsByReason } from './exceptions.ts';
 import { readExpected } from './expected.ts';
-import { packages } from './packages.ts';
-import type { TestPackage } from './packages.ts';
+import { packages, type TestPackage } from './packages.ts';
 import type { GoTestStatus } from './parse.ts';
 
 const TITLES = { etcd: 'etcd', edgestore: 'EdgeStore' };

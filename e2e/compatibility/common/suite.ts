@@ -1,7 +1,6 @@
 /** Runs etcd's own black-box suite (module go.etcd.io/etcd/tests/v3, tag e2e). */
 import { cpSync, writeFileSync } from 'node:fs';
-import { createServer } from 'node:net';
-import type { Server } from 'node:net';
+import { createServer, type Server } from 'node:net';
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ROOT } from '../../support/edgestore.ts';
@@ -11,8 +10,7 @@ import type { TempDir } from '../../support/temp.ts';
 import { tool } from '../../tools/tools.ts';
 import { MET_BY_GROUPS } from './expected.ts';
 import type { TestPackage } from './packages.ts';
-import { parseGoTest } from './parse.ts';
-import type { TestResult } from './parse.ts';
+import { parseGoTest, type TestResult } from './parse.ts';
 import type { SuiteTarget } from './target.ts';
 
 export interface SuiteOptions {

@@ -1,11 +1,9 @@
 /** A client that sends every message and returns every error unchanged, without retries and checks. */
-import { Client, credentials, status } from '@grpc/grpc-js';
-import type { ClientDuplexStream, ServiceError } from '@grpc/grpc-js';
+import { Client, credentials, status, type ClientDuplexStream, type ServiceError } from '@grpc/grpc-js';
 import * as rpc from '../../../datastore/api/generated/etcdserverpb/rpc.ts';
 import * as v3election from '../../../datastore/api/generated/v3electionpb/v3election.ts';
 import * as v3lock from '../../../datastore/api/generated/v3lockpb/v3lock.ts';
-import type { Plain } from './plain.ts';
-import { plain } from './plain.ts';
+import { plain, type Plain } from './plain.ts';
 
 /** The functions of the generated code for a message. */
 export interface Codec<T> {

@@ -1,7 +1,6 @@
 /** Compares the JSON gateway's responses on all its routes, field by field, with fixed requests. */
 import { fetch } from '../../support/fetch.ts';
-import type { Plain } from './plain.ts';
-import { difference } from './plain.ts';
+import { difference, type Plain } from './plain.ts';
 
 type Json = Readonly<Record<string, unknown>>;
 

@@ -1,8 +1,7 @@
 /** Sends the same requests to the JSON gateway. */
 import { fetch } from '../../support/fetch.ts';
 import type { Call } from './client.ts';
-import type { Plain } from './plain.ts';
-import { plain } from './plain.ts';
+import { plain, type Plain } from './plain.ts';
 
 const paths: Readonly<Partial<Record<Call, string>>> = {
   range: '/v3/kv/range',

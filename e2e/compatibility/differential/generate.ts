@@ -224,7 +224,7 @@ export class Generator {
   /**
    * etcd does not notice two kinds of overlapping puts and deletions: with the range_end "\0", and in a
    * nested transaction that deletes what an earlier one puts. EdgeStore refuses them
-   * (datastore/txn/validate.ts). Therefore such requests are not generated.
+   * (datastore/kv/txn/validate.ts). Therefore such requests are not generated.
    */
   #deleteInTxn(nested: boolean): object {
     const random = this.#random;

@@ -16,10 +16,8 @@ import type { Cluster, ClusterOptions, EtcdLike } from '../../support/member.ts'
 import { step } from '../../support/steps.ts';
 import { TempDir } from '../../support/temp.ts';
 import { compareRoutes } from './gateway-routes.ts';
-import { describe } from './operations.ts';
-import type { Operation } from './operations.ts';
-import type { Finding } from './run.ts';
-import { compare, compareRandom } from './run.ts';
+import { describe, type Operation } from './operations.ts';
+import { compare, compareRandom, type Finding } from './run.ts';
 import { ComparedServer } from './server.ts';
 import { shrink } from './shrink.ts';
 

@@ -1,8 +1,6 @@
-import type { KnownState } from './generate.ts';
-import { Generator, STREAMS } from './generate.ts';
+import { Generator, STREAMS, type KnownState } from './generate.ts';
 import type { Operation } from './operations.ts';
-import type { Plain } from './plain.ts';
-import { difference } from './plain.ts';
+import { difference, type Plain } from './plain.ts';
 import { Random } from './random.ts';
 import type { ComparedServer } from './server.ts';
 import { withoutTies } from './ties.ts';

@@ -1,6 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Call } from './client.ts';
-import { EtcdClient } from './client.ts';
+import { EtcdClient, type Call } from './client.ts';
 import { callGateway } from './gateway.ts';
 import { STREAMS } from './generate.ts';
 import type { Operation } from './operations.ts';

@@ -4,10 +4,8 @@
  */
 import type { ClientDuplexStream, ServiceError } from '@grpc/grpc-js';
 import * as rpc from '../../../datastore/api/generated/etcdserverpb/rpc.ts';
-import type { EtcdClient } from './client.ts';
-import { plainError } from './client.ts';
-import type { Plain } from './plain.ts';
-import { plain } from './plain.ts';
+import { plainError, type EtcdClient } from './client.ts';
+import { plain, type Plain } from './plain.ts';
 
 const PROGRESS_ID = -1n;
 const TIMEOUT_MS = 15_000;

@@ -1,8 +1,8 @@
 /** For tests with very many keys: writes them, and reads the peak of a process's resident memory. */
 import { readFileSync, writeFileSync } from 'node:fs';
-import { parseEndpoint } from '../../../datastore/admin/client.ts';
-import { StoreClient } from '../../../datastore/admin/mirror/store-client.ts';
-import { credentialsFrom } from '../../../datastore/admin/target.ts';
+import { parseEndpoint } from '../../../datastore/cli/client.ts';
+import { StoreClient } from '../../../datastore/cli/mirror/store-client.ts';
+import { credentialsFrom } from '../../../datastore/cli/target.ts';
 import { TxnRequest, TxnResponse } from '../../../datastore/api/generated/etcdserverpb/rpc.ts';
 import { inParallel } from '../../kubernetes/merge/pairs.ts';
 

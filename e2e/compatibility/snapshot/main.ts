@@ -7,8 +7,7 @@
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { WatchRequest } from '../../../datastore/api/generated/etcdserverpb/rpc.ts';
-import type { WatchResponse } from '../../../datastore/api/generated/etcdserverpb/rpc.ts';
+import { WatchRequest, type WatchResponse } from '../../../datastore/api/generated/etcdserverpb/rpc.ts';
 import { edgestoreCluster, edgestoreMain } from '../../support/edgestore.ts';
 import { etcdCluster } from '../../support/etcd.ts';
 import type { Cluster } from '../../support/member.ts';

@@ -1,6 +1,5 @@
 /** A gRPC client without limits on the size of messages. */
-import { Client as GrpcClient, credentials } from '@grpc/grpc-js';
-import type { ChannelCredentials } from '@grpc/grpc-js';
+import { Client as GrpcClient, credentials, type ChannelCredentials } from '@grpc/grpc-js';
 import * as pb from '../../../datastore/api/generated/etcdserverpb/rpc.ts';
 
 interface Codec<T> {

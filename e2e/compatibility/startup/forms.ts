@@ -1,6 +1,5 @@
 /** The ways in which people write options, mistakes, and the intended differences. */
-import { FROM_FILE, URL_FLAGS, URL_KEYS, since } from './setup.ts';
-import type { Setup } from './setup.ts';
+import { FROM_FILE, URL_FLAGS, URL_KEYS, since, type Setup } from './setup.ts';
 
 const HTTPS_FLAGS = `${URL_FLAGS.replace(/(client-urls=http):/g, '$1s:')}
   --cert-file=member.crt --key-file=member.key`;

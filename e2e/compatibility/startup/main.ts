@@ -19,8 +19,7 @@ import { binaryOf, checkNames } from './names.ts';
 import { observe } from './observe.ts';
 import { publicSetups } from './public-setups.ts';
 import { checkRaisedLimits } from './raised-limits.ts';
-import { RELEASES } from './setup.ts';
-import type { Release, Setup } from './setup.ts';
+import { RELEASES, type Release, type Setup } from './setup.ts';
 
 const { values } = parseArgs({
   options: {

@@ -1,6 +1,5 @@
 /** The options with which well-known installers start etcd, on loopback addresses. */
-import { FROM_FILE, URL_FLAGS, since } from './setup.ts';
-import type { Setup } from './setup.ts';
+import { FROM_FILE, URL_FLAGS, since, type Setup } from './setup.ts';
 
 const TLS_FLAGS = `${URL_FLAGS.replaceAll('http:', 'https:')}
   --cert-file=member.crt --key-file=member.key --trusted-ca-file=ca.crt --client-cert-auth=true

@@ -13,8 +13,7 @@ import type { Cluster, EtcdLike } from '../../support/member.ts';
 import { run } from '../../support/process.ts';
 import { runOnly, step } from '../../support/steps.ts';
 import { TempDir } from '../../support/temp.ts';
-import { requests } from './requests.ts';
-import type { UserRequest } from './requests.ts';
+import { requests, type UserRequest } from './requests.ts';
 
 const { values } = parseArgs({ options: { only: { type: 'string' } } });
 runOnly(values.only);

@@ -4,8 +4,7 @@ import { cborToJson, isCbor } from '../../../datastore/merge/codec/cbor.ts';
 import { jsonToCbor } from '../../../datastore/merge/codec/json-to-cbor.ts';
 import { cborCorpusPath, writeCorpus } from '../../../datastore/merge/testing/corpus.ts';
 import { until } from '../../support/until.ts';
-import { stored } from '../cells.ts';
-import type { Cell, Cells } from '../cells.ts';
+import { stored, type Cell, type Cells } from '../cells.ts';
 import type { KubeObject } from '../kube-api.ts';
 import { recipes } from '../merge/custom.ts';
 import {

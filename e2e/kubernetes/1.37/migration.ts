@@ -1,7 +1,7 @@
 /** Kubernetes' own controller rewrites all objects of a custom resource: from v1 in JSON to v2 in CBOR. */
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { parseExposition } from '../../../datastore/admin/exposition.ts';
+import { parseExposition } from '../../../datastore/cli/exposition.ts';
 import { decode } from '../../../datastore/merge/codec/codec.ts';
 import { nodeAt } from '../../../datastore/merge/tree.ts';
 import { fetch } from '../../support/fetch.ts';

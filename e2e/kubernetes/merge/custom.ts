@@ -4,8 +4,18 @@
 import { until } from '../../support/until.ts';
 import type { KubeObject } from '../kube-api.ts';
 import type { Cells } from '../cells.ts';
-import { addsFinalizer, addsLabel, asManager, conditions, deletes, valueFor, patchEdits } from './subject.ts';
-import type { Edit, Outcome, Subject } from './subject.ts';
+import {
+  addsFinalizer,
+  addsLabel,
+  asManager,
+  conditions,
+  deletes,
+  valueFor,
+  patchEdits,
+  type Edit,
+  type Outcome,
+  type Subject,
+} from './subject.ts';
 
 interface Spec {
   readonly limits?: { readonly low?: number; readonly high?: number };

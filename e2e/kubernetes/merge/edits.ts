@@ -9,8 +9,10 @@ import {
   map,
   valueFor,
   patchEdits,
+  type Edit,
+  type Outcome,
+  type Subject,
 } from './subject.ts';
-import type { Edit, Outcome, Subject } from './subject.ts';
 
 interface Container {
   readonly name: string;

@@ -10,7 +10,7 @@
  */
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { EVICTION_ARG } from '../../../datastore/admin/site/programs.ts';
+import { EVICTION_ARG } from '../../../datastore/cli/site/programs.ts';
 import { check, step } from '../../support/steps.ts';
 import { TempDir } from '../../support/temp.ts';
 import { secondsUntil, until } from '../../support/until.ts';

@@ -23,8 +23,7 @@ import { check } from '../../support/steps.ts';
 import { TempDir } from '../../support/temp.ts';
 import { ControlPlane } from '../control-plane.ts';
 import { errorLines } from '../error-lines.ts';
-import { churn, createNodes } from '../scenario.ts';
-import type { Timings } from '../scenario.ts';
+import { churn, createNodes, type Timings } from '../scenario.ts';
 
 const { values } = parseArgs({
   options: {

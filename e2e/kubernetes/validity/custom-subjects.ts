@@ -1,7 +1,6 @@
 /** Custom resources whose definitions relate fields in each way that a schema can. */
 import type { Edit, JsonObject, Theme } from './edit.ts';
-import { metadataTheme } from './subjects.ts';
-import type { Subject } from './subjects.ts';
+import { metadataTheme, type Subject } from './subjects.ts';
 
 const GROUP = 'validity.example.test';
 

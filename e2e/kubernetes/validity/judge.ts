@@ -2,10 +2,8 @@
 import { definitionKeysOf, marksOfDefinition } from '../../../datastore/merge/validity/definitions.ts';
 import { changeObject } from '../../../datastore/merge/testing/changes.ts';
 import { stored } from '../cells.ts';
-import { KubeError } from '../kube-api.ts';
-import type { KubeApi } from '../kube-api.ts';
-import { edited } from './edit.ts';
-import type { JsonObject } from './edit.ts';
+import { KubeError, type KubeApi } from '../kube-api.ts';
+import { edited, type JsonObject } from './edit.ts';
 import type { Subject } from './subjects.ts';
 
 const JSON_TYPE = 'application/json';

@@ -24,10 +24,8 @@ import { until } from '../../support/until.ts';
 import { ControlPlane } from '../control-plane.ts';
 import { customSubjects } from './custom-subjects.ts';
 import { collectionOf, groupPathOf, Judge } from './judge.ts';
-import { RandomEdits } from './random-edits.ts';
-import type { OpenApi } from './random-edits.ts';
-import { randomRound, themeRound } from './round.ts';
-import type { Round, Tally } from './round.ts';
+import { RandomEdits, type OpenApi } from './random-edits.ts';
+import { randomRound, themeRound, type Round, type Tally } from './round.ts';
 import { builtinSubjects } from './subjects.ts';
 
 const { values: flags } = parseArgs({

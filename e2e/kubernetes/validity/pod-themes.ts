@@ -2,8 +2,7 @@
  * The rules of Kubernetes that relate fields of a pod template (`pkg/apis/core/validation`), which random
  * edits would rarely hit. The paths begin at a template with the containers `a` and `b`.
  */
-import { below } from './edit.ts';
-import type { Edit, Json, Theme } from './edit.ts';
+import { below, type Edit, type Json, type Theme } from './edit.ts';
 
 const spec = (edit: Edit): Edit => below('spec', edit);
 const first = (edit: Edit): Edit => below('spec/containers/0', edit);

@@ -3,8 +3,7 @@
  * names. Values come from small sets: then names collide, references resolve, and numbers cross.
  */
 import type { SimRandom } from '../../../datastore/testing/sim-random.ts';
-import { isList, isObject, pathTo } from './edit.ts';
-import type { Edit, Json, JsonObject } from './edit.ts';
+import { isList, isObject, pathTo, type Edit, type Json, type JsonObject } from './edit.ts';
 
 interface Schema {
   readonly $ref?: string;

@@ -1,14 +1,12 @@
 /** A round: one object, edits of it that kube-apiserver accepts, and the merges of all pairs of them. */
 import assert from 'node:assert/strict';
 import { logId } from '../../../datastore/base/stamp.ts';
-import type { EncodedHead, MergeResult } from '../../../datastore/merge/heads.ts';
-import { sameValue } from '../../../datastore/merge/heads.ts';
+import { sameValue, type EncodedHead, type MergeResult } from '../../../datastore/merge/heads.ts';
 import type { Merger } from '../../../datastore/merge/merger.ts';
 import { merge, write } from '../../../datastore/merge/testing/changes.ts';
 import type { SimRandom } from '../../../datastore/testing/sim-random.ts';
 import { KubeError } from '../kube-api.ts';
-import { describe, edited, isOfStatus } from './edit.ts';
-import type { Edit, JsonObject, Theme } from './edit.ts';
+import { describe, edited, isOfStatus, type Edit, type JsonObject, type Theme } from './edit.ts';
 import type { Judge } from './judge.ts';
 import type { RandomEdits } from './random-edits.ts';
 import type { Subject } from './subjects.ts';

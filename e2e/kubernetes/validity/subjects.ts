@@ -1,6 +1,5 @@
 /** A valid object of each kind that merges by field, and the themes of its kind. */
-import { below, themeBelow } from './edit.ts';
-import type { Edit, Json, JsonObject, Theme } from './edit.ts';
+import { below, themeBelow, type Edit, type Json, type JsonObject, type Theme } from './edit.ts';
 import { podThemes } from './pod-themes.ts';
 
 export interface Subject {

@@ -9,8 +9,10 @@ import {
   ownerOf,
   readyAddresses,
   siteOfNode,
+  type Item,
+  type Kind,
+  type SiteName,
 } from './objects.ts';
-import type { Item, Kind, SiteName } from './objects.ts';
 import type { Change, View } from './view.ts';
 
 /** The annotation of a pod that says how many pods its Job needs. */

@@ -5,8 +5,16 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { KubeError, type KubeApi } from '../kube-api.ts';
 import type { Container, Containers } from './containers.ts';
-import { claimsOf, hasCondition, hasEnded, isDeleting, nodesOf, pathOf } from './objects.ts';
-import type { Item, SiteName } from './objects.ts';
+import {
+  claimsOf,
+  hasCondition,
+  hasEnded,
+  isDeleting,
+  nodesOf,
+  pathOf,
+  type Item,
+  type SiteName,
+} from './objects.ts';
 import { NODE_LEASE_SECONDS } from './shipped.ts';
 import type { Change, View } from './view.ts';
 

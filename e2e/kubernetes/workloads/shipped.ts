@@ -1,6 +1,6 @@
 /** The flags that `edgestore site` writes, except for files and addresses, and with shorter waiting times. */
-import { controlPlane, replicaFlags } from '../../../datastore/admin/site/programs.ts';
-import type { SiteSettings } from '../../../datastore/admin/site/settings.ts';
+import { controlPlane, replicaFlags } from '../../../datastore/cli/site/programs.ts';
+import type { SiteSettings } from '../../../datastore/cli/site/settings.ts';
 import type { ControlPlaneOptions } from '../control-plane.ts';
 
 /** Kubernetes' default. With less, leaders lose their Leases on a busy machine. */

@@ -16,8 +16,17 @@ import { until } from '../../support/until.ts';
 import { Containers } from './containers.ts';
 import { History } from './history.ts';
 import { SimulatedKubelets, type Kubelets } from './kubelets.ts';
-import { NODES, SITES, hasCondition, nodesOf, otherSite, pathOf, siteOfNode } from './objects.ts';
-import type { Item, SiteName } from './objects.ts';
+import {
+  NODES,
+  SITES,
+  hasCondition,
+  nodesOf,
+  otherSite,
+  pathOf,
+  siteOfNode,
+  type Item,
+  type SiteName,
+} from './objects.ts';
 import { ELECTION_SECONDS, flagsOf, planeFlags, storeFlags } from './shipped.ts';
 import { View } from './view.ts';
 

@@ -3,8 +3,7 @@
  * is no data except the keys of the operator. Tests with real replicas run on a real cluster, which has no
  * room for 600 of them.
  */
-import { createServer } from 'node:http';
-import type { Server } from 'node:http';
+import { createServer, type Server } from 'node:http';
 
 interface SimulatedReplica {
   readonly name: string;

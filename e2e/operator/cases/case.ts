@@ -1,8 +1,7 @@
 /** Helpers for the cases. */
 import { until } from '../../support/until.ts';
 import type { RealCluster } from '../real-cluster.ts';
-import { isReady } from '../store.ts';
-import type { Pod, DeployedStore } from '../store.ts';
+import { isReady, type Pod, type DeployedStore } from '../store.ts';
 import type { Traffic } from '../traffic/traffic.ts';
 import { Rpc } from '../../robustness/shared/rpc.ts';
 import type { Row } from './rows.ts';

@@ -3,8 +3,7 @@ import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { until } from '../../support/until.ts';
 import { createStore } from '../install.ts';
-import { podOf, setSize, waitForWrite } from './case.ts';
-import type { CaseContext } from './case.ts';
+import { podOf, setSize, waitForWrite, type CaseContext } from './case.ts';
 import { claims } from './disks.ts';
 import { Fewest, cordon, deletePod, kill9, waitForReplacement } from './disruptions.ts';
 

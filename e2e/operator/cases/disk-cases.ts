@@ -3,10 +3,8 @@ import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { until } from '../../support/until.ts';
 import { DrainWatch } from '../install.ts';
-import { incarnations, setSize, eventCount, waitForWrite } from './case.ts';
-import type { CaseContext } from './case.ts';
-import { waitUntilClaimDeleted, claims, copyDisk, deleteClaim, putBack } from './disks.ts';
-import type { DiskCopy } from './disks.ts';
+import { incarnations, setSize, eventCount, waitForWrite, type CaseContext } from './case.ts';
+import { waitUntilClaimDeleted, claims, copyDisk, deleteClaim, putBack, type DiskCopy } from './disks.ts';
 
 /** @param onScaledIn called when the Events of scaling in have been checked */
 export async function disks({ cluster, store, step }: CaseContext, onScaledIn: () => void): Promise<void> {

@@ -1,7 +1,6 @@
 /** Copies of volumes that an administrator puts back under the name of a replica. */
 import assert from 'node:assert/strict';
-import { KubeError } from '../../kubernetes/kube-api.ts';
-import type { KubeObject } from '../../kubernetes/kube-api.ts';
+import { KubeError, type KubeObject } from '../../kubernetes/kube-api.ts';
 import { run } from '../../support/process.ts';
 import { until } from '../../support/until.ts';
 import type { RealCluster } from '../real-cluster.ts';

@@ -2,8 +2,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync, readdirSync } from 'node:fs';
 import { until } from '../../support/until.ts';
-import { isReady } from '../store.ts';
-import type { Pod, DeployedStore } from '../store.ts';
+import { isReady, type Pod, type DeployedStore } from '../store.ts';
 import type { RealCluster } from '../real-cluster.ts';
 
 function read(path: string): string {

@@ -4,8 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Rpc } from '../../robustness/shared/rpc.ts';
 import { until } from '../../support/until.ts';
 import { DeployedStore } from '../store.ts';
-import { podOf, setSize, waitForWrite } from './case.ts';
-import type { CaseContext } from './case.ts';
+import { podOf, setSize, waitForWrite, type CaseContext } from './case.ts';
 import { claims } from './disks.ts';
 import { loseNode, waitForReplacement, setSchedulable } from './disruptions.ts';
 

@@ -2,14 +2,12 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { kubeconfigPath } from '../../../hack/cluster/kubeconfig.ts';
-import { run } from '../../support/process.ts';
-import type { RunResult } from '../../support/process.ts';
+import { run, type RunResult } from '../../support/process.ts';
 import { until } from '../../support/until.ts';
 import { createStore } from '../install.ts';
 import { ROOT } from '../real-cluster.ts';
 import type { DeployedStore } from '../store.ts';
-import { eventCount, incarnations, waitForWrite } from './case.ts';
-import type { CaseContext } from './case.ts';
+import { eventCount, incarnations, waitForWrite, type CaseContext } from './case.ts';
 import { nodeSelectorOf } from './disruptions.ts';
 import { degraded } from './status-cases.ts';
 

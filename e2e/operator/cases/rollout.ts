@@ -4,8 +4,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { KubeObject } from '../../kubernetes/kube-api.ts';
-import { isReady, ordinal } from '../store.ts';
-import type { Pod, DeployedStore } from '../store.ts';
+import { isReady, ordinal, type Pod, type DeployedStore } from '../store.ts';
 
 interface Set extends KubeObject {
   readonly spec: { readonly updateStrategy: { readonly rollingUpdate: { readonly partition: number } } };

@@ -3,8 +3,7 @@ import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { until } from '../../support/until.ts';
 import type { DeployedStore } from '../store.ts';
-import { eventCount, podOf } from './case.ts';
-import type { CaseContext } from './case.ts';
+import { eventCount, podOf, type CaseContext } from './case.ts';
 
 /** Waits until the condition Degraded has this reason, and returns its message. */
 export async function degraded(

@@ -8,8 +8,7 @@ import { INSTANCE_LABEL, labelsOf } from '../../../operator/desired/names.ts';
 import { parseOptions } from '../../../operator/options.ts';
 import { ownNamespaceRules, resourceRules } from '../../../operator/rbac.ts';
 import { ROOT } from '../../support/edgestore.ts';
-import { CHART, at, helm, render } from './helm.ts';
-import type { RenderedChart } from './helm.ts';
+import { CHART, at, helm, render, type RenderedChart } from './helm.ts';
 
 export interface ChartCase {
   readonly name: string;

@@ -2,8 +2,7 @@
 import { loadAll } from 'js-yaml';
 import type { KubeObject } from '../../kubernetes/kube-api.ts';
 import { ROOT } from '../../support/edgestore.ts';
-import { run } from '../../support/process.ts';
-import type { RunResult } from '../../support/process.ts';
+import { run, type RunResult } from '../../support/process.ts';
 import { tool } from '../../tools/tools.ts';
 
 export const CHART = `${ROOT}/charts/edgestore`;

@@ -8,8 +8,7 @@ import { parseArgs } from 'node:util';
 import { hubCases } from '../../fleet/chart-cases.ts';
 import { runOnly, step } from '../../support/steps.ts';
 import { TempDir } from '../../support/temp.ts';
-import { cases } from './cases.ts';
-import type { ChartCase } from './cases.ts';
+import { cases, type ChartCase } from './cases.ts';
 import { releaseCases } from './releases.ts';
 import { ChartServer } from './server.ts';
 

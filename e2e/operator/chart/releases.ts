@@ -5,11 +5,9 @@ import { load } from 'js-yaml';
 import { ROOT } from '../../support/edgestore.ts';
 import { output } from '../../support/output.ts';
 import { TempDir } from '../../support/temp.ts';
-import { EVERYTHING } from './cases.ts';
-import type { ChartCase } from './cases.ts';
+import { EVERYTHING, type ChartCase } from './cases.ts';
 import { CHART, at, render } from './helm.ts';
-import { narrowings } from './narrowing.ts';
-import type { Schema } from './narrowing.ts';
+import { narrowings, type Schema } from './narrowing.ts';
 
 const STORES = 'crds/edgestore.dev_edgestores.yaml';
 const BACKUPS = 'crds/edgestore.dev_edgestorebackups.yaml';

@@ -4,14 +4,12 @@ import { cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { ControlPlane } from '../../kubernetes/control-plane.ts';
 import type { KubeObject } from '../../kubernetes/kube-api.ts';
 import { edgestoreCluster } from '../../support/edgestore.ts';
-import { run } from '../../support/process.ts';
-import type { RunResult } from '../../support/process.ts';
+import { run, type RunResult } from '../../support/process.ts';
 import type { TempDir } from '../../support/temp.ts';
 import { until } from '../../support/until.ts';
 import { foreignCrds } from '../../tools/crds.ts';
 import { tool } from '../../tools/tools.ts';
-import { EVERYTHING } from './cases.ts';
-import type { ChartCase } from './cases.ts';
+import { EVERYTHING, type ChartCase } from './cases.ts';
 import { CHART, at, helm, mustHelm, render } from './helm.ts';
 import { schemasOf } from './schemas.ts';
 

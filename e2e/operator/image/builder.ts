@@ -15,8 +15,7 @@ import {
 } from 'node:fs';
 import { homedir } from 'node:os';
 import { basename, join, resolve } from 'node:path';
-import { run } from '../../support/process.ts';
-import type { RunResult } from '../../support/process.ts';
+import { run, type RunResult } from '../../support/process.ts';
 import type { Stage } from './dockerfile.ts';
 
 /** `full` for a base image with a shell and npm, `libraries` for one with libraries only. */

@@ -5,8 +5,7 @@ import { until } from '../../support/until.ts';
 import { podOf } from '../cases/case.ts';
 import { processesOf } from '../cases/disruptions.ts';
 import { SYSTEM } from '../install.ts';
-import { ordinal } from '../store.ts';
-import type { DeployedStore } from '../store.ts';
+import { ordinal, type DeployedStore } from '../store.ts';
 import { Counter, Locks } from '../traffic/contenders.ts';
 import { Watcher } from '../traffic/watcher.ts';
 

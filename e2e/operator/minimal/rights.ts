@@ -5,8 +5,7 @@ import { join } from 'node:path';
 import { kubeconfigPath } from '../../../hack/cluster/kubeconfig.ts';
 import { run } from '../../support/process.ts';
 import { until } from '../../support/until.ts';
-import { ROOT } from '../real-cluster.ts';
-import type { RealCluster } from '../real-cluster.ts';
+import { ROOT, type RealCluster } from '../real-cluster.ts';
 import type { DeployedStore } from '../store.ts';
 
 interface CommandResult {

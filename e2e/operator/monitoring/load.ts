@@ -4,8 +4,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import * as pb from '../../../datastore/api/generated/etcdserverpb/rpc.ts';
-import { EVERYTHING, Rpc } from '../../robustness/shared/rpc.ts';
-import type { WatchCall } from '../../robustness/shared/rpc.ts';
+import { EVERYTHING, Rpc, type WatchCall } from '../../robustness/shared/rpc.ts';
 
 export class Load implements AsyncDisposable {
   private readonly clients: readonly Rpc[];

@@ -25,8 +25,7 @@ import { tool } from '../../tools/tools.ts';
 import { checkDiscovery } from './discovery.ts';
 import { startImpostor } from './impostor.ts';
 import { Load } from './load.ts';
-import { Prometheus } from './prometheus.ts';
-import type { Series } from './prometheus.ts';
+import { Prometheus, type Series } from './prometheus.ts';
 
 /** Names from etcd and prom-client that `promtool check metrics` criticizes. */
 const FOREIGN_NAMES = new RegExp(

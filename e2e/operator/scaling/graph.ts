@@ -1,6 +1,5 @@
 /** Draws samples as an SVG: panels one below the other with a common time axis. */
-import { drawPlot, svgDocument } from '../../support/plot.ts';
-import type { PlotLine } from '../../support/plot.ts';
+import { drawPlot, svgDocument, type PlotLine } from '../../support/plot.ts';
 import type { Sample } from './samples.ts';
 
 const WIDTH = 900;

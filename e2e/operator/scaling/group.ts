@@ -22,8 +22,7 @@ import { Counter } from '../traffic/contenders.ts';
 import { Meter } from '../traffic/meter.ts';
 import { Watcher } from '../traffic/watcher.ts';
 import { Readers, benchmarkTarget } from './readers.ts';
-import { Sampler } from './samples.ts';
-import type { Sample } from './samples.ts';
+import { Sampler, type Sample } from './samples.ts';
 import { enterOwnMounts, reachByName } from './service-name.ts';
 
 enterOwnMounts();

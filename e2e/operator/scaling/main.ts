@@ -18,11 +18,9 @@ import { RealCluster } from '../real-cluster.ts';
 import { prefixEnd } from '../store.ts';
 import { Traffic } from '../traffic/traffic.ts';
 import { Watcher } from '../traffic/watcher.ts';
-import { graph } from './graph.ts';
-import type { Mark } from './graph.ts';
+import { graph, type Mark } from './graph.ts';
 import { Readers, SteadyReader } from './readers.ts';
-import { Sampler } from './samples.ts';
-import type { Sample } from './samples.ts';
+import { Sampler, type Sample } from './samples.ts';
 
 const { values } = parseArgs({
   options: {

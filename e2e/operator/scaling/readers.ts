@@ -2,8 +2,7 @@
  * Read load through the Service with etcd's `benchmark`, whose clients keep their connections as long as they
  * can, and a client that counts failed reads.
  */
-import { spawn } from 'node:child_process';
-import type { ChildProcess } from 'node:child_process';
+import { spawn, type ChildProcess } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Rpc } from '../../robustness/shared/rpc.ts';
 import { tool } from '../../tools/tools.ts';

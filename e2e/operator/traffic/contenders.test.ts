@@ -1,6 +1,5 @@
 import { once } from 'node:events';
-import { createServer } from 'node:net';
-import type { Socket } from 'node:net';
+import { createServer, type Socket } from 'node:net';
 import { test } from 'node:test';
 import { LOOPBACK, freePort } from '../../support/ports.ts';
 import { until } from '../../support/until.ts';

@@ -4,8 +4,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { until } from '../../support/until.ts';
-import { ordinal } from '../store.ts';
-import type { Pod, DeployedStore } from '../store.ts';
+import { ordinal, type Pod, type DeployedStore } from '../store.ts';
 import { Ledger } from './ledger.ts';
 import { Meter } from './meter.ts';
 import { Watcher } from './watcher.ts';

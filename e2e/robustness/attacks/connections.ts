@@ -8,8 +8,7 @@ import { frameBytes, setting } from '../../../datastore/api/testing/frames.ts';
 import { conversation } from '../../../datastore/testing/fuzz/parsers/http2.ts';
 import { SimRandom } from '../../../datastore/testing/sim-random.ts';
 import { dataFrames, grpcHeaders, RawConnection } from './raw-connection.ts';
-import { pause, PREFIX, storm, timeIsLeft } from './target.ts';
-import type { Attack } from './target.ts';
+import { pause, PREFIX, storm, timeIsLeft, type Attack } from './target.ts';
 
 const watchRequest = (key: string): Buffer =>
   frameOf(

@@ -1,8 +1,7 @@
 /** JSON over HTTP: bodies that are hard to read, and admin requests without a proof. */
 import { request } from 'node:http';
 import { RawConnection } from './raw-connection.ts';
-import { pause, storm, timeIsLeft } from './target.ts';
-import type { Attack, Target } from './target.ts';
+import { pause, storm, timeIsLeft, type Attack, type Target } from './target.ts';
 
 const RESPONSE_MS = 2_000;
 

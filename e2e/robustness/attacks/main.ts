@@ -20,8 +20,7 @@ import { Ledger } from '../partitions/ledger.ts';
 import { EVERYTHING, Rpc } from '../shared/rpc.ts';
 import { attacks } from './attacks.ts';
 import { HealthChecks, isHealthy } from './health.ts';
-import { reportOf } from './report.ts';
-import type { AttackRun } from './report.ts';
+import { reportOf, type AttackRun } from './report.ts';
 import { KubeWriter, Writer } from './writers.ts';
 
 const { values } = parseArgs({

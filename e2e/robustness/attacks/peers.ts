@@ -1,10 +1,9 @@
 /** Strangers at the peer port, who do not know the secret of the cluster. */
 import { WebSocket } from 'ws';
-import { encodeMessage } from '../../../datastore/gossip/wire.ts';
-import { encodeConfiguration } from '../../../datastore/membership/codec.ts';
+import { encodeMessage } from '../../../datastore/replication/gossip/wire.ts';
+import { encodeConfiguration } from '../../../datastore/replication/membership/codec.ts';
 import { RawConnection } from './raw-connection.ts';
-import { pause, timeIsLeft } from './target.ts';
-import type { Attack } from './target.ts';
+import { pause, timeIsLeft, type Attack } from './target.ts';
 
 const configuration = encodeConfiguration({ number: 1_000_000, members: [], removed: [] });
 const forged = [

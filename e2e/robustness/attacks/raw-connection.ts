@@ -1,6 +1,5 @@
 /** An HTTP/2 client that sends what no library would, and reads only if it is told to. */
-import { connect } from 'node:net';
-import type { Socket } from 'node:net';
+import { connect, type Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { frameOf } from '../../../datastore/api/codec/grpc-frame.ts';
 import { Flag, FrameType, preface } from '../../../datastore/api/http2/constants.ts';

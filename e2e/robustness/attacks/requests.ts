@@ -1,10 +1,9 @@
 /** Requests that are large, or have a large response or effect. */
 import { limits } from '../../../datastore/base/limits.ts';
-import { counterLimit } from '../../../datastore/replica/commit/counter-limit.ts';
+import { counterLimit } from '../../../datastore/replication/commit/counter-limit.ts';
 import * as pb from '../../../datastore/api/generated/etcdserverpb/rpc.ts';
 import { RawConnection } from './raw-connection.ts';
-import { pause, PREFIX, PREFIX_END, storm, timeIsLeft } from './target.ts';
-import type { Attack, Target } from './target.ts';
+import { pause, PREFIX, PREFIX_END, storm, timeIsLeft, type Attack, type Target } from './target.ts';
 
 const everything = pb.RangeRequest.encode(
   pb.RangeRequest.fromPartial({ key: Buffer.from(PREFIX), range_end: Buffer.from(PREFIX_END) }),

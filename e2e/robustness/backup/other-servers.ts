@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { S3Folder } from '../../../datastore/admin/backup/s3.ts';
+import { S3Folder } from '../../../datastore/cli/backup/s3.ts';
 import { LOOPBACK } from '../../support/ports.ts';
 import { step } from '../../support/steps.ts';
 import type { TempDir } from '../../support/temp.ts';

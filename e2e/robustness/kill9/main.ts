@@ -20,10 +20,8 @@ import { Ballast, FilesSeen, namesChanged } from './ballast.ts';
 import { Ledger, RECORDED } from './ledger.ts';
 import { Rpc } from '../shared/rpc.ts';
 import { verifyHistory, verifyPast, verifyWatcher } from './verify.ts';
-import { Watcher } from './watcher.ts';
-import type { Interest } from './watcher.ts';
-import { Writer } from './writer.ts';
-import type { Session } from './writer.ts';
+import { Watcher, type Interest } from './watcher.ts';
+import { Writer, type Session } from './writer.ts';
 
 const { values } = parseArgs({
   options: {

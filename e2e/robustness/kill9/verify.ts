@@ -1,9 +1,7 @@
 import type { Random } from '../../compatibility/differential/random.ts';
-import type { Ledger } from './ledger.ts';
-import { RECORDED } from './ledger.ts';
+import { RECORDED, type Ledger } from './ledger.ts';
 import type { Rpc } from '../shared/rpc.ts';
-import { covers } from './watcher.ts';
-import type { Event, Watcher } from './watcher.ts';
+import { covers, type Event, type Watcher } from './watcher.ts';
 
 /**
  * Checks the history of the store. It must contain every acknowledged write at its revision, no write that no

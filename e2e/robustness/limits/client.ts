@@ -1,6 +1,5 @@
 /** Sends input to a replica, and returns as text what comes back. */
-import { connect } from 'node:net';
-import type { Socket } from 'node:net';
+import { connect, type Socket } from 'node:net';
 import { frameOf } from '../../../datastore/api/codec/grpc-frame.ts';
 import { Flag, FrameType, preface } from '../../../datastore/api/http2/constants.ts';
 import { ErrorCode } from '../../../datastore/api/http2/errors.ts';

@@ -15,8 +15,7 @@ import { TempDir } from '../../support/temp.ts';
 import { until } from '../../support/until.ts';
 import { Rpc } from '../shared/rpc.ts';
 import { besideOff } from './off.ts';
-import { alarmed, ALIKE, all, cli, conflictsOf, deployment, DIFFER, lines } from './shared.ts';
-import type { Edit } from './shared.ts';
+import { alarmed, ALIKE, all, cli, conflictsOf, deployment, DIFFER, lines, type Edit } from './shared.ts';
 
 const prefix = '/objects/';
 const own = `extends: default

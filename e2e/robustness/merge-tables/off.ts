@@ -9,8 +9,7 @@ import { step } from '../../support/steps.ts';
 import { TempDir } from '../../support/temp.ts';
 import { until } from '../../support/until.ts';
 import { Rpc } from '../shared/rpc.ts';
-import { alarmed, all, cli, conflictsOf, deployment, DIFFER, lines } from './shared.ts';
-import type { Edit } from './shared.ts';
+import { alarmed, all, cli, conflictsOf, deployment, DIFFER, lines, type Edit } from './shared.ts';
 
 const NOT_MERGING = 2;
 const NAMES = ['x', 'y', 'z'] as const;

@@ -1,7 +1,12 @@
 /** A gRPC client without retries, so that a test knows which requests were acknowledged. */
 import { readFileSync } from 'node:fs';
-import { Client, credentials } from '@grpc/grpc-js';
-import type { ChannelCredentials, ChannelOptions, ClientDuplexStream } from '@grpc/grpc-js';
+import {
+  Client,
+  credentials,
+  type ChannelCredentials,
+  type ChannelOptions,
+  type ClientDuplexStream,
+} from '@grpc/grpc-js';
 import * as pb from '../../../datastore/api/generated/etcdserverpb/rpc.ts';
 
 interface Codec<T> {

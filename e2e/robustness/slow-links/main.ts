@@ -11,10 +11,8 @@ import { parseArgs } from 'node:util';
 import { concurrently, runOnly, skip, step } from '../../support/steps.ts';
 import { TempDir } from '../../support/temp.ts';
 import { isolate } from './network.ts';
-import { scenarios } from './scenarios.ts';
-import type { Scenario } from './scenarios.ts';
-import { Sites } from './sites.ts';
-import type { Replica } from './sites.ts';
+import { scenarios, type Scenario } from './scenarios.ts';
+import { Sites, type Replica } from './sites.ts';
 
 const { values } = parseArgs({ options: { only: { type: 'string' } } });
 runOnly(values.only);

@@ -11,8 +11,7 @@ import { output } from '../../support/output.ts';
 import { LOOPBACK } from '../../support/ports.ts';
 import { Program, run } from '../../support/process.ts';
 import type { TempDir } from '../../support/temp.ts';
-import { Line } from './line.ts';
-import type { Shape } from './line.ts';
+import { Line, type Shape } from './line.ts';
 
 const ISOLATED = 'EDGESTORE_E2E_ISOLATED';
 /** The offsets of the last bytes of the addresses in an IPv4 header. */

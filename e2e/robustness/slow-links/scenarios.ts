@@ -7,8 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { logCalls } from '../../../hack/generate/log-messages.ts';
 import { secondsUntil, until } from '../../support/until.ts';
 import type { Shape } from './line.ts';
-import { LOAD_VALUE_BYTES } from './sites.ts';
-import type { Replica, Sites } from './sites.ts';
+import { LOAD_VALUE_BYTES, type Replica, type Sites } from './sites.ts';
 
 export interface Scenario {
   readonly name: string;

@@ -8,16 +8,14 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import { isShallowClone } from '../../operator/release/last-release.ts';
-import { Cluster } from '../../support/member.ts';
-import type { EtcdLike } from '../../support/member.ts';
+import { Cluster, type EtcdLike } from '../../support/member.ts';
 import { runOnly, skip, step } from '../../support/steps.ts';
 import { TempDir } from '../../support/temp.ts';
 import { until } from '../../support/until.ts';
 import { alarmed, all, pending } from '../merge-tables/shared.ts';
 import { Rpc } from '../shared/rpc.ts';
 import { checkCrashes, checkRefused, snapshotVersions } from './migration.ts';
-import { install, RELEASES } from './release.ts';
-import type { Installation } from './release.ts';
+import { install, RELEASES, type Installation } from './release.ts';
 import {
   addKeys,
   addUsers,
@@ -27,8 +25,8 @@ import {
   checkUsers,
   defragment,
   pastOf,
+  type Past,
 } from './stored.ts';
-import type { Past } from './stored.ts';
 import { Writer } from './writer.ts';
 
 interface Release {

@@ -1,12 +1,10 @@
 /** Fills a replica of a release with each kind of data, and checks later that all of it is still there. */
 import assert from 'node:assert/strict';
-import { status } from '@grpc/grpc-js';
-import type { ServiceError } from '@grpc/grpc-js';
+import { status, type ServiceError } from '@grpc/grpc-js';
 import type { RangeResponse } from '../../../datastore/api/generated/etcdserverpb/rpc.ts';
 import { fetch } from '../../support/fetch.ts';
 import type { EtcdLike } from '../../support/member.ts';
-import { EVERYTHING } from '../shared/rpc.ts';
-import type { Rpc } from '../shared/rpc.ts';
+import { EVERYTHING, type Rpc } from '../shared/rpc.ts';
 
 type KeyValue = RangeResponse['kvs'][number];
 

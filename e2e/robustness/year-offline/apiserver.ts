@@ -7,8 +7,7 @@
 import assert from 'node:assert/strict';
 import { ControlPlane } from '../../kubernetes/control-plane.ts';
 import { edgestoreLauncher } from '../../support/edgestore.ts';
-import { Cluster } from '../../support/member.ts';
-import type { EtcdLike } from '../../support/member.ts';
+import { Cluster, type EtcdLike } from '../../support/member.ts';
 import { TempDir } from '../../support/temp.ts';
 import { until } from '../../support/until.ts';
 import { Rpc } from '../shared/rpc.ts';

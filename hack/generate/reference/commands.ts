@@ -1,7 +1,6 @@
 /** docs/reference/commands.md. */
-import { flagRows, usage, usageOfSubcommand } from '../../../datastore/admin/flags.ts';
-import type { CommandUsage } from '../../../datastore/admin/flags.ts';
-import { adminTokenFlag, endpointsFlags } from '../../../datastore/admin/target.ts';
+import { flagRows, usage, usageOfSubcommand, type CommandUsage } from '../../../datastore/cli/flags.ts';
+import { adminTokenFlag, endpointsFlags } from '../../../datastore/cli/target.ts';
 import { commands } from '../../../datastore/config/help.ts';
 import { operatorOptions } from '../../../operator/options.ts';
 import { code, page, prose, table } from './markdown.ts';

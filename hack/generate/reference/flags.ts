@@ -1,7 +1,6 @@
 /** docs/reference/flags.md. */
 import { isCompatibility } from '../../../datastore/config/help.ts';
-import { optionGroups } from '../../../datastore/config/option.ts';
-import type { Option, OptionGroup } from '../../../datastore/config/option.ts';
+import { optionGroups, type Option, type OptionGroup } from '../../../datastore/config/option.ts';
 import { options } from '../../../datastore/config/options.ts';
 import { code, page, prose, table } from './markdown.ts';
 

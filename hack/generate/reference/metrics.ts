@@ -1,6 +1,9 @@
 /** docs/reference/metrics.md. */
-import { metricDefinitions, metricGroups } from '../../../datastore/telemetry/definitions.ts';
-import type { MetricDefinition } from '../../../datastore/telemetry/definitions.ts';
+import {
+  metricDefinitions,
+  metricGroups,
+  type MetricDefinition,
+} from '../../../datastore/server/metrics/definitions.ts';
 import { code, page, prose, table } from './markdown.ts';
 
 const definitions: readonly MetricDefinition[] = Object.values(metricDefinitions);
@@ -11,7 +14,7 @@ function row({ name, type, labels, help, buckets }: MetricDefinition): string[] 
 }
 
 export const metricsMarkdown = (): string =>
-  page('Metrics', 'datastore/telemetry/definitions.ts', [
+  page('Metrics', 'datastore/server/metrics/definitions.ts', [
     `Every replica serves its metrics at \`/metrics\` on the client URLs and on \`--listen-metrics-urls\`. Those
 under Gateway come from \`edgestore fleet hub\`, on \`--listen-metrics\`.`,
     `Names that begin with \`etcd_\` or \`grpc_\` mean the same as in etcd, so etcd's mixin and Zabbix's

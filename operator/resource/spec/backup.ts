@@ -1,6 +1,15 @@
 /** `spec.backup` and `spec.bootstrap`. */
-import { boolean, duration, integer, list, object, optional, text } from '../schema.ts';
-import type { Infer, ValidationRule } from '../schema.ts';
+import {
+  boolean,
+  duration,
+  integer,
+  list,
+  object,
+  optional,
+  text,
+  type Infer,
+  type ValidationRule,
+} from '../schema.ts';
 import { podTemplateFields } from './pod-template.ts';
 
 const exactlyOne = (first: string, second: string): ValidationRule => ({

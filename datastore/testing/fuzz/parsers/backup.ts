@@ -1,10 +1,10 @@
 /** Backups that an administrator imports: snapshots of etcd and EdgeStore. */
-import { BackupReader } from '../../../backup/read.ts';
+import { BackupReader } from '../../../kv/backup/read.ts';
 import { MalformedError } from '../../../base/bytes.ts';
-import { PAGE_BYTES } from '../../../bbolt/format.ts';
+import { PAGE_BYTES } from '../../../kv/backup/bbolt/format.ts';
 import { ConfigError } from '../../../config/errors.ts';
 import { nodeClock } from '../../../host/node-clock.ts';
-import { putRequest } from '../../../txn/testing/requests.ts';
+import { putRequest } from '../../../kv/txn/testing/requests.ts';
 import { MemoryDisk } from '../../memory-disk.ts';
 import type { SimRandom } from '../../sim-random.ts';
 import { mutate } from '../mutate.ts';

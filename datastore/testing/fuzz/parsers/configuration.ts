@@ -2,8 +2,7 @@
 import { configure } from '../../../config/config.ts';
 import { fromFile } from '../../../config/config-file.ts';
 import { ConfigError } from '../../../config/errors.ts';
-import { environmentName } from '../../../config/option.ts';
-import type { Option } from '../../../config/option.ts';
+import { environmentName, type Option } from '../../../config/option.ts';
 import { options } from '../../../config/options.ts';
 import { settingsFrom } from '../../../config/settings.ts';
 import { fromFlags } from '../../../config/sources.ts';

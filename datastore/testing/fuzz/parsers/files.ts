@@ -2,8 +2,8 @@
 import { Readable } from 'node:stream';
 import { crc32 } from 'node:zlib';
 import { MalformedError } from '../../../base/bytes.ts';
-import { DamagedError, NewerVersionError } from '../../../journal/errors.ts';
-import { journalPath, snapshotPath } from '../../../journal/folder.ts';
+import { DamagedError, NewerVersionError } from '../../../disk/journal/errors.ts';
+import { journalPath, snapshotPath } from '../../../disk/journal/folder.ts';
 import {
   CHUNK_HEADER_BYTES,
   FILE_HEADER_BYTES,
@@ -16,10 +16,10 @@ import {
   encodeRecord,
   encodeTrailer,
   recordBytes,
-} from '../../../journal/format.ts';
-import { replay } from '../../../journal/replay.ts';
-import type { RecoveredState } from '../../../journal/types.ts';
-import { decodeEntry } from '../../../replica/commit/journal-entry.ts';
+} from '../../../disk/journal/format.ts';
+import { replay } from '../../../disk/journal/replay.ts';
+import type { RecoveredState } from '../../../disk/journal/types.ts';
+import { decodeEntry } from '../../../replication/commit/journal-entry.ts';
 import { StateMachine } from '../../../store/state-machine.ts';
 import { nodeClock } from '../../../host/node-clock.ts';
 import { MemoryDisk } from '../../memory-disk.ts';

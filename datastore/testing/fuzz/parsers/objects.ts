@@ -4,7 +4,7 @@ import { comparable, decode } from '../../../merge/codec/codec.ts';
 import { Merger } from '../../../merge/merger.ts';
 import type { EncodedHead } from '../../../merge/heads.ts';
 import { corpus } from '../../../merge/testing/corpus.ts';
-import { logId } from '../../../replica/types.ts';
+import { logId } from '../../../replication/types.ts';
 import type { SimRandom } from '../../sim-random.ts';
 import { mutate } from '../mutate.ts';
 import type { Parser } from '../runner.ts';

@@ -1,21 +1,24 @@
 /** What strangers and peers send on a link: the proof of membership, and all messages of gossip. */
 import { MalformedError, Reader } from '../../../base/bytes.ts';
 import { limits } from '../../../base/limits.ts';
-import { Compression } from '../../../gossip/compression.ts';
-import type { Hello } from '../../../gossip/hello.ts';
-import { receiveOrClose } from '../../../gossip/membership-messages.ts';
-import { BundleCodec } from '../../../gossip/metered/bundles.ts';
-import { provenNetwork } from '../../../gossip/proven-network.ts';
-import { decodePulse, encodePulse } from '../../../gossip/pulse.ts';
-import { ReportStream, encodeChanges } from '../../../gossip/report-stream.ts';
-import { IncompleteMessages } from '../../../gossip/parts.ts';
-import { Session } from '../../../gossip/session.ts';
-import { emptyStats } from '../../../gossip/types.ts';
-import { WIRE_VERSION, WIRE_VERSION_MIN } from '../../../gossip/versions.ts';
-import { encodeMessage, withoutChecksum } from '../../../gossip/wire.ts';
-import type { Message } from '../../../gossip/message.ts';
+import { Compression } from '../../../replication/gossip/compression.ts';
+import type { Hello } from '../../../replication/gossip/hello.ts';
+import { receiveOrClose } from '../../../replication/gossip/membership-messages.ts';
+import { BundleCodec } from '../../../replication/gossip/metered/bundles.ts';
+import { provenNetwork } from '../../../replication/gossip/proven-network.ts';
+import { decodePulse, encodePulse } from '../../../replication/gossip/pulse.ts';
+import { ReportStream, encodeChanges } from '../../../replication/gossip/report-stream.ts';
+import { IncompleteMessages } from '../../../replication/gossip/parts.ts';
+import { Session } from '../../../replication/gossip/session.ts';
+import { emptyStats } from '../../../replication/gossip/types.ts';
+import { WIRE_VERSION, WIRE_VERSION_MIN } from '../../../replication/gossip/versions.ts';
+import { encodeMessage, withoutChecksum } from '../../../replication/gossip/wire.ts';
+import type { Message } from '../../../replication/gossip/message.ts';
 import type { Clock, Link } from '../../../host/host.ts';
-import { decodeAgreementMessage, encodeAgreementMessage } from '../../../membership/agreement-messages.ts';
+import {
+  decodeAgreementMessage,
+  encodeAgreementMessage,
+} from '../../../replication/membership/agreement-messages.ts';
 import {
   decodeConfiguration,
   decodeJoinRequest,
@@ -23,10 +26,10 @@ import {
   encodeConfiguration,
   encodeJoinRequest,
   encodeJoinResponse,
-} from '../../../membership/codec.ts';
-import { decodeFrame } from '../../../replica/log/frame.ts';
-import { readDigests, readVector } from '../../../replica/log/vector.ts';
-import { logId } from '../../../replica/types.ts';
+} from '../../../replication/membership/codec.ts';
+import { decodeFrame } from '../../../replication/log/frame.ts';
+import { readDigests, readVector } from '../../../replication/log/vector.ts';
+import { logId } from '../../../replication/types.ts';
 import type { SimRandom } from '../../sim-random.ts';
 import { mutate } from '../mutate.ts';
 import { recording } from '../recording.ts';

@@ -1,6 +1,6 @@
 /** Tokens with which clients name their user: JSON Web Tokens. */
-import { JsonWebTokens } from '../../../auth/jwt.ts';
-import { jwtKey } from '../../../auth/jwt-key.ts';
+import { JsonWebTokens } from '../../../kv/auth/jwt.ts';
+import { jwtKey } from '../../../kv/auth/jwt-key.ts';
 import { mutate } from '../mutate.ts';
 import type { Parser } from '../runner.ts';
 

@@ -1,9 +1,9 @@
 /** What a simulated client can ask of a replica, whether through gRPC or by calling its store. */
 import { answerWith } from '../../../base/errors.ts';
-import type { Leases } from '../../../lease/types.ts';
+import type { Leases } from '../../../kv/lease/types.ts';
 import type { Store } from '../../../store/store.ts';
-import type { Kv } from '../../../txn/types.ts';
-import type { WatchOutput, WatchStream } from '../../../watch/types.ts';
+import type { Kv } from '../../../kv/txn/types.ts';
+import type { WatchOutput, WatchStream } from '../../../kv/watch/types.ts';
 
 export type EndpointWatch = Pick<WatchStream, 'create' | 'requestProgress' | 'close'>;
 

@@ -1,7 +1,7 @@
 /** Sends the requests of simulated clients through the real API: HTTP/2, gRPC, codecs and services. */
 import * as pb from '../../../api/generated/etcdserverpb/rpc.ts';
 import type { MessageCodec } from '../../../api/services/rpc.ts';
-import type { WatchOutput } from '../../../watch/types.ts';
+import type { WatchOutput } from '../../../kv/watch/types.ts';
 import type { ClientConnection } from './connection.ts';
 import type { ClientEndpoint, EndpointWatch } from './endpoint.ts';
 import * as messages from './messages.ts';

@@ -4,10 +4,10 @@
  */
 import * as pb from '../../../api/generated/etcdserverpb/rpc.ts';
 import type * as mvcc from '../../../api/generated/mvccpb/kv.ts';
-import type { KeyRange, KeyValue } from '../../../keyspace/types.ts';
-import type * as kv from '../../../txn/types.ts';
-import { bytesOfAll } from '../../../watch/delivery.ts';
-import type { WatchCreate, WatchMessage } from '../../../watch/types.ts';
+import type { KeyRange, KeyValue } from '../../../kv/keyspace/types.ts';
+import type * as kv from '../../../kv/txn/types.ts';
+import { bytesOfAll } from '../../../kv/watch/delivery.ts';
+import type { WatchCreate, WatchMessage } from '../../../kv/watch/types.ts';
 
 const RESULTS = { equal: 0, greater: 1, less: 2, notEqual: 3 } as const;
 const TARGETS = { version: 0, create: 1, mod: 2, value: 3, lease: 4 } as const;

@@ -1,6 +1,6 @@
 /** The API server of a simulated process. */
 import { ApiServer } from '../../../api/server.ts';
-import { memoryAuth } from '../../../auth/testing/memory-auth.ts';
+import { memoryAuth } from '../../../kv/auth/testing/memory-auth.ts';
 import { limits } from '../../../base/limits.ts';
 import { silent } from '../../../host/log.ts';
 import { backendOf } from '../../../server/client-api.ts';

@@ -2,10 +2,8 @@
  * Checks that one replica shows a write only together with everything that its author had seen, or with
  * something that supersedes it.
  */
-import { compareStamps, inContext, slotOf } from '../../../replica/types.ts';
-import type { LogId, Stamp } from '../../../replica/types.ts';
-import { stampName } from './registry.ts';
-import type { KeyName, KnownRecord, KnownWrite, Registry } from './registry.ts';
+import { compareStamps, inContext, slotOf, type LogId, type Stamp } from '../../../replication/types.ts';
+import { stampName, type KeyName, type KnownRecord, type KnownWrite, type Registry } from './registry.ts';
 import { check } from './violation.ts';
 
 /** A write that must be visible, or superseded, before `record` becomes visible. */

@@ -1,5 +1,5 @@
 /** What a store at rest must not have: rows or files that nothing needs, and counts that are wrong. */
-import { belongsToJournal, pathOfFile } from '../../../journal/folder.ts';
+import { belongsToJournal, pathOfFile } from '../../../disk/journal/folder.ts';
 import type { Store } from '../../../store/store.ts';
 import type { MemoryDisk } from '../../memory-disk.ts';
 

@@ -2,8 +2,8 @@
  * The history of one replica as its clients have seen it: the revisions, what each changed, and the value of
  * each key at each of them. It outlives restarts. Every read, watch and restart is compared with it.
  */
-import type { KeyChange, KeyRange, KeyValue } from '../../../keyspace/types.ts';
-import type { KeyVersion as StoredVersion } from '../../../storage/key-version.ts';
+import type { KeyChange, KeyRange, KeyValue } from '../../../kv/keyspace/types.ts';
+import type { KeyVersion as StoredVersion } from '../../../disk/tables/key-version.ts';
 import { check } from './violation.ts';
 
 export interface SeenVersion {

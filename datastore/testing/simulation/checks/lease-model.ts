@@ -1,5 +1,5 @@
 /** The leases as their clients know them. A lease must not expire before its time. */
-import { parseKey } from '../../../lease/record.ts';
+import { parseKey } from '../../../replication/log/lease-record.ts';
 import type { Counters } from '../counters.ts';
 import type { KnownRecord } from './registry.ts';
 import { check } from './violation.ts';

@@ -3,8 +3,8 @@
  * restart changes no history either (restart-check.ts), nothing but a client's write undoes a merge that all
  * replicas have shown.
  */
-import { parseRecord } from '../../../replica/log/record.ts';
-import { WriteFlag } from '../../../storage/types.ts';
+import { parseRecord } from '../../../replication/log/record.ts';
+import { WriteFlag } from '../../../disk/tables/types.ts';
 import type { Store } from '../../../store/store.ts';
 import type { Counters } from '../counters.ts';
 import { textOf } from './history.ts';

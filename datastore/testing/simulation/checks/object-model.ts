@@ -2,14 +2,11 @@
  * The value that a key under the merge prefix must have. It is computed from the writes of clients, because a
  * merge record must not change it (protocol rule 4).
  */
-import type { EncodedHead, MergeResult } from '../../../merge/heads.ts';
-import { creationOfHead } from '../../../merge/heads.ts';
-import { defaultMergerOptions, Merger } from '../../../merge/merger.ts';
-import type { MergerOptions } from '../../../merge/merger.ts';
+import { creationOfHead, type EncodedHead, type MergeResult } from '../../../merge/heads.ts';
+import { defaultMergerOptions, Merger, type MergerOptions } from '../../../merge/merger.ts';
 import { releasedPolicy } from '../../../merge/policy/released-policy.ts';
 import type { Policy } from '../../../merge/policy/types.ts';
-import { inContext, slotOf } from '../../../replica/types.ts';
-import type { LogId } from '../../../replica/types.ts';
+import { inContext, slotOf, type LogId } from '../../../replication/types.ts';
 import type { KeyName, KnownRecord, KnownVersion } from './registry.ts';
 
 // The simulated objects have only a few fields and would fail the checks of a pod template. The rows of other

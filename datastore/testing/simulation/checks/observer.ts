@@ -3,22 +3,27 @@
  * that become visible. Both are compared with the registry (all records that were ever committed) and with
  * the replica's history (all that its clients have seen).
  */
-import type { Conflict } from '../../../keyspace/conflict.ts';
-import { compareStamps, inContext, Space } from '../../../replica/types.ts';
-import type { LogId, LogRecord, RecordWrite, Stamp, Write } from '../../../replica/types.ts';
-import type { Commit } from '../../../replica/replica.ts';
+import type { Conflict } from '../../../kv/keyspace/conflict.ts';
+import {
+  compareStamps,
+  inContext,
+  Space,
+  type LogId,
+  type LogRecord,
+  type RecordWrite,
+  type Stamp,
+  type Write,
+} from '../../../replication/types.ts';
+import type { Commit } from '../../../replication/replica.ts';
 import type { Store } from '../../../store/store.ts';
 import type { MemoryDisk } from '../../memory-disk.ts';
 import type { SimRandom } from '../../sim-random.ts';
 import type { Counters } from '../counters.ts';
 import { CausalityCheck } from './causality.ts';
-import { textOf } from './history.ts';
-import type { History } from './history.ts';
+import { textOf, type History } from './history.ts';
 import { isObject } from './object-model.ts';
-import { nameOf, stampName } from './registry.ts';
-import type { KeyName, KnownRecord, Registry } from './registry.ts';
-import { checkRestart, heldOf } from './restart-check.ts';
-import type { DiskContent } from './restart-check.ts';
+import { nameOf, stampName, type KeyName, type KnownRecord, type Registry } from './registry.ts';
+import { checkRestart, heldOf, type DiskContent } from './restart-check.ts';
 import { observeQuota } from './sizes.ts';
 import { checkState } from './state-check.ts';
 import { check } from './violation.ts';

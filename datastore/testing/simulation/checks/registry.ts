@@ -3,11 +3,20 @@
  * Nothing is collected here. The state of a replica must follow from the records that it holds: each key has
  * the write with the highest stamp, deletions included.
  */
-import { parseRecord } from '../../../replica/log/record.ts';
-import { WriteFlag } from '../../../storage/types.ts';
-import { decodeRecord, recordKey } from '../../../lease/record.ts';
-import { compareStamps, inContext, logName, slotOf, Space } from '../../../replica/types.ts';
-import type { Context, LogId, LogRecord, Stamp } from '../../../replica/types.ts';
+import { parseRecord } from '../../../replication/log/record.ts';
+import { WriteFlag } from '../../../disk/tables/types.ts';
+import { decodeRecord, recordKey } from '../../../replication/log/lease-record.ts';
+import {
+  compareStamps,
+  inContext,
+  logName,
+  slotOf,
+  Space,
+  type Context,
+  type LogId,
+  type LogRecord,
+  type Stamp,
+} from '../../../replication/types.ts';
 import { check } from './violation.ts';
 import { Withdrawals } from './withdrawals.ts';
 

@@ -1,11 +1,9 @@
 /** Checks what a process has read from its disk against the registry and the replica's history. */
-import { compareStamps, logName } from '../../../replica/types.ts';
-import type { LogId, LogRecord } from '../../../replica/types.ts';
+import { compareStamps, logName, type LogId, type LogRecord } from '../../../replication/types.ts';
 import type { Store } from '../../../store/store.ts';
 import type { Counters } from '../counters.ts';
 import type { History } from './history.ts';
-import { stampName } from './registry.ts';
-import type { Registry } from './registry.ts';
+import { stampName, type Registry } from './registry.ts';
 import { check } from './violation.ts';
 
 /**

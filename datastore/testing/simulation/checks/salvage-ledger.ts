@@ -2,7 +2,7 @@
  * What became of writes that existed only in a quarantined data directory. Each of them must be repeated, or
  * reported in the conflict log.
  */
-import type { Stamp } from '../../../replica/types.ts';
+import type { Stamp } from '../../../replication/types.ts';
 import type { KeyName } from './registry.ts';
 
 export class SalvageLedger {

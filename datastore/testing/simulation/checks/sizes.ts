@@ -1,5 +1,5 @@
 /** Compares the size of a replica, and the decisions of its quota, with what its clients have seen. */
-import { versionBytes } from '../../../storage/version-table.ts';
+import { versionBytes } from '../../../disk/tables/version-table.ts';
 import type { Store } from '../../../store/store.ts';
 import type { Counters } from '../counters.ts';
 import type { History } from './history.ts';

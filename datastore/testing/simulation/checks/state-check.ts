@@ -1,14 +1,12 @@
 /** Checks that a replica shows exactly what follows from the records that it holds. */
-import { recountBytes } from '../../../keyspace/invariants.ts';
-import { logName, Space } from '../../../replica/types.ts';
-import type { LogId } from '../../../replica/types.ts';
+import { recountBytes } from '../../keyspace-invariants.ts';
+import { logName, Space, type LogId } from '../../../replication/types.ts';
 import { COMPACT_KEY } from '../../../store/compact-key.ts';
 import type { Store } from '../../../store/store.ts';
 import type { Counters } from '../counters.ts';
 import { textOf } from './history.ts';
 import { expectedObject, isObject, survivingObject } from './object-model.ts';
-import { stampName } from './registry.ts';
-import type { KeyName, KnownVersion, KnownWrite, Registry } from './registry.ts';
+import { stampName, type KeyName, type KnownVersion, type KnownWrite, type Registry } from './registry.ts';
 import { check } from './violation.ts';
 
 export interface StateCheckOptions {

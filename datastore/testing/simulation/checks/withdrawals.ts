@@ -3,7 +3,7 @@
  * (protocol rule 8). The model does the same, but only with writes that the replica has not sent. So a
  * deletion that is dropped although its put has been sent leaves a key in the model that the replica lacks.
  */
-import type { Stamp } from '../../../replica/types.ts';
+import type { Stamp } from '../../../replication/types.ts';
 import type { KnownRecord, KnownVersion, KnownWrite } from './registry.ts';
 
 export class Withdrawals {

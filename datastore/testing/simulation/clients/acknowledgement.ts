@@ -1,7 +1,6 @@
 /** Checks a write whose successful response has arrived. */
 import type { SimNode } from '../cluster/node.ts';
-import { stampName } from '../checks/registry.ts';
-import type { KnownRecord } from '../checks/registry.ts';
+import { stampName, type KnownRecord } from '../checks/registry.ts';
 import { check } from '../checks/violation.ts';
 import type { ClientSession, RequestTarget } from './session.ts';
 

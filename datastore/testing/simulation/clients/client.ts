@@ -1,8 +1,7 @@
 /** A client of the KV, Lease and Maintenance services that sends random requests. */
 import { EtcdError } from '../../../base/errors.ts';
-import { Space } from '../../../replica/types.ts';
-import { nameOf } from '../checks/registry.ts';
-import type { KnownWrite } from '../checks/registry.ts';
+import { Space } from '../../../replication/types.ts';
+import { nameOf, type KnownWrite } from '../checks/registry.ts';
 import { checkSize } from '../checks/sizes.ts';
 import type { SimCluster } from '../cluster/cluster.ts';
 import type { SimNode } from '../cluster/node.ts';
@@ -10,8 +9,7 @@ import { LONG_MS } from '../cluster/simulation.ts';
 import { grantLease, readLease, renewLease, revokeLease } from './leases.ts';
 import { MERGED_KEYS } from './objects.ts';
 import { compact, range, rangeAtForeignRevision, rangeAtInventedRevision, rangeAtRevision } from './reads.ts';
-import { ClientSession, targetOf } from './session.ts';
-import type { RequestTarget } from './session.ts';
+import { ClientSession, targetOf, type RequestTarget } from './session.ts';
 import { deleteRange, put, putLocal, putObject, txn } from './writes.ts';
 
 type Operation = (client: ClientSession, to: RequestTarget) => Promise<void> | void;

@@ -1,7 +1,7 @@
 /** Requests that read, and compactions. Each response is compared with the replica's history. */
 import { Code, errClientMemory, EtcdError } from '../../../base/errors.ts';
-import { counterLimit } from '../../../replica/commit/counter-limit.ts';
-import type { RangeRequest, RangeResult } from '../../../txn/types.ts';
+import { counterLimit } from '../../../replication/commit/counter-limit.ts';
+import type { RangeRequest, RangeResult } from '../../../kv/txn/types.ts';
 import { CONNECTION_RESET } from '../api/connection.ts';
 import { sameVersion } from '../checks/history.ts';
 import { check } from '../checks/violation.ts';

@@ -1,6 +1,6 @@
 /** Random requests of the simulated clients. */
-import type { KeyRange } from '../../../keyspace/types.ts';
-import type { PutRequest, RangeRequest } from '../../../txn/types.ts';
+import type { KeyRange } from '../../../kv/keyspace/types.ts';
+import type { PutRequest, RangeRequest } from '../../../kv/txn/types.ts';
 import type { SimRandom } from '../../sim-random.ts';
 
 export const KEYS = Array.from({ length: 14 }, (_, i) => keyAt(i));

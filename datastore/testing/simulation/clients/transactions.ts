@@ -1,9 +1,8 @@
 /** Random transactions, and a model of what they must do. */
-import type { KeyRange } from '../../../keyspace/types.ts';
-import type { Compare, CompareTarget, RequestOp, TxnRequest, TxnResult } from '../../../txn/types.ts';
+import type { KeyRange } from '../../../kv/keyspace/types.ts';
+import type { Compare, CompareTarget, RequestOp, TxnRequest, TxnResult } from '../../../kv/txn/types.ts';
 import type { SimRandom } from '../../sim-random.ts';
-import { inRange } from '../checks/history.ts';
-import type { History, SeenVersion } from '../checks/history.ts';
+import { inRange, type History, type SeenVersion } from '../checks/history.ts';
 import { check } from '../checks/violation.ts';
 import type { ClientWrite } from './acknowledgement.ts';
 import { KEYS, putRequest, randomRange, rangeRequest } from './requests.ts';

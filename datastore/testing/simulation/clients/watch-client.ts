@@ -5,12 +5,11 @@
  */
 import { EtcdError } from '../../../base/errors.ts';
 import { limits } from '../../../base/limits.ts';
-import type { KeyChange, KeyRange } from '../../../keyspace/types.ts';
-import type { WatchMessage } from '../../../watch/types.ts';
+import type { KeyChange, KeyRange } from '../../../kv/keyspace/types.ts';
+import type { WatchMessage } from '../../../kv/watch/types.ts';
 import type { SimRandom } from '../../sim-random.ts';
 import type { EndpointWatch } from '../api/endpoint.ts';
-import { describe, describeChange, inRange, sameChange } from '../checks/history.ts';
-import type { SeenChange } from '../checks/history.ts';
+import { describe, describeChange, inRange, sameChange, type SeenChange } from '../checks/history.ts';
 import { check } from '../checks/violation.ts';
 import type { SimCluster } from '../cluster/cluster.ts';
 import type { SimNode } from '../cluster/node.ts';

@@ -1,11 +1,10 @@
 /** Requests that write. Each response is compared with the replica's history. */
-import type { TxnRequest } from '../../../txn/types.ts';
+import type { TxnRequest } from '../../../kv/txn/types.ts';
 import { sameVersion } from '../checks/history.ts';
 import { LOCAL_KEYS } from '../checks/local-keys.ts';
 import { check } from '../checks/violation.ts';
 import { checkAcknowledged } from './acknowledgement.ts';
-import { MERGED_KEYS } from './objects.ts';
-import type { MergedKey } from './objects.ts';
+import { MERGED_KEYS, type MergedKey } from './objects.ts';
 import { KEYS, putRequest, randomRange, rangeRequest } from './requests.ts';
 import type { ClientSession, RequestTarget } from './session.ts';
 import { expectedWrites, randomTxn } from './transactions.ts';

@@ -1,4 +1,4 @@
-import type { LogId } from '../../../replica/types.ts';
+import type { LogId } from '../../../replication/types.ts';
 import type { Store } from '../../../store/store.ts';
 
 /**

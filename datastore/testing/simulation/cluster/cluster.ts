@@ -1,13 +1,11 @@
 /** The machines of a simulated cluster. */
-import type { Configuration } from '../../../membership/configuration.ts';
-import { slotOf } from '../../../replica/types.ts';
+import type { Configuration } from '../../../replication/membership/configuration.ts';
+import { slotOf } from '../../../replication/types.ts';
 import { Contacts } from '../checks/contact.ts';
 import type { KnownRecord, KnownWrite } from '../checks/registry.ts';
-import { SimNode } from './node.ts';
-import type { NodeCluster } from './node.ts';
+import { SimNode, type NodeCluster } from './node.ts';
 import type { NodeConfig } from './node-settings.ts';
-import { Simulation } from './simulation.ts';
-import type { SimulationConfig } from './simulation.ts';
+import { Simulation, type SimulationConfig } from './simulation.ts';
 
 export class SimCluster extends Simulation implements NodeCluster {
   /** The machines that belong to the cluster. */

@@ -1,8 +1,6 @@
 /** The disk of a simulated machine, which outlives its processes, and the logs that must be on it. */
-import { slotOf } from '../../../replica/types.ts';
-import type { LogId } from '../../../replica/types.ts';
-import { MemoryDisk } from '../../memory-disk.ts';
-import type { DiskFault, MemoryDiskOptions } from '../../memory-disk.ts';
+import { slotOf, type LogId } from '../../../replication/types.ts';
+import { MemoryDisk, type DiskFault, type MemoryDiskOptions } from '../../memory-disk.ts';
 import type { SimRandom } from '../../sim-random.ts';
 import type { DiskContent } from '../checks/restart-check.ts';
 import type { Simulation } from './simulation.ts';

@@ -1,6 +1,6 @@
 /** The settings with which the program runs on a simulated machine. */
 import type { Settings } from '../../../config/settings.ts';
-import type { LogLayout } from '../../../replica/log/segment.ts';
+import type { LogLayout } from '../../../replication/log/segment.ts';
 import type { StoreOptions } from '../../../store/types.ts';
 import type { SimOptions } from './options.ts';
 

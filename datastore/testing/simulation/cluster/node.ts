@@ -3,13 +3,12 @@
  * process, or destroy, restore and clone the disk.
  */
 import type { Host } from '../../../host/host.ts';
-import type { Conflict } from '../../../keyspace/conflict.ts';
-import { RemovedError, StaleDataError } from '../../../lifecycle/errors.ts';
-import type { Configuration } from '../../../membership/configuration.ts';
+import type { Conflict } from '../../../kv/keyspace/conflict.ts';
+import { RemovedError, StaleDataError } from '../../../server/lifecycle/errors.ts';
+import type { Configuration } from '../../../replication/membership/configuration.ts';
 import { defaultMergerOptions } from '../../../merge/merger.ts';
-import { ForgottenDeletionError } from '../../../replica/update-errors.ts';
-import { slotOf } from '../../../replica/types.ts';
-import type { LogId } from '../../../replica/types.ts';
+import { ForgottenDeletionError } from '../../../replication/update-errors.ts';
+import { slotOf, type LogId } from '../../../replication/types.ts';
 import type { Store } from '../../../store/store.ts';
 import type { DiskFault } from '../../memory-disk.ts';
 import { MemoryNames } from '../../memory-names.ts';
@@ -25,11 +24,9 @@ import type { DiskContent } from '../checks/restart-check.ts';
 import { check, Violation } from '../checks/violation.ts';
 import { fenceClone } from './clone-fence.ts';
 import { NodeDisk } from './node-disk.ts';
-import { DATA_DIR, settingsOf, storeOptionsOf } from './node-settings.ts';
-import type { NodeConfig } from './node-settings.ts';
+import { DATA_DIR, settingsOf, storeOptionsOf, type NodeConfig } from './node-settings.ts';
 import { diskOf, networkOf, SimProcess } from './process.ts';
-import { present } from './program.ts';
-import type { Program } from './program.ts';
+import { present, type Program } from './program.ts';
 import { noteUnsalvagedWrites } from './unsalvaged-writes.ts';
 import type { Simulation } from './simulation.ts';
 import { traceLogger } from './trace.ts';

@@ -1,6 +1,6 @@
 /** Where a bug can be planted: at the seams of the running program, never in its code. */
 import type { Disk, Network } from '../../../host/host.ts';
-import type { Replication } from '../../../lifecycle/replication.ts';
+import type { Replication } from '../../../server/lifecycle/replication.ts';
 import type { Store } from '../../../store/store.ts';
 
 export interface PlantedBug {

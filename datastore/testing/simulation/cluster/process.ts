@@ -6,21 +6,19 @@ import type { ApiServer } from '../../../api/server.ts';
 import type { Settings } from '../../../config/settings.ts';
 import type { Disk, Host, Network } from '../../../host/host.ts';
 import type { Logger } from '../../../host/log.ts';
-import type { DrainController } from '../../../lifecycle/drain.ts';
-import { Removal } from '../../../lifecycle/removal.ts';
-import type { Replication } from '../../../lifecycle/replication.ts';
-import type { ServingState } from '../../../lifecycle/serving.ts';
-import type { WriteAcks } from '../../../lifecycle/write-acks.ts';
+import type { DrainController } from '../../../server/lifecycle/drain.ts';
+import { Removal } from '../../../server/lifecycle/removal.ts';
+import type { Replication } from '../../../server/lifecycle/replication.ts';
+import type { ServingState } from '../../../server/lifecycle/serving.ts';
+import type { WriteAcks } from '../../../server/lifecycle/write-acks.ts';
 import type { Store } from '../../../store/store.ts';
 import type { StoreOptions } from '../../../store/types.ts';
 import type { MachineClock } from '../../sim-clock.ts';
 import { ClientConnection } from '../api/connection.ts';
-import { storeEndpoint } from '../api/endpoint.ts';
-import type { ClientEndpoint } from '../api/endpoint.ts';
+import { storeEndpoint, type ClientEndpoint } from '../api/endpoint.ts';
 import { grpcEndpoint } from '../api/grpc-endpoint.ts';
 import type { Observer } from '../checks/observer.ts';
-import { present } from './program.ts';
-import type { Program } from './program.ts';
+import { present, type Program } from './program.ts';
 
 export class SimProcess {
   readonly clock: MachineClock;

@@ -3,16 +3,16 @@
  * earlier release, so that a cluster can be upgraded one replica after the other.
  */
 import { EtcdError } from '../../../base/errors.ts';
-import { DrainController } from '../../../lifecycle/drain.ts';
-import { explainFatalError, RemovedError, StaleDataError } from '../../../lifecycle/errors.ts';
-import { identify, memberIdFor } from '../../../lifecycle/identity.ts';
-import { finishQuarantine, quarantineDataDir } from '../../../lifecycle/quarantine.ts';
-import { Replication } from '../../../lifecycle/replication.ts';
-import { ServingState } from '../../../lifecycle/serving.ts';
-import { WriteAcks } from '../../../lifecycle/write-acks.ts';
+import { DrainController } from '../../../server/lifecycle/drain.ts';
+import { explainFatalError, RemovedError, StaleDataError } from '../../../server/lifecycle/errors.ts';
+import { identify, memberIdFor } from '../../../server/lifecycle/identity.ts';
+import { finishQuarantine, quarantineDataDir } from '../../../server/lifecycle/salvage/quarantine.ts';
+import { Replication } from '../../../server/lifecycle/replication.ts';
+import { ServingState } from '../../../server/lifecycle/serving.ts';
+import { WriteAcks } from '../../../server/lifecycle/write-acks.ts';
 import { Merger } from '../../../merge/merger.ts';
-import { ForgottenDeletionError } from '../../../replica/update-errors.ts';
-import { StaleDiskError } from '../../../replica/replica.ts';
+import { ForgottenDeletionError } from '../../../replication/update-errors.ts';
+import { StaleDiskError } from '../../../replication/replica.ts';
 import { openStore } from '../../../store/open-store.ts';
 
 export const present = {
@@ -33,6 +33,7 @@ export type Program = typeof present;
 /** These sources as an earlier release, to which the simulation gives another merge table or other rules. */
 export const earlierBuild: Program = { ...present };
 
+/** As the releases up to 0.5.0 have them. */
 const MODULES = [
   'lifecycle/drain.ts',
   'lifecycle/errors.ts',

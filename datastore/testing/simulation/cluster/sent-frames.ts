@@ -1,8 +1,7 @@
 /** Frames that replicas have sent, kept so that they can arrive again: late, twice and out of order. */
-import { decodeFrame } from '../../../replica/log/frame.ts';
-import { StaleDiskError } from '../../../replica/replica.ts';
-import type { Replica } from '../../../replica/replica.ts';
-import type { LogId } from '../../../replica/types.ts';
+import { decodeFrame } from '../../../replication/log/frame.ts';
+import { StaleDiskError, type Replica } from '../../../replication/replica.ts';
+import type { LogId } from '../../../replication/types.ts';
 import type { SimRandom } from '../../sim-random.ts';
 
 const KEPT = 200;

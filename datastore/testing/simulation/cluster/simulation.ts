@@ -1,9 +1,8 @@
 /** What all parts of a run with independent replicas share: options, the network and the reference models. */
-import { provenNetwork } from '../../../gossip/proven-network.ts';
+import { provenNetwork } from '../../../replication/gossip/proven-network.ts';
 import type { Clock, Network } from '../../../host/host.ts';
-import { defaultMergerOptions } from '../../../merge/merger.ts';
+import { defaultMergerOptions, type MergerOptions } from '../../../merge/merger.ts';
 import { releasedPolicy } from '../../../merge/policy/released-policy.ts';
-import type { MergerOptions } from '../../../merge/merger.ts';
 import { LeaseModel } from '../checks/lease-model.ts';
 import { merging, releasedMerging, withoutDeployments } from '../checks/object-model.ts';
 import { Registry } from '../checks/registry.ts';
@@ -12,11 +11,9 @@ import type { Counters } from '../counters.ts';
 import { withEarlierRules } from '../../earlier-rules.ts';
 import { MemoryNet } from '../../memory-net.ts';
 import type { SimRandom } from '../../sim-random.ts';
-import { drawOptions } from './options.ts';
-import type { SimOptions } from './options.ts';
+import { drawOptions, type SimOptions } from './options.ts';
 import type { PlantedBug } from './planted-bug.ts';
-import { earlierBuild, present } from './program.ts';
-import type { Program } from './program.ts';
+import { earlierBuild, present, type Program } from './program.ts';
 import { SentFrames } from './sent-frames.ts';
 import { Timeline } from './timeline.ts';
 

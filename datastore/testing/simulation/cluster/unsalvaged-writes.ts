@@ -1,5 +1,5 @@
 /** Notes which writes of quarantined data directories a replica reports in the conflict log. */
-import { Space } from '../../../replica/types.ts';
+import { Space } from '../../../replication/types.ts';
 import type { Store } from '../../../store/store.ts';
 import type { Simulation } from './simulation.ts';
 

@@ -2,16 +2,14 @@
  * False messages at the peer port, from a member and from a stranger. None of them may end a process, move
  * the revision counter, or lose a write (protocol rule 25).
  */
-import { Storage } from '../../../storage/storage.ts';
+import { Storage } from '../../../disk/tables/storage.ts';
 import { limits } from '../../../base/limits.ts';
-import { decodeMessage, encodeMessage } from '../../../gossip/wire.ts';
-import { encodeConfiguration } from '../../../membership/codec.ts';
-import { encodeFrame, FrameKind } from '../../../replica/log/frame.ts';
-import type { Frame } from '../../../replica/log/frame.ts';
-import { LogDoc } from '../../../replica/log/log-doc.ts';
-import { RecordWriter } from '../../../replica/log/record.ts';
-import { logId, Space } from '../../../replica/types.ts';
-import type { LogId } from '../../../replica/types.ts';
+import { decodeMessage, encodeMessage } from '../../../replication/gossip/wire.ts';
+import { encodeConfiguration } from '../../../replication/membership/codec.ts';
+import { encodeFrame, FrameKind, type Frame } from '../../../replication/log/frame.ts';
+import { LogDoc } from '../../../replication/log/log-doc.ts';
+import { RecordWriter } from '../../../replication/log/record.ts';
+import { logId, Space, type LogId } from '../../../replication/types.ts';
 import type { SimRandom } from '../../sim-random.ts';
 import { check } from '../checks/violation.ts';
 import type { SimCluster } from '../cluster/cluster.ts';

@@ -4,8 +4,7 @@
  */
 import { EtcdError } from '../../../base/errors.ts';
 import { grantLease } from '../clients/leases.ts';
-import { updateObject } from '../clients/objects.ts';
-import type { MergedKey } from '../clients/objects.ts';
+import { updateObject, type MergedKey } from '../clients/objects.ts';
 import { ClientSession, targetOf } from '../clients/session.ts';
 import { putObject } from '../clients/writes.ts';
 import type { SimCluster } from '../cluster/cluster.ts';

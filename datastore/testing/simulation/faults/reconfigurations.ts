@@ -3,8 +3,8 @@
  * happen to disks without the cluster knowing (old copies, clones).
  */
 import { EtcdError } from '../../../base/errors.ts';
-import { StaleDataError } from '../../../lifecycle/errors.ts';
-import { logName } from '../../../replica/types.ts';
+import { StaleDataError } from '../../../server/lifecycle/errors.ts';
+import { logName } from '../../../replication/types.ts';
 import type { Store } from '../../../store/store.ts';
 import type { SimRandom } from '../../sim-random.ts';
 import { check } from '../checks/violation.ts';

@@ -1,7 +1,7 @@
 /** `member remove` in the random simulation, and the check that it loses no acknowledged write. */
 import { EtcdError } from '../../../base/errors.ts';
 import { limits } from '../../../base/limits.ts';
-import { logName } from '../../../replica/types.ts';
+import { logName } from '../../../replication/types.ts';
 import type { SimRandom } from '../../sim-random.ts';
 import { check } from '../checks/violation.ts';
 import { ClientSession, targetOf } from '../clients/session.ts';

@@ -1,9 +1,9 @@
 /** A machine that runs the whole program, from its flags to its gRPC server, as `edgestore serve` does. */
-import { plainHasher } from '../../../auth/testing/memory-auth.ts';
+import { plainHasher } from '../../../kv/auth/testing/memory-auth.ts';
 import { configure } from '../../../config/config.ts';
 import type { NodeHost } from '../../../host/node-host.ts';
-import { RemovedError, StaleDataError } from '../../../lifecycle/errors.ts';
-import { finishQuarantine, quarantineDataDir } from '../../../lifecycle/quarantine.ts';
+import { RemovedError, StaleDataError } from '../../../server/lifecycle/errors.ts';
+import { finishQuarantine, quarantineDataDir } from '../../../server/lifecycle/salvage/quarantine.ts';
 import { startReplica, type RunningReplica } from '../../../server/server.ts';
 import { MemoryDisk } from '../../memory-disk.ts';
 import { MemoryNames } from '../../memory-names.ts';

@@ -1,7 +1,7 @@
 /** A replica serves only when it has the cluster's data, and that of its quarantined directory. */
 import { expect, test } from '@jest/globals';
-import { isRemoved } from '../../../membership/configuration.ts';
-import { slotOf } from '../../../replica/types.ts';
+import { isRemoved } from '../../../replication/membership/configuration.ts';
+import { slotOf } from '../../../replication/types.ts';
 import { memberId } from '../cluster/node-settings.ts';
 import { ScriptedCluster } from './scripted-cluster.ts';
 

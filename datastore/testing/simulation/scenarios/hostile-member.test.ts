@@ -1,9 +1,9 @@
 /** The steps of docs/operations/recovery.md#removing-a-faulty-member work against a member that resists. */
 import { expect, test } from '@jest/globals';
-import { encodeMessage } from '../../../gossip/wire.ts';
-import { forceRemove } from '../../../lifecycle/force-remove.ts';
-import { encodeConfiguration } from '../../../membership/codec.ts';
-import { joining } from '../../../membership/configuration.ts';
+import { encodeMessage } from '../../../replication/gossip/wire.ts';
+import { forceRemove } from '../../../server/lifecycle/force-remove.ts';
+import { encodeConfiguration } from '../../../replication/membership/codec.ts';
+import { joining } from '../../../replication/membership/configuration.ts';
 import { memberId } from '../cluster/node-settings.ts';
 import { ScriptedCluster, storeOf } from './scripted-cluster.ts';
 

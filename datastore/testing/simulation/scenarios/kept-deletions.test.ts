@@ -1,8 +1,8 @@
 /** Deletions that are kept for a member that is away (docs/decisions/0059-kept-deletions.md). */
 import { expect, test } from '@jest/globals';
 import { limits } from '../../../base/limits.ts';
-import { checkInvariants } from '../../../keyspace/invariants.ts';
-import { op, txnRequest } from '../../../txn/testing/requests.ts';
+import { checkInvariants } from '../../keyspace-invariants.ts';
+import { op, txnRequest } from '../../../kv/txn/testing/requests.ts';
 import { memberId } from '../cluster/node-settings.ts';
 import { ScriptedCluster, storeOf } from './scripted-cluster.ts';
 

@@ -1,7 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import type { PlantedBug } from '../cluster/planted-bug.ts';
-import { ScriptedCluster } from './scripted-cluster.ts';
-import type { ScriptOptions } from './scripted-cluster.ts';
+import { ScriptedCluster, type ScriptOptions } from './scripted-cluster.ts';
 
 export interface KnownDefect {
   readonly options?: ScriptOptions;

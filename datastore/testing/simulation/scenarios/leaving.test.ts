@@ -1,7 +1,7 @@
 /** Replicas that leave the cluster, or are removed, while they hold data that no other member has. */
 import { expect, test } from '@jest/globals';
-import { adding } from '../../../membership/configuration.ts';
-import { encodeSaved } from '../../../membership/saved-membership.ts';
+import { adding } from '../../../replication/membership/configuration.ts';
+import { encodeSaved } from '../../../replication/membership/saved-membership.ts';
 import { memberId, peerUrl } from '../cluster/node-settings.ts';
 import { ScriptedCluster } from './scripted-cluster.ts';
 

@@ -1,18 +1,25 @@
 /** Strangers and lying members at the peer port (protocol rule 25). */
 import { expect, test } from '@jest/globals';
 import { limits } from '../../../base/limits.ts';
-import { encodeMessage } from '../../../gossip/wire.ts';
-import type { Message } from '../../../gossip/message.ts';
-import { forceRemove } from '../../../lifecycle/force-remove.ts';
-import { decodeAgreementMessage, encodeAgreementMessage } from '../../../membership/agreement-messages.ts';
-import type { AgreementMessage } from '../../../membership/agreement-messages.ts';
-import { encodeConfiguration } from '../../../membership/codec.ts';
-import { evicting, joining, updating } from '../../../membership/configuration.ts';
-import type { Configuration, ConfigurationChange } from '../../../membership/configuration.ts';
-import { assert } from '../../../replica/assert.ts';
+import { encodeMessage } from '../../../replication/gossip/wire.ts';
+import type { Message } from '../../../replication/gossip/message.ts';
+import { forceRemove } from '../../../server/lifecycle/force-remove.ts';
+import {
+  decodeAgreementMessage,
+  encodeAgreementMessage,
+  type AgreementMessage,
+} from '../../../replication/membership/agreement-messages.ts';
+import { encodeConfiguration } from '../../../replication/membership/codec.ts';
+import {
+  evicting,
+  joining,
+  updating,
+  type Configuration,
+  type ConfigurationChange,
+} from '../../../replication/membership/configuration.ts';
+import { assert } from '../../../replication/assert.ts';
 import { memberId } from '../cluster/node-settings.ts';
-import { intrude, tellLie } from '../faults/lies.ts';
-import type { Lie } from '../faults/lies.ts';
+import { intrude, tellLie, type Lie } from '../faults/lies.ts';
 import { knownDefect } from './known-defect.ts';
 import { ScriptedCluster, storeOf } from './scripted-cluster.ts';
 

@@ -1,7 +1,7 @@
 /** Keys that were replicated at first, and that a replica writes locally later. */
 import { expect, test } from '@jest/globals';
 import { COMPACT_KEY } from '../../../store/compact-key.ts';
-import { Space } from '../../../replica/types.ts';
+import { Space } from '../../../replication/types.ts';
 import { ScriptedCluster } from './scripted-cluster.ts';
 
 /** Lets r0 collect what it has overwritten, and checks that no replica takes its own disk for an old copy. */

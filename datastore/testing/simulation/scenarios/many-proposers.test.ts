@@ -1,8 +1,7 @@
 /** Many members need a change of the configuration at the same time, and their sites are far apart. */
 import { expect, test } from '@jest/globals';
 import type { Store } from '../../../store/store.ts';
-import { ScriptedCluster } from './scripted-cluster.ts';
-import type { ScriptOptions } from './scripted-cluster.ts';
+import { ScriptedCluster, type ScriptOptions } from './scripted-cluster.ts';
 
 const REPLICAS = 8;
 /** One way, as over a geostationary satellite. */

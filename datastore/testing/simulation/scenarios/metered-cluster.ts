@@ -1,9 +1,7 @@
 /** What the scenarios with metered links share. */
-import { leaseObject } from '../../lease-object.ts';
-import type { LeaseFields } from '../../lease-object.ts';
+import { leaseObject, type LeaseFields } from '../../lease-object.ts';
 import { putRequest } from '../clients/requests.ts';
-import { ScriptedCluster } from './scripted-cluster.ts';
-import type { ScriptOptions } from './scripted-cluster.ts';
+import { ScriptedCluster, type ScriptOptions } from './scripted-cluster.ts';
 
 /** For a message to cross a simulated link and reach the disk. */
 export const TRANSIT_MS = 500;

@@ -1,7 +1,7 @@
 /** Clients that name revisions which the replica has not issued (protocol rules 18 and 19). */
 import { expect, test } from '@jest/globals';
 import { errCompacted } from '../../../base/errors.ts';
-import { counterLimit } from '../../../replica/commit/counter-limit.ts';
+import { counterLimit } from '../../../replication/commit/counter-limit.ts';
 import { rangeAtForeignRevision, rangeAtInventedRevision } from '../clients/reads.ts';
 import { ClientSession, targetOf } from '../clients/session.ts';
 import { plantedBug } from '../planted-bugs.ts';

@@ -4,10 +4,8 @@ import { check } from '../checks/violation.ts';
 import { putRequest } from '../clients/requests.ts';
 import { SimCluster } from '../cluster/cluster.ts';
 import type { SimNode } from '../cluster/node.ts';
-import { defaultOptions } from '../cluster/options.ts';
-import type { SimOptions } from '../cluster/options.ts';
-import { noBug } from '../cluster/planted-bug.ts';
-import type { PlantedBug } from '../cluster/planted-bug.ts';
+import { defaultOptions, type SimOptions } from '../cluster/options.ts';
+import { noBug, type PlantedBug } from '../cluster/planted-bug.ts';
 import { Counters } from '../counters.ts';
 
 const WAIT_MS = 60_000;

@@ -1,6 +1,5 @@
 /** Work that must be done once, and pods that must exist once. */
-import { SITES, hasCondition, nodesOf, pathOf } from '../objects.ts';
-import type { SiteName } from '../objects.ts';
+import { SITES, hasCondition, nodesOf, pathOf, type SiteName } from '../objects.ts';
 import type { Schedule } from '../scene.ts';
 import { Workload, createCronJob, createJob } from '../workloads.ts';
 

@@ -1,0 +1,223 @@
+/** Requests to a replica: gRPC calls, and HTTP pages of its client port. */
+import { request as httpRequest, type IncomingMessage } from 'node:http';
+import { text as readText } from 'node:stream/consumers';
+import {
+  Client,
+  credentials,
+  InterceptingCall,
+  Metadata,
+  status,
+  type ChannelCredentials,
+  type ClientOptions,
+} from '@grpc/grpc-js';
+import { errAuthNotEnabled } from '../base/errors.ts';
+import { ConfigError } from '../config/errors.ts';
+import {
+  AuthenticateRequest,
+  AuthenticateResponse,
+  StatusRequest,
+  StatusResponse,
+} from '../api/generated/etcdserverpb/rpc.ts';
+import type { MessageCodec } from '../api/services/rpc.ts';
+import { connectInspected } from '../host/inspection/inspected-tls.ts';
+import { GrpcCredentials, type TlsCredentials, tlsOptions } from './tls.ts';
+
+export interface ClientCredentials extends TlsCredentials {
+  /** Absent: the client has no user, or names it with its certificate. */
+  readonly user?: { readonly name: string; readonly password: string };
+}
+
+export interface Endpoint {
+  /** host:port */
+  readonly address: string;
+  readonly tls: boolean;
+}
+
+/** Parses `host:port`, `http://host:port` or `https://host:port`. @throws ConfigError */
+export function parseEndpoint(text: string, tlsByDefault: boolean): Endpoint {
+  const match = /^(?:(https?):\/\/)?([^/\s]+:\d+)\/?$/.exec(text.trim());
+  if (match === null) throw new ConfigError(`"${text}" is not an endpoint: use host:port or a URL`);
+  return { address: match[2] ?? '', tls: match[1] === undefined ? tlsByDefault : match[1] === 'https' };
+}
+
+/** After this time a client asks for a new token, in case the old one is not valid any more. */
+const TOKEN_MS = 60_000;
+/** A call is not started this close to its deadline, because gRPC's timer may end a little early. */
+const DEADLINE_MARGIN_MS = 5;
+
+/** A server that has lost its power or its network does not end its connections. */
+const keepalive: ClientOptions = { 'grpc.keepalive_time_ms': 30_000, 'grpc.keepalive_timeout_ms': 20_000 };
+
+/** Creates a gRPC client. It authenticates with the first call, if there is a user. */
+export function openClient(
+  endpoint: Endpoint,
+  files: ClientCredentials,
+  moreOptions: ClientOptions = {},
+): Client {
+  // gRPC would send even these to the proxy of the environment. etcdctl does not.
+  const isLoopback = /^(localhost|127(\.\d+){3}|\[::1\]):/i.test(endpoint.address);
+  const options = { ...keepalive, 'grpc.enable_http_proxy': isLoopback ? 0 : 1, ...moreOptions };
+  const { user, ...withoutUser } = files;
+  const channel = channelCredentials(endpoint, files);
+  if (user === undefined) return new Client(endpoint.address, channel, options);
+  let token: Promise<string> | null = null;
+  let endMs = 0;
+  /** @returns a token; empty: authentication is not enabled */
+  const authenticate = async (timeoutMs: number): Promise<string> => {
+    const path = '/etcdserverpb.Auth/Authenticate';
+    const request = AuthenticateRequest.fromPartial(user);
+    const codecs = [AuthenticateRequest, AuthenticateResponse] as const;
+    try {
+      return (await callMethod(endpoint, withoutUser, path, ...codecs, request, timeoutMs)).token;
+    } catch (error) {
+      if ((error as Error).message === errAuthNotEnabled().message) return '';
+      throw error;
+    }
+  };
+  return new Client(endpoint.address, channel, {
+    ...options,
+    interceptors: [
+      (callOptions, nextCall) =>
+        new InterceptingCall(nextCall(callOptions), {
+          start(metadata, listener, next) {
+            // gRPC loses the end of a call whose deadline passes before it starts, so that is reported here.
+            const leftMs = (): number => Number(callOptions.deadline ?? Infinity) - Date.now();
+            const fail = (code: status, details: string): void =>
+              listener.onReceiveStatus({ code, details, metadata: new Metadata() });
+            if (token === null || Date.now() > endMs) {
+              token = authenticate(Math.min(TOKEN_MS, leftMs()));
+              endMs = Date.now() + TOKEN_MS;
+            }
+            token.then(
+              (value) => {
+                if (leftMs() < DEADLINE_MARGIN_MS) return fail(status.DEADLINE_EXCEEDED, 'Deadline exceeded');
+                if (value !== '') metadata.set('token', value);
+                next(metadata, listener);
+              },
+              (error: Error) => {
+                token = null;
+                fail(status.UNAUTHENTICATED, error.message);
+              },
+            );
+          },
+        }),
+    ],
+  });
+}
+
+function channelCredentials(endpoint: Endpoint, files: ClientCredentials): ChannelCredentials {
+  if (!endpoint.tls) return credentials.createInsecure();
+  return new GrpcCredentials(tlsOptions(endpoint.address, files));
+}
+
+/** Maintenance.Status. Rejects with gRPC's error text. */
+export function fetchStatus(
+  endpoint: Endpoint,
+  files: ClientCredentials,
+  timeoutMs: number,
+): Promise<StatusResponse> {
+  return callMethod(
+    endpoint,
+    files,
+    '/etcdserverpb.Maintenance/Status',
+    StatusRequest,
+    StatusResponse,
+    StatusRequest.create(),
+    timeoutMs,
+  );
+}
+
+/** Calls a unary method. Rejects with gRPC's error text. */
+export async function callMethod<Request, Response>(
+  endpoint: Endpoint,
+  files: ClientCredentials,
+  path: string,
+  requestCodec: MessageCodec<Request>,
+  responseCodec: MessageCodec<Response>,
+  request: Request,
+  timeoutMs: number,
+): Promise<Response> {
+  const client = openClient(endpoint, files);
+  try {
+    return await new Promise<Response>((resolve, reject) => {
+      client.makeUnaryRequest(
+        path,
+        (value: Request) => Buffer.from(requestCodec.encode(value).finish()),
+        (bytes: Buffer) => responseCodec.decode(bytes),
+        request,
+        { deadline: Date.now() + timeoutMs },
+        (error, response) => {
+          if (error !== null) reject(new Error(error.details || error.message));
+          else if (response === undefined) reject(new Error('no response'));
+          else resolve(response);
+        },
+      );
+    });
+  } finally {
+    client.close();
+  }
+}
+
+/** Calls a method that returns a stream. @throws ConfigError with gRPC's error text */
+export async function* streamMethod<Request, Response>(
+  endpoint: Endpoint,
+  files: ClientCredentials,
+  path: string,
+  requestCodec: MessageCodec<Request>,
+  responseCodec: MessageCodec<Response>,
+  request: Request,
+): AsyncGenerator<Response, void> {
+  const client = openClient(endpoint, files, { 'grpc.max_receive_message_length': -1 });
+  try {
+    const call = client.makeServerStreamRequest(
+      path,
+      (value: Request) => Buffer.from(requestCodec.encode(value).finish()),
+      (bytes: Buffer) => responseCodec.decode(bytes),
+      request,
+    );
+    try {
+      yield* call as AsyncIterable<Response>;
+    } finally {
+      call.cancel();
+    }
+  } catch (error) {
+    const { details, message } = error as { details?: string; message: string };
+    throw new ConfigError(`${endpoint.address}: ${details || message}`);
+  } finally {
+    client.close();
+  }
+}
+
+export interface Page {
+  readonly status: number;
+  readonly body: string;
+}
+
+/** Fetches a page of the client port, such as /readyz. */
+export async function fetchPage(...request: Parameters<typeof openPage>): Promise<Page> {
+  const response = await openPage(...request);
+  return { status: response.statusCode ?? 0, body: await readText(response) };
+}
+
+/** Resolves when the headers of the response have arrived. */
+export function openPage(
+  endpoint: Endpoint,
+  files: ClientCredentials,
+  path: string,
+  timeoutMs: number,
+  method: 'GET' | 'POST' | 'PATCH' | 'DELETE' = 'GET',
+  headers: Readonly<Record<string, string>> = {},
+  body?: string,
+): Promise<IncomingMessage> {
+  return new Promise((resolve, reject) => {
+    const url = `http://${endpoint.address}${path}`;
+    const tls = endpoint.tls ? tlsOptions(endpoint.address, files) : null;
+    const port = Number(endpoint.address.split(':').at(-1));
+    const createConnection = () => connectInspected({ ...tls, port, timeout: timeoutMs });
+    const options = { method, headers, timeout: timeoutMs, ...(tls === null ? {} : { createConnection }) };
+    const request = httpRequest(url, options, resolve);
+    request.on('timeout', () => request.destroy(new Error(`no response within ${timeoutMs} ms`)));
+    request.on('error', reject);
+    request.end(body);
+  });
+}

@@ -1,0 +1,394 @@
+/** `edgestore site`: sets up a cell on this machine, and lets other machines join. */
+import { randomBytes } from 'node:crypto';
+import { hostname, networkInterfaces } from 'node:os';
+import { resolve } from 'node:path';
+import { text as readText } from 'node:stream/consumers';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { parseArgs } from 'node:util';
+import { ConfigError } from '../config/errors.ts';
+import { isEnrolmentToken } from '../fleet/transport/token.ts';
+import { EDGESTORE_VERSION } from '../config/version.ts';
+import { helpFlag, helpOf, subcommandOf, usage } from './flags.ts';
+import { failover } from './site/failover.ts';
+import { fleetAccess, joinFleet, type FleetAccess } from './site/fleet.ts';
+import { EditedFilesError, SiteInstallation } from './site/installation.ts';
+import { acceptInvitation, openInvitation, parseLine, previewInvitation } from './site/invitation.ts';
+import { createClusterKeys } from './site/keys.ts';
+import {
+  TOLERATION_SECONDS,
+  checkMachine,
+  checkSettings,
+  settingsOfGuest,
+  withPeer,
+  type SiteMember,
+  type SiteSettings,
+} from './site/settings.ts';
+import { fetchLocalReplica, membersOf, siteStatus } from './site/status.ts';
+
+const INVITATION_PORT = 2383;
+const INVITATION_MINUTES = 15;
+/** How long a guest waits for the replica of this site, which may still be starting. */
+const REPLICA_START_MS = 90_000;
+
+const defaults = {
+  layout: 'systemd',
+  serviceRange: '10.96.0.0/16',
+  maxSites: 8,
+  image: `edgestore.dev/edgestore:${EDGESTORE_VERSION}`,
+  kubernetesVersion: 'v1.36.3',
+} as const;
+
+const flags = {
+  name: { type: 'string', value: 'NAME', help: 'Name of this site. Default: the host name.' },
+  address: {
+    type: 'string',
+    value: 'IP',
+    help: 'Where the other sites reach this machine. Default: its only IPv4 address.',
+  },
+  'skip-address-check': {
+    type: 'boolean',
+    help: 'Accept an --address that this machine does not have now, as behind NAT.',
+  },
+  layout: {
+    type: 'string',
+    value: 'LAYOUT',
+    help: `What runs the programs: systemd, static-pods or k3s. Default: ${defaults.layout}.`,
+  },
+  'service-range': {
+    type: 'string',
+    value: 'CIDR',
+    help: `Service addresses of all sites together. Default: ${defaults.serviceRange}.`,
+  },
+  'max-sites': {
+    type: 'string',
+    value: 'N',
+    help: `Number of sites that share Service addresses and node ports. Default: ${defaults.maxSites}.`,
+  },
+  alone: { type: 'boolean', help: 'Do not invite another machine.' },
+  image: {
+    type: 'string',
+    value: 'IMAGE',
+    help: `Image of the replica's static pod. Default: ${defaults.image}.`,
+  },
+  'kubernetes-version': {
+    type: 'string',
+    value: 'TAG',
+    help: `Version of the other static pods. Default: ${defaults.kubernetesVersion}.`,
+  },
+  'replica-flag': {
+    type: 'string',
+    multiple: true,
+    value: 'FLAG',
+    help: `
+      A further flag of the replica, as in --replica-flag=--peer-bandwidth=10M. Repeat it
+      for several. They replace all earlier ones; --replica-flag= removes them. Default of join: those of the
+      inviting site.`,
+  },
+  'fleet-hub': { type: 'string', value: 'URL', help: 'Join the fleet of this hub.' },
+  'fleet-token-file': {
+    type: 'string',
+    value: 'FILE',
+    help: 'What "edgestore fleet add" has printed at that hub.',
+  },
+  statefulsets: {
+    type: 'string',
+    value: 'on|off',
+    help: 'Whether the StatefulSet controller runs here. It must run at exactly one site.',
+  },
+  'toleration-seconds': {
+    type: 'string',
+    value: 'N',
+    help: `
+      How long new pods stay on an unreachable node before they are replaced. Sites that join get the same.
+      Default: ${TOLERATION_SECONDS}, a day.`,
+  },
+  'new-keys': {
+    type: 'boolean',
+    help: 'Replace the CAs and the key of service accounts. Read docs/operations/sites.md first.',
+  },
+  'dry-run': { type: 'boolean', help: 'Show the files and commands of a real run, and change nothing.' },
+  root: { type: 'string', value: 'DIR', help: 'Keep all files below this directory, and start nothing.' },
+  ...helpFlag,
+} as const;
+
+const MACHINE = ['name', 'address', 'skip-address-check'] as const;
+const VERSIONS = ['image', 'kubernetes-version'] as const;
+const FLEET = ['fleet-hub', 'fleet-token-file'] as const;
+const INSTALL = ['replica-flag', 'dry-run', 'root'] as const;
+
+export const siteUsage = usage(
+  'edgestore site COMMAND [flags]',
+  [
+    `
+      Sets up a cell on this machine: a replica, and a Kubernetes control plane that uses it. Run it as
+      root.`,
+    `
+      All commands can be run again. They never replace a file that someone else has written or edited.`,
+  ],
+  flags,
+  {
+    init: {
+      summary: 'Set up the first site of a cluster, and invite the second.',
+      flags: [
+        ...MACHINE,
+        ...VERSIONS,
+        ...FLEET,
+        ...INSTALL,
+        'layout',
+        'service-range',
+        'max-sites',
+        'toleration-seconds',
+        'alone',
+      ],
+    },
+    invite: {
+      summary: 'Print a join token for one machine, and wait for that machine.',
+      description: [`It listens on port ${INVITATION_PORT} for up to ${INVITATION_MINUTES} minutes.`],
+      flags: ['root'],
+    },
+    join: {
+      words: 'TOKEN',
+      summary: 'Set up another site. With "-", the join token is read from standard input.',
+      flags: [...MACHINE, ...INSTALL],
+    },
+    status: {
+      summary: 'Show whether any one machine may fail now. The exit code is 1 if not.',
+      flags: ['root'],
+    },
+    apply: {
+      summary: 'Write the files again, after an upgrade or with other flags.',
+      flags: [...VERSIONS, ...FLEET, ...INSTALL, 'statefulsets', 'toleration-seconds', 'new-keys'],
+    },
+    failover: {
+      words: 'NODE,…',
+      summary: 'Move all pods off nodes whose machines are off, also those of StatefulSets.',
+      description: [
+        `
+          It marks the nodes as out of service, and starts the StatefulSet controller here unless a connected
+          site runs it. If the machines still run, so do their pods, and these then run twice.`,
+      ],
+      flags: ['root'],
+    },
+    renew: {
+      summary: 'Renew the certificates that are due. A timer does this daily and at boot.',
+      flags: ['dry-run', 'root'],
+    },
+  },
+);
+
+const parse = (args: readonly string[]) =>
+  parseArgs({ args: [...args], options: flags, allowPositionals: true });
+type SiteFlags = ReturnType<typeof parse>['values'];
+
+/** The flags that set a field of the settings. */
+const fields = {
+  name: 'name',
+  address: 'address',
+  layout: 'layout',
+  'service-range': 'serviceRange',
+  'max-sites': 'maxSites',
+  image: 'image',
+  'kubernetes-version': 'kubernetesVersion',
+} as const;
+const settingFlags = Object.keys(fields) as (keyof typeof fields)[];
+
+const withReplicaFlags = (
+  settings: SiteSettings,
+  { 'replica-flag': given, 'fleet-hub': hub }: SiteFlags,
+): SiteSettings => ({
+  ...settings,
+  ...(given && { replicaFlags: given.filter((flag) => flag !== '') }),
+  ...(hub !== undefined && { isInFleet: true }),
+});
+
+function withToleration(settings: SiteSettings, { 'toleration-seconds': given }: SiteFlags): SiteSettings {
+  if (given === undefined) return settings;
+  if (!/^\d{1,9}$/.test(given))
+    throw new ConfigError(`--toleration-seconds must be a whole number, not ${JSON.stringify(given)}`);
+  return { ...settings, tolerationSeconds: Number(given) };
+}
+
+function withFlags(settings: SiteSettings, values: SiteFlags): SiteSettings {
+  if (
+    settings.layout !== 'static-pods' &&
+    values.layout !== 'static-pods' &&
+    (values.image ?? values['kubernetes-version']) !== undefined
+  )
+    throw new ConfigError('--image and --kubernetes-version are only for the layout static-pods');
+  if (
+    (values.layout ?? settings.layout) === 'k3s' &&
+    (values['service-range'] ?? values.statefulsets) !== undefined
+  )
+    throw new ConfigError('--service-range and --statefulsets are not for the layout k3s');
+  if (![undefined, 'on', 'off'].includes(values.statefulsets))
+    throw new ConfigError(`--statefulsets must be on or off, not ${values.statefulsets}`);
+  return checkSettings({
+    ...withToleration(withReplicaFlags(settings, values), values),
+    ...Object.fromEntries(settingFlags.map((flag) => [fields[flag], values[flag] ?? settings[fields[flag]]])),
+    maxSites: Number(values['max-sites'] ?? settings.maxSites),
+    statefulSets: values.statefulsets === undefined ? settings.statefulSets : values.statefulsets === 'on',
+  });
+}
+
+function thisMachine({
+  name = hostname().toLowerCase().replace(/\..*/, ''),
+  address,
+  root,
+  'skip-address-check': skipCheck = root !== undefined,
+}: SiteFlags): Omit<SiteMember, 'slot'> {
+  const all = Object.values(networkInterfaces()).flatMap((list) => list ?? []);
+  const addresses = all
+    .filter(({ family, internal }) => family === 'IPv4' && !internal)
+    .map((one) => one.address);
+  const present = `This machine has ${addresses.join(', ') || 'no IPv4 address'}`;
+  if (address === undefined && addresses.length !== 1)
+    throw new ConfigError(`--address is missing. ${present}`);
+  const machine = { name, address: address ?? addresses[0]! };
+  checkMachine(machine);
+  if (!skipCheck && !all.some((one) => one.address === machine.address))
+    throw new ConfigError(
+      `--address ${address} is not an address of this machine, and cannot be changed later. ${present}. ` +
+        'If it is right, as behind NAT, add --skip-address-check',
+    );
+  return machine;
+}
+
+/** Finishes what an earlier `init` or `join` has begun. */
+function resume(installation: SiteInstallation, values: SiteFlags): Promise<void> {
+  const saved = installation.settings();
+  const changed = settingFlags.find(
+    (flag) => ![undefined, String(saved[fields[flag]])].includes(values[flag]),
+  );
+  if (changed !== undefined)
+    throw new ConfigError(`this machine is a site already, with --${changed} ${saved[fields[changed]]}`);
+  installation.print(`This machine is the site ${saved.name} already.`);
+  return installation.install(withToleration(withReplicaFlags(saved, values), values), installation.keys());
+}
+
+async function linkToHub(installation: SiteInstallation, fleet: FleetAccess | null): Promise<void> {
+  if (fleet === null) return;
+  const { root, dryRun, print } = installation;
+  const as = isEnrolmentToken(fleet.token) ? 'under the name of this machine' : `as ${fleet.token.site}`;
+  if (dryRun) return print(`A real run then joins the fleet of ${fleet.url} ${as}.`);
+  print(`Waiting for the replica, to join the fleet of ${fleet.url}.`);
+  await awaitMembers(root);
+  print(await joinFleet(root, fleet, installation.settings().name));
+}
+
+async function init(
+  installation: SiteInstallation,
+  values: SiteFlags,
+  fleet: FleetAccess | null,
+): Promise<void> {
+  if (installation.exists()) await resume(installation, values);
+  else {
+    const first = { cluster: randomBytes(4).toString('hex'), slot: 0, statefulSets: true, peers: [] };
+    const settings = withFlags({ ...thisMachine(values), ...defaults, ...first }, values);
+    const keys = await createClusterKeys(Date.now());
+    await installation.preflight(settings, keys);
+    await installation.install(settings, keys);
+  }
+  await linkToHub(installation, fleet);
+  if (values.alone === true || installation.root !== '/') return;
+  if (installation.exists() && installation.settings().peers.length > 0) return;
+  if (!installation.dryRun) await invite(installation);
+  else
+    installation.print(
+      `A real run then listens on port ${INVITATION_PORT} of all addresses for up to ${INVITATION_MINUTES} ` +
+        'minutes, until one machine has joined.',
+    );
+}
+
+async function join(installation: SiteInstallation, line: string, values: SiteFlags): Promise<void> {
+  const { cluster } = parseLine(line);
+  if (installation.exists()) {
+    if (installation.settings().cluster !== cluster)
+      throw new ConfigError('this machine is a site of another cluster');
+    return resume(installation, values);
+  }
+  const machine = thisMachine(values);
+  // A trial with keys that are thrown away, so that a mistake does not use up the line.
+  const preview = withReplicaFlags(await previewInvitation(line, machine), values);
+  const trial = [preview, await createClusterKeys(Date.now())] as const;
+  await installation.preflight(...trial);
+  if (installation.dryRun) return installation.install(...trial);
+  const welcome = await acceptInvitation(line, machine);
+  await installation.install(withReplicaFlags(welcome.site, values), welcome.keys);
+  installation.print('"edgestore site status" shows when the site is ready.');
+}
+
+async function awaitMembers(root: string): Promise<ReturnType<typeof membersOf>> {
+  for (const endMs = Date.now() + REPLICA_START_MS; ; await sleep(250)) {
+    try {
+      const replica = await fetchLocalReplica(root);
+      if (replica.why !== null) throw new ConfigError(replica.why);
+      return membersOf(replica);
+    } catch (error) {
+      if (Date.now() > endMs) throw new ConfigError(`its replica is not ready: ${(error as Error).message}`);
+    }
+  }
+}
+
+/** @returns whether a machine has used the line */
+async function invite(installation: SiteInstallation): Promise<boolean> {
+  const { root, print } = installation;
+  const { line, used } = await openInvitation({
+    site: installation.settings(),
+    port: INVITATION_PORT,
+    validMs: INVITATION_MINUTES * 60_000,
+    settingsFor: async (guest) => settingsOfGuest(installation.settings(), await awaitMembers(root), guest),
+    admit: async (guest, from) => {
+      const keys = installation.keys();
+      // From now on, this replica must ask for the data if its disk is empty, and not create a new cluster.
+      await installation.install(withPeer(installation.settings(), guest), keys).catch((error: unknown) => {
+        if (!(error instanceof EditedFilesError)) throw error;
+        print(`Warning: ${error.message}`);
+      });
+      print(`Sending the keys to ${guest.name}, which has connected from ${from}.`);
+      return keys;
+    },
+  });
+  print(
+    `\nRun this on the next machine within ${INVITATION_MINUTES} minutes:\n\n  edgestore site join ${line}\n`,
+  );
+  print('The line works once, and gives full control of the cluster. Waiting; Ctrl-C cancels it.');
+  if (await used) return true;
+  print('The line has expired. "edgestore site invite" prints a new one.');
+  return false;
+}
+
+/** @returns the exit code @throws ConfigError */
+export async function site(args: readonly string[], print: (text: string) => void): Promise<number> {
+  const { values, positionals } = parse(args);
+  const [command, line = ''] = positionals;
+  if (values.help || command === undefined) {
+    print(helpOf(siteUsage, command));
+    return values.help ? 0 : 1;
+  }
+  const { words = '', flags: allowed } = subcommandOf(siteUsage, command);
+  if (positionals.length !== (words === '' ? 1 : 2))
+    throw new ConfigError(`usage: edgestore site ${command} ${words}`.trim());
+  const stray = Object.keys(values).find((flag) => ![...allowed, 'help'].includes(flag));
+  if (stray !== undefined) throw new ConfigError(`--${stray} is not a flag of "edgestore site ${command}"`);
+
+  const fleet = fleetAccess(values['fleet-hub'], values['fleet-token-file']);
+  if (fleet !== null && values.root !== undefined && values['dry-run'] !== true)
+    throw new ConfigError('--fleet-hub needs a running replica, and --root starts none');
+
+  const installation = new SiteInstallation(resolve(values.root ?? '/'), values['dry-run'] === true, print);
+  if (command === 'status') return siteStatus(installation.root, installation.settings(), print);
+  if (command === 'invite') return (await invite(installation)) ? 0 : 1;
+  if (command === 'init') await init(installation, values, fleet);
+  else if (command === 'join')
+    await join(installation, line === '-' ? await readText(process.stdin) : line, values);
+  else if (command === 'failover') await failover(installation, line);
+  else if (command === 'renew') await installation.renew(Date.now());
+  else {
+    await installation.install(
+      withFlags(installation.settings(), values),
+      values['new-keys'] === true ? await createClusterKeys(Date.now()) : installation.keys(),
+    );
+    await linkToHub(installation, fleet);
+  }
+  return 0;
+}

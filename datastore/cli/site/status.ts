@@ -1,0 +1,302 @@
+/** `edgestore site status`: whether the cluster would go on, with all data, if one machine died now. */
+import { join } from 'node:path';
+import { printable } from '../../base/printable.ts';
+import { alarmParagraphs } from '../alarm-text.ts';
+import { fetchPage, type ClientCredentials, type Page } from '../client.ts';
+import { textTable } from '../table.ts';
+import { requestAdmin, type AdminTarget } from '../target.ts';
+import {
+  DAY_MS,
+  KUBERNETES_PKI,
+  RENEW_DAYS_LEFT,
+  STORE_PKI,
+  certificatesOf,
+  readCertificate,
+} from './keys.ts';
+import { PORTS, type SiteMember, type SiteSettings } from './settings.ts';
+
+const TIMEOUT_MS = 3_000;
+/** Some writes are always on their way. */
+const MAX_LAG_S = 2;
+/** The daily renewal has failed if it is this late. */
+const RENEWAL_LATE_DAYS = 7;
+/** A replica with one of these refuses writes, but its apiserver may still report that it is ready. */
+const READ_ONLY_ALARMS = ['NOSPACE', 'CORRUPT'];
+const K3S_PKI = '/var/lib/rancher/k3s/server/tls';
+const UNSAFE = 'It is not safe to lose a machine now.';
+
+/**
+ * Only a write shows that the disk of another machine is not full. It must add data, because a full replica
+ * accepts other writes. An Event does, and expires by itself.
+ */
+const EVENTS = '/api/v1/namespaces/kube-system/events';
+const TRIAL_EVENT = JSON.stringify({
+  metadata: { generateName: 'edgestore-status-' },
+  involvedObject: { kind: 'Namespace', namespace: 'kube-system', name: 'kube-system' },
+  type: 'Normal',
+  reason: 'TrialWrite',
+  message: 'Written by "edgestore site status"',
+});
+
+const DNS_ENDPOINTS =
+  '/apis/discovery.k8s.io/v1/namespaces/kube-system/endpointslices' +
+  '?labelSelector=kubernetes.io/service-name=kube-dns';
+
+/** The part of GET /admin/status that is used here. */
+export interface LocalReplica {
+  readonly serving: boolean;
+  readonly why: string | null;
+  readonly behindSeconds: number;
+  /** Absent in release 0.3.0. */
+  readonly writeAcks?: number;
+  /** Absent up to release 0.5.0. */
+  readonly reconnecting?: readonly string[];
+  readonly alarms: readonly string[];
+  readonly problems: readonly string[];
+  readonly peers: readonly { name: string; lagSeconds: number }[];
+  readonly configuration: {
+    readonly members: readonly { name: string; slot: number; connected: boolean; peerURLs: string[] }[];
+  };
+}
+
+export function localTarget(root: string): AdminTarget {
+  const pem = join(root, STORE_PKI, 'client.pem');
+  const credentials = { caFile: join(root, STORE_PKI, 'ca.crt'), certFile: pem, keyFile: pem };
+  const endpoint = { address: `127.0.0.1:${PORTS.client}`, tls: true };
+  return { endpoint, credentials, tokenFile: '', timeoutMs: TIMEOUT_MS };
+}
+
+export const fetchLocalReplica = (root: string): Promise<LocalReplica> =>
+  requestAdmin(localTarget(root), 'GET', '/admin/status');
+
+/** Tests replace these. */
+const network = { fetchLocalReplica, fetchPage };
+
+export const membersOf = ({ configuration }: LocalReplica): (SiteMember & { connected: boolean })[] =>
+  configuration.members.map(({ name, slot, connected, peerURLs: [url = ''] }) => ({
+    name,
+    slot,
+    connected,
+    address: URL.parse(url)?.hostname ?? '',
+  }));
+
+interface ControlPlane {
+  /** The programs that are not healthy or cannot be reached, and "writes" if the apiserver takes none. */
+  readonly failing: readonly string[];
+  readonly runsStatefulSets: boolean;
+  /** The nodes with a ready pod of K3s's DNS. */
+  readonly dnsNodes: readonly string[];
+}
+
+function readyNodes(slices: Page | null): string[] {
+  if (slices?.status !== 200) return [];
+  const { items } = JSON.parse(slices.body) as {
+    items: { endpoints: { nodeName?: string; conditions: { ready?: boolean } }[] | null }[];
+  };
+  const ready = items
+    .flatMap(({ endpoints }) => endpoints ?? [])
+    .filter(({ conditions }) => conditions.ready);
+  return [...new Set(ready.flatMap(({ nodeName }) => nodeName ?? []))];
+}
+
+/** Those of Kubernetes' administrator. */
+export function kubernetesCredentials(root: string, { layout }: SiteSettings): ClientCredentials {
+  const [ca, cert, key] =
+    layout === 'k3s'
+      ? (['server-ca.crt', 'client-admin.crt', 'client-admin.key'] as const)
+      : (['ca.crt', 'admin.pem', 'admin.pem'] as const);
+  const pki = join(root, layout === 'k3s' ? K3S_PKI : KUBERNETES_PKI);
+  return { caFile: join(pki, ca), certFile: join(pki, cert), keyFile: join(pki, key) };
+}
+
+async function probeControlPlane(
+  root: string,
+  site: SiteSettings,
+  address: string,
+  fetch: typeof fetchPage,
+): Promise<ControlPlane> {
+  const { layout } = site;
+  const credentials = kubernetesCredentials(root, site);
+  const request = (program: keyof typeof PORTS, path: string, body?: string): Promise<Page | null> =>
+    fetch(
+      { address: `${address}:${PORTS[program]}`, tls: true },
+      credentials,
+      path,
+      TIMEOUT_MS,
+      body === undefined ? 'GET' : 'POST',
+      { 'content-type': 'application/json' },
+      body,
+    ).catch(() => null);
+  // K3s runs all of them in one process.
+  const isHealthy = async (program: keyof typeof PORTS): Promise<boolean> =>
+    layout === 'k3s' || (await request(program, '/healthz'))?.status === 200;
+  const [ready, written, controllers, scheduler, runsStatefulSets, dns] = await Promise.all([
+    request('apiserver', '/readyz'),
+    request('apiserver', EVENTS, TRIAL_EVENT),
+    isHealthy('controllers'),
+    isHealthy('scheduler'),
+    isHealthy('statefulSets'),
+    layout === 'k3s' ? request('apiserver', DNS_ENDPOINTS) : null,
+  ]);
+  const apiserver = ready?.status === 200;
+  const checks = { apiserver, controllers, scheduler, writes: !apiserver || written?.status === 201 };
+  const failing = Object.entries(checks).flatMap(([name, passed]) => (passed ? [] : [name]));
+  return { failing, runsStatefulSets, dnsNodes: readyNodes(dns) };
+}
+
+/**
+ * Why the machine `name` must not die, as seen from `self`; null if it may.
+ * @param failing the programs that are not ready, by machine
+ */
+export function reasonToKeep(
+  name: string,
+  self: string,
+  replica: LocalReplica,
+  failing: ReadonlyMap<string, readonly string[]>,
+): string | null {
+  const connected = membersOf(replica)
+    .filter((member) => member.connected)
+    .map((member) => member.name);
+  if (!connected.includes(name)) return 'it may have writes that are not here';
+  const isWritable = replica.serving && !replica.alarms.some((alarm) => READ_ONLY_ALARMS.includes(alarm));
+  const survivors = connected.filter(
+    (other) => other !== name && failing.get(other)?.length === 0 && (other !== self || isWritable),
+  );
+  if (survivors.length === 0) return 'no other machine is ready';
+  const { writeAcks = 1 } = replica;
+  if (connected.length - 1 < writeAcks) return `writes need ${writeAcks} replicas (--write-acks)`;
+  const lagsOf = (names: readonly string[]): number[] =>
+    replica.peers.filter((peer) => names.includes(peer.name)).map((peer) => peer.lagSeconds);
+  // A stalled link brings no news of the peer's writes. Only the missing acknowledgements show it.
+  const lagSeconds =
+    name === self ? Math.min(...lagsOf(survivors)) : Math.max(replica.behindSeconds, ...lagsOf([name]));
+  return lagSeconds > MAX_LAG_S ? `replication is ${Math.round(lagSeconds)} s behind` : null;
+}
+
+/** Asks the local replica, and the control planes of the machines that it is connected to. */
+async function survey(
+  root: string,
+  site: SiteSettings,
+  { fetchLocalReplica, fetchPage }: typeof network,
+): Promise<{ replica: LocalReplica; planes: Map<string, ControlPlane>; problems: string[] }> {
+  const connected = membersOf(await fetchLocalReplica(root)).filter((member) => member.connected);
+  const planes = await Promise.all(
+    connected.map(
+      async ({ name, address }) =>
+        [
+          name,
+          await probeControlPlane(root, site, name === site.name ? '127.0.0.1' : address, fetchPage),
+        ] as const,
+    ),
+  );
+  // Again, because the probes take seconds if a link has just failed.
+  const replica = await fetchLocalReplica(root);
+  const problems = [...replica.alarms.map((alarm) => `Alarm: ${alarm}`), ...replica.problems];
+  // Unlike /admin/status, this page also has etcd's alarms of the other members.
+  const { endpoint, credentials } = localTarget(root);
+  const { body } = await fetchPage(endpoint, credentials, '/health', TIMEOUT_MS);
+  const alarm = /ALARM (\w+)/.exec(body)?.[1];
+  if (alarm !== undefined && !replica.alarms.includes(alarm))
+    problems.push(`Alarm at another machine: ${alarm}. "etcdctl alarm list" names the member.`);
+  // K3s starts one pod, which its toleration keeps on a dead machine for a day.
+  const dnsNodes = new Set(planes.flatMap(([, plane]) => plane.dnsNodes));
+  if (dnsNodes.size === 1 && connected.length > 1)
+    problems.push(
+      `DNS runs only on the node ${[...dnsNodes].join()}. Run "k3s kubectl scale deployment coredns ` +
+        `-n kube-system --replicas ${connected.length}".`,
+    );
+  return { replica, planes: new Map(planes), problems };
+}
+
+/** The names of the connected sites whose StatefulSet controller answers. */
+export async function statefulSetSites(root: string, site: SiteSettings): Promise<string[]> {
+  const { planes } = await survey(root, site, network);
+  return [...planes].filter(([, plane]) => plane.runsStatefulSets).map(([name]) => name);
+}
+
+/** The alarm `needsPerson` and its sentence. They do not change which machine may die. */
+const isAboutObjects = (problem: string): boolean =>
+  problem === 'Alarm: needsPerson' || problem.startsWith('after a reconnection, ');
+
+/** @returns whether exactly one machine runs the controller */
+function printStatefulSets(
+  site: SiteSettings,
+  planes: ReadonlyMap<string, ControlPlane>,
+  print: (text: string) => void,
+): boolean {
+  if (site.statefulSets && planes.get(site.name)?.runsStatefulSets !== true) {
+    print(
+      `Warning: The StatefulSet controller is on this machine, but does not answer on port ` +
+        `${PORTS.statefulSets}. Run "edgestore site apply"` +
+        (site.layout === 'systemd' ? ' and "systemctl restart kube-statefulset-controller".' : '.'),
+    );
+    return false;
+  }
+  const names = [...planes].filter(([, plane]) => plane.runsStatefulSets).map(([name]) => name);
+  const found =
+    names.length === 0
+      ? `No StatefulSet controller answers on port ${PORTS.statefulSets} of a connected machine`
+      : `The StatefulSet controller runs on ${printable(names.join(' and '))}`;
+  print(
+    names.length === 1
+      ? `${found}. StatefulSets wait while that machine is down.`
+      : `Warning: ${found}. It must run at exactly one site: see docs/operations/sites.md#status`,
+  );
+  return names.length === 1;
+}
+
+/** @returns the exit code */
+export async function siteStatus(
+  root: string,
+  site: SiteSettings,
+  print: (text: string) => void,
+  requests = network,
+): Promise<number> {
+  const expiries = certificatesOf(site).map(
+    ({ path }) => readCertificate(join(root, path))?.validToDate.getTime() ?? 0,
+  );
+  const days = Math.max(0, Math.floor((Math.min(...expiries) - Date.now()) / DAY_MS));
+  const isLate = days < RENEW_DAYS_LEFT - RENEWAL_LATE_DAYS;
+  print(`The certificates of ${site.name} are valid for ${days} days.`);
+  if (isLate) print('Their renewal is overdue: run "edgestore site renew", and check edgestore-renew.timer.');
+
+  const found = await survey(root, site, requests).catch((error: Error) => error);
+  if (found instanceof Error) {
+    const log =
+      site.layout === 'static-pods'
+        ? '/var/log/pods/kube-system_edgestore-*, and "journalctl -u kubelet"'
+        : '"journalctl -u edgestore-replica"';
+    print(`\nThe replica of ${site.name} does not answer (${printable(found.message)}).`);
+    print(`Look at ${log}.`);
+    print('It may be starting, or waiting for the data of another site.');
+    print('The other machines were not checked: run this command there.');
+    print(UNSAFE);
+    return 1;
+  }
+  const { replica, planes, problems } = found;
+  const failing = new Map([...planes].map(([name, plane]) => [name, plane.failing]));
+  const members = membersOf(replica);
+  const reasons = members.map(({ name }) => reasonToKeep(name, site.name, replica, failing));
+  const rows = members.map(({ name, address, connected }, i) => {
+    const programs = failing.get(name);
+    return [
+      name,
+      address,
+      name === site.name ? (replica.why ?? 'serving') : connected ? 'connected' : 'disconnected',
+      programs === undefined ? 'unknown' : programs.length === 0 ? 'ready' : `no ${programs.join(', ')}`,
+      reasons[i] === null ? 'yes' : `no: ${reasons[i]}`,
+    ];
+  });
+  print(`\n${textTable(['NAME', 'ADDRESS', 'REPLICA', 'CONTROL PLANE', 'MAY DIE'], rows)}\n`);
+  for (const problem of problems) print(printable(problem));
+  for (const text of alarmParagraphs([{ name: site.name, alarms: replica.alarms }])) print(text);
+  if (replica.reconnecting?.length)
+    print(printable(`Reconnecting: this site waits for ${replica.reconnecting.join(', and for ')}.`));
+  const isSafe =
+    members.length > 1 && reasons.every((reason) => reason === null) && problems.every(isAboutObjects);
+  print(isSafe ? 'Any one machine may die now.' : UNSAFE);
+  if (isSafe)
+    print('Not checked: your workloads, and warnings that other machines show only in their own status.');
+  const hasOneController = site.layout === 'k3s' || printStatefulSets(site, planes, print);
+  return isSafe && problems.length === 0 && hasOneController && !isLate ? 0 : 1;
+}

@@ -1,0 +1,124 @@
+import type { Disk } from '../../host/host.ts';
+import { journalFileId, pathOfFile, readFolder, recordFileId, snapshotPath } from './folder.ts';
+import type { JournalFile } from './journal-file.ts';
+import { RecordFileWriter } from './record-file.ts';
+import type { Replay } from './replay.ts';
+import type { FileId, JournalStats, RecordFile } from './types.ts';
+
+interface FileStats {
+  /** Bytes of the header and all records. */
+  recordBytes: number;
+  entries: number;
+}
+
+/**
+ * The files that recovery needs: the newest checkpoint, the older files in which it has records, and the
+ * journal files after it. All others are removed.
+ */
+export class RetainedFiles {
+  /** The sizes of the journal files and record files that nothing is appended to. */
+  readonly complete: Map<FileId, number>;
+  readonly #disk: Disk;
+  readonly #dir: string;
+  /** The journal files after the checkpoint, by number. */
+  readonly #journals = new Map<number, FileStats>();
+  /** The last journal file that the checkpoint covers. */
+  #checkpointNumber: number;
+  /** 0: there is no checkpoint. */
+  #checkpointBytes: number;
+  #lastRecordFile: number;
+
+  constructor(disk: Disk, dir: string, recovered: Replay) {
+    this.#disk = disk;
+    this.#dir = dir;
+    this.#checkpointNumber = recovered.checkpoint;
+    this.#checkpointBytes = recovered.checkpointBytes;
+    this.#lastRecordFile = recovered.folder.records.at(-1) ?? 0;
+    this.complete = new Map(recovered.needed);
+    for (const { number, end, entries } of recovered.files)
+      this.#journals.set(number, { recordBytes: end, entries });
+    for (const { number, sizeBytes } of recovered.files.slice(0, -1))
+      this.complete.set(journalFileId(number), sizeBytes);
+  }
+
+  get checkpointNumber(): number {
+    return this.#checkpointNumber;
+  }
+
+  get checkpointBytes(): number {
+    return this.#checkpointBytes;
+  }
+
+  /** Bytes written since the checkpoint. */
+  get sinceCheckpointBytes(): number {
+    let bytes = 0;
+    for (const file of this.#journals.values()) bytes += file.recordBytes;
+    return bytes;
+  }
+
+  /** @param current the file that is written to */
+  stats(current: JournalFile): JournalStats {
+    let diskBytes = this.#checkpointBytes + current.allocatedBytes;
+    let entries = 0;
+    for (const bytes of this.complete.values()) diskBytes += bytes;
+    for (const file of this.#journals.values()) entries += file.entries;
+    return { diskBytes, sinceCheckpointBytes: this.sinceCheckpointBytes, entries };
+  }
+
+  /** A file is written to from now on. */
+  add({ number, tail }: JournalFile): void {
+    if (!this.#journals.has(number)) this.#journals.set(number, { recordBytes: tail, entries: 0 });
+  }
+
+  /** A record has been written to a file. */
+  addRecord(number: number, bytes: number, entries: number): void {
+    const file = this.#journals.get(number)!;
+    file.recordBytes += bytes;
+    file.entries += entries;
+  }
+
+  /** A file is complete and has its final size. */
+  seal({ number, allocatedBytes }: JournalFile): void {
+    this.complete.set(journalFileId(number), allocatedBytes);
+  }
+
+  isEmpty(number: number): boolean {
+    return this.#journals.get(number)!.entries === 0;
+  }
+
+  createRecordFile(): RecordFile {
+    const onFinished = ({ id, bytes }: RecordFile): void => void this.complete.set(id, bytes);
+    return new RecordFileWriter(this.#disk, this.#dir, ++this.#lastRecordFile, onFinished);
+  }
+
+  /** Removes what an earlier process has left: unfinished files, and those that recovery has not needed. */
+  async removeLeftovers({ temporary, journals, records, snapshots }: Replay['folder']): Promise<void> {
+    for (const name of temporary) await this.#disk.remove(`${this.#dir}/${name}`);
+    const covered = journals.filter((number) => number <= this.#checkpointNumber);
+    for (const file of [...covered.map(journalFileId), ...records.map(recordFileId)])
+      if (!this.complete.has(file)) await this.#disk.remove(pathOfFile(this.#dir, file));
+    await this.#removeReplaced(snapshots);
+  }
+
+  /**
+   * Replaces the checkpoint by a newer one, which is durable, and removes the files that it does not need.
+   */
+  async adopt(number: number, bytes: number, unneeded: readonly FileId[]): Promise<void> {
+    this.#checkpointNumber = number;
+    this.#checkpointBytes = bytes;
+    for (const file of this.#journals.keys()) if (file <= number) this.#journals.delete(file);
+    // A checkpoint that has failed at its very end may have left its file, too.
+    await this.#removeReplaced((await readFolder(this.#disk, this.#dir)).snapshots);
+    for (const file of unneeded) {
+      await this.#disk.remove(pathOfFile(this.#dir, file)).catch((error: NodeJS.ErrnoException) => {
+        if (error.code !== 'ENOENT') throw error;
+      });
+      this.complete.delete(file);
+    }
+  }
+
+  async #removeReplaced(snapshots: readonly number[]): Promise<void> {
+    for (const number of snapshots)
+      if (number < this.#checkpointNumber) await this.#disk.remove(snapshotPath(this.#dir, number));
+  }
+}

@@ -1,0 +1,106 @@
+/**
+ * Reads the values of many keys before they are encoded, without blocking the event loop for long.
+ *
+ * A blocking read from the page cache costs a fraction of one in the thread pool. So values are read at once
+ * while the disk answers quickly and the time slice lasts, and in the thread pool while it does not.
+ *
+ * Nothing here fails: a value that cannot be read throws when it is asked for.
+ */
+import type { HasTime } from '../../host/time-slices.ts';
+import type { Extent, Files } from './files.ts';
+import { KeyVersion } from './key-version.ts';
+
+/** Values that are not stored, such as those that a transaction has just written, are passed over. */
+type Values = readonly { readonly value: Uint8Array }[];
+
+/** Values that are given to the thread pool before the next look at the disk's speed. */
+const ROUND_VALUES = 64;
+/** Records of one file are read together if they begin within this many bytes. */
+const NEAR_BYTES = 131_072;
+
+/**
+ * After this, the next `value` of each needs no disk. All are in memory until then, so pass about a megabyte.
+ * @returns undefined if that took no wait
+ */
+export function readAhead(values: Values): Promise<void> | undefined {
+  const done = readQuickly(values, 0);
+  return done === values.length ? undefined : readRest(values, done).catch(() => {});
+}
+
+/** As `readAhead`, but gives up instead of waiting. @returns whether all have been read */
+export const readWithoutWaiting = (values: Values): boolean => readQuickly(values, 0) === values.length;
+
+/** @returns the index of the first value that is left */
+function readQuickly(values: Values, from: number): number {
+  let hasTime: HasTime | undefined;
+  try {
+    for (let at = from; at < values.length; at++) {
+      const version = values[at];
+      if (!(version instanceof KeyVersion)) continue;
+      if (version.coldExtent !== null) {
+        const files = version.files!;
+        if (files.isSlow || hasTime?.() === false) return at;
+        hasTime ??= files.slices?.now();
+      }
+      version.preload();
+    }
+  } catch {
+    // The reader will not get past this value.
+  }
+  return values.length;
+}
+
+async function readRest(values: Values, from: number): Promise<void> {
+  const files = (values[from] as KeyVersion).files!;
+  for (let at = from; at < values.length; at = readQuickly(values, at)) {
+    if (files.isSlow) await readInPool(files, values.slice(at, (at += ROUND_VALUES)));
+    else await new Promise((resolve) => files.slices!.next(resolve));
+    at = Math.min(at, values.length);
+  }
+}
+
+interface ColdValue {
+  readonly version: KeyVersion;
+  readonly extent: Extent;
+}
+
+async function readInPool(files: Files, values: Values): Promise<void> {
+  const groups = groupByPlace(values);
+  const readGroups = async (): Promise<void> => {
+    for (let group = groups.pop(); group !== undefined; group = groups.pop())
+      await files.inTurn(() => readGroup(files, group));
+  };
+  // No more at a time than the disk takes, so that the next reader need not queue behind all of them.
+  await Promise.all([readGroups(), readGroups()]);
+}
+
+async function readGroup(files: Files, group: readonly ColdValue[]): Promise<void> {
+  // The cleaner may have removed the file during the wait.
+  const left = group.filter(({ version, extent }) => version.coldExtent?.file === extent.file);
+  if (left.length === 0) return;
+  const records = await files.readAll(left.map(({ extent }) => extent));
+  for (const [i, record] of records.entries()) {
+    if (!(record instanceof Uint8Array)) throw record;
+    left[i]!.version.preload(record, left[i]!.extent);
+  }
+}
+
+function groupByPlace(values: Values): ColdValue[][] {
+  const cold: ColdValue[] = [];
+  for (const version of values) {
+    if (!(version instanceof KeyVersion)) continue;
+    const extent = version.coldExtent;
+    if (extent === null) version.preload();
+    else cold.push({ version, extent });
+  }
+  const groups: ColdValue[][] = [];
+  for (const value of cold.sort(
+    (a, b) => a.extent.file - b.extent.file || a.extent.offset - b.extent.offset,
+  )) {
+    const first = groups.at(-1)?.[0]!.extent;
+    const { file, offset } = value.extent;
+    if (first?.file === file && offset < first.offset + NEAR_BYTES) groups.at(-1)!.push(value);
+    else groups.push([value]);
+  }
+  return groups;
+}

@@ -1,6 +1,0 @@
-import { KeyVersion } from '../storage/key-version.ts';
-import type { KeyValue } from './types.ts';
-
-/** As `kv.value.length`, without reading the value. */
-export const valueLengthOf = (kv: KeyValue): number =>
-  kv instanceof KeyVersion ? kv.valueLength : kv.value.length;

@@ -1,0 +1,89 @@
+/**
+ * Merges the conflicts of a sync batch while clients still write. They have to wait while the batch is
+ * applied, and the merges would be nearly all of that time.
+ *
+ * This only saves time. A merge depends on nothing but its heads (protocol rule 3), so a result is used if
+ * the key really gets these heads, and otherwise they are merged again.
+ */
+import { unlessDamaged } from '../../disk/journal/errors.ts';
+import type { Merger } from '../../merge/merger.ts';
+import { compareStamps, Space, type LogRecord, type RecordWrite } from '../../replication/types.ts';
+import type { Storage } from '../../disk/tables/storage.ts';
+import { mergeHeads, summarize, type MergeSummary } from './merge-summary.ts';
+import { Sibling, supersedes, type Siblings } from './siblings.ts';
+
+/** Rows are used again, so a write is named by its stamp, too. */
+const nameOf = (heads: readonly RecordWrite[]): string =>
+  heads.flatMap(({ id, record }) => [id, record.log, record.lamport]).join();
+
+export class EarlyMerges {
+  readonly #merger: Merger;
+  readonly #siblingsOf: (key: string) => Siblings | undefined;
+  #results = new Map<string, MergeSummary>();
+
+  constructor(merger: Merger, siblingsOf: (key: string) => Siblings | undefined) {
+    this.#merger = merger;
+    this.#siblingsOf = siblingsOf;
+  }
+
+  /**
+   * Merges in steps what these records would make siblings, unless the last call has done so.
+   * @param arriving in the order in which they will be applied. No record may be freed meanwhile
+   * @returns the number of merges
+   */
+  *prepare(arriving: Iterable<LogRecord>, storage: Storage): Generator<void, number> {
+    const earlier = this.#results;
+    this.#results = new Map();
+    /** By the id of a key: the ids of its heads after the records so far. */
+    const expected = new Map<number, number[]>();
+    let merges = 0;
+    const add = (write: RecordWrite): void => {
+      const present = storage.keys.of(write).write;
+      if (present === null || !this.#merger.appliesTo(write.key)) return;
+      const before = expected.get(write.keyId)?.map((id) => storage.write(id)) ??
+        this.#siblingsOf(write.key)?.heads.map((head) => head.write) ?? [present];
+      const heads = headsAfter(before, write);
+      if (heads === null) return;
+      expected.set(
+        write.keyId,
+        heads.map(({ id }) => id),
+      );
+      if (heads.length === 1) return;
+      const name = nameOf(heads);
+      if (!earlier.has(name)) merges++;
+      this.#results.set(name, earlier.get(name) ?? this.#merge(heads));
+    };
+    for (const record of arriving)
+      for (const write of record.writes) {
+        if (write.space === Space.client) unlessDamaged(() => add(write), undefined);
+        yield;
+      }
+    return merges;
+  }
+
+  /** Hands over the result for the present heads of a key, if there is one. */
+  giveTo(siblings: Siblings): void {
+    if (this.#results.size === 0) return;
+    const name = nameOf(siblings.heads.map(({ write }) => write));
+    const summary = this.#results.get(name);
+    if (summary !== undefined && this.#results.delete(name)) siblings.reset(summary);
+  }
+
+  clear(): void {
+    this.#results.clear();
+  }
+
+  #merge(heads: readonly RecordWrite[]): MergeSummary {
+    const merger = this.#merger;
+    const siblings = heads.map((write) => new Sibling(write));
+    return summarize(mergeHeads(siblings, merger), merger, merger.conditions);
+  }
+}
+
+/** As `SiblingIndex.place` will find them. @returns null if the write changes nothing */
+function headsAfter(heads: readonly RecordWrite[], write: RecordWrite): RecordWrite[] | null {
+  const { record } = write;
+  if (heads.some((head) => compareStamps(head.record, record) === 0 || supersedes(head.record, record)))
+    return null;
+  return [...heads.filter((head) => !supersedes(record, head.record)), write];
+}
