@@ -79,6 +79,35 @@ const endpointsOfSlice = (slice: DecodedObject | null): PodEndpoint[] =>
     return { node, isReady: ready?.kind !== 'bool' || ready.value };
   });
 
+/** Whether a Service selects the pod of an endpoint. @param name with its namespace */
+function selects(objects: Objects, name: string, endpoint: PodEndpoint): boolean {
+  const service = objects.get(`services/specs/${name}`);
+  const selector = nodeAt(service?.tree, 'spec', 'selector');
+  if (selector?.kind !== 'fields') return false;
+  const labels = nodeAt(objects.get(pathOf(endpoint))?.tree, 'metadata', 'labels');
+  return [...selector.entries].every(([label, value]) => equal(nodeAt(labels, label) ?? EMPTY, value));
+}
+
+const serviceOf = (slice: DecodedObject): string =>
+  `${namespaceOf(slice)}/${textAt(slice.tree, 'metadata', 'labels', 'kubernetes.io/service-name')}`;
+
+/** Whether one of these pods belongs to the slice's Service, and is ready in no other slice of it. */
+function isLastSlice(objects: Objects, path: string, slice: DecodedObject, pods: Set<string>): boolean {
+  const service = serviceOf(slice);
+  const elsewhere = new Set(
+    objects
+      .list(`endpointslices/${namespaceOf(slice)}/`, service.split('/')[1])
+      .flatMap((other) => (other === path ? [] : (objects.get(other) ?? [])))
+      .filter((other) => serviceOf(other) === service)
+      .flatMap(endpointsOfSlice)
+      .filter(({ isReady }) => isReady)
+      .map(podOf),
+  );
+  return endpointsOfSlice(slice).some(
+    (one) => pods.has(podOf(one)) && !elsewhere.has(podOf(one)) && selects(objects, service, one),
+  );
+}
+
 export const endpointSliceRule = (absences: Absences, objects: Objects): HealRule => ({
   resource: 'endpointslices/',
   amend(arrival) {
@@ -87,14 +116,16 @@ export const endpointSliceRule = (absences: Absences, objects: Objects): HealRul
     const [before, after] = [endpointsOfSlice(shown), endpointsOfSlice(arrived)];
     const pods = misjudged(absences, objects)(arrival, before, after);
     if (arrived === null) {
-      const { tree } = shown;
-      const service = textAt(tree, 'metadata', 'labels', 'kubernetes.io/service-name');
-      const path = `services/specs/${textAt(tree, 'metadata', 'namespace')}/${service}`;
+      if (pods.size === 0) return null;
       // The peer has found it empty, and did not know of the pods that were added here.
       const isBlind = before.some(
         ({ node }) => absences.knowledge(arrival.record, textAt(node, 'nodeName'), arrival.path) === 'blind',
       );
-      return pods.size > 0 && isBlind ? { object: shown, stillHolds: () => objects.has(path) } : null;
+      if (isBlind)
+        return { object: shown, stillHolds: () => objects.has(`services/specs/${serviceOf(shown)}`) };
+      // While two controllers run, each may take another slice for the duplicate.
+      const stillHolds = (): boolean => isLastSlice(objects, arrival.path, shown, pods);
+      return stillHolds() ? { object: shown, stillHolds } : null;
     }
     // The controller stops working on a Service whose slice has a lower generation than it has written.
     const generations = [shown, arrived].map(({ tree }) => numberAt(tree, 'metadata', 'generation'));
@@ -137,15 +168,6 @@ function subsetsOf(addresses: readonly PodAddress[]): FieldsNode[] {
   });
 }
 
-/** Whether the Service of an Endpoints object selects the pod of an address. */
-function selects(objects: Objects, endpoints: DecodedObject, address: PodAddress): boolean {
-  const service = objects.get(`services/specs/${namespaceOf(endpoints)}/${nameOf(endpoints)}`);
-  const selector = nodeAt(service?.tree, 'spec', 'selector');
-  if (selector?.kind !== 'fields') return false;
-  const labels = nodeAt(objects.get(pathOf(address))?.tree, 'metadata', 'labels');
-  return [...selector.entries].every(([name, value]) => equal(nodeAt(labels, name) ?? EMPTY, value));
-}
-
 export const endpointsRule = (absences: Absences, objects: Objects): HealRule => ({
   resource: 'services/endpoints/',
   amend(arrival) {
@@ -153,7 +175,9 @@ export const endpointsRule = (absences: Absences, objects: Objects): HealRule =>
     if (shown === null || arrived === null) return null;
     // If both sites have created the Service, the Endpoints that win take over the pods of this side.
     const before = addressesOf(shown).filter(
-      (address) => isSameObject(shown, arrived) || selects(objects, arrived, address),
+      (address) =>
+        isSameObject(shown, arrived) ||
+        selects(objects, `${namespaceOf(arrived)}/${nameOf(arrived)}`, address),
     );
     const after = addressesOf(arrived);
     const pods = misjudged(absences, objects)(arrival, before, after);

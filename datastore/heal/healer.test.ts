@@ -334,6 +334,24 @@ describe('the endpoints of a site', () => {
     await sites.heal();
     expect(everywhere(sites, SLICE).map(readyIn)).toEqual([ready, ready]);
   });
+
+  test.each([
+    ['keep their last slice if two controllers each delete a duplicate', 'web', false, ['b1']],
+    ['may move to another slice', 'web', true, []],
+    ['go if the Service selects other pods', 'other', false, []],
+  ])('%s', async (_, app, hasOther, ready) => {
+    const sites = await cutSites({
+      'pods/shop/at-b': pod('True', { labels: { app: 'web' } }, 'b1', 'at-b'),
+      'services/specs/shop/web': { ...pods['services/specs/shop/web'], spec: { selector: { app } } },
+      [SLICE]: slice(1, { b: true }),
+      [`${SLICE}2`]: slice(1, { b: true }),
+    });
+    await sites.heal();
+    if (!hasOther) await sites.set(B, `${SLICE}2`, null);
+    await sites.set(A, SLICE, null);
+    await sites.heal();
+    expect(everywhere(sites, SLICE).map(readyIn)).toEqual([ready, ready]);
+  });
 });
 
 test('the site whose controller manager has lost deletes no pod until that has stopped', async () => {
