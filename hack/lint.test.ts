@@ -34,6 +34,7 @@ const cases: readonly (readonly [file: string, code: string, rule: string | null
 const PROGRAM = `
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { ESLint } from 'eslint';
 // The types of the whole project would take most of a minute to load, and no snippet needs them.
 const dir = mkdtempSync(join(tmpdir(), 'edgestore-lint-'));

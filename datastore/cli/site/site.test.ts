@@ -516,7 +516,7 @@ describe('status', () => {
   test('fails while an object needs a person, although a machine may die', async () => {
     const problems = ['after a reconnection, 1 object needs a person'];
     expect(await statusAtA({}, async () => ({ ...replica, alarms: ['needsPerson'], problems }))).toMatch(
-      /Alarm: needsPerson\n.*needs a person\nAny one machine may die.*exit 1/s,
+      /Alarm: needsPerson\n.*needs a person\n.*Run "edgestore conflicts".*\nAny one machine may die.*exit 1/s,
     );
   });
 
