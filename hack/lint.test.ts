@@ -4,7 +4,7 @@
  */
 import { beforeAll, expect, test } from '@jest/globals';
 import { execFileSync } from 'node:child_process';
-import { resolve, join } from 'node:path';
+import { resolve } from 'node:path';
 
 const cases: readonly (readonly [file: string, code: string, rule: string | null])[] = [
   ['datastore/replication/types.ts', "import 'node:fs';", 'no-restricted-imports'],

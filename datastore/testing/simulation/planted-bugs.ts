@@ -114,7 +114,8 @@ export const plantedBugs: readonly PlantedBug[] = [
     store({ keyspace }) {
       const { merger } = keyspace.siblings!;
       const metadataOf = merger.metadataForMergeRecord.bind(merger);
-      merger.metadataForMergeRecord = (result) => metadataOf({ ...result, heads: [] });
+      merger.metadataForMergeRecord = (result) =>
+        metadataOf({ ...result, objectCreated: result.objectCreated, table: result.table, stamps: [] });
     },
   },
   {
