@@ -13,6 +13,8 @@ import { dataFrames } from '../attacks/raw-connection.ts';
 import { type Client, onStreams, open, request } from './client.ts';
 
 export interface Setup {
+  /** `ulimit -n` */
+  readonly openFiles?: number;
   readonly flags?: readonly string[];
   readonly members?: number;
   readonly lowered?: Partial<Record<keyof typeof limits, number>>;
@@ -168,6 +170,10 @@ export const cases: Readonly<Record<string, LimitCase | { readonly elsewhere: st
     setup: TINY,
     exceed: (c) => times(51, () => c.tcp('')),
   },
+  'open files with which a client may still connect': {
+    setup: { openFiles: 256 },
+    exceed: (c) => times(200, () => c.tcp('')),
+  },
   'unanswered HTTP/1.1 requests on a connection': {
     exceed: (c) => c.tcp('POST /v3/watch HTTP/1.1\r\nHost: x\r\nContent-Length: 0\r\n\r\n'.repeat(1_025)),
   },
@@ -226,7 +232,7 @@ export const cases: Readonly<Record<string, LimitCase | { readonly elsewhere: st
     prepare: (_c, cluster) => cluster.members[1]!.kill(),
     exceed: (c) => c.json('kv/put', { key: text(1) }),
   },
-  'backups at a time, shared by address': {
+  'backups at a time': {
     exceed: (c) =>
       c.http2(
         onStreams(5, (stream) => request(stream, 'Maintenance/Snapshot', EMPTY)),

@@ -44,8 +44,10 @@ const clusters = new Map<Setup, Cluster>();
 
 async function clusterFor(setup: Setup): Promise<Cluster> {
   if (clusters.has(setup)) return clusters.get(setup)!;
-  const { flags = [], members = 1, lowered = {} } = setup;
-  const args = [
+  const { flags = [], members = 1, lowered = {}, openFiles } = setup;
+  const [command = '', ...args] = [
+    ...(openFiles === undefined ? [] : ['prlimit', `--nofile=${openFiles}`]),
+    process.execPath,
     `--max-old-space-size=${HEAP_MIB}`,
     `--import=${import.meta.dirname}/lower.ts`,
     `${ROOT}/datastore/main.ts`,
@@ -53,7 +55,7 @@ async function clusterFor(setup: Setup): Promise<Cluster> {
   ];
   const env = { LOWERED_LIMITS: JSON.stringify(lowered) };
   const dir = running.use(TempDir.create('limits'));
-  const launcher = { kind: 'edgestore', command: process.execPath, args, env } as const;
+  const launcher = { kind: 'edgestore', command, args, env } as const;
   const cluster = running.use(await Cluster.create(launcher, { dir, members, flags }));
   await cluster.start();
   clusters.set(setup, cluster);
