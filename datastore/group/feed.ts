@@ -31,6 +31,8 @@ export class Feed {
   /** The last round that has been sent, and that the follower has confirmed. */
   sentRound = 0;
   confirmedRound = 0;
+  /** Where the history ended in that round. */
+  confirmedRevision = 0;
   confirmedMs: number;
   readonly #keyspace: Keyspace;
   /** Of the next change in the history. */
@@ -90,6 +92,7 @@ export class Feed {
     for (const { revision, round, bytes } of this.#unconfirmed.splice(0, count)) {
       held = Math.max(held, revision);
       this.confirmedRound = Math.max(this.confirmedRound, round);
+      if (round > 0) this.confirmedRevision = revision;
       this.#unconfirmedBytes -= bytes;
     }
     if (held === 0) return;

@@ -188,7 +188,9 @@ export class Follower {
     this.#progressMs = this.#parts.clock.monotonicMs();
     this.rounds.reach(round);
     this.#parts.mesh.send(this.primary, { type: 'confirm', session: this.#session, pieces });
-    if (this.isOpen !== wasOpen) this.#parts.changed();
+    if (this.isOpen === wasOpen) return;
+    this.#parts.watchGate.openUpTo(Infinity);
+    this.#parts.changed();
   }
 
   /**

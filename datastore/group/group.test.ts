@@ -434,3 +434,28 @@ test(
     expect(told.at(-1)).toBeGreaterThanOrEqual(revision);
   }),
 );
+
+test(
+  'a watcher at the primary does not see a write that no follower has got',
+  inGroup({}, async (scene) => {
+    const { client, world, primary, followers } = scene;
+    const seen: string[] = [];
+    const message = (bytes: Uint8Array): void =>
+      void seen.push(WatchResponse.decode(bytes).events[0]?.kv.value.toString() ?? 'created');
+    const create = WatchRequest.fromPartial({
+      request_union: { $case: 'create_request', value: { key: Buffer.from('k') } },
+    });
+    client
+      .open(primary, 'Watch/Watch', { message, end() {} })
+      .send(Buffer.from(WatchRequest.encode(create).finish()), false);
+    await world.until(() => (seen.length > 0 ? null : 'the watch is not created'), 5_000);
+    await scene.put(primary, 'k', 'confirmed');
+    for (const { name } of followers) world.net.cut(primary.name, name);
+    const alone = scene.put(primary, 'k', 'alone');
+    await world.sleep(TIMEOUT_MS / 2);
+    expect(seen).toEqual(['created', 'confirmed']);
+    await alone;
+    await world.sleep(50);
+    expect(seen).toEqual(['created', 'confirmed', 'alone']);
+  }),
+);

@@ -20,6 +20,7 @@ import { Primary } from './primary.ts';
 import { Roster } from './roster.ts';
 import { Router } from './router.ts';
 import type { GroupRole, GroupStatus } from './status.ts';
+import { WatchGate } from './watch-gate.ts';
 
 export interface GroupSettings {
   readonly group: string;
@@ -75,6 +76,7 @@ export class Group implements Service {
       links,
       mesh,
       roster,
+      watchGate: new WatchGate(store.keyspace),
       timeoutMs,
       needsSecond,
       changed: () => this.#update(),

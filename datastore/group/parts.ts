@@ -5,6 +5,7 @@ import type { Logger } from '../host/log.ts';
 import type { Store } from '../store/store.ts';
 import type { Mesh } from './mesh.ts';
 import type { Roster } from './roster.ts';
+import type { WatchGate } from './watch-gate.ts';
 
 export interface GroupParts {
   readonly clock: Clock;
@@ -13,6 +14,7 @@ export interface GroupParts {
   readonly links: GroupLinks;
   readonly mesh: Mesh;
   readonly roster: Roster;
+  readonly watchGate: WatchGate;
   /** `--election-timeout`. */
   readonly timeoutMs: number;
   /** `--write-acks` is above 1: a member that has lost all others must not serve. */

@@ -36,6 +36,7 @@ export class Primary {
   constructor(parts: GroupParts) {
     this.#parts = parts;
     const { store, clock, roster } = parts;
+    parts.watchGate.close();
     store.history.isConfirmed = () => this.#isConfirmed;
     this.#unsubscribe = store.keyspace.onVisible(() => this.nextRound());
     store
@@ -160,7 +161,7 @@ export class Primary {
       this.#wantsRound = false;
       this.#roundPoint = point;
       this.#beganMs.set(++this.#round, clock.monotonicMs());
-      if (this.#isAlone && this.#isConfirmed) this.#confirmed.reach(this.#round);
+      if (this.#isAlone && this.#isConfirmed) this.#reach(this.#round, store.keyspace.visibleRevision);
     }
     const { term } = store.history.state!;
     for (const [slot, feed] of this.#feeds)
@@ -214,7 +215,7 @@ export class Primary {
     const nowMs = clock.monotonicMs();
     const wasOpen = this.isOpen;
     feed.confirm(pieces, nowMs);
-    this.#confirmed.reach(feed.confirmedRound);
+    this.#reach(feed.confirmedRound, feed.confirmedRevision);
     this.#provenMs = Math.max(this.#provenMs, this.#beganMs.get(feed.confirmedRound) ?? -Infinity);
     // A follower that is far behind would hold up every answer.
     if (nowMs - this.#provenMs < timeoutMs / 2) {
@@ -223,6 +224,11 @@ export class Primary {
     }
     if (feed.isDue(this.#round)) mesh.schedule();
     if (!wasOpen) this.#parts.changed();
+  }
+
+  #reach(round: number, revision: number): void {
+    this.#parts.watchGate.openUpTo(revision);
+    this.#confirmed.reach(round);
   }
 
   /** Group rule 7. A client with a foreign revision must find a higher one when it lists again. */

@@ -18,6 +18,7 @@ import { isRepeatable, plannerOf, type Plan, type Planner } from './plans.ts';
 import type { Primary } from './primary.ts';
 import { PrimaryChanged } from './rounds.ts';
 import { ServedCalls } from './served-calls.ts';
+import { gated } from './watch-gate.ts';
 
 export interface Roles {
   readonly primary: Primary | null;
@@ -122,7 +123,8 @@ export class Router {
           this.#here(planOf(request), call, () => method.handle(request, call)),
       };
     const handle = (call: StreamCall): Receiver => {
-      const receiver = method.handle(call);
+      const receiver =
+        method.name === 'Watch' ? gated(this.#parts.watchGate, method.handle, call) : method.handle(call);
       if (requiresLeader(call)) {
         this.#requiringLeader.add(call);
         call.onEnded(() => this.#requiringLeader.delete(call));

@@ -93,13 +93,10 @@ export function checkWatched(history: GroupHistory, { listedAt, events, upTo, co
   const subject = `the watch from ${listedAt}`;
   const expected = history.between(listedAt, upTo);
   const seen = events.filter(({ revision }) => revision <= history.revision);
-  // Watchers at a primary do not wait for a follower. They may see writes that are lost with it, but must
-  // then be told to list again.
-  const sawLostWrites = compacted !== undefined && seen.length > expected.length;
-  checkEqual(sawLostWrites ? seen.slice(0, expected.length) : seen, expected, `${subject} has seen`);
+  checkEqual(seen, expected, `${subject} has seen`);
   const resumedAt = events.at(-1)?.revision ?? listedAt;
   check(
-    compacted === undefined || sawLostWrites || resumedAt < compacted,
+    compacted === undefined || resumedAt < compacted,
     () => `${subject} could not resume after ${resumedAt}, although only ${compacted} was compacted`,
   );
 }
