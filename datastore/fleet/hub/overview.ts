@@ -2,6 +2,7 @@
 import { pathOfLinkKey } from '../objects/scope.ts';
 import { holdOf } from '../sharing/hold.ts';
 import { nextStepOf } from '../sharing/next-step.ts';
+import { formerSelectorsOf } from '../sharing/offer.ts';
 import {
   countsOf,
   isUnfinished,
@@ -70,13 +71,17 @@ const withoutLink = (status: EdgeSiteStatus): EdgeSiteStatus =>
     ? { ...status, connected: false, lastHeard: undefined, message: 'its link has ended' }
     : status;
 
-/** Why no site gets the latest version; '' if nothing is wrong with it. */
+/** Why sites do not get the latest version; '' if nothing is wrong with it. */
 function problemOf(state: SharedState, { path, latest }: SharedObject): string {
   if (latest.value === null) return latest.problem;
   const unshared = [path.namespace, latest.application].find(
     (name) => state.namespace(name)?.latest.sites === null,
   );
-  return unshared === undefined ? '' : `the namespace ${unshared} is deleted, or no longer shared`;
+  if (unshared !== undefined) return `the namespace ${unshared} is deleted, or no longer shared`;
+  const present = state.namespace(latest.application)?.latest.sites;
+  const former = formerSelectorsOf(state, latest).find((sites) => sites !== present);
+  if (former === undefined) return '';
+  return `it is left from a deleted namespace, and goes only to the sites of that one (${former}): change or delete it`;
 }
 
 export function rolloutOf(

@@ -1,7 +1,7 @@
 /** Whether an object of the hub is shared, and what its author has written. */
 import { createHash } from 'node:crypto';
 import { encode, type DecodedObject } from '../../merge/codec/codec.ts';
-import { itemsAt, replaceAt, textAt } from '../../merge/tree.ts';
+import { isFolded, itemsAt, nodeAt, replaceAt, textAt } from '../../merge/tree.ts';
 import type { KvEntry } from '../kv.ts';
 import { takesStatus } from '../objects/health.ts';
 import { SITES_ANNOTATION, withEntry } from '../objects/names.ts';
@@ -144,11 +144,22 @@ function problemOf({ object, entry }: Source, sites: string): string {
   return entry.value.length > VALUE_BYTES_MAX ? `it is larger than ${VALUE_BYTES_MAX} bytes` : '';
 }
 
+/** Charts ship such a Secret for a program at the site to fill, with a key that cannot be made again. */
+function isBlankSecret(object: DecodedObject | null): boolean {
+  if (object?.kind !== 'Secret') return false;
+  const data = nodeAt(object.tree, 'data');
+  if (data?.kind !== 'fields') return !isFolded(data);
+  return [...data.entries.values()].every(
+    (one) => (one.kind === 'bytes' ? one.value : textAt(one)).length === 0,
+  );
+}
+
 /** Nobody can tell what an operator deletes with its custom resource. */
 const mayOwnData = ({ resource, object }: Source): boolean =>
   resource?.definition !== undefined ||
   resource?.name === DEFINITIONS ||
   resource?.name === 'persistentvolumes' ||
+  isBlankSecret(object) ||
   deletesItsClaims(object);
 
 /**
@@ -177,6 +188,9 @@ export function versionOf(source: Source, state: SharedState, guardedSince: numb
       (object !== null && annotationOf(object, 'helm.sh/hook') !== undefined),
     placeholders: authored === null ? [] : placeholdersIn(authored),
     hasTemplates: authored !== null && annotationOf(authored, TEMPLATES) === 'true',
+    formerSites: (state.objects.get(pathOf(source.hubPath))?.latest.formerSites ?? []).filter(
+      ({ until }) => until < entry.createRevision,
+    ),
     value: authored && encode(authored),
   };
   return withKnownApplication(version, source, state);
@@ -193,6 +207,13 @@ export const endOf = (
   deletion,
   hash: deletion === '' ? 'not shared' : 'deleted',
   sites: null,
+  formerSites:
+    last.sites && last.key.startsWith(`${SHARED}${NAMESPACES}/`)
+      ? [
+          ...last.formerSites.filter(({ sites }) => sites !== last.sites),
+          { sites: last.sites, until: revision },
+        ]
+      : last.formerSites,
   problem: '',
   value: null,
 });

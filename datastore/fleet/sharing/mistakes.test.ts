@@ -99,3 +99,25 @@ test('a rollout is not complete if its namespace was created again without being
   expect([await shop.images(), shop.view.overview().rollouts[0].phase]).toEqual(['- - -', 'stopped']);
   expect(problemsOf(shop)).toEqual(['the namespace shop is deleted, or no longer shared']);
 });
+
+test('what a deleted namespace has left behind does not spread with the next one of its name', async () => {
+  const shop = await TestShop.start({ [SITES]: 'city=paris' });
+  await shop.apply(ROLE, roleOf('shop'));
+  await shop.apply(SHOP, null);
+  await shop.apply(SHOP, shared('v1 Namespace', 'shop'));
+  expect(await shop.holders(ROLE)).toEqual(['paris']);
+  expect(problemsOf(shop)).toEqual([expect.stringContaining('only to the sites of that one (city=paris)')]);
+  await shop.apply(ROLE, null);
+  await shop.apply(ROLE, roleOf('shop'));
+  expect([await shop.holders(ROLE), problemsOf(shop)]).toEqual([ALL, []]);
+});
+
+test('a mistyped label takes the Secrets of the hub from a site, but not one that the site has filled', async () => {
+  const shop = await TestShop.start({ [SITES]: 'city=paris' });
+  await shop.apply('secrets/shop/password', shared('v1 Secret', 'shop/password', { data: { key: 'aHVi' } }));
+  await shop.apply('secrets/shop/ca', shared('v1 Secret', 'shop/ca', { data: { key: '' } }));
+  await shop.fleet.edit('paris', 'secrets/shop/ca', (secret) => (secret.data = { key: 'c2l0ZQ==' }));
+  await shop.describe('paris', { city: 'pairs' });
+  expect(await shop.holders('secrets/shop/password')).toEqual([]);
+  expect(await shop.fleet.get('paris', 'secrets/shop/ca')).toMatchObject({ data: { key: 'c2l0ZQ==' } });
+});

@@ -32,6 +32,12 @@ export function releasedVersion(
     : versionAt(object, releasedTo(rollout, waveOf(rollout, labels)));
 }
 
+/** The selectors of the deleted namespaces for which a version was written. */
+export const formerSelectorsOf = (state: SharedState, { application, revision }: SharedVersion): string[] =>
+  (state.namespace(application)?.latest.formerSites ?? []).flatMap(({ sites, until }) =>
+    revision < until ? sites : [],
+  );
+
 /** A site pulls when the revision changes, so that of a template also depends on what is filled in. */
 function revisionOfTemplate({ revision, placeholders }: SharedVersion, site: LabelledSite): number {
   const values = JSON.stringify(placeholders.map((placeholder) => valueOf(placeholder, site)));
@@ -58,6 +64,7 @@ export function offerOf(
   });
   if (![version, ...namespaces].every(({ sites }) => sites !== null && selects(sites, site.labels)))
     return null;
+  if (!formerSelectorsOf(state, version).every((sites) => selects(sites, site.labels))) return null;
   const isTemplate = version.placeholders.length > 0 && namespaces.some(({ hasTemplates }) => hasTemplates);
   const unfit = namespaces.find(({ problem }) => problem !== '');
   const problem =

@@ -52,6 +52,8 @@ export const sharedVersion = struct({
   placeholders: listOf(anyText, Infinity),
   /** Of a namespace: whether placeholders are filled in. */
   hasTemplates: flag,
+  /** Of a namespace: the selectors of deleted ones of its name, which still limit what these have left behind. */
+  formerSites: listOf(struct({ sites: anyText, until: count }), Infinity),
   /** As the hub stores it. null if it is deleted, no longer shared, or has a problem. */
   value: orNull(bytes),
 });
