@@ -202,7 +202,7 @@ await check(
   },
 );
 await check(
-  'one of two ReplicaSets with the same name remains with its pods, the pods of the other are deleted',
+  'one of two ReplicaSets with the same name remains, and adopts the pods of the other',
   async () => {
     const fewest = await fewestRolled();
     if (setA.metadata.name !== setB.metadata.name || setA.metadata.uid === setB.metadata.uid)
@@ -223,19 +223,13 @@ await check(
       problems.push(
         `${now.length} pods, ${others} of them without the remaining ReplicaSet: ${names(now).join(' ')}`,
       );
-    if (gone(podsB).length !== podsB.length)
-      problems.push(`of the pods of the other ReplicaSet, only these were deleted: ${gone(podsB).join(' ')}`);
-    // Until one of two leaders learns that it lost the election, both act. One may create a pod too many, and
-    // each may then delete another pod of the remaining ReplicaSet. Only in that case may there be too few
-    // pods for a moment, and only the ReplicaSet controller may delete them.
-    for (const name of gone(podsA)) {
+    // The pods of both are now surplus in equal measure, so the controller may keep any three.
+    for (const name of gone([...podsA, ...podsB])) {
       const deleters = [...audits.values()].flatMap((audit) => audit.deleters(name));
       if (!deleters.includes('replicaset-controller') || deleters.includes('generic-garbage-collector'))
-        problems.push(
-          `${name}, of the remaining ReplicaSet, was deleted by ${deleters.join(' and ') || 'no controller'}`,
-        );
+        problems.push(`${name} was deleted by ${deleters.join(' and ') || 'no controller'}`);
     }
-    if (gone(podsA).length === 0) problems.push(...tooFew(fewest));
+    problems.push(...tooFew(fewest));
     if (problems.length > 0) {
       console.log(
         `ReplicaSet ${setA.metadata.uid} had ${names(podsA).join(' ')}, and ReplicaSet ` +
