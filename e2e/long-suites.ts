@@ -46,7 +46,7 @@ export const longSuites: readonly Suite[] = [
     "The chart of a hub: its pods' flags and files with the real programs, its dashboard and its alerts",
     ['e2e/fleet/chart.ts'],
     6,
-    { tools: ['helm', 'k8s', 'checks'], debian: ['monitoring'], long: true },
+    { tools: ['helm', 'k8s', 'checks'], long: true },
   ),
   suite(
     'bench/cluster-size',

@@ -286,7 +286,7 @@ export const suites: readonly Suite[] = [
     'Every expression of the dashboards and alerts returns a value in a real Prometheus',
     ['e2e/operator/monitoring/main.ts'],
     6,
-    { tools: ['k8s', 'checks'], debian: ['monitoring'], lane: 'second' },
+    { tools: ['k8s', 'checks'], lane: 'second' },
   ),
   suite(
     'operator/release',

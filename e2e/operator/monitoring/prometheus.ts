@@ -6,6 +6,7 @@ import { freePort } from '../../support/ports.ts';
 import { Program } from '../../support/process.ts';
 import type { TempDir } from '../../support/temp.ts';
 import { until } from '../../support/until.ts';
+import { tool } from '../../tools/tools.ts';
 
 export interface ScrapeTarget {
   /** The host and port of /metrics. */
@@ -54,7 +55,8 @@ export class Prometheus implements AsyncDisposable {
     );
     const program = new Program({
       name: 'prometheus',
-      command: 'prometheus',
+      // Debian's build cannot discover pods.
+      command: tool('prometheus'),
       logFile: dir.join('prometheus.log'),
       args: [
         `--config.file=${file}`,
