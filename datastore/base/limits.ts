@@ -171,6 +171,9 @@ export const limits = {
   /** A log of at least this size counts as shrinking while it loses 0.1 % within so many ticks (seconds). */
   shrinking_bytes_min: 1_048_576,
   shrinking_ticks: 30,
+  /** A log of this size that has grown by as much within about four seconds may keep that much garbage. */
+  busy_log_bytes: 1_048_576,
+  busy_garbage_bytes: 16 * 1_048_576,
   /** Writes and bytes of removed members' logs after which a transaction copies no further record. */
   adoption_writes: 512,
   adoption_bytes: 262_144,
@@ -236,6 +239,9 @@ export const limits = {
   watch_batch_bytes: 4 * 1_048_576,
   /** Time to send one batch to the watchers. Those that are left read it from history. */
   watch_fan_out_ms: 10,
+  /** So many watchers of one range wait this long for more events during a burst (kv/watch/bursts.ts). */
+  watch_burst_watchers: 128,
+  watch_burst_ms: 10,
   /** Pairs of a change and a watched range in one step. With more, watchers read history one by one. */
   watch_pairs: 1_048_576,
 

@@ -2,6 +2,7 @@
  * Returns unused memory to the system (docs/decisions/0005-storage-engine.md). glibc keeps freed memory for
  * later use: a single buffer in use at the end of its heap holds everything before it.
  */
+import { performance } from 'node:perf_hooks';
 import { DatabaseSync } from 'node:sqlite';
 import { setFlagsFromString } from 'node:v8';
 import type { RunningService } from '../base/service.ts';
@@ -9,8 +10,12 @@ import { afterAbout } from './timer-grid.ts';
 import type { Clock, Timer } from './host.ts';
 
 const PERIOD_MS = 2_000;
-/** The replica is idle if it used less than this part of a processor in each of the last IDLE_PERIODS. */
-const IDLE_CPU = 0.15;
+/**
+ * The replica is idle if it used less than this part of a processor in each of the last IDLE_PERIODS, and its
+ * event loop mostly had nothing to do. One that is throttled uses little, too, and V8 would take much of that.
+ */
+const IDLE_CPU = 0.08;
+const IDLE_UTILIZATION = 0.5;
 const IDLE_PERIODS = 3;
 /** glibc is only asked to return memory when at least this much has become free. */
 const IDLE_FREED_BYTES = 2 * 2 ** 20;
@@ -20,6 +25,7 @@ export class IdleMemory implements RunningService {
   readonly #clock: Clock;
   #timer: Timer;
   #cpu = process.cpuUsage();
+  #loop = performance.eventLoopUtilization();
   #quietPeriods = 0;
   /** Since glibc was last asked. */
   #leastUnusedBytes = Infinity;
@@ -49,7 +55,10 @@ export class IdleMemory implements RunningService {
     const { user, system } = process.cpuUsage(this.#cpu);
     this.#cpu = process.cpuUsage();
     const wasIdle = this.#quietPeriods >= IDLE_PERIODS;
-    this.#quietPeriods = (user + system) / 1_000 / PERIOD_MS < IDLE_CPU ? this.#quietPeriods + 1 : 0;
+    const { utilization } = performance.eventLoopUtilization(this.#loop);
+    this.#loop = performance.eventLoopUtilization();
+    const isQuiet = (user + system) / 1_000 / PERIOD_MS < IDLE_CPU && utilization < IDLE_UTILIZATION;
+    this.#quietPeriods = isQuiet ? this.#quietPeriods + 1 : 0;
     const isIdle = this.#quietPeriods >= IDLE_PERIODS;
     // Without this flag, V8 takes every Node process for a busy one, and keeps the garbage of the last load.
     if (isIdle !== wasIdle) setFlagsFromString(isIdle ? '--optimize-for-size' : '--no-optimize-for-size');

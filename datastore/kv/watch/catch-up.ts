@@ -24,8 +24,8 @@ export class CatchUp {
   readonly #slices: TimeSlices;
   /** Streams that may have watchers behind, in the order of their turns. */
   readonly #streams = new Set<HubStream>();
-  /** Streams whose portion waits for the disk. The others go on meanwhile. */
-  readonly #reading = new Set<HubStream>();
+  /** Streams whose portion waits for the disk, or for more events. The others go on meanwhile. */
+  readonly #waiting = new Set<HubStream>();
 
   constructor(hub: CatchUpHub, source: WatchSource, clock: Clock, slices: TimeSlices) {
     this.#hub = hub;
@@ -40,12 +40,28 @@ export class CatchUp {
     this.#slices.add(this.#step);
   }
 
+  /** These watchers are about to fall behind, and should stay there for a moment (bursts.ts). */
+  postpone(watchers: readonly Watcher[]): void {
+    if (watchers.length === 0) return;
+    // Others on a stream that have to catch up must not be held back.
+    const streams = [...new Set(watchers.map(({ stream }) => stream))].filter(
+      (stream) => stream.behind.size === 0 && !this.#waiting.has(stream),
+    );
+    for (const stream of streams) this.#waiting.add(stream);
+    this.#clock.after(limits.watch_burst_ms, () => {
+      for (const stream of streams) {
+        this.#waiting.delete(stream);
+        this.add(stream);
+      }
+    });
+  }
+
   readonly #step = (): boolean => {
     const [stream] = this.#streams;
     if (stream === undefined) return false;
     this.#streams.delete(stream);
     const [first] = stream.behind;
-    if (first === undefined || this.#reading.has(stream) || this.#hub.isFull(stream)) return true;
+    if (first === undefined || this.#waiting.has(stream) || this.#hub.isFull(stream)) return true;
     this.#streams.add(stream);
     if (first.next < this.#source.compactedRevision) this.#hub.place(first);
     else this.#sendPortion(first);
@@ -63,9 +79,9 @@ export class CatchUp {
     const reading = readAhead(valuesOf(groups));
     if (reading === undefined) return this.#deliver(watchers, groups, end);
     const { stream } = first;
-    this.#reading.add(stream);
+    this.#waiting.add(stream);
     void reading.then(() => {
-      this.#reading.delete(stream);
+      this.#waiting.delete(stream);
       this.add(stream);
       // Some may have been canceled, or served with the portion of another stream.
       const left = watchers.filter(({ state, next }) => state === 'behind' && next <= end);
@@ -111,7 +127,7 @@ export class CatchUp {
   #withOthers(first: Watcher, end: number): Watcher[] {
     const watchers = [first];
     for (const stream of this.#streams) {
-      if (stream.blockedAtChange !== null || this.#reading.has(stream)) continue;
+      if (stream.blockedAtChange !== null || this.#waiting.has(stream)) continue;
       for (const watcher of stream.behind) {
         if (watchers.length >= limits.watch_slice_watchers) return watchers;
         if (watcher !== first && watcher.next >= first.next && watcher.next <= end) watchers.push(watcher);

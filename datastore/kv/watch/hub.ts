@@ -16,6 +16,7 @@ import { DamagedError } from '../../disk/journal/errors.ts';
 import type { VisibleChanges } from '../keyspace/change-feed.ts';
 import type { KeyChange } from '../keyspace/types.ts';
 import { readWithoutWaiting } from '../../disk/tables/read-ahead.ts';
+import { Bursts } from './bursts.ts';
 import { CatchUp, type CatchUpHub } from './catch-up.ts';
 import { bytesOfAll, deliver, valuesOf } from './delivery.ts';
 import type { CheckRevision, WatchSource } from './source.ts';
@@ -60,6 +61,7 @@ class Hub implements WatchHub, StreamHub, CatchUpHub {
   readonly #streams = new Set<HubStream>();
   readonly #synced = new WatcherIndex();
   readonly #catchUp: CatchUp;
+  readonly #bursts: Bursts;
   #eventsSent = 0;
   #changesSeen = 0;
   /** The synced watchers have received everything up to it. */
@@ -78,6 +80,7 @@ class Hub implements WatchHub, StreamHub, CatchUpHub {
     this.#options = options;
     this.#lastRevision = source.visibleRevision;
     this.#catchUp = new CatchUp(this, source, host.clock, slicesOf(host.clock));
+    this.#bursts = new Bursts(host.clock);
     source.onVisible((changes, revision) => this.#fanOut(changes, revision));
   }
 
@@ -126,12 +129,14 @@ class Hub implements WatchHub, StreamHub, CatchUpHub {
     this.#changesSeen += visible.length;
     if (visible.length === 0 || this.#synced.isEmpty) return;
     const changes = ifFew(visible);
-    const groups = changes === null ? null : this.#synced.group(changes);
+    const all = changes === null ? null : this.#synced.group(changes);
+    const [groups, waiting] = all === null ? [null, []] : this.#bursts.divide(all);
+    this.#catchUp.postpone(waiting);
     let missed: Watcher[];
     if (groups === null) missed = this.#watchers();
     else if (readWithoutWaiting(valuesOf(groups))) missed = deliver(groups, revision, this, this.#host.clock);
     else missed = [...groups].flatMap(([{ watchers }]) => [...watchers]);
-    for (const watcher of missed) {
+    for (const watcher of missed.concat(waiting)) {
       if (watcher.state !== 'synced') continue;
       watcher.next = Math.max(watcher.next, from);
       this.place(watcher);

@@ -98,3 +98,22 @@ test('a stream that is closed while its events are sent gets no more, and its wa
     expect(hub.stats).toMatchObject({ watchers: 0, slowWatchers: 0, streams: 0 });
   }
 });
+
+test('many watchers of one key get a burst of events in few messages, and a lone event at once', () => {
+  const [history, clock, output] = [new FakeHistory(), new StepClock(), new FakeOutput()];
+  const stream = createWatchHub({ clock, random: new SimRandom(1) }, history, () => 'ok').open(output);
+  for (let i = 0; i < COUNT; i++) stream.create(watchOf('a'));
+  output.take();
+  const put = (): void => {
+    history.write([{ key: 'a' }]);
+    history.show();
+    clock.settle();
+  };
+  for (let i = 0; i < 10; i++) put();
+  clock.pass(limits.watch_burst_ms);
+  expect(received(output)).toEqual(Array(COUNT).fill([2, 3, 4, 5, 6, 7, 8, 9, 10, 11]));
+  expect(output.messages.length).toBe(5 * COUNT);
+  clock.pass(100);
+  put();
+  expect(output.messages.length).toBe(6 * COUNT);
+});

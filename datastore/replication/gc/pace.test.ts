@@ -48,8 +48,11 @@ test('a transaction does not wait for the copying of thousands of writes', async
   const all = writesOf(20_000, 'k', new Uint8Array(100));
   await wait(replica.commit(all).durable);
   // Each of them supersedes a few writes of every record.
-  for (let turn = 0; turn < 12; turn++)
+  for (let turn = 0; turn < 12; turn++) {
+    // A log that grows fast would put the copying off.
+    for (let second = 0; second < 4; second++) own.garbage.tick();
     await wait(replica.commit(all.filter((_, i) => i % 20 === turn)).durable);
+  }
   const copied = write.mock.calls
     .filter(([, removed]) => removed.length > 0)
     .map(([records]) => records.reduce((sum, { writes }) => sum + writes.length, 0));

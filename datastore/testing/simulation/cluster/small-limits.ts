@@ -22,14 +22,14 @@ const SMALL: readonly LimitValues[] = [
   { watch_buffer_bytes: 256, watch_message_bytes: 200, watch_batch_bytes: 1_024 },
   { watch_slice_changes: 2, watch_batch_changes: 3, watch_slice_watchers: 2 },
   { watch_fan_out_ms: 0 },
-  { watch_pairs: 2 },
-  { lease_expire_batch: 1, merge_batch: 1 },
+  { watch_pairs: 2, watch_burst_watchers: 1 },
+  { lease_expire_batch: 1, merge_batch: 1, decoded_conflicts: 1 },
   { peer_buffer_bytes: 6_000, frame_wait_bytes: 1_000, push_batch_bytes: 500 },
   { answer_chunk_bytes: 700, answer_buffer_bytes: 1_500 },
-  { spool_bytes: 300 },
+  { spool_bytes: 300, compressed_bytes_min: 20, compressed_metered_bytes_min: 100 },
   { small_cluster_members: 2 },
   { unacked_entries: 4, conflict_entries: 8 },
-  { shrinking_bytes_min: 500, shrinking_ticks: 3 },
+  { shrinking_bytes_min: 500, shrinking_ticks: 3, busy_log_bytes: 5_000 },
   { sent_at_once_bytes: 300, send_backlog_bytes: 2_000 },
 ];
 
