@@ -50,18 +50,24 @@ async function runTests(store: StoreKind, focus: readonly string[]): Promise<Map
   }
   const reportFile = dir.join('report.json');
   const args = [
+    // Most tests wait most of the time.
+    '--procs=4',
+    '--label-filter=Conformance && (sig-api-machinery || sig-apps)',
+    ...focus.map((pattern) => `--focus=${pattern}`),
+    ...Object.keys(NOT_RUN).map((name) => `--skip=${name}`),
+    `--output-dir=${dir.path}`,
+    '--json-report=report.json',
+    '--timeout=2h',
+    '--no-color',
+    '--silence-skips',
+    '-v',
+    tool('kubernetes-e2e.test'),
+    '--',
     `--kubeconfig=${kubeconfigPath(cluster)}`,
     `--kubectl-path=${tool('kubectl')}`,
     '--provider=skeleton',
-    '--ginkgo.label-filter=Conformance && (sig-api-machinery || sig-apps)',
-    ...focus.map((pattern) => `--ginkgo.focus=${pattern}`),
-    ...Object.keys(NOT_RUN).map((name) => `--ginkgo.skip=${name}`),
-    `--ginkgo.json-report=${reportFile}`,
-    '--ginkgo.timeout=2h',
-    '--ginkgo.no-color',
-    '--ginkgo.v',
   ];
-  const name = 'kubernetes-e2e.test';
+  const name = 'ginkgo';
   const tests = new Program({ name, command: tool(name), args, logFile: dir.join('tests.log') });
   console.log(`with ${store}, the tests write to ${tests.logFile}`);
   tests.start();
