@@ -4,6 +4,7 @@ import { grpc, json } from './parsers/api.ts';
 import { backup } from './parsers/backup.ts';
 import { configuration } from './parsers/configuration.ts';
 import { checkpoint, journal, snapshot } from './parsers/files.ts';
+import { groupPackets } from './parsers/group-packets.ts';
 import { hpack, http2 } from './parsers/http2.ts';
 import { objects } from './parsers/objects.ts';
 import { peerFrames } from './parsers/peer-frames.ts';
@@ -26,6 +27,7 @@ export const parsers: readonly Parser[] = [
   peerProof,
   peerMessages,
   peerFrames,
+  groupPackets,
   journal,
   checkpoint,
   snapshot,
