@@ -95,3 +95,14 @@ test('earlier partitions are only counted, and --all shows them with their own t
   expect(text).toContain('before: 3 lost edits, 1 ended pod.');
   expect(conflictsText(replicas, true, false)).toMatch(/\/new +b +2026-02-01.*\n +\/old +b +2026-01-02/);
 });
+
+test('a list that is full at one replica says that older entries may be missing', () => {
+  const textOf = (length: number) =>
+    conflictsText(
+      [{ endpoint: 'a', endedPods: Array.from({ length }, (_, i) => change(`/${i}`)) }],
+      false,
+      false,
+    );
+  expect(textOf(1_023)).toContain('has ended: 1023.');
+  expect(textOf(1_024)).toContain('has ended: 1024 or more, because a replica keeps only its last 1024.');
+});

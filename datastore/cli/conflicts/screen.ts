@@ -1,4 +1,5 @@
 /** What replicas say about their conflicts, as one text with the most important part first. */
+import { limits } from '../../base/limits.ts';
 import { printable } from '../../base/printable.ts';
 import { bytesText, textTable } from '../table.ts';
 import {
@@ -84,7 +85,10 @@ function changesText(
     ...own.slice(0, rowsMax).map((one, i) => [i === 0 ? one.what : '', keyText(one), one.by, timeText(one)]),
     ...(own.length > rowsMax ? [['', `and ${own.length - rowsMax} more`]] : []),
   ]);
-  return [`${heading}: ${changes.length}.\n${textTable(columns, rows)}`];
+  const kept = limits.report_taken_back;
+  const isFull = [...Map.groupBy(changes, ({ by }) => by).values()].some(({ length }) => length >= kept);
+  const more = isFull ? ` or more, because a replica keeps only its last ${kept}` : '';
+  return [`${heading}: ${changes.length}${more}.\n${textTable(columns, rows)}`];
 }
 
 function hiddenText(controllers: readonly ConflictEntry[], routine: readonly ConflictEntry[]): string[] {
