@@ -24,6 +24,20 @@ export const longSuites: readonly Suite[] = [
     { tools: ['etcd', 'k8s'], long: true },
   ),
   suite(
+    'fleet/canary',
+    'A bad image stops at a canary whose store is a group, while a disconnected site keeps its fix',
+    ['e2e/fleet/canary.ts'],
+    10,
+    { tools: ['etcd', 'k8s'], long: true },
+  ),
+  suite(
+    'group/cells',
+    'kubernetes/partition with a group of two replicas as each cell',
+    ['e2e/kubernetes/partition/main.ts', '--group-size', '2'],
+    10,
+    { tools: ['k8s', 'kwok'], long: true },
+  ),
+  suite(
     'fleet/readme',
     "The README's fleet example as it is typed; logs, warnings and drain at the hub",
     ['e2e/fleet/readme.ts'],

@@ -93,20 +93,29 @@ function fates({ containers }: Kubernetes): Record<string, number> {
   return Object.fromEntries([...groups].map(([fate, group]) => [fate, group.length]));
 }
 
+/** At the hub, a pod names its node as the hub does. */
+function withNodePrefix(spec: unknown, prefix: string): unknown {
+  const { nodeName } = (spec ?? {}) as { nodeName?: string };
+  return nodeName === undefined ? spec : { ...(spec as object), nodeName: prefix + nodeName };
+}
+
 /** The objects of a namespace that cross the link, with what a person or a controller has asked for. */
-async function inventory(api: KubeApi, namespace: string): Promise<Record<string, unknown>> {
+async function inventory(api: KubeApi, namespace: string, nodePrefix = ''): Promise<Record<string, unknown>> {
   const found: Record<string, unknown> = {};
   for (const kind of KINDS)
     for (const { metadata, spec, data } of (await api.list(pathOf(kind, namespace))).items)
       if (metadata.name !== 'kube-root-ca.crt')
-        found[`${kind} ${metadata.name}`] = [metadata.uid, spec, data];
+        found[`${kind} ${metadata.name}`] = [metadata.uid, withNodePrefix(spec, nodePrefix), data];
   return found;
 }
 
 const hubShowsAll = (): Promise<unknown> =>
   eventually('the hub shows the objects of both sites', async () => {
     for (const { name, plane } of [a, b])
-      assert.deepEqual(await inventory(hub.plane.api, `${name}--shop`), await inventory(plane.api, 'shop'));
+      assert.deepEqual(
+        await inventory(hub.plane.api, `${name}--shop`),
+        await inventory(plane.api, 'shop', `${name}--`),
+      );
   });
 
 const connected = (expected: string): Promise<unknown> =>

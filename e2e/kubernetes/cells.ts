@@ -13,7 +13,9 @@ import type { KubeApi } from './kube-api.ts';
 
 export interface Cell {
   readonly name: string;
+  /** The first of `replicas`. */
   readonly store: EtcdLike;
+  readonly replicas: readonly EtcdLike[];
   readonly plane: ControlPlane;
   readonly api: KubeApi;
 }
@@ -24,6 +26,8 @@ export interface CellsOptions {
   readonly names?: readonly string[];
   /** Additional flags for the replicas. */
   readonly storeFlags?: readonly string[];
+  /** Above 1, each cell has a group of so many replicas. */
+  readonly groupSize?: number;
   readonly peerTls?: boolean;
   /** One way; 0 by default. */
   readonly peerDelayMs?: number;
@@ -41,10 +45,18 @@ export class Cells implements AsyncDisposable {
   }
 
   static async start(options: CellsOptions): Promise<Cells> {
-    const { dir, names = ['a', 'b'], storeFlags = [], peerTls = false, peerDelayMs = 0 } = options;
+    const {
+      dir,
+      names = ['a', 'b'],
+      storeFlags = [],
+      peerTls = false,
+      peerDelayMs = 0,
+      groupSize = 1,
+    } = options;
     const store = await edgestoreCluster({
       dir,
-      members: names.length,
+      members: names.length * groupSize,
+      memberFlags: (i) => (groupSize > 1 ? [`--group=${names[Math.floor(i / groupSize)]}`] : []),
       peerDelayMs,
       peerTls,
       flags: storeFlags,
@@ -52,16 +64,16 @@ export class Cells implements AsyncDisposable {
     await store.start();
     const cells: Cell[] = [];
     for (const [i, name] of names.entries()) {
-      const member = store.members[i]!;
+      const replicas = store.members.slice(i * groupSize, (i + 1) * groupSize);
       const { apiserverFlags = [], ...more } = options.plane(name);
       const plane = await ControlPlane.create({
         dir,
         name,
-        etcd: member.endpoint,
+        etcd: replicas.map(({ endpoint }) => endpoint).join(),
         ...more,
         apiserverFlags: [`--advertise-address=192.0.2.${i + 1}`, ...apiserverFlags],
       });
-      cells.push({ name, store: member, plane, api: plane.api });
+      cells.push({ name, store: replicas[0]!, replicas, plane, api: plane.api });
     }
     const found = new Cells(store, cells);
     try {
@@ -100,9 +112,13 @@ export class Cells implements AsyncDisposable {
 
   /** Cuts one cell off, and connects all others. */
   isolate(name: string): void {
-    const { store } = this.cells.find((cell) => cell.name === name)!;
-    for (const [i, proxy] of this.store.peerProxies.entries())
-      proxy.cut((client) => this.store.members[i] === store || ownsPort(store.pid, client.remotePort));
+    const { replicas } = this.cells.find((cell) => cell.name === name)!;
+    for (const [i, proxy] of this.store.peerProxies.entries()) {
+      const isInside = replicas.includes(this.store.members[i]!);
+      // A connection whose owner is not found must not cross.
+      const sameSide = this.store.members.filter((one) => replicas.includes(one) === isInside);
+      proxy.cut((client) => !sameSide.some(({ pid }) => ownsPort(pid, client.remotePort)));
+    }
   }
 
   heal(): void {

@@ -4,12 +4,13 @@
  * link is cut, each side must always have at least as many pods as specified. Afterwards there must be
  * exactly as many. Pods that tolerate unreachable nodes must survive.
  *
- *   node e2e/kubernetes/partition/main.ts
+ *   node e2e/kubernetes/partition/main.ts [--group-size 1]
  *
  * The controllers are real and run with short timeouts. KWOK simulates nodes and pods.
  */
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { parseArgs } from 'node:util';
 import { EVICTION_ARG } from '../../../datastore/cli/site/programs.ts';
 import { check, step } from '../../support/steps.ts';
 import { TempDir } from '../../support/temp.ts';
@@ -43,10 +44,13 @@ const elections = [
   '--leader-elect-retry-period=1s',
 ];
 
+const { values } = parseArgs({ options: { 'group-size': { type: 'string', default: '1' } } });
+
 await using dir = TempDir.create('partition');
 const audits = new Map(['a', 'b'].map((cell) => [cell, new Audit(dir.join(`audit-${cell}.log`))]));
 await using cells = await Cells.start({
   dir,
+  groupSize: Number(values['group-size']),
   plane: (cell) => ({
     restart: true,
     apiserverFlags: audits.get(cell)!.flags,
@@ -85,7 +89,7 @@ for (const cell of cells.cells)
   for (const path of await listableResources(cell.api)) informers.push(new Informer(cell.api, path));
 for (const informer of informers) informer.run();
 
-cells.cut();
+cells.isolate('a');
 console.log('cut the link');
 const before = names(await podsOf(cells.a.api, 'web'));
 /** Each side deletes two pods, one of which is the same. */
