@@ -6,6 +6,7 @@ import { checkInvariants } from '../testing/keyspace-invariants.ts';
 import { alarmsOf } from '../server/replica-parts.ts';
 import { Counters } from '../testing/simulation/counters.ts';
 import { Client, EVERYTHING } from '../testing/simulation/groups/clients/client.ts';
+import { evictPod, renewNode, startPod } from '../testing/simulation/groups/clients/workload.ts';
 import { stop } from '../testing/simulation/groups/faults.ts';
 import type { Machine } from '../testing/simulation/groups/machine.ts';
 import type { Plan } from '../testing/simulation/groups/plan.ts';
@@ -457,5 +458,34 @@ test(
     await alone;
     await world.sleep(50);
     expect(seen).toEqual(['created', 'confirmed', 'alone']);
+  }),
+);
+
+test(
+  'a primary that has restarted keeps the pods of a node that last renewed at its predecessor',
+  inGroup({ sites: [3, 1], flags: [] }, async (scene) => {
+    const {
+      client,
+      world,
+      followers: [next],
+    } = scene;
+    await startPod(world);
+    await world.sleep(TIMEOUT_MS);
+    await scene.isolate(world.at(FAR)[0]!);
+    await world.sleep(2 * TIMEOUT_MS);
+    await renewNode(world);
+    await evictPod(world);
+    const moveTo = (to: Machine) =>
+      client.insist('moveLeader', { targetID: to.parts!.store.self.id }, world.primary());
+    await moveTo(next);
+    await world.sleep(TIMEOUT_MS);
+    next.kill();
+    next.start();
+    await world.sleep(10 * TIMEOUT_MS);
+    await moveTo(next);
+    world.connectAll();
+    await world.whole();
+    await world.sleep(10 * TIMEOUT_MS);
+    expect(await scene.get(next, '/registry/pods/shop/web')).not.toContain('deletionTimestamp');
   }),
 );

@@ -56,6 +56,7 @@ export interface HealerPorts {
   readonly slot: number;
   /** Whether a member's writes count as this replica's: a follower notes its group's, to be able to take over. */
   readonly isOwn: (slot: number) => boolean;
+  readonly isInGroup: (slot: number) => boolean;
   /** The slots of the other members. */
   readonly peers: () => readonly number[];
   readonly logOf: (slot: number) => LogId | null;
@@ -211,8 +212,11 @@ export class Healer implements Service {
 
   /** The last process may have ended during a partition, or between showing an object and writing it. */
   #recover(): void {
-    if (this.#ports.peers().length === 0) return;
-    for (const renewal of renewalsIn(this.#objects, this.#openedAtMs)) this.#absences.renewedEarlier(renewal);
+    const { peers, isOwn, isInGroup } = this.#ports;
+    if (peers().length === 0) return;
+    // An earlier primary of the group may have taken the last renewal.
+    const ofSite = new StoredObjects({ ...this.#ports, isOwn: (slot) => isOwn(slot) || isInGroup(slot) });
+    for (const renewal of renewalsIn(ofSite, this.#openedAtMs)) this.#absences.renewedEarlier(renewal);
     for (const path of this.#objects.unwritten()) this.#backlog.addAmendment(path, {});
   }
 
