@@ -54,6 +54,8 @@ function textLeaf(content: Uint8Array): LeafNode | undefined {
   return text === undefined ? undefined : string(text);
 }
 
+const TWO_DIGITS = Array.from({ length: 60 }, (_, value) => String(value).padStart(2, '0'));
+
 /** RFC 3339 as Go writes it: whole seconds, or with six digits after the point. */
 function timeLeaf(type: 'time' | 'microTime', seconds: string, nanos: string): LeafNode | undefined {
   const ms = Number(seconds) * 1000;
@@ -67,9 +69,11 @@ function timeLeaf(type: 'time' | 'microTime', seconds: string, nanos: string): L
   )
     return undefined;
   const date = new Date(ms);
-  const iso = Number.isNaN(date.getTime()) ? '' : date.toISOString();
-  if (iso.length !== 24) return undefined; // the year has more than four digits
-  const whole = iso.slice(0, 19);
+  const year = date.getUTCFullYear();
+  if (!(year >= 0 && year <= 9_999)) return undefined;
+  // `toISOString` would take a sixth of the time for decoding a pod.
+  const day = `${String(year).padStart(4, '0')}-${TWO_DIGITS[date.getUTCMonth() + 1]}-${TWO_DIGITS[date.getUTCDate()]}`;
+  const whole = `${day}T${TWO_DIGITS[date.getUTCHours()]}:${TWO_DIGITS[date.getUTCMinutes()]}:${TWO_DIGITS[date.getUTCSeconds()]}`;
   return string(type === 'time' ? `${whole}Z` : `${whole}.${String(micros).padStart(6, '0')}Z`);
 }
 

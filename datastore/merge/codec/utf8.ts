@@ -5,14 +5,14 @@ const strict = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 /** @returns undefined if the bytes are not UTF-8 */
 export function fromUtf8(bytes: Uint8Array, from = 0, to = bytes.length): string | undefined {
   // Most texts are short and ASCII. For them a loop is faster than the decoder.
-  if (to - from > 32) return decode(bytes.subarray(from, to));
-  let text = '';
+  if (to - from > 64) return decode(bytes.subarray(from, to));
+  const codes = new Array<number>(to - from);
   for (let at = from; at < to; at++) {
     const byte = bytes[at]!;
     if (byte >= 0x80) return decode(bytes.subarray(from, to));
-    text += String.fromCharCode(byte);
+    codes[at - from] = byte;
   }
-  return text;
+  return String.fromCharCode(...codes);
 }
 
 function decode(bytes: Uint8Array): string | undefined {
