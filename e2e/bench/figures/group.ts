@@ -20,21 +20,24 @@ const READS: BenchCase = { ...PUTS, id: 'reads', op: 'range', total: 20_000 };
 const LONE_PUTS: BenchCase = { ...PUTS, id: 'lone puts', clients: 1, conns: 1, total: 500 };
 /** The load generator needs this many for its percentiles. */
 const OPERATIONS_MIN = 200;
+/** In units of a round. V8 takes about that long to compile what three members run. */
+const WARM_UP = 5;
 const PROBE_MS = 10;
 const CAPACITY_S = 4;
 const FAR_MS = 100;
 
-/** The median of the rounds that follow one for warming up. */
+/** The median of the rounds that follow the warm-up. */
 async function measure(
   endpoints: readonly string[],
   load: BenchCase,
   value: 'opsPerSecond' | 'p50Ms',
   { rounds, scaled }: BenchOptions,
 ): Promise<number> {
+  const total = Math.max(OPERATIONS_MIN, scaled(load.total));
+  await benchmark(endpoints, load, WARM_UP * total);
   const values: number[] = [];
-  for (let round = 0; round <= rounds; round++)
-    values.push((await benchmark(endpoints, load, Math.max(OPERATIONS_MIN, scaled(load.total))))[value]);
-  return median(values.slice(1));
+  while (values.length < rounds) values.push((await benchmark(endpoints, load, total))[value]);
+  return median(values);
 }
 
 const primaryOf = (endpoints: readonly string[]): Promise<number> =>
@@ -141,8 +144,6 @@ async function putMs(members: 3 | 4, options: BenchOptions): Promise<number[]> {
   );
   const primary = [sites.endpoints[await primaryOf(sites.endpoints.slice(0, 3))]!];
   if (members === 4) await sites.links.setDelay(FAR_MS, 3);
-  // The later figure must not gain from a longer warm-up.
-  await measure(primary, LONE_PUTS, 'p50Ms', options);
   const connected = await measure(primary, LONE_PUTS, 'p50Ms', options);
   if (members === 3) return [connected];
   await sites.links.isolate(3);
