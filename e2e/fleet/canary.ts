@@ -73,7 +73,7 @@ await step('a bad image stops at the canary and is undone, while a disconnected 
   later.uplink.cut();
   await atSite('later', 'set env deployment/web FIX=on');
   await sharing('set image deployment/web web=web:bad');
-  await eventually(() => fleet(hub.etcd, 'status'), /canary +failing .*ImagePullBackOff/);
+  await eventually(() => fleet(hub.etcd, 'status', 'canary'), /canary +failing .*ImagePullBackOff/);
   await fleet(hub.etcd, 'undo', 'shop');
   await eventually(() => versionAt('canary'), /^web:1\/\/1$/);
   later.uplink.heal();
