@@ -112,6 +112,8 @@ export const FAULTS = {
     await drain.drain();
     await outage(world);
     drain.undrain();
+    // Until the primary has heard of that, it refuses this member as its successor.
+    await world.sleep(100);
   },
 
   async join(world) {

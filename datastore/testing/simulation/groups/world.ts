@@ -139,7 +139,11 @@ export class World extends Timeline implements Surroundings {
     const status = process?.replica?.parts.replication.group?.status;
     if (parts === null) return `${name} does not serve: ${JSON.stringify(status)}`;
     if (status === undefined || this.at(site).some(({ isGrouped }) => !isGrouped)) return null;
+    // The roles do not show a link between two followers that has not come back. The next fault would be a second.
+    const isLinked = (mate: Machine): boolean =>
+      mate.name === name || (mate.parts !== null && parts.replication.reachable(mate.parts.store.self.slot));
     const isWhole =
+      this.at(site).every(isLinked) &&
       !status.split &&
       status.primary === this.primary(site)?.name &&
       status.members.length === this.at(site).length &&
