@@ -2,7 +2,7 @@
 import type { DecodedObject } from '../../merge/codec/codec.ts';
 import { isCustom } from '../../merge/schema/schema.ts';
 import { isTerminating } from '../../merge/terminating.ts';
-import { equal, itemsAt, list, nodeAt, replaceAt, string, textAt } from '../../merge/tree.ts';
+import { bool, equal, itemsAt, list, nodeAt, NULL, replaceAt, string, textAt } from '../../merge/tree.ts';
 import type { Merge } from '../carrier/site-objects.ts';
 import { DELIVERY, HUB_UIDS, uidsOf, withAnnotation, withoutAnnotation } from '../objects/delivery-notes.ts';
 import { withoutUnset } from '../objects/formats.ts';
@@ -80,11 +80,20 @@ function deletionOf(key: string, before: DecodedObject, after: MaybeObject): Del
   return { propagationPolicy, gracePeriodSeconds: isShared(key) ? undefined : graceOf(after) };
 }
 
+/** A restored hub brings such pods back. Each would run again, with an old image or for a Job that is done. */
+const isPodOfController = ({ kind, tree }: DecodedObject): boolean =>
+  kind === 'Pod' &&
+  itemsAt(tree, 'metadata', 'ownerReferences').some((owner) =>
+    equal(nodeAt(owner, 'controller') ?? NULL, bool(true)),
+  );
+
 export function stepsOf({ version: { key }, before: { object }, after, isChange }: Merge): Steps {
   if (!isChange) return { write: null, deletion: null };
-  // Nothing can be created as terminating. The hub then learns that the object is gone.
-  if (object === null)
-    return { write: isTerminating(after!) ? null : creationOf(key, after!), deletion: null };
+  if (object === null) {
+    // Nothing can be created as terminating. The hub then learns that the object is gone.
+    const isOver = isTerminating(after!) || (!isShared(key) && isPodOfController(after!));
+    return { write: isOver ? null : creationOf(key, after!), deletion: null };
+  }
   const before = withoutAnnotation(object, DELIVERY);
   return { write: updateOf(before, after), deletion: deletionOf(key, before, after) };
 }
