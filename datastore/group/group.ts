@@ -340,6 +340,7 @@ export class Group implements Service {
       this.#openMs = clock.monotonicMs();
       this.#opened.resolve();
     }
+    if (this.primary?.isOpen === true) store.healer?.resume();
     this.router.wake();
   }
 

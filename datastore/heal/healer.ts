@@ -56,6 +56,7 @@ export interface HealerPorts {
   readonly slot: number;
   /** Whether a member's writes count as this replica's: a follower notes its group's, to be able to take over. */
   readonly isOwn: (slot: number) => boolean;
+  readonly isGrouped: () => boolean;
   readonly isInGroup: (slot: number) => boolean;
   /** The slots of the other members. */
   readonly peers: () => readonly number[];
@@ -147,6 +148,11 @@ export class Healer implements Service {
     this.#schedule();
   }
 
+  /** This replica may write again, so the corrections that have waited for that need not wait longer. */
+  resume(): void {
+    if (this.#ports.mayWrite()) this.#schedule();
+  }
+
   stop(): void {
     this.#isRunning = false;
   }
@@ -217,7 +223,12 @@ export class Healer implements Service {
     // An earlier primary of the group may have taken the last renewal.
     const ofSite = new StoredObjects({ ...this.#ports, isOwn: (slot) => isOwn(slot) || isInGroup(slot) });
     for (const renewal of renewalsIn(ofSite, this.#openedAtMs)) this.#absences.renewedEarlier(renewal);
-    for (const path of this.#objects.unwritten()) this.#backlog.addAmendment(path, {});
+    const unwritten = this.#objects.unwritten();
+    for (const path of unwritten) this.#backlog.addAmendment(path, {});
+    // A takeover applies the rules to these again, so the reconnection must not end before.
+    if (this.#ports.isGrouped())
+      for (const record of this.#objects.unsettledRecords(unwritten))
+        if (!isInGroup(slotOf(record.log))) this.#guarded('', () => this.#absences.received(record));
   }
 
   #reset(): void {

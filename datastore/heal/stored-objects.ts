@@ -6,7 +6,7 @@ import { hasPrefix } from '../kv/keyspace/prefixes.ts';
 import { creationOfWrite } from '../kv/keyspace/siblings.ts';
 import { decode, decodeLazily, encode, type DecodedObject } from '../merge/codec/codec.ts';
 import { creationOfResult, sameValue, type MergeResult } from '../merge/heads.ts';
-import { slotOf, type Key, type Stamp } from '../replication/types.ts';
+import { slotOf, type Key, type LogRecord, type Stamp } from '../replication/types.ts';
 import type { Objects } from './rule.ts';
 
 /** Commits a write of this replica. @param value null deletes the key */
@@ -141,6 +141,12 @@ export class StoredObjects implements Objects {
       shown !== null && written !== null && decode(shown)?.uid !== decode(written)?.uid;
     const value = winner === 'shown' ? shown : isAnother() ? null : written;
     this.#put(key, value, value === null ? 0n : entry.lease);
+  }
+
+  /** The records of the heads of these objects, and of all that have siblings. */
+  *unsettledRecords(paths: readonly string[]): Generator<LogRecord> {
+    for (const path of paths) yield this.#entry(this.#prefix + path)!.record!;
+    for (const { heads } of this.#keyspace.siblings!.values()) for (const { record } of heads) yield record;
   }
 
   /** What the heads of a key merge to. */

@@ -37,6 +37,7 @@ export function healerPorts(
     prefix: merging.prefix,
     slot: self.slot,
     isOwn: (slot) => slot === self.slot || (history.isFollowing && history.isInGroup(slot)),
+    isGrouped: () => history.state !== null,
     isInGroup: (slot) => history.isInGroup(slot),
     peers: () => membership.configuration.members.flatMap(({ slot }) => (slot === self.slot ? [] : slot)),
     logOf,

@@ -17,6 +17,7 @@ export interface MaintenanceParts {
   readonly memberId: bigint;
   readonly isMember: (id: bigint) => boolean;
   readonly isSoleMember: () => boolean;
+  readonly isGrouped?: () => boolean;
   readonly quotaBytes: number;
   /** Waits until no sync batch is applied in part. */
   readonly whenWhole: Enqueue;
@@ -124,9 +125,11 @@ export class Maintenance {
     const { clock, keyspace } = this.#parts;
     const at = revision > 0 ? revision : keyspace.visibleRevision;
     keyspace.checkReadable(at);
-    // As in etcd, which has computed the hash at that revision during the compaction.
+    // As in etcd, which has computed the hash at that revision during the compaction. But the members of a
+    // group must agree, and one that has copied the history knows of no earlier compaction.
     const { compactedRevision, earlierCompactedRevision } = keyspace.state;
-    const compactRevision = revision === compactedRevision ? earlierCompactedRevision : compactedRevision;
+    const isEarlier = revision === compactedRevision && this.#parts.isGrouped?.() !== true;
+    const compactRevision = isEarlier ? earlierCompactedRevision : compactedRevision;
     return { hash: await hashKv(clock, keyspace, at), compactRevision, hashRevision: at };
   }
 }

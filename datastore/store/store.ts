@@ -177,6 +177,7 @@ export class Store implements Service {
       journal,
       alarms: this.alarms,
       memberId: self.id,
+      isGrouped: () => history.state !== null,
       isSoleMember: () => this.soleMember,
       isMember: (id) => this.membership.configuration.members.some((member) => member.id === id),
       quotaBytes: options.quotaBytes,
