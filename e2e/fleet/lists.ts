@@ -1,5 +1,7 @@
 /** A real kube-apiserver starts on, and lists, whatever a gateway admits of damaged objects. */
 import assert from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
+import { hubApiserverFlags, hubEgressConfiguration } from '../../datastore/fleet/hub/apiserver-flags.ts';
 import { admit } from '../../datastore/fleet/gateway/admission.ts';
 import { hubPathOf, toHub } from '../../datastore/fleet/objects/names.ts';
 import { DEFINITIONS, pathOf, type StoredKind } from '../../datastore/fleet/objects/scope.ts';
@@ -59,11 +61,13 @@ await step('the gateway admits some damaged objects', async () => {
   return `${admitted.length} of ${all.length}`;
 });
 
+writeFileSync(dir.join('egress.yaml'), hubEgressConfiguration);
 await using plane = await ControlPlane.create({
   dir,
   name: 'hub',
   etcd: store.endpoints[0]!,
   apiserverOnly: true,
+  apiserverFlags: hubApiserverFlags(dir.join('egress.yaml')),
 });
 await step('kube-apiserver starts on them', async () => `${await plane.start()} s`);
 
