@@ -1,4 +1,5 @@
 /** What people have done, what each store has shown and what was logged as lost; and the checks on that. */
+import { BASES } from '../../fleet/carrier/ledger.ts';
 import type { Kv } from '../../fleet/kv.ts';
 import type { Loss } from '../../fleet/protocol/messages.ts';
 import type { Conflict } from '../../kv/keyspace/conflict.ts';
@@ -61,6 +62,13 @@ export class History {
   readonly #accounted = new Set<number>();
   /** Objects that have lost against another of their name inside a site. They can appear again. */
   readonly #twins = new Set<string>();
+  /** By path and replica: an object that has come from the hub, until it gets a base. */
+  readonly #unrecorded = new Map<
+    string,
+    { readonly place: Place; readonly uid: string; isInterrupted: boolean }
+  >();
+  /** These were deleted before a carrier could learn that it had created them, so it creates them again. */
+  readonly createdTwice = new Set<string>();
   readonly #uidsAtSites = new Set<string>();
   /** Replicas end an object when its last finalizer has gone, and log no conflict for its edits. */
   readonly #endingAtSites = new Set<string>();
@@ -116,6 +124,11 @@ export class History {
     this.violations.push({ check, about, uid });
   }
 
+  /** The carrier at a replica has crashed, or has lost an answer of its apiserver. */
+  interrupted(place: Place): void {
+    for (const one of this.#unrecorded.values()) one.isInterrupted ||= one.place === place;
+  }
+
   isTwin(uid: string): boolean {
     return this.#twins.has(uid);
   }
@@ -131,6 +144,8 @@ export class History {
       ({ key, entry }) => {
         if (place.isWiped) return;
         this.changes++;
+        if (key.startsWith(BASES) && entry !== null)
+          this.#unrecorded.delete(`${key.split('/').slice(-3, -1).join('/')} at ${name}`);
         if (key.startsWith(DEPLOYMENTS)) this.#shown(place, key, entry?.value ?? null);
       },
       () => {},
@@ -147,6 +162,7 @@ export class History {
       if (!this.doomed.has(before.uid) && !isWithdrawn) this.fail('vanished', about, before.uid);
     }
     if (now === null) return void place.objects.delete(key);
+    if (before === undefined) this.#created(place, about, now.uid);
     place.objects.set(key, now);
     if (place.site !== null) this.#uidsAtSites.add(now.uid);
     for (const shown of valuesOf(now)) this.#edits.get(shown)?.shownAt.add(place);
@@ -158,6 +174,16 @@ export class History {
     for (const field of FIELDS)
       if (this.#edits.get(before[field])?.replaces.has(now[field]) === true)
         this.fail('old', `${field} of ${about}`, now.uid);
+  }
+
+  #created(place: Place, about: string, uid: string): void {
+    const earlier = this.#unrecorded.get(about);
+    if (earlier?.uid === uid && earlier.isInterrupted) this.createdTwice.add(uid);
+    if (this.#uidsAtSites.has(uid)) return;
+    const isFromHub = this.#places.some(
+      ({ site, objects }) => site === null && [...objects.values()].some((one) => one.uid === uid),
+    );
+    if (isFromHub) this.#unrecorded.set(about, { place, uid, isInterrupted: false });
   }
 
   /** When all have converged. */

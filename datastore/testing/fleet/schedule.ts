@@ -233,6 +233,7 @@ export async function simulateFleet(
     if (history.isTwin(uid) && (check === 'old' || check === 'returned')) limitsMet.add('twin');
     else if (profile.limits.includes(check) || (check === 'old' && isOlder(about, uid))) limitsMet.add(check);
     else if (check === 'old' && isSharedAnew(about, uid)) limitsMet.add('shared anew');
+    else if (check === 'returned' && history.createdTwice.has(uid)) limitsMet.add('created twice');
     else violations.add(`${check}: ${about}`);
   }
   return { violations: [...violations], limitsMet: [...limitsMet], edits: history.edits, rounds: hub.rounds };

@@ -70,6 +70,7 @@ export class SimSite {
   }
 
   restartLink(replica: Replica): void {
+    if (this.hasApiservers) this.#history.interrupted(replica.place);
     const { random, trace } = this.#weather.world;
     replica.process?.crash();
     const process = (replica.process = new Process(this.#weather));
@@ -103,8 +104,9 @@ export class SimSite {
     apiserver.admit = () => (weather.strikes(0.05) ? 'a webhook is not ready' : undefined);
     return async (request) => {
       const answer = await apiserver.send(request);
-      if (weather.strikes(0.03)) throw new Error('the answer is lost');
-      return answer;
+      if (!weather.strikes(0.03)) return answer;
+      this.#history.interrupted(replica.place);
+      throw new Error('the answer is lost');
     };
   }
 
