@@ -53,15 +53,10 @@ class Table {
     this.#stores = stores;
   }
 
-  async add(
-    title: string,
-    unit: string,
-    of: (store: Store) => number | Promise<number>,
-  ): Promise<Comparison> {
+  async add(title: string, unit: string, of: (store: Store) => number | Promise<number>): Promise<void> {
     const row: Comparison = [title, await of(this.#stores[0]!), await of(this.#stores[1]!), unit];
     progress(`${title}: etcd ${figure(row[1], unit)}, EdgeStore ${figure(row[2], unit)}`);
     this.rows.push(row);
-    return row;
   }
 }
 
@@ -78,20 +73,15 @@ async function restartSeconds({ member }: Store, rounds: number): Promise<number
 
 const anonymous = ({ member }: Store): number => anonymousMiB(member.pid!);
 
-/** Fills the stores. @returns the row of their memory, if it was measured */
-async function addLoaded(
-  table: Table,
-  stores: readonly Store[],
-  options: BenchOptions,
-): Promise<Comparison | null> {
+/** Fills the stores, and measures their memory and their start. */
+async function addLoaded(table: Table, stores: readonly Store[], options: BenchOptions): Promise<void> {
   const { rounds, scaled, wants } = options;
   for (const { member, objects } of stores) await objects.create(member.endpoint);
   const size = `${figure(stores[0]!.objects.count)} objects`;
   if (wants('memory')) await sleep(scaled(IDLE_MS));
-  const memory = wants('memory') ? await table.add(`anonymous memory, ${size}`, 'MiB', anonymous) : null;
+  if (wants('memory')) await table.add(`anonymous memory, ${size}`, 'MiB', anonymous);
   if (wants('start'))
     await table.add(`start after \`kill -9\`, ${size}`, 's', (one) => restartSeconds(one, rounds));
-  return memory;
 }
 
 export async function footprint(options: BenchOptions): Promise<Findings> {
@@ -111,7 +101,7 @@ export async function footprint(options: BenchOptions): Promise<Findings> {
     await table.add('all memory, empty', 'MiB', ({ member }) => memoryMiB(member.pid!));
     await table.add('anonymous memory, empty', 'MiB', anonymous);
   }
-  const loaded = await addLoaded(table, stores, options);
+  await addLoaded(table, stores, options);
   if (wants('overwrites')) {
     const batch = scaled(OVERWRITES / COMPACTIONS);
     const bytes = new Map<Store, number>();
@@ -131,13 +121,7 @@ export async function footprint(options: BenchOptions): Promise<Findings> {
       (one) => bytes.get(one)! / (batch * COMPACTIONS),
     );
   }
-  const text = { footprint: comparisonTable(table.rows) };
-  if (loaded === null) return { text };
-  const [, theirs, ours] = loaded;
-  const short =
-    `With ${figure(scaled(OBJECTS))} objects of 1 KiB, a replica has ${figure(ours, 'MiB')} of anonymous ` +
-    `memory, and etcd ${figure(theirs, 'MiB')}.`;
-  return { text: { ...text, 'footprint-short': short } };
+  return { text: { footprint: comparisonTable(table.rows) } };
 }
 
 /** Takes about five minutes, and 4 GB of disk. */

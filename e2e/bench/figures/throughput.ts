@@ -103,7 +103,6 @@ export async function throughput(options: BenchOptions): Promise<Findings> {
   return {
     text: {
       throughput: comparisonTable([...compare(etcd, ROWS), ...fanOuts]),
-      'throughput-short': comparisonTable(compare(etcd, [PUTS, PUTS_OF_THREE, P99_OF_THREE, READS])),
       ...(earlier === null ? {} : { earlier: comparisonTable(compare(earlier, ofOneMember), 'earlier') }),
     },
   };
