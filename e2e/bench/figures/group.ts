@@ -119,6 +119,8 @@ async function fiveAgainstOne({ edgestore }: BenchOptions): Promise<string> {
     await using dir = TempDir.create('group-size');
     await using cluster = await Cluster.create(edgestore, { dir, members, flags: GROUP });
     await cluster.start();
+    // The watchers' own puts are too few to have V8 compile the path of a write.
+    await benchmark(cluster.endpoints, { ...PUTS, clients: 10, conns: 5 }, 2 * PUTS.total);
     const rates: number[] = [];
     for (const workload of workloads)
       rates.push((await measureCapacity(cluster, workload, CAPACITY_S)).perSecond);

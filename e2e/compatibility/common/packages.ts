@@ -7,10 +7,22 @@ export interface TestPackage {
   readonly expectedFile: string;
   /** Tests that cannot say anything about EdgeStore, and why. Most would only end at their time limit. */
   readonly notRun: readonly (readonly [tests: RegExp, reason: string])[];
+  readonly notRunOnGroups?: TestPackage['notRun'];
 }
 
 export const packages: readonly TestPackage[] = [
-  { name: 'common', binary: 'etcd-suite.test', expectedFile: 'expected.json', notRun: [] },
+  {
+    name: 'common',
+    binary: 'etcd-suite.test',
+    expectedFile: 'expected.json',
+    notRun: [],
+    notRunOnGroups: [
+      [
+        /^TestVerifyHashKVAfter(Compact$|TwoCompacts)/,
+        'it asks for a hash at each number between two revisions, and those of a group grow by 512',
+      ],
+    ],
+  },
   {
     name: 'e2e',
     binary: 'etcd-e2e.test',

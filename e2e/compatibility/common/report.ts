@@ -42,6 +42,7 @@ proxy, so they say nothing about EdgeStore. For TestGrpcProxyAutoSync, the membe
 
 The results on this page are those of replicas without a group. With \`--target group\`, each cluster is a
 [group](groups.md), and the tests that need a leader, or equal revisions and hashes, are required to pass too.
+Two of them are left out there, because they would ask for a hash at tens of thousands of revision numbers.
 
 ## Tests of Raft and bbolt
 

@@ -108,7 +108,10 @@ async function runTest(
   test: string,
   options: SuiteOptions,
 ): Promise<TestResult[]> {
-  const reason = options.package.notRun.find(([tests]) => tests.test(test))?.[1];
+  const { notRun, notRunOnGroups = [] } = options.package;
+  const reason = [...notRun, ...(target.name === 'group' ? notRunOnGroups : [])].find(([tests]) =>
+    tests.test(test),
+  )?.[1];
   if (
     reason !== undefined &&
     target.name !== 'etcd' &&
