@@ -228,25 +228,34 @@ export class Follower {
   }
 
   #joined(message: Body<'joined'>): void {
-    const { replica, history, keyspace } = this.#parts.store;
+    const { history, keyspace } = this.#parts.store;
     const { shared, isCopy } = message;
     if (this.#state !== 'joining' || shared > history.end || (!isCopy && shared < keyspace.compactedRevision))
       throw new MalformedError('answer to a join');
     this.#state = 'rewinding';
     this.#received.complete = isCopy ? 0 : shared;
-    replica.writeQueue
-      .enqueue(() => (this.hasEnded ? undefined : replica.writeQueue.apply(this.#rewind(message))))
-      .then(() => {
-        if (!this.hasEnded) this.#state = 'following';
-        this.advance();
-        this.#parts.changed();
-      }, ignore);
+    this.#dropOwnHistory(message).then(() => {
+      if (!this.hasEnded) this.#state = 'following';
+      this.advance();
+      this.#parts.changed();
+    }, ignore);
+  }
+
+  async #dropOwnHistory(joined: Body<'joined'>): Promise<void> {
+    const { replica, history, keyspace, conflicts } = this.#parts.store;
+    const apply = (steps: Generator<void, void>): Promise<void> =>
+      replica.writeQueue.enqueue(() => (this.hasEnded ? undefined : replica.writeQueue.apply(steps)));
+    if (joined.shared < history.end && keyspace.state.localPrefixes.length > 0) {
+      await apply(this.#listLocalWrites(joined.shared));
+      // After the rewind, the list has the only trace of them.
+      await conflicts.file?.flush();
+    }
+    await apply(this.#rewind(joined));
   }
 
   *#rewind({ shared, isCopy, ancestry }: Body<'joined'>): Generator<void, void> {
     const { log, store } = this.#parts;
-    const { history, watch, keyspace } = store;
-    if (shared < history.end && keyspace.state.localPrefixes.length > 0) yield* this.#listLocalWrites(shared);
+    const { history, watch } = store;
     if (isCopy || shared < history.end) {
       log.info('taking the history of the primary; watches at this replica start again', {
         lastSharedRevision: shared,

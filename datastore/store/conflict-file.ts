@@ -11,6 +11,7 @@ import type { Conflicts, SavedConflicts } from './conflicts.ts';
 
 export class ConflictFile {
   readonly #host: Pick<Host, 'clock' | 'disk'>;
+  readonly #dir: string;
   readonly #path: string;
   readonly #conflicts: Conflicts;
   readonly #log: Logger;
@@ -21,6 +22,7 @@ export class ConflictFile {
 
   constructor(host: Pick<Host, 'clock' | 'disk'>, dataDir: string, conflicts: Conflicts, log: Logger) {
     this.#host = host;
+    this.#dir = dataDir;
     this.#path = `${dataDir}/conflicts.json`;
     this.#conflicts = conflicts;
     this.#log = log;
@@ -53,6 +55,12 @@ export class ConflictFile {
     if (this.#running && this.#isChanged) this.#save();
     this.#running = false;
     this.#timer?.cancel();
+    await this.#saving;
+  }
+
+  /** For entries that no replay would find again. Resolves when they are durable, or that has failed. */
+  async flush(): Promise<void> {
+    if (this.#running && this.#isChanged) this.#save();
     await this.#saving;
   }
 
@@ -90,5 +98,6 @@ export class ConflictFile {
       throw error;
     }
     await disk.rename(temporary, this.#path);
+    await disk.syncDir(this.#dir);
   }
 }

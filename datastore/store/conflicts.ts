@@ -66,7 +66,7 @@ const isSame = (a: ListedConflict, b: ListedConflict): boolean =>
 
 export class Conflicts {
   /** What keeps the list over a restart. */
-  file: { changed(): void; stop(): Promise<void> } | null = null;
+  file: { changed(): void; flush(): Promise<void>; stop(): Promise<void> } | null = null;
   readonly #clock: Pick<Clock, 'wallMs'>;
   readonly #counts = new Map<string, Count>();
   readonly #kinds = new Map<string, string>();

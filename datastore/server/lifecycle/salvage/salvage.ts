@@ -130,6 +130,7 @@ export class Salvage {
           await this.#cutDamage(error);
           await this.#open(dir, salvage);
         });
+        await store.conflicts.file?.flush();
         await createMarker(host.disk, dir, SALVAGED_MARKER);
         return true;
       } catch (error) {
