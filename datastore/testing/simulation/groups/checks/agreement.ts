@@ -1,4 +1,5 @@
 /** What must hold once the faults and requests have ended. */
+import { localKeys } from '../../../../store/compact-key.ts';
 import { revisionOf } from '../../api/messages.ts';
 import { check } from '../../checks/violation.ts';
 import { Client, EVERYTHING } from '../clients/client.ts';
@@ -80,5 +81,5 @@ async function viewAt(world: World, machine: Machine, at: number): Promise<View>
 /** A key whose lease ended before it arrived is swept later, at each site in its own time. */
 const replicated = ({ keys }: View): string[] =>
   keys
-    .filter(({ key, lease }) => lease === '0' && !LOCAL_PREFIXES.some((prefix) => key.startsWith(prefix)))
+    .filter(({ key, lease }) => lease === '0' && !localKeys(LOCAL_PREFIXES)(key))
     .map(({ key, value }) => `${key}=${value}`);
