@@ -141,7 +141,9 @@ export class World extends Timeline implements Surroundings {
     if (status === undefined || this.at(site).some(({ isGrouped }) => !isGrouped)) return null;
     // The roles do not show a link between two followers that has not come back. The next fault would be a second.
     const isLinked = (mate: Machine): boolean =>
-      mate.name === name || (mate.parts !== null && parts.replication.reachable(mate.parts.store.self.slot));
+      mate.name === name ||
+      (mate.parts !== null &&
+        parts.replication.gossip.connectedLog(mate.parts.store.self.id) === mate.parts.store.replica.log);
     const isWhole =
       this.at(site).every(isLinked) &&
       !status.split &&
