@@ -70,7 +70,7 @@ test('an undo brings back what was deleted, runs no Job again, and deletes no da
   await shop.apply(MAP, shared('v1 ConfigMap', 'shop/a'));
   for (const path of [MAP, 'jobs/shop/a']) await shop.fleet.set('hub', path, null);
   await shop.fleet.set('hub', SALES, sales(''));
-  await shop.fleet.set('hub', 'secrets/shop/a', shared('v1 Secret', 'shop/a'));
+  await shop.fleet.set('hub', 'secrets/shop/a', shared('v1 Secret', 'shop/a', { data: { key: 'aHVi' } }));
   await shop.deploy('v2');
   await run(shop, undoRollout, 'shop');
   await shop.settle();

@@ -49,8 +49,8 @@ test('a transaction does not wait for the copying of thousands of writes', async
   await wait(replica.commit(all).durable);
   // Each of them supersedes a few writes of every record.
   for (let turn = 0; turn < 12; turn++) {
-    // A log that grows fast would put the copying off.
-    for (let second = 0; second < 4; second++) own.garbage.tick();
+    // A log that grows fast, or shrinks, would put the copying off.
+    for (let second = 0; second <= limits.shrinking_ticks + 1; second++) own.garbage.tick();
     await wait(replica.commit(all.filter((_, i) => i % 20 === turn)).durable);
   }
   const copied = write.mock.calls
