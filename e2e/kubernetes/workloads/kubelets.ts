@@ -179,7 +179,7 @@ export class SimulatedKubelets implements Kubelets {
     if (seconds === undefined) return;
     setTimeout(
       () => {
-        if (container.ending !== undefined) return;
+        if (container.ending !== undefined || !this.isCurrent(worker)) return;
         this.containers.end(container, 'completed');
         worker.phase = 'Succeeded';
         void this.wake(worker);
