@@ -307,7 +307,7 @@ async function join(installation: SiteInstallation, line: string, values: SiteFl
     return resume(installation, values);
   }
   const machine = thisMachine(values);
-  // A trial with keys that are thrown away, so that a mistake does not use up the line.
+  // A trial with keys that are thrown away, so that a mistake does not use up the join token.
   const preview = withReplicaFlags(await previewInvitation(line, machine), values);
   const trial = [preview, await createClusterKeys(Date.now())] as const;
   await installation.preflight(...trial);
@@ -329,7 +329,7 @@ async function awaitMembers(root: string): Promise<ReturnType<typeof membersOf>>
   }
 }
 
-/** @returns whether a machine has used the line */
+/** @returns whether a machine has used the join token */
 async function invite(installation: SiteInstallation): Promise<boolean> {
   const { root, print } = installation;
   const { line, used } = await openInvitation({
@@ -351,9 +351,9 @@ async function invite(installation: SiteInstallation): Promise<boolean> {
   print(
     `\nRun this on the next machine within ${INVITATION_MINUTES} minutes:\n\n  edgestore site join ${line}\n`,
   );
-  print('The line works once, and gives full control of the cluster. Waiting; Ctrl-C cancels it.');
+  print('The join token works once, and gives full control of the cluster. Waiting; Ctrl-C cancels it.');
   if (await used) return true;
-  print('The line has expired. "edgestore site invite" prints a new one.');
+  print('The join token has expired. "edgestore site invite" prints a new one.');
   return false;
 }
 

@@ -64,7 +64,7 @@ async function init(a: Machine): Promise<void> {
 
 async function join(a: Machine, b: Machine): Promise<void> {
   await carryLine(a, b);
-  const { code, text } = await b.run('edgestore site join $LINE --name b && . /etc/edgestore/env', WITHIN_S);
+  const { code, text } = await b.run('edgestore site join $TOKEN --name b && . /etc/edgestore/env', WITHIN_S);
   assert.equal(code, 0, text);
   for (const machine of [b, a]) await untilPrints(machine, STATUS, SAFE);
 }

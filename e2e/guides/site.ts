@@ -36,10 +36,10 @@ export async function podCommand(machine: Machine, file: string): Promise<string
   return [...command, ...args].map((word) => `'${word}'`).join(' ');
 }
 
-/** Sets $LINE to the line that the other machine has printed. */
+/** Sets $TOKEN to the join token that the other machine has printed. */
 export async function carryLine(from: Machine, to: Machine): Promise<void> {
   const printed = await from.mustRun(`cat ${BACKGROUND_OUTPUT}`);
-  await to.mustRun(`LINE=${/site join (\S+)/.exec(printed)![1]}`);
+  await to.mustRun(`TOKEN=${/site join (\S+)/.exec(printed)![1]}`);
 }
 
 /**

@@ -5,7 +5,14 @@ import { basename, dirname, join } from 'node:path';
 import { ConfigError } from '../../config/errors.ts';
 import { nodeDisk } from '../../host/node-disk.ts';
 import { LockedError, lockPath } from '../../host/node-lock.ts';
-import { applyChange, changesOf, readIfPresent, replaceFile, type SiteFile } from './files.ts';
+import {
+  applyChange,
+  changesOf,
+  readIfPresent,
+  replaceFile,
+  type FileChange,
+  type SiteFile,
+} from './files.ts';
 import { keyFiles, type ClusterKeys } from './keys.ts';
 import { STATE_DIR, TARGET, layoutFiles } from './layouts.ts';
 import { DATA_DIR } from './programs.ts';
@@ -104,12 +111,13 @@ export class SiteInstallation {
 
   async #update(prepare: () => Promise<SiteFile[]>, start: boolean): Promise<void> {
     const lock = this.dryRun ? null : await this.#lock();
-    const conflicts = await prepare()
+    const changes = await prepare()
       .then((files) => this.#write(files))
       .finally(() => lock?.unlock());
     // Without the lock, because systemd runs `site renew` first.
-    if (start) this.#start();
+    if (start) this.#start(changes);
     if (this.dryRun) this.print('This was a dry run: nothing was changed.');
+    const conflicts = changes.filter(({ action }) => action === 'conflict').map(({ path }) => path);
     if (conflicts.length > 0)
       throw new EditedFilesError(
         `these files are out of date, but have been edited: ${conflicts.join(', ')}. ` +
@@ -117,8 +125,8 @@ export class SiteInstallation {
       );
   }
 
-  /** @returns the paths of the files that had to be left alone */
-  async #write(files: readonly SiteFile[]): Promise<string[]> {
+  /** @returns the changes, including the conflicts that had to be left alone */
+  async #write(files: readonly SiteFile[]): Promise<FileChange[]> {
     const changes = changesOf(this.root, files);
     if (changes.length === 0) this.print('All files are up to date.');
     for (const change of changes) {
@@ -130,7 +138,7 @@ export class SiteInstallation {
       else if (text !== null && secret !== true && !text.startsWith('-----BEGIN'))
         this.print(text.replace(/^(?=.)/gm, '    '));
     }
-    return changes.filter(({ action }) => action === 'conflict').map(({ path }) => path);
+    return changes;
   }
 
   async #lock(): ReturnType<typeof lockPath> {
@@ -150,14 +158,19 @@ export class SiteInstallation {
     return this.root === '/' && existsSync('/run/systemd/system');
   }
 
-  #start(): void {
+  #start(changes: readonly FileChange[]): void {
     if (!this.hasSystemd())
       return this.print(`systemd is not running. To start the site: systemctl enable --now ${TARGET}`);
     this.#run('systemctl', 'daemon-reload');
     this.#run('systemctl', 'enable', '--now', TARGET);
     // systemctl does not flush the link that starts the site after a power failure.
     this.#run('sync');
+    const outdated = changes
+      .filter(({ action, text }) => action === 'update' && text?.includes('Restart=always'))
+      .map(({ path }) => basename(path));
     this.print('Services that were running already keep their flags until a restart.');
+    // Left to a person, who can make sure that only one machine restarts at a time.
+    if (outdated.length > 0) this.print(`To use the new ones: systemctl restart ${outdated.join(' ')}`);
   }
 
   #run(program: string, ...args: string[]): void {

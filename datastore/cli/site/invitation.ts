@@ -50,7 +50,7 @@ export async function openInvitation(
       name: query.get('name') ?? '',
       address: query.get('address') ?? '',
     });
-    if (!isOpen) throw new ConfigError('the line has been used, or has expired');
+    if (!isOpen) throw new ConfigError('the join token has been used, or has expired');
     if (method !== 'POST') return { site };
     isOpen = false;
     clearTimeout(timer);
@@ -91,7 +91,7 @@ export function parseLine(line: string): { host: string; cluster: string; secret
   const [, host, cluster = '', secret = ''] =
     /^([\w.-]+:\d+)\/(\w+)\/([0-9a-f]{48})$/.exec(line.trim()) ?? [];
   if (host === undefined)
-    throw new ConfigError('the line is incomplete. It looks like ADDRESS:PORT/CLUSTER/SECRET');
+    throw new ConfigError('the join token is incomplete. It looks like ADDRESS:PORT/CLUSTER/SECRET');
   return { host, cluster, secret: Buffer.from(secret, 'hex') };
 }
 
@@ -131,7 +131,7 @@ async function ask(
     .then(json)
     .catch(({ code, message }: NodeJS.ErrnoException) => {
       throw new ConfigError(
-        `${host} does not accept the line (${code ?? message}). A line works once, while the command that ` +
+        `${host} does not accept the join token (${code ?? message}). It works once, while the command that ` +
           'printed it is waiting. Check that the port is open, or get a new one: "edgestore site invite"',
       );
     })) as Welcome | { error: string };

@@ -142,6 +142,19 @@ describe('files', () => {
     ]);
   });
 
+  test('names the restart of exactly those services whose flags have changed', async () => {
+    const a = await unchangedMachine();
+    const lines = [];
+    const dry = new (class extends SiteInstallation {
+      hasSystemd = () => true;
+    })(a.root, true, (text) => lines.push(text));
+    const advice = () => lines.filter((line) => line.includes('systemctl restart'));
+    await dry.install(a.settings(), a.keys());
+    expect(advice()).toEqual([]);
+    await dry.install({ ...a.settings(), isInFleet: true }, a.keys());
+    expect(advice()).toEqual(['To use the new ones: systemctl restart edgestore-replica.service']);
+  });
+
   test('an interrupted run is finished with the same keys', async () => {
     const a = new TestMachine();
     const obstacle = 'etc/kubernetes/pki/.admin.pem.new';
