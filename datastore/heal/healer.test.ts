@@ -153,7 +153,12 @@ describe('a pod that the other site has given up', () => {
   });
 
   const owner = { ownerReferences: [{ apiVersion: 'apps/v1', kind: 'ReplicaSet', name: 'rs', uid: 'rs' }] };
-  const replicaSet = { kind: 'ReplicaSet', apiVersion: 'apps/v1', metadata: { uid: 'rs' } };
+  const replicaSet = {
+    kind: 'ReplicaSet',
+    apiVersion: 'apps/v1',
+    metadata: { uid: 'rs' },
+    spec: { replicas: 3 },
+  };
   test('runs on, and its replacement that has waited at the other site is deleted', async () => {
     const owned = { ownerReferences: [{ ...owner.ownerReferences[0], controller: true }] };
     const sites = await cutSites({ [POD]: pod('True', owned), 'replicasets/shop/rs': replicaSet });

@@ -114,7 +114,7 @@ export class Healer implements Service {
       nodeRule(absences),
       replicaSetRule,
       endedPodsRule(absences, objects, ended),
-      new Replacements(absences, objects),
+      new Replacements(absences, objects, namesakes),
       new HomePods(absences, objects),
       ...volumes.rules,
       claimRule(absences, objects),

@@ -39,6 +39,8 @@ export class Namesakes implements HealRule {
   readonly #ended: PodEnded;
   /** By the uid of a loser: that of the winner, or null if the dependents end. */
   readonly #heirs = new Map<string, string | null>();
+  /** The uids of the heirs. */
+  readonly #winners = new Set<string>();
   /** Where dependents are still to be searched; '' for everywhere. */
   readonly #namespaces = new Set<string>();
   /** The path at which the search goes on. */
@@ -53,7 +55,9 @@ export class Namesakes implements HealRule {
     for (const loser of losersOf(arrival)) {
       const winner = arrival.arrived!;
       this.#heirs.delete(winner.uid);
-      this.#heirs.set(loser.uid, inherits(winner, loser) ? winner.uid : null);
+      const heir = inherits(winner, loser) ? winner.uid : null;
+      this.#heirs.set(loser.uid, heir);
+      if (heir !== null) this.#winners.add(heir);
       this.#namespaces.add(namespaceOf(loser));
       this.#next = '';
     }
@@ -61,11 +65,24 @@ export class Namesakes implements HealRule {
   }
 
   reset(): void {
-    if (!this.isSearching) this.#heirs.clear();
+    if (this.isSearching) return;
+    this.#heirs.clear();
+    this.#winners.clear();
   }
 
   get isSearching(): boolean {
     return this.#namespaces.size > 0;
+  }
+
+  /** The uid itself unless it has an heir. With three sites, an heir can lose in its turn. */
+  lastHeirOf(uid: string): string {
+    const heir = this.#heirs.get(uid);
+    return heir ? this.lastHeirOf(heir) : uid;
+  }
+
+  /** Whether the object has an heir, or is one. */
+  isCreatedTwice(uid: string): boolean {
+    return Boolean(this.#heirs.get(uid)) || this.#winners.has(uid);
   }
 
   /** Looks at the next objects. Nothing lists the dependents of an owner, and they can be of any kind. */
@@ -112,14 +129,8 @@ export class Namesakes implements HealRule {
   #withHeirs(object: DecodedObject): DecodedObject | null {
     const owners = ownersOf(object).filter((one) => one.kind === 'fields');
     if (!owners.some((one) => this.#heirs.get(textAt(one, 'uid')))) return null;
-    const byHeir = new Map(owners.map((one) => [this.#lastHeirOf(textAt(one, 'uid')), one]));
+    const byHeir = new Map(owners.map((one) => [this.lastHeirOf(textAt(one, 'uid')), one]));
     const references = [...byHeir].map(([uid, one]) => replaceAt(one, ['uid'], string(uid)));
     return withItems(object, ['metadata', 'ownerReferences'], references);
-  }
-
-  /** With three sites, an heir can lose in its turn. */
-  #lastHeirOf(uid: string): string {
-    const heir = this.#heirs.get(uid);
-    return heir ? this.#lastHeirOf(heir) : uid;
   }
 }

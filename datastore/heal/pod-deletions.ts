@@ -11,12 +11,13 @@ import { limits } from '../base/limits.ts';
 import type { Clock } from '../host/host.ts';
 import type { DecodedObject } from '../merge/codec/codec.ts';
 import { isTerminating } from '../merge/terminating.ts';
-import { number, textAt } from '../merge/tree.ts';
-import { controllerReferenceOf, nameOf, namespaceOf, numberAt, withField } from './fields.ts';
-import { evictsPods, NODES, seemsLost } from './nodes.ts';
+import { number } from '../merge/tree.ts';
+import { numberAt, withField } from './fields.ts';
+import { evictsPods } from './nodes.ts';
 import { workloadOf } from './owners.ts';
-import { isEvicted, NAME_IN_PODS_LENGTH, nodeOf, PODS, serves } from './pods.ts';
+import { isEvicted, nodeOf, serves } from './pods.ts';
 import type { Objects, Verdict, WriteLater } from './rule.ts';
+import type { WorkloadPods } from './workload-pods.ts';
 
 const OBSERVED = ['status', 'observedGeneration'];
 
@@ -35,27 +36,18 @@ interface WaitingDeletion {
   hasControllerAnswered: boolean;
 }
 
-/** Of a pod or a node. */
-interface Facts {
-  readonly revision: number;
-  readonly isWell: boolean;
-  /** The uid of a pod's workload, and the name of its node. */
-  readonly workload: string;
-  readonly node: string;
-}
-
 export class PodDeletions {
   readonly #clock: Clock;
   readonly #objects: Objects;
+  readonly #pods: WorkloadPods;
   readonly #later: WriteLater;
   /** By the path of the pod, the oldest first. */
   readonly #waiting = new Map<string, WaitingDeletion>();
-  /** By path. Without it, each deletion would decode all pods of the workload, and their nodes. */
-  readonly #facts = new Map<string, Facts>();
 
-  constructor(clock: Clock, objects: Objects, later: WriteLater) {
+  constructor(clock: Clock, objects: Objects, pods: WorkloadPods, later: WriteLater) {
     this.#clock = clock;
     this.#objects = objects;
+    this.#pods = pods;
     this.#later = later;
   }
 
@@ -70,10 +62,6 @@ export class PodDeletions {
 
   isWaiting(path: string): boolean {
     return this.#waiting.has(path);
-  }
-
-  reset(): void {
-    this.#facts.clear();
   }
 
   /** Must be called with each put of a workload by a client. */
@@ -97,7 +85,7 @@ export class PodDeletions {
     const workload = workloadOf(this.#objects, pod);
     if (workload === null || isTerminating(workload.object)) return null;
     const demand = demandOf(workload.object);
-    if (demand <= 0 || this.#readyPodsOf(workload.object).filter((other) => other !== path).length >= demand)
+    if (demand <= 0 || this.#pods.ready(workload.object).filter((other) => other !== path).length >= demand)
       return null;
     const waiting = this.#waiting.get(path) ?? {
       workload: workload.path,
@@ -117,29 +105,5 @@ export class PodDeletions {
     const workload = this.#objects.get(path);
     if (workload !== null && numberAt(workload.tree, ...OBSERVED) !== 0)
       this.#objects.write(path, withField(workload, OBSERVED, number('0')));
-  }
-
-  /** The pods of a site that has lost power arrive as ready, and only their nodes tell. */
-  #readyPodsOf(workload: DecodedObject): string[] {
-    const prefix = `${PODS}${namespaceOf(workload)}/${nameOf(workload).slice(0, NAME_IN_PODS_LENGTH)}`;
-    return this.#objects.list(prefix).filter((path) => {
-      const pod = this.#factsOf(path);
-      return pod.workload === workload.uid && pod.isWell && this.#factsOf(NODES + pod.node).isWell;
-    });
-  }
-
-  #factsOf(path: string): Facts {
-    const revision = this.#objects.revisionOf(path);
-    const known = this.#facts.get(path);
-    if (known?.revision === revision) return known;
-    const object = this.#objects.get(path);
-    const facts = {
-      revision,
-      isWell: object === null || (object.kind === 'Node' ? !seemsLost(object) : serves(object)),
-      workload: object === null ? '' : textAt(controllerReferenceOf(object), 'uid'),
-      node: object === null ? '' : nodeOf(object),
-    };
-    this.#facts.set(path, facts);
-    return facts;
   }
 }

@@ -34,6 +34,7 @@ const pod = (metadata = {}, spec = {}) =>
     status: { phase: 'Running', conditions: [{ type: 'Ready', status: 'True' }] },
   });
 const owned = pod(ownedBy(replicaSet(1)));
+const waiting = { ...pod({ ...owned.metadata, uid: 'new' }), spec: {}, status: { phase: 'Pending' } };
 const ending = (one) => ({ ...one, metadata: { ...one.metadata, ...deleted } });
 const unready = (one, ...more) => ({
   ...one,
@@ -85,6 +86,36 @@ describe('an object that both sites have created', () => {
     const history = sites.history(B, SET);
     await sites.restart(B);
     expect(sites.history(B, SET)).toEqual(history);
+  });
+
+  test.each([A, B])(
+    'a ReplicaSet starts no pod in place of those that pass to it, at site %i',
+    async (site) => {
+      const sites = await cutSites();
+      const lost = replicaSet(1, { id: uid(2) });
+      await sites.set(A, SET, replicaSet(1, { available: 0 }));
+      await setAll(sites, B, { [SET]: lost, [POD]: pod(ownedBy(lost)) });
+      await sites.heal();
+      await expect(sites.set(site, 'pods/shop/web-2', waiting)).rejects.toThrow('has enough pods');
+      // This one has not been handed over yet.
+      await setAll(sites, site, { [SET]: replicaSet(2), 'pods/shop/web-2': pod(ownedBy(lost)) });
+      await expect(sites.set(site, 'pods/shop/web-3', waiting)).rejects.toThrow('has enough pods');
+      await setAll(sites, site, { [SET]: replicaSet(3), 'pods/shop/web-3': waiting });
+    },
+  );
+
+  test('the pod with which its rollout has stalled is deleted before it starts beside the others', async () => {
+    const sites = await cutSites();
+    const lost = replicaSet(1, { id: uid(2) });
+    const starting = { ...waiting, spec: { nodeName: 'a1' } };
+    await setAll(sites, A, {
+      [SET]: replicaSet(2, { available: 0 }),
+      'pods/shop/web-2': waiting,
+      'pods/shop/web-3': starting,
+    });
+    await setAll(sites, B, { [SET]: lost, [POD]: pod(ownedBy(lost)) });
+    await sites.heal();
+    expect([1, 2, 3].map((n) => agreed(sites, `pods/shop/web-${n}`))).toEqual([owned, null, starting]);
   });
 
   test('of any kind passes on its dependents, also one that the garbage collector is about to delete', async () => {
@@ -245,6 +276,16 @@ describe('while the sites reconnect', () => {
     for (let tries = 1; tries < limits.heal_deletion_tries; tries++)
       await expect(sites.set(B, POD, ending(owned))).rejects.toThrow(WAITS);
     await expect(sites.set(B, POD, ending(owned))).rejects.toThrow('the ReplicaSet needs this pod');
+  });
+
+  test.each([
+    ['is terminating', ending(owned)],
+    ['has failed', { ...owned, status: { phase: 'Failed' } }],
+    ['has another owner', pod()],
+  ])('a ReplicaSet replaces a pod that %s', async (_, old) => {
+    const sites = await reconnecting({ [POD]: old });
+    await sites.set(B, 'pods/shop/web-2', waiting);
+    expect(sites.object(B, 'pods/shop/web-2')).toEqual(waiting);
   });
 
   test('a needed pod is deleted when its controller has shown that it is not the one who waits', async () => {

@@ -14,9 +14,10 @@ import { verdictOnJobPod } from './jobs.ts';
 import type { Namesakes } from './namesakes.ts';
 import { PodDeletions } from './pod-deletions.ts';
 import { beginsDeletion, PODS } from './pods.ts';
-import { REPLICA_SETS, verdictOnScaleDown } from './rollouts.ts';
+import { REPLICA_SETS, verdictOnNewPod, verdictOnScaleDown } from './rollouts.ts';
 import type { Objects, Verdict, WriteLater } from './rule.ts';
 import type { EndangeredVolumes } from './volumes.ts';
+import { WorkloadPods } from './workload-pods.ts';
 
 /**
  * etcd's Go client repeats a write only after this text, up to 100 times. So the request waits in
@@ -39,11 +40,13 @@ export interface ReconnectionParts {
 
 export class Reconnection {
   readonly #parts: ReconnectionParts;
+  readonly #pods: WorkloadPods;
   readonly #deletions: PodDeletions;
 
   constructor(parts: ReconnectionParts) {
     this.#parts = parts;
-    this.#deletions = new PodDeletions(parts.clock, parts.objects, parts.later);
+    this.#pods = new WorkloadPods(parts.objects, (uid) => parts.namesakes.lastHeirOf(uid));
+    this.#deletions = new PodDeletions(parts.clock, parts.objects, this.#pods, parts.later);
   }
 
   /** What must still happen, as nouns; empty if this replica is not reconnecting. */
@@ -66,7 +69,7 @@ export class Reconnection {
   }
 
   reset(): void {
-    this.#deletions.reset();
+    this.#pods.reset();
   }
 
   /** The error for a client's write; null for nearly all. @param value null for a deletion */
@@ -105,7 +108,8 @@ export class Reconnection {
       this.#deletions.workloadWritten(path, after);
       return before?.kind === 'ReplicaSet' ? verdictOnScaleDown(objects, before, after, isActive) : null;
     }
-    if (before === null) return verdictOnJobPod(objects, after);
+    if (before === null)
+      return verdictOnJobPod(objects, after) ?? verdictOnNewPod(objects, this.#pods, after);
     return beginsDeletion(before, after) && leader.mayLeadHere
       ? this.#deletions.verdictOn(path, before)
       : null;

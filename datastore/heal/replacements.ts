@@ -1,12 +1,14 @@
 /**
  * A site that evicts a pod of this side also creates a replacement, which waits if it fits nowhere else. At
  * the heal it would start beside the pod that has run on, and Kubernetes might keep the wrong one. So it is
- * deleted. If its workload still needs a pod, it creates another.
+ * deleted. If its workload still needs a pod, it creates another. The same holds for the waiting pods of a
+ * workload that both sites have created, such as the ReplicaSet of a rollout that has stalled at the other site.
  */
 import type { DecodedObject } from '../merge/codec/codec.ts';
 import { isTerminating } from '../merge/terminating.ts';
 import type { Absences, Authorship } from './absences.ts';
 import { controllerOf } from './fields.ts';
+import type { Namesakes } from './namesakes.ts';
 import { isUnstarted, nodeOf, PODS } from './pods.ts';
 import type { Arrival, HealRule, Objects } from './rule.ts';
 
@@ -18,12 +20,14 @@ export class Replacements implements HealRule {
   readonly resource = PODS;
   readonly #absences: Absences;
   readonly #objects: Objects;
+  readonly #namesakes: Namesakes;
   /** By the uid of a workload: a node of this side on which a peer has given up one of its pods. */
   readonly #evictedFrom = new Map<string, string>();
   /** By path: the waiting pods that have arrived, until they are reviewed. */
   readonly #waiting = new Map<string, Authorship>();
 
-  constructor(absences: Absences, objects: Objects) {
+  constructor(absences: Absences, objects: Objects, namesakes: Namesakes) {
+    this.#namesakes = namesakes;
     this.#absences = absences;
     this.#objects = objects;
   }
@@ -46,9 +50,13 @@ export class Replacements implements HealRule {
     this.#waiting.delete(path);
     const pod = record === undefined ? null : this.#objects.get(path);
     if (record === undefined || pod === null || !isUnstarted(pod)) return;
-    const node = this.#evictedFrom.get(workloadUidOf(pod) ?? '');
+    const workload = workloadUidOf(pod) ?? '';
+    const node = this.#evictedFrom.get(workload);
     // On a node of the other side it may be starting.
     const isBlindTo = (one: string): boolean => this.#absences.knowledge(record, one, path) === 'blind';
-    if (node !== undefined && isBlindTo(nodeOf(pod) || node)) this.#objects.write(path, null);
+    const isReplacement = node !== undefined && isBlindTo(nodeOf(pod) || node);
+    const isDuplicate =
+      nodeOf(pod) === '' && this.#absences.isFromAbsence(record) && this.#namesakes.isCreatedTwice(workload);
+    if (isReplacement || isDuplicate) this.#objects.write(path, null);
   }
 }
