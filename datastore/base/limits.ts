@@ -171,9 +171,11 @@ export const limits = {
   /** A log of at least this size counts as shrinking while it loses 0.1 % within so many ticks (seconds). */
   shrinking_bytes_min: 1_048_576,
   shrinking_ticks: 30,
-  /** A log of this size that has grown by as much within about four seconds may keep that much garbage. */
+  /** A log of this size that has grown by as much within about 16 seconds may keep that much garbage, */
   busy_log_bytes: 1_048_576,
   busy_garbage_bytes: 16 * 1_048_576,
+  /** … and less with each of so many ticks afterwards. */
+  busy_ticks: 30,
   /** Writes and bytes of removed members' logs after which a transaction copies no further record. */
   adoption_writes: 512,
   adoption_bytes: 262_144,
@@ -188,6 +190,8 @@ export const limits = {
   journal_first_step_bytes: 1_048_576,
   /** … later by as much as is in use, but at most by this much. */
   journal_step_bytes: 16 * 1_048_576,
+  /** So many journal files that a checkpoint has made needless are kept, to be written again. */
+  journal_spare_files: 3,
   /** Zeros are written in pieces of this size, so that they do not delay commits. */
   journal_slice_bytes: 262_144,
   /** If the disk is full and less than this is left in the file, writes that add data are refused. */

@@ -32,7 +32,7 @@ export interface CheckpointerParts {
   /** Aborted when the journal closes or fails. */
   readonly signal: AbortSignal;
   endFile(when: When): Promise<FileEnd>;
-  /** Ends the current file, unless it has no records. */
+  /** Ends the current file, unless it has nothing but zeros. */
   completeFile(): Promise<unknown>;
   diskBytes(): number;
   /** Files have been removed. */
@@ -65,6 +65,16 @@ export class Checkpointer {
     return this.#jobs > 0;
   }
 
+  /** How much the journal may grow until the next checkpoint. */
+  get dueInBytes(): number {
+    const { files, sizes } = this.#parts;
+    const intervalBytes = Math.max(
+      sizes.checkpointMinBytes,
+      limits.checkpoint_factor * files.checkpointBytes,
+    );
+    return intervalBytes - files.sinceCheckpointBytes;
+  }
+
   checkpoint(): Promise<void> {
     return this.#enqueue(async () => void (await this.#make(LiveShare.usual)));
   }
@@ -74,6 +84,8 @@ export class Checkpointer {
     const { files, space, log, completeFile } = this.#parts;
     let filesLeft = 0;
     await this.#enqueue(async () => {
+      // They still have deleted values.
+      await files.spares.removeAll();
       await space.makeRoomForCheckpoint();
       await completeFile();
       const old = new Set(files.complete.keys());
@@ -97,8 +109,7 @@ export class Checkpointer {
     const { sinceCheckpointBytes, checkpointBytes } = files;
     const { checkpointMinBytes } = sizes;
     const isDue =
-      sinceCheckpointBytes >= Math.max(checkpointMinBytes, limits.checkpoint_factor * checkpointBytes) ||
-      machine.memoryBytes >= Math.max(checkpointMinBytes, checkpointBytes / 4);
+      this.dueInBytes <= 0 || machine.memoryBytes >= Math.max(checkpointMinBytes, checkpointBytes / 4);
     if (!isDue || sinceCheckpointBytes < this.#dueAtBytes) return;
     this.checkpoint().catch(() => {
       this.#dueAtBytes = sinceCheckpointBytes + checkpointMinBytes / 4;
@@ -189,7 +200,7 @@ export class Checkpointer {
     const unneeded = [...files.complete.keys()].filter((file) => !captured.needed.has(file));
     const bytes = await this.#write(captured, end);
     for (const file of unneeded) machine.forgetFile(file);
-    await files.adopt(end.number, bytes, unneeded);
+    await files.adopt(end.number, bytes, unneeded, liveShare === LiveShare.usual && space.hasRoomForSpares);
     this.#dueAtBytes = 0;
     this.#futile = null;
     onFreed();

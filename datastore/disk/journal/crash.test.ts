@@ -82,12 +82,21 @@ async function live(
 async function run(crashAt: number, seed: number): Promise<number> {
   const random = new SimRandom(seed * 100_003 + crashAt);
   const plan = new Map<number, DiskFault>([[crashAt, 'crash']]);
-  const world = makeWorld(seed, { fault: ({ number }) => plan.get(number) });
+  let reusedFiles = 0;
+  const world = makeWorld(seed, {
+    fault({ number, kind, path }) {
+      if (kind === 'truncate' && path.endsWith('.tmp') && world.disk.sizesIn('d').has(path.slice(2)))
+        reusedFiles++;
+      return plan.get(number);
+    },
+  });
   const ledger: AppendLedger = { appended: [], acknowledged: 0 };
   const lose = (): void => (random.chance(0.3) ? world.disk.processLoss() : world.disk.powerLoss());
   const where = `crash at operation ${crashAt}, seed ${seed}`;
   await live(world, ledger, random.fork('work'), 11, where);
   const calls = world.disk.calls;
+  // The workload is of no use for reused files unless it has some.
+  if (crashAt > calls) expect(reusedFiles).toBeGreaterThan(1);
   lose();
   // A second crash soon after, often during recovery.
   plan.set(world.disk.calls + random.below(60), 'crash');

@@ -10,6 +10,7 @@ import type { Clock, Disk, Timer } from '../../host/host.ts';
 import type { Logger } from '../../host/log.ts';
 import { isFull } from './errors.ts';
 import type { JournalSizes } from './sizes.ts';
+import type { SpareFiles } from './spare-files.ts';
 import { DiskFullError, type JournaledState } from './types.ts';
 
 /** A quarantine does not move this file, but removes it if the disk is full. */
@@ -24,6 +25,7 @@ export interface DiskSpaceOptions {
   readonly log: Logger;
   readonly dir: string;
   readonly sizes: JournalSizes;
+  readonly spares: SpareFiles;
   readonly state: Pick<JournaledState, 'sizes' | 'memoryBytes'>;
   /** The size of the checkpoint on the disk. */
   checkpointBytes(): number;
@@ -77,6 +79,12 @@ export class DiskSpace {
     return (
       MARGIN * largest + Math.max(0, largest - checkpointBytes()) + this.#copyBytes() + sizes.firstStepBytes
     );
+  }
+
+  /** Spare files go long before the disk is tight, so that no other rule has to count them. */
+  get hasRoomForSpares(): boolean {
+    const { fileBytes, stepBytes } = this.#options.sizes;
+    return this.#freeBytes > 2 * this.neededBytes + 4 * Math.max(fileBytes, stepBytes);
   }
 
   /** A file for the cleaner, and half of one for the garbage collection that goes before it. */
@@ -199,6 +207,10 @@ export class DiskSpace {
   }
 
   async #look(): Promise<number> {
-    return (this.#freeBytes = await this.#options.disk.freeBytes(this.#options.dir));
+    const { disk, dir, spares } = this.#options;
+    this.#freeBytes = await disk.freeBytes(dir);
+    if (spares.bytes === 0 || this.hasRoomForSpares) return this.#freeBytes;
+    await spares.removeAll();
+    return this.#look();
   }
 }

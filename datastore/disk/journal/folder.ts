@@ -19,8 +19,9 @@ export const snapshotPath = (dir: string, number: number): string => `${dir}/${p
 /** Journal files and record files are numbered separately. */
 export const journalFileId = (number: number): FileId => 2 * number;
 export const recordFileId = (number: number): FileId => 2 * number + 1;
+export const isJournalFile = (file: FileId): boolean => file % 2 === 0;
 export const pathOfFile = (dir: string, file: FileId): string =>
-  file % 2 === 0 ? journalPath(dir, file / 2) : `${dir}/${pad((file - 1) / 2)}.records`;
+  isJournalFile(file) ? journalPath(dir, file / 2) : `${dir}/${pad((file - 1) / 2)}.records`;
 
 /**
  * A file is written under this name and renamed once its contents are durable. So a file with its final name

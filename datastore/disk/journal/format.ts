@@ -9,7 +9,8 @@
  *            nor the former contents of the disk blocks are taken for a record
  *     16  8  number of the file; of a snapshot: the last journal file that it covers
  *     24  8  sequence number of the first record; of a snapshot: of the first record after it
- *     32 28  zero
+ *     32  1  1 if the journal file has been used before, under another number and salt
+ *     33 27  zero
  *     60  4  CRC32 of the 60 bytes before
  *
  * In a journal file, records follow, each at a multiple of 8. There is one for each write to the disk, with
@@ -27,7 +28,8 @@
  *
  * The rest of the file is zeros, allocated ahead. A record is written only when the one before it is durable.
  * So bytes after the last valid record are an unfinished write, which was never acknowledged, unless a record
- * header with a higher sequence number follows them: then they are damage.
+ * header with a higher sequence number follows them: then they are damage. In a reused file, the rest has its
+ * former contents instead of zeros. They are cut off before the next file is begun.
  *
  * In a record file, records of the logs follow each other without anything between them. Only a checkpoint
  * knows where they begin, and their CRCs. Salt and sequence number are zero.
@@ -60,6 +62,7 @@ export interface FileHeader {
   readonly salt: number;
   readonly number: number;
   readonly sequence: number;
+  readonly isReused?: boolean;
 }
 
 export interface RecordHeader {
@@ -97,6 +100,7 @@ export function encodeFileHeader(magic: Magic, header: FileHeader): Uint8Array {
   bytes.writeUInt32LE(header.salt, 12);
   bytes.writeBigUInt64LE(BigInt(header.number), 16);
   bytes.writeBigUInt64LE(BigInt(header.sequence), 24);
+  if (header.isReused) bytes[32] = 1;
   bytes.writeUInt32LE(crc32(bytes.subarray(0, 60)), 60);
   return bytes;
 }
@@ -112,6 +116,7 @@ export function decodeFileHeader(magic: Magic, data: Uint8Array): FileHeader | n
     salt: bytes.readUInt32LE(12),
     number: Number(bytes.readBigUInt64LE(16)),
     sequence: Number(bytes.readBigUInt64LE(24)),
+    ...(bytes[32] === 1 && { isReused: true }),
   };
 }
 

@@ -2,15 +2,15 @@ import { limits } from '../../base/limits.ts';
 import type { Clock, Disk, DiskFile, Timer } from '../../host/host.ts';
 import type { DiskSpace, Room } from './disk-space.ts';
 import { isFull } from './errors.ts';
-import { journalPath, temporaryPath } from './folder.ts';
-import { FILE_HEADER_BYTES, Magic, VERSION, encodeFileHeader } from './format.ts';
+import { journalPath } from './folder.ts';
 import type { JournalSizes } from './sizes.ts';
+import type { SpareFiles } from './spare-files.ts';
 import { DiskFullError } from './types.ts';
 
 /** The block size of file systems. */
 export const BLOCK_BYTES = 4_096;
 /** The smallest allocation, and the smallest new file, that is tried on a full disk. */
-const SMALLEST_SLICE_BYTES = 65_536;
+export const SMALLEST_SLICE_BYTES = 65_536;
 const ZEROS = new Uint8Array(limits.journal_slice_bytes);
 
 export interface FileContext {
@@ -19,71 +19,30 @@ export interface FileContext {
   readonly dir: string;
   readonly sizes: JournalSizes;
   readonly space: DiskSpace;
+  readonly spares: SpareFiles;
   /** Called after each attempt to allocate space, with what it has found. */
   readonly onAllocated: (room: Room) => void;
   /** Called on a disk error in the background. */
   readonly onFatal: (error: Error) => void;
 }
 
-/** A new file under its temporary name, with durable zeros but no header yet. */
-export interface PreparedFile {
+interface FileStart {
   readonly number: number;
-  /** Writes the header and gives the file its final name, which makes it part of the journal. */
-  commit(sequence: number, salt: number): Promise<JournalFile>;
-  discard(): Promise<void>;
+  readonly salt: number;
+  readonly tail: number;
+  readonly allocated: number;
+  /** The size at which the file will probably end. */
+  readonly expectedBytes: number;
+  /** Whether the former contents of the file follow the tail, instead of zeros. */
+  readonly isReused: boolean;
 }
 
-/** @throws DiskFullError and leaves nothing behind */
-export async function prepareFile(context: FileContext, number: number): Promise<PreparedFile> {
-  const { disk, dir } = context;
-  const path = journalPath(dir, number);
-  const temporary = temporaryPath(path);
-  if (await disk.exists(temporary)) await disk.remove(temporary);
-  const file = await disk.open(temporary, 'create').catch((error: unknown) => {
-    throw isFull(error) ? new DiskFullError() : error;
-  });
-  let size = context.sizes.firstStepBytes;
-  const discard = async (): Promise<void> => {
-    await file.close();
-    await disk.remove(temporary);
-  };
-  const orFull = async (work: () => Promise<void>): Promise<void> => {
-    try {
-      await work();
-    } catch (error) {
-      await discard().catch(() => {});
-      throw isFull(error) ? new DiskFullError() : error;
-    }
-  };
-  await orFull(async () => {
-    try {
-      await fillWithZeros(file, 0, size, context.sizes.sliceBytes);
-    } catch (error) {
-      if (!isFull(error) || size <= SMALLEST_SLICE_BYTES) throw error;
-      // The old file gives back the space ahead of its tail once it is complete.
-      size = SMALLEST_SLICE_BYTES;
-      await file.truncate(0);
-      await fillWithZeros(file, 0, size, size);
-    }
-  });
-  return {
-    number,
-    discard,
-    async commit(sequence, salt) {
-      await orFull(async () => {
-        await file.writeDurable(
-          [encodeFileHeader(Magic.journal, { version: VERSION, salt, number, sequence })],
-          0,
-        );
-        await disk.rename(temporary, path);
-      });
-      await disk.syncDir(dir);
-      return new JournalFile(context, file, { number, salt, tail: FILE_HEADER_BYTES, allocated: size });
-    },
-  };
-}
-
-async function fillWithZeros(file: DiskFile, from: number, to: number, sliceBytes: number): Promise<void> {
+export async function fillWithZeros(
+  file: DiskFile,
+  from: number,
+  to: number,
+  sliceBytes: number,
+): Promise<void> {
   const length = Math.min(sliceBytes, Math.max(0, to - from));
   const zeros = length <= ZEROS.length ? ZEROS.subarray(0, length) : new Uint8Array(length);
   for (let at = from; at < to; at += zeros.length) {
@@ -93,8 +52,8 @@ async function fillWithZeros(file: DiskFile, from: number, to: number, sliceByte
 }
 
 /**
- * The file that records are appended to. Zeros are written ahead of its tail. So a full disk is detected
- * there and not in a commit, and a commit changes only blocks that exist, no metadata.
+ * The file that records are appended to. Its blocks are those of a spare file, or are filled with zeros ahead
+ * of its tail. So a full disk is detected there and not in a commit, and a commit changes no metadata.
  */
 export class JournalFile {
   readonly number: number;
@@ -103,6 +62,9 @@ export class JournalFile {
   readonly #file: DiskFile;
   #tail: number;
   #allocated: number;
+  readonly #expectedBytes: number;
+  /** Where the former contents of a reused file end. */
+  #remainsEnd: number;
   /** How much of the file before this one was used. */
   #earlierBytes = 0;
   /** The disk was full at the last attempt to allocate space. */
@@ -113,17 +75,15 @@ export class JournalFile {
   #retry: Timer | undefined;
   #closed = false;
 
-  constructor(
-    context: FileContext,
-    file: DiskFile,
-    at: { number: number; salt: number; tail: number; allocated: number },
-  ) {
+  constructor(context: FileContext, file: DiskFile, at: FileStart) {
     this.#context = context;
     this.#file = file;
     this.number = at.number;
     this.salt = at.salt;
     this.#tail = at.tail;
     this.#allocated = at.allocated;
+    this.#expectedBytes = at.expectedBytes;
+    this.#remainsEnd = at.isReused ? at.allocated : 0;
   }
 
   /**
@@ -159,6 +119,8 @@ export class JournalFile {
       salt: at.salt,
       tail: at.end,
       allocated,
+      expectedBytes: context.sizes.fileBytes,
+      isReused: false,
     });
     resumed.#lookAhead();
     return resumed;
@@ -173,6 +135,11 @@ export class JournalFile {
     return this.#allocated;
   }
 
+  /** Whether former contents of the file follow the tail. */
+  get hasRemains(): boolean {
+    return this.#tail < this.#remainsEnd;
+  }
+
   get #ahead(): number {
     return this.#allocated - this.#tail;
   }
@@ -182,8 +149,8 @@ export class JournalFile {
    * small. Little is allocated beyond the end of a complete file.
    */
   get #goal(): number {
-    const { firstStepBytes, stepBytes, fileBytes } = this.#context.sizes;
-    const wanted = Math.min(this.#earlierBytes + this.#tail, fileBytes - this.#tail);
+    const { firstStepBytes, stepBytes } = this.#context.sizes;
+    const wanted = Math.min(this.#earlierBytes + this.#tail, this.#expectedBytes - this.#tail);
     return Math.min(stepBytes, Math.max(firstStepBytes, wanted));
   }
 
@@ -207,7 +174,8 @@ export class JournalFile {
       // An allocation that was already running may have been for less, or may have met a full disk that has
       // space now.
       if (running !== undefined || bytes <= this.#ahead) continue;
-      if (await this.#context.space.releaseReserve()) continue;
+      const { spares, space } = this.#context;
+      if ((await spares.removeAll()) || (await space.releaseReserve())) continue;
       this.#rejected = true;
       throw new DiskFullError();
     }
@@ -322,6 +290,34 @@ export class JournalFile {
       this.#retry = undefined;
       this.#lookAhead();
     });
+  }
+
+  /**
+   * Leaves only zeros after the tail, durably. Recovery takes anything else for damage once a newer file
+   * exists. Appends may go on afterwards.
+   */
+  async cutOffRemains(): Promise<void> {
+    if (!this.hasRemains) return;
+    while (this.#extending !== undefined) await this.#extending;
+    // No space may be allocated meanwhile.
+    this.#extending = this.#cutAtNextBlock().finally(() => (this.#extending = undefined));
+    await this.#extending;
+    this.#remainsEnd = 0;
+    if (this.#starved) this.#retryLater();
+  }
+
+  /** Not at the tail, because the file would then look as if a newer one had followed (missing-files.ts). */
+  async #cutAtNextBlock(): Promise<void> {
+    let end = Math.ceil(this.#tail / BLOCK_BYTES) * BLOCK_BYTES;
+    try {
+      await this.#file.write([ZEROS.subarray(0, end - this.#tail)], this.#tail);
+    } catch (error) {
+      if (!isFull(error)) throw error;
+      end = this.#tail;
+    }
+    await this.#file.truncate(end);
+    await this.#file.datasync();
+    this.#allocated = end;
   }
 
   /** Completes the file: releases the space allocated ahead. */

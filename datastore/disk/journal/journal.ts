@@ -5,12 +5,14 @@ import { Checkpointer } from './checkpointer.ts';
 import { DiskSpace } from './disk-space.ts';
 import { journalFileId, journalPath } from './folder.ts';
 import { drawSalt, encodeRecord, RECORD_HEADER_BYTES, recordBytes } from './format.ts';
-import { JournalFile, prepareFile, type FileContext, type PreparedFile } from './journal-file.ts';
+import { JournalFile, type FileContext } from './journal-file.ts';
 import { checkForMissingFiles } from './missing-files.ts';
+import { prepareFile, type PreparedFile } from './prepared-file.ts';
 import { replay, type Replay } from './replay.ts';
 import { RetainedFiles } from './retained-files.ts';
 import { Rotations, type FileEnd } from './rotations.ts';
 import { defaultSizes, type JournalSizes } from './sizes.ts';
+import { SpareFiles } from './spare-files.ts';
 import {
   DiskFullError,
   type Address,
@@ -113,7 +115,8 @@ class DiskJournal implements Journal {
     this.#pending = new AppendQueue(this.#sizes.batchBytes);
     this.#lock = lock;
     this.#sequence = recovered.sequence;
-    this.#files = new RetainedFiles(host.disk, dir, recovered);
+    const spares = new SpareFiles(host.disk, this.#sizes.fileBytes);
+    this.#files = new RetainedFiles(host.disk, dir, recovered, spares);
     this.#scratch = Buffer.allocUnsafe(65_536);
     this.#space = new DiskSpace({
       disk: host.disk,
@@ -121,13 +124,14 @@ class DiskJournal implements Journal {
       log: options.log,
       dir,
       sizes: this.#sizes,
+      spares,
       state: machine,
       checkpointBytes: () => this.#files.checkpointBytes,
     });
     this.#completeAtBytes = this.#usualFileBytes;
     this.#rotations = new Rotations({
       signal: this.#abort.signal,
-      prepare: () => prepareFile(this.#context, this.#file.number + 1),
+      prepare: (isForCheckpoint) => this.#prepareNextFile(isForCheckpoint),
       rotate: (prepared) =>
         new Promise((resolve, reject) => {
           this.#rotation = { prepared, resolve, reject };
@@ -138,7 +142,8 @@ class DiskJournal implements Journal {
       ...{ host, dir, machine, log: options.log, observer: options.observer },
       ...{ sizes: this.#sizes, files: this.#files, space: this.#space, signal: this.#abort.signal },
       endFile: (when) => this.#rotations.endAt(when, () => this.#unusedEnd()),
-      completeFile: () => this.#rotations.endIf(() => !this.#files.isEmpty(this.#file.number)),
+      completeFile: () =>
+        this.#rotations.endIf(() => this.#file.hasRemains || !this.#files.isEmpty(this.#file.number)),
       diskBytes: () => this.stats.diskBytes,
       onFreed: () => {
         this.#file.lookForSpace();
@@ -151,6 +156,7 @@ class DiskJournal implements Journal {
       dir,
       sizes: this.#sizes,
       space: this.#space,
+      spares,
       onAllocated: (room) => {
         this.#logShortage();
         if (room !== 'plenty') this.#checkpointer.watchSpace();
@@ -167,7 +173,7 @@ class DiskJournal implements Journal {
     if (newest === undefined) {
       // After a quarantine the disk may be full, except for the reserve.
       await this.#space.makeRoomForCheckpoint();
-      const prepared = await prepareFile(this.#context, 1);
+      const prepared = await prepareFile(this.#context, 1, this.#sizes.fileBytes);
       this.#setFile(await prepared.commit(this.#sequence, drawSalt(this.#host.random)));
       return;
     }
@@ -235,6 +241,8 @@ class DiskJournal implements Journal {
     await this.#space.close();
     await this.#idle;
     try {
+      // After a rollback, an earlier release would warn of an unfinished write.
+      if (this.#fatal === undefined) await this.#file.cutOffRemains().catch(() => {});
       await this.#file.close();
     } finally {
       await this.#lock.unlock();
@@ -307,11 +315,18 @@ class DiskJournal implements Journal {
     return buffer;
   }
 
+  /** A checkpoint ends a file early. Zeros that were written beyond that point would be wasted. */
+  #prepareNextFile(isForCheckpoint: boolean): Promise<PreparedFile> {
+    const dueInBytes = isForCheckpoint ? Infinity : this.#checkpointer.dueInBytes;
+    return prepareFile(this.#context, this.#file.number + 1, Math.min(this.#sizes.fileBytes, dueInBytes));
+  }
+
   /** Changes to a new file. Runs between writes, so all records of the old file are durable. */
   async #rotate({ prepared, resolve, reject }: Rotation): Promise<void> {
     const old = this.#file;
     const end = { number: old.number, sequence: this.#sequence };
     try {
+      await old.cutOffRemains();
       this.#setFile(await prepared.commit(this.#sequence, drawSalt(this.#host.random)));
       this.#file.follow(old);
       await old.seal();

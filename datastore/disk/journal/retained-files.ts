@@ -1,8 +1,17 @@
 import type { Disk } from '../../host/host.ts';
-import { journalFileId, pathOfFile, readFolder, recordFileId, snapshotPath } from './folder.ts';
+import { unlessMissing } from './errors.ts';
+import {
+  isJournalFile,
+  journalFileId,
+  pathOfFile,
+  readFolder,
+  recordFileId,
+  snapshotPath,
+} from './folder.ts';
 import type { JournalFile } from './journal-file.ts';
 import { RecordFileWriter } from './record-file.ts';
 import type { Replay } from './replay.ts';
+import type { SpareFiles } from './spare-files.ts';
 import type { FileId, JournalStats, RecordFile } from './types.ts';
 
 interface FileStats {
@@ -13,11 +22,12 @@ interface FileStats {
 
 /**
  * The files that recovery needs: the newest checkpoint, the older files in which it has records, and the
- * journal files after it. All others are removed.
+ * journal files after it. All others are removed, or become spares.
  */
 export class RetainedFiles {
   /** The sizes of the journal files and record files that nothing is appended to. */
   readonly complete: Map<FileId, number>;
+  readonly spares: SpareFiles;
   readonly #disk: Disk;
   readonly #dir: string;
   /** The journal files after the checkpoint, by number. */
@@ -28,7 +38,8 @@ export class RetainedFiles {
   #checkpointBytes: number;
   #lastRecordFile: number;
 
-  constructor(disk: Disk, dir: string, recovered: Replay) {
+  constructor(disk: Disk, dir: string, recovered: Replay, spares: SpareFiles) {
+    this.spares = spares;
     this.#disk = disk;
     this.#dir = dir;
     this.#checkpointNumber = recovered.checkpoint;
@@ -58,7 +69,7 @@ export class RetainedFiles {
 
   /** @param current the file that is written to */
   stats(current: JournalFile): JournalStats {
-    let diskBytes = this.#checkpointBytes + current.allocatedBytes;
+    let diskBytes = this.#checkpointBytes + current.allocatedBytes + this.spares.bytes;
     let entries = 0;
     for (const bytes of this.complete.values()) diskBytes += bytes;
     for (const file of this.#journals.values()) entries += file.entries;
@@ -103,16 +114,22 @@ export class RetainedFiles {
   /**
    * Replaces the checkpoint by a newer one, which is durable, and removes the files that it does not need.
    */
-  async adopt(number: number, bytes: number, unneeded: readonly FileId[]): Promise<void> {
+  async adopt(
+    number: number,
+    bytes: number,
+    unneeded: readonly FileId[],
+    keepsSpares: boolean,
+  ): Promise<void> {
     this.#checkpointNumber = number;
     this.#checkpointBytes = bytes;
     for (const file of this.#journals.keys()) if (file <= number) this.#journals.delete(file);
     // A checkpoint that has failed at its very end may have left its file, too.
     await this.#removeReplaced((await readFolder(this.#disk, this.#dir)).snapshots);
     for (const file of unneeded) {
-      await this.#disk.remove(pathOfFile(this.#dir, file)).catch((error: NodeJS.ErrnoException) => {
-        if (error.code !== 'ENOENT') throw error;
-      });
+      const path = pathOfFile(this.#dir, file);
+      if (keepsSpares && isJournalFile(file))
+        await unlessMissing(this.spares.keepOrRemove(path, this.complete.get(file)!));
+      else await unlessMissing(this.#disk.remove(path));
       this.complete.delete(file);
     }
   }

@@ -1,5 +1,5 @@
 /** The changes to a new journal file. Each is prepared while appends go on, and made between two writes. */
-import type { PreparedFile } from './journal-file.ts';
+import type { PreparedFile } from './prepared-file.ts';
 
 /** Where a journal file has ended. */
 export interface FileEnd {
@@ -14,7 +14,7 @@ export type When = (cut: () => void) => Promise<void>;
 export interface RotationParts {
   /** Aborted when the journal closes or fails. */
   readonly signal: AbortSignal;
-  prepare(): Promise<PreparedFile>;
+  prepare(isForCheckpoint: boolean): Promise<PreparedFile>;
   /** Changes to the file before the next write. */
   rotate(prepared: PreparedFile): Promise<FileEnd>;
 }
@@ -37,7 +37,10 @@ export class Rotations {
     return this.#enqueue(async () => isNeeded() && (await this.#end((cut) => Promise.resolve(cut()))));
   }
 
-  /** @param sameEnd asked at the cut. If it returns an end that will do, the current file goes on */
+  /**
+   * Ends the current file for a checkpoint.
+   * @param sameEnd asked at the cut. If it returns an end that will do, the current file goes on
+   */
   endAt(when: When, sameEnd: () => FileEnd | null): Promise<FileEnd> {
     return this.#enqueue(() => this.#end(when, sameEnd));
   }
@@ -48,15 +51,15 @@ export class Rotations {
     return done;
   }
 
-  async #end(when: When, sameEnd = (): FileEnd | null => null): Promise<FileEnd> {
+  async #end(when: When, sameEnd?: () => FileEnd | null): Promise<FileEnd> {
     const { signal, prepare, rotate } = this.#parts;
     signal.throwIfAborted();
-    const prepared = await prepare();
+    const prepared = await prepare(sameEnd !== undefined);
     const { promise, resolve, reject } = Promise.withResolvers<FileEnd>();
     let isUsed = false;
     const cut = (): void => {
       if (signal.aborted) return;
-      const end = sameEnd();
+      const end = sameEnd?.() ?? null;
       isUsed = end === null;
       resolve(end ?? rotate(prepared));
     };

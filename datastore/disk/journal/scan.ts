@@ -21,6 +21,8 @@ import {
 } from './format.ts';
 import type { WindowedReader } from './windowed-reader.ts';
 
+const NO_HEADER = 'the CRC of the record header is wrong';
+
 export interface ScanResult {
   /** The offset of the next record. */
   readonly end: number;
@@ -70,7 +72,7 @@ export async function scanFile(
     fault = 'the record header is incomplete';
     if (bytes.length < RECORD_HEADER_BYTES) break;
     const record = decodeRecordHeader(bytes, 0, header.salt);
-    fault = 'the CRC of the record header is wrong';
+    fault = NO_HEADER;
     if (record === null) break;
     if (record.version > VERSION) throw new NewerVersionError(path, at, record.version, VERSION);
     if (record.sequence !== sequence)
@@ -103,7 +105,9 @@ export async function scanFile(
   if (typeof rest === 'number')
     throw new DamagedError(path, at, `${fault}, but a later record follows at offset ${rest}`);
   if (!isNewest) throw new DamagedError(path, at, `${fault}, and a newer file follows`);
-  return { end: at, sequence, entries: entryCount, torn: fault };
+  const areFormerContents =
+    header.isReused && (fault === NO_HEADER || reader.size - at < RECORD_HEADER_BYTES);
+  return { end: at, sequence, entries: entryCount, torn: areFormerContents ? undefined : fault };
 }
 
 /**
@@ -131,6 +135,8 @@ async function inspectRest(
 ): Promise<'zeros' | 'torn' | number> {
   const step = 65_536;
   const zeros = Buffer.alloc(step + RECORD_HEADER_BYTES);
+  // Among the megabytes of a reused file, a CRC alone would now and then be right by chance.
+  const sequenceMax = sequence + reader.size / RECORD_HEADER_BYTES;
   let found: 'zeros' | 'torn' = 'zeros';
   for (let from = at; from < reader.size; from += step) {
     // Windows overlap by the size of a header, so that none is missed at a border.
@@ -138,9 +144,9 @@ async function inspectRest(
     if (bytes.equals(zeros.subarray(0, bytes.length))) continue;
     found = 'torn';
     for (let i = 0; i + RECORD_HEADER_BYTES <= bytes.length; i += ALIGN) {
-      if (readSequence(bytes, i + 8) <= sequence) continue;
-      const record = decodeRecordHeader(bytes, i, salt);
-      if (record !== null && record.sequence > sequence) return from + i;
+      const candidate = readSequence(bytes, i + 8);
+      if (candidate > sequence && candidate <= sequenceMax && decodeRecordHeader(bytes, i, salt) !== null)
+        return from + i;
     }
     await pause();
   }

@@ -228,7 +228,9 @@ export class Files {
     if (cause !== undefined && code !== 'EIO' && code !== 'ENOENT') throw cause as Error;
     const reason = code === undefined ? 'the CRC of a record is wrong' : `a record cannot be read (${code})`;
     const error = new DamagedError(pathOfFile(this.#options.dir, file), offset, reason);
-    if (this.#isClosed || this.isDamaged({ file, offset })) return error;
+    // A file that was forgotten during the read may have been written again since.
+    const isForgotten = cause === undefined && !this.#readers.has(file);
+    if (this.#isClosed || isForgotten || this.isDamaged({ file, offset })) return error;
     this.damaged.set(file, (this.damaged.get(file) ?? new Set<number>()).add(offset));
     this.#options.onDamage?.(error);
     return error;
