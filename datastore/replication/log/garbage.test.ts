@@ -43,12 +43,14 @@ beforeEach(() => {
 });
 
 describe('the owner of a log rewrites', () => {
-  test('nothing until two thirds are garbage while it grows fast, and the rest a few seconds later', () => {
+  test('nothing until two thirds are garbage while it grows fast, and the rest little by little afterwards', () => {
     const segments = [1, 2, 3, 4, 5, 6].map(() => segment(10_000));
     for (const records of segments) supersede(records.slice(0, 42));
     expect(doc.garbage.due).toBe(false);
     for (let second = 0; second < 3; second++) doc.garbage.tick();
-    expect(doc.garbage.due).toBe(true);
+    expect(doc.garbage.take(Infinity, Infinity)).toHaveLength(1);
+    for (let second = 3; second < limits.busy_ticks; second++) doc.garbage.tick();
+    expect(doc.garbage.take(Infinity, Infinity)).toHaveLength(5);
   });
 
   test('nothing until more than a third is garbage', () => {

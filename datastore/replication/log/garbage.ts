@@ -12,7 +12,8 @@
  * the traffic.
  *
  * While a large log grows fast, two thirds may be garbage, up to `busy_garbage_bytes`. Each copy goes to every
- * peer and disk, and under the traffic of Kubernetes this saves about two in three of them.
+ * peer and disk, and under the traffic of Kubernetes this saves about two in three of them. That allowance
+ * fades when the load ends, or each lull would copy the whole log at once.
  *
  * Segments are rewritten in pieces, from the beginning. Rewriting a whole segment in one transaction blocked
  * all replicas for 30 ms at the same moment (docs/decisions/0010-logs.md).
@@ -44,11 +45,14 @@ export class Garbage implements SegmentObserver {
   #shrinking = { from: 0, to: 0, ticks: 0 };
   /** The cost of the segments that were sealed lately. It fades with each tick. */
   #recentCost = 0;
+  /** The ticks until the allowance of a busy log has faded. */
+  #busyTicks = 0;
 
   /** Nothing more is appended to the segment: it may be rewritten from now on. */
   seal(segment: Segment): void {
     if (segment.sealed) return;
     this.#recentCost = Math.min(this.#recentCost + segment.cost, 2 * limits.busy_log_bytes);
+    if (this.#recentCost > limits.busy_log_bytes) this.#busyTicks = limits.busy_ticks;
     this.#cost += segment.cost;
     this.#liveCost += segment.liveCost;
     segment.rank = rankOf(segment);
@@ -80,7 +84,8 @@ export class Garbage implements SegmentObserver {
 
   /** Call it once a second. */
   tick(): void {
-    this.#recentCost *= 3 / 4;
+    this.#recentCost *= 15 / 16;
+    if (this.#busyTicks > 0) this.#busyTicks--;
     const live = this.#liveCost;
     const { from, to } = this.#shrinking;
     if (live < 0.999 * to) this.#shrinking = { from, to: live, ticks: 0 };
@@ -125,8 +130,8 @@ export class Garbage implements SegmentObserver {
   /** True if more than a third is garbage, not counting what has been taken for rewriting. */
   #isTooMuch({ cost, liveCost }: Costs): boolean {
     const garbage = this.#cost - this.#liveCost - (cost - liveCost);
-    const isBusy = Math.min(this.#recentCost, this.#liveCost) > limits.busy_log_bytes;
-    if (isBusy && garbage <= Math.min(2 * this.#liveCost, limits.busy_garbage_bytes)) return false;
+    const busyShare = this.#liveCost > limits.busy_log_bytes ? this.#busyTicks / limits.busy_ticks : 0;
+    if (garbage <= busyShare * Math.min(2 * this.#liveCost, limits.busy_garbage_bytes)) return false;
     const live = this.isShrinking ? this.#shrinking.from : this.#liveCost;
     return 2 * (this.#liveCost + garbage) > 3 * live;
   }
