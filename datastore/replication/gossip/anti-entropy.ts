@@ -10,7 +10,8 @@
  *
  * A response repeats the pushed frames that are still on their way. With one request after another, a queue
  * would never shrink again on a link that is more than half used. So after a slow response, the replica waits
- * for such frames instead of requesting them.
+ * for such frames instead of requesting them. While frames stream in, it also asks less often, because
+ * writers wait for each response that has any. It still asks, since a request also compares the digests.
  */
 import type { Clock, Random, Timer } from '../../host/host.ts';
 import { limits } from '../../base/limits.ts';
@@ -39,11 +40,17 @@ export class AntiEntropy implements PullQueue {
       const logs = links.map(({ session }) => session.hello!.log);
       const due = links.filter(({ pull, deferred }) => pull.isDue(logs, deferred.occupied));
       const pull = due[Math.floor(this.#random.float() * due.length)]?.pull;
-      // It is enough that one link is resting: all of them may share one slow line.
-      const isResting = links.some((link) => link.pull.isResting);
-      if (pull !== undefined && !(isResting && this.wouldRepeat(pull))) pull.request();
+      if (pull !== undefined && !(this.#isCostly(pull, links) && this.wouldRepeat(pull))) pull.request();
       this.run();
     });
+  }
+
+  #isCostly(pull: Pull, links: readonly ActiveLink[]): boolean {
+    // It is enough that one link is resting: all of them may share one slow line.
+    if (links.some((link) => link.pull.isResting)) return true;
+    const nowMs = this.#clock.monotonicMs();
+    const isStreaming = links.some(({ session }) => nowMs - session.dataMs < limits.link_streaming_ms);
+    return isStreaming && nowMs - pull.startedMs < limits.anti_entropy_streaming_ms;
   }
 
   /**

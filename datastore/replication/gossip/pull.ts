@@ -125,6 +125,11 @@ export class Pull {
     return this.#session.answeredMs === -Infinity || this.#stats.rttMs >= limits.slow_link_ms;
   }
 
+  /** When the last request was sent; monotonic. */
+  get startedMs(): number {
+    return this.#startedMs;
+  }
+
   get isMetered(): boolean {
     return this.#session.metered !== null;
   }

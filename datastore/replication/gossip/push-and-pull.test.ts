@@ -63,6 +63,21 @@ test('a write that a client waits for is acknowledged at once, even if it had to
   await cluster.stop();
 });
 
+test('while frames stream in, a replica compares vectors once a minute, and soon afterwards', async () => {
+  const cluster = new GossipCluster(smallReplicas, 5, 2);
+  const [a, b] = await cluster.startAll();
+  await cluster.clock.run(1_000);
+  const pulls = () => b!.gossip.stats()[0]!.pulls;
+  const before = pulls();
+  for (let tenth = 0; tenth < 800; tenth++) {
+    a!.replica.put('k', `${tenth}`);
+    await cluster.clock.run(100);
+  }
+  expect(pulls() - before).toBe(1);
+  await cluster.clock.until(() => pulls() - before === 2, 2 * limits.anti_entropy_ms);
+  await cluster.stop();
+});
+
 /** `warnings` are those that `b` logs. */
 async function twoLinkedReplicas() {
   const warnings: string[] = [];
