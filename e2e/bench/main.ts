@@ -27,6 +27,7 @@ import { lists } from './figures/lists.ts';
 import { publish } from './figures/pages.ts';
 import type { Findings, Part } from './figures/part.ts';
 import { partition } from './figures/partition.ts';
+import { podLists } from './figures/pod-lists.ts';
 import { replicas } from './figures/replicas.ts';
 import { sizes } from './figures/sizes.ts';
 import { throughput, THROUGHPUT_STEPS } from './figures/throughput.ts';
@@ -44,6 +45,7 @@ interface Entry {
 const PARTS: Readonly<Record<string, Entry>> = {
   heartbeats: { run: heartbeats, isIdle: true },
   traffic: { run: traffic, steps: TRAFFIC_STEPS },
+  'pod-lists': { run: podLists },
   group: { run: group },
   'group-size': { run: groupSize },
   'group-far': { run: groupFar },
