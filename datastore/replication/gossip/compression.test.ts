@@ -17,7 +17,7 @@ const random = new SimRandom(1);
 const frames = (frame: Uint8Array): Uint8Array =>
   encodeMessage({ type: 'frames', ackWanted: false, frames: [frame] });
 
-async function linked({ peerCompresses = true } = {}) {
+async function linked({ compresses = true, peerCompresses = true, peers = 1 } = {}) {
   const clock = new SimClock();
   const received: Uint8Array[] = [];
   const closed: (CloseReason | null)[] = [];
@@ -25,9 +25,9 @@ async function linked({ peerCompresses = true } = {}) {
     idleLink({ send: (bytes): void => clock.soon(() => links[1 - i]!.onMessage(bytes)) }),
   );
   const [sender, receiver] = links.map((link, i) => {
-    const mine = hello({ versionMax: WIRE_VERSION, compresses: i === 0 || peerCompresses });
+    const mine = hello({ versionMax: WIRE_VERSION, compresses: i === 0 ? compresses : peerCompresses });
     const session = new Session(link, false, mine, clock, new IncompleteMessages(), {
-      hello: (own) => own.accept(emptyStats('peer'), () => 1),
+      hello: (own) => own.accept(emptyStats('peer'), () => peers),
       message: (_own, message) => void (message.type === 'frames' && received.push(...message.frames)),
       closed: (_own, reason) => void closed.push(reason),
       config() {},
@@ -82,6 +82,16 @@ test.each(['protobuf v1 Secret', 'json v1 Secret'])(
     expect(await send(password)).toBeGreaterThan(1_000);
   },
 );
+
+test.each([
+  ['a Secret', corpus().get('protobuf v1 Secret')!, true],
+  ['any value without --peer-compression', new Uint8Array(0), false],
+])('in a large cluster, %s is not packed with the message before', async (_what, start, compresses) => {
+  const { send } = await linked({ compresses, peers: 9 });
+  const value = Buffer.concat([start, random.bytes(600)]);
+  await send(value);
+  expect(await send(value)).toBeGreaterThan(value.length);
+});
 
 test('a peer that does not offer compression gets plain messages', async () => {
   const { send } = await linked({ peerCompresses: false });

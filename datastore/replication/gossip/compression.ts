@@ -23,11 +23,13 @@ const SECRET_MARKS = [
   '\x12UserChangePassword',
 ].map((text) => Buffer.from(text));
 
-export function isCompressible({ buffer, byteOffset, length }: Uint8Array): boolean {
-  if (length < limits.compressed_bytes_min) return false;
+export function hasSecret({ buffer, byteOffset, length }: Uint8Array): boolean {
   const bytes = Buffer.from(buffer, byteOffset, length);
-  return !SECRET_MARKS.some((mark) => bytes.includes(mark));
+  return SECRET_MARKS.some((mark) => bytes.includes(mark));
 }
+
+export const isCompressible = (message: Uint8Array): boolean =>
+  message.length >= limits.compressed_bytes_min && !hasSecret(message);
 
 /** Room for the longest message that is not sent in parts, even if compression makes it longer. */
 const scratch = new Uint8Array(2 * limits.part_bytes + 4_096);

@@ -39,7 +39,7 @@ export interface Hello {
   /** --group. Absent or empty: none. */
   readonly group?: string;
   /** --peer-compression. */
-  readonly compresses?: boolean;
+  readonly compresses?: boolean | undefined;
 }
 
 const MAGIC = Uint8Array.of(0x45, 0x64, 0x53, 0x74);

@@ -50,7 +50,7 @@ export interface GossipOptions {
   /** Which links are metered. Default: none, unless the peer says so. */
   readonly peerBandwidths?: readonly PeerBandwidth[];
   /** Offer peers to compress the links (compression.ts). */
-  readonly compresses?: boolean;
+  readonly compresses?: boolean | undefined;
   /** Makes a file for a long anti-entropy response. Default: it stays in memory. */
   readonly createSpool?: () => Spool;
   /** The memory for one anti-entropy response. Default: no limit. */

@@ -27,7 +27,7 @@ export class OwnHello {
       startedWallMs: this.#startedWallMs,
       configNumber: replica.configNumber,
       state,
-      compresses: this.#options.compresses ?? false,
+      compresses: this.#options.compresses,
       group: this.#options.group ?? '',
       proof: new Uint8Array(0),
       continuedLog: membership?.continuedLog() ?? null,

@@ -5,6 +5,7 @@
  */
 import { deflateRawSync, inflateRawSync } from 'node:zlib';
 import { limits } from '../../base/limits.ts';
+import { hasSecret } from './compression.ts';
 import { PACKABLE } from './wire.ts';
 import type { Message } from './message.ts';
 
@@ -23,11 +24,12 @@ export class Packing {
   readonly #sent = new Map<number, Uint8Array>();
   readonly #received = new Map<number, Uint8Array>();
 
-  /** @returns null if a message of this type or length is sent as it is */
+  /** @returns null if the message is sent as it is, because of its type, its length or a secret */
   pack(message: Uint8Array): Packed | null {
     const of = message[0]!;
     if (!PACKABLE.has(of) || message.length < limits.packed_bytes_min || message.length > limits.packed_bytes)
       return null;
+    if (!results.has(message) && hasSecret(message)) return null;
     const dictionary = this.#sent.get(of);
     this.#sent.set(of, message);
     const known = results.get(message);

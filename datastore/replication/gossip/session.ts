@@ -254,7 +254,7 @@ export class Session {
       );
     // In a small cluster it would not be worth the time.
     const packs = this.#peers() >= limits.packing_peers && (this.hello?.versionMax ?? 0) >= PACKED_VERSION;
-    const packed = packs ? this.#packing.pack(bytes) : null;
+    const packed = packs && this.#mine.compresses !== false ? this.#packing.pack(bytes) : null;
     if (packed !== null) bytes = encodeMessage(packed);
     this.#output.send(partsOf(bytes, limits.part_bytes), bytes.length);
   }

@@ -366,7 +366,7 @@ export class Replication implements Service {
       onConverged: (seconds) => settings.onConverged?.(seconds),
       linearizableReads: settings.linearizableReads ?? 'local',
       peerBandwidths: settings.peerBandwidths ?? [],
-      compresses: settings.peerCompression ?? false,
+      compresses: settings.peerCompression,
       ackWanted: (settings.writeAcks ?? 1) > 1,
     });
   }

@@ -48,7 +48,8 @@ export function settingsOf(config: NodeConfig, options: SimOptions, joining: boo
     localKeys: options.localKeys,
     quotaBytes: options.quotaBytes,
     peerBandwidths: options.peerBandwidths,
-    peerCompression: options.peerCompression,
+    // An explicit false would also turn off the packing of large clusters.
+    ...(options.peerCompression && { peerCompression: true }),
   };
   return settings as Settings;
 }
