@@ -148,9 +148,9 @@ export const gossipLimits = {
   relay_ms: 5_000,
   /** Interval of anti-entropy with a random peer. */
   anti_entropy_ms: 5_000,
-  /** … and with each peer, while data arrives with shorter pauses than `link_streaming_ms`. */
+  /** … and with each peer, while `streaming_frames` arrive in each of those intervals. */
   anti_entropy_streaming_ms: 60_000,
-  link_streaming_ms: 200,
+  streaming_frames: 50,
   /** Shortest interval between two pulls from the same peer. */
   pull_interval_ms: 50,
   /**

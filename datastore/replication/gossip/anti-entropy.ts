@@ -27,6 +27,8 @@ export class AntiEntropy implements PullQueue {
   /** The pulls that others wait for, each with the timer that checks its progress. */
   readonly #running = new Map<Pull, Timer>();
   #background: Timer | null = null;
+  /** How many frames the peers had pushed at the last turn in the background. */
+  #framesSeen = 0;
 
   constructor(clock: Clock, random: Random, links: () => readonly ActiveLink[]) {
     this.#clock = clock;
@@ -46,11 +48,12 @@ export class AntiEntropy implements PullQueue {
   }
 
   #isCostly(pull: Pull, links: readonly ActiveLink[]): boolean {
+    const frames = links.reduce((sum, { session }) => sum + session.stats!.framesReceived, 0);
+    const isStreaming = frames - this.#framesSeen >= limits.streaming_frames;
+    this.#framesSeen = frames;
+    const isRecent = this.#clock.monotonicMs() - pull.startedMs < limits.anti_entropy_streaming_ms;
     // It is enough that one link is resting: all of them may share one slow line.
-    if (links.some((link) => link.pull.isResting)) return true;
-    const nowMs = this.#clock.monotonicMs();
-    const isStreaming = links.some(({ session }) => nowMs - session.dataMs < limits.link_streaming_ms);
-    return isStreaming && nowMs - pull.startedMs < limits.anti_entropy_streaming_ms;
+    return (isStreaming && isRecent) || links.some((link) => link.pull.isResting);
   }
 
   /**

@@ -69,12 +69,12 @@ test('while frames stream in, a replica compares vectors once a minute, and soon
   await cluster.clock.run(1_000);
   const pulls = () => b!.gossip.stats()[0]!.pulls;
   const before = pulls();
-  for (let tenth = 0; tenth < 800; tenth++) {
-    a!.replica.put('k', `${tenth}`);
-    await cluster.clock.run(100);
+  for (let i = 0; i < 2_000; i++) {
+    a!.replica.put('k', `${i}`);
+    await cluster.clock.run(40);
   }
   expect(pulls() - before).toBe(1);
-  await cluster.clock.until(() => pulls() - before === 2, 2 * limits.anti_entropy_ms);
+  await cluster.clock.until(() => pulls() - before === 2, 3 * limits.anti_entropy_ms);
   await cluster.stop();
 });
 
