@@ -105,7 +105,8 @@ class NodeFile implements DiskFile {
   writeDurable(chunks: readonly Uint8Array[], position: number): Promise<void> {
     if (this.#durableDescriptor >= 0) {
       const written = writeAll(this.#durableDescriptor, chunks, position);
-      if (otherProcessor && chunks.length === 1 && chunks[0]!.length <= AWAKE_BYTES) this.#stayAwake(written);
+      const bytes = chunks.reduce((sum, chunk) => sum + chunk.length, 0);
+      if (otherProcessor && bytes <= AWAKE_BYTES) this.#stayAwake(written);
       return written;
     }
     return this.#openDurable().then((descriptor) => writeAll(descriptor, chunks, position));

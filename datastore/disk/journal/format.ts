@@ -28,8 +28,8 @@
  *
  * The rest of the file is zeros, allocated ahead. A record is written only when the one before it is durable.
  * So bytes after the last valid record are an unfinished write, which was never acknowledged, unless a record
- * header with a higher sequence number follows them: then they are damage. In a reused file, the rest has its
- * former contents instead of zeros. They are cut off before the next file is begun.
+ * header with a higher sequence number follows them: then they are damage. In a reused file, each write ends
+ * with 32 zeros, and the former contents follow. They are cut off before the next file is begun.
  *
  * In a record file, records of the logs follow each other without anything between them. Only a checkpoint
  * knows where they begin, and their CRCs. Salt and sequence number are zero.
@@ -48,6 +48,8 @@ export const VERSION = 1;
 export const SNAPSHOT_VERSION = 2;
 export const FILE_HEADER_BYTES = 64;
 export const RECORD_HEADER_BYTES = 32;
+/** Stands in a reused file where the next record will begin. */
+export const END_MARK = new Uint8Array(RECORD_HEADER_BYTES);
 export const CHUNK_HEADER_BYTES = 8;
 export const TRAILER_BYTES = CHUNK_HEADER_BYTES + 16;
 export const TRAILER_LENGTH = 0xffff_ffff;

@@ -3,6 +3,7 @@ import type { Clock, Disk, DiskFile, Timer } from '../../host/host.ts';
 import type { DiskSpace, Room } from './disk-space.ts';
 import { isFull } from './errors.ts';
 import { journalPath } from './folder.ts';
+import { END_MARK } from './format.ts';
 import type { JournalSizes } from './sizes.ts';
 import type { SpareFiles } from './spare-files.ts';
 import { DiskFullError } from './types.ts';
@@ -187,8 +188,10 @@ export class JournalFile {
    *   not in the file. Any other error is fatal.
    */
   async append(record: Uint8Array): Promise<void> {
+    const remainsBytes = this.#remainsEnd - this.#tail - record.length;
+    const chunks = remainsBytes > 0 ? [record, END_MARK.subarray(0, remainsBytes)] : [record];
     try {
-      await this.#file.writeDurable([record], this.#tail);
+      await this.#file.writeDurable(chunks, this.#tail);
     } catch (error) {
       if (!isFull(error)) throw error;
       this.#starved = true;

@@ -2,7 +2,7 @@
 import type { DiskFile } from '../../host/host.ts';
 import { isFull, unlessMissing } from './errors.ts';
 import { journalPath, temporaryPath } from './folder.ts';
-import { FILE_HEADER_BYTES, Magic, VERSION, encodeFileHeader } from './format.ts';
+import { END_MARK, FILE_HEADER_BYTES, Magic, VERSION, encodeFileHeader } from './format.ts';
 import {
   BLOCK_BYTES,
   fillWithZeros,
@@ -56,7 +56,7 @@ export async function prepareFile(
     async commit(sequence, salt) {
       await orFull(async () => {
         const header = { version: VERSION, salt, number, sequence, isReused };
-        await file.writeDurable([encodeFileHeader(Magic.journal, header)], 0);
+        await file.writeDurable([encodeFileHeader(Magic.journal, header), END_MARK], 0);
         await disk.rename(temporary, path);
       });
       await disk.syncDir(dir);

@@ -21,8 +21,6 @@ import {
 } from './format.ts';
 import type { WindowedReader } from './windowed-reader.ts';
 
-const NO_HEADER = 'the CRC of the record header is wrong';
-
 export interface ScanResult {
   /** The offset of the next record. */
   readonly end: number;
@@ -72,7 +70,7 @@ export async function scanFile(
     fault = 'the record header is incomplete';
     if (bytes.length < RECORD_HEADER_BYTES) break;
     const record = decodeRecordHeader(bytes, 0, header.salt);
-    fault = NO_HEADER;
+    fault = 'the CRC of the record header is wrong';
     if (record === null) break;
     if (record.version > VERSION) throw new NewerVersionError(path, at, record.version, VERSION);
     if (record.sequence !== sequence)
@@ -105,9 +103,9 @@ export async function scanFile(
   if (typeof rest === 'number')
     throw new DamagedError(path, at, `${fault}, but a later record follows at offset ${rest}`);
   if (!isNewest) throw new DamagedError(path, at, `${fault}, and a newer file follows`);
-  const areFormerContents =
-    header.isReused && (fault === NO_HEADER || reader.size - at < RECORD_HEADER_BYTES);
-  return { end: at, sequence, entries: entryCount, torn: areFormerContents ? undefined : fault };
+  const isMarkedEnd =
+    header.isReused && (await reader.read(at, RECORD_HEADER_BYTES)).every((byte) => byte === 0);
+  return { end: at, sequence, entries: entryCount, torn: isMarkedEnd ? undefined : fault };
 }
 
 /**

@@ -84,6 +84,18 @@ test('damage in a reused file is not taken for its end', async () => {
   await expect(world.recovered()).rejects.toThrow(DamagedError);
 });
 
+test('a garbled last record of a reused file causes a warning', async () => {
+  const { world, journal, filesWith } = await journalInReusedFile();
+  await journal.append([entry('last')]);
+  await journal.close();
+  const [path] = filesWith('last');
+  world.disk.poke(path, Buffer.from(world.disk.peek(path)).fill(7, 64, 68));
+  const warnings = [];
+  const next = await world.open({ log: { ...silent, warn: (message) => warnings.push(message) } });
+  expect(warnings).toEqual(['dropped an unfinished write at the end of the journal']);
+  await next.journal.close();
+});
+
 test('spares make room when the disk fills up', async () => {
   const { world, journal, filesWith } = await journalInReusedFile();
   world.disk.options.capacityBytes = world.disk.usedBytes;

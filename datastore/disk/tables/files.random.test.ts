@@ -60,7 +60,7 @@ test.each([1, 2, 3])(
     const archive = new MemoryDisk({ random });
     const keep = (path: string): void =>
       void (path.endsWith('.journal') && archive.poke(path, disk.peek(path)));
-    disk.options.fault = ({ kind, path }) => void (kind === 'remove' && keep(path));
+    disk.options.fault = ({ kind, path }) => void (['remove', 'rename'].includes(kind) && keep(path));
     for (let life = 0; life < 3; life++) {
       const store = await wait(openOnFiles(world));
       await wait(write(store, random, new Map(), 60));

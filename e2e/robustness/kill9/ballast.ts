@@ -55,7 +55,13 @@ export class FilesSeen {
     const names = readdirSync(dataDir);
     for (const name of names) this.#names.add(name);
     const checkpoints = names.filter((name) => name.endsWith('.snapshot'));
-    if (checkpoints.length > 1 || names.some((name) => /^\d.*\.tmp$/.test(name))) this.interruptions++;
+    const newest = Math.max(
+      ...names.filter((name) => name.endsWith('.journal')).map((name) => parseInt(name)),
+    );
+    // A temporary journal file with an older number is a spare.
+    const isUnfinished = (name: string): boolean =>
+      name.endsWith('.snapshot.tmp') || (name.endsWith('.journal.tmp') && parseInt(name) > newest);
+    if (checkpoints.length > 1 || names.some(isUnfinished)) this.interruptions++;
   }
 
   count(kind: 'journal' | 'snapshot' | 'records'): number {

@@ -14,6 +14,15 @@ async function dataFiles(disk: MemoryDisk): Promise<{ here: string[]; aside: str
   return { here, aside };
 }
 
+test('a quarantine frees the space of spare journal files', async () => {
+  const disk = new MemoryDisk({ random: new SimRandom(1) });
+  await disk.makeDir('data');
+  for (const name of [...FILES, '0000000000000000.journal.tmp'])
+    disk.poke(`data/${name}`, new Uint8Array(100));
+  await quarantineDataDir(disk, 'data', []);
+  expect(disk.usedBytes).toBe(100 * FILES.length);
+});
+
 test('after a crash at any step of a quarantine, the next start finds all files moved or none', async () => {
   const all = [...FILES].sort();
   let calls = Infinity;

@@ -12,7 +12,7 @@ import { limits } from '../../../base/limits.ts';
 import type { Disk } from '../../../host/host.ts';
 import { RESERVE_FILE } from '../../../disk/journal/disk-space.ts';
 import { isFull } from '../../../disk/journal/errors.ts';
-import { belongsToJournal } from '../../../disk/journal/folder.ts';
+import { belongsToJournal, readFolder } from '../../../disk/journal/folder.ts';
 import { isJoinMarker } from '../join-cluster.ts';
 import { createMarker } from '../marker-file.ts';
 
@@ -143,6 +143,8 @@ async function savePeerURLs(disk: Disk, path: string, peerURLs: readonly string[
 }
 
 async function move(disk: Disk, dataDir: string, target: string): Promise<void> {
+  // Spare and unfinished files have nothing to salvage, and the new data may need their space.
+  for (const name of (await readFolder(disk, dataDir)).temporary) await disk.remove(join(dataDir, name));
   for (const name of await disk.list(dataDir))
     if (isDataFile(name)) await disk.rename(join(dataDir, name), join(target, name));
   await disk.syncDir(target);
