@@ -34,8 +34,8 @@ async function measure(start: StartStore, { scaled }: BenchOptions): Promise<Day
   await workload.inRealTime(seconds);
   const after = await counters();
   const grown = (name: keyof typeof after): number => after[name] - before[name];
-  // EdgeStore fills its journal with zeros in steps, of which the sample has one or none. In the long run it
-  // writes one zero for each byte of the journal, so those count instead.
+  // EdgeStore fills its journal with zeros in steps, of which the sample has one or none. Until it has old
+  // files to reuse, it writes one zero for each byte of the journal, so those count instead.
   const bytes = grown('bytes') + (start === etcd ? 0 : grown('journal') - Math.max(0, grown('used')));
   return {
     gigabytes: (bytes / 1e9) * (DAY_S / seconds),

@@ -9,18 +9,20 @@ import { comparisonTable, figure } from './pages.ts';
 import type { BenchOptions, Findings } from './part.ts';
 
 const POD_COUNTS = [10_000, 100_000];
+/** As kubectl asks, and as an apiserver that fills its cache. */
+const PAGE_SIZES = [500, 10_000];
 /** Short lists are repeated, because the kernel counts CPU time in steps of 10 ms. */
 const PODS_PER_ROUND = 50_000;
 
-/** @returns milliseconds of CPU time for a list, for each of the counts */
+/** @returns milliseconds of CPU time for a list, for each count and each size of pages */
 async function measure(launcher: Launcher, { rounds, scaled }: BenchOptions): Promise<number[]> {
   await using bed = await startTestbed(launcher, { members: 1 });
   const server = bed.apiservers[0]!;
   let pods = 0;
-  async function round(): Promise<number> {
+  async function round(pageSize: number): Promise<number> {
     const [lists, before] = [Math.ceil(scaled(PODS_PER_ROUND) / pods), bed.cpuSeconds()];
     for (let list = 0; list < lists; list++) {
-      const listed = await server.clientFor(PODS).list(PODS);
+      const listed = await server.clientFor(PODS).list(PODS, pageSize);
       if (listed !== pods) throw new Error(`${launcher.kind} has listed ${listed} of ${pods} pods`);
     }
     return (1_000 * (bed.cpuSeconds() - before)) / lists;
@@ -33,23 +35,21 @@ async function measure(launcher: Launcher, { rounds, scaled }: BenchOptions): Pr
       return server.write(pod, pod.value());
     });
     pods = count;
-    await round();
-    const costs: number[] = [];
-    while (costs.length < rounds) costs.push(await round());
-    medians.push(median(costs));
+    await round(PAGE_SIZES[0]!);
+    for (const pageSize of PAGE_SIZES) {
+      const costs: number[] = [];
+      while (costs.length < rounds) costs.push(await round(pageSize));
+      medians.push(median(costs));
+    }
   }
   return medians;
 }
 
 export async function podLists(options: BenchOptions): Promise<Findings> {
   const [theirs, ours] = [await measure(options.etcd, options), await measure(options.edgestore, options)];
-  const table = comparisonTable(
-    POD_COUNTS.map((count, i) => [
-      `CPU time for a list of ${figure(options.scaled(count))} pods`,
-      theirs[i]!,
-      ours[i]!,
-      'ms',
-    ]),
+  const titles = POD_COUNTS.flatMap((count) =>
+    PAGE_SIZES.map((size) => `${figure(options.scaled(count))} pods in pages of ${figure(size)}`),
   );
+  const table = comparisonTable(titles.map((title, i) => [title, theirs[i]!, ours[i]!, 'ms']));
   return { text: { 'pod-lists': table } };
 }

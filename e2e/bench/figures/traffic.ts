@@ -8,7 +8,8 @@ import { progress, type BenchOptions, type Findings } from './part.ts';
 /** Until then V8 still compiles, and the logs are not collected yet. */
 const WARM_UP_WRITES = 20_000;
 const FULL_WRITES = 20_000;
-const STEADY_WRITES = 2_000;
+/** Enough for a compaction, a list and a checkpoint. */
+const STEADY_WRITES = 5_000;
 const STEADY_PER_SECOND = 200;
 
 const SHAPES = [

@@ -62,14 +62,14 @@ export class KubeClient implements Disposable {
     return (await this.#range({ key: Buffer.from(key), serializable })).kvs[0];
   }
 
-  /** Reads all keys with a prefix at one revision, in pages of 500. @returns how many there are */
-  async list(prefix: string): Promise<number> {
+  /** Reads all keys with a prefix at one revision, in pages. @returns how many there are */
+  async list(prefix: string, pageKeys = 500): Promise<number> {
     let [key, revision, count] = [Buffer.from(prefix), 0n, 0];
     for (;;) {
       const { kvs, more, header } = await this.#range({
         key,
         range_end: endOf(prefix),
-        limit: 500n,
+        limit: BigInt(pageKeys),
         revision,
       });
       count += kvs.length;
