@@ -56,10 +56,15 @@ export GOFLAGS="-p=${EDGESTORE_TOOLS_JOBS:-2} -buildvcs=false" GOWORK=off CGO_EN
 # To save time, the compiler omits debug information, which the linker drops, and collects garbage less often.
 export GOFLAGS="$GOFLAGS -gcflags=all=-dwarf=false" GOGC=400 GOMEMLIMIT=3GiB
 
+# Each of these compiles its own versions of large libraries, and does little work in the tests. So they are
+# built without optimization, except for the standard library, which all modules share.
+unoptimized=" coredns h2spec helm kubeconform kwok metrics-server promtool versitygw "
+
 # build MODULE BINARY PACKAGE: builds a program if it is not in the cache. It is renamed at the end, so that
 # the cache never has an incomplete program.
 build() {
-  local module=$1 binary=$2 package=$3 directory target ldflags started source folder
+  local module=$1 binary=$2 package=$3 directory target ldflags started source folder gcflags=()
+  [[ $unoptimized != *" $module "* ]] || gcflags=('-gcflags=all=-dwarf=false -N -l' -gcflags=std=-dwarf=false)
   directory=$cache/$module-$(module_hash "$module")
   target=$directory/$binary
   mkdir -p "$directory" "$cache/bin"
@@ -84,7 +89,7 @@ build() {
           nice -n 10 go test -c -vet=off -mod=readonly -trimpath -ldflags "$ldflags" -o "$target.part" "$package")
       else
         (cd "$here/$module" &&
-          nice -n 10 go build -mod=readonly -trimpath -ldflags "$ldflags" -o "$target.part" "$package")
+          nice -n 10 go build "${gcflags[@]}" -mod=readonly -trimpath -ldflags "$ldflags" -o "$target.part" "$package")
       fi
       mv "$target.part" "$target"
       echo "setup.sh: built $binary in $((SECONDS - started)) s"
