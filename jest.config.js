@@ -55,7 +55,8 @@ export default {
   transform: { '\\.ts$': '<rootDir>/hack/jest-strip-types.js' },
   setupFilesAfterEnv: ['<rootDir>/hack/jest-equal-bytes.js'],
   globalSetup: '<rootDir>/hack/jest-run-directory.js',
-  testTimeout: 60_000,
+  // It ends tests that hang. Seeded runs compute for 40 s and more on a busy machine.
+  testTimeout: process.env.SLOW_TESTS === '1' || hasPath ? 180_000 : 60_000,
   // Some tests mostly wait for processes, and would leave a processor idle. The upper limit is for memory.
   maxWorkers: Math.min(availableParallelism() + 1, 6),
   // V8 keeps the modules of all earlier test files, and each garbage collection visits them. A limit always

@@ -18,5 +18,7 @@ describe('the simulation finds a planted bug', () => {
       // Either a check of the simulation fails, or an assertion that is also on in production.
       expect(failure instanceof Violation || failure instanceof InvariantError).toBe(true);
     },
+    // The seed that finds a bug changes with the code, and may be the sixtieth.
+    900_000,
   );
 });

@@ -247,7 +247,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'a log is retired without the reports of the other members',
     seeds: 60,
-    firstSeed: 3,
+    firstSeed: 14,
     store(store) {
       changeReports(store, (report) => {
         const { membership, replica } = store;

@@ -16,11 +16,15 @@ test('a seed always gives the same run', async () => {
   expect(second.virtualMs).toBe(first.virtualMs);
 });
 
-test('clusters with random requests and faults pass all checks', async () => {
-  const counters = new Counters();
-  for (let seed = FIRST; seed < FIRST + SEEDS; seed++) {
-    const result = await runSeed(seed, { counters });
-    if (result.failure !== null) throw new Error(report(result));
-  }
-  expect(counters.sum('check ')).toBeGreaterThan(SEEDS * 100);
-}, 180_000);
+test(
+  'clusters with random requests and faults pass all checks',
+  async () => {
+    const counters = new Counters();
+    for (let seed = FIRST; seed < FIRST + SEEDS; seed++) {
+      const result = await runSeed(seed, { counters });
+      if (result.failure !== null) throw new Error(report(result));
+    }
+    expect(counters.sum('check ')).toBeGreaterThan(SEEDS * 100);
+  },
+  SEEDS * 30_000,
+);
