@@ -63,8 +63,10 @@ unoptimized=" coredns h2spec helm kubeconform kwok metrics-server promtool versi
 # build MODULE BINARY PACKAGE: builds a program if it is not in the cache. It is renamed at the end, so that
 # the cache never has an incomplete program.
 build() {
-  local module=$1 binary=$2 package=$3 directory target ldflags started source folder gcflags=()
-  [[ $unoptimized != *" $module "* ]] || gcflags=('-gcflags=all=-dwarf=false -N -l' -gcflags=std=-dwarf=false)
+  local module=$1 binary=$2 package=$3 directory target ldflags started source folder flags=()
+  [[ $unoptimized != *" $module "* ]] || flags=('-gcflags=all=-dwarf=false -N -l' -gcflags=std=-dwarf=false)
+  # Prometheus' other ways to discover targets need the libraries of a dozen clouds.
+  [[ $module != promtool ]] || flags+=('-tags=remove_all_sd,enable_kubernetes_sd')
   directory=$cache/$module-$(module_hash "$module")
   target=$directory/$binary
   mkdir -p "$directory" "$cache/bin"
@@ -89,7 +91,7 @@ build() {
           nice -n 10 go test -c -vet=off -mod=readonly -trimpath -ldflags "$ldflags" -o "$target.part" "$package")
       else
         (cd "$here/$module" &&
-          nice -n 10 go build "${gcflags[@]}" -mod=readonly -trimpath -ldflags "$ldflags" -o "$target.part" "$package")
+          nice -n 10 go build "${flags[@]}" -mod=readonly -trimpath -ldflags "$ldflags" -o "$target.part" "$package")
       fi
       mv "$target.part" "$target"
       echo "setup.sh: built $binary in $((SECONDS - started)) s"
