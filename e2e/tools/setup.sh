@@ -65,8 +65,11 @@ unoptimized=" coredns h2spec helm kubeconform kwok metrics-server promtool versi
 build() {
   local module=$1 binary=$2 package=$3 directory target ldflags started source folder flags=()
   [[ $unoptimized != *" $module "* ]] || flags=('-gcflags=all=-dwarf=false -N -l' -gcflags=std=-dwarf=false)
-  # Prometheus' other ways to discover targets need the libraries of a dozen clouds.
-  [[ $module != promtool ]] || flags+=('-tags=remove_all_sd,enable_kubernetes_sd')
+  if [[ $module == promtool ]]; then
+    # Its other ways to discover targets need the libraries of a dozen clouds. Its own code is optimized,
+    # because the tests of the alerts evaluate a day of samples.
+    flags+=('-tags=remove_all_sd,enable_kubernetes_sd' '-gcflags=github.com/prometheus/...=-dwarf=false')
+  fi
   directory=$cache/$module-$(module_hash "$module")
   target=$directory/$binary
   mkdir -p "$directory" "$cache/bin"

@@ -225,7 +225,9 @@ await step('Prometheus evaluates all rules without errors', async () => {
 });
 await step('promtool test rules: each alert fires when it should', async () => {
   const file = `${ROOT}/charts/monitoring/alerts.promtool.yaml`;
-  const { code, stdout, stderr } = await run(tool('promtool'), ['test', 'rules', file]);
+  const { code, stdout, stderr } = await run(tool('promtool'), ['test', 'rules', file], {
+    timeoutMs: 180_000,
+  });
   assert.equal(code, 0, stdout + stderr);
   const text = readFileSync(file, 'utf8');
   for (const { name } of alerts)
