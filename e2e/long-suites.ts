@@ -122,6 +122,31 @@ export const longSuites: readonly Suite[] = [
     },
   ),
   suite(
+    'operator/cases',
+    'The life of an EdgeStore on a real cluster, case by case (see e2e/operator/cases/rows.ts)',
+    ['e2e/operator/cases/main.ts'],
+    20,
+    {
+      tools: ['etcd', 'k8s', 'kubelet', 'cluster', 'helm'],
+      debian: ['containers'],
+      root: true,
+      lane: 'alone',
+      long: true,
+    },
+  ),
+  suite(
+    'operator/release',
+    'npm run release: the archive on a machine without Node, and a fleet upgrade from the last release',
+    ['e2e/operator/release/main.ts'],
+    15,
+    {
+      tools: ['etcd', 'k8s', 'kubelet', 'cluster', 'helm'],
+      debian: ['containers'],
+      root: true,
+      long: true,
+    },
+  ),
+  suite(
     'operator/release-from-0.2.0',
     'A fleet upgrade from 0.2.0, whose objects and data may still be in use',
     ['e2e/operator/release/main.ts', '--from', '0970bf28ab4542bb508c5af8343313494e619473'],

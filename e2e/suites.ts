@@ -270,35 +270,11 @@ export const suites: readonly Suite[] = [
     },
   ),
   suite(
-    'operator/cases',
-    'The life of an EdgeStore on a real cluster, case by case (see e2e/operator/cases/rows.ts)',
-    ['e2e/operator/cases/main.ts'],
-    20,
-    {
-      tools: ['etcd', 'k8s', 'kubelet', 'cluster', 'helm'],
-      debian: ['containers'],
-      root: true,
-      lane: 'alone',
-    },
-  ),
-  suite(
     'operator/monitoring',
     'Every expression of the dashboards and alerts returns a value in a real Prometheus',
     ['e2e/operator/monitoring/main.ts'],
     6,
     { tools: ['k8s', 'checks'], lane: 'second' },
-  ),
-  suite(
-    'operator/release',
-    'npm run release: the archive on a machine without Node, and a fleet upgrade from the last release',
-    ['e2e/operator/release/main.ts'],
-    15,
-    {
-      tools: ['etcd', 'k8s', 'kubelet', 'cluster', 'helm'],
-      debian: ['containers'],
-      root: true,
-      lane: 'second',
-    },
   ),
   ...longSuites,
 ];
