@@ -88,9 +88,23 @@ export async function repairs({ cluster, store, step }: CaseContext): Promise<vo
         ...['repair', name, '--force', '-n', store.namespace],
         ...['--kubeconfig', kubeconfigPath(cluster.settings)],
       ]);
+    const patchClaim = (metadata: object): Promise<unknown> =>
+      cluster.kubectl([
+        'patch',
+        'pvc',
+        `data-${store.name}-1`,
+        '-n',
+        store.namespace,
+        '-p',
+        JSON.stringify({ metadata }),
+      ]);
+    // Otherwise the replica may be back, with all data, before the second command has started.
+    const finalizers = ['e2e.edgestore.dev/hold'];
+    await patchClaim({ finalizers });
     const { code, stdout, stderr } = await repair(`${store.name}-1`);
     assert.equal(code, 0, stderr);
     const refused = await repair(`${store.name}-0`);
+    await patchClaim({ '$deleteFromPrimitiveList/finalizers': finalizers });
     assert.ok(
       refused.code === 1 && refused.stderr.includes('would be lost'),
       refused.stdout + refused.stderr,
