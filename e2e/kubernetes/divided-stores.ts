@@ -20,7 +20,7 @@ export interface DividedPlane {
 function overridesFlag(stores: DividedPlane['stores']): string {
   const flag = /^ +(--etcd-servers-overrides=\S+)$/m.exec(readFileSync(join(ROOT, PAGE), 'utf8'))?.[1];
   if (flag === undefined) throw new Error(`${PAGE} has no line with --etcd-servers-overrides`);
-  return flag.replace(/https:\/\/(\w+)-primary:2379/g, (_, name: StoreName) => stores.get(name)!.endpoint);
+  return flag.replace(/https:\/\/(\w+)-client:2379/g, (_, name: StoreName) => stores.get(name)!.endpoint);
 }
 
 /**
