@@ -45,7 +45,7 @@ interface Entry {
 const PARTS: Readonly<Record<string, Entry>> = {
   heartbeats: { run: heartbeats, isIdle: true },
   traffic: { run: traffic, steps: TRAFFIC_STEPS },
-  'pod-lists': { run: podLists },
+  'pod-lists': { run: podLists, isOptional: true },
   group: { run: group },
   'group-size': { run: groupSize },
   'group-far': { run: groupFar },
