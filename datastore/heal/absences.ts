@@ -61,6 +61,7 @@ export interface AbsencePorts {
   logOf(slot: number): LogId | null;
   awayMs(slot: number): number;
   holds(slot: number, stamp: Stamp): boolean;
+  lacksWritesOf(slot: number): boolean;
 }
 
 const stampOf = ({ log, lamport }: Stamp): Stamp => ({ log, lamport });
@@ -124,12 +125,12 @@ export class Absences {
     const nowMs = this.#ports.clock.monotonicMs();
     if (nowMs - this.#lookedAtMs < limits.heal_look_ms) return;
     this.#lookedAtMs = nowMs;
-    for (const slot of this.away()) this.#missed(slot, stamp);
+    for (const slot of this.#away()) this.#missed(slot, stamp);
   }
 
   /** @param read is only called during an absence */
   renewedHere(node: string, stamp: Stamp, read: () => Heartbeat): void {
-    const away = this.away();
+    const away = this.#away();
     if (away.length + this.#bySlot.size === 0) return;
     const renewal = this.#renewal(node, stamp, read());
     for (const slot of away) this.#missed(slot, stamp).renewals.set(node, renewal);
@@ -157,7 +158,7 @@ export class Absences {
     }
     // The author is of this side: a site may have several replicas.
     const renewal = this.#renewal(node, record, read());
-    for (const slot of this.away()) this.#bySlot.get(slot)?.renewals.set(node, renewal);
+    for (const slot of this.#away()) this.#bySlot.get(slot)?.renewals.set(node, renewal);
   }
 
   #renewal(node: string, stamp: Stamp, { renewTime, validMs }: Heartbeat): Renewal {
@@ -236,8 +237,24 @@ export class Absences {
     return 'settling';
   }
 
+  /**
+   * The slots of the members that may decide, or have decided, without this side. That goes on after the link
+   * is back: their writes take time to arrive, and their leaders to step down.
+   */
+  apart(): number[] {
+    const ports = this.#ports;
+    return ports.peers().filter((slot) => {
+      if (this.#isAway(slot)) return true;
+      const absence = this.#bySlot.get(slot);
+      if (absence === undefined) return false;
+      // Only a report that includes what the member missed is new enough to list all its writes.
+      const isExchanged = ports.holds(slot, absence.missed) && !ports.lacksWritesOf(slot);
+      return !isExchanged || ports.clock.monotonicMs() < absence.settledAtMs;
+    });
+  }
+
   /** The slots of the members that are out of reach now. */
-  away(): number[] {
+  #away(): number[] {
     return this.#ports.peers().filter((slot) => this.#isAway(slot));
   }
 

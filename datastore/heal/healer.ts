@@ -64,6 +64,8 @@ export interface HealerPorts {
   readonly awayMs: (slot: number) => number;
   /** Whether a member has reported that it holds a write. */
   readonly holds: (slot: number, stamp: Stamp) => boolean;
+  /** Whether a member has reported writes of its own that have not arrived here. */
+  readonly lacksWritesOf: (slot: number) => boolean;
   /** Calls a function when no change of a peer is partly applied. */
   readonly betweenChanges: (run: () => void) => Promise<void>;
   readonly mayWrite: () => boolean;

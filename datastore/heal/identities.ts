@@ -11,22 +11,23 @@ import type { Objects } from './rule.ts';
 
 /**
  * For a client's put of a pod. The scheduler shows the error as an event of the pod, and tries again.
- * @param away the slots of the members that are out of reach
+ * @param apart the slots of the members that are out of reach, or have only just returned
  */
 export function refusalOfBinding(
   objects: Objects,
-  away: readonly number[],
+  apart: readonly number[],
   path: string,
   value: Uint8Array,
 ): EtcdError | null {
   const creator = objects.creatorOf(path);
-  const before = creator !== null && away.includes(creator) ? objects.get(path) : null;
+  const before = creator !== null && apart.includes(creator) ? objects.get(path) : null;
   if (before === null || nodeOf(before) !== '') return null;
   if (controllerOf(before, 'apps/v1', 'StatefulSet') === undefined) return null;
   const after = decode(value);
   if (after === null || nodeOf(after) === '') return null;
   return errUnavailable(
-    'the site that created this pod of a StatefulSet is out of reach, and may start it, too; ' +
-      'if that site is down, delete the pod and let a StatefulSet controller here create it again',
+    'the site that created this pod of a StatefulSet is out of reach or still reconnecting, ' +
+      'and may start it, too; if that site is down, delete the pod and let a StatefulSet controller here ' +
+      'create it again',
   );
 }

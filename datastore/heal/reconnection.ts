@@ -82,8 +82,8 @@ export class Reconnection {
     }
     if (verdict !== null) return errUnavailable(`the sites have just reconnected, and ${verdict.refused}`);
     if (value === null || !path.startsWith(PODS)) return null;
-    const away = absences.away();
-    return away.length > 0 ? refusalOfBinding(objects, away, path, value) : null;
+    const apart = absences.apart();
+    return apart.length > 0 ? refusalOfBinding(objects, apart, path, value) : null;
   }
 
   #verdictOn(path: string, value: Uint8Array | null): Verdict {

@@ -304,9 +304,52 @@ describe('a pending pod during a cut', () => {
     expect(agreed(sites, POD).spec.nodeName).toBe('node-0');
   });
 
-  test('is bound at the other site when the link is back, or once it was created again there', async () => {
+  test.each([
+    ['the link is back', async (sites) => sites.connect()],
+    [
+      'only its own writes have crossed',
+      async (sites) => {
+        sites.connect();
+        await sites.pull(sites.stores[A], sites.stores[B]);
+      },
+    ],
+    [
+      'it has restarted, and does not miss its peer yet',
+      async (sites) => {
+        await sites.restart(B);
+        sites.stores[B].replica.writesSuspended = false;
+        sites.connect();
+      },
+    ],
+  ])('is not bound at a site that lacks the first binding, when %s', async (_, happen) => {
+    const sites = await cutSites({ [POD]: on('') });
+    await sites.set(A, POD, on('node-0'));
+    await happen(sites);
+    await expect(sites.set(B, POD, on('node-1'))).rejects.toThrow('may start it, too');
+  });
+
+  test('is bound by one of the two schedulers that lead after the cut', async () => {
+    const sites = await cutSites({ [POD]: on('') });
+    await sites.heal();
+    await sites.set(A, POD, on('node-0'));
+    await expect(sites.set(B, POD, on('node-1'))).rejects.toThrow('may start it, too');
+  });
+
+  test('is bound at once if its creator returns without having written anything', async () => {
+    const sites = await Sites.start();
+    await sites.set(A, POD, on(''));
+    await sites.heal();
+    await sites.cut();
+    await sites.renew(B, 'node-1');
+    await sites.heal();
+    await sites.set(B, POD, on('node-1'));
+    expect(sites.object(B, POD).spec.nodeName).toBe('node-1');
+  });
+
+  test('is bound at the other site after the reconnection, or once it was created again there', async () => {
     const [healed, replaced] = [await cutSites({ [POD]: on('') }), await cutSites({ [POD]: on('') })];
     await healed.heal();
+    await healed.clock.run(20_000);
     await replaced.set(B, POD, null);
     await replaced.set(B, POD, on('', 'StatefulSet', { uid: 'again' }));
     await healed.set(B, POD, on('node-1'));

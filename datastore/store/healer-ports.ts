@@ -46,6 +46,12 @@ export function healerPorts(
       if (own === null || replica.logs.retired.has(written)) return true;
       return (replica.stability.reportOf(own)?.held.get(written)?.lamport ?? 0) >= lamport;
     },
+    lacksWritesOf(slot) {
+      const own = logOf(slot);
+      if (own === null) return false;
+      const reported = replica.stability.reportOf(own)?.held.get(own)?.clock ?? 0;
+      return reported > (replica.durable.vector.get(own)?.clock ?? 0);
+    },
     awayMs,
     // If a change or a commit fails, the process ends.
     betweenChanges: (run) => replica.writeQueue.enqueue(run).catch(() => {}),
