@@ -7,11 +7,13 @@
  * It needs root, and the group `tunnels` of e2e/tools/debian.sh. The scenarios mostly wait, so they run at
  * the same time. EDGESTORE_MAIN names another version to test.
  */
+import assert from 'node:assert/strict';
 import { parseArgs } from 'node:util';
+import { logCalls } from '../../../hack/generate/log-messages.ts';
 import { concurrently, runOnly, skip, step } from '../../support/steps.ts';
 import { TempDir } from '../../support/temp.ts';
 import { isolate } from './network.ts';
-import { scenarios, type Scenario } from './scenarios.ts';
+import { LEASE_EXPIRED, scenarios, type Scenario } from './scenarios.ts';
 import { Sites, type Replica } from './sites.ts';
 
 const { values } = parseArgs({ options: { only: { type: 'string' } } });
@@ -21,6 +23,11 @@ if (process.getuid?.() !== 0) {
   process.exit(0);
 }
 isolate();
+// This reads all source files. Later, it would stop the router for longer than a lease lives.
+assert.ok(
+  logCalls().some(({ message }) => message === LEASE_EXPIRED),
+  `replicas no longer log '${LEASE_EXPIRED}'; adapt the scenarios`,
+);
 
 /** Clusters start one after another, because only starting takes much processor time. */
 let starting: Promise<unknown> = Promise.resolve();

@@ -21,7 +21,14 @@ const DESTINATION = 19;
 /** Starts this program again in namespaces of its own, so that no device or name is left when it ends. */
 export function isolate(): void {
   if (process.env[ISOLATED] === undefined) {
-    const args = ['unshare', '--net', '--mount', process.execPath, ...process.argv.slice(1)];
+    const args = [
+      'unshare',
+      '--net',
+      '--mount',
+      process.execPath,
+      ...process.execArgv,
+      ...process.argv.slice(1),
+    ];
     process.execve!('/usr/bin/env', ['env', ...args], { ...process.env, [ISOLATED]: '1' });
   }
   sh('ip', 'link', 'set', 'lo', 'up');
