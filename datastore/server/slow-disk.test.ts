@@ -15,10 +15,10 @@ const header = new HeaderWriter(1n, 1n, () => 1);
 const keyOf = (n: number): string => `k${String(n).padStart(3, '0')}`;
 const allKeys = Array.from({ length: KEYS }, (_, n) => keyOf(n));
 
-async function slowStore(valueBytes = 20, readMs = 5) {
+async function slowStore(valueBytes = 20, readMs = 5, cacheBytes = 0) {
   const cluster = new SalvageCluster(1);
   const { clock } = cluster;
-  const store = await cluster.open(0, { cacheBytes: 0, logLayout: defaultLayout });
+  const store = await cluster.open(0, { cacheBytes, logLayout: defaultLayout });
   await cluster.wait(store.becomeReady(false));
   const valueOf = (key: string): string => key.padEnd(valueBytes, '.');
   // Backwards, so that no read brings the next value with it.
@@ -94,6 +94,15 @@ test('reads that are too quick for the thread pool end with the time slice', asy
 test('a list from the page cache needs no promise', async () => {
   const { store } = await slowStore(20, 0);
   expect(rangeResponse(header, store.kv.range(rangeRequest('k', 'l')))).toBeInstanceOf(Buffer);
+});
+
+test('a list does not push what others read out of the cache', async () => {
+  const { store, values } = await slowStore(1_000, 0, 65_536);
+  const hot = store.keyspace.get(keyOf(KEYS / 2))!;
+  expect(Buffer.from(hot.value).toString()).toBe(values[KEYS / 2]);
+  const response = await rangeResponse(header, store.kv.range(rangeRequest('k', 'l')));
+  expect(valuesOf(RangeResponse.decode(await bytesOf(response)))).toEqual(values);
+  expect(hot.coldExtent).toBeNull();
 });
 
 test('a transaction that lists does not block', async () => {

@@ -29,8 +29,8 @@ const RESIDUE = 0x2144_df1c;
 /** A read that begins at most this far behind the previous one reads a whole window. */
 const NEAR_BYTES = 8_192;
 const WINDOW_BYTES = 65_536;
-/** Small copies share an allocation of this size. */
-const SLAB_BYTES = 16_384;
+/** Copies of up to a quarter of this size, which includes most pods, share an allocation. */
+const SLAB_BYTES = 49_152;
 /** A read that blocks for longer has not come from the page cache. */
 const SLOW_READ_MS = 1;
 /** After it, the disk counts as slow for this many times as long, which leaves most of the time to others. */
@@ -108,9 +108,10 @@ export class Files {
 
   /**
    * A part of a record. Blocks if the disk must be asked.
+   * @param isScan it is one of many, which would push all else out of the cache
    * @throws DamagedError
    */
-  read(extent: Extent, from: number, to: number): Uint8Array {
+  read(extent: Extent, from: number, to: number, isScan = false): Uint8Array {
     const cached = this.#cache.find(extent);
     if (cached >= 0) return this.#copy(this.#cache.ring.subarray(cached + from, cached + to));
     const { file, offset } = extent;
@@ -121,9 +122,11 @@ export class Files {
       : this.#readFromDisk(extent);
     if (bytes === null) return new Uint8Array(to - from);
     if (this.damaged.size > 0) this.damaged.get(file)?.delete(offset);
-    this.#cache.add(file, offset, bytes);
+    // The other values of a record are usually read next, also by a scan.
+    const isMostOfRecord = to - from > bytes.length / 2;
+    if (!isScan || !isMostOfRecord) this.#cache.add(file, offset, bytes);
     if (bytes.buffer !== this.#window.buffer) {
-      if (to - from > bytes.length / 2) return bytes.subarray(from, to);
+      if (isMostOfRecord) return bytes.subarray(from, to);
       this.#large = { file, offset, bytes: new WeakRef(bytes) };
     }
     return this.#copy(bytes.subarray(from, to));

@@ -138,6 +138,11 @@ export class KeyVersion implements VersionNumbers {
       this.#loaded = new Uint8Array(record.subarray(this.#from, this.#from + this.#length));
   }
 
+  /** For the engine: as `preload`, but the value stays out of the cache. @param extent its `coldExtent` */
+  preloadForScan(extent: Extent): void {
+    this.#loaded = this.files!.read(extent, this.#from, this.#from + this.#length, true);
+  }
+
   #locate(write: number): void {
     const { blobs, writes } = this.#table.records;
     this.#place = blobs.placeOf(writes.record.get(write));

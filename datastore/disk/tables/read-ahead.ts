@@ -13,6 +13,8 @@ import { KeyVersion } from './key-version.ts';
 /** Values that are not stored, such as those that a transaction has just written, are passed over. */
 type Values = readonly { readonly value: Uint8Array }[];
 
+/** So many values at once are a scan, such as a page of a list, which rarely reads them again soon. */
+const SCAN_VALUES = 16;
 /** Values that are given to the thread pool before the next look at the disk's speed. */
 const ROUND_VALUES = 64;
 /** Records of one file are read together if they begin within this many bytes. */
@@ -37,12 +39,14 @@ function readQuickly(values: Values, from: number): number {
     for (let at = from; at < values.length; at++) {
       const version = values[at];
       if (!(version instanceof KeyVersion)) continue;
-      if (version.coldExtent !== null) {
+      const extent = version.coldExtent;
+      if (extent !== null) {
         const files = version.files!;
         if (files.isSlow || hasTime?.() === false) return at;
         hasTime ??= files.slices?.now();
       }
-      version.preload();
+      if (extent !== null && values.length >= SCAN_VALUES) version.preloadForScan(extent);
+      else version.preload();
     }
   } catch {
     // The reader will not get past this value.
