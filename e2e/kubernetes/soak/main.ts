@@ -12,7 +12,8 @@
  * - the run on EdgeStore logged no error that no run on etcd has logged.
  *
  * The known errors on etcd are in etcd-errors.json, since one run does not show all of them. --record adds
- * those of this run.
+ * those of this run. Give it two idle cores: with much less, the deletion of a namespace's pods exceeds the
+ * apiserver's timeout of a minute, which is no known error.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
