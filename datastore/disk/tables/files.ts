@@ -29,8 +29,8 @@ const RESIDUE = 0x2144_df1c;
 /** A read that begins at most this far behind the previous one reads a whole window. */
 const NEAR_BYTES = 8_192;
 const WINDOW_BYTES = 65_536;
-/** Copies of up to a quarter of this size, which includes most pods, share an allocation. */
-const SLAB_BYTES = 49_152;
+/** Small copies share an allocation of this size. */
+const SLAB_BYTES = 16_384;
 /** A read that blocks for longer has not come from the page cache. */
 const SLOW_READ_MS = 1;
 /** After it, the disk counts as slow for this many times as long, which leaves most of the time to others. */
