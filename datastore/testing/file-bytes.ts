@@ -49,6 +49,7 @@ export class FileBytes {
   }
 
   truncate(length: number): void {
+    this.#growTo(length);
     this.#buffer.fill(0, length, this.length);
     this.length = length;
   }

@@ -138,6 +138,26 @@ describe('a full disk', () => {
     expect(await world.recovered()).toEqual(['one', 'two']);
   });
 
+  test.each(['a commit', 'a start'])(
+    'the directory opens again after %s could not even write zeros, before the first checkpoint',
+    async (when) => {
+      let isFull = false;
+      const world = makeWorld(6, {
+        fault: ({ kind }) => (isFull && kind.startsWith('write') ? 'ENOSPC' : undefined),
+      });
+      let { journal } = await world.open();
+      await journal.append([entry('one')]);
+      isFull = true;
+      if (when === 'a commit') await journal.append([entry('refused')]).catch(() => {});
+      else ({ journal } = await journal.close().then(() => world.open()));
+      await journal.close();
+      isFull = false;
+      // What a failed checkpoint leaves.
+      world.disk.poke('d/0000000000000001.records', Buffer.from('values'));
+      expect(await world.recovered()).toEqual(['one']);
+    },
+  );
+
   test('the remains of a rejected commit are overwritten, since a newer file may follow', async () => {
     let refuse = false;
     const world = makeWorld(7, {

@@ -53,6 +53,18 @@ export async function fillWithZeros(
 }
 
 /**
+ * Removes all after `end` where the disk is too full to overwrite it. A hole, which needs no space, completes
+ * the last block: a file that ends with its last record looks as if a newer one were missing (missing-files.ts).
+ */
+async function cutWithoutWriting(file: DiskFile, end: number): Promise<void> {
+  await file.truncate(end);
+  await file.truncate(Math.ceil(end / BLOCK_BYTES) * BLOCK_BYTES).catch((error: unknown) => {
+    if (!isFull(error)) throw error;
+  });
+  await file.datasync();
+}
+
+/**
  * The file that records are appended to. Its blocks are those of a spare file, or are filled with zeros ahead
  * of its tail. So a full disk is detected there and not in a commit, and a commit changes no metadata.
  */
@@ -103,8 +115,7 @@ export class JournalFile {
     } catch (error) {
       // Happens only on file systems that do not overwrite blocks in place. The tail has no valid data.
       if (!isFull(error)) throw error;
-      await file.truncate(at.end);
-      await file.datasync();
+      await cutWithoutWriting(file, at.end);
       allocated = at.end;
     }
     const { firstStepBytes } = context.sizes;
@@ -213,8 +224,7 @@ export class JournalFile {
       await fillWithZeros(this.#file, this.#tail, this.#tail + length, length);
     } catch (error) {
       if (!isFull(error)) throw error;
-      await this.#file.truncate(this.#tail);
-      await this.#file.datasync();
+      await cutWithoutWriting(this.#file, this.#tail);
       this.#allocated = this.#tail;
     }
     this.#retryLater();
@@ -311,12 +321,14 @@ export class JournalFile {
 
   /** Not at the tail, because the file would then look as if a newer one had followed (missing-files.ts). */
   async #cutAtNextBlock(): Promise<void> {
-    let end = Math.ceil(this.#tail / BLOCK_BYTES) * BLOCK_BYTES;
+    const end = Math.ceil(this.#tail / BLOCK_BYTES) * BLOCK_BYTES;
     try {
       await this.#file.write([ZEROS.subarray(0, end - this.#tail)], this.#tail);
     } catch (error) {
       if (!isFull(error)) throw error;
-      end = this.#tail;
+      await cutWithoutWriting(this.#file, this.#tail);
+      this.#allocated = this.#tail;
+      return;
     }
     await this.#file.truncate(end);
     await this.#file.datasync();

@@ -9,8 +9,8 @@ import { BLOCK_BYTES } from './journal-file.ts';
 import type { Replay, ReplayedFile } from './replay.ts';
 
 /**
- * A file loses the zeros after its last record when the next one begins. Otherwise that happens only on a
- * full disk that does not overwrite blocks in place.
+ * A file loses the zeros after its last record when the next one begins. Otherwise that happens only if
+ * `cutWithoutWriting` (journal-file.ts) is interrupted.
  */
 const seemsComplete = ({ end, sizeBytes }: ReplayedFile): boolean =>
   end === sizeBytes && sizeBytes % BLOCK_BYTES !== 0;
