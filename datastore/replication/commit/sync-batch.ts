@@ -138,6 +138,8 @@ export interface PreparedBatch extends BatchEffects {
  */
 export function* prepareSyncBatch(logs: Logs, batch: SyncBatch): Generator<void, PreparedBatch> {
   const { retired, replaced } = batch;
+  // Conflicts are merged before the batch is applied, and need the whole contexts of its records.
+  logs.retired.announce(retired);
   const changes = new BatchChanges(logs);
   // A log may have been retired since the batch was received.
   const updates = batch.updates.filter(({ log }) => !logs.retired.has(log));
@@ -161,7 +163,6 @@ export function* applySyncBatch(
   const { storage } = logs;
   const { changes, updated, replacements } = batch;
   const contextBefore = new Map(logs.context);
-  logs.retired.announce(batch.retired);
   yield* replaceDocs(logs, replacements, changes);
   for (const log of updated) logs.noteLamport(log, logs.open(log).lamport);
   const leaving = yield* leavingDeletions(logs, batch, changes);
