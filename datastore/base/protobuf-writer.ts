@@ -101,15 +101,20 @@ export class ProtobufWriter {
 
   /** A copy of what has been written; the writer is empty again. */
   finish(): Buffer {
-    const length = this.length;
-    const message = Buffer.allocUnsafe(length);
-    this.#bytes.copy(message, 0, this.#at);
+    const message = Buffer.allocUnsafe(this.length);
+    this.finishInto(message, 0);
+    return message;
+  }
+
+  /** The same into a buffer that has room for it. @returns the number of bytes */
+  finishInto(target: Buffer, offset: number): number {
+    const length = this.#bytes.copy(target, offset, this.#at);
     this.#at = this.#bytes.length;
     if (this.#bytes.length > keepBytes) {
       this.#bytes = Buffer.allocUnsafeSlow(initialBytes);
       this.#at = initialBytes;
     }
-    return message;
+    return length;
   }
 
   /** Starts a message, and discards what an exception in the middle of another one left behind. */

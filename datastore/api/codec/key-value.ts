@@ -10,9 +10,15 @@ const otherFieldsBytesMax = 80;
  * Writes a mvccpb.KeyValue as a field.
  * @param tag the field's tag, one byte
  * @param keysOnly omits value and lease, as etcd 3.7 does
+ * @param value that of `kv`, if the caller has read it already
  */
-export function writeKeyValue(w: ProtobufWriter, tag: number, kv: KeyValue, keysOnly: boolean): void {
-  const value = keysOnly ? null : kv.value;
+export function writeKeyValue(
+  w: ProtobufWriter,
+  tag: number,
+  kv: KeyValue,
+  keysOnly: boolean,
+  value: Uint8Array | null = keysOnly ? null : kv.value,
+): void {
   w.reserve(otherFieldsBytesMax + kv.key.length + (value?.length ?? 0));
   const before = w.length;
   if (!keysOnly && kv.lease !== 0n) {

@@ -4,18 +4,15 @@
  */
 import { errResponseTooLarge } from '../../base/errors.ts';
 import { limits } from '../../base/limits.ts';
-import { ProtobufWriter } from '../../base/protobuf-writer.ts';
 import type { KeyValue } from '../../kv/keyspace/types.ts';
 import { valueLengthOf } from '../../kv/keyspace/version.ts';
 import { KeyVersion } from '../../disk/tables/key-version.ts';
 import { readAhead } from '../../disk/tables/read-ahead.ts';
 import type { DeleteRangeResult, RangeResult } from '../../kv/txn/types.ts';
 import { type GrpcFrame, type GrpcResponse, framePrefixBytes } from './grpc-frame.ts';
-import { keyValuesLength, writeKeyValue } from './key-value.ts';
 import { type OpResult, encodeResult } from './kv-responses.ts';
 import type { HeaderWriter } from './response-header.ts';
-
-const w = new ProtobufWriter();
+import { ResponsePart } from './response-part.ts';
 
 /** A `KeyVersion` with its key and its place, as each reader gets one, and its entry in a list. */
 export const COLLECTED_KEY_BYTES = 400;
@@ -69,28 +66,22 @@ export function endOfPart(
 
 /** @param head the response without its keys @param tag of their field */
 function inParts(head: GrpcFrame, tag: number, kvs: readonly KeyValue[], keysOnly: boolean): GrpcResponse {
-  const length = head.length + keyValuesLength(kvs, keysOnly);
+  const parts: ResponsePart[] = [];
+  for (let from = 0; from < kvs.length;) {
+    const to = endOfPart(kvs, from, keysOnly);
+    parts.push(new ResponsePart(tag, kvs.slice(from, to), keysOnly));
+    from = to;
+  }
+  const length = parts.reduce((sum, part) => sum + part.length, head.length);
   if (length > limits.response_bytes) throw errResponseTooLarge();
   // Clients report an error in the middle of a message only as a broken message.
   if (!keysOnly) for (const kv of kvs) if (kv instanceof KeyVersion && kv.isDamaged) kv.preload();
   head.writeUInt32BE(length - framePrefixBytes, 1);
-  const encode = (from: number, to: number) => (): Buffer => {
-    w.reset();
-    for (let i = to - 1; i >= from; i--) writeKeyValue(w, tag, kvs[i]!, keysOnly);
-    return w.finish();
-  };
-  const parts = [];
-  const bounds = [0];
-  for (let from = 0; from < kvs.length;) {
-    const to = endOfPart(kvs, from, keysOnly);
-    parts.push(encode(from, to));
-    bounds.push((from = to));
-  }
   return {
     length,
     head,
-    parts,
+    parts: parts.map((part) => () => part.take()),
     heldBytes: Math.max(length, kvs.length * COLLECTED_KEY_BYTES),
-    readAhead: (index) => (keysOnly ? undefined : readAhead(kvs.slice(bounds[index], bounds[index + 1]))),
+    readAhead: (index) => parts[index]!.readAhead(),
   };
 }

@@ -112,11 +112,20 @@ export class Files {
    * @throws DamagedError
    */
   read(extent: Extent, from: number, to: number, isScan = false): Uint8Array {
+    const view = this.borrow(extent, from, to, isScan);
+    const { buffer } = view;
+    const isReused = buffer === this.#cache.ring.buffer || buffer === this.#window.buffer;
+    // A small value must not keep a large record in memory.
+    return isReused || view.length <= buffer.byteLength / 2 ? this.#copy(view) : view;
+  }
+
+  /** As `read`, but without a copy. The next read or write may change the bytes. */
+  borrow(extent: Extent, from: number, to: number, isScan: boolean): Uint8Array {
     const cached = this.#cache.find(extent);
-    if (cached >= 0) return this.#copy(this.#cache.ring.subarray(cached + from, cached + to));
+    if (cached >= 0) return this.#cache.ring.subarray(cached + from, cached + to);
     const { file, offset } = extent;
     const large = this.#large?.file === file && this.#large.offset === offset && this.#large.bytes.deref();
-    if (large) return this.#copy(large.subarray(from, to));
+    if (large) return large.subarray(from, to);
     const bytes = this.readsBlanks
       ? unlessDamaged(() => this.#readFromDisk(extent), null)
       : this.#readFromDisk(extent);
@@ -125,11 +134,9 @@ export class Files {
     // The other values of a record are usually read next, also by a scan.
     const isMostOfRecord = to - from > bytes.length / 2;
     if (!isScan || !isMostOfRecord) this.#cache.add(file, offset, bytes);
-    if (bytes.buffer !== this.#window.buffer) {
-      if (isMostOfRecord) return bytes.subarray(from, to);
+    if (!isMostOfRecord && bytes.buffer !== this.#window.buffer)
       this.#large = { file, offset, bytes: new WeakRef(bytes) };
-    }
-    return this.#copy(bytes.subarray(from, to));
+    return bytes.subarray(from, to);
   }
 
   /**

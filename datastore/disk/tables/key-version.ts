@@ -143,6 +143,14 @@ export class KeyVersion implements VersionNumbers {
     this.#loaded = this.files!.read(extent, this.#from, this.#from + this.#length, true);
   }
 
+  /** For the engine: the value for a scan, valid until the next read or write of any record. */
+  borrow(): Uint8Array {
+    if (this.#loaded !== null) return this.value;
+    const place = this.#currentPlace();
+    if (place instanceof Uint8Array) return this.value;
+    return this.files!.borrow(place, this.#from, this.#from + this.#length, true);
+  }
+
   #locate(write: number): void {
     const { blobs, writes } = this.#table.records;
     this.#place = blobs.placeOf(writes.record.get(write));

@@ -12,6 +12,8 @@ import { KeyVersion } from './key-version.ts';
 
 /** Values that are not stored, such as those that a transaction has just written, are passed over. */
 type Values = readonly { readonly value: Uint8Array }[];
+/** Gets the values in their order. The bytes are valid only during the call. */
+type Consumer = (value: Uint8Array) => void;
 
 /** So many values at once are a scan, such as a page of a list, which rarely reads them again soon. */
 const SCAN_VALUES = 16;
@@ -22,30 +24,35 @@ const NEAR_BYTES = 131_072;
 
 /**
  * After this, the next `value` of each needs no disk. All are in memory until then, so pass about a megabyte.
+ * @param consume takes the values instead, up to one that cannot be read. That saves a copy of each
  * @returns undefined if that took no wait
  */
-export function readAhead(values: Values): Promise<void> | undefined {
-  const done = readQuickly(values, 0);
-  return done === values.length ? undefined : readRest(values, done).catch(() => {});
+export function readAhead(values: Values, consume?: Consumer): Promise<void> | undefined {
+  const done = readQuickly(values, 0, consume);
+  return done === values.length ? undefined : readRest(values, done, consume).catch(() => {});
 }
 
 /** As `readAhead`, but gives up instead of waiting. @returns whether all have been read */
 export const readWithoutWaiting = (values: Values): boolean => readQuickly(values, 0) === values.length;
 
 /** @returns the index of the first value that is left */
-function readQuickly(values: Values, from: number): number {
+function readQuickly(values: Values, from: number, consume?: Consumer): number {
   let hasTime: HasTime | undefined;
   try {
     for (let at = from; at < values.length; at++) {
-      const version = values[at];
-      if (!(version instanceof KeyVersion)) continue;
+      const version = values[at]!;
+      if (!(version instanceof KeyVersion)) {
+        consume?.(version.value);
+        continue;
+      }
       const extent = version.coldExtent;
       if (extent !== null) {
         const files = version.files!;
         if (files.isSlow || hasTime?.() === false) return at;
         hasTime ??= files.slices?.now();
       }
-      if (extent !== null && values.length >= SCAN_VALUES) version.preloadForScan(extent);
+      if (consume !== undefined) consume(version.borrow());
+      else if (extent !== null && values.length >= SCAN_VALUES) version.preloadForScan(extent);
       else version.preload();
     }
   } catch {
@@ -54,12 +61,17 @@ function readQuickly(values: Values, from: number): number {
   return values.length;
 }
 
-async function readRest(values: Values, from: number): Promise<void> {
+async function readRest(values: Values, from: number, consume?: Consumer): Promise<void> {
   const files = (values[from] as KeyVersion).files!;
-  for (let at = from; at < values.length; at = readQuickly(values, at)) {
-    if (files.isSlow) await readInPool(files, values.slice(at, (at += ROUND_VALUES)));
-    else await new Promise((resolve) => files.slices!.next(resolve));
-    at = Math.min(at, values.length);
+  for (let at = from; at < values.length; at = readQuickly(values, at, consume)) {
+    if (!files.isSlow) {
+      await new Promise((resolve) => files.slices!.next(resolve));
+      continue;
+    }
+    const round = values.slice(at, at + ROUND_VALUES);
+    await readInPool(files, round);
+    if (consume !== undefined) for (const { value } of round) consume(value);
+    at += round.length;
   }
 }
 
