@@ -26,13 +26,16 @@ async function slowStore(valueBytes = 20, readMs = 5, cacheBytes = 0) {
   await cluster.wait(store.replica.flushed());
   await cluster.wait(store.maintenance.defragment());
   const { disk } = cluster.host(0);
-  const reads = { inPool: 0, inPoolMax: 0 };
+  const reads = { inPool: 0, inPoolMax: 0, blocking: 0, blocksMs: (_nth: number) => readMs };
   const open = disk.openReader.bind(disk);
   disk.openReader = (path) => {
     const reader = open(path);
     return {
       // No more than was asked for first: the window would hide the cost of scattered records.
-      readSync: (into, at) => (clock.spend(readMs), reader.readSync(into.subarray(0, valueBytes + 64), at)),
+      readSync: (into, at) => (
+        clock.spend(reads.blocksMs(++reads.blocking)),
+        reader.readSync(into.subarray(0, valueBytes + 64), at)
+      ),
       async read(at, length) {
         reads.inPoolMax = Math.max(reads.inPoolMax, ++reads.inPool);
         await new Promise<void>((resolve) => clock.after(readMs, resolve));
@@ -89,6 +92,23 @@ test('reads that are too quick for the thread pool end with the time slice', asy
   const response = await withoutBlocking(() => rangeResponse(header, store.kv.range(rangeRequest('k', 'l'))));
   expect(valuesOf(RangeResponse.decode(await bytesOf(response)))).toEqual(values);
   expect(reads.inPoolMax).toBe(0);
+});
+
+test.each([
+  ['a read that the scheduler has interrupted is no slow disk', (nth: number) => nth === 200, false],
+  [
+    'a disk is slow even if most values are in the page cache',
+    (nth: number) => nth > 200 && nth % 20 === 0,
+    true,
+  ],
+])('%s', async (_, isSlow, usesPool) => {
+  const { store, reads, withoutBlocking, values } = await slowStore(3_000);
+  reads.blocksMs = (nth) => (isSlow(nth) ? 5 : 0);
+  const bytes = await withoutBlocking(async () =>
+    bytesOf(await rangeResponse(header, store.kv.range(rangeRequest('k', 'l')))),
+  );
+  expect(valuesOf(RangeResponse.decode(bytes))).toEqual(values);
+  expect(reads.inPoolMax > 0).toBe(usesPool);
 });
 
 test('a list from the page cache needs no promise', async () => {

@@ -35,6 +35,11 @@ const SLAB_BYTES = 16_384;
 const SLOW_READ_MS = 1;
 /** After it, the disk counts as slow for this many times as long, which leaves most of the time to others. */
 const SLOW_FACTOR = 8;
+/**
+ * One slow read after so many quick ones does not count: the thread has probably lost its processor. The
+ * thread pool would then only add work to a machine that is busy already.
+ */
+const QUICK_READS = 64;
 /** Reads in the thread pool at a time. It has four threads, and also writes the journal and checkpoints. */
 const POOL_READS = 2;
 
@@ -64,6 +69,7 @@ export class Files {
   /** The last record that was too large for the cache. Its other values are usually read next. */
   #large: (Address & { readonly bytes: WeakRef<Uint8Array> }) | null = null;
   #slowUntilMs = 0;
+  #quickReadsInARow = 0;
   #poolReads = 0;
   readonly #waitingReads: (() => void)[] = [];
 
@@ -206,8 +212,7 @@ export class Files {
     } catch (error) {
       throw this.#damageOf(extent, error);
     } finally {
-      const tookMs = this.#nowMs() - begunMs;
-      if (tookMs > SLOW_READ_MS) this.#slowUntilMs = begunMs + (1 + SLOW_FACTOR) * tookMs;
+      this.#noteReadTime(begunMs);
     }
     last.file = file;
     last.offset = offset;
@@ -215,6 +220,14 @@ export class Files {
     const bytes = into.subarray(0, Math.min(got, length));
     if (!isIntact(bytes, extent)) throw this.#damageOf(extent);
     return bytes;
+  }
+
+  #noteReadTime(begunMs: number): void {
+    const tookMs = this.#nowMs() - begunMs;
+    const wasSlow = tookMs > SLOW_READ_MS;
+    if (wasSlow && this.#quickReadsInARow < QUICK_READS)
+      this.#slowUntilMs = begunMs + (1 + SLOW_FACTOR) * tookMs;
+    this.#quickReadsInARow = wasSlow ? 0 : this.#quickReadsInARow + 1;
   }
 
   #nowMs(): number {
