@@ -6,6 +6,7 @@ import { performance } from 'node:perf_hooks';
 import { DatabaseSync } from 'node:sqlite';
 import { setFlagsFromString } from 'node:v8';
 import type { RunningService } from '../base/service.ts';
+import { adaptHeapGrowth } from './heap.ts';
 import { afterAbout } from './timer-grid.ts';
 import type { Clock, Timer } from './host.ts';
 
@@ -27,6 +28,7 @@ export class IdleMemory implements RunningService {
   #cpu = process.cpuUsage();
   #loop = performance.eventLoopUtilization();
   #quietPeriods = 0;
+  #wasBusy = false;
   /** Since glibc was last asked. */
   #leastUnusedBytes = Infinity;
 
@@ -57,7 +59,10 @@ export class IdleMemory implements RunningService {
     const wasIdle = this.#quietPeriods >= IDLE_PERIODS;
     const { utilization } = performance.eventLoopUtilization(this.#loop);
     this.#loop = performance.eventLoopUtilization();
-    const isQuiet = (user + system) / 1_000 / PERIOD_MS < IDLE_CPU && utilization < IDLE_UTILIZATION;
+    const isBusy = utilization >= IDLE_UTILIZATION;
+    if (isBusy !== this.#wasBusy) adaptHeapGrowth(isBusy);
+    this.#wasBusy = isBusy;
+    const isQuiet = (user + system) / 1_000 / PERIOD_MS < IDLE_CPU && !isBusy;
     this.#quietPeriods = isQuiet ? this.#quietPeriods + 1 : 0;
     const isIdle = this.#quietPeriods >= IDLE_PERIODS;
     // Without this flag, V8 takes every Node process for a busy one, and keeps the garbage of the last load.
