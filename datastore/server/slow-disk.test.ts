@@ -95,15 +95,20 @@ test('reads that are too quick for the thread pool end with the time slice', asy
 });
 
 test.each([
-  ['a read that the scheduler has interrupted is no slow disk', (nth: number) => nth === 200, false],
+  [
+    'a read that the scheduler has interrupted is no slow disk',
+    (nth: number) => (nth === 200 ? 5 : 0),
+    false,
+  ],
   [
     'a disk is slow even if most values are in the page cache',
-    (nth: number) => nth > 200 && nth % 20 === 0,
+    (nth: number) => (nth > 200 && nth % 20 === 0 ? 5 : 0),
     true,
   ],
-])('%s', async (_, isSlow, usesPool) => {
+  ['one very long read is a slow disk', (nth: number) => (nth === 200 ? 20 : 0), true],
+])('%s', async (_, blocksMs, usesPool) => {
   const { store, reads, withoutBlocking, values } = await slowStore(3_000);
-  reads.blocksMs = (nth) => (isSlow(nth) ? 5 : 0);
+  reads.blocksMs = blocksMs;
   const bytes = await withoutBlocking(async () =>
     bytesOf(await rangeResponse(header, store.kv.range(rangeRequest('k', 'l')))),
   );

@@ -15,7 +15,7 @@ export interface LongResponse {
   readonly parts: readonly (() => Buffer)[];
   /** What counts towards the memory for clients until it is sent. */
   readonly heldBytes: number;
-  /** Reads the values of a part. @returns undefined if that took no wait */
+  /** Prepares a part. Call it at most once for each, before the part. @returns undefined if that took no wait */
   readAhead(index: number): Promise<void> | undefined;
 }
 

@@ -35,6 +35,8 @@ export class ResponsePart {
   /** @throws if a value is damaged, or has been compacted and removed */
   take(): Buffer {
     while (this.#encodedKeys < this.#kvs.length) this.#encodeNext();
+    // The rest of the buffer would be old memory of the process.
+    if (this.#encodedBytes !== this.length) throw new Error('a response is shorter than was measured');
     const bytes = this.#bytes!;
     this.#bytes = null;
     this.#encodedBytes = this.#encodedKeys = 0;

@@ -10,7 +10,7 @@ import type { Replay, ReplayedFile } from './replay.ts';
 
 /**
  * A file loses the zeros after its last record when the next one begins. Otherwise that happens only if
- * `cutWithoutWriting` (journal-file.ts) is interrupted.
+ * `cutWithoutWriting` (journal-file.ts) is interrupted, or cannot extend the file.
  */
 const seemsComplete = ({ end, sizeBytes }: ReplayedFile): boolean =>
   end === sizeBytes && sizeBytes % BLOCK_BYTES !== 0;

@@ -40,6 +40,8 @@ const SLOW_FACTOR = 8;
  * thread pool would then only add work to a machine that is busy already.
  */
 const QUICK_READS = 64;
+/** A longer one always counts, because rare misses on a very slow disk would hold up every turn. */
+const INTERRUPTION_MS = 10;
 /** Reads in the thread pool at a time. It has four threads, and also writes the journal and checkpoints. */
 const POOL_READS = 2;
 
@@ -225,8 +227,8 @@ export class Files {
   #noteReadTime(begunMs: number): void {
     const tookMs = this.#nowMs() - begunMs;
     const wasSlow = tookMs > SLOW_READ_MS;
-    if (wasSlow && this.#quickReadsInARow < QUICK_READS)
-      this.#slowUntilMs = begunMs + (1 + SLOW_FACTOR) * tookMs;
+    const seemsInterrupted = this.#quickReadsInARow >= QUICK_READS && tookMs < INTERRUPTION_MS;
+    if (wasSlow && !seemsInterrupted) this.#slowUntilMs = begunMs + (1 + SLOW_FACTOR) * tookMs;
     this.#quickReadsInARow = wasSlow ? 0 : this.#quickReadsInARow + 1;
   }
 

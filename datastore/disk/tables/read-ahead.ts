@@ -10,7 +10,7 @@ import type { HasTime } from '../../host/time-slices.ts';
 import type { Extent, Files } from './files.ts';
 import { KeyVersion } from './key-version.ts';
 
-/** Values that are not stored, such as those that a transaction has just written, are passed over. */
+/** Values that are not stored, such as those that a transaction has just written, need no read. */
 type Values = readonly { readonly value: Uint8Array }[];
 /** Gets the values in their order. The bytes are valid only during the call. */
 type Consumer = (value: Uint8Array) => void;

@@ -2,8 +2,9 @@
  * Merges the conflicts of a sync batch while clients still write. They have to wait while the batch is
  * applied, and the merges would be nearly all of that time.
  *
- * This only saves time. A merge depends on nothing but its heads (protocol rule 3), so a result is used if
- * the key really gets these heads, and otherwise they are merged again.
+ * This only saves time. A result is used if the key really gets these heads under the same
+ * `Merger.conditions`, and otherwise they are merged again. The contexts of the heads must be complete, so
+ * the batch's retirements are announced first (replication/commit/sync-batch.ts).
  */
 import { unlessDamaged } from '../../disk/journal/errors.ts';
 import type { Merger } from '../../merge/merger.ts';
