@@ -38,3 +38,36 @@ test('a message counts in full until its last byte is sent', () => {
   stream.close();
   expect(unread).toBe(0);
 });
+
+/** Streams 1 and 3 wait with long messages for a socket that takes one frame at a time. */
+function behindTwoLists() {
+  const sent: number[] = [];
+  const writer = {
+    full: true,
+    frame(_type: number, _flags: number, id: number) {
+      sent.push(id);
+      writer.full = true;
+    },
+  };
+  const sender = new Sender(writer as unknown as FrameWriter, {} as Guard);
+  const send = (id: number, bytes: number) =>
+    new Http2Stream({} as StreamOwner, sender, id).data(Buffer.alloc(bytes));
+  for (const id of [1, 3]) send(id, 1_000_000);
+  return { sender, sent, send };
+}
+
+test('a short message does not wait behind lists', () => {
+  const { sender, sent, send } = behindTwoLists();
+  send(5, 100);
+  sender.socketDrained();
+  expect(sent).toEqual([5]);
+});
+
+test('short messages cannot starve lists', () => {
+  const { sender, sent, send } = behindTwoLists();
+  for (const id of [5, 7, 9, 11]) {
+    send(id, 100);
+    sender.socketDrained();
+  }
+  expect(sent).toEqual([5, 1, 7, 3]);
+});

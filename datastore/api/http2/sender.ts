@@ -13,6 +13,10 @@ export class Sender implements StreamSender, PeerSettings {
   readonly #guard: Guard;
   /** Streams that wait for the connection's window or for the socket. The first continues first. */
   readonly #blocked = new Set<Http2Stream>();
+  /** Those of them that have at most one frame to send, such as an event or the answer to a write. */
+  readonly #short = new Set<Http2Stream>();
+  /** The short ones have used up all room the last time, so now they get no preference. */
+  #isOthersTurn = false;
   /** How much the client still allows to send on the connection. */
   #windowBytes = defaultWindowBytes;
   frameBytes = defaultFrameBytes;
@@ -47,8 +51,10 @@ export class Sender implements StreamSender, PeerSettings {
   sendQueued(stream: Http2Stream): void {
     const { queue } = stream;
     while (queue.nextBytes > 0) {
-      if (this.#writer.full || this.#windowBytes === 0) {
+      if (this.#isFull) {
         this.#blocked.add(stream);
+        if (stream.bufferedBytes <= defaultFrameBytes) this.#short.add(stream);
+        else this.#short.delete(stream);
         return;
       }
       const { nextBytes } = queue;
@@ -82,19 +88,33 @@ export class Sender implements StreamSender, PeerSettings {
 
   remove(stream: Http2Stream): void {
     this.#blocked.delete(stream);
+    this.#short.delete(stream);
   }
 
   removeAll(): void {
     this.#blocked.clear();
+    this.#short.clear();
   }
 
-  /** Continues each blocked stream in turn. A stream that blocks again goes to the end. */
+  get #isFull(): boolean {
+    return this.#writer.full || this.#windowBytes === 0;
+  }
+
+  /** Short messages go first, because each list before them could fill the socket once more. */
   #unblock(): void {
+    if (this.#isFull) return;
+    if (!this.#isOthersTurn) this.#continue(this.#short);
+    this.#isOthersTurn = this.#isFull;
+    this.#continue(this.#blocked);
+  }
+
+  /** Continues each stream in turn. A stream that blocks again goes to the end. */
+  #continue(streams: ReadonlySet<Http2Stream>): void {
     // Iterates without a copy, as this runs for every WINDOW_UPDATE. It ends: a stream is only added again
     // when nothing more can be sent, and the next round returns.
-    for (const stream of this.#blocked) {
-      if (this.#writer.full || this.#windowBytes === 0) return;
-      this.#blocked.delete(stream);
+    for (const stream of streams) {
+      if (this.#isFull) return;
+      this.remove(stream);
       this.sendQueued(stream);
     }
   }
