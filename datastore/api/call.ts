@@ -6,6 +6,7 @@ import { answerWith, Code, EtcdError } from '../base/errors.ts';
 import { limits } from '../base/limits.ts';
 import type { Clock, Timer } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
+import { slicesOf } from '../host/time-slices.ts';
 import { DamagedError } from '../disk/journal/errors.ts';
 import type { GrpcFrame, GrpcResponse, LongResponse } from './codec/grpc-frame.ts';
 import { type GrpcStatus, cancelledStatus, deadlineStatus, okStatus, statusOf } from './grpc/status.ts';
@@ -231,8 +232,15 @@ export abstract class Call implements StreamCall {
     else this.#sendParts(response, 0, release!);
   }
 
-  /** Encodes each part when the client has taken the one before. */
+  /**
+   * Encodes each part when the client has taken the one before. All long responses share one time slice, so
+   * that many of them delay a write no more than one does.
+   */
   #sendParts(response: LongResponse, index: number, done: () => void): void {
+    void slicesOf(this.#env.clock).later(() => this.#sendPart(response, index, done));
+  }
+
+  #sendPart(response: LongResponse, index: number, done: () => void): void {
     if (this.#isClosed || index === response.parts.length) return done();
     const send = (): void => {
       if (this.#isClosed) return done();
@@ -244,7 +252,7 @@ export abstract class Call implements StreamCall {
         this.writeStatus(statusOf(error));
         return done();
       }
-      this.onSent(() => this.#env.clock.soon(() => this.#sendParts(response, index + 1, done)));
+      this.onSent(() => this.#sendParts(response, index + 1, done));
     };
     const reading = response.readAhead(index);
     if (reading === undefined) send();

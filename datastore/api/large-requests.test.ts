@@ -8,6 +8,7 @@ import { Code } from '../base/errors.ts';
 import { limits } from '../base/limits.ts';
 import { nodeClock } from '../host/node-clock.ts';
 import { frameOf } from './codec/grpc-frame.ts';
+import { ResponsePart } from './codec/response-part.ts';
 import * as pb from './generated/etcdserverpb/rpc.ts';
 import { unobserved } from './grpc/types.ts';
 import { Flag, FrameType, preface, streamWindowBytes } from './http2/constants.ts';
@@ -63,6 +64,33 @@ test('a large response arrives whole, also as JSON', async () => {
   expect(kvs).toHaveLength(600);
   expect(kvs.every((kv, i) => Buffer.from(kv.value ?? '', 'base64').equals(expected[i]!.value))).toBe(true);
   expect(kvs[2]!.lease).toBe(String(2n ** 60n));
+});
+
+test('long responses share one time slice, however many there are', async () => {
+  let spentMs = 0;
+  h = await Harness.start({ clock: { ...nodeClock, monotonicMs: () => nodeClock.monotonicMs() + spentMs } });
+  await fill(300);
+  const partsInTurns = [0];
+  const countTurns = (): NodeJS.Immediate =>
+    setImmediate(() => {
+      if (partsInTurns.at(-1) !== 0) partsInTurns.push(0);
+      nextTurn = countTurns();
+    });
+  let nextTurn = countTurns();
+  const readAhead = jest.spyOn(ResponsePart.prototype, 'readAhead').mockImplementation(() => {
+    spentMs += limits.slice_ms;
+    partsInTurns[partsInTurns.length - 1]!++;
+    return undefined;
+  });
+  try {
+    const client = h.client(unlimited);
+    await Promise.all(Array.from({ length: 8 }, () => call(client, range, everything)));
+  } finally {
+    clearImmediate(nextTurn);
+    readAhead.mockRestore();
+  }
+  // The count may come after the slice of one turn, and before that of the next.
+  expect([1, 2]).toContain(Math.max(...partsInTurns));
 });
 
 test('a large JSON response is written in parts', async () => {
