@@ -22,8 +22,9 @@ export const FRAME_HEADER_BYTES = 9;
 export const STREAM_OFFSET = 5;
 export const MESSAGE_HEADER_BYTES = 5;
 const INITIAL_WINDOW = 65_535;
-/** The flow control window of the server. It is so large that it is never used up. */
+/** The flow control window of the server. No single stream uses it up, but many lists on one connection do. */
 const WINDOW = 2 ** 31 - 1;
+const REFILL_BYTES = 2 ** 24;
 
 export function frame(type: number, flags: number, stream: number, payload: Uint8Array): Buffer {
   const head = Buffer.alloc(FRAME_HEADER_BYTES);
@@ -87,6 +88,7 @@ export class Connection {
   #window = INITIAL_WINDOW;
   #waiting: { readonly bytes: Buffer; readonly data: number }[] = [];
   #nextStream = 1;
+  #bytesSinceRefill = 0;
 
   private constructor(socket: Socket, authority: string, onData: (stream: number, payload: Buffer) => void) {
     this.#socket = socket;
@@ -163,6 +165,7 @@ export class Connection {
   #frame(type: number, flags: number, stream: number, payload: Buffer): void {
     switch (type) {
       case Type.data:
+        this.#refill(payload.length);
         return this.#onData(stream, payload);
       case Type.headers:
         if (flags & Flag.endStream) this.onEnd(stream);
@@ -181,6 +184,13 @@ export class Connection {
       case Type.goAway:
         throw new Error(`the server closed the connection with code ${payload.readUInt32BE(4)}`);
     }
+  }
+
+  #refill(receivedBytes: number): void {
+    this.#bytesSinceRefill += receivedBytes;
+    if (this.#bytesSinceRefill < REFILL_BYTES) return;
+    this.#socket.write(frame(Type.windowUpdate, 0, 0, uint32(this.#bytesSinceRefill)));
+    this.#bytesSinceRefill = 0;
   }
 
   #extendWindow(bytes: number): void {
