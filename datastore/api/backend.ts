@@ -33,6 +33,9 @@ export interface GroupOperations {
   /** The member id of the primary; 0 if there is none. */
   readonly leader: bigint;
   readonly term: number;
+  /** Raft's index; null in a merging group. */
+  readonly index: number | null;
+  readonly isLearner: boolean;
   /** Why linearizable reads are not served; null if they are. */
   readonly readProblem: string | null;
   /** Set while this replica reaches no majority of its group. It may serve all the same. */

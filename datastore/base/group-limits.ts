@@ -24,6 +24,18 @@ export const groupLimits = {
   takeover_counters: 65_536,
   /** Revisions of earlier primaries than these count as compacted. */
   spans: 256,
+  /** So many terms of a quorum group are remembered. A member that has missed more discards all that is unsettled. */
+  terms: 64,
+  /** An entry with more bytes of records is sent without them, and followers fetch them in pieces. */
+  entry_frame_bytes: 8 * 1_048_576,
+  /** The primary of a quorum group keeps this much for followers that lag. They skip older entries. */
+  kept_rounds: 1_024,
+  kept_frame_bytes: 16 * 1_048_576,
+  /** The default and the limit of --group-voters. */
+  voters: 5,
+  voters_max: 7,
+  /** After a change of the group's kind has failed, the primary waits for so many election timeouts. */
+  kind_retry_timeouts: 5,
   /** A piece of the feed ends with the version that reaches one of these. */
   piece_versions: 512,
   piece_bytes: 1_048_576,

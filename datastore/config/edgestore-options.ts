@@ -2,6 +2,7 @@
  * Options that only EdgeStore has. The key of an entry is the field of `Settings` that holds the value. To
  * add an option, add an entry; checks that concern two or more options are in settings.ts.
  */
+import { groupLimits } from '../base/group-limits.ts';
 import { limits } from '../base/limits.ts';
 import { nonNegativeDuration } from './durations.ts';
 import { fleetOptions } from './fleet-options.ts';
@@ -147,6 +148,24 @@ export const edgestoreOptions = {
         revisions are equal, compare-and-swap, locks and leases are exact, and a watch resumes at any of them.
         Group only replicas that are near each other, because each write waits for a second one. Default: the
         replica has a history of its own.`,
+    },
+    withoutQuorum: {
+      name: 'without-quorum',
+      type: oneOf('', 'stop', 'continue'),
+      default: '',
+      help: `
+        What the members of a group do when they reach no majority. 'stop': they serve only serializable reads
+        and watches, and the group is as safe as etcd. 'continue': each part goes on alone, and the writes are
+        merged later. The group changes when all members say the same. Default: a group keeps its kind, and a
+        new one continues unless --write-acks is above 1.`,
+    },
+    groupVoters: {
+      name: 'group-voters',
+      type: integer({ min: 0, max: groupLimits.voters_max }),
+      default: '0',
+      help: `
+        How many members of a quorum group vote, at most. The others serve clients, but no write waits for
+        them. 0 means ${groupLimits.voters}, or twice --write-acks minus 1 if that is more.`,
     },
     electionTimeoutMs: {
       name: 'election-timeout',

@@ -110,6 +110,8 @@ export function settingsFrom(given: ReadonlyMap<string, string>, context: Settin
     throw new ConfigError('--fleet-token-file needs --fleet-hub');
   if ((values.fleetLogs || values.fleetSendEncrypted) && values.fleetKubeconfig === '')
     throw new ConfigError('--fleet-logs and --fleet-send-encrypted need --fleet-kubeconfig');
+  if ((values.withoutQuorum !== '' || values.groupVoters > 0) && values.group === '')
+    throw new ConfigError('--without-quorum and --group-voters need --group');
   if (values.orderedWrites && values.linearizableReads === 'local')
     throw new ConfigError('--ordered-writes has no effect with --linearizable-reads=local');
   const dataDir = values.dataDir || `${name}.edgestore`;

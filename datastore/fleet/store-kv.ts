@@ -68,6 +68,7 @@ export const storeKv = ({ kv, keyspace }: { readonly kv: KvService; readonly key
       success,
       failure,
     });
+    await kv.settled?.();
     const ranges = responses.filter((response) => response.type === 'range');
     return { succeeded, revision, entries: ranges.map(({ kvs: [one] }) => (one ? entryOf(one) : null)) };
   },

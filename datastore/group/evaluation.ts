@@ -45,14 +45,20 @@ export class Evaluation implements StreamCall {
     primary.evaluations.add(this);
     const fail = (error: unknown): void => answerWith(error, (answer) => this.end(answer));
     try {
-      if (primary.sparesLeases && showsClient(primary, method, request, txnOps)) primary.noteUse();
+      primary.noteCall((isNew) => showsClient(isNew, method, request, txnOps));
       if (method.type === 'unary')
         Promise.resolve(method.handle(request, this)).then((response) => this.send(response), fail);
       else if (method.type === 'bidi_stream') method.handle(this).message(request)?.catch(fail);
     } catch (error) {
       fail(error);
     }
-    return this.#outcome.promise;
+    const { promise } = this.#outcome;
+    // The KV service answers when all that it has read is durable. Other answers and errors may come sooner.
+    if (method.service !== 'etcdserverpb.KV') return promise.finally(() => primary.whenCovered());
+    return promise.catch(async (error: unknown) => {
+      await primary.whenCovered();
+      throw error;
+    });
   }
 
   send(response: GrpcResponse): void {
@@ -96,6 +102,6 @@ export class Evaluation implements StreamCall {
  * way at the last primary, and those prove nothing, because their clients may be out of reach by now. So the
  * wait for a lock does not count, and neither does a renewal that a new primary gets at once.
  */
-function showsClient(primary: Primary, method: Method, request: Buffer, txnOps: number | undefined): boolean {
-  return method.name === 'LeaseKeepAlive' ? !primary.isNew : !isRepeatable(method, request, txnOps);
+function showsClient(isNew: boolean, method: Method, request: Buffer, txnOps: number | undefined): boolean {
+  return method.name === 'LeaseKeepAlive' ? !isNew : !isRepeatable(method, request, txnOps);
 }

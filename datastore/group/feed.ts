@@ -2,7 +2,7 @@
 import { MalformedError } from '../base/bytes.ts';
 import { groupLimits } from '../base/group-limits.ts';
 import type { Piece } from '../kv/keyspace/copied-versions.ts';
-import type { HistoryReader } from '../store/group-port.ts';
+import type { HistoryEnd, HistoryReader } from '../store/group-port.ts';
 
 interface Sent {
   readonly revision: number;
@@ -40,9 +40,12 @@ export class Feed {
     );
   }
 
-  /** @returns the next piece; and `round` if the follower has all that is visible with it, otherwise 0 */
-  next(round: number): { readonly piece: Piece; readonly round: number } {
-    const { piece, bytes, isLast } = this.#history.next();
+  /**
+   * @param upTo where the history ends in that round; by default, at what is visible
+   * @returns the next piece; and `round` if the follower has the whole round with it, otherwise 0
+   */
+  next(round: number, upTo?: HistoryEnd): { readonly piece: Piece; readonly round: number } {
+    const { piece, bytes, isLast } = this.#history.next(upTo);
     const sent = { revision: piece.revision, round: isLast ? round : 0, bytes };
     this.sentRound = Math.max(this.sentRound, sent.round);
     this.#unconfirmed.push(sent);

@@ -1,20 +1,18 @@
 /** One session with a primary: this replica joins it, confirms its pieces, and asks it (group rules 6, 7 and 9). */
-import type { HistoryCopy } from '../store/group-port.ts';
-import type { Message } from './messages.ts';
+import type { CopyRules, HistoryCopy } from '../store/group-port.ts';
+import type { Message, SessionMessage } from './messages.ts';
 import type { GroupParts } from './parts.ts';
 import { PrimaryChanged, Rounds } from './rounds.ts';
 
-export class Follower {
+export abstract class Follower {
   /** The slot of the primary. */
   readonly primary: number;
   /** The rounds that are durable and visible here. */
   readonly rounds = new Rounds();
-  readonly #parts: GroupParts;
-  readonly #session: number;
-  readonly #copy: HistoryCopy;
+  protected readonly parts: GroupParts;
+  protected readonly session: number;
+  #copy: HistoryCopy | null = null;
   #hasEnded = false;
-  /** The first piece that waited at the last tick. */
-  #waitedAtTick: unknown;
   #progressMs: number;
   /** The question that is sent next. All who ask until then share it. */
   #question: { revision: number; readonly answer: PromiseWithResolvers<void> } | null = null;
@@ -22,20 +20,16 @@ export class Follower {
   #questions = 0;
 
   constructor(parts: GroupParts, primary: number, session: number) {
-    this.#parts = parts;
+    this.parts = parts;
     this.primary = primary;
-    this.#session = session;
+    this.session = session;
     this.#progressMs = parts.clock.monotonicMs();
-    this.#copy = parts.store.beginCopy({
-      wantValues: (versions) => parts.mesh.send(primary, { type: 'wantValues', session, versions }),
-      copied: (pieces, round) => this.#confirm(pieces, round),
-    });
   }
 
   /** Asks the primary for its history. */
-  join(): void {
-    this.#parts.mesh.send(this.primary, { type: 'join', session: this.#session, ...this.#copy.position });
-  }
+  abstract join(): void;
+
+  protected abstract rules(): CopyRules;
 
   /** Whether it has caught up with the primary. */
   get isOpen(): boolean {
@@ -48,7 +42,7 @@ export class Follower {
 
   /** For how long no piece has become durable. The primary sends one at every tick. */
   get stalledMs(): number {
-    return this.#parts.clock.monotonicMs() - this.#progressMs;
+    return this.parts.clock.monotonicMs() - this.#progressMs;
   }
 
   /**
@@ -59,9 +53,9 @@ export class Follower {
   catchUp(revision: number): Promise<void> {
     this.#question ??= { revision: 0, answer: Promise.withResolvers() };
     // An invented revision must not keep the primary from moving above those of other clients.
-    if (revision > this.#question.revision && this.#copy.isPossible(revision))
+    if (revision > this.#question.revision && this.copy.isPossible(revision))
       this.#question.revision = revision;
-    this.#parts.mesh.schedule();
+    this.parts.mesh.schedule();
     return this.#question.answer.promise;
   }
 
@@ -71,19 +65,17 @@ export class Follower {
     const id = ++this.#questions;
     this.#question = null;
     this.#asked.set(id, answer);
-    this.#parts.mesh.send(this.primary, { type: 'ask', session: this.#session, id, revision });
+    this.send({ type: 'ask', session: this.session, id, revision });
   }
 
   /** @throws MalformedError */
-  receive(message: Extract<Message, { session: number }>): void {
-    if (message.session !== this.#session || this.#hasEnded) return;
+  receive(message: SessionMessage): void {
+    if (!this.isOf(message)) return;
     switch (message.type) {
       case 'joined':
-        return this.#copy.begin(message);
-      case 'feed':
-        return this.#copy.add(message);
+        return this.copy.begin(message);
       case 'values':
-        return this.#copy.addValues(message.values);
+        return this.copy.addValues(message.values);
       case 'told':
         this.#asked.get(message.id)?.resolve(this.rounds.wait(message.round));
         return void this.#asked.delete(message.id);
@@ -94,21 +86,16 @@ export class Follower {
 
   /** Applies the pieces whose records are here. */
   advance(): void {
-    this.#copy.advance();
+    this.copy.advance();
   }
 
   tick(): void {
-    const { links, mesh } = this.#parts;
     this.advance();
-    // The primary pushes no sync batch that it has taken.
-    const first = this.#copy.firstWaiting;
-    if (first !== undefined && first === this.#waitedAtTick) links.pull(mesh.via(this.primary));
-    this.#waitedAtTick = first;
   }
 
   end(): void {
     this.#hasEnded = true;
-    this.#copy.end();
+    this.copy.end();
     this.rounds.end();
     for (const { reject } of this.#asked.values()) reject(new PrimaryChanged());
     this.#asked.clear();
@@ -116,14 +103,27 @@ export class Follower {
     this.#question = null;
   }
 
-  #confirm(pieces: number, round: number): void {
-    if (this.#hasEnded) return;
+  protected get copy(): HistoryCopy {
+    return (this.#copy ??= this.parts.store.beginCopy(this.rules(), (versions) =>
+      this.send({ type: 'wantValues', session: this.session, versions }),
+    ));
+  }
+
+  protected isOf({ session }: SessionMessage): boolean {
+    return session === this.session && !this.#hasEnded;
+  }
+
+  protected send(message: Message): void {
+    this.parts.mesh.send(this.primary, message);
+  }
+
+  /** The rounds up to this one are durable and visible here; 0: none is yet. */
+  protected reach(round: number): void {
     const wasOpen = this.isOpen;
-    this.#progressMs = this.#parts.clock.monotonicMs();
+    this.#progressMs = this.parts.clock.monotonicMs();
     this.rounds.reach(round);
-    this.#parts.mesh.send(this.primary, { type: 'confirm', session: this.#session, pieces });
     if (this.isOpen === wasOpen) return;
-    this.#parts.watchGate.openUpTo(Infinity);
-    this.#parts.changed();
+    this.parts.watchGate.openUpTo(Infinity);
+    this.parts.changed();
   }
 }

@@ -1,33 +1,44 @@
 /**
  * This replica's part in its group: it gives the replica the role that the election has decided, and passes
- * on messages and time. docs/group-protocol.md has the rules.
+ * on messages and time. docs/group-protocol.md and docs/quorum-protocol.md have the rules.
  */
 import { assert, rethrowBug } from '../base/assert.ts';
-import { errBadLeaderTransferee, errNotLeader, errStopped, errTimeout } from '../base/errors.ts';
+import { errBadLeaderTransferee, errNotLeader, errStopped, errTimeout, errUnavailable } from '../base/errors.ts';
 import { groupLimits } from '../base/group-limits.ts';
 import type { Service } from '../base/service.ts';
 import type { GroupLinks } from '../replication/gossip/group-links.ts';
 import type { Host, Timer } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
-import type { GroupPort, Split } from '../store/group-port.ts';
+import type { Discard, GroupPort, Split } from '../store/group-port.ts';
 import { DiskWatch } from './disk-watch.ts';
-import { Election, termCounter } from './election.ts';
-import { Follower } from './follower.ts';
+import type { Follower } from './follower.ts';
 import { successorsOf, until, windDown } from './handover.ts';
+import { KindChange } from './kind-change.ts';
+import { Election } from './merging/election.ts';
+import { MergingFollower } from './merging/follower.ts';
+import { MergingPrimary } from './merging/primary.ts';
+import { SplitRecorder } from './merging/split-recorder.ts';
 import { Mesh } from './mesh.ts';
 import type { Message, Standing } from './messages.ts';
 import type { GroupParts } from './parts.ts';
-import { Primary } from './primary.ts';
+import type { Primary } from './primary.ts';
+import { majorityProblem, quorumProblem, splitProblem } from './problems.ts';
+import { QuorumElection, type QuorumEffects } from './quorum/election.ts';
+import { QuorumFollower } from './quorum/follower.ts';
+import { QuorumPrimary } from './quorum/primary.ts';
+import { QuorumView } from './quorum/view.ts';
 import { Roster } from './roster.ts';
 import { Router } from './router.ts';
-import { SplitRecorder } from './split-recorder.ts';
 import type { GroupRole, GroupStatus } from './status.ts';
+import { termCounter } from './terms.ts';
 import { WatchGate } from './watch-gate.ts';
+import { Wishes, type WishSettings } from './wishes.ts';
 
-export interface GroupSettings {
+export interface GroupSettings extends WishSettings {
   readonly group: string;
   readonly electionTimeoutMs: number;
-  readonly writeAcks: number;
+  /** The group has stopped, and the replica must load its data directory again without these entries. */
+  onTail(discard: Discard): void;
 }
 
 const shownRole = ({ role }: Standing): GroupRole =>
@@ -40,9 +51,11 @@ export class Group implements Service {
   follower: Follower | null = null;
   /** How often this process has got a new primary. */
   primaryChanges = 0;
-  readonly #name: string;
+  readonly quorum: QuorumView;
   readonly #parts: GroupParts;
-  readonly #election: Election;
+  readonly #onTail: GroupSettings['onTail'];
+  readonly #kind: KindChange;
+  #election: Election | QuorumElection;
   readonly #disk: DiskWatch;
   readonly #splits: SplitRecorder;
   readonly #opened = Promise.withResolvers<void>();
@@ -61,10 +74,12 @@ export class Group implements Service {
   /** Until when this replica waits for the members that went on when it stopped (group rule 14). */
   #survivorsAwaitedMs = Infinity;
   #hasLoggedWait = false;
+  /** Since when this replica has known that it must discard a tail. */
+  #divergedMs: number | null = null;
 
   constructor(settings: GroupSettings, host: Host, store: GroupPort, links: GroupLinks, log: Logger) {
     const { clock } = host;
-    const roster = new Roster(clock, store);
+    const roster = new Roster(clock, store, settings.group);
     const { slot } = store.members.self;
     const mesh = new Mesh(host, links, slot, {
       receive: (from, message) => this.#receive(from, message),
@@ -75,8 +90,9 @@ export class Group implements Service {
     });
     const timeoutMs = Math.max(settings.electionTimeoutMs, groupLimits.election_timeout_min_ms);
     const needsSecond = settings.writeAcks > 1;
-    this.#name = settings.group;
+    this.#onTail = settings.onTail;
     this.#parts = {
+      name: settings.group,
       clock,
       log,
       store,
@@ -84,11 +100,21 @@ export class Group implements Service {
       mesh,
       roster,
       watchGate: new WatchGate(store.history),
+      wishes: new Wishes(settings, store.history, roster),
       timeoutMs,
       needsSecond,
       changed: () => this.#update(),
     };
-    this.#election = new Election({ slot, timeoutMs, needsSecond }, store.history.state?.term ?? 0);
+    this.quorum = new QuorumView(this.#parts);
+    this.#election = this.#newElection();
+    this.#kind = new KindChange(this.#parts, {
+      resign: () => this.#resign(null),
+      entered: () => {
+        this.#election = this.#newElection();
+        log.info('the group has begun a generation', { kind: this.status.kind });
+      },
+      drawId: () => host.random.uint32() + 1,
+    });
     this.#disk = new DiskWatch(store.disk);
     this.#splits = new SplitRecorder(this.#parts, settings.group);
     // Messages for an earlier process may still be on their way, so numbers do not begin at 0.
@@ -102,8 +128,10 @@ export class Group implements Service {
   run(): void {
     const { links, mesh, roster, store } = this.#parts;
     links.listener = {
-      linked: (slot, group) => {
-        roster.met(slot, group === this.#name);
+      linked: (slot, group, knowsQuorums) => {
+        roster.met(slot, group === this.#parts.name);
+        const fellow = roster.get(slot);
+        if (fellow !== undefined) fellow.knowsQuorums = knowsQuorums;
         mesh.sendBeacon(slot);
         this.#update(true);
       },
@@ -123,9 +151,13 @@ export class Group implements Service {
   /** The replica has the store's data, and may write. Resolves when it can serve as a member of its group. */
   begin(): Promise<void> {
     if (this.#state === 'forming') {
-      const { store, roster, clock, timeoutMs } = this.#parts;
+      const { store, roster, clock, timeoutMs, wishes, log } = this.#parts;
       this.#state = 'running';
       store.history.follow();
+      if (!store.entries.isUsed && wishes.withoutQuorum === 'as it is')
+        log.info('this is a merging group: a member that is cut off goes on alone', {
+          hint: 'locks and compare-and-swap are then not exact. With --without-quorum=stop they are, as in etcd',
+        });
       roster.save();
       roster.forgive();
       this.#survivorsAwaitedMs = clock.monotonicMs() + groupLimits.outlived_timeouts * timeoutMs;
@@ -137,13 +169,12 @@ export class Group implements Service {
   /** Tells the others, so that they need not wait for this replica. */
   stop(): void {
     if (this.#state === 'stopped') return;
-    this.#parts.roster.saveSurvivors();
+    if (!this.#parts.store.entries.isUsed) this.#parts.roster.saveSurvivors();
     this.#splits.update(false);
     this.#state = 'stopped';
     this.#timer?.cancel();
     this.#parts.links.listener = null;
-    this.#election.resign(null);
-    this.#assumeRole();
+    this.#resign(null);
     this.#tell(true);
     this.router.stop();
     this.#parts.mesh.flush();
@@ -166,15 +197,17 @@ export class Group implements Service {
         : { name, inReach: false, role: null },
     );
     return {
-      name: this.#name,
+      name: this.#parts.name,
       role,
       primary: this.#primaryMember?.name ?? null,
       term: this.term,
       members: [...members, { name: store.members.self.name, inReach: true, role }].sort((a, b) =>
         a.name < b.name ? -1 : 1,
       ),
-      split: roster.missing.length > 0,
-      hasMajority: roster.hasMajority,
+      split: this.splitProblem !== null,
+      hasMajority: this.majorityProblem === null,
+      kind: store.entries.isUsed ? 'quorum' : 'merging',
+      ...(store.entries.isUsed && { voters: roster.namesOf(store.entries.lineage.voters).sort() }),
     };
   }
 
@@ -188,7 +221,7 @@ export class Group implements Service {
     const sinceMs = this.#parts.clock.wallMs() - groupLimits.split_alert_for_ms;
     return this.splits.filter(
       ({ group, missing, fromMs, toMs }) =>
-        group === this.#name &&
+        group === this.#parts.name &&
         missing.length > 0 &&
         toMs - fromMs >= groupLimits.split_alert_min_ms &&
         toMs > sinceMs,
@@ -205,28 +238,41 @@ export class Group implements Service {
     return this.#primaryMember?.id ?? 0n;
   }
 
+  /** In a quorum group, the index of the last entry that is committed here. */
+  get index(): number | null {
+    const { entries } = this.#parts.store;
+    return entries.isUsed ? entries.settledIndex : null;
+  }
+
+  /** Whether this replica is a member of a quorum group that does not vote. */
+  get isLearner(): boolean {
+    return this.#parts.store.entries.isUsed && !this.quorum.isVoter;
+  }
+
   /** The text of the alarm `groupSplit`; null if it is not raised. */
   get splitProblem(): string | null {
-    const names = this.#parts.roster.missing.map(({ name }) => name);
-    if (names.length === 0) return null;
-    return (
-      `group "${this.#name}" has lost contact with ${names.join(', ')}. A member that is cut off but ` +
-      'still runs may accept writes and grant locks by itself. Restore the network, or start or remove the member'
-    );
+    return splitProblem(this.#parts);
   }
 
   /** Why this replica may not have all acknowledged writes of its group; null if it reaches a majority. */
   get majorityProblem(): string | null {
-    const { hasMajority, fellows } = this.#parts.roster;
-    if (hasMajority) return null;
-    const reached = fellows.filter(({ isInReach }) => isInReach).length + 1;
-    return `no majority: only ${reached} of the ${fellows.length + 1} members of group "${this.#name}" in reach`;
+    return majorityProblem(this.#parts, this.quorum);
+  }
+
+  /** Why a drained replica must not be removed yet; null if it may. */
+  get drainObstacle(): string | null {
+    const { store, roster } = this.#parts;
+    const { entries } = store;
+    if (!entries.isUsed || roster.fellows.length === 0) return null;
+    const isDemoted = !this.quorum.isVoter && entries.isSteady;
+    return isDemoted ? null : 'this replica still votes in its group, whose other voters must be a quorum first';
   }
 
   /** Why this replica does not elect itself after its start; null if nothing keeps it from that. */
   get waitProblem(): string | null {
+    if (this.#state !== 'running' || this.#election.primary !== null) return null;
     const names = this.#awaitedSurvivors;
-    if (names.length === 0 || this.#state !== 'running' || this.#election.primary !== null) return null;
+    if (names.length === 0) return quorumProblem(this.#parts, this.quorum);
     const seconds = Math.ceil((this.#survivorsAwaitedMs - this.#parts.clock.monotonicMs()) / 1_000);
     return (
       `${names.join(', ')} went on when this replica stopped, and may have newer writes. Start ` +
@@ -241,11 +287,12 @@ export class Group implements Service {
     if (this.#election.primary === null) return 'the group has no primary';
     return this.primary === null
       ? 'this replica is behind the primary of its group'
-      : 'no follower confirms this primary';
+      : `no ${this.#parts.store.entries.isUsed ? 'quorum' : 'follower'} confirms this primary`;
   }
 
   get #isServing(): boolean {
     const { primary, follower } = this;
+    if (this.#parts.wishes.isFounding) return false;
     return primary?.isOpen ?? (follower?.isOpen === true && follower.stalledMs < this.#parts.timeoutMs);
   }
 
@@ -259,8 +306,8 @@ export class Group implements Service {
 
   /** The names of the members that may have acknowledged writes which nobody in reach has (group rule 14). */
   get #awaitedSurvivors(): string[] {
-    const { roster, clock, needsSecond } = this.#parts;
-    const absent = roster.absentSurvivors;
+    const { roster, clock, needsSecond, store } = this.#parts;
+    const absent = store.entries.isUsed ? [] : roster.absentSurvivors;
     const isOver = absent.length < (needsSecond ? 2 : 1) || clock.monotonicMs() >= this.#survivorsAwaitedMs;
     return isOver ? [] : absent.map(({ name }) => name);
   }
@@ -271,6 +318,12 @@ export class Group implements Service {
   set isLeaving(isLeaving: boolean) {
     this.#isLeaving = isLeaving;
     this.#update();
+  }
+
+  /** The replica is about to be removed. It hands over, and gives up its vote. */
+  set isDraining(isDraining: boolean) {
+    this.#parts.wishes.isDraining = isDraining;
+    this.isLeaving = isDraining;
   }
 
   /** For a replica that drains or stops. Resolves when another member is the primary, or none can be. */
@@ -291,20 +344,56 @@ export class Group implements Service {
     if (this.leader !== id) throw errTimeout();
   }
 
-  #handOverTo(successor: number): Promise<void> {
-    return (this.#handover ??= this.#yield(this.primary!, successor)
+  /**
+   * Quorum rule 10: this replica goes on as the only voter. Resolves when it serves.
+   * @throws EtcdError
+   */
+  async continueAlone(): Promise<void> {
+    const { store, wishes, log, clock, timeoutMs } = this.#parts;
+    const isStuck = store.entries.isUsed || wishes.isFounding || this.#kind.isUndecided;
+    if (this.#state !== 'running' || this.#kind.isWriting || !store.disk.isWritable)
+      throw errUnavailable('this replica is starting or stopping, or its disk is full');
+    const refusal = isStuck ? this.quorum.overrideRefusal : 'this is a merging group, which goes on by itself';
+    if (refusal !== null) throw errUnavailable(refusal);
+    log.warn('overriding the quorum; this replica goes on as the only voter');
+    await this.#kind.override();
+    await until(clock, () => this.#isServing || this.#state === 'stopped', groupLimits.call_ms + 2 * timeoutMs);
+    if (!this.#isServing) throw errUnavailable('this replica has overridden the quorum, but does not serve yet');
+  }
+
+  /** @param successor this replica's own slot if it only needs a new term, or a new generation */
+  #handOverTo(successor: number, changesKind = false): Promise<void> {
+    return (this.#handover ??= this.#yield(this.primary!, successor, changesKind)
       .catch(rethrowBug)
       .finally(() => (this.#handover = null)));
   }
 
-  async #yield(primary: Primary, successor: number): Promise<void> {
+  async #yield(primary: Primary, successor: number, changesKind: boolean): Promise<void> {
     const { clock, timeoutMs } = this.#parts;
-    await windDown(this.#parts, primary);
+    const haveAll = await windDown(this.#parts, primary);
+    if (changesKind && !(haveAll && this.#kind.isDue)) this.#kind.postpone();
     if (primary.hasEnded) return;
-    this.#election.resign(successor);
-    this.#assumeRole();
+    this.#resign(successor);
+    if (changesKind && this.#kind.isDue) this.#kind.propose();
     this.#update();
     await until(clock, () => this.#isServing || this.#state === 'stopped', 2 * timeoutMs);
+  }
+
+  #handOverIfDue(): void {
+    if (this.primary === null || this.#handover !== null) return;
+    const { slot } = this.#parts.store.members.self;
+    const [successor] = this.#isReluctant ? successorsOf(this.#parts, this.primary) : [];
+    if (successor !== undefined) void this.#handOverTo(successor);
+    else if (this.#needsStrides) void this.#handOverTo(slot);
+    else if (this.primary.isOpen && this.#kind.isDue) void this.#handOverTo(slot, true);
+  }
+
+  /** Only a store that is one quorum group counts by 1 (quorum rule 13). The change is a part of a takeover. */
+  get #needsStrides(): boolean {
+    const { store, roster, wishes } = this.#parts;
+    if (store.history.isStriding) return false;
+    const isQuorum = store.entries.isUsed || wishes.isFounding;
+    return !isQuorum || roster.hasOutsider || roster.heard.some(({ isStriding }) => isStriding);
   }
 
   // ---- events
@@ -322,7 +411,7 @@ export class Group implements Service {
     for (const { name, isInGroup } of roster.expire(timeoutMs, (other) => links.has(other))) {
       if (isInGroup !== true) continue;
       log.warn('a member of the group is out of reach', { member: name });
-      this.#election.lostMember(nowMs);
+      if (this.#election instanceof Election) this.#election.lostMember(nowMs);
     }
     // A member that is only slow can go on where it was, so that no call need fail.
     for (const { slot, heardMs } of roster.missing)
@@ -338,7 +427,7 @@ export class Group implements Service {
   /** Once, and only when the others have had an election timeout to speak. */
   #logWait(): void {
     const { log, roster } = this.#parts;
-    if (this.#hasLoggedWait || this.waitProblem === null) return;
+    if (this.#hasLoggedWait || this.#awaitedSurvivors.length === 0 || this.waitProblem === null) return;
     if (roster.absentSurvivors.some(({ isInReach }) => isInReach)) return;
     this.#hasLoggedWait = true;
     log.warn('waiting for members that may have newer writes', { problem: this.waitProblem });
@@ -347,8 +436,8 @@ export class Group implements Service {
   #receive(from: number, message: Message): void {
     const { roster, mesh } = this.#parts;
     if (roster.get(from) === undefined) return;
-    if (message.type === 'standing') {
-      roster.heard(from, message);
+    if (message.type === 'standing' || message.type === 'fullStanding') {
+      roster.hear(from, message);
       if (message.role === 'stopped') this.#interrupted(from);
       if (message.role === 'stopped' && roster.inReach.length === 0) this.primary?.tick(false);
       return this.#update();
@@ -357,7 +446,8 @@ export class Group implements Service {
     try {
       if (!('session' in message)) this.router.receive(from, message);
       else if (this.primary !== null) this.primary.receive(from, message);
-      else if (message.type === 'join') mesh.send(from, { type: 'dismissed', session: message.session });
+      else if (message.type === 'join' || message.type === 'joinQuorum')
+        mesh.send(from, { type: 'dismissed', session: message.session });
       else if (this.follower?.primary === from) this.follower.receive(message);
     } catch (error) {
       // The rest of its packet is lost.
@@ -384,7 +474,8 @@ export class Group implements Service {
     const { links, mesh, store } = this.#parts;
     const { primary, follower } = this;
     const slots = [...(primary?.followers ?? mesh.dependents)];
-    if (frame !== null && slots.length > 0) links.relay(slots, frame());
+    // In a quorum group, entries carry them.
+    if (frame !== null && slots.length > 0 && !store.entries.isUsed) links.relay(slots, frame());
     if (follower !== null) queueMicrotask(() => follower.advance());
     else
       store.disk
@@ -395,14 +486,15 @@ export class Group implements Service {
   #update(tellsAnyway = false): void {
     if (this.#state === 'stopped') return;
     const { store, clock, roster, needsSecond } = this.#parts;
+    if (store.history.state !== null) this.#kind.step(this.#election.term);
     // A replica that has lost its primary votes or stands only in the second step.
-    for (let step = 0; step < 2 && store.history.state !== null; step++) {
-      this.#elect();
+    for (let step = 0; step < 2 && store.history.state !== null && !this.#kind.isUndecided; step++) {
+      const isNeeded = this.#elect();
       this.#assumeRole();
+      if (this.#discardTail(isNeeded)) return;
     }
-    const [successor] =
-      this.primary !== null && this.#standing.isReluctant ? successorsOf(this.#parts, this.primary) : [];
-    if (successor !== undefined) void this.#handOverTo(successor);
+    this.#handOverIfDue();
+    if (this.primary instanceof QuorumPrimary) this.primary.review();
     this.#tell(tellsAnyway);
     if (this.#isServing) {
       this.#openMs = clock.monotonicMs();
@@ -414,44 +506,103 @@ export class Group implements Service {
     const serves = isOpen || (this.#splits.isRecording && this.primary !== null);
     // With `--write-acks` above 1, a member that is alone answers nothing.
     const mayAnswer = !needsSecond || roster.inReach.length > 0;
-    this.#splits.update(serves && mayAnswer && !roster.hasMajority);
+    const isMerging = !store.entries.isUsed && !this.#parts.wishes.isFounding;
+    this.#splits.update(isMerging && serves && mayAnswer && !roster.hasMajority);
     this.router.wake();
   }
 
-  /** Lets the election take a step, and carries out its effects. */
-  #elect(): void {
-    const { store, roster, clock, links, mesh } = this.#parts;
-    const { inReach, fellows } = roster;
-    const others = inReach.flatMap(({ slot, standing }) => (standing === null ? [] : { ...standing, slot }));
-    const { term, pull, needsRound } = this.#election.step({
+  #newElection(): Election | QuorumElection {
+    const { store, timeoutMs, needsSecond } = this.#parts;
+    const [{ slot }, term] = [store.members.self, store.history.state?.term ?? 0];
+    if (store.entries.isUsed) return new QuorumElection(slot, timeoutMs, term);
+    return new Election({ slot, timeoutMs, needsSecond }, term);
+  }
+
+  /**
+   * Lets the election take a step, and carries out its effects.
+   * @returns whether the group can elect only this replica, which may not stand
+   */
+  #elect(): boolean {
+    const { store } = this.#parts;
+    const election = this.#election;
+    const { term, isNeeded } = election instanceof Election ? this.#stepMerging(election) : this.#stepQuorum(election);
+    if (term === null) return isNeeded;
+    const isPrimary = election.primary === store.members.self.slot;
+    store.history.save(isPrimary ? { term, historyTerm: term } : { term });
+    store.disk.flushed().then(() => {
+      election.voted(term);
+      this.#update();
+    }, rethrowBug);
+    return isNeeded;
+  }
+
+  #stepMerging(election: Election): QuorumEffects {
+    const { store, roster, clock, links, mesh, wishes } = this.#parts;
+    // While a member of a quorum group is in reach, this replica waits until it can join that, or the other way.
+    const others = roster.heard.filter(({ isQuorum }) => !isQuorum);
+    const hasHeardAll = others.length === roster.inReach.length && (!wishes.isFounding || roster.haveAllMet);
+    const { term, pull, needsRound } = election.step({
       nowMs: clock.monotonicMs(),
       own: this.#standing,
       others,
-      members: fellows.length + 1,
-      mayStand: others.length === inReach.length && this.#awaitedSurvivors.length === 0,
-      majorityMs: this.primary?.majorityMs ?? -Infinity,
+      members: roster.fellows.length + 1,
+      mayStand: hasHeardAll && this.#awaitedSurvivors.length === 0,
+      majorityMs: this.primary instanceof MergingPrimary ? this.primary.majorityMs : -Infinity,
       isDiskWritable: store.disk.isWritable,
       holds: (vector) => store.disk.holds(vector),
     });
     for (const slot of pull) links.pull(mesh.via(slot));
     if (needsRound) this.primary?.nextRound();
-    if (term === null) return;
-    const isPrimary = this.#election.primary === store.members.self.slot;
-    store.history.save(isPrimary ? { term, historyTerm: term } : { term });
-    store.disk.flushed().then(() => {
-      this.#election.voted(term);
-      this.#update();
-    }, rethrowBug);
+    return { term, isNeeded: false };
+  }
+
+  #stepQuorum(election: QuorumElection): QuorumEffects {
+    const { store, clock } = this.#parts;
+    return election.step({
+      nowMs: clock.monotonicMs(),
+      own: { ...this.#standing, slot: store.members.self.slot },
+      others: this.quorum.peers,
+      voters: this.primary === null ? this.quorum.electorate : store.entries.lineage.voters,
+    });
+  }
+
+  /** Quorum rule 7. @returns whether the group has stopped for that */
+  #discardTail(isNeeded: boolean): boolean {
+    const { store, clock, timeoutMs, log } = this.#parts;
+    const { last, openTerm } = store.entries;
+    const diverged = this.follower instanceof QuorumFollower ? this.follower.divergesAfter : null;
+    const after = diverged ?? (isNeeded && openTerm !== null ? last.index : null);
+    this.#divergedMs = after === null ? null : (this.#divergedMs ?? clock.monotonicMs());
+    if (after === null) return false;
+    const { discard, mayImprove } = this.quorum.discardAfter(after, this.#election.term);
+    if (mayImprove && clock.monotonicMs() - this.#divergedMs! < timeoutMs) return false;
+    log.warn('discarding writes that no quorum has confirmed; loading the data directory again', {
+      lastKeptEntry: after,
+      lastEntry: last.index,
+    });
+    this.stop();
+    this.#onTail(discard);
+    return true;
+  }
+
+  /** Gives up the role at once, even that of following a primary which may be heard again. */
+  #resign(successor: number | null): void {
+    this.#election.resign(successor);
+    this.follower?.end();
+    this.#assumeRole();
   }
 
   #assumeRole(): void {
     const { store, log, roster } = this.#parts;
     const { primary, term } = this.#election;
     const isElected = primary === store.members.self.slot;
-    if (!isElected) {
-      this.primary?.end();
+    if (!isElected && this.primary !== null) {
+      this.primary.end();
       this.primary = null;
+      if (store.entries.isLeading) store.disk.flushed().then(() => this.#update(), rethrowBug);
     }
+    // A session of a quorum group belongs to one term.
+    if (store.entries.isUsed && term !== this.#knownTerm) this.follower?.end();
     if (this.follower !== null && (this.follower.primary !== primary || this.follower.hasEnded)) {
       const isSilent = roster.get(this.follower.primary)?.isInReach === false;
       // Until this replica has voted, it may go on confirming if its primary is heard again.
@@ -470,16 +621,27 @@ export class Group implements Service {
     if (primary === null || this.#state !== 'running') return;
     assert((isElected ? this.follower : this.primary) === null, 'a member has one role at a time');
     if (isElected && this.primary === null) {
-      this.primary = new Primary(this.#parts);
+      if (this.#needsStrides) store.history.stride();
+      this.primary = store.entries.isUsed
+        ? new QuorumPrimary(this.#parts, term, this.quorum.electorate)
+        : new MergingPrimary(this.#parts);
       this.primary.takeOver().catch(rethrowBug);
     } else if (!isElected && this.follower === null && store.history.mayCopy) {
-      this.follower = new Follower(this.#parts, primary, ++this.#sessions);
+      this.follower = store.entries.isUsed
+        ? new QuorumFollower(this.#parts, primary, ++this.#sessions, term)
+        : new MergingFollower(this.#parts, primary, ++this.#sessions);
       this.follower.join();
     }
   }
 
+  get #isReluctant(): boolean {
+    const isUnfit = this.#disk.isStuck || !this.#parts.store.disk.isWritable || this.isLearner;
+    return this.#isLeaving || isUnfit || this.#awaitedSurvivors.length > 0;
+  }
+
   get #standing(): Standing {
-    const { history, disk } = this.#parts.store;
+    const { store, wishes } = this.#parts;
+    const { history, disk, entries } = store;
     const { term, vote, successor, primary, isCandidate } = this.#election;
     const { isStuck } = this.#disk;
     // Nobody has seen what a stuck disk has not written, so that must not win an election.
@@ -494,18 +656,35 @@ export class Group implements Service {
       vote,
       historyTerm: history.state?.historyTerm ?? 0,
       revision: history.state === null ? 0 : end,
-      isReluctant: this.#isLeaving || isStuck || !disk.isWritable || this.#awaitedSurvivors.length > 0,
+      isReluctant: this.#isReluctant,
       successor,
-      vector: primary === null ? disk.durable.vector : new Map(),
+      vector: primary === null && !entries.isUsed ? disk.durable.vector : new Map(),
+      generation: this.#kind.generation,
+      isQuorum: entries.isUsed,
+      disk: this.quorum.self.disk,
+      entry: entries.last,
+      mayStand: this.#state === 'running' && !isStuck && entries.openTerm === null && !entries.isLeading,
+      isFull: !disk.isWritable,
+      isStriding: history.isStriding,
+      withoutQuorum: wishes.withoutQuorum,
+      votersMax: wishes.votersMax,
+      isDraining: wishes.isDraining,
+      isFounding: wishes.isFounding,
+      proposal: this.#kind.proposal,
+      promised: history.state?.promise?.id ?? 0,
     };
   }
 
   #tell(anyway: boolean): void {
+    if (this.#kind.isWriting) return;
     const { roster, mesh } = this.#parts;
     const standing = this.#standing;
-    const told = [standing.role, standing.term, standing.vote, standing.isReluctant].join();
+    const { role, term, vote, isReluctant, generation, mayStand, isFull, isDraining, proposal, promised } = standing;
+    const told = [role, term, vote, isReluctant, generation, mayStand, isFull, isDraining, proposal?.id, promised].join();
     if (told === this.#told && !anyway) return;
     this.#told = told;
-    for (const slot of roster.slots) mesh.send(slot, { type: 'standing', ...standing });
+    const needsFull = standing.isQuorum || this.#kind.isUndecided;
+    for (const slot of roster.slots)
+      mesh.send(slot, { type: (roster.get(slot)!.knowsQuorums ?? needsFull) ? 'fullStanding' : 'standing', ...standing });
   }
 }

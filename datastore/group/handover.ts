@@ -13,14 +13,17 @@ export function successorsOf({ roster }: GroupParts, primary: Primary): number[]
     .sort((a, b) => primary.roundOf(b) - primary.roundOf(a));
 }
 
-/** Finishes the calls that have begun, and waits until the followers hold everything. */
-export async function windDown(parts: GroupParts, primary: Primary): Promise<void> {
+/**
+ * Finishes the calls that have begun, and waits until the followers hold everything.
+ * @returns whether all members do
+ */
+export async function windDown(parts: GroupParts, primary: Primary): Promise<boolean> {
   const { clock, store, timeoutMs, mesh } = parts;
   const waitFor = (isMet: () => boolean): Promise<void> =>
     until(clock, () => primary.hasEnded || isMet(), timeoutMs);
   primary.isHandingOver = true;
   await waitFor(() => [...primary.evaluations].every(({ waitsInQueue }) => waitsInQueue));
-  if (primary.hasEnded) return;
+  if (primary.hasEnded) return false;
 
   // From here on not even the writes of other sites get revisions, so the successor can have them all.
   store.history.follow();
@@ -32,7 +35,8 @@ export async function windDown(parts: GroupParts, primary: Primary): Promise<voi
   const last = primary.nextRound();
   const isDone = (slot: number): boolean =>
     primary.roundOf(slot) === 0 || primary.roundOf(slot) >= last || !mesh.hasRoute(slot);
-  await waitFor(() => [...primary.followers].every(isDone));
+  await waitFor(() => primary.round >= last && [...primary.followers].every(isDone));
+  return isFlushed && parts.roster.fellows.every(({ slot }) => primary.roundOf(slot) >= last);
 }
 
 /** Resolves when the condition is met, or the time is up. */

@@ -7,7 +7,8 @@ import { MalformedError, type Reader, type Writer } from '../base/bytes.ts';
 import { SECRET_MARK } from '../replication/gossip/compression.ts';
 import { readPiece, writePiece, type Piece } from '../kv/keyspace/copied-versions.ts';
 import { readVector, writeVector, type Vector } from '../replication/log/vector.ts';
-import type { Ancestry, Span } from '../store/group-port.ts';
+import { NO_ENTRY } from '../store/group-port.ts';
+import type { Ancestry, EntryId, Lineage, Proposal, Span, TermStart, Voter } from '../store/group-port.ts';
 
 interface Field<T> {
   write(w: Writer, value: T): unknown;
@@ -66,27 +67,37 @@ function struct<T extends object>(fields: { readonly [Name in keyof T]: Field<T[
 
 const spans = list(struct<Span>({ id: number, slot: number, first: number, last: number }));
 
-/** Members of 0.6.0 close a link on which they get a type or a field that they do not know. */
+const entryId = struct<EntryId>({ term: number, index: number });
+const voters = list(struct<Voter>({ slot: number, disk: number }));
+const terms = list(struct<TermStart>({ term: number, first: number }));
+/** The last round that is committed, with the index and the revision of its entry. */
+const committed = struct({ round: number, index: number, revision: number });
+
+const standing = {
+  role: oneOf('forming', 'electing', 'candidate', 'copying', 'follower', 'primary', 'stopped'),
+  term: number,
+  /** The highest term that is on the sender's disk. */
+  vote: number,
+  historyTerm: number,
+  /** Where its history ends; 0 if it has none. */
+  revision: number,
+  /** It is about to leave, its disk is full or stuck, it has no vote, or it waits for members that outlived it. */
+  isReluctant: flag,
+  /** The slot of the member to which it has handed over. */
+  successor: optional(number),
+  /** What it holds; empty unless it is electing in a merging group. */
+  vector,
+};
+
+const join = { session: number, spans, revision: number, compacted: number, vector };
+
+/** Members of 0.6.0 and 0.7.0 know the types up to `missed`, and close a link on which they get another. */
 const layouts = {
-  /** To all members, at every tick and every change (election.ts). */
-  standing: struct({
-    role: oneOf('forming', 'electing', 'candidate', 'copying', 'follower', 'primary', 'stopped'),
-    term: number,
-    /** The highest term that is on the sender's disk. */
-    vote: number,
-    historyTerm: number,
-    /** Where its history ends; 0 if it has none. */
-    revision: number,
-    /** It is about to leave, its disk is full or stuck, or it waits for members that have outlived it. */
-    isReluctant: flag,
-    /** The slot of the member to which it has handed over. */
-    successor: optional(number),
-    /** What it holds; empty unless it is electing. */
-    vector,
-  }),
+  /** For those members, instead of `fullStanding`. */
+  standing: struct(standing),
 
   // Between a follower and its primary. `session` tells one attempt to follow from the next.
-  join: struct({ session: number, spans, revision: number, compacted: number, vector }),
+  join: struct(join),
   joined: struct({
     session: number,
     shared: number,
@@ -122,12 +133,88 @@ const layouts = {
 
   /** The sender has given up all that was under way with the receiver, whose messages did not arrive. */
   missed: struct({}),
+
+  /** To all members, at every tick and every change. Elections need no other message. */
+  fullStanding: struct({
+    ...standing,
+    generation: number,
+    isQuorum: flag,
+    /** 0 if its data directory has not been in the group. */
+    disk: number,
+    /** Its last complete entry. */
+    entry: entryId,
+    /** False while it starts, has an incomplete entry, or cannot write. */
+    mayStand: flag,
+    isFull: flag,
+    isStriding: flag,
+    // wishes.ts
+    withoutQuorum: oneOf('as it is', 'stop', 'continue'),
+    votersMax: number,
+    isDraining: flag,
+    isFounding: flag,
+    // kind-change.ts
+    proposal: optional(struct<Proposal>({ id: number, number, isQuorum: flag, voters, votersMax: number })),
+    /** The id of the proposal to which it has agreed; 0: none. */
+    promised: number,
+  }),
+
+  // In a quorum group, instead of `join`, `feed` and `confirm`.
+  joinQuorum: struct({
+    ...join,
+    term: number,
+    disk: number,
+    entry: entryId,
+    settledIndex: number,
+    /** The term of an incomplete entry after `entry`. */
+    openTerm: optional(number),
+  }),
+  /** The joiner must discard a tail first. `ends`: the last entry of each term at the primary. */
+  diverged: struct({ session: number, ends: list(entryId) }),
+  /** A piece of an entry. `round` is 0 unless it is the last piece. */
+  entry: struct({
+    session: number,
+    round: number,
+    index: number,
+    vector,
+    piece,
+    frame: optional(bytes),
+    /** Only if it has changed. */
+    lineage: optional(struct<Lineage>({ terms, voters, votersMax: number, changedAt: number })),
+    committed,
+    /** No quorum has room for writes that add data, so the primary takes only those that free space. */
+    isShort: flag,
+  }),
+  committed: struct({ session: number, committed, isShort: flag }),
+  /** So many pieces are durable, and the rounds from `first` to `last` are complete. */
+  confirmEntries: struct({ session: number, pieces: number, first: number, last: number }),
+  /** For records that came with no entry. Without a vector, it asks for the next piece. */
+  wantRecords: struct({ session: number, vector: optional(bytes) }),
+  /** `round` is 0 unless it is the last piece. Then the entries up to that round have all the records. */
+  records: struct({ session: number, log: number, piece: bytes, round: number }),
 };
 
 type Type = keyof typeof layouts;
 export type Body<T extends Type> = Readonly<ReturnType<(typeof layouts)[T]['read']>>;
 export type Message = { [T in Type]: { readonly type: T } & Body<T> }[Type];
-export type Standing = Body<'standing'>;
+export type SessionMessage = Extract<Message, { session: number }>;
+export type Standing = Body<'fullStanding'>;
+
+/** What holds for a member of 0.6.0 or 0.7.0. */
+export const EARLIER_STANDING: Omit<Standing, keyof Body<'standing'>> = {
+  generation: 0,
+  isQuorum: false,
+  disk: 0,
+  entry: NO_ENTRY,
+  mayStand: false,
+  isFull: false,
+  isStriding: true,
+  withoutQuorum: 'as it is',
+  votersMax: 0,
+  isDraining: false,
+  isFounding: false,
+  proposal: null,
+  promised: 0,
+};
 
 const typeField = oneOf(...(Object.keys(layouts) as Type[]));
 

@@ -6,8 +6,11 @@ import type { GroupPort } from '../store/group-port.ts';
 import type { Mesh } from './mesh.ts';
 import type { Roster } from './roster.ts';
 import type { WatchGate } from './watch-gate.ts';
+import type { Wishes } from './wishes.ts';
 
 export interface GroupParts {
+  /** `--group`. */
+  readonly name: string;
   readonly clock: Clock;
   readonly log: Logger;
   readonly store: GroupPort;
@@ -15,6 +18,7 @@ export interface GroupParts {
   readonly mesh: Mesh;
   readonly roster: Roster;
   readonly watchGate: WatchGate;
+  readonly wishes: Wishes;
   /** `--election-timeout`. */
   readonly timeoutMs: number;
   /** `--write-acks` is above 1: a member that has lost all others must not serve. */

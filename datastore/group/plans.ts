@@ -64,7 +64,9 @@ function planWatch(history: HistoryPort, bytes: Buffer): Plan {
   if (request?.$case !== 'create_request') return HERE;
   const revision = toSafeInteger(request.value.start_revision);
   if (revision <= 0) return RECENT;
-  return history.classify(revision) === 'own' ? HERE : { place: 'current', revision };
+  const kind = history.classify(revision);
+  // As in etcd, a watch may wait for a future revision while the group counts by 1.
+  return kind === 'own' || (kind === 'future' && !history.isStriding) ? HERE : { place: 'current', revision };
 }
 
 /** Whether a request for the primary has the same effect if it is carried out twice. */

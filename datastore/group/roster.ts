@@ -1,8 +1,8 @@
 /** Who else is in the group, and who is in reach (group rules 1 and 3). */
 import type { Clock } from '../host/host.ts';
 import type { GroupPort } from '../store/group-port.ts';
-import { isMajority } from './election.ts';
-import type { Standing } from './messages.ts';
+import { EARLIER_STANDING, type Message, type Standing } from './messages.ts';
+import { isMajority } from './terms.ts';
 
 export interface Fellow {
   /** Its member id, in hex. */
@@ -12,6 +12,8 @@ export interface Fellow {
   /** null if this replica has never met it. */
   isInGroup: boolean | null;
   isInReach: boolean;
+  /** Whether it runs 0.8.0 or later. null until this process has had a link to it, or has heard that. */
+  knowsQuorums: boolean | null;
   heardMs: number;
   /** The last that it has said. */
   standing: Standing | null;
@@ -20,10 +22,12 @@ export interface Fellow {
 export class Roster {
   readonly #clock: Clock;
   readonly #store: GroupPort;
+  readonly #group: string;
   /** All other members of the store, by slot. */
   #others = new Map<number, Fellow>();
 
-  constructor(clock: Clock, store: GroupPort) {
+  constructor(clock: Clock, store: GroupPort, group: string) {
+    this.#group = group;
     this.#clock = clock;
     this.#store = store;
     this.followMembership();
@@ -37,6 +41,29 @@ export class Roster {
   /** Those that are or may be in the group. A replica that starts counts all as just heard. */
   get inReach(): Fellow[] {
     return [...this.#others.values()].filter(({ isInGroup, isInReach }) => isInReach && isInGroup !== false);
+  }
+
+  /** What the members in reach have last said. */
+  get heard(): (Standing & { readonly slot: number })[] {
+    return this.inReach.flatMap(({ slot, standing }) => (standing === null ? [] : { ...standing, slot }));
+  }
+
+  /** The members of the store that may be in the group, for all that this replica knows. */
+  get unmet(): Fellow[] {
+    const { members } = this.#store;
+    return [...this.#others.values()].filter(
+      ({ slot, isInGroup }) => isInGroup === null && members.hasStarted(slot) && !this.#isElsewhere(slot),
+    );
+  }
+
+  /** Whether this replica knows all members of its group, and hears them. */
+  get haveAllMet(): boolean {
+    return this.unmet.length === 0 && this.fellows.every(({ isInReach, standing }) => isInReach && standing !== null);
+  }
+
+  /** Whether the store has a member that is not in the group. */
+  get hasOutsider(): boolean {
+    return [...this.#others.values()].some(({ slot, isInGroup }) => !(isInGroup ?? !this.#isElsewhere(slot)));
   }
 
   /**
@@ -71,6 +98,16 @@ export class Roster {
     return this.#others.get(slot);
   }
 
+  namesOf(members: readonly { readonly slot: number }[]): string[] {
+    const { self } = this.#store.members;
+    return members.map(({ slot }) => (slot === self.slot ? self : this.get(slot))?.name ?? `slot ${slot}`);
+  }
+
+  #isElsewhere(slot: number): boolean {
+    const group = this.#store.members.publishedGroup(slot);
+    return group !== null && group !== this.#group;
+  }
+
   followMembership(): void {
     const { members, history } = this.#store;
     const before = this.#others;
@@ -81,7 +118,7 @@ export class Roster {
       const known = before.get(slot);
       const heardMs = this.#clock.monotonicMs();
       const fellow =
-        known?.id === id ? known : { id, slot, name, isInGroup, isInReach: true, heardMs, standing: null };
+        known?.id === id ? known : { id, slot, name, isInGroup, isInReach: true, knowsQuorums: null, heardMs, standing: null };
       fellow.name = name;
       this.#others.set(slot, fellow);
     }
@@ -96,10 +133,14 @@ export class Roster {
     this.save();
   }
 
-  heard(slot: number, standing: Standing): void {
+  hear(slot: number, message: Extract<Message, { type: 'standing' | 'fullStanding' }>): void {
     const fellow = this.#others.get(slot);
     if (fellow === undefined) return;
     this.met(slot, true);
+    if (message.type === 'fullStanding') fellow.knowsQuorums = true;
+    // A later release speaks like an earlier one until it knows this one's. Nothing must be concluded from that.
+    const unsaid = fellow.knowsQuorums === false ? {} : { isFounding: true, isStriding: false };
+    const standing = message.type === 'standing' ? { ...message, ...EARLIER_STANDING, ...unsaid } : message;
     fellow.standing = standing;
     fellow.heardMs = this.#clock.monotonicMs();
     fellow.isInReach = standing.role !== 'stopped';

@@ -153,11 +153,12 @@ export class Router {
           if (primary?.isOpen !== true) continue;
           const evaluation = new Evaluation(method, call);
           if (waitsInQueue(method)) call.onEnded(() => evaluation.end());
+          const since = primary.round;
           try {
             return await evaluation.run(primary, request, this.#txnOps);
           } finally {
             // An error tells something about the state, too.
-            await primary.confirmation();
+            await primary.confirmation(since);
           }
         } catch (error) {
           if (
@@ -189,6 +190,7 @@ export class Router {
         try {
           if (follower?.isOpen === true) await follower.catchUp(plan.revision);
           else if (primary?.isOpen !== true) continue;
+          else if (primary.confirmsFirst) await primary.confirmation();
           else if (call.method.type === 'unary') return await confirmed(primary, call, serve);
           else if (call.method.name === 'RangeStream')
             return await this.#confirmedStream(primary, call, serve);
@@ -204,7 +206,16 @@ export class Router {
     if (call.ended) throw errTimeout();
     // Thousands of reads can go on in the same turn.
     if (call.method.type === 'unary') call.memory.admit();
-    return serve();
+    if (!this.#parts.store.entries.isUsed) return serve();
+    try {
+      return await serve();
+    } catch (error) {
+      // A compaction or a change of users takes effect before it is settled, and can still be discarded.
+      this.#pending.set(call, this.#ticks);
+      call.onEnded(() => this.#pending.delete(call));
+      await this.#parts.store.history.whenSettled();
+      throw error;
+    }
   }
 
   /** The service reads at once, and sends its first chunk when that is confirmed. */

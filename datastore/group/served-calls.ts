@@ -68,16 +68,17 @@ export class ServedCalls {
   async #answer(primary: Primary, from: number, call: Body<'call'>): Promise<void> {
     const { mesh, log } = this.#parts;
     const { id } = call;
+    const since = primary.round;
     try {
       const body = whole(await this.#evaluate(primary, from, call));
-      mesh.send(from, { type: 'answer', id, round: primary.position(), code: Code.OK, body });
+      mesh.send(from, { type: 'answer', id, round: primary.position(from, since), code: Code.OK, body });
     } catch (error) {
       if (error instanceof PrimaryChanged) return mesh.send(from, { type: 'returned', id, wasBegun: true });
       stopIfInvariantBroken(error);
       if (!(error instanceof EtcdError))
         log.error('call failed unexpectedly', { method: call.method, error });
       const { code, message } = statusOf(error);
-      mesh.send(from, { type: 'answer', id, round: primary.position(), code, body: Buffer.from(message) });
+      mesh.send(from, { type: 'answer', id, round: primary.position(from, since), code, body: Buffer.from(message) });
     }
   }
 

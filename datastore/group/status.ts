@@ -16,6 +16,8 @@ export interface GroupMemberStatus {
   readonly role: GroupRole | null;
 }
 
+export type GroupKind = 'merging' | 'quorum';
+
 export interface GroupStatus {
   readonly name: string;
   readonly role: GroupRole;
@@ -29,6 +31,10 @@ export interface GroupStatus {
   readonly split: boolean;
   /** Whether the members in reach are a majority of the group. Missing from 0.6.0. */
   readonly hasMajority?: boolean;
+  /** Missing up to 0.7.0, where every group merges. */
+  readonly kind?: GroupKind;
+  /** The names of the members that vote. Only in a quorum group, where `hasMajority` counts these. */
+  readonly voters?: readonly string[];
 }
 
 /** A period in which a member was the primary without a majority. Times are ISO 8601, by that member's clock. */

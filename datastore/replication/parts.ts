@@ -12,6 +12,7 @@ import { Outbox } from './commit/outbox.ts';
 import { CommitQueue } from './commit/queue.ts';
 import { ReplicaState } from './commit/replica-state.ts';
 import { RevisionAdvancer } from './commit/revision-advancer.ts';
+import { Settlement } from './commit/settlement.ts';
 import { TransactionWriter } from './commit/transaction-writer.ts';
 import { WriteQueue } from './commit/write-queue.ts';
 import { Collector } from './gc/collector.ts';
@@ -42,6 +43,8 @@ export class ReplicaParts {
   readonly sink: RecordSink;
   readonly state: ReplicaState;
   readonly durable: DurableState;
+  readonly settlement: Settlement;
+  readonly cycle: CommitCycle;
   readonly stability: Stability;
   readonly removed: RemovedLogs;
   readonly unsent: UnsentKeys;
@@ -53,7 +56,7 @@ export class ReplicaParts {
   readonly writer: TransactionWriter;
   readonly groupCommit: GroupCommit;
   readonly idleCollection: IdleCollection;
-  readonly captures = new Captures(() => this.writeQueue);
+  readonly captures: Captures;
   readonly batches: SyncBatchApplier;
   readonly logStarter: LogStarter;
   readonly mode: ReplicaMode;
@@ -63,7 +66,19 @@ export class ReplicaParts {
     this.mode = mode;
     const submit = (entry: JournalEntry): Promise<void> => this.submit(entry);
     const flushed = (): Promise<void> => this.groupCommit.flushed();
-    this.unsent = new UnsentKeys(sink, () => this.stability.members.length > 1 && !mode.awaitsSalvage);
+    const settlement = (this.settlement = new Settlement({
+      show: (revision) => sink.durable(revision),
+      advanced: (point, before) => {
+        this.stability.invalidate();
+        if (point.configNumber !== before?.configNumber || point.newestRetirement !== before.newestRetirement)
+          this.sync.reportChanged();
+      },
+    }));
+    this.captures = new Captures(() => this.writeQueue, settlement);
+    this.unsent = new UnsentKeys(
+      sink,
+      () => this.stability.members.length > 1 && !mode.awaitsSalvage && !settlement.isUsed,
+    );
     const state = new ReplicaState(sink, layout, this.unsent);
     const { logs } = state;
     this.counterLimit = new CounterLimit(clock);
@@ -72,15 +87,12 @@ export class ReplicaParts {
     this.state = state;
     const stability = new Stability({
       own: () => state.ownLog.log,
-      durable: () => this.durable.point,
+      durable: () => settlement.point ?? this.durable.point,
       covers: (held) => this.durable.covers(held),
       retired: logs.retired,
     });
     this.stability = stability;
-    const durable = new DurableState(state, stability, {
-      revisionDurable: (revision) => sink.durable(revision),
-      holdingsChanged: () => this.sync.reportChanged(),
-    });
+    const durable = new DurableState(state, stability);
     this.durable = durable;
     const removed = new RemovedLogs(stability, logs.retired);
     this.removed = removed;
@@ -98,18 +110,19 @@ export class ReplicaParts {
     const requestCommit = (): void => void this.groupCommit.request();
     // Peers ignore the reports of such a disk, and the replica collects nothing. So every deletion that affects a
     // write which the disk lacks is still there when that write arrives.
-    const reportsIgnored = (): boolean => mode.isUnverified || mode.awaitsSalvage;
+    const reportsIgnored = (): boolean => mode.isUnverified || mode.awaitsSalvage || settlement.point === null;
     const isBatchPrepared = (): boolean => this.batches.preparing !== null;
     const isWhole = (): boolean => this.writeQueue.partlyApplied === null && !isBatchPrepared();
     const mayCollect = (): boolean => !reportsIgnored() && isWhole();
     const cycle = new CommitCycle({
-      ...{ state, durable, queue, collector, adoption },
+      ...{ state, durable, settlement, queue, collector, adoption },
       outbox: this.outbox,
       captures: this.captures,
       isWhole,
       mayCollect,
       requestCommit,
     });
+    this.cycle = cycle;
     this.groupCommit = new GroupCommit(
       clock,
       () => cycle.prepareGroup(),
@@ -157,7 +170,7 @@ export class ReplicaParts {
     this.writer = new TransactionWriter({ ...parts, ...writing, reportsIgnored, isBatchPrepared });
     const starting = { state, queue, collector, writeQueue, revisionAdvancer, submit, flushed };
     this.logStarter = new LogStarter(starting);
-    this.sync = new PeerSync({ ...parts, writeQueue, clock, reportsIgnored, submit, flushed, failed });
+    this.sync = new PeerSync({ ...parts, settlement, writeQueue, clock, reportsIgnored, submit, flushed, failed });
     mode.onChange((event) => {
       if (event === 'verified' || event === 'salvageFound' || event === 'salvaged') this.sync.reportChanged();
     });

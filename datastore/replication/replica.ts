@@ -9,6 +9,7 @@
  * parts.ts connects the parts. Those that other folders need are public properties.
  */
 import type { Journal } from '../disk/journal/types.ts';
+import type { Sealer } from './commit/commit-cycle.ts';
 import type { CounterLimit } from './commit/counter-limit.ts';
 import type { DurableState } from './commit/durable-state.ts';
 import type { GroupCommit } from './commit/group-commit.ts';
@@ -17,6 +18,7 @@ import type { Outbox } from './commit/outbox.ts';
 import type { Recovery, ReplicaState } from './commit/replica-state.ts';
 import type { RevisionAdvancer } from './commit/revision-advancer.ts';
 import type { Revisions } from './commit/revisions.ts';
+import type { Settlement } from './commit/settlement.ts';
 import type { Commit, TransactionWriter } from './commit/transaction-writer.ts';
 import type { WriteQueue } from './commit/write-queue.ts';
 import type { MemberLog, Stability } from './gc/stability.ts';
@@ -36,6 +38,7 @@ export type { ApplyResult } from './sync/sync-batch-applier.ts';
 export class Replica {
   readonly mode: ReplicaMode;
   readonly durable: DurableState;
+  readonly settlement: Settlement;
   readonly stability: Stability;
   readonly unsent: UnsentKeys;
   readonly sync: PeerSync;
@@ -52,6 +55,7 @@ export class Replica {
     const parts = new ReplicaParts(options);
     this.mode = parts.mode;
     this.durable = parts.durable;
+    this.settlement = parts.settlement;
     this.stability = parts.stability;
     this.unsent = parts.unsent;
     this.sync = parts.sync;
@@ -96,7 +100,7 @@ export class Replica {
   start(journal: Journal, disk: DiskAtStart = 'ready'): void {
     this.mode.start(disk);
     this.#state.finishRecovery();
-    this.durable.advance(this.durable.capture());
+    this.#parts.cycle.advance(this.durable.capture(), this.settlement.needs);
     this.#groupCommit.start(journal);
     this.#parts.idleCollection.start();
   }
@@ -122,9 +126,20 @@ export class Replica {
    * rule 13). After a `StaleDiskError` the data directory is quarantined instead. The old log is kept like
    * the log of another replica, of which peers may hold more.
    * @param incarnation random, 32 bits
+   * @param striding false if the replica's group counts revisions by 1
    */
-  reincarnate(incarnation: number): Promise<void> {
-    return this.#parts.logStarter.reincarnate(incarnation);
+  reincarnate(incarnation: number, striding = true): Promise<void> {
+    return this.#parts.logStarter.reincarnate(incarnation, striding);
+  }
+
+  /** From now on, a peer that holds more of an earlier log of this disk does not prove it an old copy. */
+  disownFormerLogs(): void {
+    this.#state.logs.formerOwn.clear();
+  }
+
+  /** Set while this replica is the primary of a quorum group. */
+  set sealer(sealer: Sealer | null) {
+    this.#parts.cycle.sealer = sealer;
   }
 
   /**

@@ -150,6 +150,17 @@ function restrictedRoutes(parts: ReplicaParts): Map<string, HttpHandler> {
       },
     ],
     [
+      'POST /admin/group/continue',
+      (_request, response) => {
+        const { group } = replication;
+        if (group === null) return sendJson(response, 409, { error: 'this replica is in no group' });
+        respond(
+          response,
+          group.continueAlone().then(() => group.status),
+        );
+      },
+    ],
+    [
       'POST /admin/members/evict',
       (_request, response, url) =>
         respond(

@@ -63,7 +63,10 @@ export function storeFigures(parts: ReplicaParts, api: ApiServer): StoreFigures 
     group: group?.status ?? null,
     primaryChanges: group?.primaryChanges ?? 0,
     servesWithoutMajority:
-      serving.reason === null && group?.readProblem === null && group.majorityProblem !== null,
+      serving.reason === null &&
+      group?.index === null &&
+      group.readProblem === null &&
+      group.majorityProblem !== null,
     recentSplits: group?.recentSplits ?? 0,
     drainState: drain.stateCode,
     damagedRecords: parts.damage?.records ?? 0,

@@ -22,6 +22,7 @@ import { finishQuarantine, quarantineDataDir } from './lifecycle/salvage/quarant
 import { limits } from '../base/limits.ts';
 import { ForgottenDeletionError, PeerUpdateError } from '../replication/update-errors.ts';
 import { slotOf } from '../replication/types.ts';
+import { TailError, type Discard } from '../store/tails.ts';
 import { openLogSink } from './logging.ts';
 import { startReplica, type RunSettings } from './server.ts';
 import { startProblem } from './start-problem.ts';
@@ -87,16 +88,19 @@ export async function serveReplica(
     const quarantined = await finishQuarantine(nodeDisk, settings.dataDir);
     let joining = settings.joining || quarantined;
     const blockedPeers = new BlockedPeers(nodeClock);
+    let discard: Discard | undefined;
     // A function of its own, so that no variable holds an error, and with it the store, during the next run.
     const runOnce = async (): Promise<'stopped' | 'again'> => {
       const error = await runReplica(
-        { ...settings, clientTls, joining, blockedPeers, discoveryService },
+        { ...settings, clientTls, joining, blockedPeers, discoveryService, discard },
         log,
         stopping.signal,
         (fn) => (reload = fn),
         client,
       );
       if (error === null) return 'stopped';
+      discard = error instanceof TailError ? error.discard : undefined;
+      if (error instanceof TailError) return 'again';
       if (error instanceof PeerUpdateError) {
         const slot = error.sender === null ? undefined : slotOf(error.sender);
         log.error('an update of a peer could not be applied; loading the data directory again', {
@@ -140,7 +144,7 @@ async function runReplica(
   shutdown: AbortSignal,
   onReload: (fn: () => Promise<void>) => void,
   client: Service | null,
-): Promise<StaleDataError | PeerUpdateError | null> {
+): Promise<StaleDataError | PeerUpdateError | TailError | null> {
   if (shutdown.aborted) return null;
   const { promise: end, resolve, reject } = Promise.withResolvers<null>();
   const onShutdown = (): void => resolve(null);
@@ -167,7 +171,8 @@ async function runReplica(
   } catch (error) {
     // The call that has removed the replica may still wait for its answer.
     if (error instanceof RemovedError) await stopFailed(starting);
-    if (!(error instanceof StaleDataError || error instanceof PeerUpdateError)) throw error;
+    const isReloaded = error instanceof PeerUpdateError || error instanceof TailError;
+    if (!(error instanceof StaleDataError || isReloaded)) throw error;
     await stopFailed(starting);
     return error;
   } finally {

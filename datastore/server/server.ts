@@ -30,6 +30,7 @@ import { ServingState } from './lifecycle/serving.ts';
 import { WriteAcks } from './lifecycle/write-acks.ts';
 import { DamagedStoreError, openStore } from '../store/open-store.ts';
 import type { Store } from '../store/store.ts';
+import type { Discard } from '../store/tails.ts';
 import { Telemetry } from './metrics/telemetry.ts';
 import { readAdminToken } from './admin-access.ts';
 import { createAuth, tokenSettings } from './authentication.ts';
@@ -64,6 +65,7 @@ export interface RunningReplica {
 /** The settings, and what the process remembers of earlier runs of the replica. */
 export type RunSettings = Settings & {
   readonly blockedPeers?: BlockedPeers;
+  readonly discard?: Discard | undefined;
   readonly discoveryService?: DiscoveryService | null;
   /** Absent: the replica has a real process to itself. */
   readonly simulated?: SimulatedProcess;
@@ -257,10 +259,12 @@ async function openOwnStore(starting: Starting, later: LaterParts): Promise<Stor
       identify: identify(settings, host, log, discovery, settings.discoveryService),
       token: settings.initialClusterToken,
       idOf: memberIdFor(settings.initialClusterToken),
-      sequentialRevisions: settings.sequentialRevisions,
+      sequentialRevisions: settings.group === '' ? settings.sequentialRevisions : !settings.stridedRevisions,
       localKeys: settings.localKeys,
       group: settings.group,
-      groupFlags: `--write-acks=${settings.writeAcks} --election-timeout=${settings.electionTimeoutMs}`,
+      asksForQuorum: settings.withoutQuorum === 'stop',
+      discard: settings.discard,
+      groupFlags: groupFlagsOf(settings),
       quotaBytes: settings.quotaBytes,
       deletionBytes: deletionBytes(),
       txnOps: settings.maxTxnOps,
@@ -295,6 +299,14 @@ async function openOwnStore(starting: Starting, later: LaterParts): Promise<Stor
   openedStore = store;
   return store;
 }
+
+/** The flags that releases before 0.8.0 lack are left out unless they are given, so that an upgrade raises no alarm. */
+const groupFlagsOf = ({ writeAcks, electionTimeoutMs, withoutQuorum, groupVoters }: Settings): string =>
+  [
+    `--write-acks=${writeAcks} --election-timeout=${electionTimeoutMs}`,
+    ...(withoutQuorum === '' ? [] : [`--without-quorum=${withoutQuorum}`]),
+    ...(groupVoters === 0 ? [] : [`--group-voters=${groupVoters}`]),
+  ].join(' ');
 
 async function createReplication(
   services: ServiceGroup,
@@ -335,7 +347,7 @@ function createDrain(
     ...clients,
     announce(draining) {
       replication.gossip.announceDrain(draining);
-      if (replication.group !== null) replication.group.isLeaving = draining;
+      if (replication.group !== null) replication.group.isDraining = draining;
     },
     handOverLeases: () => handOverLeases(store, replication),
     waitForReplication: (withinMs, cancelled) => replication.waitForReplication(withinMs, cancelled),

@@ -1,4 +1,5 @@
 /** Adapters from the ports of clients and of the system space to the door for writes. */
+import { errLeaderChanged } from '../base/errors.ts';
 import type { Replica } from '../replication/replica.ts';
 import type { Write } from '../replication/types.ts';
 import type { Committer } from '../kv/txn/types.ts';
@@ -26,6 +27,7 @@ export function committer(
     },
     queue: replica.writeQueue,
     flushed: () => replica.flushed(),
+    settled: () => whenSettled(replica),
     replicated: () => acknowledged?.(durableClock(replica)),
     compact(revision) {
       const refusal = refusalOf('client', replica);
@@ -38,6 +40,21 @@ export function committer(
       return replica.writeQueue.enqueue(advance);
     },
   };
+}
+
+/** Rejects if the replica is no primary, or ceases to be one, because what it has written may never settle. */
+function whenSettled({ settlement, mode }: Replica): Promise<void> | undefined {
+  const settled = settlement.whenSettled();
+  if (settled === undefined) return undefined;
+  if (mode.isFollowing) return Promise.reject(errLeaderChanged());
+  return new Promise((resolve, reject) => {
+    const unsubscribe = mode.onChange(() => {
+      if (!mode.isFollowing) return;
+      unsubscribe();
+      reject(errLeaderChanged());
+    });
+    void settled.then(unsubscribe).then(resolve);
+  });
 }
 
 /** For a caller that has had its turn in the `WriteQueue`. */

@@ -38,6 +38,12 @@ export class GroupSettings extends SharedSetting {
     this.onDiffering(report);
   }
 
+  /** The group that the member in a slot has published; null if it has published none. */
+  groupOf(slot: number): string | null {
+    const value = this.valueOf(slot);
+    return value === undefined ? null : partsOf(value).group;
+  }
+
   /** What differs, and how to mend it; null if nothing does. */
   get problem(): string | null {
     const others = this.differing.flatMap((slot) => {

@@ -8,8 +8,9 @@ import { DELETION, eachEntry, type CopiedVersion, type Piece } from '../kv/keysp
 import type { Vector } from '../replication/log/vector.ts';
 import type { LogRecord } from '../replication/types.ts';
 import { COMPACT_KEY } from './compact-key.ts';
+import type { FedEntry } from './entry-copy.ts';
 import { Overwritten } from './overwritten.ts';
-import type { Admission, Position } from './spans.ts';
+import { OPEN, type Admission, type Position } from './spans.ts';
 import type { Store } from './store.ts';
 
 /** A piece as the primary sends it. */
@@ -20,18 +21,45 @@ export interface FedPiece {
   /** 0 unless the follower has everything with this piece. */
   readonly round: number;
   readonly term: number;
+  /** Only in a quorum group. */
+  readonly entry?: FedEntry;
 }
 
-export interface CopyEvents {
-  /** The records of these versions are not here. Nothing is copied until `addValues` brings their values. */
-  wantValues(versions: readonly CopiedVersion[]): void;
-  /** So many pieces are durable. @param round the highest that the last of them have completed; 0: none */
-  copied(pieces: number, round: number): void;
+/** What differs between the two kinds of group. */
+export interface CopyRules {
+  /** Whether the records that the piece may name are here. */
+  isReady(fed: FedPiece): boolean;
+  /** Called before the versions change. */
+  beforeChange(): void;
+  applied(fed: FedPiece): void;
+  /** So many pieces are applied. @returns what to call when they are durable */
+  progress(pieces: number): () => void;
 }
+
+/**
+ * In a merging group, the records come by gossip.
+ * @param copied so many pieces are durable; `round` is the highest that they have completed, or 0
+ */
+export function mergingRules({ replica }: Store, copied: (pieces: number, round: number) => void): CopyRules {
+  let reached = 0;
+  return {
+    isReady: ({ vector }) => replica.logs.covers(vector, replica.durable.capture().vector),
+    beforeChange() {},
+    applied: ({ round }) => (reached = Math.max(reached, round)),
+    progress(pieces) {
+      const round = reached;
+      return () => copied(pieces, round);
+    },
+  };
+}
+
+/** The records of these versions are not here. Nothing is copied until `addValues` brings their values. */
+export type WantValues = (versions: readonly CopiedVersion[]) => void;
 
 export class HistoryCopy {
   readonly #store: Store;
-  readonly #events: CopyEvents;
+  readonly #rules: CopyRules;
+  readonly #wantValues: WantValues;
   readonly #log: Logger;
   readonly #overwritten = new Overwritten();
   #state: 'joining' | 'rewinding' | 'copying' | 'ended' = 'joining';
@@ -43,10 +71,11 @@ export class HistoryCopy {
   #wanted: CopiedVersion[] = [];
   #isWaitingForTurn = false;
 
-  constructor(store: Store, events: CopyEvents, log: Logger) {
+  constructor(store: Store, rules: CopyRules, wantValues: WantValues, log: Logger) {
     assert(store.replica.writeQueue.changing === null, 'a copy begins while no change is partly applied');
     this.#store = store;
-    this.#events = events;
+    this.#rules = rules;
+    this.#wantValues = wantValues;
     this.#log = log;
   }
 
@@ -120,34 +149,30 @@ export class HistoryCopy {
       return;
     const { replica, keyspace, history } = this.#store;
     if (replica.writeQueue.closed !== null) return this.#advanceLater(replica.writeQueue.whenOpen);
-    const held = replica.durable.capture().vector;
     const hasTime = keyspace.slices.now();
     const before = this.#applied;
-    let reached = 0;
     while (this.#pieces.length > 0 && !this.#isWaitingForTurn) {
-      const { piece, vector, round, term } = this.#pieces[0]!;
-      if (!replica.logs.covers(vector, held) || !this.#findValues(piece)) break;
+      const fed = this.#pieces[0]!;
+      const { piece, round, term } = fed;
+      if (!this.#rules.isReady(fed) || !this.#findValues(piece)) break;
+      const isChange =
+        piece.versions.length > 0 || piece.revision > history.end || piece.compacted > keyspace.compactedRevision;
+      if (isChange) this.#rules.beforeChange();
       if (piece.compacted > keyspace.visibleRevision && history.state!.rewoundTo === null) {
         // A compaction takes effect at once. Readers and watchers must have got to its revision before.
         history.add({ ...piece, compacted: -1 });
-        this.#pieces[0] = { ...this.#pieces[0]!, piece: { ...piece, versions: [] } };
+        this.#pieces[0] = { ...fed, piece: { ...piece, versions: [] } };
         this.#advanceLater((work) => void replica.flushed().then(work, rethrowBug));
         break;
       }
       this.#pieces.shift();
       this.#applied++;
-      if (
-        piece.versions.length > 0 ||
-        piece.revision > history.end ||
-        piece.compacted > keyspace.compactedRevision
-      )
-        history.add(piece);
+      if (isChange) history.add(piece);
       if (round > 0 && term !== history.state!.historyTerm) history.update({ historyTerm: term });
-      reached = Math.max(reached, round);
+      this.#rules.applied(fed);
       if (!hasTime()) this.#advanceLater((work) => keyspace.slices.next(work));
     }
-    const pieces = this.#applied;
-    if (pieces > before) replica.flushed().then(() => this.#events.copied(pieces, reached), rethrowBug);
+    if (this.#applied > before) replica.flushed().then(this.#rules.progress(this.#applied), rethrowBug);
   }
 
   #advanceLater(schedule: (work: () => void) => void): void {
@@ -173,7 +198,7 @@ export class HistoryCopy {
       else version.source = content;
     }
     if (this.#wanted.length === 0) return true;
-    this.#events.wantValues(this.#wanted);
+    this.#wantValues(this.#wanted);
     return false;
   }
 
@@ -213,8 +238,10 @@ export class HistoryCopy {
         copiesAll: isCopy,
       });
       watch.endStreams();
+      this.#rules.beforeChange();
     }
     yield* history.rewind(isCopy ? 0 : shared);
+    if (ancestry.lastSingle !== OPEN) history.stride();
     history.update({ ancestry });
   }
 

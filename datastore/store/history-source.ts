@@ -5,8 +5,10 @@ import { limits } from '../base/limits.ts';
 import type { KeyVersion } from '../disk/tables/key-version.ts';
 import { copyOf, type CopiedVersion, type Piece } from '../kv/keyspace/copied-versions.ts';
 import type { Keyspace } from '../kv/keyspace/keyspace.ts';
+import { ReplicaAdapter } from '../replication/gossip/replica-port.ts';
 import type { Support } from '../replication/mode.ts';
-import type { Key } from '../replication/types.ts';
+import type { SyncResponse } from '../replication/sync/sync-response.ts';
+import type { Key, LogId } from '../replication/types.ts';
 import { lastShared, type Admission, type Position } from './spans.ts';
 import type { Store } from './store.ts';
 
@@ -36,7 +38,9 @@ export class HistorySource {
     const { replica, keyspace, history } = this.#store;
     if (replica.writeQueue.closed !== null || (replica.writable && !replica.durable.covers(vector)))
       return null;
-    if (revision > keyspace.visibleRevision) {
+    if (revision > replica.durable.revision) {
+      // A primary that counts by 1 is about to take strides.
+      if (!replica.revisions.striding) return null;
       const counter = Math.floor(revision / (2 * limits.slots)) + 1;
       if (revision <= replica.currentRevision || !replica.counterLimit.accepts(counter)) return null;
       replica.revisionAdvancer.advanceLamport(counter);
@@ -46,13 +50,19 @@ export class HistorySource {
     const shared = lastShared(history.spans, spans);
     const isCopy = shared === 0 || shared < Math.max(compacted, keyspace.compactedRevision);
     // A compaction has no revision, so an election does not show who has missed one.
-    if (!isCopy && compacted > Math.max(0, keyspace.compactedRevision))
+    if (!isCopy && compacted > Math.max(0, keyspace.compactedRevision) && compacted <= keyspace.visibleRevision)
       replica.compact(compacted).catch(rethrowBug);
     return { shared, isCopy, ancestry: history.state!.ancestry };
   }
 
   read({ shared, isCopy }: Admission): HistoryReader {
     return new HistoryReader(this.#store.keyspace, isCopy ? null : shared);
+  }
+
+  /** The records that a follower with this vector lacks, settled or not. @throws MalformedError */
+  respondTo(vector: Uint8Array): { readonly response: SyncResponse; readonly log: LogId } {
+    const { replica } = this.#store;
+    return { response: new ReplicaAdapter(replica).respondTo(vector, false, true), log: replica.log };
   }
 
   /** The version with exactly this revision; null if there is none. Keep it only for this turn. */
@@ -95,13 +105,21 @@ class Batch {
   }
 }
 
-/** The visible history, piece by piece. */
+/** Up to where a follower is to get the history. */
+export interface HistoryEnd {
+  readonly revision: number;
+  readonly compacted: number;
+}
+
+/** The history, piece by piece. */
 export class HistoryReader {
   readonly #keyspace: Keyspace;
   /** Of the next change in the history. */
   #position: number;
   /** While the versions that precede the history are copied: the next key, and which versions these are. */
   #base: { start: string; readonly at: number; readonly below: number } | null = null;
+  /** A copy lacks the versions up to this revision. */
+  #leftOut = -1;
   /** Lets a compaction free what the follower may still need. */
   #release: () => void;
 
@@ -112,19 +130,25 @@ export class HistoryReader {
     this.#release = keyspace.compactor.hold(after ?? compactedRevision);
     this.#position = history.position(after === null ? compactedRevision : after + 1);
     if (after !== null) return;
+    this.#leftOut = compactedRevision;
     const below = this.#position < history.end ? history.revisionAt(this.#position) : appliedRevision + 1;
     this.#base = { start: '', at: Math.max(compactedRevision, below - 1), below };
   }
 
-  /** `isLast`: with this piece, the follower has all that is visible. @throws DamagedError */
-  next(): { readonly piece: Piece; readonly bytes: number; readonly isLast: boolean } {
+  /**
+   * @param upTo by default, all that is visible
+   * @returns `isLast`: with this piece, the follower has all that
+   * @throws DamagedError
+   */
+  next(upTo?: HistoryEnd): { readonly piece: Piece; readonly bytes: number; readonly isLast: boolean } {
     const { visibleRevision, compactedRevision } = this.#keyspace;
+    const end = upTo ?? { revision: visibleRevision, compacted: compactedRevision };
     const batch = new Batch();
     const isBase = this.#base !== null;
-    const revision = isBase ? this.#readBase(batch) : this.#readHistory(batch);
-    const compacted = Math.min(compactedRevision, revision);
+    const revision = isBase ? this.#readBase(batch) : this.#readHistory(batch, end.revision);
+    const compacted = Math.min(Math.max(end.compacted, this.#leftOut), revision);
     const piece = { revision, compacted, isBase, versions: batch.versions };
-    return { piece, bytes: batch.bytes, isLast: revision === visibleRevision };
+    return { piece, bytes: batch.bytes, isLast: revision === end.revision };
   }
 
   /** The follower holds everything up to this revision. */
@@ -154,11 +178,11 @@ export class HistoryReader {
   }
 
   /** @returns the last revision that the batch completes; 0: none */
-  #readHistory(batch: Batch): number {
-    const { history, visibleRevision } = this.#keyspace.state;
-    const end = history.position(visibleRevision + 1);
+  #readHistory(batch: Batch, upTo: number): number {
+    const { history } = this.#keyspace.state;
+    const end = history.position(upTo + 1);
     while (this.#position < end && !batch.isFull) batch.add(history.at(this.#position++));
-    if (this.#position >= end) return visibleRevision;
+    if (this.#position >= end) return upTo;
     const next = history.revisionAt(this.#position);
     return batch.versions.findLast(({ modRevision }) => modRevision < next)?.modRevision ?? 0;
   }

@@ -1,4 +1,5 @@
 /** Connects the lessor to the rest of the store. */
+import { rethrowBug } from '../base/assert.ts';
 import type { Keyspace } from '../kv/keyspace/keyspace.ts';
 import type { LeasePorts } from '../kv/lease/ports.ts';
 import type { Replica } from '../replication/replica.ts';
@@ -26,7 +27,13 @@ export function leasePorts(
 ): LeasePorts {
   return {
     slot: () => replica.revisions.slot,
-    commit: (writes, local) => commitAs('lease', replica, writes, local),
+    commit(writes, local) {
+      const commit = commitAs('lease', replica, writes, local);
+      if (!replica.settlement.isUsed) return commit;
+      const durable = commit.durable.then(() => replica.settlement.whenSettled());
+      durable.catch(rethrowBug);
+      return { revision: commit.revision, durable };
+    },
     mayExpire: () => mayWrite('lease', replica),
     isLocal,
     queue: replica.writeQueue,

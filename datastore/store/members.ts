@@ -69,10 +69,12 @@ export class Members {
   readonly #space: SystemSpacePort;
   readonly #commit: CommitSystem;
   readonly #isInGroup: (slot: number) => boolean;
+  readonly #isVoter: (slot: number) => boolean;
 
   /**
    * @param idOf the id for a new member with these URLs
    * @param isInGroup whether the member in a slot shares this replica's history
+   * @param isVoter false for a member of a quorum group that does not vote
    */
   constructor(
     membership: Membership,
@@ -82,6 +84,7 @@ export class Members {
     space: SystemSpacePort,
     commit: CommitSystem,
     isInGroup: (slot: number) => boolean,
+    isVoter: (slot: number) => boolean = () => true,
   ) {
     this.clusterId = BigInt(`0x${membership.clusterId}`);
     this.memberId = self.id;
@@ -92,21 +95,23 @@ export class Members {
     this.#space = space;
     this.#commit = commit;
     this.#isInGroup = isInGroup;
+    this.#isVoter = isVoter;
   }
 
   /**
    * The members as this replica knows them, sorted by id as in etcd. Each has a history of its own, so a
    * client must not move to another one unawares. The others are therefore listed as learners, which Sync of
    * etcd's client leaves out, while etcdctl still shows and reaches them. Members of this replica's group
-   * share its history, and are no learners.
+   * share its history, and are learners only if they do not vote.
    */
   members(): readonly ListedMember[] {
     const { configuration } = this.#membership;
-    const group = configuration.members.flatMap(({ id, slot }) => (this.#isInGroup(slot) ? id : []));
-    return this.#list(configuration).map((member) => ({
-      ...member,
-      isLearner: this.#mayBeLearner(member) && !group.includes(member.id),
-    }));
+    const slots = new Map(configuration.members.map(({ id, slot }) => [id, slot]));
+    return this.#list(configuration).map((member) => {
+      const slot = slots.get(member.id)!;
+      const isInGroup = member.id === this.memberId || this.#isInGroup(slot);
+      return { ...member, isLearner: isInGroup ? !this.#isVoter(slot) : this.#mayBeLearner(member) };
+    });
   }
 
   #mayBeLearner({ id, name }: ListedMember): boolean {

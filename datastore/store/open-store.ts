@@ -1,6 +1,7 @@
 /** Opens a data directory: recovers its state, identifies the replica, and starts its store. */
-import { InvariantError } from '../base/assert.ts';
+import { InvariantError, rethrowBug } from '../base/assert.ts';
 import { limits } from '../base/limits.ts';
+import { ConfigError } from '../config/errors.ts';
 import type { Host } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
 import { DamagedError } from '../disk/journal/errors.ts';
@@ -9,6 +10,7 @@ import { openJournal } from '../disk/journal/journal.ts';
 import { AUTH_PREFIX } from '../kv/keyspace/system.ts';
 import { firstConfiguration } from '../replication/membership/configuration.ts';
 import { decodeSaved, type SavedMembership } from '../replication/membership/saved-membership.ts';
+import type { Replica } from '../replication/replica.ts';
 import { incarnationOf, Space } from '../replication/types.ts';
 import { ConflictFile } from './conflict-file.ts';
 import { Conflicts } from './conflicts.ts';
@@ -42,17 +44,20 @@ export async function openStore(host: Host, options: StoreOptions, log: Logger):
   const merging = options.merging ?? null;
   const { logLayout } = options;
   const cacheBytes = options.cacheBytes ?? limits.record_cache_bytes;
-  const machine = new StateMachine({
+  const machine: StateMachine = new StateMachine({
     clock: host.clock,
     files: { disk: host.disk, dir: options.dataDir, cacheBytes, clock: host.clock, onDamage },
     merging,
+    keepsUpTo: options.group ? (options.discard?.after ?? Infinity) : undefined,
     ...(logLayout === undefined ? {} : { logLayout }),
     onFatal,
     onConflict(conflict) {
       // kv/auth/facts.ts reports what users and roles have lost.
       if (conflict.space === Space.system && conflict.key.startsWith(AUTH_PREFIX)) return;
-      if (conflict.space !== Space.system || !isReportKey(conflict.key)) conflicts.add(conflict);
-      options.onConflict?.(conflict);
+      whenSettled(machine.replica, () => {
+        if (conflict.space !== Space.system || !isReportKey(conflict.key)) conflicts.add(conflict);
+        options.onConflict?.(conflict);
+      });
     },
   });
   const savedMembership = (): SavedMembership | null => {
@@ -66,6 +71,7 @@ export async function openStore(host: Host, options: StoreOptions, log: Logger):
     ...(options.journalSizes === undefined ? {} : { sizes: options.journalSizes }),
   }).catch((error: unknown) => {
     machine.close();
+    if ((error as Error).cause instanceof ConfigError) throw (error as Error).cause;
     // The journal of a restored backup begins with file 1, too, but has its identity in the first snapshot.
     if (!machine.replica.initialised && (error as Error).cause instanceof InvariantError)
       throw new DamagedStoreError(
@@ -88,6 +94,15 @@ export async function openStore(host: Host, options: StoreOptions, log: Logger):
     await journal.close();
     throw error instanceof DamagedError ? new DamagedStoreError(error, savedMembership()) : error;
   }
+}
+
+/** A conflict with a write that is discarded later has never happened. */
+function whenSettled(replica: Replica, report: () => void): void {
+  if (!replica.settlement.isUsed || replica.mode.disk === 'replaying') return report();
+  // The record that has caused the conflict is submitted after it is applied.
+  Promise.resolve()
+    .then(() => replica.writeQueue.whenWhole(() => replica.flushed()))
+    .then(() => replica.settlement.after(report), rethrowBug);
 }
 
 /** Identifies a replica whose options list all members. What is on its disk takes precedence. */

@@ -82,6 +82,8 @@ export class RevisionFloor {
     const { replica, compactTo } = this.#parts;
     const { revision, durable } = await this.#betweenBatches(() => replica.revisionAdvancer.raiseFloor());
     await durable;
+    // A revision must be visible before it is compacted.
+    if (!replica.mode.isFollowing) await replica.settlement.whenSettled();
     await compactTo(revision);
     return revision;
   }

@@ -20,9 +20,10 @@ import {
 } from '../kv/keyspace/copied-versions.ts';
 import type { Keyspace } from '../kv/keyspace/keyspace.ts';
 import type { Replica } from '../replication/replica.ts';
-import { includes, spansUpTo, type Ancestry, type Span } from './spans.ts';
+import type { Proposal } from './generations.ts';
+import { includes, OPEN, spansUpTo, type Ancestry, type Span } from './spans.ts';
 
-const NOTE = 'group';
+export const GROUP_NOTE = 'group';
 const Kind = { state: 0, piece: 1, rewind: 2 } as const;
 const STRIDE = 2 * limits.slots;
 
@@ -36,6 +37,16 @@ export interface GroupState {
   readonly met: readonly { readonly id: string; readonly slot: number; readonly isInGroup: boolean }[];
   /** The ids of the members that went on when this replica stopped, until it is in the group again. */
   readonly outlivedBy?: readonly string[];
+  /** Absent: 0. */
+  readonly generation?: number;
+  /** The generation to which this replica has agreed, until it knows the outcome (quorum rule 11). */
+  readonly promise?: Proposal | null;
+  /** Random. It tells this data directory from others of the same member. Absent up to 0.7.0. */
+  readonly disk?: number;
+  /** The replica asks for a quorum, and has not been in a group that serves yet. */
+  readonly isFounding?: boolean;
+  /** The replica had `--write-acks` above 1 when it first came into a group. */
+  readonly hasBegunWithAcks?: boolean;
   /** How the journal records the role. The program asks `ReplicaMode`. */
   readonly isFollowing: boolean;
   readonly ancestry: Ancestry;
@@ -46,6 +57,9 @@ export interface GroupState {
   readonly rewoundTo: number | null;
 }
 
+/** What is decided when a replica first comes into a group. */
+export type FirstState = Required<Pick<GroupState, 'disk' | 'isFounding' | 'hasBegunWithAcks'>>;
+
 export class SharedHistory {
   readonly #replica: Replica;
   readonly #keyspace: Keyspace;
@@ -55,7 +69,7 @@ export class SharedHistory {
   constructor(replica: Replica, keyspace: Keyspace) {
     this.#replica = replica;
     this.#keyspace = keyspace;
-    replica.onNote(NOTE, (body) => {
+    replica.onNote(GROUP_NOTE, (body) => {
       if (!this.#isNoting) this.load(body);
     });
   }
@@ -84,17 +98,31 @@ export class SharedHistory {
     return this.#state?.met.some((member) => member.slot === slot && member.isInGroup) === true;
   }
 
-  /** Makes the replica a follower without a primary. @param spanId for what it has issued outside a group */
-  enter(name: string, spanId: number): void {
+  /**
+   * Makes the replica a follower without a primary.
+   * @param spanId for what it has issued outside a group
+   */
+  enter(name: string, spanId: number, first: FirstState): void {
     this.#replica.writeQueue.finishNow();
     const fresh = { name, term: 0, historyTerm: 0, met: [], isFollowing: true };
-    if (this.#state !== null) return this.update(this.#state.name === name ? { isFollowing: true } : fresh);
-    const { slot, floor, lastSingle, current } = this.#replica.revisions.state;
+    const { disk = first.disk, name: before } = this.#state ?? {};
+    if (before !== undefined)
+      return this.update({ disk, ...(before === name ? { isFollowing: true } : { ...fresh, generation: 0 }) });
+    const { slot, floor, current, striding } = this.#replica.revisions.state;
+    const lastSingle = striding ? this.#replica.revisions.state.lastSingle : OPEN;
     const spans = [{ id: spanId, slot, first: floor, last: current }];
     // Nothing precedes the first revision of a new store, so a client may watch from revision 1, as in etcd.
     const isFounder = lastSingle === 0 && floor < 2 * STRIDE;
     const ancestry = isFounder ? { floor: 1, lastSingle: STRIDE - 2, spans } : { floor, lastSingle, spans };
-    this.#save({ ...fresh, ancestry, rewoundTo: null });
+    this.#save({ ...fresh, ...first, ancestry, rewoundTo: null });
+  }
+
+  /** Ends the counting by 1, for good. */
+  stride(): void {
+    const { revisions, revisionAdvancer } = this.#replica;
+    if (!revisions.striding) revisionAdvancer.stride().catch(rethrowBug);
+    const ancestry = this.#state?.ancestry;
+    if (ancestry?.lastSingle === OPEN) this.update({ ancestry: { ...ancestry, lastSingle: this.end } });
   }
 
   /** `isFollowing` may change only while no other change is partly applied. */
@@ -135,6 +163,14 @@ export class SharedHistory {
     else throw new MalformedError(`note of a group of kind ${kind}`);
   }
 
+  /** Takes a note of a discarded tail: votes and promises must not be forgotten. */
+  loadPromises(body: Uint8Array): void {
+    const r = new Reader(body);
+    if (r.u8() !== Kind.state) return;
+    const { term, met, promise = null } = JSON.parse(r.utf8()) as GroupState;
+    this.#set({ ...this.#state!, term, met, promise });
+  }
+
   #save(state: GroupState | null): void {
     this.#set(state);
     this.#note(this.encode());
@@ -142,7 +178,7 @@ export class SharedHistory {
 
   #note(body: Uint8Array): void {
     this.#isNoting = true;
-    this.#replica.note(NOTE, body).catch(rethrowBug);
+    this.#replica.note(GROUP_NOTE, body).catch(rethrowBug);
     this.#isNoting = false;
   }
 

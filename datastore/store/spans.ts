@@ -17,7 +17,7 @@ export const OPEN = Number.MAX_SAFE_INTEGER;
 export interface Ancestry {
   /** Lower revisions belong to other histories. */
   readonly floor: number;
-  /** The last revision that was counted by 1; 0 if there is none. */
+  /** The last revision that was counted by 1; 0 if there is none, and `OPEN` while the group counts by 1. */
   readonly lastSingle: number;
   /** The oldest first. */
   readonly spans: readonly Span[];

@@ -4,6 +4,7 @@
  * A checkpoint is a sequence of chunks. The first byte of a chunk tells which part it belongs to. Each part
  * refers to those before it: the engine, the logs, the notes, the keyspace.
  */
+import { ConfigError } from '../config/errors.ts';
 import type { Clock } from '../host/host.ts';
 import type {
   Address,
@@ -25,14 +26,17 @@ import { incarnationOf } from '../replication/types.ts';
 import type { FilesOptions } from '../disk/tables/files.ts';
 import { Storage } from '../disk/tables/storage.ts';
 import type { Chunk } from '../disk/tables/table.ts';
+import { Entries } from './entries.ts';
+import { decodeEntryNote, ENTRY_NOTE } from './entry-notes.ts';
 import { decodePrefixes } from './local-keys.ts';
 import { MERGE_OUTCOME, MergeOutcomes } from './merge-outcomes.ts';
 import { MergeTables } from './merge-tables.ts';
 import { Notes } from './notes.ts';
 import { SharedHistory } from './shared-history.ts';
+import { Tails } from './tails.ts';
 
 /** `oldKeyspace` and `outcome` are only in the snapshots of earlier releases. */
-const Part = { logs: 0, oldKeyspace: 1, notes: 2, outcome: 3, storage: 4, keyspace: 5, group: 6 } as const;
+const Part = { logs: 0, oldKeyspace: 1, notes: 2, outcome: 3, storage: 4, keyspace: 5, group: 6, entries: 7 } as const;
 
 /**
  * Added to the versions of local keys, together with the incarnation, so that the versions of
@@ -53,7 +57,18 @@ export interface StateMachineOptions {
   readonly logLayout?: LogLayout;
   /** How concurrent versions of objects merge. Null or absent: the write with the higher stamp wins. */
   readonly merging?: MergerOptions | null;
+  /**
+   * For a directory that may be a quorum group's: the index of the last entry that stays even if it is not
+   * settled. Absent: such a directory is refused, and the journal is read only once.
+   */
+  readonly keepsUpTo?: number | undefined;
 }
+
+export const quorumNeedsGroup = (): ConfigError =>
+  new ConfigError(
+    'the data directory belongs to a member of a quorum group. Start it with the --group that it had. To ' +
+      'leave the group, first give all members --without-quorum=continue',
+  );
 
 export class StateMachine implements JournaledState {
   readonly storage: Storage;
@@ -61,11 +76,16 @@ export class StateMachine implements JournaledState {
   readonly replica: Replica;
   readonly notes: Notes;
   readonly history: SharedHistory;
+  readonly entries: Entries;
+  readonly tails: Tails | null;
+  readonly preview: ((entry: Uint8Array) => void) | undefined;
+  /** Whether the journal after the checkpoint has notes that releases up to 0.7.0 refuse. */
+  hasEntryNotes = false;
   readonly mergeTables: MergeTables;
   readonly outcomes = new MergeOutcomes((body, value) => this.replica.note(MERGE_OUTCOME, body, value));
 
   constructor(options: StateMachineOptions) {
-    const { clock, onConflict, onFatal, logLayout, merging = null } = options;
+    const { clock, onConflict, onFatal, logLayout, merging = null, keepsUpTo } = options;
     const merger = merging === null ? null : new Merger(merging);
     const mode = new ReplicaMode();
     this.storage = new Storage(options.files);
@@ -90,6 +110,10 @@ export class StateMachine implements JournaledState {
     this.replica.onNote(MERGE_OUTCOME, (body) => this.outcomes.load(body));
     this.notes = new Notes(this.replica);
     this.history = new SharedHistory(this.replica, this.keyspace);
+    this.entries = new Entries(this.replica, this.keyspace);
+    const tails = (this.tails = keepsUpTo === undefined ? null : new Tails(this.history, keepsUpTo));
+    this.preview = tails === null ? undefined : (entry) => tails.preview(entry);
+    this.replica.onNote(ENTRY_NOTE, (body) => this.#loadEntryNote(body));
     this.notes.on('local-keys', (body) => (this.keyspace.state.localPrefixes = decodePrefixes(body)));
   }
 
@@ -110,6 +134,7 @@ export class StateMachine implements JournaledState {
       else if (part === Part.logs) logs.chunk(body);
       else if (part === Part.notes) this.notes.load(body);
       else if (part === Part.group) this.history.load(body);
+      else if (part === Part.entries) this.#loadEntryNote(body);
       else if (part === Part.outcome) this.outcomes.load(body);
       else if (part === Part.oldKeyspace)
         (old ??= new OldKeyspaceLoader(keyspace, replica.logs.index())).chunk(body);
@@ -124,7 +149,7 @@ export class StateMachine implements JournaledState {
   }
 
   applyEntryInSteps(entry: Uint8Array, address?: Address): Iterable<void> {
-    return this.replica.recovery.replayInSteps(entry, address);
+    return this.tails?.skips(entry) === true ? [] : this.replica.recovery.replayInSteps(entry, address);
   }
 
   get sizes(): StateSizes {
@@ -164,6 +189,7 @@ export class StateMachine implements JournaledState {
       ...this.notes.encode().map((note) => () => tagged(Part.notes, note)),
       () => tagged(Part.keyspace, keyspace),
       ...group.map((state) => () => tagged(Part.group, state)),
+      ...this.entries.encode().map((note) => () => tagged(Part.entries, note)),
     ];
     return { chunks: takeEach(chunks), needed: this.storage.neededFiles() };
   }
@@ -176,6 +202,12 @@ export class StateMachine implements JournaledState {
   close(): void {
     this.keyspace.compactor.stop();
     this.storage.close();
+  }
+
+  #loadEntryNote(body: Uint8Array): void {
+    if (this.tails === null) throw quorumNeedsGroup();
+    this.hasEntryNotes = true;
+    this.entries.apply(decodeEntryNote(body));
   }
 }
 

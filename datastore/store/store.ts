@@ -42,7 +42,7 @@ import { SettingsPublisher } from './settings-publisher.ts';
 import { revisionPolicy, watchRevisionCheck } from './revision-policy.ts';
 import { SharedCompaction } from './shared-compaction.ts';
 import { Splits } from './splits.ts';
-import type { StateMachine } from './state-machine.ts';
+import { quorumNeedsGroup, type StateMachine } from './state-machine.ts';
 import { drawSpanId, takeOver } from './takeover.ts';
 import type { Identified, StoreOptions, StoreStats } from './types.ts';
 import { commitAs, mayWrite } from './write-door.ts';
@@ -83,6 +83,8 @@ export class Store implements Service {
   readonly localKeys: LocalKeysSetting;
   readonly notes: StateMachine['notes'];
   readonly history: StateMachine['history'];
+  readonly entries: StateMachine['entries'];
+  readonly groupSettings: GroupSettings;
   readonly floor: RevisionFloor;
   readonly written: WrittenBytes;
   readonly readDurable = <T>(read: () => T | Promise<T>): Promise<T> => readDurable(this.replica, read);
@@ -98,6 +100,7 @@ export class Store implements Service {
   readonly #problemSources: ProblemSources;
   readonly #incarnation: number;
   readonly #settings: SettingsPublisher;
+  #hasNewLog = false;
 
   constructor({ host, options, identified, log, machine, journal, conflicts }: StoreParts) {
     const { replica, keyspace, notes, history } = machine;
@@ -116,6 +119,7 @@ export class Store implements Service {
     this.localKeys = new LocalKeysSetting(keyspace.system, options.localKeys, log);
     this.notes = notes;
     this.history = history;
+    this.entries = machine.entries;
     this.#counter = new CounterGuard(host.clock, replica, notes);
     this.self = self;
     const report = (this.report = healReportOf(host.clock, log, {
@@ -149,16 +153,16 @@ export class Store implements Service {
     const commitSystem = systemCommitter(replica);
     this.alarms = new Alarms(keyspace.system, commitSystem);
     this.splits = new Splits(keyspace.system, commitSystem);
-    const groupSettings = new GroupSettings(
+    const groupSettings = (this.groupSettings = new GroupSettings(
       keyspace.system,
       { group: options.group ?? '', flags: options.groupFlags ?? '' },
       (slot) => membership.configuration.members.find((member) => member.slot === slot)?.name,
       log,
-    );
+    ));
     const quota = (this.quota = new Quota(this.alarms, self.id, {
       quotaBytes: options.quotaBytes,
       usedBytes: () => keyspace.usedBytes,
-      diskWritable: () => replica.writable,
+      diskWritable: () => replica.writable && !machine.entries.isShortOfSpace,
       diskBlocked: () => replica.blocked,
       onError(error) {
         rethrowBug(error);
@@ -199,6 +203,7 @@ export class Store implements Service {
       keyspace.system,
       commitSystem,
       (slot) => history.isInGroup(slot),
+      (slot) => !machine.entries.isUsed || machine.entries.lineage.voters.some((voter) => voter.slot === slot),
     );
     this.maintenance = new Maintenance({
       clock: host.clock,
@@ -259,7 +264,9 @@ export class Store implements Service {
     if (replica.initialised) catchUp();
     this.conflicts.recovered((conflict) => this.report.conflict(conflict));
     this.report.run();
+    if (this.entries.isUsed && this.history.state!.name !== this.#options.group) throw quorumNeedsGroup();
     replica.start(this.#journal, this.#diskAtStart);
+    const discarded = this.#noteDiscard();
     this.#machine.outcomes.recovered();
     if (replica.initialised && replica.revisions.slot !== self.slot)
       throw new Error(
@@ -269,12 +276,16 @@ export class Store implements Service {
     const identity = { slot: self.slot, incarnation: this.#incarnation, striding: !this.sequentialRevisions };
     const identified = replica.initialised ? Promise.resolve() : replica.initialise(identity);
     catchUp();
-    keyspace.sink.durable(replica.currentRevision);
+    keyspace.sink.durable(Math.min(replica.currentRevision, replica.settlement.revision));
+    await discarded;
     await identified;
     notePrefixes(this.notes, this.#options.localKeys);
     membership.bindLog(self.slot, replica.log);
     if (!known) await membership.persist();
-    if (!this.sequentialRevisions && !replica.revisions.striding) await replica.revisionAdvancer.stride();
+    if (!this.sequentialRevisions && !replica.revisions.striding) {
+      this.history.stride();
+      await replica.flushed();
+    }
     membership.onChange((configuration) => {
       this.forcedRemovals.changed(configuration);
       this.#membersChanged();
@@ -287,6 +298,31 @@ export class Store implements Service {
     this.mode.onChange((event) => {
       if (event === 'verified') this.leases.clock.resume();
     });
+  }
+
+  /** Makes it durable that the replay has skipped a tail. This must be the first write after the start. */
+  async #noteDiscard(): Promise<void> {
+    const { discard } = this.#options;
+    if (discard === undefined || this.#machine.tails?.hasCutEnd !== true) return;
+    this.entries.write({ kind: 'discard', after: discard.after });
+    if (discard.startsNewLog) {
+      // All in one group commit, so that no start continues the old log.
+      this.follow();
+      const begun = this.replica.reincarnate(this.#host.random.uint32(), !this.sequentialRevisions);
+      this.entries.write({ kind: 'disown' });
+      this.#hasNewLog = true;
+      await begun;
+    }
+    await this.replica.flushed();
+  }
+
+  /** Whether this run has begun a new log before it was verified, so that no peer can hold more of it. */
+  get hasNewLog(): boolean {
+    return this.#hasNewLog;
+  }
+
+  checkpoint(): Promise<void> {
+    return this.#journal.checkpoint();
   }
 
   /** Known before the first commit, which may collect garbage: that appends to the log, too (protocol rule 13). */
@@ -340,10 +376,28 @@ export class Store implements Service {
     return this.#options.merging ?? null;
   }
 
-  /** Whether revisions count up by one, as in etcd. That ends for good when a second member joins. */
+  /**
+   * Whether revisions count up by one, as in etcd. That ends for good when a second member joins, unless all
+   * members are one quorum group.
+   */
   get sequentialRevisions(): boolean {
-    if (this.#options.group || (this.replica.initialised && this.replica.revisions.striding)) return false;
-    return this.#options.sequentialRevisions && this.membership.configuration.members.length === 1;
+    const { sequentialRevisions, group, asksForQuorum = false } = this.#options;
+    if (!sequentialRevisions || (this.replica.initialised && this.replica.revisions.striding)) return false;
+    return group ? asksForQuorum || this.entries.isUsed : this.membership.configuration.members.length === 1;
+  }
+
+  /**
+   * Call it before an empty replica takes the cluster's data.
+   * @param isByOne whether the data comes from a member of its group that counts by 1
+   * @returns a promise if the data must wait
+   */
+  beforeCatchUp(isByOne: boolean): Promise<void> | undefined {
+    if (this.#options.group && this.sequentialRevisions && this.history.state === null) {
+      // As a follower it issues no revisions of its own, above which the group would have to move.
+      if (isByOne) this.follow();
+      else this.history.stride();
+    }
+    return this.floor.beforeCatchUp();
   }
 
   /** Whether there is no other member that could know more than this disk. */
@@ -376,12 +430,14 @@ export class Store implements Service {
       await this.#mergeRecords.keepShownValues();
     await this.#startServices();
     // The next version might merge these siblings differently. A checkpoint has them as they are now.
-    if (this.#machine.outcomes.wereMissing) this.#journal.checkpoint().catch(rethrowBug);
+    if (this.#machine.outcomes.wereMissing || (this.#machine.hasEntryNotes && !this.entries.isUsed)) this.#journal.checkpoint().catch(rethrowBug);
   }
 
   /** Continues in the log of a new incarnation, because the disk may be an old copy (protocol rule 13). */
   async reincarnate(): Promise<void> {
-    await this.replica.reincarnate(this.#host.random.uint32());
+    const isByOne = Boolean(this.#options.group) && this.sequentialRevisions;
+    if (isByOne) this.follow();
+    await this.replica.reincarnate(this.#host.random.uint32(), !isByOne);
     this.#membersChanged();
   }
 
@@ -398,7 +454,11 @@ export class Store implements Service {
 
   /** From now on, the versions come from the primary of the group. */
   follow(): void {
-    this.history.enter(this.#options.group!, drawSpanId(this.#host.random));
+    const { group, asksForQuorum = false, acknowledged } = this.#options;
+    const id = drawSpanId(this.#host.random);
+    const first = { disk: id + 1, isFounding: asksForQuorum, hasBegunWithAcks: acknowledged !== undefined };
+    this.history.enter(group!, id, first);
+    this.entries.stopLeading();
     this.leases.withdrawPromises();
   }
 
@@ -412,7 +472,9 @@ export class Store implements Service {
     });
     this.#createCompactKey();
     this.leases.promote();
-    await this.floor.run();
+    const raised = this.floor.run();
+    // In a quorum group it waits for the followers, which get nothing before this has resolved.
+    if (!this.entries.isUsed) await raised;
     await this.replica.flushed();
   }
 
@@ -437,7 +499,7 @@ export class Store implements Service {
     this.healer?.run();
     await this.cluster.publish();
     this.#forgetSettings();
-    if (!this.sequentialRevisions) await this.#settings.publish();
+    if (!this.sequentialRevisions || this.#options.group) await this.#settings.publish();
     await this.floor.run();
     this.#counter.run();
     await this.replica.flushed();

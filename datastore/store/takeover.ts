@@ -22,18 +22,23 @@ export const drawSpanId = (random: Random): number => random.uint32() * 2 ** 20 
 export function* takeOver(parts: TakeoverParts, random: Random): Generator<void, void> {
   const { replica, keyspace, history } = parts;
   const { revisions } = replica;
-  const { ancestry, rewoundTo, term } = history.state!;
+  const { rewoundTo, term } = history.state!;
+  // Revisions that were dropped must not be issued again.
+  if (revisions.striding || rewoundTo !== null) history.stride();
+  const { ancestry } = history.state!;
   yield* history.rewind(history.end);
 
   // The last primary may have heard of a new incarnation, whose counter follows the clock (protocol rule 18).
   const hadPrimary = ancestry.spans.at(-1)?.last === OPEN;
   const counter = Math.max(replica.highestCounter, hadPrimary ? replica.counterLimit.incarnationStart : 0);
-  const first = revisions.of(counter + groupLimits.takeover_counters);
-  assert(first > history.end, 'a new primary issues revisions above the history that it continues');
+  // A quorum group that counts by 1 goes on where it was, because nobody has seen a discarded revision.
+  const first = revisions.striding ? revisions.of(counter + groupLimits.takeover_counters) : history.end;
+  assert(first >= history.end, 'a new primary issues revisions above the history that it continues');
   const span = { id: drawSpanId(random), slot: revisions.slot, first, last: OPEN };
   const spans = [...history.spans, span].slice(-groupLimits.spans);
   const isRebuilt = rewoundTo === 0;
-  history.update({ ancestry: isRebuilt ? { floor: first, lastSingle: 0, spans } : { ...ancestry, spans } });
+  const kept = { ...ancestry, floor: Math.min(ancestry.floor, first), spans };
+  history.update({ ancestry: isRebuilt ? { floor: first, lastSingle: 0, spans } : kept });
   history.add({ revision: first, compacted: isRebuilt ? first : -1, isBase: false, versions: [] });
 
   if (rewoundTo !== null) keyspace.state.readableFrom = Infinity;

@@ -9,6 +9,7 @@ import type { LogLayout } from '../replication/log/segment.ts';
 import type { LogId } from '../replication/types.ts';
 import type { WatchOptions } from '../kv/watch/hub.ts';
 import type { AutoCompactionOptions } from './auto-compaction.ts';
+import type { Discard } from './tails.ts';
 import type { MemberInfo } from './members.ts';
 
 export interface StoreOptions {
@@ -32,6 +33,10 @@ export interface StoreOptions {
   readonly localKeys: readonly string[];
   /** --group. Absent or empty: the replica has a history of its own. */
   readonly group?: string;
+  /** --without-quorum=stop: a new group then serves nothing before it has a quorum, and counts by 1. */
+  readonly asksForQuorum?: boolean;
+  /** What the last run has found it must discard. */
+  readonly discard?: Discard | undefined;
   /** The flags that all members of the group must share, as on a command line. */
   readonly groupFlags?: string;
   /** Negative: no quota. */

@@ -79,6 +79,8 @@ export async function enqueue(
     success: [{ type: 'put', request: putRequest(key, value, lease) }, oldest],
     failure: [{ type: 'range', request: rangeRequest({ start: key }) }, oldest],
   });
+  // The queue is read again at the visible revision, which must have this entry and all before it.
+  await kv.settled?.();
   const existing = succeeded ? undefined : firstOf(responses[0]);
   const created = existing?.createRevision ?? revision;
   const hasOtherValue = existing !== undefined && Buffer.compare(existing.value, value) !== 0;

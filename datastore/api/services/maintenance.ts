@@ -73,7 +73,7 @@ async function alarm(context: ServiceContext, request: pb.AlarmRequest): Promise
   return changed === null ? [] : [changed];
 }
 
-/** There is no Raft: the revision serves as its index, and the primary or this replica as the leader. */
+/** Outside a quorum group there is no Raft: the revision serves as its index. */
 function status(context: ServiceContext): pb.StatusResponse {
   const { maintenance, cluster, versions } = context;
   const { dbSize, dbSizeInUse, dbSizeQuota } = maintenance.status();
@@ -85,8 +85,9 @@ function status(context: ServiceContext): pb.StatusResponse {
     dbSizeInUse,
     dbSizeQuota,
     leader: context.group?.leader ?? cluster.memberId,
-    raftIndex: revision,
-    raftAppliedIndex: revision,
+    raftIndex: context.group?.index ?? revision,
+    raftAppliedIndex: context.group?.index ?? revision,
+    isLearner: context.group?.isLearner ?? false,
     raftTerm: termOf(context),
     storageVersion: versions.cluster,
     downgradeInfo: {},

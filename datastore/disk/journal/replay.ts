@@ -65,13 +65,22 @@ export async function replay(
       measure,
     ));
   }
-  const files: ReplayedFile[] = [];
-  for (const number of plan.journals) {
-    const isNewest = number === plan.journals.at(-1);
-    const file = await replayFile(disk, journalPath(dir, number), number, sequence, isNewest, pause, machine);
-    sequence = file.sequence;
-    files.push(file);
-  }
+  const scanAll = async (target: Pick<RecoveredState, 'applyEntryInSteps'>): Promise<ReplayedFile[]> => {
+    const files: ReplayedFile[] = [];
+    for (const number of plan.journals) {
+      const [next, isNewest] = [files.at(-1)?.sequence ?? sequence, number === plan.journals.at(-1)];
+      files.push(await replayFile(disk, journalPath(dir, number), number, next, isNewest, pause, target));
+    }
+    return files;
+  };
+  const { preview } = machine;
+  if (preview !== undefined)
+    await scanAll({ applyEntryInSteps: (entry) => (preview(entry), []) }).catch((error: unknown) => {
+      // The second pass finds the damage again, after it has applied what precedes it.
+      if (!(error instanceof DamagedError)) throw error;
+    });
+  const files = await scanAll(machine);
+  sequence = files.at(-1)?.sequence ?? sequence;
   return { folder, checkpoint: plan.snapshot, checkpointBytes, needed, files, sequence: sequence ?? 1 };
 }
 
@@ -119,7 +128,7 @@ async function replayFile(
   sequence: number | undefined,
   isNewest: boolean,
   pause: Pause,
-  machine: RecoveredState,
+  machine: Pick<RecoveredState, 'applyEntryInSteps'>,
 ): Promise<ReplayedFile> {
   const file = await disk.open(path, 'read');
   try {

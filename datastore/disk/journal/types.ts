@@ -77,6 +77,8 @@ export interface RecoveredState {
    * serve then.
    */
   applyEntryInSteps(entry: Uint8Array, address: Address): Iterable<void>;
+  /** Is shown the entries before the first is applied, so that it can skip some. Absent: files are read once. */
+  readonly preview?: ((entry: Uint8Array) => void) | undefined;
 }
 
 /**

@@ -84,6 +84,10 @@ export class LinearizableKv implements Kv {
     return this.#kv.compact(revision, physical);
   }
 
+  settled(): Promise<void> | undefined {
+    return this.#kv.settled?.();
+  }
+
   /** The client may have got the lease from another replica just before. */
   #lacksLease({ lease }: PutRequest): boolean {
     return lease !== 0n && !this.#leaseExists(lease);

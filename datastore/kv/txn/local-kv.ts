@@ -205,6 +205,9 @@ export class LocalKv implements Kv {
   async txn(request: TxnRequest, _recheck?: Recheck, collected?: OnCollected): Promise<TxnResult> {
     validateTxn(request, this.#requestLimits);
     if (isReadOnly(request)) {
+      // A follower may already have shown what is not visible here yet.
+      const settled = this.settled();
+      if (settled !== undefined) await settled;
       const evaluation = this.#evaluation(this.#keyspace.visibleRevision, limits.txn_keys, collected);
       return this.#readInSlices(evaluation.txn(request), request);
     }
@@ -220,6 +223,8 @@ export class LocalKv implements Kv {
 
   async compact(revision: number, physical: boolean): Promise<{ revision: number }> {
     const keyspace = this.#keyspace;
+    const settled = this.settled();
+    if (settled !== undefined) await settled;
     await this.#committer.queue.enqueue(() => {
       this.#checkWritable(0);
       if (revision > 0) this.#checkIssuer(revision, keyspace.visibleRevision);
@@ -230,6 +235,10 @@ export class LocalKv implements Kv {
     this.#onCompacted?.(revision);
     if (physical) await keyspace.compactor.whenFreed(revision);
     return { revision: keyspace.visibleRevision };
+  }
+
+  settled(): Promise<void> | undefined {
+    return this.#committer.settled?.();
   }
 
   #evaluation(base: number, keysMax: number, collected?: OnCollected): Evaluation {

@@ -117,6 +117,12 @@ export interface Kv {
   txn(request: TxnRequest, recheck?: Recheck, collected?: OnCollected): Promise<TxnResult>;
   /** @param physical wait until memory has been freed */
   compact(revision: number, physical: boolean): Promise<{ revision: number }>;
+  /**
+   * In a quorum group, a write resolves when it is durable here, and is visible only once a quorum holds it. The
+   * group holds back the answers to clients. Other callers must wait for this before they act on an outcome.
+   * @returns undefined if there is nothing to wait for
+   */
+  settled?(): Promise<void> | undefined;
 }
 
 /**
@@ -144,6 +150,8 @@ export interface Committer {
    * visible.
    */
   advanceAbove(revision: number): Promise<void>;
+  /** See `Kv.settled`. */
+  settled?(): Promise<void> | undefined;
 }
 
 /** What a client's revision means at this replica: see `Revisions` in replication/. */

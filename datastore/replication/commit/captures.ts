@@ -1,23 +1,28 @@
 /**
  * Finds the moment for a checkpoint: when a group commit has taken everything that is applied, and no change
- * is partly applied. The state then follows from the journal up to the end of that group.
+ * is partly applied. The state then follows from the journal up to the end of that group. It is handed out only
+ * when it is settled, because nothing can be discarded from a checkpoint.
  */
+import type { Settlement } from './settlement.ts';
 import type { WriteQueue } from './write-queue.ts';
 
 interface CaptureRequest {
-  /** Captures the state. @returns what to call when it is durable */
+  /** Captures the state. @returns the function that hands it out */
   readonly take: () => () => void;
+  readonly cut: () => void;
   readonly reject: (error: unknown) => void;
 }
 
 export class Captures {
   readonly #writeQueue: () => WriteQueue;
+  readonly #settlement: Settlement;
   #request: CaptureRequest | null = null;
   #isTaken = false;
   /** Large transactions may follow each other without a pause, so writers wait for the one in progress. */
   #release: (() => void) | null = null;
 
-  constructor(writeQueue: () => WriteQueue) {
+  constructor(writeQueue: () => WriteQueue, settlement: Settlement) {
+    this.#settlement = settlement;
     this.#writeQueue = writeQueue;
   }
 
@@ -26,12 +31,9 @@ export class Captures {
     return new Promise((resolve, reject) => {
       const take = (): (() => void) => {
         const captured = capture();
-        return () => {
-          cut();
-          resolve(captured);
-        };
+        return () => resolve(captured);
       };
-      this.#request = { take, reject };
+      this.#request = { take, cut, reject };
       this.#isTaken = false;
     });
   }
@@ -47,8 +49,11 @@ export class Captures {
     const finish = request.take();
     return () => {
       if (this.#request !== request) return;
-      this.#request = null;
-      finish();
+      request.cut();
+      this.#settlement.after(() => {
+        if (this.#request === request) this.#request = null;
+        finish();
+      });
     };
   }
 

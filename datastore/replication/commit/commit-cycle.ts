@@ -1,16 +1,33 @@
 /** What happens before, during and after each group commit. */
 import type { Collector } from '../gc/collector.ts';
 import type { LogAdoption } from '../gc/log-adoption.ts';
+import type { LogUpdate } from '../log/log-update.ts';
 import type { Captures } from './captures.ts';
-import type { DurableState } from './durable-state.ts';
+import type { DurablePoint, DurableState } from './durable-state.ts';
 import type { CommitGroup } from './group-commit.ts';
+import { encodeEntry, type JournalEntry } from './journal-entry.ts';
 import type { Outbox } from './outbox.ts';
-import type { CommitQueue } from './queue.ts';
+import type { CommitQueue, PreparedEntries } from './queue.ts';
 import type { ReplicaState } from './replica-state.ts';
+import type { Settlement } from './settlement.ts';
+
+/** Makes a group commit an entry of a quorum group: the notes around it, and what follows once it is durable. */
+export interface Seal {
+  readonly before: JournalEntry;
+  readonly after: JournalEntry;
+  durable(): void;
+}
+
+/**
+ * @param updates those of the group commit, in order; null if it has a sync batch or a large transaction
+ * @returns null if the group commit is no entry
+ */
+export type Sealer = (point: DurablePoint, updates: readonly LogUpdate[] | null) => Seal | null;
 
 export interface CommitCycleParts {
   readonly state: ReplicaState;
   readonly durable: DurableState;
+  readonly settlement: Settlement;
   readonly queue: CommitQueue;
   readonly outbox: Outbox;
   readonly collector: Collector;
@@ -24,6 +41,8 @@ export interface CommitCycleParts {
 }
 
 export class CommitCycle {
+  /** Set while this replica is the primary of a quorum group. */
+  sealer: Sealer | null = null;
   readonly #parts: CommitCycleParts;
 
   constructor(parts: CommitCycleParts) {
@@ -32,36 +51,55 @@ export class CommitCycle {
 
   /** Takes everything that waits; null if there is nothing to write. */
   prepareGroup(): CommitGroup | null {
-    const { state, durable, queue, adoption, captures, isWhole, mayCollect } = this.#parts;
+    const { state, durable, settlement, queue, adoption, captures, isWhole, mayCollect } = this.#parts;
     const { storage } = state.logs;
     const prepared = queue.drain(state.initialised ? state.ownLog : null, mayCollect());
     if (isWhole()) storage.sweep();
     if (isWhole() && storage.needsSweep) this.#parts.requestCommit();
     const point = durable.capture();
-    const finishCapture = captures.atGroup(isWhole());
+    const seal = (prepared !== null && this.sealer?.(point, updatesOf(prepared))) || null;
+    const { needs } = settlement;
+    const finishCapture = captures.atGroup(isWhole() && needs !== Infinity);
     if (prepared === null) {
       // Nothing is being written, so everything applied is durable.
-      if (point.configNumber !== durable.point.configNumber) durable.advance(point);
+      if (point.configNumber !== durable.point.configNumber) this.advance(point, needs);
       adoption.copiesDurable(point.vector);
       finishCapture?.();
       return null;
     }
+    const entries =
+      seal === null
+        ? prepared.entries
+        : [encodeEntry(seal.before), ...prepared.entries, encodeEntry(seal.after)];
     return {
-      entries: prepared.entries.map(({ bytes }) => bytes),
+      entries: entries.map(({ bytes }) => bytes),
       durable: (addresses) => {
         for (const [i, { file, offset }] of addresses.entries())
-          for (const [update, at] of prepared.entries[i]!.updates)
+          for (const [update, at] of entries[i]!.updates)
             storage.place(update, { file, offset: offset + at }, true);
+        this.advance(point, needs);
         finishCapture?.();
-        durable.advance(point);
         adoption.copiesDurable(point.vector);
+        seal?.durable();
       },
       committed: () => {
         const { outbox, collector, requestCommit } = this.#parts;
-        outbox.send(prepared.ownUpdates, point.vector, point.newestRetirement);
+        const { ownUpdates } = prepared;
+        settlement.after(() => outbox.send(ownUpdates, point.vector, point.newestRetirement));
         // Maintenance is done in small transactions, so that writes never wait long, until none is left.
         if (adoption.hasWork || (prepared.collected && collector.hasWork(state.ownLog))) requestCommit();
       },
     };
   }
+
+  /** `point` is on stable storage. */
+  advance(point: DurablePoint, needs: number): void {
+    this.#parts.durable.advance(point);
+    this.#parts.settlement.written(point, needs);
+  }
+}
+
+function updatesOf({ entries, ownUpdates }: PreparedEntries): LogUpdate[] | null {
+  const isComplete = ownUpdates.withheld === null && entries.every(({ applies }) => applies !== null);
+  return isComplete ? entries.flatMap(({ applies }) => applies!) : null;
 }

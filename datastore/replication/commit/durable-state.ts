@@ -1,6 +1,6 @@
 /**
  * What this replica has on stable storage. Its reports to the peers, the visible revision and stability
- * (protocol rule 9) are based on this state and never on the applied one, which a crash may take back.
+ * (protocol rule 9) follow this state, once it is settled, and never the applied one, which a crash may take back.
  */
 import type { Holdings, Stability } from '../gc/stability.ts';
 import type { LogId } from '../types.ts';
@@ -15,13 +15,6 @@ export interface DurablePoint extends Holdings {
   readonly digests: ReadonlyMap<LogId, number>;
 }
 
-export interface DurableStateListener {
-  /** Everything up to `revision` is durable. */
-  revisionDurable(revision: number): void;
-  /** Another configuration or retirement is durable: the next report says more than higher clocks. */
-  holdingsChanged(): void;
-}
-
 function takeOver<V>(into: Map<LogId, V>, from: ReadonlyMap<LogId, V>, log: LogId): void {
   if (from.has(log)) into.set(log, from.get(log)!);
   else into.delete(log);
@@ -30,7 +23,6 @@ function takeOver<V>(into: Map<LogId, V>, from: ReadonlyMap<LogId, V>, log: LogI
 export class DurableState {
   readonly #state: ReplicaState;
   readonly #stability: Stability;
-  readonly #listener: DurableStateListener;
   #point: DurablePoint = {
     revision: 0,
     vector: new Map(),
@@ -48,17 +40,15 @@ export class DurableState {
   /** Set while a large transaction is being applied: the revision before it. */
   #heldRevision: number | null = null;
 
-  constructor(state: ReplicaState, stability: Stability, listener: DurableStateListener) {
+  constructor(state: ReplicaState, stability: Stability) {
     this.#state = state;
     this.#stability = stability;
-    this.#listener = listener;
   }
 
   get point(): DurablePoint {
     return this.#point;
   }
 
-  /** Readers and watchers see everything up to this revision. */
   get revision(): number {
     return this.#point.revision;
   }
@@ -139,11 +129,7 @@ export class DurableState {
 
   /** `point` is on stable storage. */
   advance(point: DurablePoint): void {
-    const before = this.#point;
     this.#point = point;
     this.#stability.invalidate();
-    if (point.revision > before.revision) this.#listener.revisionDurable(point.revision);
-    if (point.configNumber !== before.configNumber || point.newestRetirement !== before.newestRetirement)
-      this.#listener.holdingsChanged();
   }
 }

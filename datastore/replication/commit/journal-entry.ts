@@ -43,6 +43,7 @@ const Kind = {
 } as const;
 const DELETE = 1;
 const SYSTEM = 2;
+const NO_UPDATES: readonly LogUpdate[] = [];
 
 export type JournalEntry =
   | { readonly kind: 'identity'; readonly log: LogId; readonly striding: boolean }
@@ -67,14 +68,21 @@ export interface EncodedEntry {
   readonly bytes: Uint8Array;
   /** The updates in it and their offsets, so that their records can be found on the disk later. */
   readonly updates: readonly UpdateInEntry[];
+  /** The updates that take effect with it. null for the end of a sync batch, whose updates have come earlier. */
+  readonly applies: readonly LogUpdate[] | null;
 }
 
 type UpdateInEntry = readonly [update: Uint8Array, offset: number];
 
 export function encodeEntry(entry: JournalEntry): EncodedEntry {
   const updates: UpdateInEntry[] = [];
-  return { bytes: writeEntry(new Writer(capacityFor(entry)), entry, updates), updates };
+  const applies = entry.kind === 'commit' ? entry.updates : entry.kind === 'batchEnd' ? null : NO_UPDATES;
+  return { bytes: writeEntry(new Writer(capacityFor(entry)), entry, updates), updates, applies };
 }
+
+/** Like `decodeEntry`, but only for the two kinds that are cheap to decode. @returns null for all others */
+export const decodeNoteOrIdentity = (bytes: Uint8Array): JournalEntry | null =>
+  bytes[1] === Kind.note || bytes[1] === Kind.identity ? decodeEntry(bytes) : null;
 
 function writeEntry(w: Writer, entry: JournalEntry, written: UpdateInEntry[]): Uint8Array {
   w.u8(ENTRY_VERSION).u8(Kind[entry.kind]);

@@ -44,7 +44,7 @@ export class LogStarter {
     return submit({ kind: 'identity', log, striding });
   }
 
-  async reincarnate(incarnation: number): Promise<void> {
+  async reincarnate(incarnation: number, striding: boolean): Promise<void> {
     const { state, queue, collector, writeQueue, revisionAdvancer, submit, flushed } = this.#ports;
     assert(state.recovered, 'only a started replica can begin a new incarnation');
     writeQueue.finishNow();
@@ -52,10 +52,10 @@ export class LogStarter {
     const log = logId(slotOf(state.ownLog.log), incarnation);
     assert(state.logs.isNew(log), 'the log of a new incarnation does not exist yet');
     state.ownLog.releaseOwnership();
-    state.identify(log, true);
+    state.identify(log, striding);
     collector.reset();
     state.ownLog.takeOwnership();
-    void submit({ kind: 'identity', log, striding: true });
+    void submit({ kind: 'identity', log, striding });
     await revisionAdvancer.raiseFloor().durable;
   }
 }

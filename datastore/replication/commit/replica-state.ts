@@ -103,7 +103,7 @@ export class ReplicaState implements Recovery {
     if (this.#own !== null) this.logs.formerOwn.add(this.#own.log);
     this.#own = this.logs.open(log);
     if (first) this.#revisions = Revisions.initial(slotOf(log), striding, (slot) => this.logs.hasSlot(slot));
-    else if (!this.revisions.striding) this.stride();
+    else if (striding && !this.revisions.striding) this.stride();
   }
 
   /**

@@ -21,7 +21,7 @@ import type { WriteQueue } from './write-queue.ts';
 
 export interface Commit {
   readonly revision: number;
-  /** Resolves when the write is durable and visible. */
+  /** Resolves when the write is durable. It is visible then, except in a quorum group: see settlement.ts. */
   readonly durable: Promise<void>;
 }
 

@@ -85,11 +85,7 @@ export class Gossip {
       replica,
       log,
       peers: () => this.#peers.values(),
-      durable: (urgent) => {
-        this.#reporter.changed(urgent);
-        this.#readBarrier.advanced();
-        for (const peer of this.#peers.values()) measureDelay(peer, clock, replica, options.onConverged);
-      },
+      durable: (urgent) => this.#holdsMore(urgent),
       reportRequested: (link) => this.#reporter.requested(link),
       acked: (of, upTo, via) => this.#acks.acknowledge(of, upTo, via),
       alarm: (alarm) => options.alarm?.(alarm),
@@ -158,9 +154,11 @@ export class Gossip {
       reconnect: () => this.reconnect(),
     });
     const reports = replica.onReportChange(() => this.#reporter.changedForAll());
+    const settled = replica.onSettled?.(() => this.#holdsMore(this.#batcher.ackWanted));
     this.#unsubscribe = () => {
       writes();
       reports();
+      settled?.();
     };
     this.#options.onCutOff?.(true);
     this.#handshakes.run();
@@ -327,6 +325,14 @@ export class Gossip {
    */
   reconnect(): void {
     for (const peer of this.#peers.linked) peer.link!.session.close(closeReasons.duplicateLink);
+  }
+
+  /** @param urgent a client of a peer waits for the report */
+  #holdsMore(urgent: boolean): void {
+    const { clock, replica, onConverged } = this.#options;
+    this.#reporter.changed(urgent);
+    this.#readBarrier.advanced();
+    for (const peer of this.#peers.values()) measureDelay(peer, clock, replica, onConverged);
   }
 
   #admitted(session: Session, peer: Peer): void {

@@ -7,8 +7,12 @@ import type { Session } from './session.ts';
 import { encodeMessage } from './wire.ts';
 
 export interface GroupListener {
-  /** A link has come up. @param group that of the peer; '' if it has none */
-  linked(slot: number, group: string): void;
+  /**
+   * A link has come up.
+   * @param group that of the peer; '' if it has none
+   * @param knowsQuorums false if the peer runs 0.7.0 or earlier
+   */
+  linked(slot: number, group: string, knowsQuorums: boolean): void;
   unlinked(slot: number): void;
   /** @throws MalformedError */
   receive(slot: number, bytes: Uint8Array): void;
@@ -16,6 +20,8 @@ export interface GroupListener {
 
 export class GroupLinks {
   listener: GroupListener | null = null;
+  /** Set at the primary of a quorum group, whose members get its records with the entries. */
+  isFeeding = false;
   /** The group gets its frames at once. Other peers are better off with fewer and larger messages. */
   readonly #batcher: PushBatcher;
   readonly #antiEntropy: AntiEntropy;
@@ -35,9 +41,9 @@ export class GroupLinks {
   }
 
   admitted(link: ActiveLink): void {
-    const { slot, group = '' } = link.session.hello!;
+    const { slot, group = '', revisions } = link.session.hello!;
     if (group !== '' && group === link.session.mine.group) this.#links.set(slot, link);
-    this.listener?.linked(slot, group);
+    this.listener?.linked(slot, group, revisions !== undefined);
   }
 
   closed(session: Session): void {
@@ -58,6 +64,11 @@ export class GroupLinks {
     return this.#links.has(slot);
   }
 
+  /** Whether a member of the group counted revisions by 1 when its link came up. */
+  countsByOne(slot: number): boolean {
+    return this.#links.get(slot)?.session.hello!.revisions === 'by one';
+  }
+
   /** Without a link, the message is lost. */
   send(slot: number, bytes: Uint8Array): void {
     const session = this.#links.get(slot)?.session;
@@ -68,7 +79,7 @@ export class GroupLinks {
 
   /** @param clock that of this replica's log after the frame */
   push(frame: Uint8Array, clock: number): void {
-    if (this.size > 0) this.#batcher.add(frame, clock);
+    if (this.size > 0 && !this.isFeeding) this.#batcher.add(frame, clock);
   }
 
   /** While this is set, a frame of this replica waits a moment for `flushFrames`. */

@@ -8,6 +8,7 @@
  *     | from version 2 on: log that this one continues + 1, or 0
  *     | if the member is in a group: the byte "G", and its name
  *     | if it offers compression: the byte "Z"
+ *     | if it is in a group, from 0.8.0 on: the byte "Q", and 1 if it counts revisions by 1, otherwise 0
  */
 import * as encoding from 'lib0/encoding';
 import * as decoding from 'lib0/decoding';
@@ -40,11 +41,14 @@ export interface Hello {
   readonly group?: string;
   /** --peer-compression. */
   readonly compresses?: boolean | undefined;
+  /** Absent outside a group, and up to 0.7.0. */
+  readonly revisions?: 'by one' | 'strides' | undefined;
 }
 
 const MAGIC = Uint8Array.of(0x45, 0x64, 0x53, 0x74);
 const GROUP_TAG = 0x47;
 const COMPRESSION_TAG = 0x5a;
+const QUORUM_TAG = 0x51;
 const MEMBER_ID_BYTES = 8;
 /** The first version with `continuedLog`. */
 const CONTINUES_VERSION = 2;
@@ -73,6 +77,8 @@ export function encodeHello(to: encoding.Encoder, hello: Hello): void {
     encoding.writeVarString(to, hello.group);
   }
   if (hello.compresses === true) encoding.writeUint8(to, COMPRESSION_TAG);
+  if (hello.group && hello.revisions !== undefined)
+    encoding.writeUint8Array(to, Uint8Array.of(QUORUM_TAG, Number(hello.revisions === 'by one')));
 }
 
 function readNumber(from: decoding.Decoder, below: number): number {
@@ -124,5 +130,6 @@ export function decodeHello(from: decoding.Decoder): Hello {
     ...(continues === 0 ? {} : { continuedLog: continues - 1 }),
     ...(group === '' ? {} : { group }),
     ...(readTag(from, COMPRESSION_TAG) ? { compresses: true } : {}),
+    ...(readTag(from, QUORUM_TAG) ? { revisions: readNumber(from, 2) === 1 ? 'by one' : 'strides' } : {}),
   };
 }

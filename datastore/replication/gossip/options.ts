@@ -25,6 +25,8 @@ export interface GossipOptions {
   readonly self: Self;
   /** --group. */
   readonly group?: string | undefined;
+  /** Whether this replica counts revisions by 1. */
+  readonly countsByOne?: () => boolean;
   /** Peer URLs to accept connections on. */
   readonly listen: readonly string[];
   /** The members as configured; this replica may be among them. */

@@ -29,6 +29,7 @@ export class OwnHello {
       state,
       compresses: this.#options.compresses,
       group: this.#options.group ?? '',
+      revisions: this.#options.countsByOne?.() === true ? 'by one' : 'strides',
       proof: new Uint8Array(0),
       continuedLog: membership?.continuedLog() ?? null,
     };

@@ -44,7 +44,8 @@ export function sendOwnWrites(parts: OwnWritesParts): () => void {
     acks.add(writes);
     batcher.flush();
     groupLinks.flushFrames();
-    for (const { donor } of peers.links) donor.withhold();
+    for (const { donor, session } of peers.links)
+      if (!groupLinks.isFeeding || !groupLinks.has(session.hello!.slot)) donor.withhold();
     reporter.changed(false);
   }
 

@@ -4,12 +4,13 @@ import { MalformedError, Reader, Writer } from '../../base/bytes.ts';
 import { decodeFrame, FrameKind, type Frame } from '../log/frame.ts';
 import type { LogUpdate, UpdateHead } from '../log/log-update.ts';
 import { CounterAheadError, StaleDiskError, type Replica } from '../replica.ts';
+import type { SyncResponse } from '../sync/sync-response.ts';
 import type { LogId } from '../types.ts';
 import { readDigests, readVector, writeDigests, writeVector, type Vector } from '../log/vector.ts';
 import type { OutboxFrame, WithheldWrites } from '../commit/outbox.ts';
 import type { ResponsePiece } from './response-pieces.ts';
 import type { SpooledPiece } from './spool.ts';
-import type { FrameOutcome, ReplicaPort, ResponseSource } from './types.ts';
+import type { FrameOutcome, ReplicaPort } from './types.ts';
 
 const NOTHING = new Uint8Array(0);
 
@@ -46,7 +47,7 @@ export class ReplicaAdapter implements ReplicaPort {
   /** Logs of the peers that have reported, in this run, that they hold no more of this replica's log. */
   readonly #verifiedBy = new Set<LogId>();
 
-  readonly #beforeResponse: () => Promise<void> | undefined;
+  readonly #beforeResponse: (from: LogId) => Promise<void> | undefined;
   readonly #isFromCopy: (held: Vector) => boolean;
 
   /**
@@ -55,7 +56,7 @@ export class ReplicaAdapter implements ReplicaPort {
    */
   constructor(
     replica: Replica,
-    beforeResponse: () => Promise<void> | undefined = () => undefined,
+    beforeResponse: (from: LogId) => Promise<void> | undefined = () => undefined,
     isFromCopy: (held: Vector) => boolean = () => false,
   ) {
     this.#isFromCopy = isFromCopy;
@@ -180,7 +181,7 @@ export class ReplicaAdapter implements ReplicaPort {
     const w = new Writer();
     writeVector(w, new Map(sorted));
     // Tells the peer which retirements are known here already.
-    return w.varuint(this.#replica.sync.report().newestRetirement).take();
+    return w.varuint(this.#replica.durable.point.newestRetirement).take();
   }
 
   /**
@@ -201,7 +202,7 @@ export class ReplicaAdapter implements ReplicaPort {
   }
 
   async receiveResponse(pieces: ResponsePiece[], from: LogId, earlier = 0): Promise<FrameOutcome> {
-    const delay = this.#beforeResponse();
+    const delay = this.#beforeResponse(from);
     if (delay !== undefined) await delay;
     const own = this.#replica.log;
     const acks: [LogId, number][] = [];
@@ -233,14 +234,15 @@ export class ReplicaAdapter implements ReplicaPort {
     }
   }
 
-  respondTo(vector: Uint8Array | null, withReports = true): ResponseSource {
+  /** @param isForFollower see `PeerSync.createResponse` */
+  respondTo(vector: Uint8Array | null, withReports = true, isForFollower = false): SyncResponse {
     if (vector === null) return this.#replica.sync.createResponse(null);
     const r = new Reader(vector);
     const theirs = readVector(r);
     const newest = r.varuint();
     r.end();
     if (theirs.size > limits.vector_logs) throw new MalformedError('vector has too many logs');
-    return this.#replica.sync.createResponse(theirs, undefined, newest, withReports);
+    return this.#replica.sync.createResponse(theirs, undefined, newest, withReports, isForFollower);
   }
 
   digest(unfinished: ReadonlyMap<LogId, number> = new Map()): Uint8Array {
@@ -264,6 +266,10 @@ export class ReplicaAdapter implements ReplicaPort {
     return this.#replica.sync.onReportChange(fn);
   }
 
+  onSettled(fn: () => void): () => void {
+    return this.#replica.settlement.onAdvance(fn);
+  }
+
   flushed(): Promise<void> {
     return this.#replica.flushed();
   }
@@ -280,7 +286,7 @@ export class ReplicaAdapter implements ReplicaPort {
     const report = this.#replica.stability.reportOf(by);
     return (
       report === undefined ||
-      report.newestRetirement > this.#replica.sync.report().newestRetirement ||
+      report.newestRetirement > this.#replica.durable.point.newestRetirement ||
       [...report.held].some(([log, { clock }]) => !except.has(log) && clock > this.clockOf(log))
     );
   }

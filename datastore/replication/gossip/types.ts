@@ -94,6 +94,11 @@ export interface ReplicaPort {
    */
   onReportChange(fn: () => void): () => void;
   /**
+   * In a quorum group, calls `fn` when the report covers more. That is later than the records are durable.
+   * @returns a function that ends the subscription
+   */
+  onSettled?(fn: () => void): () => void;
+  /**
    * Takes a frame sent by the member that writes `from`. It is applied as a whole or not at all.
    * @throws MalformedError also for a frame that names another sender
    */

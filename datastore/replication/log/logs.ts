@@ -57,6 +57,7 @@ export interface ReadonlyLogs {
   readonly lamport: number;
   index(): FindRecord;
   covers(held: Vector, mine: Vector): boolean;
+  holds(held: Vector): boolean;
 }
 
 const stampKey = (record: LogRecord): string => `${record.log}/${record.lamport}`;
@@ -132,6 +133,12 @@ export class Logs implements ReadonlyLogs {
   covers(held: Vector, mine: Vector): boolean {
     for (const [log, { clock }] of held)
       if (!this.retired.has(log) && (mine.get(log)?.clock ?? 0) < clock) return false;
+    return true;
+  }
+
+  /** True if the documents contain everything in `held`, durable or not, except for retired logs. */
+  holds(held: Vector): boolean {
+    for (const [log, { clock }] of held) if (!this.retired.has(log) && this.clock(log) < clock) return false;
     return true;
   }
 

@@ -10,6 +10,7 @@ import { failureOfUpdate } from '../update-errors.ts';
 import type { DurableState } from '../commit/durable-state.ts';
 import type { JournalEntry } from '../commit/journal-entry.ts';
 import type { ReplicaState } from '../commit/replica-state.ts';
+import type { Settlement } from '../commit/settlement.ts';
 import type { WriteQueue } from '../commit/write-queue.ts';
 import type { RemovedLogs } from '../gc/removed-logs.ts';
 import type { Stability } from '../gc/stability.ts';
@@ -25,6 +26,7 @@ export interface PeerSyncParts {
   readonly clock: Clock;
   readonly state: ReplicaState;
   readonly durable: DurableState;
+  readonly settlement: Settlement;
   readonly stability: Stability;
   readonly removed: RemovedLogs;
   readonly batches: SyncBatchApplier;
@@ -63,21 +65,23 @@ export class PeerSync {
 
   /**
    * Applies a frame completely or not at all. The caller has checked that the sender is a member.
+   * @param beforeChange called if the frame is going to change something
    * @throws MalformedError (nothing has been applied), StaleDiskError (this disk is an old copy)
    */
-  applyFrame(frame: Frame): ApplyResult {
-    const { state, removed, batches } = this.#parts;
+  applyFrame(frame: Frame, beforeChange?: () => void): ApplyResult {
+    const { state, removed } = this.#parts;
     const { logs } = state;
     assert(state.recovered, 'frames are applied only after recovery');
     // Frames from a removed member are refused; its log may still arrive through others (protocol rule 12).
     if (removed.has(frame.sender)) return 'known';
     for (const report of frame.reports) this.learnReport(report);
-    if (batches.isApplying || this.#repairs > 0 || this.#extendsRemovedLog(frame)) return 'waiting';
+    if (this.isBusy || this.#extendsRemovedLog(frame)) return 'waiting';
     // The sender knows of retired logs that are unknown here. Anti-entropy transfers that knowledge.
     if (frame.newestRetirement > logs.retired.newest) return 'gap';
     const updates = logs.admit(frame, state.ownLog);
     if (!Array.isArray(updates)) return updates;
     if (updates.length === 0) return 'known';
+    beforeChange?.();
     let revisions: number[];
     try {
       revisions = state.applyUpdates(updates);
@@ -156,9 +160,15 @@ export class PeerSync {
     });
   }
 
-  /** What this replica durably holds. */
+  /** Whether frames wait for a sync batch or a repair. */
+  get isBusy(): boolean {
+    return this.#parts.batches.isApplying || this.#repairs > 0;
+  }
+
+  /** What this replica durably holds, and will never discard. Without a settled point, the report is ignored. */
   report(): Report {
-    const { sequence, configNumber, newestRetirement, vector } = this.#parts.durable.point;
+    const { settlement, durable } = this.#parts;
+    const { sequence, configNumber, newestRetirement, vector } = settlement.point ?? durable.point;
     return {
       log: this.#parts.state.ownLog.log,
       sequence,
@@ -217,14 +227,16 @@ export class PeerSync {
    * @param theirs null for everything there is, for a repair
    * @param newestRetirement the newest retirement that the peer knows
    * @param withReports include the reports of all members
+   * @param isForFollower the peer can discard the response, so it need not wait until it is settled
    */
   createResponse(
     theirs: ReadonlyMap<LogId, { readonly clock: number }> | null,
     pieceBytes: number = limits.answer_chunk_bytes,
     newestRetirement = 0,
     withReports = true,
+    isForFollower = false,
   ): SyncResponse {
-    const { clock, state, writeQueue, batches, flushed } = this.#parts;
+    const { clock, state, settlement, writeQueue, batches, flushed } = this.#parts;
     const { logs } = state;
     const kind = theirs === null ? FrameKind.repair : FrameKind.antiEntropy;
     const part = (updates: readonly LogUpdate[]) => ({
@@ -238,7 +250,7 @@ export class PeerSync {
     // Only the last piece says what the response as a whole amounts to.
     const summary = (): Omit<Frame, 'kind' | 'sender' | 'updates'> => ({
       dependencies: logs.vector(),
-      newestRetirement: this.report().newestRetirement,
+      newestRetirement: this.#parts.durable.point.newestRetirement,
       retired: new Map([...logs.retired].filter(([, { at }]) => at > newestRetirement)),
       digests: theirs === null ? logs.digests() : new Map(),
       reports: withReports ? this.#allReports() : [],
@@ -249,6 +261,8 @@ export class PeerSync {
         docs: logs.docs,
         whenWhole: (read) => whenComplete(() => writeQueue.partlyApplied ?? batches.preparing, read),
         flushed,
+        settled: () =>
+          isForFollower || !settlement.isUsed ? undefined : flushed().then(() => settlement.whenSettled()),
         ownLog: () => state.ownLog.log,
         encode: (updates, isLast) =>
           encodeFrame({ kind, sender: state.ownLog.log, updates, ...(isLast ? summary() : part(updates)) }),

@@ -19,6 +19,8 @@ export interface SyncResponsePorts {
   readonly docs: ReadonlyMap<LogId, LogDoc>;
   readonly whenWhole: Enqueue;
   flushed(): Promise<void>;
+  /** Resolves when all that is applied is settled; undefined if the response need not wait for that. */
+  settled(): Promise<void> | undefined;
   /** The log that this replica writes. */
   ownLog(): LogId;
   encode(updates: readonly LogUpdate[], isLast: boolean): Uint8Array;
@@ -47,16 +49,22 @@ export class SyncResponse {
     this.#isRepair = theirs === null;
   }
 
+  /** Whether the last piece has been made. */
+  get hasEnded(): boolean {
+    return this.#ended;
+  }
+
   /** The next piece as an encoded frame; null after the last. */
   async next(): Promise<Uint8Array | null> {
-    const { clock, flushed } = this.#ports;
+    const { clock, flushed, settled } = this.#ports;
     while (!this.#ended) {
       const made = await this.#ports.whenWhole(() => this.#make());
       if (made === null) {
         await new Promise((resolve) => slicesOf(clock).next(resolve));
         continue;
       }
-      if (made.mustBeDurable) await flushed();
+      const wait = settled() ?? (made.mustBeDurable ? flushed() : undefined);
+      if (wait !== undefined) await wait;
       return made.piece;
     }
     return null;

@@ -97,7 +97,7 @@ export class DiskVerification {
    */
   async finished(): Promise<void> {
     const { log, reconnect } = this.#options;
-    if (this.#log !== null && this.#missing().length > 0) {
+    if (this.#log !== null && this.#missing().length > 0 && !this.#store.hasNewLog) {
       let inTime = await this.#wait(limits.disk_verification_ms);
       this.#isSlow = !inTime && this.#isWorthWaiting();
       if (this.#isSlow) inTime = await this.#waitLonger();

@@ -17,8 +17,11 @@ import type { Logger } from '../../host/log.ts';
 import { memoryBytes } from '../../host/memory.ts';
 import { Frontier } from '../../replication/gc/frontier.ts';
 import type { LogDoc } from '../../replication/log/log-doc.ts';
+import { slotOf } from '../../replication/types.ts';
+import type { FetchRoom } from '../../store/entry-copy.ts';
 import { groupPort } from '../../store/group-port.ts';
 import type { Store } from '../../store/store.ts';
+import { TailError, type Discard } from '../../store/tails.ts';
 import type { ReplicationFigures } from '../metrics/peers.ts';
 import type { BlockedPeers } from './blocked-peers.ts';
 import { DiskVerification } from './disk-verification.ts';
@@ -40,6 +43,8 @@ export type ReplicationSettings = Pick<Settings, 'dataDir' | 'joining' | 'listen
       | 'peerCompression'
       | 'writeAcks'
       | 'group'
+      | 'withoutQuorum'
+      | 'groupVoters'
       | 'electionTimeoutMs'
       | 'initialClusterToken'
       | 'evictAfterMs'
@@ -103,7 +108,10 @@ export class Replication implements Service {
     const { peerBandwidths } = settings;
     const isInReach = (name: string): boolean => this.gossip.isInReach(name);
     this.#verification = new DiskVerification({ store, clock, log, peerBandwidths, reconnect, isInReach });
-    this.#salvage = new Salvage({ host, dataDir: settings.dataDir, store, log });
+    this.#salvage = new Salvage({
+      ...{ host, dataDir: settings.dataDir, store, log },
+      fateOfTail: (generation) => (this.group === null ? 'merge' : this.group.quorum.fateOfTail(generation)),
+    });
     this.#controller = new MembershipController({
       store,
       verification: this.#verification,
@@ -121,17 +129,7 @@ export class Replication implements Service {
       reconnect,
     });
     this.gossip = this.#createGossip();
-    const { group = '', electionTimeoutMs = 0, writeAcks = 1 } = settings;
-    this.group =
-      group === ''
-        ? null
-        : new Group(
-            { group, electionTimeoutMs, writeAcks },
-            host,
-            groupPort(store, log),
-            this.gossip.groupLinks,
-            log,
-          );
+    this.group = this.#createGroup(onFatal);
     this.#counterAhead = new PeerAlarm(clock, describeCounterAhead);
     this.#unprovenReport = new PeerAlarm(clock, describeUnprovenReport);
     store.replica.counterLimit.peerClocks = () => this.gossip.peerClocks();
@@ -188,6 +186,8 @@ export class Replication implements Service {
   async drain(): Promise<void> {
     // The members take nothing more from a removed replica, and send it no reports.
     if (this.#store.membership.ownMember === undefined) return;
+    // They take nothing that is not settled. What is, a quorum has.
+    if (this.#store.replica.settlement.whenSettled() !== undefined) return;
     const connected = (name: string): boolean =>
       this.peers().some((peer) => peer.name === name && peer.connected);
     const noneConnected = (): boolean => !this.laggingMembers().some(connected);
@@ -271,7 +271,7 @@ export class Replication implements Service {
   drainObstacle(): string | null {
     return this.#store.mode.awaitsSalvage
       ? 'the salvage of a quarantined data directory has not ended'
-      : null;
+      : (this.group?.drainObstacle ?? null);
   }
 
   /**
@@ -339,6 +339,21 @@ export class Replication implements Service {
     await store.becomeReady(caughtUp || store.membership.number > 0);
   }
 
+  #createGroup(onFatal: (error: Error) => void): Group | null {
+    const { group = '', electionTimeoutMs = 0, writeAcks = 1, withoutQuorum = '', groupVoters = 0 } = this.#settings;
+    if (group === '') return null;
+    const onTail = (discard: Discard): void => onFatal(new TailError(discard));
+    const settings = { group, electionTimeoutMs, writeAcks, withoutQuorum, groupVoters, onTail };
+    const port = groupPort(this.#store, this.#responseRoom, this.#log);
+    return new Group(settings, this.#host, port, this.gossip.groupLinks, this.#log);
+  }
+
+  /** Where a long response waits: on the disk, or in memory if the disk has no room. */
+  get #responseRoom(): FetchRoom {
+    const createSpool = (): Spool => new Spool(this.#host.disk, this.#settings.dataDir, ++this.#spools);
+    return { createSpool, memoryBytes: memoryBytes() / 2 };
+  }
+
   #createGossip(): Gossip {
     const settings = this.#settings;
     const { clock, random, net } = this.#host;
@@ -352,19 +367,22 @@ export class Replication implements Service {
       log: this.#log,
       replica: new ReplicaAdapter(
         replica,
-        () => (this.gossip.state === 'existing' ? this.#store.floor.beforeCatchUp() : undefined),
+        (from) =>
+          this.gossip.state === 'existing'
+            ? this.#store.beforeCatchUp(this.gossip.groupLinks.countsByOne(slotOf(from)))
+            : undefined,
         (held) => spans.isFromCopy(held),
       ),
       self: { clusterId: membership.clusterId, memberId: self.id, name: self.name, slot: self.slot },
       group: settings.group,
+      countsByOne: () => this.#store.sequentialRevisions,
       listen: settings.listenPeerUrls.map(({ url }) => url),
       peers: this.#controller.peers(),
       ...(settings.seeds === undefined ? {} : { seeds: settings.seeds }),
       state: this.#initialState,
       persistReadiness: (reason) => (this.#becomingReady = this.#persistReadiness(reason === 'caught up')),
-      createSpool: () => new Spool(this.#host.disk, settings.dataDir, ++this.#spools),
-      // For a response that the disk has no room for.
-      responseBytesMax: memoryBytes() / 2,
+      createSpool: this.#responseRoom.createSpool,
+      responseBytesMax: this.#responseRoom.memoryBytes,
       alarm: (alarm) => this.#onAlarm(alarm),
       onMemberLog: (slot, log) => this.#controller.learnMemberLog(slot, log),
       onCutOff(isCutOff) {

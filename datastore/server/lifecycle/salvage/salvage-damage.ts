@@ -27,6 +27,7 @@ export async function loadAroundDamage(
   await storage.withBlanksForDamage(() =>
     replay(host, dir, {
       loadCheckpoint: (chunks) => old.loadCheckpoint(chunks, () => Promise.resolve()),
+      preview: old.preview,
       applyEntryInSteps: (entry, address) => old.applyEntryInSteps(entry, address),
     }),
   );

@@ -47,6 +47,9 @@ const ATTEMPTS = 20;
 const RETRY_MS = 1_000;
 /** How often a full or failing disk is tried again. */
 const DISK_RETRY_MS = 10_000;
+/** How often the salvage asks the group about a tail, and after how many times it says that it waits. */
+const TAIL_LOOK_MS = 100;
+const TAIL_WAITS = 50;
 /** How many keys are deleted in one transaction. */
 const KEYS_PER_WRITE = 500;
 
@@ -55,6 +58,8 @@ export interface SalvageOptions {
   readonly dataDir: string;
   readonly store: Store;
   readonly log: Logger;
+  /** What becomes of the unsettled entries of a quorum group in this generation; null: that is not known yet. */
+  readonly fateOfTail?: (generation: number) => 'discard' | 'merge' | null;
 }
 
 class OtherCluster extends Error {}
@@ -165,21 +170,39 @@ export class Salvage {
     });
   }
 
+  /** @param keepsUpTo 0 leaves out the entries of a quorum group that are not settled */
   async #open(
     dir: string,
     use: (old: StateMachine, damaged: readonly LogRecord[]) => Promise<void>,
+    keepsUpTo = 0,
   ): Promise<void> {
     const { host, store } = this.#options;
     const machine = new StateMachine({
       clock: host.clock,
+      keepsUpTo,
       merging: store.merging,
       files: { disk: host.disk, dir, cacheBytes: limits.record_cache_bytes },
     });
     try {
       const damaged = await loadAroundDamage(host, dir, machine, () => this.#pause());
-      if (machine.replica.initialised) await use(machine, damaged);
+      const hasTail = keepsUpTo === 0 && machine.tails!.hasCutEnd;
+      if (!hasTail || (await this.#fateOfTail(machine)) === 'discard')
+        return machine.replica.initialised ? await use(machine, damaged) : undefined;
     } finally {
       machine.close();
+    }
+    await this.#open(dir, use, Infinity);
+  }
+
+  /** A write that has failed must not return while its group goes on, and an acknowledged one must not be lost. */
+  async #fateOfTail({ history }: StateMachine): Promise<'discard' | 'merge'> {
+    const { host, log, fateOfTail } = this.#options;
+    for (let waits = 0; ; waits++) {
+      const fate = fateOfTail === undefined ? 'merge' : fateOfTail(history.state!.generation!);
+      if (fate !== null) return fate;
+      if (waits === TAIL_WAITS) log.warn('the salvage waits until the group has a primary');
+      await new Promise<void>((resolve) => host.clock.after(TAIL_LOOK_MS, resolve));
+      this.#checkRunning();
     }
   }
 

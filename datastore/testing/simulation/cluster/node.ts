@@ -10,6 +10,7 @@ import { ForgottenDeletionError } from '../../../replication/update-errors.ts';
 import { slotOf, type LogId } from '../../../replication/types.ts';
 import type { ReplicaParts } from '../../../server/replica-parts.ts';
 import type { Store } from '../../../store/store.ts';
+import { TailError } from '../../../store/tails.ts';
 import type { DiskFault } from '../../memory-disk.ts';
 import type { SimRandom } from '../../sim-random.ts';
 import type { Contacts } from '../checks/contact.ts';
@@ -63,6 +64,8 @@ export class SimNode {
   left = false;
   /** Whether the next process gets `--group`, with the name of the site. */
   isGrouped = false;
+  /** Further flags that it gets then. */
+  groupFlags: readonly string[] = [];
   /** If not, the run fails when the replica finds that it was removed. */
   mayBeRemoved = true;
   readonly #simulation: Simulation;
@@ -244,9 +247,9 @@ export class SimNode {
 
   /**
    * Starts a process and returns at once.
-   * @param stale if given, the process quarantines the data directory first, because of this error
+   * @param cause why the last run has ended: the process first quarantines its directory, or discards a tail
    */
-  start(stale: StaleDataError | null = null): void {
+  start(cause: StaleDataError | TailError | null = null): void {
     if (this.process !== null || this.left) return;
     const process = new SimProcess(
       this.#program,
@@ -258,7 +261,7 @@ export class SimNode {
     );
     this.process = process;
     this.#simulation.trace.add(this.host, `starts process ${process.number}`);
-    this.#run(process, stale).catch((error: unknown) => this.processFailed(process, error));
+    this.#run(process, cause).catch((error: unknown) => this.processFailed(process, error));
   }
 
   /** Ends the process at once. A power failure also loses part of what was not on stable storage. */
@@ -294,14 +297,21 @@ export class SimNode {
     if (process?.replica == null) return this.kill('process');
     this.#simulation.trace.add(this.host, 'stops');
     this.#simulation.counters.add('fault orderly restart');
+    process.hasSignal = true;
+    await this.#end(process);
+  }
+
+  /** @returns whether the process has ended by this call, and not by a fault or an earlier one */
+  async #end(process: SimProcess): Promise<boolean> {
     try {
       await process.stop();
     } catch (error) {
       this.processFailed(process, error);
-      return;
+      return false;
     }
-    if (process.dead || this.process !== process) return;
+    if (process.dead || this.process !== process) return false;
     this.kill('process');
+    return true;
   }
 
   #faultOf(kind: string, number: number): DiskFault | undefined {
@@ -351,6 +361,13 @@ export class SimNode {
         this.kill('process');
         this.start(error);
       });
+    } else if (error instanceof TailError) {
+      counters.add(error.discard.startsNewLog ? 'event tail discarded with its log' : 'event tail discarded');
+      // As in the program: the replica stops in order, and starts again unless it has got a signal.
+      this.#simulation.background(async () => {
+        const isOwnEnd = await this.#end(process);
+        if (isOwnEnd && !process.hasSignal) this.start(error);
+      });
     } else if (error instanceof RemovedError && this.mayBeRemoved) {
       trace.add(this.host, 'finds that it was removed');
       counters.add('event removed');
@@ -371,7 +388,7 @@ export class SimNode {
     else this.#simulation.fail(unexpectedEnd(this.host, error));
   }
 
-  async #run(process: SimProcess, stale: StaleDataError | null): Promise<void> {
+  async #run(process: SimProcess, cause: StaleDataError | TailError | null): Promise<void> {
     const simulation = this.#simulation;
     const { bug, trace, options } = simulation;
     const random = this.#random.fork(`life ${process.number}`);
@@ -387,7 +404,7 @@ export class SimNode {
     const { parts, ready } = await process.start({
       flags: [
         ...flagsOf({ ...this.#config, joining: this.#joining }, options),
-        ...(this.isGrouped ? [`--group=${this.site}`] : []),
+        ...(this.isGrouped ? [`--group=${this.site}`, ...this.groupFlags] : []),
       ],
       host: this.host,
       disk: bug.disk?.(this.disk.files) ?? this.disk.files,
@@ -401,7 +418,8 @@ export class SimNode {
         onConflict,
         onFatal: (error) => this.#storeFailed(process, error),
       },
-      stale,
+      stale: cause instanceof StaleDataError ? cause : null,
+      discard: cause instanceof TailError ? cause.discard : undefined,
       onStore: (store) => this.#storeOpened(process, store),
       onFatal: (error) => this.processFailed(process, error),
     });

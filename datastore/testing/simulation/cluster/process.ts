@@ -9,6 +9,7 @@ import type { StaleDataError } from '../../../server/lifecycle/errors.ts';
 import type { Replication } from '../../../server/lifecycle/replication.ts';
 import type { RunningReplica } from '../../../server/server.ts';
 import type { Store } from '../../../store/store.ts';
+import type { Discard } from '../../../store/tails.ts';
 import type { StoreOptions } from '../../../store/types.ts';
 import { MemoryNames } from '../../memory-names.ts';
 import type { MachineClock } from '../../sim-clock.ts';
@@ -32,6 +33,8 @@ export interface Launch extends Pick<Host, 'disk' | 'net' | 'random'> {
   readonly storeOptions: Partial<StoreOptions>;
   /** If given, the process quarantines the data directory first, because of this error. */
   readonly stale?: StaleDataError | null;
+  /** What the last process has found that it must discard. */
+  readonly discard?: Discard | undefined;
   /** Called before the program uses its store. */
   onStore?(store: Store): void;
   /** Called with an error that ends the program, or with which a call has failed unexpectedly. */
@@ -51,6 +54,8 @@ export class SimProcess {
   observer: Observer | null = null;
   /** Whether `endpoint` uses gRPC. Otherwise it calls the store. */
   usesGrpc = false;
+  /** Whether it has received SIGTERM, and so does not load its data directory again. */
+  hasSignal = false;
   /** Whether it has been killed, or has ended by itself. */
   dead = false;
   /** Callbacks that close the connections of clients when it ceases to serve. */
@@ -75,7 +80,7 @@ export class SimProcess {
     return this.replica?.parts.drain ?? null;
   }
 
-  /** Whether it has received SIGTERM. */
+  /** Whether it is stopping in order. */
   get stopping(): boolean {
     return this.#stopped !== null;
   }
@@ -121,6 +126,7 @@ export class SimProcess {
       {
         ...command.settings,
         joining: joining || quarantined,
+        discard: launch.discard,
         listenClientUrls: [],
         // The flag takes only IP addresses, and the simulated network has only names.
         listenPeerUrls: [{ ...listenPeerUrls[0]!, url: peerUrl(launch.host) }],

@@ -5,7 +5,6 @@ import { crashAtDiskCall, failFlush, fillDisk, mendDisk } from '../faults/disks.
 import { Client, orRefused } from './clients/client.ts';
 import { evictPod, renewNode, startPod } from './clients/workload.ts';
 import type { SimNode } from '../cluster/node.ts';
-import { NEEDS_SECOND } from './plan.ts';
 import { FAR, HOME, type World } from './world.ts';
 
 type Fault = (world: World, machine: SimNode) => Promise<void>;
@@ -32,7 +31,7 @@ export async function stop(world: World, machine: SimNode): Promise<void> {
 }
 
 /** Waits until all replicas vote, so that the store can do without a disk or a member. */
-async function steady(world: World): Promise<void> {
+export async function steady(world: World): Promise<void> {
   const logs = (): string =>
     world.machines
       .map(({ parts }) => parts?.store.replica.log)
@@ -245,7 +244,7 @@ export function possibleFaults(world: World): FaultName[] {
   ];
   // Two replicas without their link are a split group.
   if (size > 2) names.push('cutLink', 'cutLink', 'leave', 'loseDisk', 'restoreDisk');
-  if (size === 3 && world.plan.flags.includes(NEEDS_SECOND))
+  if (size >= 3 && world.hasQuorum)
     names.push(...Array<FaultName>(8).fill('isolate'));
   names.push(world.sites.length > 1 ? 'crashFarAway' : 'blackout');
   // After a partition, the eviction of a pod is refused for a while.
@@ -291,6 +290,12 @@ export async function storm(world: World): Promise<void> {
     }
     await world.sleep(random.float() * random.pick([0.05, 1, 3]) * plan.electionTimeoutMs);
   }
+  await endStorm(world);
+}
+
+/** Mends all links and disks, and starts all machines. */
+export async function endStorm(world: World): Promise<void> {
+  const { machines } = world;
   world.connectAll();
   for (const machine of machines) {
     mendDisk(machine);
@@ -304,7 +309,7 @@ export async function storm(world: World): Promise<void> {
   for (const machine of machines) machine.start();
 }
 
-function revive(world: World, machine: SimNode): void {
+export function revive(world: World, machine: SimNode): void {
   machine.process?.scheduler.resume(world.random.chance(0.5));
   machine.start();
 }

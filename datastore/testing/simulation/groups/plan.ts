@@ -16,25 +16,39 @@ export interface Plan extends Pick<SimOptions, 'engine' | 'smallLimits'> {
   readonly endsUngrouped: boolean;
   /** Whether the run begins with many faults at once, which split groups. */
   readonly storm: boolean;
+  /**
+   * From when on the groups have `--without-quorum=stop`. `later`: the members get the flag one after the other
+   * while they serve, and at the end are changed back.
+   */
+  readonly quorum: 'never' | 'at once' | 'later';
+  /** `--group-voters`; 0 for the default. */
+  readonly voters: number;
   /** Further flags of all replicas. */
   readonly flags: readonly string[];
 }
 
-/** With it, a member that is alone answers nothing, so three members cannot split. */
+/** With it, a new group gets a quorum by itself. */
 export const NEEDS_SECOND = '--write-acks=2';
 
 export function drawPlan(random: SimRandom): Plan {
-  const sites = random.pick([[1], [2], [3], [3], [3], [3], [5], [2, 1], [3, 1], [3, 1], [3, 1], [3, 2]]);
+  const quorum = random.pick(['never', 'never', 'at once', 'at once', 'at once', 'later'] as const);
+  const sites = random.pick(
+    quorum === 'never'
+      ? [[1], [2], [3], [3], [3], [3], [5], [2, 1], [3, 1], [3, 1], [3, 1], [3, 2]]
+      : [[1], [2], [3], [3], [3], [3], [3], [4], [5], [5], [5], [3, 1], [3, 1], [3, 2]],
+  );
   return {
     sites,
+    quorum,
+    voters: quorum === 'never' ? 0 : random.pick([0, 0, 0, 3]),
     distanceMs: 5 + random.below(100),
     electionTimeoutMs: random.pick([1_000, 1_000, 2_000]),
     users: random.chance(0.2),
     beginsUngrouped: random.chance(0.1),
     endsUngrouped: random.chance(0.05),
-    storm: random.chance(0.35),
+    storm: quorum !== 'at once' && random.chance(quorum === 'never' ? 0.35 : 0.15),
     engine: random.pick(['tiny', 'small', 'large'] as const),
     smallLimits: random.chance(0.2),
-    flags: sites.join() === '3' && random.chance(0.3) ? [NEEDS_SECOND] : [],
+    flags: sites.join() === '3' && quorum !== 'later' && random.chance(0.2) ? [NEEDS_SECOND] : [],
   };
 }

@@ -1,6 +1,7 @@
 /**
  * Runs one seed with groups. The replicas are judged by what clients are told.
- * While faults come one at a time, a group must be one etcd. Whatever comes, nothing may be lost.
+ * While faults come one at a time, a merging group must be one etcd; a quorum group must be one whatever comes.
+ * Neither may ever lose anything.
  */
 import { limits } from '../../../base/limits.ts';
 import { revisionOf } from '../api/messages.ts';
@@ -15,6 +16,7 @@ import { enableUsers, Guest } from './clients/users.ts';
 import { checkPodRuns } from './clients/workload.ts';
 import { amidCalls, FAULTS, possibleFaults, stop, storm, type FaultName } from './faults.ts';
 import type { Plan } from './plan.ts';
+import { quorumStorm } from './quorum-faults.ts';
 import { HOME, World } from './world.ts';
 
 export interface GroupRunOptions extends Pick<RunOptions, 'print' | 'counters'> {
@@ -69,7 +71,12 @@ async function run(world: World, faults: (world: World) => Promise<void>): Promi
     await withClients(world, [...writers, ...others], () => storm(world));
     ledger.checkLocal(world, await checkAgreement(world));
   }
-  await checkOneEtcd(world, writers, () => faults(world));
+  await checkOneEtcd(world, writers, async () => {
+    if (plan.quorum === 'later') await changeKind(world, 'stop');
+    await faults(world);
+    if (world.hasQuorum && (plan.endsUngrouped || (plan.quorum === 'later' && random.chance(0.4))))
+      await changeKind(world, 'continue');
+  });
   if (plan.endsUngrouped) await withClients(world, writers, () => setFlag(false));
   const keys = await checkAgreement(world);
   ledger.check(keys);
@@ -98,7 +105,23 @@ async function checkOneEtcd(
   checkPodRuns(registers.history.events);
 }
 
+/** Restarts the members one after the other with another `--without-quorum`. */
+async function changeKind(world: World, withoutQuorum: World['withoutQuorum']): Promise<void> {
+  world.withoutQuorum = withoutQuorum;
+  world.counters.add(`event kind changed to ${withoutQuorum}`);
+  for (const machine of world.machines) {
+    if (machine.isGrouped) {
+      await amidCalls(world);
+      await stop(world, machine);
+    }
+    machine.groupFlags = world.groupFlags;
+    machine.start();
+    await world.whole();
+  }
+}
+
 async function randomFaults(world: World): Promise<void> {
+  if (world.hasQuorum && world.at(HOME).length > 1 && world.random.chance(0.8)) return quorumStorm(world);
   for (let count = 1 + world.random.below(3); count > 0; count--)
     await inject(world, world.random.pick(possibleFaults(world)));
 }

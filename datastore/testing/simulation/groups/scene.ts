@@ -188,6 +188,8 @@ export function inGroup(plan: Partial<Plan>, play: (scene: Scene) => Promise<voi
       smallLimits: false,
       engine: 'large',
       flags: [],
+      quorum: 'never',
+      voters: 0,
       ...plan,
     });
     for (const machine of world.machines) {

@@ -1,4 +1,5 @@
 /** A cluster whose machines stand at sites, and form a group at each. */
+import { groupLimits } from '../../../base/group-limits.ts';
 import { SimRandom } from '../../sim-random.ts';
 import { Violation } from '../checks/violation.ts';
 import { SimCluster } from '../cluster/cluster.ts';
@@ -6,7 +7,7 @@ import type { SimNode } from '../cluster/node.ts';
 import { defaultOptions, type SimOptions } from '../cluster/options.ts';
 import { noBug } from '../cluster/planted-bug.ts';
 import type { Counters } from '../counters.ts';
-import { drawPlan, type Plan } from './plan.ts';
+import { drawPlan, NEEDS_SECOND, type Plan } from './plan.ts';
 
 /** The site that is always a group, and whose clients check every answer. */
 export const HOME = 'a';
@@ -20,6 +21,8 @@ export class World extends SimCluster {
   readonly plan: Plan;
   /** When the sites were last apart; Infinity while they are. */
   apartAtMs = -Infinity;
+  /** `--without-quorum` of the machines that start from now on. */
+  withoutQuorum: 'stop' | 'continue' | '';
   #names = 0;
   #rushEndsMs = 0;
   readonly #thinkers = new Set<() => void>();
@@ -35,6 +38,7 @@ export class World extends SimCluster {
     const path = { delayMs: 0.1 + random.float(), jitterMs: random.pick([0.2, 2, 10]) };
     super({ seed, counters, print, bug: noBug, path, hasGroups: true }, 0);
     this.plan = { ...drawPlan(this.random.fork('plan')), ...fixed };
+    this.withoutQuorum = this.plan.quorum === 'at once' ? 'stop' : '';
     this.trace.add('run', JSON.stringify(this.plan));
     const { engine, smallLimits, electionTimeoutMs, flags, sites } = this.plan;
     Object.assign(this.options, defaultOptions, {
@@ -62,6 +66,17 @@ export class World extends SimCluster {
     return [HOME, FAR].slice(0, this.plan.sites.length);
   }
 
+  get groupFlags(): string[] {
+    return this.withoutQuorum === ''
+      ? []
+      : [`--without-quorum=${this.withoutQuorum}`, `--group-voters=${this.plan.voters}`];
+  }
+
+  /** Whether the groups are meant to have a quorum, once all their members have the flags. */
+  get hasQuorum(): boolean {
+    return this.withoutQuorum === '' ? this.plan.flags.includes(NEEDS_SECOND) : this.withoutQuorum === 'stop';
+  }
+
   at(site: string): SimNode[] {
     return this.machines.filter((machine) => machine.site === site);
   }
@@ -72,6 +87,7 @@ export class World extends SimCluster {
     const name = `${site}${slot}`;
     const machine = this.add({ name, slot, host: name, site, initial: new Map(), joining });
     machine.mayBeRemoved = false;
+    machine.groupFlags = this.groupFlags;
     this.#listMembers();
     const far = { delayMs: this.plan.distanceMs };
     for (const other of this.machines) {
@@ -168,7 +184,13 @@ export class World extends SimCluster {
       mate.name === name ||
       (mate.parts !== null &&
         parts.replication.gossip.connectedLog(mate.parts.store.self.id) === mate.parts.store.replica.log);
+    const mates = this.at(site);
+    const voters = Math.min(mates.length, (this.withoutQuorum !== '' && this.plan.voters) || groupLimits.voters);
+    const hasItsKind =
+      mates.some(({ groupFlags }) => groupFlags.join() !== this.groupFlags.join()) ||
+      (this.hasQuorum ? status.voters?.length === voters && parts.store.entries.isSteady : status.kind === 'merging');
     const isWhole =
+      hasItsKind &&
       this.at(site).every(isLinked) &&
       !status.split &&
       status.primary === this.primary(site)?.name &&

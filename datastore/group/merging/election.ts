@@ -1,16 +1,12 @@
 /**
- * Decides who is the primary (group rules 2, 3 and 10). It has no clock, disk or network: `step` takes what the
- * replica knows, and returns what the replica must do. A term is a counter × 256 + the slot of the member that
- * began it, so no two members stand in the same term.
+ * Decides who is the primary of a merging group (group rules 2, 3 and 10). It has no clock, disk or network:
+ * `step` takes what the replica knows, and returns what the replica must do.
  */
-import { assert } from '../base/assert.ts';
-import { limits } from '../base/limits.ts';
-import type { Vector } from '../replication/log/vector.ts';
-import type { Standing } from './messages.ts';
-
-export const termCounter = (term: number): number => Math.floor(term / limits.slots);
-
-export const isMajority = (count: number, members: number): boolean => 2 * count > members;
+import { assert } from '../../base/assert.ts';
+import { limits } from '../../base/limits.ts';
+import type { Vector } from '../../replication/log/vector.ts';
+import type { Standing } from '../messages.ts';
+import { isMajority, termAbove, type Elector } from '../terms.ts';
 
 export type Voter = Standing & { readonly slot: number };
 
@@ -58,7 +54,7 @@ interface Candidacy {
   readonly votes: Map<number, Vector>;
 }
 
-export class Election {
+export class Election implements Elector {
   readonly #settings: ElectionSettings;
   #term: number;
   #vote: number;
@@ -80,17 +76,14 @@ export class Election {
     return this.#term;
   }
 
-  /** The highest term that is durable here. */
   get vote(): number {
     return this.#vote;
   }
 
-  /** The slot of the primary, which may be this replica. */
   get primary(): number | null {
     return this.#primary;
   }
 
-  /** The member to which this replica has handed over, until there is a primary again. */
   get successor(): number | null {
     return this.#successor;
   }
@@ -111,7 +104,6 @@ export class Election {
     return { term: this.#term === termBefore ? null : this.#term, pull, needsRound };
   }
 
-  /** A term that `step` has returned is durable. */
   voted(term: number): void {
     assert(this.#vote <= term && term <= this.#term, 'terms become durable in their order');
     this.#vote = term;
@@ -126,9 +118,8 @@ export class Election {
     this.#lostMs = nowMs;
   }
 
-  /** @param successor null if the replica stops */
   resign(successor: number | null): void {
-    this.#primary = this.#challengedMs = null;
+    this.#primary = this.#challengedMs = this.#candidacy = null;
     this.#successor = successor;
   }
 
@@ -233,7 +224,6 @@ export class Election {
   }
 
   #nextTerm(others: readonly Voter[]): number {
-    const highest = Math.max(this.#term, ...others.map(({ term }) => term));
-    return (termCounter(highest) + 1) * limits.slots + this.#settings.slot;
+    return termAbove([this.#term, ...others.map(({ term }) => term)], this.#settings.slot);
   }
 }

@@ -1,8 +1,8 @@
 /** Records the periods in which this replica serves as a primary without a majority (store/splits.ts). */
-import { rethrowBug } from '../base/assert.ts';
-import { groupLimits } from '../base/group-limits.ts';
-import type { Split } from '../store/group-port.ts';
-import type { GroupParts } from './parts.ts';
+import { rethrowBug } from '../../base/assert.ts';
+import { groupLimits } from '../../base/group-limits.ts';
+import type { Split } from '../../store/group-port.ts';
+import type { GroupParts } from '../parts.ts';
 
 export class SplitRecorder {
   readonly #parts: GroupParts;

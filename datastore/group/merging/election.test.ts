@@ -1,6 +1,7 @@
 /** Elections as short scripts: members hear each other's standings, and their effects are carried out by hand. */
 import { describe, expect, test } from '@jest/globals';
-import { Election, termCounter } from './election.ts';
+import { termCounter } from '../terms.ts';
+import { Election } from './election.ts';
 
 const T = 1_000;
 
