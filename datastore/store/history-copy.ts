@@ -112,6 +112,7 @@ export class HistoryCopy {
     if (this.#state !== 'joining' || shared > history.end || (!isCopy && shared < keyspace.compactedRevision))
       throw new MalformedError('answer to a join');
     this.#state = 'rewinding';
+    if (admission.ancestry.lastSingle !== OPEN) history.stride();
     this.#received.complete = isCopy ? 0 : shared;
     this.#dropOwnHistory(admission).then(() => {
       if (this.#state !== 'ended') this.#state = 'copying';
@@ -241,7 +242,6 @@ export class HistoryCopy {
       this.#rules.beforeChange();
     }
     yield* history.rewind(isCopy ? 0 : shared);
-    if (ancestry.lastSingle !== OPEN) history.stride();
     history.update({ ancestry });
   }
 

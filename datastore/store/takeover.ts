@@ -19,13 +19,17 @@ export interface TakeoverParts {
 export const drawSpanId = (random: Random): number => random.uint32() * 2 ** 20 + (random.uint32() >>> 12);
 
 /** The steps are for `WriteQueue.apply`. */
-export function* takeOver(parts: TakeoverParts, random: Random): Generator<void, void> {
+export function takeOver(parts: TakeoverParts, random: Random): Generator<void, void> {
+  const { replica, history } = parts;
+  // Revisions that were dropped must not be issued again.
+  if (replica.revisions.striding || history.state!.rewoundTo !== null) history.stride();
+  return continueHistory(parts, random);
+}
+
+function* continueHistory(parts: TakeoverParts, random: Random): Generator<void, void> {
   const { replica, keyspace, history } = parts;
   const { revisions } = replica;
-  const { rewoundTo, term } = history.state!;
-  // Revisions that were dropped must not be issued again.
-  if (revisions.striding || rewoundTo !== null) history.stride();
-  const { ancestry } = history.state!;
+  const { ancestry, rewoundTo, term } = history.state!;
   yield* history.rewind(history.end);
 
   // The last primary may have heard of a new incarnation, whose counter follows the clock (protocol rule 18).
